@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -39,19 +40,15 @@ func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
 	if _, err := c.Write([]byte("SUB _INBOX.me 1\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	gone := make(chan int)
+	// It sends until it is cut off. How much that takes depends on the machine: the kernel alone may buffer tens of MiB.
+	gone := make(chan error)
 	go func() {
 		chunk := []byte(strings.Repeat("PUB troupe.t.p0 _INBOX.me 1\r\nx\r\n", 2000))
-		n := 0
-		for ; n < 2000; n++ {
-			if c.SetWriteDeadline(time.Now().Add(patience)) != nil {
-				break
-			}
-			if _, err := c.Write(chunk); err != nil {
-				break
-			}
+		err := c.SetWriteDeadline(time.Now().Add(3 * patience))
+		for err == nil {
+			_, err = c.Write(chunk)
 		}
-		gone <- n
+		gone <- err
 	}()
 	longest, asked := time.Duration(0), 0
 	for over := false; !over; asked++ {
@@ -59,8 +56,8 @@ func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
 		h.publish(message("troupe.t.p0", "other"))
 		longest = max(longest, time.Since(began))
 		select {
-		case n := <-gone:
-			if over = true; n == 2000 {
+		case err := <-gone:
+			if over = true; errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Error("it was never cut off")
 			}
 		default:
