@@ -252,8 +252,8 @@ func (s *Set) finishMove(log string) {
 	}
 }
 
-// cancelMove ends the move of a log that is to be in another directory, or is to be removed if to is nil. The log may have moved nevertheless. That is
-// certain once the caller has the log's lock.
+// cancelMove ends the move of a log that is to be in another directory, or is to be removed if to is nil. The log may
+// have moved nevertheless. That is certain once the caller has the log's lock.
 func (s *Set) cancelMove(log string, to *directory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
