@@ -89,7 +89,8 @@
 //     written before. The store must not be used any more (Options.Fatal), and the next start finds out. Linux reports it
 //     once, marks the lost pages clean and keeps them. Until the machine restarts, the page cache therefore shows data
 //     that the device doesn't have, and later syncs succeed. So after an unclean stop, the journal and everything
-//     beyond a recovery point are read from the device (uncache.go).
+//     beyond a recovery point are read from the device (uncache.go). Some kernels can't read the lost blocks at all; then
+//     the file is copied from the page cache.
 //   - Allocated space reads as zeros until it is written.
 //   - After a power failure, any subset of the unsynced sectors may have been written. The file's length may be
 //     anything between the synced and the written length, with zeros or garbage in place of missing data.

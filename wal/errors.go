@@ -19,7 +19,8 @@ var (
 	ErrClosed = errors.New("the log is closed")
 	// ErrOpen means that the log is already open. A log has one owner at a time.
 	ErrOpen = errors.New("the log is open: it has one owner, who must close it first")
-	// ErrCached means that the page cache could not be dropped, so reads may not reflect the device.
+	// ErrCached means that the page cache could not be dropped, or the file could not be read without it. Reads may not reflect
+	// the device.
 	ErrCached = errors.New("the page cache can't be dropped here")
 	// ErrCutOff means that TruncateBack, DropHead or Remove has removed the data since the reader was created.
 	ErrCutOff = errors.New("this part of the log was removed since the reader was created: create a new one")

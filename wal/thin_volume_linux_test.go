@@ -150,8 +150,13 @@ func TestFailedSyncMarksCachedLogAsIncomplete(t *testing.T) {
 	v.accept()
 
 	s, _ = failingStore(t, dir)
-	if got, want := openLog(t, s, "a-0").Owner(), (Owner{Replica: 1, Cached: true, Forgot: true}); got != want {
-		t.Errorf("owner after the start: got %+v, want %+v", got, want)
+	l = openLog(t, s, "a-0")
+	lost := l.LastIndex() < w.last() // unless the kernel made the store copy the file from the page cache
+	if got, want := l.Owner(), (Owner{Replica: 1, Cached: true, Forgot: lost}); got != want {
+		t.Errorf("owner after the start with %d of %d entries: got %+v, want %+v", l.LastIndex(), w.last(), got, want)
+	}
+	if damage := l.Damage(); len(damage) > 0 {
+		t.Errorf("damage after the start: %v", damage)
 	}
 }
 

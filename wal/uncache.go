@@ -14,8 +14,9 @@ import (
 // process reads them as if they were stored, and its own syncs don't write them. So after an unclean stop, data that
 // the last process may not have synced is read from the device.
 
-// uncacheFile makes the next reads of f, from byte from on, come from the device. If the page cache can't be dropped,
-// it replaces the file with a copy: the copy's pages are new to the kernel, so all of them are written.
+// uncacheFile makes the next reads of f, from byte from on, come from the device. If the page cache can't be dropped, or
+// the file could not be read without it, it replaces the file with a copy: the copy's pages are new to the kernel, so all of them are
+// written.
 func (s *Store) uncacheFile(f *os.File, from int64) (*os.File, error) {
 	if s.clean {
 		return f, nil
