@@ -349,6 +349,9 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 	if err := r.appendFrames(rd); err != nil {
 		return err
 	}
+	if len(rd.Frames) > 0 {
+		r.evictUnread()
+	}
 	for _, a := range rd.Aborted {
 		r.log.AddAborted(a)
 	}
@@ -418,6 +421,13 @@ func (r *replicaActor) appendFrames(rd replica.Ready) error {
 		}
 	}
 	return appendUpTo(len(rd.Frames))
+}
+
+// evictUnread leaves the page cache to the logs that are read: those of leaders, and those that the cleaner compacts.
+func (r *replicaActor) evictUnread() {
+	if l, cached := r.log.(interface{ Evict() }); cached && !r.core.Elected() && !r.spec.TopicConfig.Compact {
+		l.Evict()
+	}
 }
 
 // publish gives readers a new view if the partition's state has changed, and wakes those that wait for the change.

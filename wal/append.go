@@ -126,6 +126,7 @@ func (l *Log) recordAppend(h *handle, frames []Frame) {
 	}
 	l.tail.seg.verified.add(before, l.tail.end, l.store.opts.Now())
 	l.store.stats.appended.Add(l.tail.end - before)
+	l.eviction.cached += l.tail.end - before
 	if len(l.tail.points)-l.sidecar.written >= minFlushPoints {
 		if err := l.sidecar.flush(l.tail.points, nil); err != nil {
 			l.store.log.Warn().Err(err).Str("log", l.name).

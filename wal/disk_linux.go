@@ -142,3 +142,8 @@ func exchangeDirs(a, b string) error {
 func prefetch(f *os.File, from, n int64) {
 	_ = unix.Fadvise(int(f.Fd()), from, n, unix.FADV_WILLNEED)
 }
+
+// evictPages has the kernel drop a file from the page cache, up to the byte end. It is only advice.
+func evictPages(f *os.File, end int64) {
+	_ = unix.Fadvise(int(f.Fd()), 0, end, unix.FADV_DONTNEED)
+}

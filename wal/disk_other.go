@@ -49,3 +49,5 @@ func exchangeDirs(a, b string) error {
 }
 
 func prefetch(*os.File, int64, int64) {}
+
+func evictPages(*os.File, int64) {}

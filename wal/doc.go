@@ -29,7 +29,8 @@
 //
 // Files are read in small steps (disk.go). So the kernel reads ahead, but never queues so much at the disk that a sync has to wait long.
 // At the end of a file, a read has the kernel fetch the beginning of the next one (read.go). Consumers of the same old data share the
-// page cache, so the disk is read once if they are less than the cache's size apart.
+// page cache, so the disk is read once if they are less than the cache's size apart. A follower's log that nobody reads
+// keeps only its end there (evict.go).
 //
 // # The data directory
 //

@@ -30,6 +30,7 @@ type Log struct {
 	aborted  []AbortedTransaction // in the order of their markers; shared like sealed
 	sidecar  sidecar
 	writer   tailWriter
+	eviction eviction
 
 	state         HardState
 	owner         Owner

@@ -23,6 +23,7 @@ func (r *Reader) read(q *query) (err error) {
 	if q.offset >= min(q.limit, r.tail.next) || q.maxBytes <= 0 && !q.atLeastOne {
 		return nil
 	}
+	r.tail.seg.read.Store(true)
 	for i := r.spanAt(q.offset); i < r.spanCount() && !q.full; i++ {
 		sp := r.span(i)
 		if i > 0 && r.span(i-1).seg.rewritten { // the offset may have been in a gap at its end

@@ -24,6 +24,7 @@ type segment struct {
 	// and there are gaps between their offsets.
 	rewritten bool
 	replaced  atomic.Bool // another segment has taken its place
+	read      atomic.Bool // a consumer has read from the log while this was its tail (evict.go)
 	// valid is the length of the readable part. It is unlimited until the file is cut or removed.
 	valid atomic.Int64
 	// verified holds the ranges that readers may send without verifying them again.

@@ -16,6 +16,7 @@ type Stats struct {
 	AppendedBytes int64
 	ReadBytes     int64 // read from files or the page cache
 	SentBytes     int64 // returned to readers as sections
+	Evictions     int64 // times that a part of a file was dropped from the page cache
 	Recoveries    int64
 	RecoveryTime  time.Duration
 	DirtyLogs     int // logs that wait for the next cycle
@@ -29,7 +30,7 @@ type Stats struct {
 type counters struct {
 	cycles, syncCalls, syncedLogs, syncNanos, slowest atomic.Int64
 	writes, appended, read, sent                      atomic.Int64
-	recoveries, recoveryNanos                         atomic.Int64
+	evictions, recoveries, recoveryNanos              atomic.Int64
 }
 
 func (c *counters) countSync(took time.Duration, logs int) {
@@ -56,7 +57,7 @@ func (s *Store) Stats() Stats {
 		Cycles: c.cycles.Load(), SyncCalls: c.syncCalls.Load(), SyncedLogs: c.syncedLogs.Load(),
 		SyncTime: time.Duration(c.syncNanos.Load()), SlowestSync: time.Duration(c.slowest.Load()),
 		Writes: c.writes.Load(), AppendedBytes: c.appended.Load(), ReadBytes: c.read.Load(), SentBytes: c.sent.Load(),
-		Recoveries: c.recoveries.Load(), RecoveryTime: time.Duration(c.recoveryNanos.Load()),
+		Evictions: c.evictions.Load(), Recoveries: c.recoveries.Load(), RecoveryTime: time.Duration(c.recoveryNanos.Load()),
 		ReadFiles: s.files.count(), LentBuffers: len(s.loans.slots),
 	}
 	s.tails.mu.Lock()
@@ -82,6 +83,7 @@ func (s *Stats) Add(o Stats) {
 	s.AppendedBytes += o.AppendedBytes
 	s.ReadBytes += o.ReadBytes
 	s.SentBytes += o.SentBytes
+	s.Evictions += o.Evictions
 	s.Recoveries += o.Recoveries
 	s.RecoveryTime += o.RecoveryTime
 	s.DirtyLogs += o.DirtyLogs

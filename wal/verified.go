@@ -61,7 +61,7 @@ func (v *verified) covers(from, to int64, now time.Time) bool {
 	return i < len(v.ranges) && v.ranges[i].from <= from
 }
 
-// clear removes all ranges, because damage was found in the segment.
+// clear removes all ranges, because damage was found in the segment, or it was evicted from the page cache.
 func (v *verified) clear() {
 	v.mu.Lock()
 	v.ranges = v.ranges[:0]

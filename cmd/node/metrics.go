@@ -141,6 +141,8 @@ var walMetrics = metrics[wal.Stats]{
 		func(s *wal.Stats) float64 { return float64(s.AppendedBytes) }},
 	{newDesc("wal", "read_bytes_total", "Bytes read from logs for clients."), counter,
 		func(s *wal.Stats) float64 { return float64(s.ReadBytes) }},
+	{newDesc("wal", "evictions_total", "Times that a follower dropped an older part of a log from the page cache."), counter,
+		func(s *wal.Stats) float64 { return float64(s.Evictions) }},
 	{newDesc("wal", "recoveries_total", "Logs opened and recovered."), counter,
 		func(s *wal.Stats) float64 { return float64(s.Recoveries) }},
 	{newDesc("wal", "recovery_seconds_total", "Total time of log recoveries."), counter,
