@@ -30,6 +30,7 @@ type replicaActor struct {
 	tailFirst        uint64 // index of the first entry in the log's last file
 	commits          replica.HeldCommits
 	commitsScheduled bool // a commitsDue is scheduled
+	payloads         payloads
 	synced           *synced
 	published        msg.State
 	emptyView        view // what all views have in common
@@ -314,6 +315,7 @@ func (r *replicaActor) drain(c *actors.Context) {
 		}
 		r.core.Written()
 	}
+	r.payloads.release(r.host.o.Transport, r.core.Forgotten(), r.log.LastIndex())
 	r.publish(c.Now())
 	r.core.Answer()
 }
@@ -339,6 +341,9 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 		for _, m := range rd.Messages {
 			if r.commits.Hold(m) {
 				continue
+			}
+			if len(m.GetEntries()) > 0 {
+				r.payloads.abandon()
 			}
 			t.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, []*raftpb.Message{m})
 			if m.GetType() == raftpb.MsgSnap {

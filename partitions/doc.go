@@ -18,6 +18,7 @@
 //	                   frames, publishes the new view, and answers
 //	close.go           ends all requests, and closes the log
 //	peers.go, wire.go  carry frames between nodes: a small header, and the frame as it lies in memory and in the log
+//	payloads.go        gives the memory of received frames back to the links
 //	commits.go         sends news of a commit that no entry has carried in time
 //	view.go            shows what is committed to readers
 //	waiters.go         wakes the readers that wait for it

@@ -32,6 +32,8 @@ func (w *loopback) Send(to msg.NodeID, id msg.TopicPartition, messages []*raftpb
 	}
 }
 
+func (w *loopback) Release([]byte) {}
+
 func (w *loopback) Echo(msg.NodeID) time.Time { return time.Now() }
 
 // BenchmarkIdle is what replicas cost that nobody writes to: memory, and the processor's time, of which 1 is a core.

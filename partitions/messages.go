@@ -15,6 +15,8 @@ import (
 // which never changes.
 type Transport interface {
 	Send(to msg.NodeID, id msg.TopicPartition, messages []*raftpb.Message)
+	// Release takes back the payload in which a Step has arrived. Nothing uses it any more.
+	Release(payload []byte)
 	// Echo returns when the latest ping was sent that a node has answered, by the clock's monotonic time, or zero while
 	// there is no link. It renews the leases of quiesced groups.
 	Echo(node msg.NodeID) time.Time
@@ -26,6 +28,8 @@ type Step struct {
 	From    msg.NodeID
 	// size is the size of the message as it was received, or 0 if it did not come over a link.
 	size int
+	// payload is the memory that holds the entries, or nil.
+	payload []byte
 }
 
 // Bytes returns the size of a message with entries, and 0 for others, which a mailbox therefore always accepts.

@@ -14,6 +14,7 @@ import (
 type PeerLinks interface {
 	Handle(k peerlink.Kind, f func(from msg.NodeID, payload []byte))
 	Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool
+	Release(payload []byte)
 	Echo(node msg.NodeID) time.Time
 }
 
@@ -69,6 +70,9 @@ func (p *Peers) Send(to msg.NodeID, id msg.TopicPartition, messages []*raftpb.Me
 		}
 	}
 }
+
+// Release gives a payload back to the links.
+func (p *Peers) Release(payload []byte) { p.links.Release(payload) }
 
 // Echo returns the links' Echo.
 func (p *Peers) Echo(node msg.NodeID) time.Time { return p.links.Echo(node) }

@@ -51,6 +51,8 @@ func (l *recordedLinks) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind,
 	return true
 }
 
+func (l *recordedLinks) Release([]byte) {}
+
 func (l *recordedLinks) Echo(node msg.NodeID) time.Time { return time.Unix(int64(node), 0) }
 
 // frames waits until n messages were sent, and takes the frames that hold them.

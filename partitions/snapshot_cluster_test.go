@@ -47,6 +47,8 @@ type cluster struct {
 	// tamper, if not nil, sees every frame before it is delivered, and returns what is; nil for nothing.
 	tamper     func(from, to msg.NodeID, k peerlink.Kind, p []byte) []byte
 	pieceBytes int64 // bytes of pieces that were delivered
+	// sending, if not nil, gets the pieces of every frame as they are passed to the links.
+	sending func(from msg.NodeID, pieces [][]byte)
 }
 
 // clusterNode is a node of a cluster.
@@ -57,6 +59,7 @@ type clusterNode struct {
 	disk     *fullDisk
 	logs     *failingStore
 	peers    *Peers
+	released atomic.Int64 // bytes of payloads
 	mu       sync.Mutex
 	handlers map[peerlink.Kind]func(msg.NodeID, []byte)
 }
@@ -177,6 +180,9 @@ func (h *clusterNode) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payl
 	defer h.cluster.delivering.Add(-1)
 	h.cluster.mu.Lock()
 	other, spoil := h.cluster.nodes[to], h.cluster.tamper
+	if h.cluster.sending != nil {
+		h.cluster.sending(h.id, payload)
+	}
 	h.cluster.mu.Unlock()
 	if other == nil {
 		return false
@@ -199,6 +205,12 @@ func (h *clusterNode) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payl
 		f(h.id, p)
 	}
 	return true
+}
+
+// Release destroys a payload, as the next one would.
+func (h *clusterNode) Release(payload []byte) {
+	clear(payload)
+	h.released.Add(int64(len(payload)))
 }
 
 func (h *clusterNode) Echo(msg.NodeID) time.Time { return time.Now() }

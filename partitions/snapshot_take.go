@@ -39,6 +39,8 @@ func (r *replicaActor) step(c *actors.Context, m *Step) {
 		_ = r.core.Step(m.Message, m.From, c.Now())
 	} else if err != nil {
 		c.Log().Debug().Err(err).Msg("a raft message was not taken")
+	} else {
+		r.payloads.hold(m)
 	}
 }
 

@@ -186,7 +186,7 @@ func decodeBulk(payload []byte) (*received, error) {
 	case len(d.rest) > 0 || len(d.frames) > 0:
 		return nil, fmt.Errorf("%d and %d bytes lie behind a raft message", len(d.rest), len(d.frames))
 	}
-	r.step.size = len(payload)
+	r.step.size, r.step.payload = len(payload), payload
 	return r, nil
 }
 

@@ -36,7 +36,7 @@
 // writer takes all queued frames and passes them to one writev without copying large payloads (writer.go, frame.go).
 // The reader on the other side copies each payload once, checks it, and calls the handler for its kind (session.go,
 // kinds.go). A slow handler blocks its lane: TCP flow control then stops the sender, whose queue fills up and rejects
-// frames.
+// frames. The memory of entries is used again once their receiver has released it (payloads.go).
 //
 // # Other parts
 //

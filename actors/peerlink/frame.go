@@ -79,7 +79,7 @@ func readFrame(r *bufio.Reader, limit int) (Kind, []byte, error) {
 		return 0, nil, fmt.Errorf("the checksum of the head of a frame of kind %d does not match", kind)
 	}
 	_, _ = r.Discard(frameHead)
-	payload, err := readPayload(r, length)
+	payload, err := readPayload(r, kind, length)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -89,11 +89,14 @@ func readFrame(r *bufio.Reader, limit int) (Kind, []byte, error) {
 	return kind, payload, nil
 }
 
-// readPayload reads a payload into newly allocated memory. A payload that fits into the reader's buffer is copied from
+// readPayload reads a payload into memory of its own. A payload that fits into the reader's buffer is copied from
 // there: that costs no more than clearing new memory before the kernel copies into it, and one read into the buffer can
 // bring many frames.
-func readPayload(r *bufio.Reader, length int) ([]byte, error) {
-	if length > r.Size() {
+func readPayload(r *bufio.Reader, k Kind, length int) ([]byte, error) {
+	switch {
+	case isReused(k, length):
+		return readReused(r, length)
+	case length > r.Size():
 		return readBody(r, length)
 	}
 	there, err := r.Peek(length)

@@ -15,6 +15,7 @@ import (
 type Links interface {
 	Handle(k peerlink.Kind, f func(from msg.NodeID, payload []byte))
 	Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool
+	Release(payload []byte)
 	Echo(node msg.NodeID) time.Time
 }
 
@@ -92,6 +93,9 @@ func (r *Relay) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload
 func (r *Relay) forward(via msg.NodeID, h header, payload ...[]byte) bool {
 	return r.o.Links.Send(via, h.lane, peerlink.Relayed, append([][]byte{h.encode()}, payload...)...)
 }
+
+// Release implements Links.
+func (r *Relay) Release(payload []byte) { r.o.Links.Release(payload) }
 
 // Via returns the node over which a node without a link is reached.
 func (r *Relay) Via(node msg.NodeID) (via msg.NodeID, ok bool) {

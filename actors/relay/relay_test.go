@@ -28,6 +28,7 @@ type testLinks struct {
 }
 
 func (p *testLinks) Handle(k peerlink.Kind, f func(msg.NodeID, []byte)) { p.handlers[k] = f }
+func (p *testLinks) Release([]byte)                                     {}
 func (p *testLinks) Echo(msg.NodeID) time.Time                          { return time.Time{} }
 
 // Send delivers after a moment: a link never calls the other end from inside of Send.

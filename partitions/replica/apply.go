@@ -72,6 +72,10 @@ func (c *Core) trimRing() {
 	c.store.ring.shrink(c.applied, ringTarget)
 }
 
+// Forgotten returns an index up to which the core holds no entries in memory, and takes none from messages. The memory in which
+// these have arrived may be reused, unless they were sent on.
+func (c *Core) Forgotten() uint64 { return min(c.applied, c.store.ring.first-1) }
+
 func (c *Core) applyEntry(e *raftpb.Entry, now time.Time) error {
 	if e.GetType() != raftpb.EntryNormal {
 		return c.applyMembers(e, now)

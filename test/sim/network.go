@@ -249,6 +249,10 @@ func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload 
 	return true
 }
 
+// Release implements partitions.PeerLinks. It destroys the payload, as the next one would, so that a replica which still uses it is
+// found out.
+func (t *port) Release(payload []byte) { clear(payload) }
+
 // Echo implements partitions.PeerLinks.
 func (t *port) Echo(to msg.NodeID) time.Time {
 	if p, side := t.life.node.cluster.network.pairOf(t.life.node.id, to); p != nil {

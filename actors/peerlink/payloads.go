@@ -1,0 +1,44 @@
+package peerlink
+
+import (
+	"bufio"
+	"io"
+
+	"github.com/troupe/troupe/actors/reuse"
+)
+
+// A follower receives as many bytes as it stores. If each payload had new memory, the process would clear it, collect it, and
+// exchange it with the kernel, all of which costs more than to receive it. So the memory of large payloads is used again.
+
+// minReusedPayload is the size in bytes from which on the memory of a payload is worth keeping.
+const minReusedPayload = 8 << 10
+
+var payloads reuse.Pool[[]byte]
+
+// isReused reports whether payloads of a kind and length are read into memory that was released. Their length can be trusted, as
+// their header has a checksum of its own.
+func isReused(k Kind, length int) bool {
+	return k == RaftEntries && length >= minReusedPayload && length <= reuse.MaxSize
+}
+
+// readReused reads a payload into memory that was released, if there is some.
+func readReused(r *bufio.Reader, length int) ([]byte, error) {
+	var payload []byte
+	if kept, size := payloads.Get(length); kept != nil {
+		payload = (*kept)[:length]
+	} else {
+		payload = make([]byte, length, size)
+	}
+	if _, err := io.ReadFull(r, payload); err != nil {
+		return nil, toUnexpectedEOF(err)
+	}
+	return payload, nil
+}
+
+// Release takes back a payload that a handler has got, so that its memory can hold another one. Nothing may use the payload
+// afterwards. A payload that is not released is collected as garbage.
+func (l *Links) Release(payload []byte) {
+	if len(payload) >= minReusedPayload {
+		payloads.Put(new(payload), cap(payload))
+	}
+}
