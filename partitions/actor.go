@@ -29,7 +29,8 @@ type replicaActor struct {
 
 	tailFirst        uint64 // index of the first entry in the log's last file
 	commits          replica.HeldCommits
-	commitsScheduled bool // a commitsDue is scheduled
+	commitsScheduled bool      // a commitsDue is scheduled
+	awaitedAt        time.Time // when readers last waited at this replica while it did not lead
 	payloads         payloads
 	synced           *synced
 	published        msg.State
@@ -155,6 +156,7 @@ func (r *replicaActor) scheduleTick(c *actors.Context) {
 
 func (r *replicaActor) tick(now time.Time) {
 	r.tickScheduled = false
+	r.sendCommits()
 	r.core.Tick(now)
 	r.refreshListing(now)
 }
@@ -220,6 +222,7 @@ func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
 	case saved:
 		r.core.Saved(m.index)
 	case commitsDue:
+		r.commitsScheduled = false
 		r.sendCommits()
 	case *finish:
 		r.finishing = m
@@ -278,6 +281,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 		return
 	}
 	r.handling = true
+	r.noteReaders(c.Now())
 	r.drain(c)
 	r.handleEarly(c)
 	for r.core.CanPropose() {
@@ -337,18 +341,9 @@ func (r *replicaActor) ready(now time.Time) (rd replica.Ready, err error) {
 
 // write carries out a Ready, in its order.
 func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
-	if t := r.host.o.Transport; t != nil && len(rd.Messages) > 0 {
+	if r.host.o.Transport != nil {
 		for _, m := range rd.Messages {
-			if r.commits.Hold(m) {
-				continue
-			}
-			if len(m.GetEntries()) > 0 {
-				r.payloads.abandon()
-			}
-			t.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, []*raftpb.Message{m})
-			if m.GetType() == raftpb.MsgSnap {
-				r.recordSentSnapshot(c, m)
-			}
+			r.send(c, m)
 		}
 	}
 	if err := r.appendFrames(rd); err != nil {
@@ -397,6 +392,21 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 		}
 	}
 	return nil
+}
+
+// send sends a message to another member, unless it is held back.
+func (r *replicaActor) send(c *actors.Context, m *raftpb.Message) {
+	if r.commits.Hold(m) {
+		return
+	}
+	if len(m.GetEntries()) > 0 {
+		r.payloads.abandon()
+	}
+	r.markUnread(m, c.Now())
+	r.host.o.Transport.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, []*raftpb.Message{m})
+	if m.GetType() == raftpb.MsgSnap {
+		r.recordSentSnapshot(c, m)
+	}
 }
 
 func (r *replicaActor) appendFrames(rd replica.Ready) error {

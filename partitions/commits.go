@@ -6,19 +6,27 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
-// commitPause is how long news of a commit is held back from a member at most, if no entries follow.
-const commitPause = 5 * time.Millisecond
+const (
+	// commitPause is how long news of a commit is held back from a member with readers at most, if no entries follow. Other
+	// members get it with the next tick.
+	commitPause = 5 * time.Millisecond
+	// readersStay is for how long a follower counts as having readers after one has waited there. They don't wait while they
+	// handle what they have read.
+	readersStay = 10 * time.Second
+)
 
 // commitsDue asks the actor to send the messages that it holds back.
 type commitsDue struct{}
 
 func (commitsDue) Bytes() int { return 0 }
 
-// scheduleCommits schedules a commitsDue if messages are held.
+// scheduleCommits schedules a commitsDue if messages are held that can't wait for a tick.
 func (r *replicaActor) scheduleCommits(c *actors.Context) {
-	if !r.commits.Empty() && !r.commitsScheduled {
+	if !r.commitsScheduled && (r.commits.Awaited() || !r.commits.Empty() && !r.tickScheduled) {
 		r.commitsScheduled = true
 		c.After(commitPause, commitsDue{})
 	}
@@ -26,8 +34,21 @@ func (r *replicaActor) scheduleCommits(c *actors.Context) {
 
 // sendCommits sends the held messages.
 func (r *replicaActor) sendCommits() {
-	r.commitsScheduled = false
 	r.commits.Release(func(m *raftpb.Message) {
 		r.host.o.Transport.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, []*raftpb.Message{m})
 	})
+}
+
+// noteReaders remembers that readers wait at a follower. It has to be called before they are woken.
+func (r *replicaActor) noteReaders(now time.Time) {
+	if r.published.Role != msg.Leader && r.waiters.any() {
+		r.awaitedAt = now
+	}
+}
+
+// markUnread has an answer to entries tell the leader that nobody waits for their commit here. Every node reads the cluster's metadata.
+func (r *replicaActor) markUnread(m *raftpb.Message, now time.Time) {
+	if r.spec.ID.Topic != msg.MetadataTopicID && now.Sub(r.awaitedAt) >= readersStay {
+		replica.MarkUnread(m)
+	}
 }

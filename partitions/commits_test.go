@@ -1,17 +1,32 @@
 package partitions
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/peerlink"
 )
 
 // No entries follow the commit, and the next heartbeat comes only after 400 ms.
-func TestFollowersLearnLastCommitBeforeHeartbeat(t *testing.T) {
+func TestFollowersWithReadersLearnLastCommitBeforeHeartbeat(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	c.tick = 400 * time.Millisecond
 	c.up(1, 2, 3)
+	c.fill(0, 1)
+	for id, h := range c.nodes {
+		c.awaitSame(id)
+		p, _ := h.host.Partition(clusterPartition)
+		s := p.View().State()
+		if err := p.Post(&msg.Wait{Offset: s.HighWatermark, Epoch: s.Epoch, Waiter: &wakeWaiter{make(chan struct{}, 1)}}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	best := time.Hour
-	for i := 0; i < 10 && best > c.tick/2; i++ { // other work on the machine may delay some of them
+	for i := 1; i <= 10 && best > c.tick/2; i++ { // other work on the machine may delay some of them
 		c.fill(i, 1)
 		began := time.Now()
 		for id := range c.nodes {
@@ -22,4 +37,27 @@ func TestFollowersLearnLastCommitBeforeHeartbeat(t *testing.T) {
 	if best > c.tick/2 {
 		t.Errorf("the followers heard of a commit after %v at best", best)
 	}
+}
+
+func TestFollowerWithoutReadersGetsNewsOfCommitsOncePerTick(t *testing.T) {
+	c := newCluster(t, 1, 2)
+	c.tick = 400 * time.Millisecond
+	c.up(1, 2)
+	c.fill(0, 1)
+	var news atomic.Int64
+	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+		if r, err := decodeBulk(p); k == peerlink.RaftEntries && err == nil && r.kind == raftpb.MsgApp && len(r.message.Entries) == 0 {
+			news.Add(1)
+		}
+		return p
+	})
+	began := time.Now()
+	for i := 1; i <= 20; i++ {
+		c.fill(i, 1)
+		time.Sleep(2 * commitPause)
+	}
+	if got, want := news.Load(), int64(time.Since(began)/c.tick)+2; got > want {
+		t.Errorf("%d messages had only news of a commit, want at most %d", got, want)
+	}
+	c.awaitSame(c.follower())
 }

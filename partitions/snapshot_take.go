@@ -41,6 +41,7 @@ func (r *replicaActor) step(c *actors.Context, m *Step) {
 		c.Log().Debug().Err(err).Msg("a raft message was not taken")
 	} else {
 		r.payloads.hold(m)
+		r.commits.Note(m.Message)
 	}
 }
 

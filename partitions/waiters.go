@@ -40,6 +40,13 @@ func (q *waiters) queue(w *msg.Wait) {
 	q.list = append(q.list, w)
 }
 
+// any reports whether readers wait, or did until they expired.
+func (q *waiters) any() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.list) > 0
+}
+
 // wakeReadable wakes the readers that wait for records that they may read now.
 func (q *waiters) wakeReadable(s *msg.State) {
 	q.mu.Lock()

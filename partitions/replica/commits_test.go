@@ -144,3 +144,32 @@ func TestMemberListReadsNoLog(t *testing.T) {
 		}
 	}
 }
+
+func TestCommitsAreAwaitedUnlessTheMemberSaysThatItHasNoReaders(t *testing.T) {
+	answer := func(from uint64, reject, unread bool) *raftpb.Message {
+		m := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &from, Reject: &reject}
+		if unread {
+			MarkUnread(m)
+		}
+		return m
+	}
+	for name, c := range map[string]struct {
+		answers []*raftpb.Message
+		want    bool
+	}{
+		"no answer yet":                       {nil, true},
+		"no readers":                          {[]*raftpb.Message{answer(2, false, true)}, false},
+		"another member has no readers":       {[]*raftpb.Message{answer(3, false, true)}, true},
+		"a reader has come, or an old member": {[]*raftpb.Message{answer(2, false, true), answer(2, false, false)}, true},
+		"the member is being probed":          {[]*raftpb.Message{answer(2, false, true), answer(2, true, true)}, true},
+	} {
+		var h HeldCommits
+		for _, m := range c.answers {
+			h.Note(m)
+		}
+		h.Hold(appTo(2, 7))
+		if got := h.Awaited(); got != c.want {
+			t.Errorf("%s: awaited is %v, want %v", name, got, c.want)
+		}
+	}
+}
