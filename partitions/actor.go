@@ -62,6 +62,7 @@ var _ actors.Actor = (*replicaActor)(nil)
 func (r *replicaActor) Started(c *actors.Context) error {
 	r.handling = true
 	r.takeOver()
+	r.idleness.after = r.idleAfter(c.Now())
 	if err := r.open(c); r.goOffline(c, err) {
 		return nil
 	} else if err != nil {
@@ -83,7 +84,7 @@ func (r *replicaActor) Started(c *actors.Context) error {
 	}
 	r.expectElection(c, r.core.Opened())
 	r.scheduleTick(c)
-	r.scheduleIdleCheck(c, r.host.o.IdleAfter)
+	r.scheduleIdleCheck(c, r.idleness.after)
 	r.handling = false
 	return nil
 }

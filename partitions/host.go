@@ -58,7 +58,7 @@ type HostOptions struct {
 	// ReleaseMemory is called when many partitions have become idle. It may take a while. nil is allowed.
 	ReleaseMemory func()
 	// IdleAfter is how long nobody has to write to a partition until its log is closed and its actor stopped. If it has
-	// other replicas, only the log's files are closed. 0 means never.
+	// other replicas, only the log's files are closed. While many are open, some are closed earlier (idle_actor.go). 0 means never.
 	IdleAfter time.Duration
 	// TickInterval is the interval of raft's clock; an election takes ten to twenty ticks. 0 means 100 ms.
 	TickInterval time.Duration

@@ -30,10 +30,12 @@ type hosted struct {
 	// cleaning is true while a pass of the cleaner needs the log to stay open.
 	cleaning atomic.Bool
 
-	// spec, assigned and opened belong to the actor while there is one. assigned is the latest Assign; a core that
-	// replaces another one gets it, too. opened is true if this process has had the log open.
+	// These fields belong to the actor while there is one. assigned is the latest Assign; a core that replaces another one
+	// gets it, too. opened is true if this process has had the log open, and closedAt is when it has last closed it, in
+	// nanoseconds since 1970.
 	spec     *replica.Spec
 	assigned *msg.Assign
+	closedAt int64
 	opened   bool
 
 	// mu guards the following fields.
@@ -216,6 +218,12 @@ func (h *hosted) setInUse(inUse bool) {
 	} else {
 		delete(o.inUse, h.spec.ID)
 	}
+}
+
+func (o *occupancy) countOpen() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.open)
 }
 
 func (o *occupancy) isInUse(h *hosted) bool {

@@ -10,14 +10,34 @@ import (
 
 // idleness is what an actor knows of its partition's use.
 type idleness struct {
-	usedAt         time.Time // when a message last needed the open partition, zero if none has
-	inUse          bool      // the partition is in occupancy.inUse
-	checkScheduled bool      // an idleDue is scheduled
+	after          time.Duration // how long the partition has to be unused until it is closed
+	usedAt         time.Time     // when a message last needed the open partition, zero if none has
+	inUse          bool          // the partition is in occupancy.inUse
+	checkScheduled bool          // an idleDue is scheduled
 	// log describes the log once it is certain that this actor closes it, and that nothing will be written before.
 	log *wal.ClosedLog
 	// early holds the requests that arrived before the opened partition leads, and earlyBytes is their size.
 	early      []msg.Request
 	earlyBytes int
+}
+
+// An open partition takes ten times the memory of a closed one, and Go's runtime never gives all of that back. So a client that
+// visits all partitions of a large node must not have them all open at the same time.
+const (
+	// manyOpen is the number of open partitions beyond which further ones are closed early.
+	manyOpen = 2000
+	// earlyClosing divides HostOptions.IdleAfter for these.
+	earlyClosing = 15
+)
+
+// idleAfter returns how long a partition that has just been opened has to be unused until it is closed. If it is needed again soon
+// after it was closed, it gets the whole time: partitions that are used every few seconds stay open, however many there are.
+func (r *replicaActor) idleAfter(now time.Time) time.Duration {
+	after := r.host.o.IdleAfter
+	if r.showsIdle() && now.Sub(time.Unix(0, r.closedAt)) > after && r.host.occupancy.countOpen() > manyOpen {
+		return after / earlyClosing
+	}
+	return after
 }
 
 // idleDue asks the actor to check whether the partition has not been used for long enough.
@@ -44,7 +64,7 @@ func (r *replicaActor) noteUse(c *actors.Context, m msg.Message) {
 	default:
 		return
 	}
-	r.scheduleIdleCheck(c, r.host.o.IdleAfter)
+	r.scheduleIdleCheck(c, r.idleness.after)
 }
 
 // setInUse notes whether clients write to the partition.
@@ -110,7 +130,7 @@ func (r *replicaActor) handleIdle(c *actors.Context, m msg.Message) {
 // closed, and there are no further checks until it is used or its group is awake again.
 func (r *replicaActor) checkIdle(c *actors.Context) {
 	r.idleness.checkScheduled = false
-	if remaining := r.host.o.IdleAfter - c.Now().Sub(r.idleness.usedAt); remaining > 0 {
+	if remaining := r.idleness.after - c.Now().Sub(r.idleness.usedAt); remaining > 0 {
 		r.scheduleIdleCheck(c, remaining)
 		return
 	}
@@ -125,7 +145,7 @@ func (r *replicaActor) checkIdle(c *actors.Context) {
 			return
 		}
 	}
-	r.scheduleIdleCheck(c, r.host.o.IdleAfter)
+	r.scheduleIdleCheck(c, r.idleness.after)
 }
 
 // closeFiles closes the log's files if the group is quiesced, and reports whether it did.
@@ -163,6 +183,7 @@ func (r *replicaActor) becomeIdle(c *actors.Context) {
 		r.log.SaveState(index, state, nil)
 	}
 	r.core.Abort(errStopsHere(r.spec)) // nothing is pending
+	r.closedAt = c.Now().UnixNano()
 	r.hosted.mu.Lock()
 	r.hosted.log, r.assigned = r.idleness.log, nil
 	r.setView(r.hosted.idleView())

@@ -135,6 +135,41 @@ func TestPartitionBecomesIdleHalfAMinuteAfterItsLastUse(t *testing.T) {
 	}
 }
 
+func TestPartitionIsClosedEarlyAmongManyUnlessItReturnsSoon(t *testing.T) {
+	virtual, steps := clock.NewVirtual(time.Unix(1_000_000, 0)), actors.NewDeterministic(1)
+	host := NewHostWithStore(HostOptions{System: actors.NewSystem(actors.Options{Node: 1, Clock: virtual, Dispatcher: steps}), Node: 1,
+		Log: zerolog.Nop(), IdleAfter: 30 * time.Second}, &faultyStore{log: replicatest.NewLog()})
+	if err := host.Start(replica.Spec{ID: replicatest.Partition, Topic: "t", Self: 7, Voters: []replica.Voter{{Node: 1, RaftID: 7}},
+		TopicConfig: replicatest.TopicConfig()}); err != nil {
+		t.Fatal(err)
+	}
+	p, _ := host.Partition(replicatest.Partition)
+	useAfter := func(pause time.Duration) (open time.Duration) {
+		virtual.Advance(pause)
+		if err := p.Post(&msg.DescribePartition{Completion: msg.Completion{Done: func(error) {}}}); err != nil {
+			t.Fatal(err)
+		}
+		for steps.Run(); !p.View().State().Idle && open < time.Hour; steps.Run() {
+			virtual.Advance(time.Second)
+			open += time.Second
+		}
+		return open
+	}
+	useAfter(0)
+	if got, want := useAfter(time.Minute), 30*time.Second; got != want {
+		t.Errorf("alone, it stays open for %v, want %v", got, want)
+	}
+	for i := range int32(manyOpen) {
+		host.occupancy.open[msg.TopicPartition{Partition: i}] = p.(*hosted)
+	}
+	if got, want := useAfter(time.Minute), 2*time.Second; got != want {
+		t.Errorf("among many, it stays open for %v, want %v", got, want)
+	}
+	if got, want := useAfter(20*time.Second), 30*time.Second; got != want {
+		t.Errorf("used again 20 s after it was closed, it stays open for %v, want %v", got, want)
+	}
+}
+
 func TestIdlePartitionIsOpenedWhenNeeded(t *testing.T) {
 	n := startIdlingNode(t, t.TempDir(), shortly)
 	defer n.stop()
