@@ -47,29 +47,46 @@ func awaitProduce(ctx context.Context, c *trio.Cluster) error {
 
 // firstProduces writes a record to each of 1,000 partitions, one after the other, and adds how long the client waited.
 func (s setup) firstProduces(ctx context.Context, c *trio.Cluster, when string) error {
-	cl, err := connect(c)
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	topics := (s.partitions + trio.PerTopic - 1) / trio.PerTopic
-	lastOf := func(topic int) *kgo.Record { return record(min((topic+1)*trio.PerTopic, s.partitions) - 1) }
-	if err := trio.ProduceAll(ctx, cl, topics, lastOf); err != nil { // so that the client knows all leaders
-		return err
-	}
 	n := min(1000, s.partitions)
-	var ms []float64
+	byTopic := make([][]int, (s.partitions+trio.PerTopic-1)/trio.PerTopic)
 	for i := range n {
-		r, begun := record(i*s.partitions/n), time.Now()
-		if err := cl.ProduceSync(ctx, r).FirstErr(); err != nil {
+		partition := i * s.partitions / n
+		byTopic[partition/trio.PerTopic] = append(byTopic[partition/trio.PerTopic], partition)
+	}
+	var ms []float64
+	for topic, partitions := range byTopic {
+		waits, err := timeProduces(ctx, c, min((topic+1)*trio.PerTopic, s.partitions)-1, partitions)
+		if err != nil {
 			return fmt.Errorf("first record to a partition %s: %w", when, err)
 		}
-		ms = append(ms, float64(time.Since(begun))/float64(time.Millisecond))
-		if r.Offset == 0 {
-			return fmt.Errorf("partition %d of %s has lost its record", r.Partition, r.Topic)
-		}
+		ms = append(ms, waits...)
 	}
 	s.add("first record to a partition "+when+", median, ms", figures.Quantile(ms, 0.5))
 	s.add("first record to a partition "+when+", 99th percentile, ms", figures.Quantile(ms, 0.99))
 	return nil
+}
+
+// timeProduces writes a record to each of some partitions of a topic, and returns the milliseconds that each took. A record to the
+// partition warmUp comes first, so that the client knows the leaders. Each topic has a client of its own: the client looks at all
+// partitions that it knows for every request, which takes milliseconds with 100,000.
+func timeProduces(ctx context.Context, c *trio.Cluster, warmUp int, partitions []int) (ms []float64, err error) {
+	cl, err := connect(c)
+	if err != nil {
+		return nil, err
+	}
+	defer cl.Close()
+	if err := cl.ProduceSync(ctx, record(warmUp)).FirstErr(); err != nil {
+		return nil, err
+	}
+	for _, partition := range partitions {
+		r, begun := record(partition), time.Now()
+		if err := cl.ProduceSync(ctx, r).FirstErr(); err != nil {
+			return nil, err
+		}
+		ms = append(ms, float64(time.Since(begun))/float64(time.Millisecond))
+		if r.Offset == 0 {
+			return nil, fmt.Errorf("partition %d of %s has lost its record", r.Partition, r.Topic)
+		}
+	}
+	return ms, nil
 }
