@@ -3,51 +3,77 @@ package main
 import (
 	"os"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe/troupe/test/bench/figures"
 )
 
-// diskFloor measures the latency of the disk alone at this rate. It writes records one by one to as many files as there
-// are partitions, and each sync covers all records that wait for it, as a broker's group commit does. No network or
-// protocol is involved.
-func diskFloor(dir string, rate int, span time.Duration) (percentiles, error) {
-	files := make([]*os.File, partitions)
-	for i := range files {
-		f, err := os.CreateTemp(dir, "floor")
-		if err != nil {
-			return percentiles{}, err
-		}
-		defer os.Remove(f.Name())
-		defer f.Close()
-		files[i] = f
+// diskFloor measures the latency of the disk alone at this rate: until a majority of the replicas have synced a record. No network
+// or protocol is involved.
+func diskFloor(dir string, replicas, rate int, span time.Duration) (percentiles, error) {
+	due := make([]chan time.Time, replicas) // records that wait for the disk
+	waits := make([][]float64, replicas)
+	var g errgroup.Group
+	for i := range due {
+		due[i] = make(chan time.Time, rate*int(span/time.Second+1))
+		g.Go(func() (err error) {
+			waits[i], err = syncRecords(dir, due[i])
+			return err
+		})
 	}
-	due := make(chan time.Time, rate) // records that wait for the disk
-	go func() {
-		defer close(due)
-		at, n := time.Now(), 0
-		for ; time.Since(at) < span; time.Sleep(100 * time.Microsecond) {
-			for ; n < int(time.Since(at).Seconds()*float64(rate)); n++ {
-				due <- time.Now()
+	for at, n := time.Now(), 0; time.Since(at) < span; time.Sleep(100 * time.Microsecond) {
+		for ; n < min(int(time.Since(at).Seconds()*float64(rate)), cap(due[0])); n++ {
+			for _, replica := range due {
+				replica <- time.Now()
 			}
 		}
-	}()
-	var ms []float64
+	}
+	for _, replica := range due {
+		close(replica)
+	}
+	if err := g.Wait(); err != nil {
+		return percentiles{}, err
+	}
+	ms, each := make([]float64, len(waits[0])), make([]float64, replicas)
+	for n := range ms {
+		for i := range each {
+			each[i] = waits[i][n]
+		}
+		ms[n] = figures.Quantile(each, 0.5)
+	}
+	return percentilesOf(ms), nil
+}
+
+// syncRecords is one replica. It writes records in turn to as many files as there are partitions, and each sync covers all records
+// that wait for it, as a broker's group commit does. It returns how many milliseconds each record has waited.
+func syncRecords(dir string, due <-chan time.Time) (ms []float64, err error) {
+	files := make([]*os.File, partitions)
+	for i := range files {
+		if files[i], err = os.CreateTemp(dir, "floor"); err != nil {
+			return nil, err
+		}
+		defer os.Remove(files[i].Name())
+		defer files[i].Close()
+	}
 	buf := make([]byte, 200)
 	for first := range due {
 		waiting := append([]time.Time{first}, drain(due)...)
 		for i := range waiting {
-			if _, err := files[i%partitions].Write(buf); err != nil {
-				return percentiles{}, err
+			if _, err := files[(len(ms)+i)%partitions].Write(buf); err != nil {
+				return nil, err
 			}
 		}
 		for i := range min(len(waiting), partitions) {
-			if err := syncData(files[i]); err != nil {
-				return percentiles{}, err
+			if err := syncData(files[(len(ms)+i)%partitions]); err != nil {
+				return nil, err
 			}
 		}
 		for _, at := range waiting {
 			ms = append(ms, float64(time.Since(at))/1e6)
 		}
 	}
-	return percentilesOf(ms), nil
+	return ms, nil
 }
 
 // writeRate measures how many bytes per second the disk alone takes from a single writer that syncs every 4 MiB.

@@ -121,7 +121,7 @@ func pass(ctx context.Context, t *figures.Table, c *contender, topic string, siz
 // write.caching, and the disk alone.
 func pace(rate int, span time.Duration) measurement {
 	return func(ctx context.Context, t *figures.Table, cs []*contender, round int, dir string) error {
-		floor, err := diskFloor(dir, rate, span)
+		floor, err := diskFloor(dir, len(cs[0].nodes), rate, span)
 		if err != nil {
 			return err
 		}
