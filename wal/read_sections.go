@@ -19,14 +19,18 @@ type Pieces struct {
 	Release  func()
 }
 
-// minSectionBytes is the minimum size of a frame that is worth a system call of its own. Smaller ones are copied.
-const minSectionBytes = 32 << 10
+const (
+	// minSectionBytes is the average size of frames from which on system calls for each cost less than to copy and verify them.
+	minSectionBytes = 16 << 10
+	// smallSections is for how many smaller frames a read has room at its beginning, if those of the segment are large on average.
+	smallSections = 8
+)
 
 // ReadSections is like Read, for callers that can send file contents directly. Large frames that were verified recently
-// (verified.go) are returned as sections, without reading or copying their records. From the first other frame on, it
-// works like Read.
+// (verified.go) are returned as sections, without reading or copying their records, and so are a few small ones between them.
+// From the first other frame on, it works like Read.
 //
-// A frame's header is stored before its batches, so each large frame is a separate section:
+// A frame's header is stored before its batches, so each frame is a separate section:
 //
 //	| head | batch batch batch | head | batch batch | head | batch |
 //	       |--- a section ----|       |- a section -|      copied
@@ -84,13 +88,23 @@ func (q *query) collectSections(c *cursor) {
 		case header.Kind() != KindRecords:
 			c.pos += size
 			continue
-		case size < minSectionBytes:
+		case !q.isWorthSection(c.sp, size):
 			return
 		}
 		if !q.addSection(c, header, size) {
 			return
 		}
 	}
+}
+
+// isWorthSection reports whether a frame of a span is to be a section, too. Frames differ in size even under steady load, and all
+// that follow the first one that is copied have to be copied as well.
+func (q *query) isWorthSection(sp *span, size int64) bool {
+	sections := int64(len(q.sections) + 1)
+	if entries := int64(sp.last + 1 - sp.seg.first); sp.end >= entries*minSectionBytes {
+		sections -= smallSections
+	}
+	return size >= minSectionBytes || int64(q.bytes)+size >= sections*minSectionBytes
 }
 
 // addSection adds the requested part of the current frame, whose entry has size bytes, and advances past it.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"time"
 )
@@ -85,10 +86,8 @@ func TestReadSectionsMatchesRead(t *testing.T) {
 		want := bytes.Join(chunks, nil)
 		got, sectioned := p.joined(t)
 		total += sectioned
-		for _, s := range p.Sections {
-			if s.Size < 8<<10 {
-				t.Fatalf("a section of %d bytes: small frames are to be copied", s.Size)
-			}
+		if n := len(p.Sections); n > smallSections+2+sectioned/minSectionBytes { // the first and the last may be parts of frames
+			t.Fatalf("%d sections for %d bytes: runs of small frames are to be copied", n, sectioned)
 		}
 		short := min(len(want), len(got))
 		if !bytes.Equal(got[:short], want[:short]) || (short == 0) != (max(len(want), len(got)) == 0) || len(got) < len(want) {
@@ -103,6 +102,29 @@ func TestReadSectionsMatchesRead(t *testing.T) {
 	}
 	if total == 0 || s.Stats().SentBytes != int64(total) {
 		t.Errorf("%d bytes came as sections, %d are counted", total, s.Stats().SentBytes)
+	}
+}
+
+func TestSmallFramesAreSectionsOnlyAmongLargeOnes(t *testing.T) {
+	for name, c := range map[string]struct {
+		kib  []int // of the frames
+		want int   // sections
+	}{
+		"small frames between large ones":   {[]int{100, 1, 100, 1, 1, 100}, 6},
+		"small frames before large ones":    {[]int{1, 1, 100, 100}, 4},
+		"only small frames":                 {slices.Repeat([]int{2}, 100), 0},
+		"a large frame before many small":   {append([]int{50}, slices.Repeat([]int{1}, 100)...), 3},
+		"many small frames before one huge": {append(slices.Repeat([]int{1}, 30), 900), smallSections},
+	} {
+		l := openLog(t, openStore(t, t.TempDir()), "a-0")
+		for _, kib := range c.kib {
+			appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, make([]byte, kib<<10)))
+		}
+		p, err := l.Reader().ReadSections(0, l.NextOffset(), 1<<20, true)
+		if got := len(p.Sections); got != c.want || err != nil {
+			t.Errorf("%s: got %d sections and error %v, want %d", name, got, err, c.want)
+		}
+		p.Release()
 	}
 }
 
