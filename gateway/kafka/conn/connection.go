@@ -75,7 +75,9 @@ type Connection struct {
 	unansweredAtClose []*Call
 }
 
-const readBufferSize = 4 << 10
+// readBufferSize is what each connection needs to get a small request with one system call. The rest of a larger one is read
+// directly into its frame.
+const readBufferSize = 1 << 10
 
 // Activities that can panic, as named in the log.
 const (
