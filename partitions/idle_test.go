@@ -110,7 +110,8 @@ func TestIdlePartitionAnswersWithoutItsLog(t *testing.T) {
 	}
 }
 
-func TestPartitionBecomesIdleHalfAMinuteAfterItsLastUse(t *testing.T) {
+// startVirtualHost starts a host in virtual time, with one partition that becomes idle after 30 s.
+func startVirtualHost(t *testing.T) (*Host, *clock.Virtual, *actors.Deterministic) {
 	virtual, steps := clock.NewVirtual(time.Unix(1_000_000, 0)), actors.NewDeterministic(1)
 	host := NewHostWithStore(HostOptions{System: actors.NewSystem(actors.Options{Node: 1, Clock: virtual, Dispatcher: steps}), Node: 1,
 		Log: zerolog.Nop(), IdleAfter: 30 * time.Second}, &faultyStore{log: replicatest.NewLog()})
@@ -119,6 +120,11 @@ func TestPartitionBecomesIdleHalfAMinuteAfterItsLastUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	steps.Run()
+	return host, virtual, steps
+}
+
+func TestPartitionBecomesIdleHalfAMinuteAfterItsLastUse(t *testing.T) {
+	host, virtual, steps := startVirtualHost(t)
 	p, _ := host.Partition(replicatest.Partition)
 	for !p.View().State().Idle && virtual.Passed() < time.Hour {
 		if virtual.Passed() == 20*time.Second {
@@ -136,13 +142,7 @@ func TestPartitionBecomesIdleHalfAMinuteAfterItsLastUse(t *testing.T) {
 }
 
 func TestPartitionIsClosedEarlyAmongManyUnlessItReturnsSoon(t *testing.T) {
-	virtual, steps := clock.NewVirtual(time.Unix(1_000_000, 0)), actors.NewDeterministic(1)
-	host := NewHostWithStore(HostOptions{System: actors.NewSystem(actors.Options{Node: 1, Clock: virtual, Dispatcher: steps}), Node: 1,
-		Log: zerolog.Nop(), IdleAfter: 30 * time.Second}, &faultyStore{log: replicatest.NewLog()})
-	if err := host.Start(replica.Spec{ID: replicatest.Partition, Topic: "t", Self: 7, Voters: []replica.Voter{{Node: 1, RaftID: 7}},
-		TopicConfig: replicatest.TopicConfig()}); err != nil {
-		t.Fatal(err)
-	}
+	host, virtual, steps := startVirtualHost(t)
 	p, _ := host.Partition(replicatest.Partition)
 	useAfter := func(pause time.Duration) (open time.Duration) {
 		virtual.Advance(pause)
