@@ -16,8 +16,9 @@ var unconnected = []string{"serve", "local", "config", "cert ", "log dump", "log
 
 // commandLines completes the command lines of the commands that connect and need more than their name.
 var commandLines = map[string]string{
-	"import":  "--from localhost:1",
-	"acl add": "bob read --topic orders", "acl remove": "bob", "acl test": "bob read --topic orders",
+	"token create": "--out DIR/token", // by default it writes into the source tree, which other tests build meanwhile
+	"import":       "--from localhost:1",
+	"acl add":      "bob read --topic orders", "acl remove": "bob", "acl test": "bob read --topic orders",
 	"cluster decommission": "1", "cluster drain": "1", "cluster undrain": "1", "cluster move": "orders:0 --to 1",
 	"cluster recover": "--unsafe --yes", "consume": "orders", "group delete": "billing", "group describe": "billing",
 	"group reset": "billing --topic orders --to start", "group why": "billing", "log verify": "", "partition describe": "orders:0",
