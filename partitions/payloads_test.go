@@ -103,6 +103,8 @@ func TestEntriesStayIntactOnceTheyAreSentOn(t *testing.T) {
 	c.awaitSame(behind)
 	c.down(behind)
 	c.down(heir)
+	c.mu.Lock() // an outbox may still be sending
+	defer c.mu.Unlock()
 	if !slices.EqualFunc(sent, copies, bytes.Equal) {
 		t.Error("memory was released after it had been passed to the links")
 	}
