@@ -116,8 +116,9 @@ type termState struct {
 	term uint64 // raft's, never decreases
 	vote uint64 // raft id that this replica voted for in term
 	lead uint64 // raft id of the leader of term, 0 if it is not known
-	// ledTerm is the latest term with a leader, or the one in which this replica was last asked to campaign.
+	// ledTerm is the latest term with a leader.
 	ledTerm uint64
+	ballot  ballot
 	role    msg.Role
 	// leaderHasLease: the leader holds a lease by this replica's answers, and is not transferring leadership.
 	leaderHasLease bool
@@ -386,7 +387,7 @@ func (c *Core) Tick(now time.Time) {
 	if c.tickIdle(now) {
 		return
 	}
-	if c.rn != nil && !c.savingOwnVote() {
+	if c.rn != nil && !c.tickBallot() {
 		c.rn.Tick()
 	}
 	c.tickTransfer(now)

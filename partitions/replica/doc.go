@@ -103,6 +103,7 @@
 //	peers.go       what a leader knows of the other members, and which of them are in sync
 //	transfer.go    leadership transfer, also before a node stops
 //	elect.go       who campaigns when a leader's node is lost
+//	ballot.go      how long an election may take before the next one
 //	heartbeat.go   how long a leader may answer as one
 //	quiesce.go     idle groups quiesce, and need no ticks
 //	links.go       what a replica knows of its node's links

@@ -123,7 +123,7 @@ func (c *Core) TryCampaign(now time.Time) bool {
 		return false
 	}
 	c.wake(now)
-	if c.savingOwnVote() || c.mustWithholdVote(now) || c.electionProgresses() {
+	if c.awaitsDisk() || c.mustWithholdVote(now) || c.awaitsVotes() {
 		return true
 	}
 	if err := c.rn.Campaign(); err != nil {
@@ -166,18 +166,6 @@ func (c *Core) linkedToAll() bool {
 	})
 	return all
 }
-
-// electionProgresses reports whether this replica has voted, for another one or for itself, since it last had a leader or
-// was asked to campaign. If it campaigned again, that vote would be worthless.
-func (c *Core) electionProgresses() bool {
-	votes := c.term > c.ledTerm && c.vote != 0
-	c.ledTerm = c.term
-	return votes
-}
-
-// savingOwnVote reports whether this replica is a candidate whose vote for itself is not durable yet. Campaigning
-// again, in another term, would only keep a slow disk busy for longer.
-func (c *Core) savingOwnVote() bool { return c.lead == raft.None && c.syncs.durable < c.syncs.ownVote }
 
 // markPeerDown notes, at the leader, that the link to a node is broken. Earlier answers of the members there no longer
 // count for the lease.

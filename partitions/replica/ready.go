@@ -71,7 +71,6 @@ const (
 // syncs holds raft's answers to appends back until what they acknowledge is durable.
 type syncs struct {
 	requested, durable uint64 // numbers of SyncNow requests; durable <= requested
-	ownVote            uint64 // the sync that makes this replica's latest vote for itself durable; <= requested
 	memberChange       uint64 // the sync that makes durable that the membership change applied last is committed; <= requested
 	waiting            []release
 }
@@ -193,7 +192,10 @@ func (c *Core) startAppend(m *raftpb.Message, out *Ready, now time.Time) error {
 		c.move.lastChangeInLog = c.last
 	}
 	if m.Term != nil && (m.GetTerm() != c.term || m.GetVote() != c.vote) {
-		c.vote = m.GetVote()
+		c.vote, c.ballot = m.GetVote(), ballot{}
+		if c.vote != raft.None && c.leaderless() {
+			c.ballot.patience = electionTicks
+		}
 		out.HardState = &wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}
 	} else if changes {
 		// A membership change is proposed only when the previous one is committed. A replica that acknowledges the new
@@ -216,9 +218,6 @@ func (c *Core) requestSync(out *Ready) {
 	case out.HardState != nil, len(out.Frames) > 0 && !c.TopicConfig.WriteCaching:
 		out.Sync = SyncNow
 		c.syncs.requested++
-		if out.HardState != nil && c.vote == c.Self {
-			c.syncs.ownVote = c.syncs.requested
-		}
 	case len(out.Frames) > 0:
 		out.Sync = SyncLater
 	}
@@ -367,6 +366,7 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 	case m.GetType() != raftpb.MsgHeartbeatResp || what == heartbeatAwake:
 		c.wake(now)
 	}
+	c.noteRefusal(m)
 	c.recordAnswer(m, since, stamped, now)
 	if m.GetType() == raftpb.MsgHeartbeatResp && what == heartbeatQuiesce && c.role == msg.Leader {
 		c.memberQuiesced(m.GetFrom(), c.lease.base.Add(since), now)
@@ -410,7 +410,7 @@ func (c *Core) followLeadership(s *raft.SoftState, now time.Time) {
 	}
 	if c.lead = s.Lead; c.lead != raft.None {
 		// It leads again, or another member was elected by a majority on which no lease depended.
-		c.lostLeaderLeaseEnd, c.ledTerm = time.Time{}, c.term
+		c.lostLeaderLeaseEnd, c.ledTerm, c.ballot = time.Time{}, c.term, ballot{}
 	}
 	if s.RaftState == raft.StateLeader {
 		c.role = msg.Leader

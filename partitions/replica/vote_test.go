@@ -60,24 +60,71 @@ func TestCandidateWithSlowDiskDoesNotCampaignAgain(t *testing.T) {
 	}
 }
 
-// Many groups elect their leaders at once, and the candidate's messages take long.
-func TestVoterLetsItsCandidateWin(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
-	if err := g.members[1].core.Campaign(); err != nil {
-		t.Fatal(err)
-	}
-	c := g.members[2].core
-	for g.drive(1); c.vote != 1; {
+// castVote has member 1 campaign until member 2 has voted for it. That vote is not durable yet.
+func (g *group) castVote() (voter *Core) {
+	g.members[1].core.TryCampaign(g.now)
+	voter = g.members[2].core
+	for g.drive(1); voter.vote != 1; {
 		if len(g.wire) == 0 {
 			g.flush(1, -1)
 		}
 		g.deliver(0)
 	}
-	if again := c.TryCampaign(g.now); !again || c.rn.BasicStatus().RaftState != raft.StateFollower {
-		t.Errorf("just after its vote for member 1, member 2 is %v, to be asked again: %v", c.rn.BasicStatus().RaftState, again)
+	return voter
+}
+
+// campaigns reports whether a member begins an election when it is asked to.
+func (g *group) campaigns(id uint64) bool {
+	c := g.members[id].core
+	c.TryCampaign(g.now)
+	return c.rn.BasicStatus().RaftState == raft.StatePreCandidate
+}
+
+func TestVoterDoesNotCampaignWhileItSavesItsVote(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.castVote()
+	if g.tick(2, 10*electionTicks); g.campaigns(2) {
+		t.Error("member 2 campaigns before its vote for member 1 is durable")
 	}
-	if c.TryCampaign(g.now); c.rn.BasicStatus().RaftState == raft.StateFollower {
-		t.Error("asked again without a new leader, member 2 does not campaign")
+}
+
+func TestVoterGivesItsCandidateAnElectionTimeoutToWin(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.castVote()
+	g.flush(2, -1)
+	if g.tick(2, electionTicks-1); g.campaigns(2) {
+		t.Error("member 2 campaigns within an election timeout of its vote for member 1")
+	}
+	if g.tick(2, 1); !g.campaigns(2) {
+		t.Error("after an election timeout without a leader, member 2 does not campaign")
+	}
+}
+
+func TestVoterDoesNotWaitForACandidateBehindABrokenLink(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.castVote()
+	g.flush(2, -1)
+	if g.answerPings(map[msg.NodeID]bool{1: true}); !g.campaigns(2) {
+		t.Error("member 2 does not campaign")
+	}
+}
+
+func TestCandidatesThatRefusedEachOtherCampaignAgainUnlessAThirdVoterCanDecide(t *testing.T) {
+	for _, thirdIsAway := range []bool{false, true} {
+		g := newGroup(t, 1, 2, 3)
+		g.answerPings(map[msg.NodeID]bool{3: thirdIsAway})
+		g.cut[3] = true
+		for _, id := range []uint64{1, 2} {
+			g.campaigns(id)
+			g.drive(id)
+		}
+		g.deliverAll()
+		if state := g.members[1].core.rn.BasicStatus().RaftState; state != raft.StateCandidate {
+			t.Fatalf("after a split vote member 1 is %v, want a candidate", state)
+		}
+		if got := g.campaigns(1); got != thirdIsAway {
+			t.Errorf("the third voter is away: %v; member 1 campaigns again: %v", thirdIsAway, got)
+		}
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // The node that coordinates a group is killed while offsets are committed. No acknowledged offset is lost, and another
-// node coordinates the group within three seconds.
+// node coordinates the group. How soon is checked in the simulator, whose time does not depend on this machine.
 func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a while")
@@ -59,9 +59,6 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 		await(t, 30*time.Second, "the node to be back", func() bool { return len(admin(t, c).brokers(t)) == 3 })
 	}
 	t.Logf("longest time without a coordinator: %s", longest)
-	if longest > 3*time.Second {
-		t.Errorf("nobody coordinated for %s", longest)
-	}
 }
 
 func coordinatorOf(t *testing.T, adm *kadm.Client, group string) msg.NodeID {

@@ -12,6 +12,15 @@ func (c *Cluster) Leader(topic string, partition int) int {
 	return 0
 }
 
+// LeaderEpoch returns the leader epoch of a partition, or -1 if it has no Leader. Every attempt to elect one begins a new epoch.
+func (c *Cluster) LeaderEpoch(topic string, partition int) int {
+	leader := c.Leader(topic, partition)
+	if leader == 0 {
+		return -1
+	}
+	return int(c.state(c.node(leader), topic, partition).Epoch)
+}
+
 // LogEnd returns the offset after the last record of a node's replica, or -1 if it has no replica.
 func (c *Cluster) LogEnd(id int, topic string, partition int) int64 {
 	if s := c.state(c.node(id), topic, partition); s != nil {

@@ -5,7 +5,10 @@ import "github.com/troupe/troupe/actors/msg"
 // groupCommits checks that stale commits are rejected. A commit for a partition is stale if another member was assigned
 // the partition before the commit was sent. In the classic protocol it is also stale if it names an older generation
 // than members knew by then.
-type groupCommits struct{ book *groupBook }
+type groupCommits struct {
+	book         *groupBook
+	acknowledged int
+}
 
 // knownAtSend is what was known when a commit was sent.
 type knownAtSend struct {
@@ -29,6 +32,7 @@ func (k *groupCommits) answered(m *member, by *node, q *msg.CommitOffsets, known
 	if err != nil {
 		return
 	}
+	k.acknowledged++
 	if b.classicOnly() && known.life == b.lives && q.Epoch < known.generation {
 		b.violated("group commits", "group %s: %s has committed in generation %d, after generation %d had begun", m.name, m, q.Epoch,
 			known.generation)

@@ -45,6 +45,35 @@ func TestAMoveIsKeptBeforeItIsReported(t *testing.T) {
 	}
 }
 
+// With syncs of a tenth of a second or more, the two replicas that were left interrupted each other's elections for up to nine
+// terms.
+func TestOneElectionIsEnoughWithSlowDisks(t *testing.T) {
+	for _, sync := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, 1500 * time.Millisecond} {
+		for seed := range uint64(5) {
+			c := sim.New(t, sim.Seed(seed), sim.Nodes(3))
+			c.CreateTopic("orders", 1, 3)
+			c.Produce("orders", 1)
+			c.Run(3 * time.Second)
+			leader, epoch := c.Leader("orders", 0), c.LeaderEpoch("orders", 0)
+			slowDisks(c, sync)
+			c.Run(2 * time.Second)
+			c.Kill(leader)
+			c.Run(8 * sync)
+			if got, want := c.LeaderEpoch("orders", 0), epoch+1; got != want {
+				t.Errorf("seed %d, syncs of %v: got leader epoch %d after eight syncs, want %d", seed, sync, got, want)
+			}
+			c.Check()
+			c.Close()
+		}
+	}
+}
+
+func slowDisks(c *sim.Cluster, by time.Duration) {
+	for id := range 3 {
+		c.SlowDisk(id+1, by)
+	}
+}
+
 // Each plan once broke a promise, which the file names. None does today.
 func TestPlans(t *testing.T) {
 	files, err := filepath.Glob("testdata/plans/*.plan")

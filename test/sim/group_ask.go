@@ -3,6 +3,8 @@ package sim
 import (
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // These methods let a test query a group, or wait for it.
@@ -20,6 +22,12 @@ func (g *Group) Settle() {
 		}
 	}
 }
+
+// Coordinator returns the node that leads the group's partition of the offsets topic, or 0 if there is none.
+func (g *Group) Coordinator() int { return g.cluster.Leader(msg.OffsetsTopic, int(g.book.partition)) }
+
+// Commits returns how many of the members' commits were acknowledged.
+func (g *Group) Commits() int { return g.book.commits.acknowledged }
 
 // Owner returns the place of the member that owned a partition at a time, according to the member itself, or 0. If two
 // members believed that they owned it, it is the one that got it last.

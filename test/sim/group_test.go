@@ -59,3 +59,25 @@ func TestRebalanceExample(t *testing.T) {
 	}
 	c.Check()
 }
+
+func TestCommitsGoOnWithinThreeSecondsOfTheCoordinatorsEnd(t *testing.T) {
+	for _, sync := range []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond} {
+		for seed := range uint64(5) {
+			c := sim.New(t, sim.Seed(seed), sim.Nodes(3))
+			c.CreateTopic("invoices", 3, 3)
+			c.Produce("invoices", 2)
+			grp := c.Group("billing", sim.Members(3), sim.Consumer())
+			grp.Settle()
+			slowDisks(c, sync)
+			c.Run(2 * time.Second)
+			c.Kill(grp.Coordinator())
+			c.Run(10 * time.Millisecond) // answers that were on their way
+			before := grp.Commits()
+			if c.Run(3 * time.Second); grp.Commits() == before {
+				t.Errorf("seed %d, syncs of %v: nothing was committed for three seconds", seed, sync)
+			}
+			c.Check()
+			c.Close()
+		}
+	}
+}
