@@ -12,6 +12,7 @@ type Stats struct {
 	SyncedLogs    int64         // logs synced by these cycles; divided by Cycles, the average number of logs per sync
 	SyncTime      time.Duration // total duration of these cycles
 	SlowestSync   time.Duration
+	Pauses        int64 // cycles that have waited for more requests
 	Writes        int64 // system calls that appended to logs
 	AppendedBytes int64
 	ReadBytes     int64 // read from files or the page cache
@@ -30,7 +31,7 @@ type Stats struct {
 type counters struct {
 	cycles, syncCalls, syncedLogs, syncNanos, slowest atomic.Int64
 	writes, appended, read, sent                      atomic.Int64
-	evictions, recoveries, recoveryNanos              atomic.Int64
+	pauses, evictions, recoveries, recoveryNanos      atomic.Int64
 }
 
 func (c *counters) countSync(took time.Duration, logs int) {
@@ -55,7 +56,7 @@ func (s *Store) Stats() Stats {
 	c := &s.stats
 	st := Stats{
 		Cycles: c.cycles.Load(), SyncCalls: c.syncCalls.Load(), SyncedLogs: c.syncedLogs.Load(),
-		SyncTime: time.Duration(c.syncNanos.Load()), SlowestSync: time.Duration(c.slowest.Load()),
+		SyncTime: time.Duration(c.syncNanos.Load()), SlowestSync: time.Duration(c.slowest.Load()), Pauses: c.pauses.Load(),
 		Writes: c.writes.Load(), AppendedBytes: c.appended.Load(), ReadBytes: c.read.Load(), SentBytes: c.sent.Load(),
 		Evictions: c.evictions.Load(), Recoveries: c.recoveries.Load(), RecoveryTime: time.Duration(c.recoveryNanos.Load()),
 		ReadFiles: s.files.count(), LentBuffers: len(s.loans.slots),
@@ -79,6 +80,7 @@ func (s *Stats) Add(o Stats) {
 	s.SyncedLogs += o.SyncedLogs
 	s.SyncTime += o.SyncTime
 	s.SlowestSync = max(s.SlowestSync, o.SlowestSync)
+	s.Pauses += o.Pauses
 	s.Writes += o.Writes
 	s.AppendedBytes += o.AppendedBytes
 	s.ReadBytes += o.ReadBytes

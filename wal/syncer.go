@@ -20,9 +20,9 @@ const maxSyncDelay = time.Second
 //  4. Write the new recovery points to the journal. They become durable with a later cycle.
 //  5. Answer the requests in order.
 //
-// A request that arrives during a cycle joins the next one. So under load, many requests of many logs share a sync,
-// while a single request doesn't wait for others. The first failed sync is permanent, because data that the kernel has
-// dropped can't be synced again.
+// A request that arrives during a cycle joins the next one, which may wait briefly for more (group_commit.go). So under
+// load, many requests of many logs share a sync, while a single request doesn't wait for others. The first failed sync is
+// permanent, because data that the kernel has dropped can't be synced again.
 type syncer struct {
 	store *Store
 	root  *os.File // the data directory, to sync the whole file system
@@ -36,9 +36,12 @@ type syncer struct {
 	stopped    bool
 	journalDue bool        // sync the journal even without other requests
 	timer      *time.Timer // runs while later isn't empty
+	group      groupCommit
+	pausing    bool // the next cycle waits for the requests that group expects
 
-	wake chan struct{}
-	done chan struct{}
+	pauseEnd *time.Timer
+	wake     chan struct{}
+	done     chan struct{}
 
 	// These fields are used with a Driver, where there is no goroutine: the current cycle, and the function that stops
 	// the timer.
@@ -101,6 +104,8 @@ func startSyncer(s *Store) (*syncer, error) {
 	}
 	y.timer = time.AfterFunc(time.Hour, y.promoteDelayed)
 	y.timer.Stop()
+	y.pauseEnd = time.NewTimer(time.Hour)
+	y.pauseEnd.Stop()
 	go y.run()
 	return y, nil
 }
@@ -125,8 +130,9 @@ func (y *syncer) request(u *syncRequest, more syncRequest, later bool, done func
 		y.callbacks = append(y.callbacks, done)
 	}
 	y.enqueue(u, later)
+	due := !later && (!y.pausing || len(y.callbacks) >= y.group.expected)
 	y.mu.Unlock()
-	if !later {
+	if due {
 		y.triggerCycle()
 	}
 	return true
@@ -237,7 +243,7 @@ func (y *syncer) run() {
 	var c cycle
 	for {
 		<-y.wake
-		for y.takeRequests(&c) {
+		for y.awaitGroup(); y.takeRequests(&c); y.awaitGroup() {
 			y.runCycle(&c)
 		}
 		y.mu.Lock()
@@ -284,6 +290,7 @@ func (y *syncer) runCycle(c *cycle) {
 			h.release()
 		}
 	}
+	y.expectGroup(c)
 	for i, done := range c.callbacks {
 		done(err)
 		c.callbacks[i] = nil
