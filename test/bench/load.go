@@ -205,8 +205,13 @@ func (s *samples) reset() {
 	s.ms = nil
 }
 
+// millisecondsSince returns how long ago a value was sent that begins with that time.
+func millisecondsSince(value []byte) float64 {
+	return float64(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(value))) / 1e6
+}
+
 func (s *samples) add(r *kgo.Record) {
-	ms := float64(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(r.Value))) / 1e6
+	ms := millisecondsSince(r.Value)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ms = append(s.ms, ms)

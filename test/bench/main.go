@@ -1,5 +1,6 @@
 // Command bench compares Troupe with Apache Kafka on this machine, in one run. Both get the same load in turn. The
-// command prints a table of medians and ratios, beside what the disk alone can do in the same minutes.
+// command prints a table of medians and ratios, beside what the disk alone can do in the same minutes, and what the
+// system calls alone cost (bare_node.go).
 //
 // Both get the same clients, the same topics and the same number of records, and each round measures them back to back.
 // The command leaves no process or file behind. "Stolen" is the time for which the host of a virtual machine did not run its
@@ -29,6 +30,7 @@ import (
 )
 
 func main() {
+	actAsBareNode()
 	var o figures.Options
 	o.Flags(3, 40*time.Minute)
 	kafka := flag.Bool("kafka", true, "run Apache Kafka beside Troupe")

@@ -10,6 +10,9 @@ import (
 // syncData makes a file's bytes durable.
 func syncData(f *os.File) error { return syscall.Fdatasync(int(f.Fd())) }
 
+// allocate gives a file disk space in advance, so that its syncs don't have to store a new length.
+func allocate(f *os.File, size int64) error { return unix.Fallocate(int(f.Fd()), 0, 0, size) }
+
 // syncAll writes what all files have in the page cache.
 func syncAll() { syscall.Sync() }
 

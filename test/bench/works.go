@@ -34,6 +34,7 @@ func works(scale float64, nodes int) []work {
 		{"produce 100 B", throughput(100, count(6_000_000))},
 		{"produce and consume 1 KiB", throughput(1024, count(1_000_000))},
 		{"latency at 1000/s", pace(1000, span)},
+		{"latency at 5000/s", pace(5000, span)},
 		{"latency at 20000/s", pace(20_000, span)},
 		{"transactions of one producer", transactions(1, 1, span)},
 		{"transactions of 10 records", transactions(1, 10, span)},
@@ -92,7 +93,7 @@ func throughput(size, n int) measurement {
 				return err
 			}
 		}
-		return nil
+		return bareThroughput(t, dir, len(cs[0].nodes), size, n)
 	}
 }
 
@@ -118,7 +119,7 @@ func pass(ctx context.Context, t *figures.Table, c *contender, topic string, siz
 }
 
 // pace sends records at a fixed rate and measures the latency from send to receipt. It measures Troupe also with
-// write.caching, and the disk alone.
+// write.caching, bare nodes, and the disk alone.
 func pace(rate int, span time.Duration) measurement {
 	return func(ctx context.Context, t *figures.Table, cs []*contender, round int, dir string) error {
 		floor, err := diskFloor(dir, len(cs[0].nodes), rate, span)
@@ -127,6 +128,9 @@ func pace(rate int, span time.Duration) measurement {
 		}
 		t.Add(fmt.Sprintf("at %d/s, p50 ms", rate), "disk alone", floor.p50)
 		t.Add(fmt.Sprintf("at %d/s, p99 ms", rate), "disk alone", floor.p99)
+		if err := barePace(t, dir, len(cs[0].nodes), rate, span); err != nil {
+			return err
+		}
 		for _, c := range cs {
 			l := load{contender: c, topic: fmt.Sprintf("pace-%d-%d", rate, round), size: 100}
 			if err := paceOne(ctx, t, l, c.name, rate, span, nil); err != nil {
@@ -152,9 +156,13 @@ func paceOne(ctx context.Context, t *figures.Table, l load, column string, rate 
 	if err != nil {
 		return fmt.Errorf("%s: %w", column, err)
 	}
+	addPace(t, column, rate, p, u)
+	return l.remove(ctx)
+}
+
+func addPace(t *figures.Table, column string, rate int, p percentiles, u usage) {
 	t.Add(fmt.Sprintf("at %d/s, broker cores", rate), column, u.cpu/u.wall.Seconds())
 	t.Add(fmt.Sprintf("at %d/s, p50 ms", rate), column, p.p50)
 	t.Add(fmt.Sprintf("at %d/s, p99 ms", rate), column, p.p99)
 	t.Add(fmt.Sprintf("at %d/s, stolen s", rate), column, u.stolen)
-	return l.remove(ctx)
 }
