@@ -67,12 +67,10 @@ func TestCostOfRequestsIsLimited(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			// A collection would empty the pools, and filling them again allocates.
 			defer debug.SetGCPercent(debug.SetGCPercent(-1))
-			o := options(t, t.TempDir())
-			m := &costMeter{disk: &countingDisk{Disk: wal.RealDisk()}, reply: make([]byte, 64<<10)}
-			o.Disk = m.disk
-			m.node = start(t, o)
-			topic := createTopic(t, m.node, "orders", 1)
-			m.connect(t)
+			m := newCostMeter()
+			node := m.start(t, options(t, t.TempDir()))
+			topic := createTopic(t, node, "orders", 1)
+			m.connect(t, node)
 
 			var produced kmsg.ProduceResponse
 			produceCost := m.measure(t, newProduceRequest(topic, c.records), &produced)
@@ -131,18 +129,31 @@ func newFetchRequest(topic kadm.TopicID, offset int64) kmsg.Request {
 	return req
 }
 
-// costMeter measures what requests cost a node.
+// costMeter measures what requests cost some nodes together.
 type costMeter struct {
-	node   *Node
+	nodes  []*Node
 	disk   *countingDisk
 	memory runtime.MemStats
 	conn   net.Conn
 	reply  []byte // the last reply, without the length before it
 }
 
-func (m *costMeter) connect(t *testing.T) {
+func newCostMeter() *costMeter {
+	return &costMeter{disk: &countingDisk{Disk: wal.RealDisk()}, reply: make([]byte, 64<<10)}
+}
+
+// start starts a node whose costs count.
+func (m *costMeter) start(t *testing.T, o Options) *Node {
 	t.Helper()
-	conn, err := net.Dial("tcp", m.node.KafkaAddr())
+	o.Disk = m.disk
+	n := start(t, o)
+	m.nodes = append(m.nodes, n)
+	return n
+}
+
+func (m *costMeter) connect(t *testing.T, to *Node) {
+	t.Helper()
+	conn, err := net.Dial("tcp", to.KafkaAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +206,10 @@ func (m *costMeter) exchange(frame []byte) (size int, err error) {
 // total returns the cost of everything since the start.
 func (m *costMeter) total() cost {
 	runtime.ReadMemStats(&m.memory)
-	s := m.node.store.Stats()
+	var s wal.Stats
+	for _, n := range m.nodes {
+		s.Add(n.store.Stats())
+	}
 	return cost{
 		allocations: float64(m.memory.Mallocs), allocatedBytes: float64(m.memory.TotalAlloc),
 		logWrites: float64(s.Writes), logBytes: float64(s.AppendedBytes), otherWrites: float64(m.disk.writes.Load()),
