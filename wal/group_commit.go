@@ -5,15 +5,16 @@ import "time"
 // A sync costs about as much processor time for one small record as for fifty. With thousands of small writers, a fast disk
 // would sync all the time, one or two records at once. So the syncer may pause before a cycle, for requests that it expects.
 //
-// It expects as many as were in flight when the last cycle ended, and goes on as soon as they are there. A writer that waits for
-// each answer is therefore not kept waiting for others, and several such writers wait only for each other's next requests.
-// Where writers don't wait for answers, the number grows from cycle to cycle, until cycles are cycleInterval apart. That
-// begins about when the disk would otherwise be busy for more than half of the time.
+// It expects as many as were in flight when the last cycle ended, and goes on as soon as they are there. So a single writer that
+// waits for each answer is not delayed. Several of them fall into step, if their next requests come within cycleInterval. With
+// other writers the number grows from cycle to cycle, until cycles are that far apart. This begins at about 5,000 requests
+// per second.
 
 const (
 	// cycleInterval is the time from the beginning of a cycle after which the next one waits no longer. So there are no pauses
-	// where syncs take this long, or where requests are this far apart.
-	cycleInterval = 2 * time.Millisecond
+	// where syncs take this long, or where requests are this far apart. Twice as much saves a little more processor time,
+	// but triples the latency of 2,000 requests per second, which a node has no trouble with.
+	cycleInterval = time.Millisecond
 	// minMissing is how many more requests must be expected for a pause, and must come for it to be useful.
 	minMissing = 2
 	// maxSkipped is the most pauses that are left out after a useless one.

@@ -137,27 +137,36 @@ func TestSingleWriterOfChangingPartitionsIsRarelyDelayed(t *testing.T) {
 	}
 }
 
+// waitingWriters runs writers that each wait for their answers, and begin one after the other.
+func waitingWriters(t *testing.T, writers int, roundTrip time.Duration) loadResult {
+	t.Helper()
+	return runLoad(t, func(l *syncLoad) {
+		for i := range writers {
+			time.Sleep(roundTrip / 3)
+			l.repeat(roundTrip+time.Duration(i)*time.Microsecond, func() { l.write(i) })
+		}
+	})
+}
+
 // Without pauses, most of their requests would come during a cycle, and wait for the rest of that one and for the next.
-func TestWritersThatWaitForAnswersShareTheirSyncs(t *testing.T) {
+func TestNearWritersThatWaitForAnswersFallIntoStep(t *testing.T) {
 	for _, writers := range []int{4, 16} {
-		for _, roundTrip := range []time.Duration{50 * time.Microsecond, 200 * time.Microsecond, time.Millisecond, 5 * time.Millisecond} {
-			t.Run(fmt.Sprintf("%d writers, %v away", writers, roundTrip), func(t *testing.T) {
-				got := runLoad(t, func(l *syncLoad) {
-					for i := range writers {
-						time.Sleep(roundTrip / 3)
-						l.repeat(roundTrip+time.Duration(i)*time.Microsecond, func() { l.write(i) })
-					}
-				})
-				if want := syncTime * 5 / 4; got.mean > want {
-					t.Errorf("a request took %v on average, want at most %v", got.mean, want)
-				}
-			})
+		for _, roundTrip := range []time.Duration{50 * time.Microsecond, 200 * time.Microsecond} {
+			if got, want := waitingWriters(t, writers, roundTrip).mean, syncTime*5/4; got > want {
+				t.Errorf("%d writers, %v away: a request took %v on average, want at most %v", writers, roundTrip, got, want)
+			}
 		}
 	}
 }
 
+func TestFarWritersAreDelayedByAtMostTheInterval(t *testing.T) {
+	if got, want := waitingWriters(t, 16, cycleInterval).longest, cycleInterval+syncTime; got > want {
+		t.Errorf("the longest request took %v, want at most %v", got, want)
+	}
+}
+
 func TestManySmallWritersShareFewSyncs(t *testing.T) {
-	for _, perSecond := range []float64{5000, 20_000} {
+	for _, perSecond := range []float64{8000, 20_000} {
 		t.Run(fmt.Sprint(perSecond), func(t *testing.T) {
 			got := runLoad(t, func(l *syncLoad) { l.arrive(perSecond) })
 			if want := 0.7 * perSecond * cycleInterval.Seconds(); got.perCycle < want {

@@ -135,7 +135,7 @@ var walMetrics = metrics[wal.Stats]{
 		func(s *wal.Stats) float64 { return float64(s.SyncedLogs) }},
 	{newDesc("wal", "sync_seconds_total", "Total time of group commits."), counter,
 		func(s *wal.Stats) float64 { return s.SyncTime.Seconds() }},
-	{newDesc("wal", "sync_pauses_total", "Group commits that waited for more writers, for at most 2 ms."), counter,
+	{newDesc("wal", "sync_pauses_total", "Group commits that waited for more writers, for about 1 ms at most."), counter,
 		func(s *wal.Stats) float64 { return float64(s.Pauses) }},
 	{newDesc("wal", "slowest_sync_seconds", "The longest group commit since the start."), gauge,
 		func(s *wal.Stats) float64 { return s.SlowestSync.Seconds() }},
