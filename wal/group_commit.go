@@ -2,16 +2,16 @@ package wal
 
 import "time"
 
-// A sync costs about as much processor time for one small record as for fifty. With thousands of small writers, a fast disk
+// A sync costs hardly more processor time for many small records than for one. With thousands of small writers, a fast disk
 // would sync all the time, one or two records at once. So the syncer may pause before a cycle, for requests that it expects.
 //
 // It expects as many as were in flight when the last cycle ended, and goes on as soon as they are there. So a single writer that
 // waits for each answer is not delayed. Several of them fall into step, if their next requests come within cycleInterval. With
-// other writers the number grows from cycle to cycle, until cycles are that far apart. This begins at about 5,000 requests
-// per second.
+// other writers the number grows from cycle to cycle, until cycles are that far apart. With syncs of 0.3 ms, this begins at
+// about 5,000 requests per second.
 
 const (
-	// cycleInterval is the time from the beginning of a cycle after which the next one waits no longer. So there are no pauses
+	// cycleInterval is how long after the beginning of a cycle the pause for the next one ends at the latest. So there are no pauses
 	// where syncs take this long, or where requests are this far apart. Twice as much saves a little more processor time,
 	// but triples the latency of 2,000 requests per second, which a node has no trouble with.
 	cycleInterval = time.Millisecond

@@ -69,7 +69,8 @@ func runLoad(t *testing.T, start func(*syncLoad)) (r loadResult) {
 		start(l)
 		l.writers.Wait()
 		d.loaded.Store(false)
-		r = loadResult{l.waited / time.Duration(l.requests), l.longest, float64(l.requests) / float64(s.Stats().Cycles-before), s.Stats().Pauses}
+		after := s.Stats()
+		r = loadResult{l.waited / time.Duration(l.requests), l.longest, float64(l.requests) / float64(after.Cycles-before), after.Pauses}
 	})
 	return r
 }
