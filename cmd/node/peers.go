@@ -42,7 +42,7 @@ func (n *Node) openLinks(context.Context) error {
 		},
 	})
 	n.network.announcer.send = sendLeaders(n.network.relay)
-	n.network.transport = partitions.NewPeers(n.network.relay, func() *partitions.Host { return n.actors.host })
+	n.network.transport = partitions.NewPeers(n.network.relay, n.startedHost)
 	n.network.relay.Handle(peerlink.Leaders, n.network.announcer.receive)
 	n.network.actorLink = newActorLink(n.network.relay)
 	if n.listeners.peer != nil {
@@ -50,6 +50,15 @@ func (n *Node) openLinks(context.Context) error {
 	}
 	n.network.peers.load(n.o.Dir)
 	return nil
+}
+
+// startedHost returns the host of the partitions, or nil before there is one. Other nodes link to this one, and send to its
+// partitions, as soon as it listens.
+func (n *Node) startedHost() *partitions.Host {
+	if n.stage() < actorsStarted {
+		return nil
+	}
+	return n.actors.host
 }
 
 // self returns the identity that this node sends to its peers.
