@@ -57,6 +57,7 @@ func (b *table) write(mib int) {
 // verify reads the topic from its start, and compares what it says last about each key with what was written.
 func (b *table) verify() {
 	b.t.Helper()
+	end := b.end()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(b.c.Bootstrap()...), kgo.ConsumeTopics(compactedTopic),
@@ -65,16 +66,11 @@ func (b *table) verify() {
 		b.t.Fatal(err)
 	}
 	defer consumer.Close()
-	ends, err := kadm.NewClient(b.client).ListEndOffsets(ctx, compactedTopic)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	end, _ := ends.Lookup(compactedTopic, 0)
 	found, read := map[string]string{}, int64(0)
-	for read < end.Offset {
+	for read < end {
 		fetches := consumer.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			b.t.Fatalf("reading at offset %d of %d: %v", read, end.Offset, err)
+			b.t.Fatalf("reading at offset %d of %d: %v", read, end, err)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			if r.Offset < read {
@@ -89,6 +85,18 @@ func (b *table) verify() {
 	if !maps.Equal(found, b.last) {
 		b.t.Errorf("the topic has the last values of %d keys, and %d were written, or they differ", len(found), len(b.last))
 	}
+}
+
+// end returns the topic's end offset. After a node has died there may be no leader yet, or the client may remember that.
+func (b *table) end() int64 {
+	b.t.Helper()
+	var end kadm.ListedOffset
+	await(b.t, 30*time.Second, "the end offset", func() (found bool) {
+		ends, err := kadm.NewClient(b.client).ListEndOffsets(b.t.Context(), compactedTopic)
+		end, found = ends.Lookup(compactedTopic, 0)
+		return err == nil && found && end.Err == nil
+	})
+	return end.Offset
 }
 
 // sizes returns the size of the topic's log on each node.
