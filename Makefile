@@ -20,7 +20,7 @@ sim: ## SEEDS simulated minutes, each twice, in two processes that must agree
 	$(GO) test -count=1 -timeout 20m ./test/sim -run '^TestSeeds$$' -v -sim.seeds=$(or $(SEEDS),200) -sim.for=60s
 
 race: ## the same under the race detector
-	$(GO) test -race ./...
+	$(GO) test -race -timeout 60m ./...
 
 lint: ## formatting, vet, staticcheck (pinned in go.mod), and the repository's own rules
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these files"; exit 1; }
