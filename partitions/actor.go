@@ -113,7 +113,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Reopened:       r.opened,
 		Resume:         r.showsIdle() && r.hosted.log != nil,
 		Room:           r.room(),
-		Frames:         &r.host.frames,
+		Frames:         r.host.o.Frames,
 		Snapshots:      r.snapshots(),
 		Links:          r.host.links(),
 		TickInterval:   r.host.o.TickInterval,

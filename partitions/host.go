@@ -28,6 +28,8 @@ type HostOptions struct {
 	// Files sends log files to other nodes, and receives them. If it is nil, a member that can't catch up by entries
 	// stays behind.
 	Files FileLinks
+	// Frames provides the memory for the frames of all partitions; nil means a pool.
+	Frames replica.Frames
 	// TransferRate limits how many bytes of files the node sends and requests in a second; 0 means no limit.
 	TransferRate int64
 	// Moved is called by a partition's leader when its group has the members that it was last assigned; move is the
@@ -74,9 +76,7 @@ type Host struct {
 	store    Store
 	files    *files // nil without HostOptions.Files
 	counters counters
-	// frames is the pool for the memory of all partitions' frames.
-	frames framePool
-	census replica.Census
+	census   replica.Census
 	// alone lists this node. The views of all idle partitions share it.
 	alone []msg.NodeID
 
@@ -104,6 +104,9 @@ func NewHost(o HostOptions) *Host { return NewHostWithStore(o, OnDisk(o.Store)) 
 // NewHostWithStore is NewHost with another store than a data directory, as simulations have. HostOptions.Store is not
 // used.
 func NewHostWithStore(o HostOptions, store Store) *Host {
+	if o.Frames == nil {
+		o.Frames = &framePool{}
+	}
 	if o.RetentionInterval == 0 {
 		o.RetentionInterval = 30 * time.Second
 	}

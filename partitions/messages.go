@@ -12,7 +12,7 @@ import (
 
 // Transport takes raft messages to the nodes of a group's other members. Messages may be lost, as when a node's queue
 // is full. Send does not block. It does not use the messages after it returns, except for the data of their entries,
-// which never changes.
+// which stays as it is until the member has acknowledged them. So Send must not deliver a message twice from the same memory.
 type Transport interface {
 	Send(to msg.NodeID, id msg.TopicPartition, messages []*raftpb.Message)
 	// Release takes back the payload in which a Step has arrived. Nothing uses it any more.

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/peerlink"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/wal"
 )
 
 // releases is a Transport that notes the payloads that it gets back.
@@ -83,6 +84,7 @@ func TestEntriesStayIntactOnceTheyAreSentOn(t *testing.T) {
 		return p
 	})
 	p, _ := c.nodes[old].host.Partition(clusterPartition)
+	oldTerm := uint64(p.View().State().Epoch)
 	if err := appendTo(p, replicatest.Batch(7, 0, batchRecords, batchRecords, 1)).Err; err == nil {
 		t.Log("the entry was committed, as leadership has moved meanwhile")
 	}
@@ -92,7 +94,9 @@ func TestEntriesStayIntactOnceTheyAreSentOn(t *testing.T) {
 	c.mu.Lock()
 	c.sending = func(_ msg.NodeID, pieces [][]byte) {
 		for _, piece := range pieces {
-			sent, copies = append(sent, piece), append(copies, bytes.Clone(piece))
+			if f := wal.Frame(piece); f.Check() == nil && f.Term() == oldTerm { // the heir reuses its own frames once they are acknowledged
+				sent, copies = append(sent, piece), append(copies, bytes.Clone(piece))
+			}
 		}
 	}
 	c.mu.Unlock()

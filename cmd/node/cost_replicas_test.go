@@ -18,14 +18,14 @@ import (
 
 // replicatedLimits holds the maximum cost of one Produce request for three replicas together, about 25 % above what was measured.
 // Small allocations have 50 %: on a busy machine, more heartbeats fall into each request.
-// Raft's copy of the proposal is the only memory that is allocated for the records.
+// No memory is allocated for the records.
 var replicatedLimits = []struct {
 	name    string
 	records int // in each request, of 100 bytes
 	produce cost
 }{
 	{"batches of 1000 records", 1000,
-		cost{allocations: 340, allocatedBytes: 160_000, logWrites: 3.75, logBytes: 413_000, otherWrites: 4, syncs: 3.75, reads: 0.25}},
+		cost{allocations: 340, allocatedBytes: 19_500, logWrites: 3.75, logBytes: 413_000, otherWrites: 4, syncs: 3.75, reads: 0.25}},
 	{"single records", 1,
 		cost{allocations: 325, allocatedBytes: 18_000, logWrites: 3.75, logBytes: 800, otherWrites: 4, syncs: 3.75, reads: 0.25}},
 }

@@ -44,6 +44,7 @@ func (n *Node) startActors(context.Context) error {
 		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
 		IdleAfter:         n.o.IdleAfter,
 		ReleaseMemory:     n.releaseMemory,
+		Frames:            n.deps.frames,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,
 		Transactions:      func(q *msg.AddToTransaction) { n.transactionRouter().Add(q) },

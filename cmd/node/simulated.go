@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/partitions"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
 // dependencies holds what a node's actors depend on.
@@ -22,6 +23,7 @@ type dependencies struct {
 	// logs lists and removes those of the store.
 	logs      logs
 	transport partitions.Transport
+	frames    replica.Frames
 	files     partitions.FileLinks
 	actors    remote.Links
 	bus       remote.Bus
@@ -82,6 +84,8 @@ type Environment struct {
 	// Files sends files of logs to other nodes, which must pass the frames to Host.ReceiveFiles. It is nil if Store has no
 	// files.
 	Files partitions.FileLinks
+	// Frames provides the memory for frames.
+	Frames replica.Frames
 	// Transport returns the transport to the partitions of other nodes. It is called before host returns a Host.
 	Transport func(host func() *partitions.Host) partitions.Transport
 	// Actors sends frames to the actors of other nodes.
@@ -117,6 +121,7 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 	n.network.announcer.send = s.Announce
 	n.deps = dependencies{
 		store: s.Store, logs: s.Store, files: s.Files,
+		frames:    s.Frames,
 		transport: s.Transport(func() *partitions.Host { return n.actors.host }),
 		actors:    s.Actors, updatePeers: func(*metadata.Image) {},
 		shown: s.Shown,

@@ -44,7 +44,7 @@ func (c *Core) proposeFrame(f wal.Frame) error {
 	}
 	if c.alone.active {
 		c.alone.entries = append(c.alone.entries, aloneEntry{frame: f})
-	} else if err := c.rn.Propose(f); err != nil {
+	} else if err := c.proposeToRaft(f); err != nil {
 		return err
 	}
 	c.last++

@@ -190,7 +190,7 @@ func (c *churn) deliverDue() {
 					if lease := c.members[to].core.lease; lease != nil {
 						lease.HoldQuiesced()
 					}
-					c.atMember(to, func() { _ = c.members[to].core.Step(m, msg.NodeID(m.GetFrom()), c.now) })
+					c.atMember(to, func() { _ = c.members[to].receive(m, c.now) })
 				}
 			}
 		}

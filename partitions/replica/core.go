@@ -102,6 +102,7 @@ type Core struct {
 
 	queue             queue
 	proposals         proposals
+	loans             loans
 	unwritten         []*msg.Append      // with acks=1, to be answered when their frame is written
 	logStartProposals []logStartProposal // proposed log starts that are not applied yet, in log order
 	syncs             syncs
@@ -299,7 +300,7 @@ func (c *Core) startRaft() (err error) {
 		MaxCommittedSizePerReady:  maxRead,
 		MaxUncommittedEntriesSize: 0, // inflightLimit bounds them, and one frame may be larger than that
 		MaxInflightMsgs:           maxInflight,
-		MaxInflightBytes:          inflightLimit,
+		MaxInflightBytes:          inflightLimit - lendLimit,
 		CheckQuorum:               true,
 		PreVote:                   true,
 		DisableProposalForwarding: true,

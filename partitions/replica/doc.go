@@ -82,6 +82,7 @@
 //	append.go     gathers waiting requests into one frame, checks epochs and sequences, and stamps offsets and leader
 //	              epoch
 //	proposals.go  keeps the proposed frame, and the requests that wait for its commit
+//	lend.go       lets raft hold a frame without a copy
 //	ready.go      gets the frame back from raft, to be written here and sent to the other members, which acknowledge it
 //	              once it is durable
 //	alone.go      takes the place of raft at a leader without other members

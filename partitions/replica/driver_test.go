@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
@@ -21,7 +22,7 @@ type driver struct {
 	now    time.Time
 	sent   []*raftpb.Message
 	synced uint64
-	frames *poisonedFrames
+	frames *countedFrames
 	moved  [][]uint64
 	move   uint64 // of the last of them
 	// recovered and lost are what was told last.
@@ -31,24 +32,35 @@ type driver struct {
 	trace             func(format string, args ...any)
 }
 
-// poisonedFrames overwrites the memory that is released, so that a test fails if it is still read.
-type poisonedFrames struct{ taken, given int }
-
-func (s *poisonedFrames) Take(size int) wal.Frame {
-	s.taken++
-	return wal.NewFrame(size)
+// countedFrames counts the frames that are taken and released.
+type countedFrames struct {
+	replicatest.PoisonedFrames
+	taken, given int
 }
 
-func (s *poisonedFrames) Give(f wal.Frame) {
+func (s *countedFrames) Take(size int) wal.Frame {
+	s.taken++
+	return s.PoisonedFrames.Take(size)
+}
+
+func (s *countedFrames) Give(f wal.Frame) {
 	s.given++
-	for i := range f {
-		f[i] = 0xa5
+	s.PoisonedFrames.Give(f)
+}
+
+// receive passes a message to the core as a link would: its memory is read as late as possible, and is not shared.
+func (d *driver) receive(m *raftpb.Message, now time.Time) error {
+	for _, e := range m.GetEntries() {
+		if err := checkEntry(e); err != nil {
+			panic(fmt.Sprintf("entry %d from member %d was changed on its way: %v", e.GetIndex(), m.GetFrom(), err))
+		}
 	}
+	return d.core.Step(proto.CloneOf(m), msg.NodeID(m.GetFrom()), now)
 }
 
 // newDriver opens a replica over a log. Voters are raft ids, which are also the numbers of their nodes.
 func newDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, now time.Time) (*driver, error) {
-	d := &driver{log: log, now: now, frames: &poisonedFrames{}, trace: func(string, ...any) {}}
+	d := &driver{log: log, now: now, frames: &countedFrames{}, trace: func(string, ...any) {}}
 	own := *cfg // a test may change that of one member
 	spec := Spec{ID: replicatest.Partition, Topic: "t", Self: self, TopicConfig: &own}
 	for _, v := range voters {

@@ -89,7 +89,7 @@ func (g *group) deliver(i int) {
 		return
 	}
 	// Raft refuses what is not for it, like messages of the past.
-	_ = d.core.Step(m, msg.NodeID(m.GetFrom()), g.now)
+	_ = d.receive(m, g.now)
 	g.drive(m.GetTo())
 }
 

@@ -84,7 +84,8 @@ type release struct {
 
 // HasReady reports whether there is something to do.
 func (c *Core) HasReady() bool {
-	return c.rn != nil && c.rn.HasReady() || c.alone.hasReady(c.syncs.durable) ||
+	loanEnded, _ := c.oldestLoanEnded()
+	return c.rn != nil && c.rn.HasReady() || c.alone.hasReady(c.syncs.durable) || loanEnded ||
 		len(c.outbox)+len(c.aborted)+len(c.registrations.questions) > 0 || c.move.reportDue || c.quarantine.reportDue || c.maintenance.due()
 }
 
@@ -104,6 +105,7 @@ func (c *Core) Ready(now time.Time) (Ready, error) {
 			return out, fmt.Errorf("partition %s of %s: %w", c.ID, c.Topic, err)
 		}
 	}
+	c.endLoans()
 	out.Messages = append(out.Messages, c.outbox...)
 	c.outbox = nil
 	out.Aborted, c.aborted = c.aborted, nil
@@ -134,6 +136,10 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 		default:
 			out.Messages = append(out.Messages, c.completeMessage(m))
 		}
+	}
+	c.loans.pending = nil
+	for _, m := range out.Messages {
+		c.loans.noteSent(m)
 	}
 	if len(voteRequests) > 0 {
 		// A candidate asks for votes only when its vote for itself is durable, as the other members alone can elect it.
@@ -244,10 +250,10 @@ func (c *Core) makeFrames(entries []*raftpb.Entry, out *Ready) error {
 	return nil
 }
 
-// shareFrame makes a proposed entry and its in-flight proposal share one frame. Raft has copied the frame, so the memory
+// shareFrame makes a proposed entry and its in-flight proposal share one frame. If raft has copied the frame, the memory
 // of the original is released.
 func (c *Core) shareFrame(e *raftpb.Entry) {
-	if e.GetType() != raftpb.EntryNormal {
+	if e.GetType() != raftpb.EntryNormal || c.loans.lendTo(e) {
 		return
 	}
 	p := c.proposals.find(e.GetIndex())
@@ -432,6 +438,7 @@ func (c *Core) followLeadership(s *raft.SoftState, now time.Time) {
 // stepDown ends this replica's leadership. Another leader may still commit the in-flight proposals, or replace them.
 func (c *Core) stepDown() {
 	c.role, c.peers, c.inSyncNodes, c.askedAt = msg.Follower, nil, nil, time.Time{}
+	c.loans = loans{}
 	c.lease.end()
 	decided := len(c.answers)
 	c.failRegistrations(msg.Errorf(kerr.NotLeaderForPartition,
