@@ -269,15 +269,29 @@ func (n *Node) keepLog(text string) {
 	}
 }
 
-// end stops the node at the end of its test.
+// firstRace returns the race detector's first report in a log, or "".
+func firstRace(log string) string {
+	const begin, end = "WARNING: DATA RACE", "=================="
+	_, report, found := strings.Cut(log, begin)
+	if !found {
+		return ""
+	}
+	report, _, _ = strings.Cut(report, end)
+	return begin + report
+}
+
+// end stops the node at the end of its test. The test fails if the race detector has reported anything in the node.
 func (n *Node) end() {
 	if n.Up() {
 		n.cmd.Process.Signal(syscall.SIGCONT) // a paused process does not end
 	}
 	n.Kill()
 	n.log.Close()
+	text := n.Log()
+	if report := firstRace(text); report != "" {
+		n.t.Errorf("node %d: %s", n.ID, report)
+	}
 	if n.t.Failed() {
-		text := n.Log()
 		n.keepLog(text)
 		if cut := len(text) - 6000; cut > 0 {
 			text = text[cut:]
