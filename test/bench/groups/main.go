@@ -1,6 +1,7 @@
 // Command groups compares consumer groups on Troupe and on Apache Kafka, three nodes each on this machine, in one run.
 // It measures how long a rebalance interrupts consumption when a member joins, leaves or dies, in the classic protocol
-// (cooperative-sticky) and in the new one (KIP-848), and how fast offsets are committed.
+// (cooperative-sticky) and in the new one (KIP-848), and how fast offsets are committed. The members use franz-go. Joining and
+// leaving with KIP-848 is also measured with Kafka's Java client and with librdkafka (foreign.go).
 //
 // Both get the same clients, the same timeouts (a session of 6 s, a heartbeat every 2 s) and three replicas of
 // everything, and each round measures them in turn. Their commits differ: Troupe answers once a majority has synced the
@@ -8,11 +9,12 @@
 //
 //	go run ./test/bench/groups [-rounds 3] [-kafka=false] [-scale 1] [-only commits]
 //
-// A round takes two and a half minutes. Six nodes, twenty members and a producer need more than two cores. With fewer,
+// A round takes about five minutes. Six nodes, twenty members and a producer need more than two cores. With fewer,
 // Kafka's members see gaps of seconds without any rebalance too (the table shows them), which says more about the
 // machine than about the protocol. Use -scale 0.2 on such a machine.
 //
-// Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
+// Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory. The members with librdkafka
+// need Python with confluent-kafka.
 package main
 
 import (
@@ -28,7 +30,7 @@ import (
 
 func main() {
 	var o figures.Options
-	o.Flags(3, 20*time.Minute)
+	o.Flags(3, 30*time.Minute)
 	kafka := flag.Bool("kafka", true, "run Apache Kafka beside Troupe")
 	o.Main("groups", func(ctx context.Context, dir string) error { return run(ctx, o, *kafka, dir) })
 }
@@ -58,8 +60,10 @@ func run(ctx context.Context, o figures.Options, kafka bool, dir string) error {
 // work is one measurement, which each contender does in each round.
 type work struct {
 	name, topic string
-	do          func(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string) error
+	do          measurement
 }
+
+type measurement func(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string) error
 
 func (w work) Title() string { return w.name }
 
@@ -68,11 +72,17 @@ func works(scale float64) []work {
 	span := time.Duration(float64(5*time.Second) * scale)
 	crew := func(name string, opts ...option) work {
 		p := pause{name: name, members: count(20), partitions: 10 * count(20), opts: opts}
-		return work{"pause, " + name, "pause-" + name, p.measure}
+		return work{"pause, " + name, "pause-" + name, p.whileFed(p.kill)}
+	}
+	foreign := func(name string, l library) work {
+		p := pause{name: "KIP-848, " + name, members: count(20), partitions: 10 * count(20)}
+		return work{"pause, " + p.name, "pause-" + name, p.whileFed(p.visitWith(l))}
 	}
 	return []work{
 		crew("cooperative", cooperative...),
 		crew("KIP-848", serverSide...),
+		foreign("Java", java),
+		foreign("librdkafka", librdkafka),
 		{"commits, many groups", "commits-many", commits{span: span}.many},
 		{"commits, one group at a steady rate", "commits-one", commits{span: span}.steady},
 	}

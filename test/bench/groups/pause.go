@@ -29,22 +29,25 @@ type pause struct {
 	opts                []option
 }
 
-func (p pause) measure(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string) error {
-	if err := create(ctx, c, topic, p.partitions); err != nil {
+// whileFed returns a measurement that does another one with a new topic, whose partitions all get records.
+func (p pause) whileFed(measure measurement) measurement {
+	return func(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string) error {
+		if err := create(ctx, c, topic, p.partitions); err != nil {
+			return err
+		}
+		defer remove(ctx, c, topic)
+		feeding, stop := context.WithCancel(ctx)
+		var feed sync.WaitGroup
+		var failed error
+		feed.Go(func() { failed = p.feed(feeding, c, topic) })
+		err := measure(ctx, t, c, topic)
+		stop()
+		feed.Wait()
+		if failed != nil {
+			return failed
+		}
 		return err
 	}
-	defer remove(ctx, c, topic)
-	feeding, stop := context.WithCancel(ctx)
-	var feed sync.WaitGroup
-	var failed error
-	feed.Go(func() { failed = p.feed(feeding, c, topic) })
-	err := p.kill(ctx, t, c, topic)
-	stop()
-	feed.Wait()
-	if failed != nil {
-		return failed
-	}
-	return err
 }
 
 // feed sends a record to every partition each trickle, until ctx ends.
@@ -93,41 +96,45 @@ func (p pause) kill(ctx context.Context, t *figures.Table, c *trio.Cluster, topi
 		return err
 	}
 	ready := w.ready()
-	if err := p.visit(ctx, t, c, topic, w); err != nil {
+	err := p.visit(ctx, t, c.Name, w, func() (leave func(), err error) {
+		guest, err := join(c, topic, topic, p.members, w, p.opts)
+		return func() { guest.client.LeaveGroup(); guest.close() }, err
+	})
+	if err != nil {
 		return err
 	}
 	w.calm()
-	time.Sleep(quiet / 2)
-	rest, before := w.calm(), w.state()
+	before := w.state()
 	victim := crew[before[0].member]
 	victim.die()
 	killed := time.Now()
-	err := until(ctx, "the others to take over", func() bool { return p.takenOver(w.state(), victim.number, killed) })
+	err = until(ctx, "the others to take over", func() bool { return p.takenOver(w.state(), victim.number, killed) })
 	if err != nil {
 		return err
 	}
 	time.Sleep(quiet) // the rebalance may also interrupt other partitions
-	p.tell(t, c.Name, w, ready, rest, before, victim)
+	p.tell(t, c.Name, w, ready, before, victim)
 	return nil
 }
 
 // visit measures how long partitions have no reader while another member joins, and while it leaves again.
-func (p pause) visit(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string, w *watch) error {
+func (p pause) visit(ctx context.Context, t *figures.Table, contender string, w *watch, join func() (leave func(), err error)) error {
 	w.calm()
-	guest, err := join(c, topic, topic, p.members, w, p.opts)
+	time.Sleep(quiet / 2)
+	t.Add(p.name+": longest gap at rest, ms", contender, float64(w.calm().Milliseconds()))
+	leave, err := join()
 	if err != nil {
 		return err
 	}
 	err = until(ctx, "the group to settle with another member", func() bool { return w.settled(p.members+1, quiet) })
 	joined := w.calm()
-	guest.client.LeaveGroup()
-	guest.close()
+	leave()
 	if err == nil {
 		err = until(ctx, "the group to settle after a member has left", func() bool { return w.settled(p.members, quiet) })
 	}
 	if err == nil {
-		t.Add(p.name+": longest gap when a member joins, ms", c.Name, float64(joined.Milliseconds()))
-		t.Add(p.name+": longest gap when a member leaves, ms", c.Name, float64(w.calm().Milliseconds()))
+		t.Add(p.name+": longest gap when a member joins, ms", contender, float64(joined.Milliseconds()))
+		t.Add(p.name+": longest gap when a member leaves, ms", contender, float64(w.calm().Milliseconds()))
 	}
 	return err
 }
@@ -142,7 +149,7 @@ func (p pause) takenOver(now []consumption, dead int, killed time.Time) bool {
 	return true
 }
 
-func (p pause) tell(t *figures.Table, contender string, w *watch, ready, rest time.Duration, before []consumption, victim *member) {
+func (p pause) tell(t *figures.Table, contender string, w *watch, ready time.Duration, before []consumption, victim *member) {
 	var again time.Time
 	var gap time.Duration
 	moved := 0
@@ -162,7 +169,6 @@ func (p pause) tell(t *figures.Table, contender string, w *watch, ready, rest ti
 	add(fmt.Sprintf("%d members start to all consumed as it stays, s", p.members), ready.Seconds())
 	add("detection to all of the dead member's consumed again, ms", float64(again.Sub(victim.expires()).Milliseconds()))
 	add("others' longest gap, ms", float64(gap.Milliseconds()))
-	add("others' longest gap at rest, ms", float64(rest.Milliseconds()))
 	add("others that moved", float64(moved))
 }
 
