@@ -21,25 +21,28 @@ import (
 // A group at rest sends no more heartbeats than it would with Kafka's fixed interval.
 
 const (
-	// minShortInterval is the shortest interval that members are told. In a large group it grows with the members, so that a
-	// group sends at most one heartbeat per shortIntervalPerMember.
+	// minShortInterval is the interval of a whole group that hurries, and minWaitingInterval that of a member whose partitions others
+	// still have. In a large group they grow with the members, so that it sends at most one heartbeat per shortIntervalPerMember.
 	minShortInterval       = 250 * time.Millisecond
+	minWaitingInterval     = 100 * time.Millisecond
 	shortIntervalPerMember = 4 * time.Millisecond
 )
 
-// shortInterval returns the interval for members that wait. In the largest groups it is not shorter than the normal one.
-func (k *consumer) shortInterval() time.Duration {
-	return max(minShortInterval, time.Duration(len(k.members.list))*shortIntervalPerMember)
+// shortInterval returns an interval of at least minimum. In the largest groups it is not shorter than the normal one.
+func (k *consumer) shortInterval(minimum time.Duration) time.Duration {
+	return max(minimum, time.Duration(len(k.members.list))*shortIntervalPerMember)
 }
 
 // nextHeartbeat returns how long a member should wait before its next heartbeat.
 func (c *core) nextHeartbeat(g *group, m *consumerMember) time.Duration {
 	k, normal := g.consumer, c.timesOf(g).heartbeat
-	short := k.shortInterval()
+	short := k.shortInterval(minShortInterval)
 	switch {
 	case short >= normal:
 		return normal
-	case m.state == memberUnreleased, c.now.Before(k.hurriesUntil) && (k.uneven || !k.isSettled()):
+	case m.state == memberUnreleased:
+		return k.shortInterval(minWaitingInterval)
+	case c.now.Before(k.hurriesUntil) && (k.uneven || !k.isSettled()):
 		return short
 	}
 	return k.turnOf(m, c.now, normal)
@@ -82,7 +85,7 @@ func (k *consumer) isLopsided() bool {
 func (c *core) giveOrphans(g *group, m *consumerMember) bool {
 	k := g.consumer
 	normal := c.timesOf(g).heartbeat
-	if !k.onlyLost || len(k.members.list) < 2 || k.shortInterval() >= normal ||
+	if !k.onlyLost || len(k.members.list) < 2 || k.shortInterval(minShortInterval) >= normal ||
 		slices.ContainsFunc(k.members.list, func(m *consumerMember) bool { return m.classic != nil }) {
 		return false
 	}

@@ -119,8 +119,8 @@ func (s *timedGroup) leave(i int) {
 	s.members = slices.Delete(s.members, i, i+1)
 }
 
-// maxPause is how long a partition may stand still when a member of a group of twenty comes or goes.
-const maxPause = 500 * time.Millisecond
+// maxJoinPause and maxPause are how long a partition may stand still when a member of a group of twenty comes, and when it goes.
+const maxJoinPause, maxPause = 150 * time.Millisecond, 500 * time.Millisecond
 
 func TestPartitionsHardlyPauseWhenMembersComeAndGo(t *testing.T) {
 	const members = 20
@@ -130,8 +130,8 @@ func TestPartitionsHardlyPauseWhenMembersComeAndGo(t *testing.T) {
 		s.join("new", r)
 		s.longest = 0
 		s.run(30 * time.Second)
-		if s.longest > maxPause {
-			t.Errorf("seed %d: got a pause of %v after a member joined, want at most %v", seed, s.longest, maxPause)
+		if s.longest > maxJoinPause {
+			t.Errorf("seed %d: got a pause of %v after a member joined, want at most %v", seed, s.longest, maxJoinPause)
 		}
 		s.longest = 0
 		s.leave(r.Intn(members))
