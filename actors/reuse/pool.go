@@ -12,10 +12,6 @@ const (
 	MaxSize = 1 << maxShift
 
 	minShift, maxShift = 10, 22
-
-	// largerClasses is how many of the next larger sizes Get tries. Batches vary in size, and otherwise each size would keep as
-	// much memory as it has ever needed at once.
-	largerClasses = 2
 )
 
 // Pool keeps values of type T that hold memory, by its size. It shrinks with the garbage collector's cycles, so that it
@@ -31,9 +27,7 @@ func (p *Pool[T]) Get(n int) (kept *T, size int) {
 		return nil, n
 	}
 	class := classOf(n)
-	for c := class; kept == nil && c <= min(class+largerClasses, len(p.classes)-1); c++ {
-		kept, _ = p.classes[c].Get().(*T)
-	}
+	kept, _ = p.classes[class].Get().(*T)
 	return kept, sizeOf(class)
 }
 

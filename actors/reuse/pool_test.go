@@ -29,15 +29,3 @@ func TestPoolKeepsOnlyItsOwnSizes(t *testing.T) {
 		}
 	}
 }
-
-func TestPoolUsesMemoryThatIsSlightlyLarger(t *testing.T) {
-	for n, want := range map[int]bool{64 << 10: true, 48 << 10: true, 40 << 10: false, 65 << 10: false} {
-		var p Pool[[]byte]
-		for range 100 { // with the race detector, a pool drops some of what it gets
-			p.Put(new(make([]byte, 64<<10)), 64<<10)
-		}
-		if kept, _ := p.Get(n); (kept != nil) != want {
-			t.Errorf("memory of 64 KiB is used for %d KiB: %v, want %v", n>>10, kept != nil, want)
-		}
-	}
-}
