@@ -76,7 +76,7 @@ func TestFrameThatMayWaitForALinkIsNotReused(t *testing.T) {
 			g.cut[1] = false
 		},
 		"the member gets it with a snapshot": func(g *group) {
-			g.members[1].core.loans.noteSent(&raftpb.Message{Type: raftpb.MsgSnap.Enum(), To: new(uint64(3))})
+			g.members[1].core.SnapshotMessage(3, &raftpb.Snapshot{}) // as for a repair, of which raft knows nothing
 			g.cut[3] = true
 			g.deliverAll()
 			c := g.members[1].core

@@ -58,7 +58,9 @@ func (c *Core) NeedsSnapshot(index, term uint64) bool {
 
 // SnapshotMessage returns a message with a snapshot that raft has not asked for.
 func (c *Core) SnapshotMessage(to uint64, s *raftpb.Snapshot) *raftpb.Message {
-	return &raftpb.Message{Type: raftpb.MsgSnap.Enum(), To: new(to), From: new(c.Self), Term: new(c.term), Snapshot: s}
+	m := &raftpb.Message{Type: raftpb.MsgSnap.Enum(), To: new(to), From: new(c.Self), Term: new(c.term), Snapshot: s}
+	c.loans.noteSent(m)
+	return m
 }
 
 // AwaitsSnapshot reports whether this replica leads, and raft waits for a member to take a snapshot. This includes a

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -227,27 +228,27 @@ var _ partitions.PeerLinks = (*port)(nil)
 // Handle implements partitions.PeerLinks.
 func (t *port) Handle(k peerlink.Kind, f func(from msg.NodeID, payload []byte)) { t.handlers[k] = f }
 
-// Send implements partitions.PeerLinks. It reads the payload as late as a link may, so that a sender which reuses the memory too
-// early is found out.
+// Send implements partitions.PeerLinks. A link may read the payload until it arrives, so the sender must not reuse its memory
+// before that.
 func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool {
 	n, self := t.life.node.cluster.network, t.life.node
 	p, side := n.pairOf(self.id, to)
 	if p == nil || t.life.dead || !p.ends[side].up {
 		return false
 	}
-	size := 0
-	for _, piece := range payload {
-		size += len(piece)
-	}
-	self.cluster.trace.event(self.cluster.Now(), 's', int64(self.id), int64(to), int64(k), int64(size))
+	frame := slices.Concat(payload...)
+	self.cluster.trace.event(self.cluster.Now(), 's', int64(self.id), int64(to), int64(k), int64(len(frame)))
 	if n.loss > 0 && n.random.IntN(1000) < n.loss {
 		self.cluster.sometimes(frameLost)
 		return false
 	}
 	n.carry(p, side, lane, func(at *end) {
 		at.heard = n.cluster.Now()
+		if !bytes.Equal(frame, slices.Concat(payload...)) {
+			n.cluster.violated("links", "node %d changed a payload of kind %d while it was on its way to node %d", self.id, k, to)
+		}
 		if f := at.node.port.handlers[k]; f != nil {
-			f(self.id, slices.Concat(payload...))
+			f(self.id, frame)
 		}
 	})
 	return true
