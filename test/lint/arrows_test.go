@@ -12,6 +12,8 @@ var arrows = []struct {
 	folder string
 	may    []string
 }{
+	{invariants, nil},
+	{longTests, nil},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
@@ -43,6 +45,9 @@ var arrows = []struct {
 	{"cmd", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd"}},
 	{"test", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test"}},
 }
+
+// These two packages import nothing of the repository. All code may import the first, and every test the second.
+const invariants, longTests = "wal/invariants", "test/long"
 
 // owners name the only folder that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
@@ -94,7 +99,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 		if !below(s.pkg, a.folder) {
 			continue
 		}
-		if ours == s.pkg || s.isTest && s.pkg == ours {
+		if ours == s.pkg || ours == invariants || s.isTest && ours == longTests {
 			return
 		}
 		for _, may := range a.may {

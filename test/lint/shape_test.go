@@ -36,7 +36,7 @@ func TestPackagesSayWhatTheyAreFor(t *testing.T) {
 
 func TestFoldersHaveKnownNames(t *testing.T) {
 	allowed := map[string]bool{"actors": true, "partitions": true, "coordinator": true, "wal": true, "gateway": true, "cmd": true,
-		"test": true}
+		"test": true, "docs": true}
 	made := map[string]bool{"data": true, "dist": true} // by a node and by `make release`; git ignores them
 	entries, err := os.ReadDir("../..")
 	if err != nil {
@@ -44,7 +44,7 @@ func TestFoldersHaveKnownNames(t *testing.T) {
 	}
 	for _, e := range entries {
 		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") && !made[e.Name()] && !allowed[e.Name()] {
-			t.Errorf("folder %s is not one of the seven that the repository has", e.Name())
+			t.Errorf("folder %s is neither docs nor one of the seven that hold code", e.Name())
 		}
 	}
 	for _, s := range sources(t) {
