@@ -16,7 +16,6 @@ func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 		t.Skip("takes a while")
 	}
 	t.Parallel()
-	t.Cleanup(process.Clean)
 	troupe := process.Build(t, "github.com/troupe/troupe/cmd/troupe")
 	c := Start(t, Nodes(3), Room(0))
 	says := func(line, want string) {

@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -12,12 +11,6 @@ import (
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/wal/record"
 )
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
 
 // version sets a request's version and returns it.
 func version[R kmsg.Request](v int16, req R) R {

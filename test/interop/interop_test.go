@@ -2,21 +2,13 @@ package interop
 
 import (
 	"context"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/process"
 )
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
 
 // shell runs a command with input on its standard input and returns its standard output.
 func shell(t *testing.T, input string, name string, args ...string) string {

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/tools"
 )
 
@@ -19,7 +18,6 @@ const chart = "../../cmd/troupe/packaging/helm/troupe"
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	process.Clean()
 	if checker.path != "" {
 		os.RemoveAll(filepath.Dir(checker.path))
 	}

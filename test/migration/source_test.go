@@ -16,12 +16,6 @@ import (
 	"github.com/troupe/troupe/test/internal/tools"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
-
 // sources start the clusters to move from, and return their address.
 var sources = map[string]func(*testing.T) string{"Troupe": startTroupe, "Kafka": startKafka}
 

@@ -21,12 +21,6 @@ var (
 	target = flag.String("stored.dir", "testdata/new", "where to write the `directory`")
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
-
 // TestDirectoriesOfEarlierReleasesOpenWhole reads all that a release stored, and goes on with it.
 func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 	if *writer != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,12 +21,6 @@ import (
 )
 
 var from = flag.String("upgrade.from", "", "the `binary` of the earlier release")
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
 
 // maxWait limits how long a restarted node, an election or a rebalance may keep clients waiting.
 const maxWait = 30 * time.Second

@@ -17,15 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/secured"
 )
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
 
 // size returns how many connections are opened on each port.
 func size(t *testing.T) int {

@@ -17,12 +17,6 @@ import (
 	"github.com/troupe/troupe/test/internal/process"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
-
 // smallDisk mounts an ext4 file system of 64 MiB for the test's time and returns its directory.
 func smallDisk(t *testing.T) string {
 	t.Helper()

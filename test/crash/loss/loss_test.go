@@ -13,12 +13,6 @@ import (
 	"github.com/troupe/troupe/test/internal/traffic"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
-
 // rounds is how often each test pulls the plug.
 func rounds() int {
 	if n, err := strconv.Atoi(os.Getenv("TROUPE_LOSS_ROUNDS")); err == nil {

@@ -6,13 +6,11 @@ package process
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -168,48 +166,6 @@ func (n *Node) ExitCode() int { return n.cmd.ProcessState.ExitCode() }
 
 // Exited returns a channel that is closed when the process has ended.
 func (n *Node) Exited() <-chan struct{} { return n.exited }
-
-var builds sync.Map // package path → *build
-
-type build struct {
-	once sync.Once
-	path string
-	err  error
-}
-
-// Build compiles a main package once per test process and returns the binary's path.
-func Build(t testing.TB, pkg string) string {
-	t.Helper()
-	v, _ := builds.LoadOrStore(pkg, new(build))
-	b := v.(*build)
-	b.once.Do(func() {
-		dir, err := os.MkdirTemp("", "troupe-build")
-		if err != nil {
-			b.err = err
-			return
-		}
-		b.path = filepath.Join(dir, filepath.Base(pkg))
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-		defer cancel()
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", b.path, pkg).CombinedOutput(); err != nil {
-			b.err = fmt.Errorf("build %s: %w\n%s", pkg, err, out)
-		}
-	})
-	if b.err != nil {
-		t.Fatal(b.err)
-	}
-	return b.path
-}
-
-// Clean removes the binaries that Build made. Call it at the end of TestMain.
-func Clean() {
-	builds.Range(func(_, v any) bool {
-		if b := v.(*build); b.path != "" {
-			os.RemoveAll(filepath.Dir(b.path))
-		}
-		return true
-	})
-}
 
 func tail(s string, n int) string {
 	if len(s) > n {

@@ -3,22 +3,14 @@ package logins
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/secured"
 )
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	process.Clean()
-	os.Exit(code)
-}
 
 // TestClientsStayLoggedInWhileNodesAreRestarted logs in with each client library, in each way that it has, over TLS. Each
 // login publishes to a topic of its own and consumes it, while three nodes are restarted one by one. All are the same user.
