@@ -2,22 +2,23 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // smallDisk mounts a file system of 24 MiB in memory. It requires the permission to mount.
 func smallDisk(t *testing.T) string {
 	t.Helper()
+	long.Test(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("none", dir, "tmpfs", 0, "size=24m"); err != nil {
-		if os.Getenv("TROUPE_REQUIRE_TOOLS") != "" {
-			t.Fatalf("mounting a small file system: %v", err)
-		}
-		t.Skipf("can't mount a small file system here: %v", err)
+		long.Missing(t, fmt.Errorf("mounting a small file system needs root: %w", err))
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	return dir

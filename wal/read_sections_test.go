@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // joined returns the data of all pieces, and how many bytes of it are in sections.
@@ -71,10 +73,7 @@ func TestReadSectionsMatchesRead(t *testing.T) {
 		}
 		next = f.NextOffset()
 	}
-	r, total, rounds := l.Reader(), 0, 3000
-	if testing.Short() {
-		rounds = 300
-	}
+	r, total, rounds := l.Reader(), 0, long.Size(300, 3000)
 	for range rounds {
 		offset, limit := rng.Int64N(next), bases[rng.IntN(len(bases))]
 		maxBytes, atLeastOne := rng.IntN(1<<rng.IntN(22)), rng.IntN(2) == 0

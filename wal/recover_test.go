@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // crashedLog is a data directory with one log, as a killed node leaves it. The model has all written entries, and
@@ -279,10 +281,7 @@ func TestRandomDamageNeverCutsDurableEntries(t *testing.T) {
 	for i := range cases {
 		cases[i] = newCrashedLog(t, rng, 40, i*5, 2500, small)
 	}
-	cut, damages, rounds := 0, 0, 1000
-	if testing.Short() {
-		rounds = 100
-	}
+	cut, damages, rounds := 0, 0, long.Size(100, 1000)
 	for i := range rounds {
 		c := cases[i%len(cases)]
 		dir := copyDir(t, c.dir)

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // thinVolume is an ext4 file system that can refuse to write blocks that were never written before, like a thin volume
@@ -23,6 +26,7 @@ type thinVolume struct {
 
 func newThinVolume(t *testing.T) *thinVolume {
 	t.Helper()
+	long.Test(t)
 	v := &thinVolume{t: t, pool: t.TempDir(), data: t.TempDir()}
 	v.image = filepath.Join(v.pool, "image")
 	v.need("mount", "-t", "tmpfs", "-o", "size=96m", "none", v.pool)
@@ -61,13 +65,8 @@ func (v *thinVolume) unmount(dir string) {
 
 func (v *thinVolume) need(command ...string) {
 	v.t.Helper()
-	err := v.run(command...)
-	switch {
-	case err == nil:
-	case os.Getenv("TROUPE_REQUIRE_TOOLS") != "":
-		v.t.Fatal(err)
-	default:
-		v.t.Skipf("a volume of our own needs root and loop devices: %v", err)
+	if err := v.run(command...); err != nil {
+		long.Missing(v.t, fmt.Errorf("a thin volume needs root and loop devices: %w", err))
 	}
 }
 

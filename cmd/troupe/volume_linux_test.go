@@ -1,23 +1,24 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // mount mounts a file system until the test ends.
 func mount(t *testing.T, kind, options, dir string) {
 	t.Helper()
+	long.Test(t)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("mount", "-t", kind, "-o", options, kind, dir).CombinedOutput(); err != nil {
-		if os.Getenv("TROUPE_REQUIRE_TOOLS") != "" {
-			t.Fatalf("mounting %s: %v: %s", dir, err, out)
-		}
-		t.Skipf("this test needs the right to mount: %v: %s", err, out)
+		long.Missing(t, fmt.Errorf("mounting %s needs root: %w: %s", dir, err, out))
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {

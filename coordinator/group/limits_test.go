@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/statelog"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -260,10 +261,7 @@ func TestEstimatedAssignmentSizeIsLargeEnough(t *testing.T) {
 
 // Ten thousand members that join at once cost the other groups moments, and end up with everything shared out.
 func TestManyMembersCanJoinAtOnce(t *testing.T) {
-	members := 10_000
-	if testing.Short() {
-		members = 2000
-	}
+	members := long.Size(2000, 10_000)
 	for name, join := range map[string]func(i int) request{
 		"consumer": func(i int) request { return newHeartbeat(fmt.Sprintf("m%05d", i), "t") },
 		"classic":  func(int) request { return newJoin("g", "", 20) },

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/statelog"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -22,10 +23,7 @@ import (
 // In the end, all partitions of a transaction must know the same outcome, which is the one that its producer was told. A
 // coordinator that loads the log must have the state of the one that wrote it, after every step.
 func TestEveryTransactionHasOneOutcome(t *testing.T) {
-	seeds := 100
-	if testing.Short() {
-		seeds = 20
-	}
+	seeds := long.Size(20, 100)
 	for seed := range uint64(seeds) {
 		w := newWorld(t, seed)
 		for range 300 {

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 // churn is a group whose members' nodes are linked as real ones are: messages between two of them keep their order,
@@ -372,10 +373,7 @@ func (c *churn) heal() {
 
 // TestChurn runs groups through moves, transfers, pauses, broken and half-broken links, and crashes.
 func TestChurn(t *testing.T) {
-	runs := uint64(20)
-	if testing.Short() {
-		runs = 6
-	}
+	runs := long.Size[uint64](6, 20)
 	for seed := range runs {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runChurn(t, seed) })
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -474,10 +475,7 @@ func TestIdempotentBatchMustComeAlone(t *testing.T) {
 
 // Groups run with an unreliable network, crashes and elections. Then everything acknowledged is compared with the log.
 func TestGroupKeepsAcknowledgedRecords(t *testing.T) {
-	runs := uint64(60)
-	if testing.Short() {
-		runs = 10
-	}
+	runs := long.Size[uint64](10, 60)
 	for seed := range runs {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runUnreliableGroup(t, seed) })
 	}

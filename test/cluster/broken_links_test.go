@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/long"
 )
 
 // maxWriteGap is the maximum time without an acknowledgement while links are broken: a second until a silent link is
@@ -34,9 +35,7 @@ const maxLeaderChanges = 2
 // partition keeps a majority of replicas that can talk, so all of them must accept records. As long as any two nodes can
 // reach each other, over a third one at least, all replicas must stay in sync, and leaders where they are.
 func TestClientsWriteWhileLinksAreBroken(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes")
-	}
+	long.Test(t)
 	for _, shape := range []struct {
 		name  string
 		nodes int
@@ -203,9 +202,7 @@ func (o operator) epochs(t testing.TB, topic string) map[int32]int32 {
 // Clients at both ends of a broken link publish to partitions whose leader is at the other end. The bus needs some
 // seconds to give up its route and to relay over the third node.
 func TestNATSClientsPublishAroundABrokenLink(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Room(0))
 	adm := admin(t, c)

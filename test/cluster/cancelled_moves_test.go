@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // reassign asks the controller to move a partition of the traffic's topic to these replicas, or to cancel its move if
@@ -28,9 +29,7 @@ func reassign(ctx context.Context, client *kgo.Client, partition int32, replicas
 // Moves of partitions with a single replica are cancelled or redirected at random moments. The only copy of an
 // acknowledged record may then be on the node that the move has just been redirected from.
 func TestCancelledMovesLoseNoRecords(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	long.Test(t)
 	t.Parallel()
 	const partitions = 4
 	c := Start(t)

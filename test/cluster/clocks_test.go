@@ -9,14 +9,13 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // Elections, failover and replication work with clocks that are hours apart. Retention goes by the timestamp of the
 // record and not by the clock of a node that is ahead.
 func TestClusterWorksWithClocksHoursApart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	// By default, as in Kafka, a leader refuses records that are more than an hour ahead of its own clock.
 	c := Start(t, Clocks(0, 5*time.Hour, -7*time.Hour), Set("log.message.timestamp.after.max.ms", "86400000"))

@@ -9,14 +9,13 @@ import (
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // A node whose disk is full refuses records or loses its leaderships, and follows again when there is room. Partitions
 // with other leaders are not affected.
 func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
@@ -46,9 +45,7 @@ func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
 
 // A failed sync ends the node with its own exit code. The other nodes continue, and the node can be restarted.
 func TestFailedSyncEndsOnlyItsNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
@@ -68,9 +65,7 @@ func TestFailedSyncEndsOnlyItsNode(t *testing.T) {
 // Bits of a log flip while its node is down. The replica stops voting, fetches the log from the leader, and then counts
 // for a majority again, so another node may fail.
 func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, SegmentBytes(512<<10))
 	adm := admin(t, c)

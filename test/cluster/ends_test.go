@@ -9,14 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // End offsets are requested from all nodes while leaders change. None lies before a record that was acknowledged
 // earlier.
 func TestEndOffsetsIncludeAcknowledgedRecords(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	work := traffic.New(c.Bootstrap()...)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // pulse produces one record after the other to a partition, and records the times of the acknowledgements.
@@ -61,9 +63,7 @@ func failovers() int {
 // TestFailover ends a partition's leader, by SIGKILL and cleanly, and takes the time to the next acknowledged record,
 // without the time that other work on the machine took from it.
 func TestFailover(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	for _, c := range []struct {
 		name string
 		end  func(n *Node) error

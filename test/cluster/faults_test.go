@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // faultTime returns how long faults are injected in total. TROUPE_FAULT_MINUTES overrides it.
@@ -118,9 +119,7 @@ func sleepBetween(r *rand.Rand, least, most int) {
 // A cluster of three has one random fault after the other, while four idempotent producers write with acks=all and a
 // consumer reads. Every acknowledged record is there, once and in order, and no offset ever changes its record.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
+	long.Test(t)
 	t.Parallel()
 	seed := rand.Uint64()
 	r := rand.New(rand.NewPCG(seed, 0))

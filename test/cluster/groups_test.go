@@ -9,14 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 // The node that coordinates a group is killed while offsets are committed. No acknowledged offset is lost, and another
 // node coordinates the group. How soon is checked in the simulator, whose time does not depend on this machine.
 func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Set("offsets.topic.num.partitions", "4"))
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(20*time.Millisecond),

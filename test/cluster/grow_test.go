@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // grownMiB returns how much data the cluster has when the fourth node joins. TROUPE_GROW_MIB overrides it.
@@ -113,9 +115,7 @@ func fill(t testing.TB, c *Cluster, topic string, mib int) {
 // A node joins a cluster that has data and is written to at a steady rate. The controller balances the replicas without
 // being asked.
 func TestAFourthNodeTakesItsShare(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	c := Start(t)
 	adm := admin(t, c)
 	const topic, partitions = "orders", 12

@@ -10,15 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 // Nodes are drained one after the other while their partitions are written to. Slow disks keep records in flight at any
 // time, and would make elections slow. If a node refused a record without naming the new leader, this client would look
 // for it only after up to five seconds.
 func TestLeadersMoveWithoutAPause(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	c := Start(t)
 	adm := admin(t, c)
 	const topic = "orders"

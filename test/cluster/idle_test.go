@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // The node is killed again and again while partitions are closed and opened between almost any two requests.
 func TestKilledNodeKeepsRecordsOfClosingPartitions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(1), Room(0), IdleAfter(300*time.Microsecond))
 	work := traffic.New(c.Bootstrap()...)

@@ -10,13 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/test/long"
 )
 
 // An orchestrator stops the next node when this one says that its replicas are in sync.
 func TestRestartedNodeIsInSyncOnceItHasEverything(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -37,9 +38,7 @@ func endAt(t testing.TB, cl *kgo.Client, node msg.NodeID, partition int32) (int6
 // A leader's process is paused for twelve seconds, longer than any election takes, so another node leads. A request
 // that was in its socket meanwhile must be refused, or answered with the current end offset.
 func TestAPausedLeaderServesNothingStale(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a pause")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
@@ -136,9 +135,7 @@ func TestLeaderWithoutFollowersServesNothingStale(t *testing.T) {
 
 // Links fail in one direction only, lose their connections without a reset, or are slow.
 func TestClientsWriteOverDegradedLinks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)

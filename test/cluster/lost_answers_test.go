@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 // administrator changes topics of its own through one node, and repeats no request.
@@ -83,9 +84,7 @@ func (a *administrator) round(ctx context.Context, n int) error {
 // Clients change topics through a node that loses its connections to the active controller, and then that controller is
 // killed. Every change succeeds at its first request, though answers are lost.
 func TestChangesSucceedWhileControllersDie(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3))
 	adm := admin(t, c)

@@ -10,12 +10,11 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestANodeJoinsThroughOneSeed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(1), Room(2))
 	adm := admin(t, c)
@@ -56,9 +55,7 @@ func verify(t testing.TB, work *traffic.Traffic) {
 }
 
 func TestAWipedNodeComesBackAsANewReplica(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // A node's data directory is replaced by an older copy, such as a backup, which lacks records that the node has
 // acknowledged since. Its replicas must not vote with that log. After a restart the node gets new ones.
 func TestNodeWithOlderDiskGetsNewReplicas(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Room(0))
 	adm := admin(t, c)

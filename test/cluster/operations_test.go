@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // post sends an administrative request to the first node's HTTP listener.
@@ -49,9 +50,7 @@ func (o operator) leadersOn(t testing.TB, node msg.NodeID, topic string) int {
 
 // A node is added, drained, undrained and decommissioned under load. No partition ever has fewer than three replicas.
 func TestANodeIsAddedDrainedAndDecommissioned(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)

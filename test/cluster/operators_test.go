@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // get sends a GET request to a node's HTTP listener. status is 0 if there is no answer.
@@ -104,9 +105,7 @@ func manualMetrics(t testing.TB) []string {
 
 // Metrics and readiness are checked with three running nodes, then two, then one.
 func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Set("min.insync.replicas", "2"))
 	adm := admin(t, c)

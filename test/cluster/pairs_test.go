@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // One of a partition's two replicas loses its disk. The other one has every acknowledged record, and a new replica
 // copies them.
 func TestLostDiskOfOneOfTwoReplicasIsRestored(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Room(0))
 	adm := admin(t, c)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 // recoverQuorum makes a node the only voter of the metadata log, as `troupe cluster recover` does.
@@ -50,9 +51,7 @@ func (o operator) metadataLog(t testing.TB) kmsg.DescribeQuorumResponseTopicPart
 // Two of three nodes are lost, and with them the majority of the metadata log and of every partition. An operator
 // recovers the cluster from the third. Later one of the others returns with its data directory, and one without.
 func TestClusterIsRecoveredFromItsLastNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Room(0))
 	adm := admin(t, c)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/test/long"
 )
 
 // replicas returns the members of a partition's raft group by raft id, as its leader sees them, or nil if it does not
@@ -93,9 +94,7 @@ func (o operator) create(t testing.TB, topic string, replicas int16, configs map
 // Two of three replicas are lost with their disks. An operator recovers the partition from the third, and the other two
 // nodes get new replicas.
 func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(5), Room(0)) // so that the metadata log keeps its majority
 	adm := admin(t, c)
@@ -155,9 +154,7 @@ func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
 // A partition is recovered from one replica while the other two nodes are down. These return with their disks, whose
 // logs may differ from the recovered one, so they get new replicas, too.
 func TestReplicasThatMissedARecoveryAreReplaced(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(5), Room(0))
 	adm := admin(t, c)

@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // All nodes are restarted one by one, as for a new version.
 func TestRollingRestartCausesNoProducerErrors(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // offlineDirs are the data directories that a node reports as failed.
@@ -70,9 +72,7 @@ func produce(t *testing.T, c *Cluster, topic string, partitions int) *producer {
 
 // One of a node's two disks fails under load, and is then replaced by an empty one.
 func TestFailedDiskIsReplaced(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	const partitions = 4
 	c := Start(t, Nodes(3), Room(0), Disks(2))

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/long"
 )
 
 // Two of three nodes are killed, one after the other. The operator's commands must answer all the time, even without a
 // leader of the metadata log.
 func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	troupe := process.Build(t, "github.com/troupe/troupe/cmd/troupe")
 	c := Start(t, Nodes(3), Room(0))

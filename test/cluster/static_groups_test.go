@@ -8,14 +8,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // Twenty static members restart one after the other, in both group protocols. The group keeps its generation, and each
 // member its partitions.
 func TestRollingRestartOfStaticMembersCausesNoRebalance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Set("offsets.topic.num.partitions", "4"), Set("group.initial.rebalance.delay.ms", "1000"))
 	for name, protocol := range map[string][]kgo.Opt{

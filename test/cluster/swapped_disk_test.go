@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // A node is started with an empty data directory, for example because its disk was not mounted, and gets new replicas.
 // When it is started with the old directory again, the replicas there are obsolete and are replaced, too.
 func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Room(0))
 	adm := admin(t, c)

@@ -1,30 +1,19 @@
 package interop
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/process"
-	"github.com/troupe/troupe/test/internal/tools"
 )
 
 func startJava(t *testing.T, options ...process.Option) (node *process.Node, jars string) {
 	t.Helper()
-	if err := kafka.Installed(); err != nil {
-		tools.Absent(t, err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	jars, err := kafka.Jars(ctx)
-	if err != nil {
-		tools.Absent(t, err)
-	}
+	jars = kafka.Need(t)
 	return process.Start(t, options...), jars
 }
 

@@ -2,13 +2,12 @@ package interop
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/test/internal/process"
-	"github.com/troupe/troupe/test/internal/tools"
+	"github.com/troupe/troupe/test/long"
 )
 
 // kcat runs Debian's kcat (librdkafka) against a node.
@@ -19,9 +18,7 @@ type kcat struct {
 
 func startKcat(t *testing.T, options ...process.Option) kcat {
 	t.Helper()
-	if _, err := exec.LookPath("kcat"); err != nil {
-		tools.Absent(t, err)
-	}
+	long.NeedCommands(t, "kcat")
 	return kcat{t, process.Start(t, options...)}
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/internal/process"
-	"github.com/troupe/troupe/test/internal/tools"
+	"github.com/troupe/troupe/test/long"
 )
 
 // natsAddress returns a free address for NATS clients.
@@ -24,14 +24,14 @@ func natsAddress(t *testing.T) string {
 // python runs a script with nats-py.
 func python(t *testing.T, script string, args ...string) string {
 	t.Helper()
-	tools.NeedPython(t, "nats")
+	long.NeedPython(t, "nats")
 	return shell(t, "", "python3", append([]string{"testdata/" + script}, args...)...)
 }
 
 // javascript runs a script with nats.js.
 func javascript(t *testing.T, script string, args ...string) string {
 	t.Helper()
-	tools.NeedJavaScript(t, "@nats-io/transport-node", "ws")
+	long.NeedJavaScript(t, "@nats-io/transport-node", "ws")
 	return shell(t, "", "node", append([]string{"testdata/" + script}, args...)...)
 }
 

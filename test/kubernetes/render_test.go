@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/tools"
+	"github.com/troupe/troupe/test/long"
 )
 
 const chart = "../../cmd/troupe/packaging/helm/troupe"
@@ -33,6 +33,7 @@ var checker struct {
 // check runs the command check, and decodes what it prints. The error is what it complains about.
 func check(t *testing.T, result any, args ...string) error {
 	t.Helper()
+	long.Test(t) // it downloads and builds Helm
 	checker.once.Do(func() {
 		var dir string
 		if dir, checker.err = os.MkdirTemp("", "troupe-chart"); checker.err != nil {
@@ -45,7 +46,7 @@ func check(t *testing.T, result any, args ...string) error {
 		}
 	})
 	if checker.err != nil {
-		tools.Absent(t, checker.err)
+		long.Missing(t, checker.err)
 	}
 	out, err := exec.Command(checker.path, args...).Output()
 	var refused *exec.ExitError

@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/long"
 )
 
 // TestRolloutUnderLoadLosesNothing founds a cluster with all pods at once, and then restarts them as a rolling update does: from the
 // last to the first, each after the probes of the one before.
 func TestRolloutUnderLoadLosesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	p := newPods(t, render(t, "config: {offsets.topic.num.partitions: 4}"), nil)
 	var bootstrap []string
 	for _, n := range p.nodes {

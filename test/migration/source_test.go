@@ -13,7 +13,6 @@ import (
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
-	"github.com/troupe/troupe/test/internal/tools"
 )
 
 // sources start the clusters to move from, and return their address.
@@ -25,20 +24,12 @@ func startTroupe(t *testing.T) string {
 }
 
 func startKafka(t *testing.T) string {
-	if err := kafka.Installed(); err != nil {
-		tools.Absent(t, err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	jars, err := kafka.Jars(ctx)
-	if err != nil {
-		tools.Absent(t, err)
-	}
+	jars := kafka.Need(t)
 	at := ports.Free(t, 2)
 	dir := t.TempDir()
 	_, port, _ := net.SplitHostPort(at[0])
 	_, controller, _ := net.SplitHostPort(at[1])
-	nodes, err := kafka.Cluster(ctx, jars, kafka.Node{Port: port, ControllerPort: controller, Dir: dir,
+	nodes, err := kafka.Cluster(t.Context(), jars, kafka.Node{Port: port, ControllerPort: controller, Dir: dir,
 		Properties: "log.cleaner.backoff.ms=50\noffsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4\n"})
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 const (
@@ -30,9 +31,7 @@ var workers = map[string]time.Duration{
 // Transactions run on three nodes while faults are injected. Each one is visible as a whole or not at all, as its
 // client was told. Consumed offsets are committed together with the outputs, and no transaction hangs.
 func TestTransactionsHoldUnderFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
+	long.Test(t)
 	t.Parallel()
 	checkWhile(t, func(c *cluster.Cluster, work clients) {
 		for until := time.Now().Add(faultTime()); time.Now().Before(until) && !t.Failed(); {
@@ -46,9 +45,7 @@ func TestTransactionsHoldUnderFaults(t *testing.T) {
 // TestTransactionsSurviveTheLossOfEachDisk empties the data directory of one node after the other, so that in the end every
 // replica is a copy that was made while transactions were open.
 func TestTransactionsSurviveTheLossOfEachDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
+	long.Test(t)
 	t.Parallel()
 	checkWhile(t, func(c *cluster.Cluster, work clients) {
 		for _, n := range c.All() {

@@ -19,15 +19,14 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/long"
 )
 
 // TestRunningClusterIsSecured takes the steps of the operator's manual, from three nodes without any security to encrypted
 // connections, logins and rights. Applications publish over Kafka's protocol and over NATS all the time, first without a
 // login and then with one. No message fails, and nothing acknowledged is lost.
 func TestRunningClusterIsSecured(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a while")
-	}
+	long.Test(t)
 	c := startUnsecured(t)
 	c.troupe("topic create orders --partitions 6 --replication-factor 3")
 	anonymous := c.publish("anonymous", c.plain)

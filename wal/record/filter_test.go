@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // filter returns b with only the records for which keep is true.
@@ -109,9 +111,7 @@ func TestBatchWithoutKeptRecordsIsEmptied(t *testing.T) {
 
 // A small batch can contain very many bytes. A Filter keeps only a part of them in memory.
 func TestFilterMemoryIsLimited(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it measures memory, and under the race detector, pools lose some of what they are given")
-	}
+	long.Test(t) // it measures memory, and under the race detector, pools lose some of what they are given
 	b := Build([]Record{{Key: []byte("a"), Value: make([]byte, 48<<20)}, {Key: []byte("b")}}, testTime)
 	for _, c := range []Compression{Lz4, Zstd} {
 		packed := mustRecompress(t, b, c, -1)

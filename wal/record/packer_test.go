@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // A reused Packer returns the same bytes as a new one, whatever it compressed before, and even after an invalid batch.
@@ -14,10 +16,7 @@ func TestReusedPackerMatchesNewOne(t *testing.T) {
 	damaged[len(damaged)-200] ^= 0xff
 	levels := []int{-1, -1, -1, 1, 9, 3}
 	var k Packer
-	kept, rounds := 0, 400
-	if testing.Short() {
-		rounds = 60
-	}
+	kept, rounds := 0, long.Size(60, 400)
 	for range rounds {
 		c, level := codecs[1+rng.IntN(len(codecs)-1)], levels[rng.IntN(len(levels))]
 		if rng.IntN(8) == 0 && c != Gzip {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // bomb returns a batch with one record that claims to consist of size zeros, and with more zeros than a batch may
@@ -45,9 +47,7 @@ func (zeros) Read(p []byte) (int, error) {
 // A batch that would decompress to more than the limit is refused. Reading up to there takes only the memory of a
 // window and of a decoder.
 func TestDecompressionIsLimited(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it unpacks gigabytes")
-	}
+	long.Test(t)
 	for _, c := range []Compression{Gzip, Lz4, Zstd} {
 		if _, err := bomb(t, c, MaxDecompressed+1).KeylessRecords(); !errors.Is(err, kerr.InvalidRecord) {
 			t.Errorf("%s, a record above the limit: %v, want INVALID_RECORD", c, err)

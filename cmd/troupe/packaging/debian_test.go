@@ -6,10 +6,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestDebianPackageBringsUnitSettingsAndProgram(t *testing.T) {
-	needTools(t, "dpkg-deb")
+	long.NeedCommands(t, "dpkg-deb")
 	p, err := compile(".", "linux/"+runtime.GOARCH)
 	if err != nil {
 		t.Fatal(err)

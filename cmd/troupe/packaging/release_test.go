@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // built makes a release of this command itself, which is small, and returns its directory.
@@ -38,22 +40,8 @@ func run(t *testing.T, dir, input, name string, args ...string) string {
 	return string(out)
 }
 
-// needTools skips a test if a tool is missing, or fails it where every tool must be there.
-func needTools(t *testing.T, tools ...string) {
-	t.Helper()
-	for _, tool := range tools {
-		switch _, err := exec.LookPath(tool); {
-		case err == nil:
-		case os.Getenv("TROUPE_REQUIRE_TOOLS") != "":
-			t.Fatalf("this test needs %s: %v", tool, err)
-		default:
-			t.Skipf("this test needs %s: %v", tool, err)
-		}
-	}
-}
-
 func TestReleaseCanBeBuiltAgainAndChecked(t *testing.T) {
-	needTools(t, "ssh-keygen", "sha256sum", "tar")
+	long.NeedCommands(t, "ssh-keygen", "sha256sum", "tar")
 	keys := t.TempDir()
 	run(t, keys, "", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "key")
 	public, err := os.ReadFile(filepath.Join(keys, "key.pub"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/long"
 )
 
 // simulation has a client that loses some messages, leaders that answer late or not at all, and a coordinator that
@@ -36,10 +37,7 @@ type simulation struct {
 // whatever is lost. When it gets a partition back, it continues at its committed offset. Never more is in flight than
 // it allows.
 func TestUnacknowledgedRecordsAreRedelivered(t *testing.T) {
-	seeds := uint64(300)
-	if testing.Short() {
-		seeds = 30
-	}
+	seeds := long.Size[uint64](30, 300)
 	for seed := range seeds {
 		w := &simulation{T: t, rng: rand.New(rand.NewPCG(seed, 1)), now: time.UnixMilli(1), owned: map[int32]bool{},
 			next: map[int32]int64{}, arrived: map[int64]Deliver{}}

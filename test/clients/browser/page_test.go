@@ -6,18 +6,11 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/cluster"
-	"github.com/troupe/troupe/test/internal/tools"
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestLoginPageInBrowser(t *testing.T) {
-	path, err := exec.LookPath("chromium")
-	if chosen := os.Getenv("CHROMIUM"); chosen != "" {
-		path, err = exec.LookPath(chosen)
-	}
-	if err != nil {
-		tools.Absent(t, err)
-	}
-	tools.NeedJavaScript(t, "playwright-core")
+	path := long.NeedBrowser(t)
 	c, _ := start(t, cluster.Nodes(1))
 	run := exec.Command("node", "--test", "--test-concurrency=1", "testdata/login.test.mjs")
 	run.Env = append(os.Environ(), "CHROMIUM="+path, "CONSOLE=https://"+c.Node(1).HTTP)

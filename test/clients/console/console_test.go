@@ -1,7 +1,6 @@
 package console
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,27 +8,14 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/cluster"
-	"github.com/troupe/troupe/test/internal/tools"
+	"github.com/troupe/troupe/test/long"
 )
-
-// browser returns the path of Chromium.
-func browser(t *testing.T) string {
-	t.Helper()
-	for _, name := range []string{os.Getenv("CHROMIUM"), "chromium", "chromium-browser", "google-chrome"} {
-		if path, err := exec.LookPath(name); name != "" && err == nil {
-			return path
-		}
-	}
-	tools.Absent(t, errors.New("there must be chromium, or the variable CHROMIUM with the path of a browser like it"))
-	return ""
-}
 
 // prepared has what the tests of a page need of the cluster, and can't do themselves.
 var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction}
 
 func TestPagesInBrowser(t *testing.T) {
-	path := browser(t)
-	tools.NeedJavaScript(t, "playwright-core")
+	path := long.NeedBrowser(t)
 	files, err := filepath.Glob("testdata/*.test.mjs")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("got %d files with tests, error %v, want some", len(files), err)
@@ -47,8 +33,7 @@ func TestPagesInBrowser(t *testing.T) {
 }
 
 func TestPeopleLogInAndOut(t *testing.T) {
-	path := browser(t)
-	tools.NeedJavaScript(t, "playwright-core")
+	path := long.NeedBrowser(t)
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Users(map[string]string{"ann": "secret"}), cluster.SuperUsers("ann"))
 	run(t, "testdata/login.secured.mjs", "CHROMIUM="+path, "CONSOLE=https://"+c.Node(1).HTTP, "OTHER=https://"+c.Node(2).HTTP)
 }

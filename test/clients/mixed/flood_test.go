@@ -9,14 +9,13 @@ import (
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 // Messages without a reply subject are published at two nodes, for a partition that the third leads. They are slowed
 // down to what its leader can append.
 func TestFloodIsSlowedToWhatAnotherNodeAppends(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it publishes more than nodes hold back in memory")
-	}
+	long.Test(t)
 	h := newTestCluster(t, cluster.Nodes(3), cluster.Room(0))
 	h.topic("t", 1, 3)
 	h.produce("t", 0, 0, 1) // from then on it has a leader

@@ -11,14 +11,13 @@ import (
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 // Clients stay connected to their node and keep their subscriptions while other nodes join and leave, with any kind of
 // login.
 func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts and stops nodes")
-	}
+	long.Test(t)
 	t.Parallel()
 	const each = 50
 	h := newTestCluster(t, cluster.Nodes(1), cluster.Room(2))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 // worker is the simplest client with at-least-once processing: it pulls, processes and commits in a loop, and ignores
@@ -86,9 +87,7 @@ func (w *worker) once() {
 // Nodes are killed one after the other while records are written, and with them the connections of group members. All
 // acknowledged records are processed in order, and few of them twice.
 func TestMembersLoseNothingWhenTheirNodesDie(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it kills three nodes one after the other")
-	}
+	long.Test(t)
 	t.Parallel()
 	h := newTestCluster(t, cluster.LogLevel("warn"))
 	const partitions = 6

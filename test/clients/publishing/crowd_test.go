@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/long"
 )
 
 // raw is a connection without a client library. It reads only when a test calls for it.
@@ -31,9 +32,7 @@ func raw(t *testing.T, h *testNode) net.Conn {
 // A publisher that never reads its answers is disconnected. Others are delayed until then, which takes some tenths of a
 // second, and by the messages that were accepted from it.
 func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it measures how long others wait")
-	}
+	long.Test(t)
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	c := raw(t, h)
@@ -113,10 +112,7 @@ func TestFloodWithoutRepliesIsNotDropped(t *testing.T) {
 
 func floodOfPlainMessages(t *testing.T, clients int64) {
 	h := newTestNode(t)
-	each := 64_000 / clients
-	if testing.Short() {
-		each /= 4
-	}
+	each := long.Size[int64](16_000, 64_000) / clients
 	payload := make([]byte, 1000)
 	h.arrives(func(topic string) int64 {
 		h.topic(topic, 4, nil)
@@ -144,9 +140,7 @@ func floodOfPlainMessages(t *testing.T, clients int64) {
 
 // Thousands of clients come, publish and go.
 func TestThousandsOfClientsPublish(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes some seconds")
-	}
+	long.Test(t)
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	const crowd = 2000

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 const (
@@ -96,7 +97,7 @@ func faultTime() time.Duration {
 func killInTurn(t *testing.T, c *cluster.Cluster, l *ledger) (kills int) {
 	t.Helper()
 	until := time.Now().Add(faultTime())
-	for kills < 3 && !testing.Short() || kills < 1 || time.Now().Before(until) {
+	for kills < long.Size(1, 3) || time.Now().Before(until) {
 		n := c.All()[kills%3]
 		before := l.count()
 		n.Kill()

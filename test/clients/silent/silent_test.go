@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/test/internal/secured"
+	"github.com/troupe/troupe/test/long"
 )
 
 // size returns how many connections are opened on each port.
@@ -40,9 +41,7 @@ type port struct {
 }
 
 func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	long.Test(t)
 	c := &cluster{secured.Start(t), t}
 	n, producer := size(t), c.producer()
 	lost := c.lostLinks()

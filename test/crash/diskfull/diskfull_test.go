@@ -15,21 +15,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/long"
 )
 
 // smallDisk mounts an ext4 file system of 64 MiB for the test's time and returns its directory.
 func smallDisk(t *testing.T) string {
 	t.Helper()
+	long.Test(t)
 	image, dir := filepath.Join(t.TempDir(), "disk.img"), filepath.Join(t.TempDir(), "disk")
 	for _, step := range [][]string{
 		{"truncate", "-s", "64M", image}, {"mkfs.ext4", "-q", image}, {"mkdir", dir}, {"mount", "-o", "loop", image, dir},
 	} {
 		if out, err := exec.Command(step[0], step[1:]...).CombinedOutput(); err != nil {
-			err = fmt.Errorf("%v: %w: %s", step, err, out)
-			if os.Getenv("TROUPE_REQUIRE_TOOLS") != "" {
-				t.Fatal(err)
-			}
-			t.Skipf("a small file system needs root and loop devices: %v", err)
+			long.Missing(t, fmt.Errorf("a small file system needs root and loop devices: %v: %w: %s", step, err, out))
 		}
 	}
 	t.Cleanup(func() {

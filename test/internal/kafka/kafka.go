@@ -49,16 +49,6 @@ log.cleaner.dedupe.buffer.size=16777216
 log.segment.delete.delay.ms=0
 `
 
-// Installed returns an error if Java or Maven is missing.
-func Installed() error {
-	for _, tool := range []string{"java", "mvn"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("to run Apache Kafka there must be %s (Java 17 and Maven): %w", tool, err)
-		}
-	}
-	return nil
-}
-
 // Jars returns a class path with the broker and its tools. Maven downloads them once into the user's cache directory.
 func Jars(ctx context.Context) (string, error) {
 	cache, err := os.UserCacheDir()

@@ -16,7 +16,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/secured"
-	"github.com/troupe/troupe/test/internal/tools"
+	"github.com/troupe/troupe/test/long"
 )
 
 // logins are the clients of a cluster.
@@ -47,8 +47,8 @@ func (c *logins) startClients(l *ledger) (end func()) {
 		c.createTopics(l, library, logins)
 		programs = append(programs, cmd)
 	}
-	tools.NeedPython(c.t, "confluent_kafka", "kafka")
-	tools.NeedJavaScript(c.t, "kafkajs", "@nats-io/transport-node")
+	long.NeedPython(c.t, "confluent_kafka", "kafka")
+	long.NeedJavaScript(c.t, "kafkajs", "@nats-io/transport-node")
 	for _, library := range []string{"confluent-kafka", "kafka-python"} {
 		add(library, kafkaLogins, exec.Command("python3", "testdata/login.py", library, config))
 	}
@@ -134,13 +134,7 @@ func runProgram(t *testing.T, l *ledger, cmd *exec.Cmd) io.Closer {
 // javaProgram returns the program for Kafka's Java client, with a file of properties for each login.
 func (c *logins) javaProgram() *exec.Cmd {
 	c.t.Helper()
-	if err := kafka.Installed(); err != nil {
-		tools.Absent(c.t, err)
-	}
-	jars, err := kafka.Jars(c.t.Context())
-	if err != nil {
-		tools.Absent(c.t, err)
-	}
+	jars := kafka.Need(c.t)
 	const module = "org.apache.kafka.common.security."
 	password := fmt.Sprintf(`required username="%s" password="%s";`, c.Access.User, c.Access.Password)
 	sasl := fmt.Sprintf("security.protocol=SASL_SSL\nbootstrap.servers=%s\n", c.Access.SASL)

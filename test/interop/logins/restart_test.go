@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/secured"
+	"github.com/troupe/troupe/test/long"
 )
 
 // TestClientsStayLoggedInWhileNodesAreRestarted logs in with each client library, in each way that it has, over TLS. Each
 // login publishes to a topic of its own and consumes it, while three nodes are restarted one by one. All are the same user.
 func TestClientsStayLoggedInWhileNodesAreRestarted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
+	long.Test(t)
 	c := &logins{t, secured.Start(t)}
 	l := &ledger{t: t, acked: map[string]map[string]bool{}, read: map[string]map[string]bool{}, done: map[string]bool{},
 		errors: map[string]error{}}

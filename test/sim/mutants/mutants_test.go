@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"path/filepath"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // TestGuardsAreThere keeps the table in step with the sources.
@@ -34,9 +36,7 @@ func TestPlansKeep(t *testing.T) {
 // TestPlansFind shows that the simulator still finds out what is missing: each mutant's plan is red without the guard, with one
 // of some seeds.
 func TestPlansFind(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the broker again")
-	}
+	long.Test(t)
 	t.Chdir("../../..")
 	dir := t.TempDir()
 	program := filepath.Join(dir, "mutants")
