@@ -1,8 +1,9 @@
 // Package ports reserves loopback addresses for the processes that a test starts. An address stays reserved while its
 // process is down, so that a restarted process finds its ports free, and clients that dial a stopped one find no other.
 //
-// Test binaries run concurrently. Each reserves a range of ports with a file lock, which the operating system releases
-// however the binary ends. The ranges lie below the ports that the system uses for outgoing connections.
+// Test binaries run concurrently. Each reserves a range of ports with a listening socket, which all users of the
+// machine see and the operating system closes however the binary ends. The ranges lie below the ports that the
+// system uses for outgoing connections.
 //
 // Nobody else gets an address until the test that has reserved it is over. Only tests may use this package.
 package ports
@@ -10,11 +11,8 @@ package ports
 import (
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
 	"sync"
-	"syscall"
 	"testing"
 )
 
@@ -28,7 +26,7 @@ const (
 // own has the ranges of this test binary. It takes another one when tests that run at the same time have reserved all ports.
 var own struct {
 	sync.Mutex
-	locks []*os.File
+	locks []net.Listener
 	first []int // port of each range
 	next  int   // counts through the ports of all ranges, so that each is used again late
 	taken map[int]bool
@@ -81,25 +79,19 @@ func reserve() (int, error) {
 	return reserve()
 }
 
-// takeRange locks the first range that no other binary has locked.
+// takeRange locks the first range that no other binary has locked, by listening on the port before it.
 func takeRange() error {
-	dir := filepath.Join(os.TempDir(), "troupe-test-ports")
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return err
-	}
 	for i := range ranges {
-		f, err := os.OpenFile(filepath.Join(dir, strconv.Itoa(i)), os.O_CREATE|os.O_RDWR, 0o666)
+		lock := lowest + i*(size+1)
+		l, err := net.Listen("tcp", address(lock))
 		if err != nil {
-			continue // the file belongs to another user
+			continue
 		}
-		if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
-			own.locks, own.first = append(own.locks, f), append(own.first, lowest+i*size)
-			if own.taken == nil {
-				own.taken = map[int]bool{}
-			}
-			return nil
+		own.locks, own.first = append(own.locks, l), append(own.first, lock+1)
+		if own.taken == nil {
+			own.taken = map[int]bool{}
 		}
-		f.Close()
+		return nil
 	}
-	return fmt.Errorf("all %d ranges of ports in %s are taken by other test binaries", ranges, dir)
+	return fmt.Errorf("all %d ranges of ports from %d on are taken by other test binaries", ranges, lowest)
 }

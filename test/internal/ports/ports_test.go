@@ -21,7 +21,7 @@ func TestNobodyElseGetsThem(t *testing.T) {
 		t.Error("an address was given twice")
 	}
 	child := exec.Command(os.Args[0], "-test.run=^TestNobodyElseGetsThem$")
-	child.Env = append(os.Environ(), childVariable+"=1")
+	child.Env = append(os.Environ(), childVariable+"=1", "TMPDIR="+t.TempDir()) // as another user has
 	out, err := child.Output()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
