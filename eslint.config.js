@@ -1,0 +1,28 @@
+// ESLint's recommended rules for all JavaScript but the files that are older than this check. `make lint-js` runs it.
+const js = require('@eslint/js');
+const globals = require('globals');
+
+const assets = 'gateway/http/console/assets';
+
+// Take a file off this list when you rewrite it. Never add one.
+const older = [
+  `${assets}/{access-view,api,chart,json,keys,login,main,page,schema-text,schema-view,sentences,ui}.js`,
+  `${assets}/pages/{access,cluster-changes,cluster,group-reset,group,groups,missing,quotas,register,rule,rules}.js`,
+  `${assets}/pages/{schemas,subject,tokens,topics,transaction,transactions}.js`,
+  `${assets}/pages/topic/{groups,message,messages,partitions,publish,settings,topic}.js`,
+  'test/clients/browser/testdata/login.test.mjs',
+  'test/clients/console/testdata/{access,cluster,groups,messages,schemas,topics,transactions}.test.mjs',
+  'test/clients/console/testdata/{browser,login.secured}.mjs',
+  'test/interop/logins/testdata/{kafkajs,nats}.js',
+  'test/interop/testdata/{member,publish}.js',
+];
+
+module.exports = [
+  { ignores: [...older, `${assets}/vendor/`, 'data/', 'dist/'] },
+  js.configs.recommended,
+  { files: [`${assets}/**/*.js`], languageOptions: { globals: globals.browser } },
+  { files: ['**/*.js'], ignores: [`${assets}/**`], languageOptions: { sourceType: 'commonjs', globals: globals.node } },
+  { files: ['**/*.{mjs,cjs}'], languageOptions: { globals: globals.node } },
+  // Browser tests pass functions to the page.
+  { files: ['test/clients/**/*.mjs'], languageOptions: { globals: globals.browser } },
+];
