@@ -105,7 +105,7 @@ func segments(t testing.TB, n *Node) []string {
 		}
 		var files []string
 		for _, e := range entries {
-			if len(e.Name()) == 20 {
+			if info, err := e.Info(); err == nil && info.Size() > 0 && len(e.Name()) == 20 { // a file is empty just after a roll
 				files = append(files, filepath.Join("partitions", filepath.Base(dir), e.Name()))
 			}
 		}

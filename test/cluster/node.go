@@ -198,6 +198,9 @@ func (n *Node) Rot(file string) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
+	if len(all) == 0 {
+		n.t.Fatalf("corrupting %s of node %d: the file is empty", file, n.ID)
+	}
 	all[len(all)/2] ^= 0xff
 	if err := os.WriteFile(path, all, 0o600); err != nil {
 		n.t.Fatal(err)
