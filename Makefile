@@ -1,11 +1,30 @@
 # Targets need only Go, unless they say otherwise.
 
 GO ?= go
+# TESTFLAGS are passed to `go test`, as in `make test-long TESTFLAGS=-v`.
+GO_TEST = $(GO) test $(TESTFLAGS)
+# Long tests mostly wait, so more packages run at the same time than two processors would allow.
+LONG_FLAGS = -p 3 -timeout 30m
+SIM_TAGS = -tags invariants,synctests
 
-.PHONY: help build release test sim race lint vulns fuzz interop bench groups nats loss faults grow clean
+packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
+TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
+# Packages with long tests. Each imports test/long.
+LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
+# Packages whose long tests run under the race detector, and only there.
+RACE_LONG = ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
+# The race detector has nothing to find in packages that run on one goroutine, or whose nodes are a binary built without it.
+NO_GOROUTINES = ./actors/bus/presence ./cmd/troupe/packaging ./coordinator/bootstrap ./coordinator/metadata% ./gateway/client/order \
+	./gateway/client/outbox ./gateway/nats/member ./gateway/nats/protocol ./partitions/compaction ./test/lint ./test/sim/mutants
+BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
+	./test/upgrade
+# The simulator runs on one goroutine, except in the tests that have real clients.
+SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce)$$
+
+.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults grow upgrade clean
 
 help: ## this list
-	@sed -n 's/^\([a-z]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 10
+	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
 
 build: ## the binary, ./troupe
 	$(GO) build -trimpath -o troupe ./cmd/troupe
@@ -13,21 +32,31 @@ build: ## the binary, ./troupe
 release: ## archives, Debian packages, container images and the Helm chart, with checksums, in ./dist; SIGN_KEY=FILE signs them with an SSH key
 	$(GO) run ./cmd/troupe/packaging $(if $(SIGN_KEY),-sign-key "$(SIGN_KEY)")
 
-test: ## what README's second command runs
-	$(GO) test ./...
+test: ## the default set of tests, as in README's second command
+	$(GO_TEST) ./...
+
+test-long: ## the long tests, then `make race`; those that lack Java, Python, Node, Chromium, kcat or root are skipped
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(filter-out $(RACE_LONG) ./test/sim,$(LONG))
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(SIM_TAGS) ./test/sim
+	@$(MAKE) --no-print-directory race
+
+race: ## the race detector, on all code that has goroutines; needs a C compiler
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) -race $(RACE_LONG)
+	$(GO_TEST) $(LONG_FLAGS) -race $(filter-out $(RACE_LONG) $(NO_GOROUTINES) $(BLACK_BOX) ./test/sim,$(TESTED))
+	$(GO_TEST) $(LONG_FLAGS) -race ./test/sim -run '$(SIM_GUESTS)'
 
 sim: ## SEEDS simulated minutes, each twice, in two processes that must agree
-	$(GO) test -count=1 -timeout 20m ./test/sim -run '^TestSeeds$$' -v -sim.seeds=$(or $(SEEDS),200) -sim.for=60s
-
-race: ## the same under the race detector
-	$(GO) test -race -timeout 60m ./...
+	$(GO_TEST) -count=1 -timeout 0 $(SIM_TAGS) ./test/sim -run '^TestSeeds$$' -v -sim.seeds=$(or $(SEEDS),200) -sim.for=60s
 
 lint: ## formatting, vet, staticcheck (pinned in go.mod), and the repository's own rules
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these files"; exit 1; }
 	$(GO) vet ./...
-	$(GO) vet -tags synctests ./test/sim
+	$(GO) vet $(SIM_TAGS) ./...
 	$(GO) tool staticcheck ./...
 	$(GO) test -count=1 ./test/lint
+
+lint-js: ## ESLint; needs `npm install -g eslint @eslint/js globals`
+	NODE_PATH="$$(npm root -g)" eslint --max-warnings 0 .
 
 vulns: ## known vulnerabilities in the code that the binary uses, from vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/troupe
@@ -36,7 +65,7 @@ fuzz: ## every fuzz target for FUZZ_TIME each
 	test/lint/fuzz.sh $(FUZZ_TIME)
 
 interop: ## real clients against a real node; needs kcat, Java 17 and Maven for their parts
-	$(GO) test -count=1 -timeout 20m ./test/interop/...
+	TROUPE_LONG=1 $(GO) test -count=1 -timeout 20m ./test/interop/...
 
 bench: ## side by side with Apache Kafka; needs Java 17 and Maven
 	$(GO) run ./test/bench
@@ -51,11 +80,15 @@ loss: ## the long rounds of killing and power loss
 	TROUPE_LOSS_ROUNDS=100 $(GO) test -count=1 -timeout 30m -run Loss ./test/crash/loss
 
 faults: ## ten minutes of kills, pauses, cuts and restarts under producers, and ten under transactions, all checked
-	TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestNothingAcknowledgedIsLost ./test/cluster
-	TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestTransactionsHoldUnderFaults ./test/transactions
+	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestNothingAcknowledgedIsLost ./test/cluster
+	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestTransactionsHoldUnderFaults ./test/transactions
 
 grow: ## a fourth node joins three that hold 5 GiB and are written to; needs 25 GiB of room
-	TROUPE_GROW_MIB=5120 $(GO) test -v -count=1 -timeout 30m -run TestAFourthNodeTakesItsShare ./test/cluster
+	TROUPE_LONG=1 TROUPE_GROW_MIB=5120 $(GO) test -v -count=1 -timeout 30m -run TestAFourthNodeTakesItsShare ./test/cluster
+
+upgrade: ## rolling upgrades under load from the binary FROM of an earlier release
+	$(if $(FROM),,$(error set FROM to the binary of an earlier release))
+	TROUPE_LONG=1 $(GO) test -v -count=1 -timeout 30m ./test/upgrade -upgrade.from "$(abspath $(FROM))"
 
 clean:
 	rm -rf troupe data dist

@@ -85,6 +85,7 @@ func get(t *testing.T, n *Node, path string) (status int, body string) {
 }
 
 func TestFailedDirectoryTakesOnlyItsPartitionsOffline(t *testing.T) {
+	t.Parallel()
 	base := t.TempDir()
 	disk := &failingDisk{Disk: wal.RealDisk()}
 	o := options(t, filepath.Join(base, "a"))

@@ -87,6 +87,7 @@ func TestListenersThatAreOpenToEveryoneSaySo(t *testing.T) {
 
 // On loopback, nobody has to log in until rights are enforced. Then the address of a client is no login.
 func TestLoopbackListenersNeedNoLoginUntilRightsAreEnforced(t *testing.T) {
+	t.Parallel()
 	n := startOn(t, "127.0.0.1", map[string]string{"super.users": "User:admin"}, io.Discard)
 	if lines := readiness(t, n); len(lines) != 1 {
 		t.Errorf("readyz says %q, want only that the node is ready", lines)

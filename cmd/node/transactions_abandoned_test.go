@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // awaitMetric waits until a metric of a node has a value.
@@ -84,6 +86,7 @@ func TestTransactionEndsAfterItsTopicWasDeleted(t *testing.T) {
 
 // Ten thousand transactions that nobody ends take bounded memory, and their transactional ids disappear.
 func TestAbandonedTransactionalIDsDisappear(t *testing.T) {
+	long.Test(t)
 	const abandoned = 10000
 	ctx, cancel := context.WithTimeout(context.Background(), 120*time.Second)
 	defer cancel()

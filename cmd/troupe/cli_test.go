@@ -21,6 +21,7 @@ import (
 // take it with single quotes; what follows is standard input. Printed are standard output, standard error behind "!", and
 // the exit code where it is not 0. IDs and times are masked. NATS in a command line stands for the URL of the node's NATS listener.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	datadriven.Walk(t, "testdata/cli", func(t *testing.T, path string) {
 		kafka, http, nats := serveNode(t)
 		env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}

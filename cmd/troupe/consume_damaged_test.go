@@ -4,9 +4,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestConsumeUntilEndNamesDamagedPartition(t *testing.T) {
+	long.Test(t) // the Kafka client retries for many seconds
 	dir := t.TempDir()
 	t.Run("write", func(t *testing.T) { // the node stops at the end
 		kafka, _, _ := serveNodeIn(t, dir)

@@ -46,6 +46,7 @@ func connects(name string) bool {
 
 // Each command uses TLS and logs in: a secure cluster refuses all of them because of the wrong password.
 func TestEveryCommandThatConnectsLogsIn(t *testing.T) {
+	t.Parallel()
 	dir, port := filepath.Join(t.TempDir(), "data"), freePort(t)
 	localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port)).until("ready bootstrap=")
 	for _, line := range []string{"topic create orders", "topic backup orders --to " + dir + "/backup"} {

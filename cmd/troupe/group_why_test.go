@@ -18,6 +18,7 @@ import (
 // The command explains the lag of three real members: one sends only heartbeats, one reads and never commits, one is
 // gone.
 func TestWhyGroupsLag(t *testing.T) {
+	t.Parallel()
 	addr, operator, _ := serveNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

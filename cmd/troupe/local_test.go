@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/program"
 )
 
 // town is `troupe local` in a process of its own.
@@ -30,7 +32,7 @@ type town struct {
 // localTown starts `troupe local`.
 func localTown(t testing.TB, args ...string) *town {
 	t.Helper()
-	w := &town{t: t, cmd: exec.Command(troupe, append([]string{"local"}, args...)...), lines: make(chan string, 100)}
+	w := &town{t: t, cmd: exec.Command(program.Troupe(t), append([]string{"local"}, args...)...), lines: make(chan string, 100)}
 	out, err := w.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +90,7 @@ func freePort(t testing.TB) int {
 	t.Helper()
 	l := local{nodes: 3}
 	for range 100 {
-		l.port = 18_000 + rand.IntN(12_000)
+		l.port = 29_000 + rand.IntN(3000) // with its offsets, above the ports that other test packages reserve first
 		free := true
 		for i := range 3 {
 			for _, offset := range []int{0, httpPort, peerPort, routesPort} {
@@ -107,6 +109,7 @@ func freePort(t testing.TB) int {
 }
 
 func TestALocalClusterSurvivesAKill(t *testing.T) {
+	t.Parallel()
 	port := freePort(t)
 	w := localTown(t, "--nodes", "3", "--data", filepath.Join(t.TempDir(), "data"), "--port", strconv.Itoa(port), "--restart-after", "1s")
 	nodes, ready := w.until("ready bootstrap=")

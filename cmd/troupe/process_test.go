@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,27 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/program"
 )
-
-// troupe is this command, built once for all the tests.
-var troupe string
-
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "troupe")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	troupe = filepath.Join(dir, "troupe")
-	out, err := exec.Command("go", "build", "-o", troupe, ".").CombinedOutput()
-	if err != nil {
-		fmt.Fprintf(os.Stderr, "building the command: %v\n%s", err, out)
-		os.Exit(1)
-	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
-}
 
 // child is a node in a process of its own.
 type child struct {
@@ -65,7 +46,7 @@ func launch(t testing.TB, dir string, args ...string) *child {
 	t.Helper()
 	args = append([]string{"serve", "--data", dir, "--kafka", "127.0.0.1:0", "--http", "off", "--peer", "off", "--nats-routes", "off",
 		"--nats", "off", "--log-format", "json"}, args...)
-	c := &child{cmd: exec.Command(troupe, args...), stdout: make(chan string, 10), stderr: &strings.Builder{}}
+	c := &child{cmd: exec.Command(program.Troupe(t), args...), stdout: make(chan string, 10), stderr: &strings.Builder{}}
 	c.cmd.Stderr = c.stderr
 	out, err := c.cmd.StdoutPipe()
 	if err == nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/test/program"
 )
 
 // mark is a part of each password in this test, of right and wrong ones.
@@ -155,6 +156,7 @@ func (n *secretNode) logIn(right bool, token, tokenID, tokenSecret string) strin
 }
 
 func TestSecretsAppearNowhere(t *testing.T) {
+	t.Parallel()
 	n := startWithSecrets(t)
 	claims := fmt.Sprintf(`{"sub":"admin","jti":"%s","exp":%d}`, mark, time.Now().Add(time.Hour).Unix())
 	token := "eyJhbGciOiJub25lIn0." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + "."
@@ -185,7 +187,7 @@ func TestSecretsAppearNowhere(t *testing.T) {
 		shown["DescribeConfigs"] += "\n" + c.Key + "=" + c.MaybeValue()
 	}
 	for _, form := range []string{"--all", "--json"} {
-		out, err := exec.Command(troupe, append([]string{"config", form}, n.settings...)...).CombinedOutput()
+		out, err := exec.Command(program.Troupe(t), append([]string{"config", form}, n.settings...)...).CombinedOutput()
 		if err != nil {
 			t.Fatalf("troupe config %s: %v\n%s", form, err, out)
 		}

@@ -123,6 +123,7 @@ func TestHangingTransactionIsFoundAndEnded(t *testing.T) {
 
 // Tools can write markers with any coordinator epoch. One that no coordinator has must not keep later transactions open.
 func TestTransactionsEndAfterMarkerWithInventedCoordinatorEpoch(t *testing.T) {
+	t.Parallel()
 	test := newTxnTest(t)
 	producer := test.begin("mover")
 	marker := kadm.TxnMarkers{ProducerID: producer, CoordinatorEpoch: 1000}

@@ -23,7 +23,7 @@ func (s *coreTest) parseRequest(d *datadriven.TestData) request {
 			ProtocolType: a.optional("type"), Protocol: a.optional("protocol")}
 		for _, line := range strings.Fields(d.Input) {
 			id, assigned, _ := strings.Cut(line, "=")
-			q.Assignments = append(q.Assignments, msg.MemberAssignment{ID: long(id), Assignment: []byte(assigned)})
+			q.Assignments = append(q.Assignments, msg.MemberAssignment{ID: fullID(id), Assignment: []byte(assigned)})
 		}
 		return q
 	case "heartbeat":

@@ -226,8 +226,8 @@ var uuid = regexp.MustCompile(`-?00000000-0000-4000-8000-0000000000([0-9a-f]{2})
 
 func short(s string) string { return uuid.ReplaceAllString(s, "#$1") }
 
-// long is the id that short has made shorter.
-func long(id string) string {
+// fullID is the id that short has made shorter.
+func fullID(id string) string {
 	name, n, ok := strings.Cut(id, "#")
 	if !ok {
 		return id
@@ -472,7 +472,7 @@ func (a arguments) text(name, otherwise string) string {
 	return otherwise
 }
 
-func (a arguments) id(name string) string { return long(a.text(name, "")) }
+func (a arguments) id(name string) string { return fullID(a.text(name, "")) }
 
 func (a arguments) optional(name string) *string {
 	if !a.has(name) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -195,7 +196,8 @@ func TestSessionEpochsWrap(t *testing.T) {
 func TestFetchSessionContinuesOnAnotherConnection(t *testing.T) {
 	env := newTestEnv(t)
 	p := env.createTopic("topic", 1)[0]
-	_, addr := env.startServer()
+	virtual := clock.NewVirtual(time.Unix(1_000_000, 0))
+	_, addr := env.startServer(func(o *Options) { o.Clock = virtual })
 	c := &sessionClient{client: dial(t, addr), version: 13}
 	c.expectFetch("full", 0, []int32{0}, nil, 0, "0")
 	waiting := dial(t, addr)
@@ -206,6 +208,7 @@ func TestFetchSessionContinuesOnAnotherConnection(t *testing.T) {
 	c.epoch++
 	c.expectFetch("on another connection", 0, nil, nil, 0, "")
 	p.append("a")
+	virtual.Advance(time.Duration(req.MaxWaitMillis) * time.Millisecond)
 	_, body := waiting.receive()
 	if resp := decodeReply[*kmsg.FetchResponse](t, req, body); resp.ErrorCode != kerr.InvalidFetchSessionEpoch.Code ||
 		len(resp.Topics) != 0 {

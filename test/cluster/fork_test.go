@@ -87,6 +87,7 @@ func (o operator) awaitInSync(t testing.TB, topic string, n int) {
 // TestForkIsWholeWhileANodeIsDown forks a topic while one of its replicas is down, which gets the records later. Source and
 // fork then go their own ways, also after all nodes were killed and the source was deleted.
 func TestForkIsWholeWhileANodeIsDown(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Disks(2))
 	adm := admin(t, c)
 	if _, err := adm.CreateTopic(t.Context(), 1, 3, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")}, "orders"); err != nil {

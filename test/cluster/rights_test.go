@@ -102,6 +102,7 @@ func (c *rightsCluster) publish(conn *nats.Conn, text string) {
 
 // A change of rules counts on all nodes, and also for records that nodes deliver without being asked again.
 func TestRevokedRightsEndDeliveriesOnAllNodes(t *testing.T) {
+	t.Parallel()
 	c := startWithRights(t)
 	read := kadm.NewACLs().Topics("orders").Operations(kadm.OpRead).Allow("User:ann").AllowHosts("*")
 	c.allow(read)
@@ -166,6 +167,7 @@ func TestRevokedRightsEndDeliveriesOnAllNodes(t *testing.T) {
 }
 
 func TestRevokedLoginsEndOnAllNodes(t *testing.T) {
+	t.Parallel()
 	c := startWithRights(t)
 	owner := c.kafka(kgo.SASL(scram.Auth{User: "eve", Pass: "eve"}.AsSha256Mechanism()))
 	token, err := owner.CreateDelegationToken(c.ctx, kadm.CreateDelegationToken{})

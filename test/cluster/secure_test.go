@@ -14,6 +14,7 @@ import (
 )
 
 func TestClientsOfASecureClusterLogIn(t *testing.T) {
+	t.Parallel()
 	const password = `a "b\`
 	c := Start(t, Room(0), Users(map[string]string{"admin": password, "ann": "c"}), SuperUsers("admin"))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -89,6 +90,7 @@ func transact(ctx context.Context, c client.Client) error {
 }
 
 func TestUsersMayDoEverythingUnlessThereAreSuperUsers(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Nodes(1), Room(0), Users(map[string]string{"ann": "secret"}))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -105,6 +107,7 @@ func TestUsersMayDoEverythingUnlessThereAreSuperUsers(t *testing.T) {
 }
 
 func TestClientsLogInWithACertificate(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Nodes(1), Room(0), TLS(), SuperUsers("CN=ann"), Set("ssl.client.auth", "required"))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

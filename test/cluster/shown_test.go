@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/program"
 )
 
 // Two of three nodes are killed, one after the other. The operator's commands must answer all the time, even without a
@@ -15,7 +15,7 @@ import (
 func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	troupe := process.Build(t, "github.com/troupe/troupe/cmd/troupe")
+	troupe := program.Troupe(t)
 	c := Start(t, Nodes(3), Room(0))
 	says := func(line, want string) {
 		t.Helper()

@@ -78,12 +78,14 @@ func (c *crew) await(n int) {
 // Consumers join and leave while records are written, and a node is killed. Each record is read once, because consumers
 // commit before they give up their partitions.
 func TestChangingGroupReadsEachRecordOnce(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string][]kgo.Opt{
 		"cooperative": {kgo.Balancers(kgo.CooperativeStickyBalancer())},
 		"eager":       {kgo.Balancers(kgo.RangeBalancer())},
 		"consumer":    {kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer())},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			node := process.Start(t, process.Args("--set", "group.initial.rebalance.delay.ms=100", "--set",
 				"offsets.topic.num.partitions=4",
 				"--set", "group.consumer.heartbeat.interval.ms=200", "--set", "group.consumer.min.heartbeat.interval.ms=100"))

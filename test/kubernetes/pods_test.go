@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/ports"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/program"
 )
 
 // pods runs the nodes of a StatefulSet as processes. They get what its template says, except that their addresses and directories are
@@ -46,7 +46,7 @@ type pod struct {
 func newPods(t *testing.T, all map[string]manifest, secrets map[string]string) *pods {
 	t.Helper()
 	p := &pods{T: t, set: all["StatefulSet troupe"], all: all, secrets: secrets,
-		binary: process.Build(t, "github.com/troupe/troupe/cmd/troupe")}
+		binary: program.Troupe(t)}
 	c := p.set.Spec.Template.Spec.Containers[0]
 	var names []string
 	for i := range p.set.Spec.Replicas {

@@ -14,6 +14,7 @@ var arrows = []struct {
 }{
 	{invariants, nil},
 	{longTests, nil},
+	{programs, nil},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
@@ -46,8 +47,8 @@ var arrows = []struct {
 	{"test", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test"}},
 }
 
-// These two packages import nothing of the repository. All code may import the first, and every test the second.
-const invariants, longTests = "wal/invariants", "test/long"
+// These packages import nothing of the repository. All code may import the first, and every test the others.
+const invariants, longTests, programs = "wal/invariants", "test/long", "test/program"
 
 // owners name the only folder that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
@@ -99,7 +100,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 		if !below(s.pkg, a.folder) {
 			continue
 		}
-		if ours == s.pkg || ours == invariants || s.isTest && ours == longTests {
+		if ours == s.pkg || ours == invariants || s.isTest && (ours == longTests || ours == programs) {
 			return
 		}
 		for _, may := range a.may {

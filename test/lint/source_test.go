@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -25,12 +27,22 @@ type source struct {
 	imports []string
 }
 
-// sources parses every Go file of the repository.
+// sources returns every Go file of the repository. All tests share them, so none may change them.
 func sources(t *testing.T) []source {
 	t.Helper()
-	root, err := filepath.Abs("../..")
+	all, err := parsedSources()
 	if err != nil {
 		t.Fatal(err)
+	}
+	return all
+}
+
+var parsedSources = sync.OnceValues(parseSources)
+
+func parseSources() ([]source, error) {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		return nil, err
 	}
 	var all []source
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -49,13 +61,10 @@ func sources(t *testing.T) []source {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
+	if err == nil && len(all) < 20 {
+		err = fmt.Errorf("found only %d Go files below %s: the walk is broken", len(all), root)
 	}
-	if len(all) < 20 {
-		t.Fatalf("found only %d Go files below %s: the walk is broken", len(all), root)
-	}
-	return all
+	return all, err
 }
 
 func parse(root, path string) (source, error) {

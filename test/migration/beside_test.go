@@ -10,12 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/program"
 )
 
 // troupe runs a command on a cluster, and returns what it prints.
 func troupe(t *testing.T, at, line string) string {
 	t.Helper()
-	c := exec.Command(process.Build(t, "github.com/troupe/troupe/cmd/troupe"), append(strings.Fields(line), "--bootstrap", at)...)
+	c := exec.Command(program.Troupe(t), append(strings.Fields(line), "--bootstrap", at)...)
 	c.Env = append(os.Environ(), "TROUPE_NEW_PASSWORD=secret")
 	out, err := c.CombinedOutput()
 	if err != nil {
@@ -78,6 +80,7 @@ func TestImportCopiesWhatClientsNeedBesideRecords(t *testing.T) {
 
 // TestGroupsFollowTheSourceAlsoBack resets a group in the source between two imports.
 func TestGroupsFollowTheSourceAlsoBack(t *testing.T) {
+	long.Test(t) // the importer copies offsets every 15 s
 	t.Parallel()
 	source, target := process.Start(t).Bootstrap, process.Start(t).Bootstrap
 	troupe(t, source, "topic create orders --partitions 1")
@@ -97,6 +100,7 @@ func TestGroupsFollowTheSourceAlsoBack(t *testing.T) {
 
 // TestImportLeavesGroupsInUseAlone has a consumer on the copy that is behind that of the source.
 func TestImportLeavesGroupsInUseAlone(t *testing.T) {
+	long.Test(t) // the importer copies offsets every 15 s
 	t.Parallel()
 	source, target := process.Start(t).Bootstrap, process.Start(t).Bootstrap
 	troupe(t, source, "topic create orders --partitions 1")

@@ -16,11 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/program"
 )
 
 // TestImportedTopicsEqualTheirSource imports while producers write to the source and a consumer reads the copy. The command is killed
 // several times, and the target once.
 func TestImportedTopicsEqualTheirSource(t *testing.T) {
+	long.Test(t)
 	for name, start := range sources {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -143,7 +146,7 @@ func size(t *testing.T, at string) (n int64) {
 }
 
 func importCommand(t *testing.T, source, target string, args ...string) *exec.Cmd {
-	binary := process.Build(t, "github.com/troupe/troupe/cmd/troupe")
+	binary := program.Troupe(t)
 	return exec.Command(binary, append([]string{"import", "--from", source, "--bootstrap", target}, args...)...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 // TestNamesAreExplained holds that the checker takes what could have been, and nothing else.
@@ -112,7 +113,7 @@ func TestChurnIsEffectiveAndChecked(t *testing.T) {
 // Administrators create and delete topics all the time while one controller after the other dies. Many answers are lost, and the
 // nodes find out what became of the requests. No request is carried out twice.
 func TestLostChangesHappenOnce(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range long.Size[uint64](1, 4) {
 		c := New(t, Seed(seed), Nodes(3))
 		for id := range churners {
 			churn{c.clients, 5 * time.Millisecond}.later(id)

@@ -18,6 +18,9 @@ import (
 	"github.com/troupe/troupe/test/sim"
 )
 
+// This file needs the tag synctests, which `make test-long` sets: without it, a synctest bubble does not recognize goroutines as
+// idle that wait for the locks that franz-go holds while a member joins.
+
 // TestGroupUsesBothProtocols runs publishers and members of one group over both protocols, NATS and Kafka, while faults hit
 // the nodes and machines of members die.
 func TestGroupUsesBothProtocols(t *testing.T) {

@@ -3,7 +3,6 @@ package sim_test
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -12,13 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
 var (
 	fromSeed  = flag.Uint64("sim.from", 1, "the first seed")
-	howMany   = flag.Uint64("sim.seeds", 0, "how many seeds; 0 is 6, or 30 among the long tests")
+	howMany   = flag.Uint64("sim.seeds", 6, "how many seeds")
 	simulated = flag.Duration("sim.for", 30*time.Second, "how long a seed's work and faults last, in virtual time")
 	asChild   = flag.Bool("sim.child", false, "run the seeds once, and write what they came to, for a parent that compares")
 )
@@ -37,7 +35,7 @@ func seedsToRun(seeds uint64) (all []uint64) {
 // TestSeeds runs each seed twice, in two processes side by side, in which chance that does not come from the seed differs (the order of
 // maps, addresses). Both must go the same way, and break no promise.
 func TestSeeds(t *testing.T) {
-	seeds := cmp.Or(*howMany, long.Size[uint64](6, 30))
+	seeds := *howMany
 	if *asChild {
 		playSeeds(t, seeds)
 		return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/program"
 )
 
 // held keeps the features of the earlier release when all nodes are upgraded.
@@ -23,7 +24,7 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 	if *from == "" {
 		t.Skip("needs -upgrade.from, the binary of an earlier release")
 	}
-	current := process.Binary(process.Build(t, "github.com/troupe/troupe/cmd/troupe"))
+	current := process.Binary(program.Troupe(t))
 	nodes := startCluster(t, *from)
 	var bootstrap []string
 	for _, n := range nodes {

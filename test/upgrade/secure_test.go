@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/program"
 )
 
 // TestRunningClusterIsSecured takes the steps of the operator's manual, from three nodes without any security to encrypted
@@ -94,7 +95,7 @@ type unsecured struct {
 
 func startUnsecured(t *testing.T) *unsecured {
 	const count = 3
-	c := &unsecured{T: t, binary: process.Build(t, "github.com/troupe/troupe/cmd/troupe"), dir: filepath.Join(t.TempDir(), "tls")}
+	c := &unsecured{T: t, binary: program.Troupe(t), dir: filepath.Join(t.TempDir(), "tls")}
 	free := ports.Free(t, 5*count)
 	for _, addresses := range []*[]string{&c.plain, &c.secure, &c.nats, &c.peers, &c.routes} {
 		*addresses, free = free[:count], free[count:]

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/program"
 )
 
 // TestTopicsAreCreatedWhileNodesAreUpgraded kills each node of a cluster with two releases while clients create topics through the
@@ -20,7 +21,7 @@ func TestTopicsAreCreatedWhileNodesAreUpgraded(t *testing.T) {
 	if *from == "" {
 		t.Skip("needs -upgrade.from, the binary of an earlier release")
 	}
-	current := process.Binary(process.Build(t, "github.com/troupe/troupe/cmd/troupe"))
+	current := process.Binary(program.Troupe(t))
 	nodes := startCluster(t, *from)
 	for upgraded, next := range nodes {
 		if err := next.Stop(); err != nil {

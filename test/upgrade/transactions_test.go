@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/program"
 )
 
 const (
@@ -30,7 +31,7 @@ func TestTransactionsEndWhileNodesAreUpgraded(t *testing.T) {
 	if *from == "" {
 		t.Skip("needs -upgrade.from, the binary of an earlier release")
 	}
-	current := process.Binary(process.Build(t, "github.com/troupe/troupe/cmd/troupe"))
+	current := process.Binary(program.Troupe(t))
 	nodes := startCluster(t, *from)
 	var bootstrap []string
 	for _, n := range nodes {

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/program"
 )
 
 var from = flag.String("upgrade.from", "", "the `binary` of the earlier release")
@@ -32,7 +33,7 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	if *from == "" {
 		t.Skip("needs -upgrade.from, the binary of an earlier release")
 	}
-	current := process.Binary(process.Build(t, "github.com/troupe/troupe/cmd/troupe"))
+	current := process.Binary(program.Troupe(t))
 	nodes := startCluster(t, *from)
 	var bootstrap []string
 	for _, n := range nodes {

@@ -31,6 +31,7 @@ func (e events) values() (all []any) {
 }
 
 func TestEventsAreReadPageByPage(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	create(t, connect(t, c), "t", 3)
 	h := call(t, c.Node(1))
@@ -60,6 +61,7 @@ func TestEventsAreReadPageByPage(t *testing.T) {
 }
 
 func TestARequestCanWaitForTheNextEvent(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	create(t, connect(t, c), "t", 2)
 	h := call(t, c.Node(1))
@@ -124,6 +126,7 @@ func (s *stream) next() string {
 
 // A browser sends the id of the last event that it has received when it connects again, to any node.
 func TestStreamsResumeAfterTheLastEvent(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	create(t, connect(t, c), "t", 4)
 	publish := func(n int) {
@@ -158,6 +161,7 @@ func TestStreamsResumeAfterTheLastEvent(t *testing.T) {
 
 // A reader that stops reading holds up neither publishers nor other readers.
 func TestSlowStreamsDelayNobody(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	create(t, connect(t, c), "t", 1)
 	h := call(t, c.Node(1))
@@ -178,6 +182,7 @@ func TestSlowStreamsDelayNobody(t *testing.T) {
 }
 
 func TestRequestsForEventsSayWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	create(t, connect(t, c), "t", 1)
 	h := call(t, c.Node(1))

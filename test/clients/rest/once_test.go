@@ -13,6 +13,7 @@ import (
 // The node that leads the partition dies while others wait for its answers. They send the records again to the next leader, which may have
 // them already.
 func TestRecordsAreStoredOnceThoughTheirLeaderDies(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	k := connect(t, c)
 	create(t, k, "t", 1)
@@ -54,6 +55,7 @@ func TestRecordsAreStoredOnceThoughTheirLeaderDies(t *testing.T) {
 }
 
 func TestARequestWithTheSameIDIsStoredOnce(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 3)

@@ -11,6 +11,7 @@ import (
 
 // Any node takes records for all partitions, wherever these are led.
 func TestKafkaClientsReadWhatIsPublishedOverHTTP(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	k := connect(t, c)
 	create(t, k, "orders", 6)
@@ -36,6 +37,7 @@ func TestKafkaClientsReadWhatIsPublishedOverHTTP(t *testing.T) {
 }
 
 func TestBytesAndNullArriveAsTheyAre(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	call(t, c.Node(1)).want(http.StatusOK, `"offset":2`, "POST", "/topics/raw",
 		`{"records":[{"key":"AAE=","value":"/w=="},{"key":"AAE=","value":null},{"value":""}]}`, "Content-Type", typeBinary)
@@ -50,6 +52,7 @@ func TestBytesAndNullArriveAsTheyAre(t *testing.T) {
 }
 
 func TestRefusedRequestsPublishNothing(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1), cluster.Set("auto.create.topics.enable", "false"))
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 1)
@@ -84,6 +87,7 @@ func TestRefusedRequestsPublishNothing(t *testing.T) {
 
 // A record that fails does not keep the others of its request from being published.
 func TestEachRecordHasItsOutcome(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	h := call(t, c.Node(1))
 	large := strings.Repeat("x", 1<<20)
@@ -102,12 +106,14 @@ func TestEachRecordHasItsOutcome(t *testing.T) {
 
 // A page that a browser shows must not use the rights of its machine, or of its user.
 func TestPagesOfOtherSitesPublishNothing(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	call(t, c.Node(1)).want(http.StatusForbidden, "40301", "POST", "/topics/t", `{"records":[{"value":1}]}`, "Content-Type", typeJSON,
 		"Origin", "http://example.com", "Sec-Fetch-Site", "cross-site")
 }
 
 func TestRightsOverHTTPAreThoseOfTheUser(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
 	const body = `{"records":[{"value":1}]}`
 	ops, ann, nobody := as(t, c, "ops", "secret"), as(t, c, "ann", "secret"), as(t, c, "", "")

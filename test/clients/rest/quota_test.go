@@ -30,6 +30,7 @@ func limit(t *testing.T, c *cluster.Cluster, quota string, bytesPerSecond float6
 }
 
 func TestClientsThatHaveUsedUpTheirQuotaAreAskedToWait(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	limit(t, c, "producer_byte_rate", 100)
 	h := call(t, c.Node(1))

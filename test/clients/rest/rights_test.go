@@ -34,6 +34,7 @@ func bodyFor(path string) string {
 
 // Both users lack every right to the topic. The second one may use the group, so that its requests get further.
 func TestNoRouteShowsOrChangesWhatAUserHasNoRightTo(t *testing.T) {
+	t.Parallel()
 	users := map[string]string{"ops": "secret", "ann": "secret", "member": "secret"}
 	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(users), cluster.SuperUsers("ops"))
 	ops := as(t, c, "ops", "secret")

@@ -15,6 +15,7 @@ func typeOf(format string) string { return "application/vnd.kafka." + format + "
 
 // The schema is registered at one node, and used at another.
 func TestRecordsWithSchemasAreReadAsTheyWereSent(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	k := connect(t, c)
 	one, two := call(t, c.Node(1)), call(t, c.Node(2))
@@ -55,6 +56,7 @@ func TestRecordsWithSchemasAreReadAsTheyWereSent(t *testing.T) {
 }
 
 func TestRecordsThatDoNotFitTheirSchemaAreNotPublished(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 1)

@@ -16,6 +16,7 @@ import (
 
 // The schema is registered at a node that has no part in the topic's partition, and must be known at once wherever records arrive.
 func TestTopicsAcceptOnlyRegisteredSchemasIfTheyAskForIt(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	k := connect(t, c)
 	config := client.TopicConfig{Partitions: 3, Configs: map[string]string{"confluent.value.schema.validation": "true"}}

@@ -29,6 +29,7 @@ const (
 //
 // TROUPE_FAULT_MINUTES makes it longer.
 func TestClientsLoseNothingWhenNodesDie(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	for name, url := range map[string]func(*cluster.Cluster) string{
 		"nats":  (*cluster.Cluster).NATS,
@@ -97,7 +98,7 @@ func faultTime() time.Duration {
 func killInTurn(t *testing.T, c *cluster.Cluster, l *ledger) (kills int) {
 	t.Helper()
 	until := time.Now().Add(faultTime())
-	for kills < long.Size(1, 3) || time.Now().Before(until) {
+	for kills < 3 || time.Now().Before(until) {
 		n := c.All()[kills%3]
 		before := l.count()
 		n.Kill()

@@ -10,11 +10,13 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 // Nodes are killed one after the other, with their coordinators and leaders, while group members copy messages in
 // transactions. read_committed consumers find each message once, in order by partition.
 func TestTransactionsCopyOnceWhenNodesDie(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	for name, url := range map[string]func(*cluster.Cluster) string{
 		"nats":  (*cluster.Cluster).NATS,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/program"
 )
 
 // rounds is how often each test pulls the plug.
@@ -32,8 +33,12 @@ func crash(t *testing.T, n *process.Node, rounds int, seed uint64, after func(r 
 	for round := range rounds {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
+		want := work.Count() + 100
 		go func() { done <- work.Run(ctx, round) }()
-		time.Sleep(100*time.Millisecond + time.Duration(r.IntN(300))*time.Millisecond) // how long the work goes on
+		for until := time.Now().Add(time.Minute); work.Count() < want && time.Now().Before(until); {
+			time.Sleep(5 * time.Millisecond)
+		}
+		time.Sleep(time.Duration(r.IntN(300)) * time.Millisecond) // the moment of the kill varies
 		n.Kill()
 		cancel()
 		if err := <-done; err != nil {
@@ -95,6 +100,6 @@ func startOnLedger(t *testing.T, options ...process.Option) (*process.Node, stri
 		t.Fatal(err)
 	}
 	options = append(options, process.Env("LOSS_LEDGER="+ledger),
-		process.Binary(process.Build(t, "github.com/troupe/troupe/test/crash/loss/broker")))
+		process.Binary(program.Build(t, "github.com/troupe/troupe/test/crash/loss/broker")))
 	return process.Start(t, options...), ledger
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/ports"
+	"github.com/troupe/troupe/test/program"
 )
 
 // Node is a child process that serves one data directory. Its addresses stay the same over restarts.
@@ -69,7 +70,7 @@ func Start(t testing.TB, options ...Option) *Node {
 		n.Dir = filepath.Join(t.TempDir(), "data")
 	}
 	if n.binary == "" {
-		n.binary = Build(t, "github.com/troupe/troupe/cmd/troupe")
+		n.binary = program.Troupe(t)
 	}
 	log, err := os.Create(filepath.Join(t.TempDir(), "node.log"))
 	if err != nil {

@@ -25,6 +25,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/program"
 )
 
 // Cluster has three nodes. The user ann may use all topics and groups, and root may do everything.
@@ -62,7 +63,7 @@ type Access struct {
 // Start starts a cluster, which is stopped at the end of the test.
 func Start(t testing.TB) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, binary: process.Build(t, "github.com/troupe/troupe/cmd/troupe"), dir: t.TempDir()}
+	c := &Cluster{t: t, binary: program.Troupe(t), dir: t.TempDir()}
 	for _, args := range [][]string{{"ca"}, {"node"}, {"client", "ann"}, {"client", "root"}} {
 		c.command(nil, append([]string{"cert", "--dir", c.dir}, args...)...)
 	}

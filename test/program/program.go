@@ -1,4 +1,5 @@
-package process
+// Package program builds the programs that tests run. It serves this repository's tests and is not part of the public API.
+package program
 
 import (
 	"fmt"
@@ -10,6 +11,12 @@ import (
 	"sync"
 	"testing"
 )
+
+// Troupe returns the path of the binary `troupe`.
+func Troupe(t testing.TB) string {
+	t.Helper()
+	return Build(t, "github.com/troupe/troupe/cmd/troupe")
+}
 
 var builds sync.Map // package path → func() (string, error)
 
