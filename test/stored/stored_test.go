@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -27,33 +28,44 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 		write(t)
 		return
 	}
-	dirs, err := filepath.Glob("testdata/*/*")
+	t.Parallel()
+	dirs, err := filepath.Glob("testdata/*/*/format")
 	if err != nil || len(dirs) == 0 {
 		t.Fatalf("found %d directories, %v", len(dirs), err)
 	}
-	for _, stored := range dirs {
+	for _, format := range dirs {
+		stored := filepath.Dir(format)
 		t.Run(stored, func(t *testing.T) {
+			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
 			if err := os.CopyFS(dir, os.DirFS(stored)); err != nil {
 				t.Fatal(err)
 			}
-			n := process.Start(t, process.Dir(dir))
-			check(t, n, 1)
+			n, sasl := start(t, process.Dir(dir))
+			checkAll := func(rounds int) {
+				check(t, n, rounds)
+				if filepath.Base(filepath.Dir(stored)) != firstRelease {
+					checkFeatures(t, n, sasl)
+				}
+			}
+			checkAll(1)
 			produce(t, n, 2)
 			n.Kill()
 			n.Restart()
-			check(t, n, 2)
+			checkAll(2)
 		})
 	}
 }
 
 // write makes the directories that a clean stop and a kill leave behind.
 func write(t *testing.T) {
-	n := process.Start(t, process.Binary(*writer), process.Args("--set", "offsets.topic.num.partitions=1"))
+	n, _ := start(t, process.Binary(*writer), process.Args("--set", "log.cleaner.enable=true", "--set", "log.cleaner.backoff.ms=10"))
 	prepare(t, n)
 	produce(t, n, 1)
 	trim(t, n)
 	check(t, n, 1)
+	writeFeatures(t, n)
+	writeBackups(t, n)
 	n.Kill()
 	keep(t, n, "killed")
 	n.Restart()
@@ -63,15 +75,26 @@ func write(t *testing.T) {
 	keep(t, n, "stopped")
 }
 
-// keep copies a node's directory, but for what only takes room.
+// keep copies a node's directory, but for what only takes room or identifies this machine.
 func keep(t *testing.T, n *process.Node, name string) {
 	t.Helper()
 	to := filepath.Join(*target, name)
 	if err := errors.Join(os.MkdirAll(*target, 0o755), os.CopyFS(to, os.DirFS(n.Dir)),
-		os.Remove(filepath.Join(to, "ballast"))); err != nil {
+		os.Remove(filepath.Join(to, "ballast")),
+		os.WriteFile(filepath.Join(to, "boot"), []byte("00000000-0000-0000-0000-000000000000\n"), 0o644)); err != nil {
 		t.Fatal(err)
 	}
+	segments, err := filepath.Glob(filepath.Join(to, "partitions", "*", "*"))
+	must(t, err)
+	for _, path := range segments {
+		data, err := os.ReadFile(path)
+		must(t, err)
+		must(t, os.Truncate(path, int64(min(len(data), len(bytes.TrimRight(data, "\x00"))+keptZeros))))
+	}
 }
+
+// keptZeros is how many of the preallocated zeros at the end of a segment are kept. No entry ends with as many.
+const keptZeros = 256
 
 const (
 	plain     = "plain"     // every codec, two partitions
@@ -88,7 +111,9 @@ var codecs = map[string]kgo.CompressionCodec{
 
 func client(t *testing.T, n *process.Node, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(n.Bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.Bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MetadataMinAge(10 * time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond })}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,8 +198,22 @@ func trim(t *testing.T, n *process.Node) {
 // check reads everything that some rounds have stored.
 func check(t *testing.T, n *process.Node, rounds int) {
 	t.Helper()
-	adm, ctx := kadm.NewClient(client(t, n)), patience(t)
-	for _, topic := range []string{plain, trimmed, compacted} {
+	checkRecords(t, n, rounds, plain, trimmed, compacted)
+	checkOffsets(t, n)
+	configs, err := kadm.NewClient(client(t, n)).DescribeTopicConfigs(patience(t), compacted)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range configs[0].Configs {
+		if c.Key == "cleanup.policy" && c.MaybeValue() != "compact" {
+			t.Errorf("cleanup.policy of %s: got %s, want compact", compacted, c.MaybeValue())
+		}
+	}
+}
+
+func checkRecords(t *testing.T, n *process.Node, rounds int, topics ...string) {
+	t.Helper()
+	for _, topic := range topics {
 		want := map[string]bool{}
 		for round := 1; round <= rounds; round++ {
 			for codec := range codecs {
@@ -198,22 +237,17 @@ func check(t *testing.T, n *process.Node, rounds int) {
 			t.Errorf("%s: %d records are lost", topic, lost)
 		}
 	}
-	committed, err := adm.FetchOffsets(ctx, group)
+}
+
+func checkOffsets(t *testing.T, n *process.Node) {
+	t.Helper()
+	committed, err := kadm.NewClient(client(t, n)).FetchOffsets(patience(t), group)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for p := range int32(2) {
 		if got, _ := committed.Lookup(plain, p); got.At != committedAt || got.Metadata != "half way" {
 			t.Errorf("committed offset of partition %d: got %d, %q; want %d, %q", p, got.At, got.Metadata, committedAt, "half way")
-		}
-	}
-	configs, err := adm.DescribeTopicConfigs(ctx, compacted)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range configs[0].Configs {
-		if c.Key == "cleanup.policy" && c.MaybeValue() != "compact" {
-			t.Errorf("cleanup.policy of %s: got %s, want compact", compacted, c.MaybeValue())
 		}
 	}
 }
