@@ -106,9 +106,7 @@ func TestRequestsAndAnswersRoundTrip(t *testing.T) {
 			if !json.Valid(body) {
 				asker.Slot().Attempt, asker.Slot().AttemptEpoch = "", 0 // only requests to the controller have one, as JSON
 			}
-			addresses := []string{"controller", msg.PartitionName(msg.TopicPartition{}), msg.GroupCoordinator(7), msg.ReadersName,
-				msg.TransactionCoordinator(7), msg.SchemasName, msg.KafkaName, msg.MetricsName, msg.LogsName}
-			actor := addresses[slices.IndexFunc(addresses, p.accepts)]
+			actor := actorNames[slices.IndexFunc(actorNames, p.accepts)]
 			wire := frame{kind: frameRequest, epoch: 1, id: 2, actor: actor, name: p.name, version: p.version, body: body}
 			ask, err := decodeFrame(wire.encode())
 			if err != nil {

@@ -2,10 +2,13 @@ package remote
 
 import (
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 )
@@ -16,32 +19,70 @@ type recorded struct {
 	Version  uint8           `json:"version"`
 	Question json.RawMessage `json:"question"`
 	Answer   json.RawMessage `json:"answer"`
+	// Actors accept the request. Body is what is sent in place of Question, in hexadecimal, if the request has a format of its own.
+	Actors []string `json:"actors"`
+	Body   string   `json:"body,omitempty"`
+
+	file string
+}
+
+// readRecorded returns the requests of all releases.
+func readRecorded(t *testing.T) (all []recorded) {
+	t.Helper()
+	paths, err := filepath.Glob("testdata/requests-*.jsonl")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("records of releases: got %v, %v, want at least one", paths, err)
+	}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for lines := json.NewDecoder(bytes.NewReader(text)); lines.More(); {
+			r := recorded{file: filepath.Base(path)}
+			if err := lines.Decode(&r); err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 // Nodes are upgraded one by one, so a node must understand what the release before it sends, and send what that
 // understands. A field may be added, if its zero value means what its absence did; none may be renamed, retyped or
 // removed.
-func TestRequestsOfLastReleaseAreDecoded(t *testing.T) {
-	text, err := os.ReadFile("testdata/requests-8522001.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestReleasedRequestsAreDecoded(t *testing.T) {
 	known := newRegistry(codecs())
-	for lines := json.NewDecoder(bytes.NewReader(text)); lines.More(); {
-		var r recorded
-		if err := lines.Decode(&r); err != nil {
-			t.Fatal(err)
-		}
-		t.Run(r.Name, func(t *testing.T) {
+	for _, r := range readRecorded(t) {
+		t.Run(r.file+"/"+r.Name, func(t *testing.T) {
 			kind := known.byName[r.Name]
 			if kind == nil || kind.version != r.Version {
 				t.Fatalf("version %d is not known any more", r.Version)
 			}
+			for _, actor := range r.Actors {
+				if !kind.accepts(actor) || !slices.Contains(actorNames, actor) {
+					t.Errorf("got the actors %q, want %q among those that accept the request: keep its name", actorNames, actor)
+				}
+			}
+			body := []byte(r.Question)
+			if r.Body != "" {
+				body, _ = hex.DecodeString(r.Body) // a body that is cut off fails below
+			}
 			question := kind.newRequest()
-			if err := json.Unmarshal(r.Question, question); err != nil {
+			if err := kind.decode(body, question); err != nil {
 				t.Fatal(err)
 			}
 			holds(t, "question", r.Question, question)
+			sent, err := kind.encode(question)
+			switch {
+			case err != nil:
+				t.Fatal(err)
+			case r.Body == "":
+				holds(t, "body", body, json.RawMessage(sent))
+			case !bytes.HasPrefix(sent, body):
+				t.Errorf("body: add fields at the end only\n got %x\nwant %x", sent, body)
+			}
 			w := pendingRequest{request: question, codec: kind}
 			if err := w.setAnswer(r.Answer); err != nil {
 				t.Fatal(err)

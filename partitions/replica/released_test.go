@@ -1,0 +1,75 @@
+package replica
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// The bytes in this file are those of release 28375a93. Never change them: see docs/compatibility.md.
+
+func TestReleasedHeartbeatContextKeepsItsBytes(t *testing.T) {
+	const released = "03000000003b9aca00"
+	data := heartbeatWithLease.context(time.Second)
+	if got := hex.EncodeToString(data); got != released {
+		t.Fatalf("keep the format that the last release reads\n got %s\nwant %s", got, released)
+	}
+	if kind, since, ok := decodeHeartbeat(&raftpb.Message{Context: data}); !ok || kind != heartbeatWithLease || since != time.Second {
+		t.Errorf("decoded: got kind %d, %v, %v, want kind %d, %v", kind, since, ok, heartbeatWithLease, time.Second)
+	}
+}
+
+func TestReleasedMemberChangeKeepsItsBytes(t *testing.T) {
+	const released = `[{"node":1,"raftId":2},{"node":3,"raftId":4,"learner":true}]`
+	want := []msg.Placed{{Node: 1, RaftID: 2}, {Node: 3, RaftID: 4, Learner: true}}
+	if change, err := newMemberChange(want); err != nil || string(change.GetContext()) != released {
+		t.Errorf("keep the fields, and give new ones omitempty\n got %s, %v\nwant %s", change.GetContext(), err, released)
+	}
+	var got []msg.Placed
+	if err := json.Unmarshal([]byte(released), &got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
+	}
+}
+
+// A follower receives this state with the log's files.
+func TestReleasedSavedStateKeepsItsBytes(t *testing.T) {
+	window := [producerWindow]producedBatch{{first: 10, last: 11, base: 12, timestamp: 13}}
+	for released, p := range map[string]*producer{
+		`020000000000000001000000000000000200000000000000030000000208050000000100000000000000050000000400000001000000000000000600000001000000000000000700080000000000000009010000000a0000000b000000000000000c000000000000000d`: {
+			id: 7, epoch: 8, settledAt: 9, n: 1, window: window,
+		},
+		`030000000000000001000000000000000200000000000000030000000208050000000100000000000000050000000400000001000000000000000600000001000000000000000700080000000000000009010000000e000000000000000f010000000a0000000b000000000000000c000000000000000d`: {
+			id: 7, epoch: 8, settledAt: 9, n: 1, window: window, transaction: openTransaction, coordinatorEpoch: 14, firstOffset: 15,
+		},
+		`030000000000000001000000000000000200000000000000030000000208050000000100000000000000050000000400000001000000000000000600000001000000000000000700080000000000000009020000000e000000000000000000`: {
+			id: 7, epoch: 8, settledAt: 9, transaction: endedTransaction, coordinatorEpoch: 14,
+		},
+	} {
+		want := &savedState{index: 1, term: 2, logStart: 3, producers: []*producer{p}}
+		want.members = initialMembership([]Voter{{Node: 4, RaftID: 5}})
+		want.members.bannedIDs = []uint64{6}
+		data, err := want.encode()
+		if got := hex.EncodeToString(data); err != nil || got != released {
+			t.Errorf("keep the format that the last release reads (error: %v)\n got %s\nwant %s", err, got, released)
+			continue
+		}
+		got, err := decodeState(data)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if proto.Equal(got.members.conf, want.members.conf) {
+			got.members.conf = want.members.conf
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("decoded: got %+v, want %+v with producer %+v", got, want, p)
+		}
+	}
+}
