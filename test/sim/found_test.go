@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -76,6 +77,7 @@ func slowDisks(c *sim.Cluster, by time.Duration) {
 
 // Each plan once broke a promise, which the file names. None does today.
 func TestPlans(t *testing.T) {
+	long.Test(t)
 	files, err := filepath.Glob("testdata/plans/*.plan")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are no plans: %v", err)
