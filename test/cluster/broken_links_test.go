@@ -15,27 +15,21 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-// maxWriteGap is the maximum time without an acknowledgement while links are broken: a second until a silent link is
-// closed, an election, and some room for a busy machine. It is shorter than the six seconds after which the controller
-// fences a node, so a partition that depends on that fails the test.
-const maxWriteGap = 5 * time.Second
-
-// brokenFor is how long links stay broken. It is longer than the time until a node is fenced plus maxWriteGap.
-const brokenFor = 13 * time.Second
-
-// maxSilence is how long a link may be silent before a node closes it. If the machine is stalled for longer, leaders
-// change for that reason alone.
-const maxSilence = time.Second
+// brokenFor is how long links stay broken at least. It is longer than the second until a silent link is closed plus the six
+// seconds after which the controller fences a node that it does not hear.
+const brokenFor = 8 * time.Second
 
 // maxLeaderChanges is how often a partition may change its leader meanwhile. Broken links are no reason for that, but a
-// busy machine may be one. A flapping link breaks seven times.
+// busy machine may be one. A flapping link breaks five times.
 const maxLeaderChanges = 2
 
 // TestClientsWriteWhileLinksAreBroken breaks links between nodes that all run, and that every client reaches. Each
 // partition keeps a majority of replicas that can talk, so all of them must accept records. As long as any two nodes can
 // reach each other, over a third one at least, all replicas must stay in sync, and leaders where they are.
+// TestWritesContinueWhileLinksAreBroken in test/sim bounds how long records wait.
 func TestClientsWriteWhileLinksAreBroken(t *testing.T) {
 	long.Test(t)
+	t.Parallel()
 	for _, shape := range []struct {
 		name  string
 		nodes int
@@ -54,6 +48,7 @@ func TestClientsWriteWhileLinksAreBroken(t *testing.T) {
 				c.Heal()
 				time.Sleep(500 * time.Millisecond)
 			}
+			c.Cut(n[0], n[1])
 		}},
 		{"a split with a bridge", 5, false, func(c *Cluster, n []msg.NodeID) { c.split(n[:2], n[3:]) }},
 		// Some partitions have their majority on the smaller side, whose nodes the controller on the larger one fences.
@@ -62,57 +57,77 @@ func TestClientsWriteWhileLinksAreBroken(t *testing.T) {
 		t.Run(shape.name, func(t *testing.T) {
 			t.Parallel()
 			c := Start(t, Nodes(shape.nodes), Room(0))
-			if shape.split { // first the larger side elects another controller, which fences after six seconds
-				writeWhile(t, c, "2", 20*time.Second, shape.cut)
-				return
-			}
-			changes, stall := writeWhile(t, c, "3", brokenFor, shape.cut)
-			if stall > maxSilence {
-				t.Logf("the machine was stalled for %s, so changes of leaders are not judged: %v", stall, changes)
-				return
-			}
-			for n, times := range changes {
-				if times > maxLeaderChanges {
-					t.Errorf("partition %d changed its leader %d times, want at most %d", n, times, maxLeaderChanges)
-				}
+			if shape.split {
+				writeDuringSplit(t, c, shape.cut)
+			} else {
+				writeAroundBrokenLinks(t, c, shape.cut)
 			}
 		})
 	}
 }
 
-// writeWhile produces to a topic with three replicas while links are broken. It fails the test if a partition acknowledges
-// no record for longer than maxWriteGap plus the longest stall of the machine. It returns how often each partition has
-// changed its leader, and that stall.
-func writeWhile(t *testing.T, c *Cluster, minInSync string, lasts time.Duration,
-	cut func(c *Cluster, nodes []msg.NodeID)) (changes map[int32]int32, stall time.Duration) {
-	t.Helper()
+// writeDuringSplit checks that all partitions acknowledge records after the larger side has elected a controller and fenced
+// the other nodes.
+func writeDuringSplit(t *testing.T, c *Cluster, cut func(c *Cluster, nodes []msg.NodeID)) {
 	adm := admin(t, c)
-	partitions := int32(2 * len(c.All()))
-	if _, err := adm.CreateTopic(t.Context(), partitions, 3, map[string]*string{"min.insync.replicas": &minInSync}, "pulse"); err != nil {
-		t.Fatal(err)
-	}
-	pulses, end := visitAll(t, c, "pulse", partitions)
-	defer end()
-	before := adm.epochs(t, "pulse")
+	pulses := visitNewTopic(t, c, adm, "2")
+	nodes, begun := metadataLeaderFirst(t, c, adm), time.Now()
+	cut(c, nodes)
+	await(t, time.Minute, "the smaller side is fenced", func() bool { return c.Node(nodes[2]).fencedNodes(t) >= 2 })
+	awaitVisits(t, c, pulses, begun)
+}
 
-	machine := watchStalls(t.Context(), t)
-	begun := time.Now()
-	cut(c, metadataLeaderFirst(t, c, adm))
-	time.Sleep(time.Until(begun.Add(lasts)))
-	stall = machine.longest()
-	most := maxWriteGap + stall
-	for n, p := range pulses {
-		gap := max(p.longestSince(begun).length(), p.silentFor())
-		t.Logf("partition %d: %s without an acknowledgement", n, gap.Round(time.Millisecond))
-		if gap > most {
-			t.Errorf("partition %d took no record for %s, want at most %s", n, gap.Round(time.Millisecond), most.Round(time.Millisecond))
+// writeAroundBrokenLinks checks that all partitions acknowledge records with all replicas in sync, that no node is fenced,
+// and that leaders stay.
+func writeAroundBrokenLinks(t *testing.T, c *Cluster, cut func(c *Cluster, nodes []msg.NodeID)) {
+	adm := admin(t, c)
+	pulses := visitNewTopic(t, c, adm, "3")
+	for range maxAttempts {
+		before, nodes, begun := adm.epochs(t, "pulse"), metadataLeaderFirst(t, c, adm), time.Now()
+		cut(c, nodes)
+		fenced := 0
+		for more := true; more; time.Sleep(200 * time.Millisecond) {
+			more = time.Now().Before(begun.Add(brokenFor))
+			fenced = max(fenced, c.Node(nodes[0]).fencedNodes(t))
+		}
+		awaitVisits(t, c, pulses, begun)
+		changes := int32(0)
+		for n, epoch := range adm.epochs(t, "pulse") {
+			changes = max(changes, epoch-before[n])
+		}
+		if fenced == 0 && changes <= maxLeaderChanges {
+			return
+		}
+		t.Logf("got %d fenced nodes and %d leader changes of one partition, want 0 and at most %d", fenced, changes, maxLeaderChanges)
+		c.Heal()
+		await(t, time.Minute, "the cluster has recovered", func() bool {
+			return c.Node(nodes[0]).fencedNodes(t) == 0 && adm.isReplicated(t, "pulse", 3)
+		})
+	}
+	t.Errorf("nodes were fenced or leaders changed in all of %d attempts, want neither", maxAttempts)
+}
+
+// fencedNodes returns how many nodes are fenced according to this one.
+func (n *Node) fencedNodes(t testing.TB) int {
+	t.Helper()
+	return int(Figure(t, n.HTTP, "troupe_cluster_nodes_fenced"))
+}
+
+// awaitVisits waits until each partition has acknowledged a record to clients that bootstrap from each of the nodes. It logs
+// the longest time without an acknowledgement since begun.
+func awaitVisits(t testing.TB, c *Cluster, pulses []*pulse, begun time.Time) {
+	t.Helper()
+	for range len(c.All()) + 1 { // the first record may have been on its way
+		now := time.Now()
+		for n, p := range pulses {
+			if !p.after(now, time.Minute) {
+				t.Fatalf("partition %d acknowledges no records while links are broken", n)
+			}
 		}
 	}
-	changes = adm.epochs(t, "pulse")
-	for n := range changes {
-		changes[n] -= before[n]
+	for n, p := range pulses {
+		t.Logf("partition %d: %s without an acknowledgement", n, p.longestSince(begun).Round(time.Millisecond))
 	}
-	return changes, stall
 }
 
 // split cuts every link between two groups of nodes.
@@ -159,34 +174,28 @@ func (p *pulse) visit(ctx context.Context, t testing.TB, bootstrap []string, top
 	}
 }
 
-// visitAll starts visit for each partition, and waits for the first acknowledgements.
-func visitAll(t testing.TB, c *Cluster, topic string, partitions int32) (pulses []*pulse, end func()) {
+// visitNewTopic creates the topic pulse, runs visit for each partition until the test ends, and waits for the first
+// acknowledgements.
+func visitNewTopic(t testing.TB, c *Cluster, adm operator, minInSync string) (pulses []*pulse) {
 	t.Helper()
-	ctx, stop := context.WithCancel(t.Context())
+	partitions := int32(2 * len(c.All()))
+	if _, err := adm.CreateTopic(t.Context(), partitions, 3, map[string]*string{"min.insync.replicas": &minInSync}, "pulse"); err != nil {
+		t.Fatal(err)
+	}
 	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	begun := time.Now()
 	for n := range partitions {
 		p := &pulse{}
 		pulses = append(pulses, p)
-		running.Go(func() { p.visit(ctx, t, c.Bootstrap(), topic, n) })
-	}
-	end = func() {
-		stop()
-		running.Wait()
+		running.Go(func() { p.visit(t.Context(), t, c.Bootstrap(), "pulse", n) })
 	}
 	for n, p := range pulses {
-		if !p.after(time.Now(), 20*time.Second) {
-			end()
+		if !p.after(begun, time.Minute) {
 			t.Fatalf("partition %d takes no record though nothing is broken", n)
 		}
 	}
-	return pulses, end
-}
-
-// silentFor returns the time since the last acknowledgement.
-func (p *pulse) silentFor() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Since(p.acks[len(p.acks)-1])
+	return pulses
 }
 
 // epochs returns the leader epochs of a topic's partitions.

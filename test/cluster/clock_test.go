@@ -9,13 +9,14 @@ import (
 
 func TestShiftedClockMeasuresDurationsCorrectly(t *testing.T) {
 	for _, by := range []time.Duration{0, 5 * time.Hour, -7 * time.Hour} {
-		right := time.Now()
+		before := time.Now()
 		wrong := ahead{clock.System(), int64(by.Seconds())}.Now()
-		if off := wrong.Round(0).Sub(right.Round(0)) - by; off < 0 || off > time.Second {
-			t.Errorf("%s ahead: the time of day is off by %s more", by, off)
+		after := time.Now()
+		if day := wrong.Round(0).Add(-by); day.Before(before.Round(0)) || day.After(after.Round(0)) {
+			t.Errorf("%s ahead: got the time of day %s without the shift, want one from %s to %s", by, day, before, after)
 		}
-		if passed := wrong.Sub(right); passed < 0 || passed > time.Second {
-			t.Errorf("%s ahead: %s have passed", by, passed)
+		if wrong.Before(before) || wrong.After(after) {
+			t.Errorf("%s ahead: got the monotonic time of %s, want one from %s to %s", by, wrong, before, after)
 		}
 	}
 }

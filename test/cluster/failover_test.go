@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -60,38 +61,49 @@ func failovers() int {
 	return 3
 }
 
-// TestFailover ends a partition's leader, by SIGKILL and cleanly, and takes the time to the next acknowledged record,
-// without the time that other work on the machine took from it.
+// TestFailover ends a partition's leader, by SIGKILL and cleanly, and waits for the next acknowledged record. It logs how
+// long that takes; TestWritesResumeSoonAfterFailover in test/sim bounds it.
 func TestFailover(t *testing.T) {
 	long.Test(t)
-	for _, c := range []struct {
-		name string
-		end  func(n *Node) error
-		// median is what is promised on a machine that has nothing else to do, with room for one that does; most is for every one.
-		median, most time.Duration
-	}{
-		{"killed", func(n *Node) error { n.Kill(); return nil }, time.Second, 2500 * time.Millisecond},
-		{"stopped", (*Node).Stop, 100 * time.Millisecond, 500 * time.Millisecond},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			gaps, usual := failover(t, c.end)
+	t.Parallel()
+	for name, end := range map[string]func(*Node) error{"killed": func(n *Node) error { n.Kill(); return nil }, "stopped": (*Node).Stop} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			gaps := failover(t, end)
 			slices.Sort(gaps)
-			t.Logf("a leader is %s: median %s, worst %s of %d; an acknowledgement usually takes %s",
-				c.name, gaps[len(gaps)/2].Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond), len(gaps),
-				usual.Round(time.Millisecond))
-			// Votes, the new leader's first entry and the next record wait for the disks, one after the other.
-			disks := 4 * usual
-			if median := gaps[len(gaps)/2]; median > c.median+disks {
-				t.Errorf("the median is %s, want at most %s", median, c.median+disks)
-			}
-			if worst := gaps[len(gaps)-1]; worst > c.most+disks {
-				t.Errorf("the worst took %s, want at most %s", worst, c.most+disks)
-			}
+			t.Logf("a leader is %s: median %s, worst %s of %d", name, gaps[len(gaps)/2].Round(time.Millisecond),
+				gaps[len(gaps)-1].Round(time.Millisecond), len(gaps))
 		})
 	}
 }
 
-func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration, usual time.Duration) {
+// A node that stops cleanly transfers its leaderships before it closes its listeners, so that producers neither wait for
+// an election nor have to look for the new leader.
+func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
+	t.Parallel()
+	c := Start(t, Room(0))
+	adm := admin(t, c)
+	all := startWriters(t, c, "orders", 1)
+	for range maxAttempts {
+		var leader msg.NodeID
+		await(t, time.Minute, "all replicas are in sync, and the leader acknowledges records", func() bool {
+			leader = adm.leaderOf(t, "orders", 0)
+			return adm.isReplicated(t, "orders", 3) && all.ledBy(leader)
+		})
+		all.takeRejections()
+		if err := c.Node(leader).Stop(); err != nil {
+			t.Fatal(err)
+		}
+		await(t, time.Minute, "another node acknowledges records", func() bool { return !all.ledBy(leader) })
+		if redirectedBy, _ := all.takeRejections(); slices.Contains(redirectedBy, leader) {
+			return
+		}
+		c.Node(leader).Start()
+	}
+	t.Errorf("got no rejection that names the new leader from any of %d stopping leaders, want one", maxAttempts)
+}
+
+func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration) {
 	t.Helper()
 	c := Start(t, Direct())
 	adm := admin(t, c)
@@ -109,9 +121,11 @@ func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration, usual 
 		stop()
 		<-done
 	}()
-	machine := watchStalls(ctx, t)
 	for range failovers() {
-		time.Sleep(time.Second) // all are in sync and at rest again
+		await(t, time.Minute, "all replicas are in sync", func() bool { return adm.isReplicated(t, "pulse", 3) })
+		if !p.after(time.Now(), time.Minute) {
+			t.Fatal("nothing is acknowledged although all nodes run")
+		}
 		leader := adm.leaderOf(t, "pulse", 0)
 		begun := time.Now()
 		if err := end(c.Node(leader)); err != nil {
@@ -120,26 +134,14 @@ func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration, usual 
 		if !p.after(time.Now(), 20*time.Second) {
 			t.Fatal("nothing is acknowledged any more")
 		}
-		gaps = append(gaps, machine.without(p.longestSince(begun)))
+		gaps = append(gaps, p.longestSince(begun))
 		c.Node(leader).Start()
 	}
-	return gaps, p.usual()
-}
-
-// usual returns the median time between two acknowledgements.
-func (p *pulse) usual() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	var all []time.Duration
-	for i := 1; i < len(p.acks); i++ {
-		all = append(all, p.acks[i].Sub(p.acks[i-1]))
-	}
-	slices.Sort(all)
-	return all[len(all)/2]
+	return gaps
 }
 
 // longestSince returns the longest time between two acknowledgements from a moment on.
-func (p *pulse) longestSince(at time.Time) (longest interval) {
+func (p *pulse) longestSince(at time.Time) (longest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last := at
@@ -147,10 +149,7 @@ func (p *pulse) longestSince(at time.Time) (longest interval) {
 		if !ack.After(at) {
 			continue
 		}
-		if gap := (interval{last, ack}); gap.length() > longest.length() {
-			longest = gap
-		}
-		last = ack
+		longest, last = max(longest, ack.Sub(last)), ack
 	}
 	return longest
 }

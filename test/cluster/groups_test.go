@@ -36,7 +36,6 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 		return err == nil
 	}
 	await(t, 30*time.Second, "the first commit", func() bool { return commit(5 * time.Second) })
-	machine := watchStalls(t.Context(), t)
 	var longest time.Duration
 	for range 3 {
 		coordinator := coordinatorOf(t, adm, "crew")
@@ -49,7 +48,7 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 		killed := time.Now()
 		next++
 		await(t, 20*time.Second, "a commit after the coordinator's end", func() bool { return commit(2 * time.Second) })
-		longest = max(longest, machine.without(interval{killed, time.Now()}))
+		longest = max(longest, time.Since(killed))
 		got, err := adm.FetchOffsets(t.Context(), "crew")
 		if o, ok := got.Lookup("work", 0); err != nil || !ok || o.At < acked+1 {
 			t.Fatalf("offset %d was acknowledged, and %d is committed, error %v", acked+1, o.At, err)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -62,12 +61,14 @@ func (m *meter) run(ctx context.Context) {
 	}
 }
 
-// nothing is what report returns if nothing was acknowledged.
-const nothing = time.Duration(math.MaxInt64)
-
-// report logs the latencies since the last call, and returns the worst.
-func (m *meter) report(t testing.TB, when string) time.Duration {
+// report waits until that many records were acknowledged since the last call, and logs their latencies.
+func (m *meter) report(t testing.TB, when string, records int) {
 	t.Helper()
+	await(t, time.Minute, when+", records are acknowledged", func() bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return len(m.waited) >= records
+	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.failed != nil {
@@ -75,14 +76,9 @@ func (m *meter) report(t testing.TB, when string) time.Duration {
 	}
 	all := m.waited
 	m.waited = nil
-	if len(all) == 0 {
-		t.Logf("%s: nothing was acknowledged", when)
-		return nothing
-	}
 	slices.Sort(all)
 	t.Logf("%s: %d records acknowledged, p50 %.1f ms, p99 %.1f ms, worst %.1f ms", when, len(all),
 		ms(all[len(all)/2]), ms(all[len(all)*99/100]), ms(all[len(all)-1]))
-	return all[len(all)-1]
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -116,6 +112,7 @@ func fill(t testing.TB, c *Cluster, topic string, mib int) {
 // being asked.
 func TestAFourthNodeTakesItsShare(t *testing.T) {
 	long.Test(t)
+	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
 	const topic, partitions = "orders", 12
@@ -133,13 +130,7 @@ func TestAFourthNodeTakesItsShare(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { m.run(ctx); close(done) }()
-	acknowledged := func(when string) {
-		if m.report(t, when) == nothing {
-			t.Errorf("%s: nothing was acknowledged", when)
-		}
-	}
-	time.Sleep(3 * time.Second) // what is measured, not what is waited for
-	acknowledged("with three nodes")
+	m.report(t, "with three nodes", meterRate)
 	added := time.Now()
 	c.Add()
 	t.Logf("the fourth node is there after %.1f s", time.Since(added).Seconds())
@@ -147,9 +138,8 @@ func TestAFourthNodeTakesItsShare(t *testing.T) {
 		return adm.replicasOn(t, 4, topic) == partitions*3/4 && adm.isReplicated(t, topic, 3)
 	})
 	t.Logf("balanced %.1f s after the fourth node was started", time.Since(added).Seconds())
-	acknowledged("meanwhile")
-	time.Sleep(3 * time.Second) // as above
-	acknowledged("with four nodes")
+	m.report(t, "meanwhile", 1)
+	m.report(t, "with four nodes", meterRate)
 	stop()
 	<-done
 	if err := cl.Flush(t.Context()); err != nil {

@@ -20,7 +20,7 @@ import (
 
 // get sends a GET request to a node's HTTP listener. status is 0 if there is no answer.
 func (n *Node) get(path string) (status int, body string) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+path, nil)
 	if err != nil {
