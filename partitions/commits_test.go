@@ -13,30 +13,29 @@ import (
 
 // No entries follow the commit, and the next heartbeat comes only after 400 ms.
 func TestFollowersWithReadersLearnLastCommitBeforeHeartbeat(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.tick = 400 * time.Millisecond
-	c.up(1, 2, 3)
-	c.fill(0, 1)
-	for id, h := range c.nodes {
-		c.awaitSame(id)
-		p, _ := h.host.Partition(clusterPartition)
-		s := p.View().State()
-		if err := p.Post(&msg.Wait{Offset: s.HighWatermark, Epoch: s.Epoch, Waiter: &wakeWaiter{make(chan struct{}, 1)}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	best := time.Hour
-	for i := 1; i <= 10 && best > c.tick/2; i++ { // other work on the machine may delay some of them
-		c.fill(i, 1)
-		began := time.Now()
-		for id := range c.nodes {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		c.tick = 400 * time.Millisecond
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		for id, h := range c.nodes {
 			c.awaitSame(id)
+			p, _ := h.host.Partition(clusterPartition)
+			s := p.View().State()
+			if err := p.Post(&msg.Wait{Offset: s.HighWatermark, Epoch: s.Epoch, Waiter: &wakeWaiter{make(chan struct{}, 1)}}); err != nil {
+				t.Fatal(err)
+			}
 		}
-		best = min(best, time.Since(began))
-	}
-	if best > c.tick/2 {
-		t.Errorf("the followers heard of a commit after %v at best", best)
-	}
+		for i := 1; i <= 10; i++ {
+			c.fill(i, 1)
+			began := time.Now()
+			for id := range c.nodes {
+				c.awaitSame(id)
+			}
+			if got, want := time.Since(began), 2*commitPause; got > want {
+				t.Errorf("the followers learned of commit %d after %v, want at most %v", i, got, want)
+			}
+		}
+	})
 }
 
 func TestFollowerWithoutReadersGetsNewsOfCommitsOncePerTick(t *testing.T) {

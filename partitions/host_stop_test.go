@@ -25,11 +25,8 @@ func (c *cluster) broken(id msg.NodeID) {
 	}
 }
 
-// slowTick makes an election by timeout, which takes at least ten ticks, longer than slowElection.
-const (
-	slowTick     = 500 * time.Millisecond
-	slowElection = 5 * time.Second
-)
+// slowTick is much longer than an election that needs no timeout.
+const slowTick = 500 * time.Millisecond
 
 // Three nodes that stop together, with thousands of idle partitions, would otherwise transfer each of them several times.
 func TestIdleLeadershipsAreTransferredInTurn(t *testing.T) {
@@ -65,83 +62,78 @@ func TestIdleLeadershipsAreTransferredInTurn(t *testing.T) {
 }
 
 func TestCleanStopTransfersLeadership(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.tick = slowTick
-	c.up(1, 2, 3)
-	c.fill(0, 1)
-	old := c.leader()
-	stopping := c.nodes[old]
-	p, _ := stopping.host.Partition(clusterPartition)
-	handed := make(chan struct{})
-	began := time.Now()
-	stopping.host.TransferLeaderships(func() { close(handed) })
-	await(t, handed, "leadership to be handed over")
-	successor := func() bool {
-		s := p.View().State()
-		return s.Leader != msg.NoNode && s.Leader != old
-	}
-	if took := time.Since(began); took < transferTimeout && !successor() {
-		t.Fatalf("it was said to be handed over after %v, and was not", took)
-	}
-	c.eventually("a successor", successor) // a disk that is slow today may take longer than a stop waits
-	if took := time.Since(began); took > slowElection {
-		t.Fatalf("it took %v", took)
-	}
-	// The node that stops says so until it is gone.
-	if a := appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)); !errors.Is(a.Err, kerr.NotLeaderForPartition) {
-		t.Fatalf("it takes an append: %v", a.Err)
-	}
-	c.down(old)
-	c.fill(1, 1)
-	c.t.Logf("handed over in %v", time.Since(began))
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		c.tick = slowTick
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		old := c.leader()
+		stopping := c.nodes[old]
+		p, _ := stopping.host.Partition(clusterPartition)
+		handed := make(chan struct{})
+		began := time.Now()
+		stopping.host.TransferLeaderships(func() { close(handed) })
+		await(t, handed, "leadership to be handed over")
+		if s := p.View().State(); s.Leader == msg.NoNode || s.Leader == old {
+			t.Fatalf("got leader %d after the transfer, want another one than %d", s.Leader, old)
+		}
+		if took := time.Since(began); took >= transferTimeout {
+			t.Fatalf("the transfer took %v, want less than %v", took, transferTimeout)
+		}
+		// The node that stops says so until it is gone.
+		if a := appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)); !errors.Is(a.Err, kerr.NotLeaderForPartition) {
+			t.Fatalf("it takes an append: %v", a.Err)
+		}
+		c.down(old)
+		c.fill(1, 1)
+	})
 }
 
 // The other members are down, so none can take over leadership.
 func TestStopDoesNotWaitForAbsentMembers(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, 1)
-	old := c.leader()
-	for id := range c.nodes {
-		if id != old {
-			c.down(id)
-			c.broken(id)
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		old := c.leader()
+		for id := range c.nodes {
+			if id != old {
+				c.down(id)
+				c.broken(id)
+			}
 		}
-	}
-	began := time.Now()
-	c.down(old)
-	if took := time.Since(began); took > 10*transferTimeout {
-		t.Fatalf("it took %v", took)
-	}
+		began := time.Now()
+		c.down(old)
+		if took := time.Since(began); took > transferTimeout {
+			t.Fatalf("the stop took %v, want at most %v", took, transferTimeout)
+		}
+	})
 }
 
 // The leader's process ends, and its links break. The next leader is elected before a timeout could have elected it.
 func TestBrokenLinkStartsElectionWithoutTicks(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.tick = slowTick
-	c.up(1, 2, 3)
-	c.fill(0, 1)
-	old := c.leader()
-	h := c.nodes[old]
-	c.mu.Lock()
-	delete(c.nodes, old)
-	c.mu.Unlock()
-	c.tamperWith(func(from, _ msg.NodeID, _ peerlink.Kind, p []byte) []byte {
-		if from == old {
-			return nil // what it still sends is not heard any more
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		c.tick = slowTick
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		old := c.leader()
+		h := c.nodes[old]
+		c.mu.Lock()
+		delete(c.nodes, old)
+		c.mu.Unlock()
+		c.tamperWith(func(from, _ msg.NodeID, _ peerlink.Kind, p []byte) []byte {
+			if from == old {
+				return nil // what it still sends is not heard any more
+			}
+			return p
+		})
+		eventually(t, "no frame from before is on its way", func() bool { return c.delivering.Load() == 0 })
+		began := time.Now()
+		c.broken(old)
+		c.fill(1, 1)
+		if took := time.Since(began); took >= slowTick {
+			t.Errorf("the next append took %v, want less than a tick of %v", took, slowTick)
 		}
-		return p
+		h.stop()
 	})
-	eventually(t, "no frame from before is on its way", func() bool { return c.delivering.Load() == 0 })
-	began := time.Now()
-	c.broken(old)
-	c.fill(1, 1)
-	if took := time.Since(began); took > slowElection {
-		t.Fatalf("the next append took %v", took)
-	} else {
-		t.Logf("the next append took %v", took)
-	}
-	h.stop()
 }
 
 // brokenStore opens nothing any more.

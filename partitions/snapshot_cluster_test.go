@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -39,6 +40,8 @@ type cluster struct {
 	idleAfter time.Duration
 	voters    []replica.Voter
 	log       zerolog.Logger
+	// dispatcher is nil for the default.
+	dispatcher actors.Dispatcher
 
 	// delivering counts the frames that are being delivered.
 	delivering atomic.Int64
@@ -88,6 +91,27 @@ func (d *fullDisk) set(full bool) {
 
 func newCluster(t *testing.T, voters ...msg.NodeID) *cluster {
 	t.Parallel() // most of the time it waits
+	return buildCluster(t, voters...)
+}
+
+// inVirtualTime runs a test with a cluster of three nodes in a synctest bubble. Time passes there only while all goroutines
+// wait for it, so neither the processors nor the disk take any.
+func inVirtualTime(t *testing.T, test func(t *testing.T, c *cluster)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := buildCluster(t, 1, 2, 3)
+		c.dispatcher = goroutinePerStep{}
+		test(t, c)
+	})
+}
+
+// goroutinePerStep keeps actors in their bubble. The default dispatcher shares its goroutines with all other tests.
+type goroutinePerStep struct{}
+
+func (goroutinePerStep) Schedule(step func()) { go step() }
+func (goroutinePerStep) Throughput() int      { return actors.Goroutines().Throughput() }
+
+func buildCluster(t *testing.T, voters ...msg.NodeID) *cluster {
 	c := &cluster{
 		t:      t,
 		base:   t.TempDir(),
@@ -132,7 +156,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		c.t.Fatal(err)
 	}
 	h.disk.set(id == c.full)
-	sys := actors.NewSystem(actors.Options{Node: id, Log: log})
+	sys := actors.NewSystem(actors.Options{Node: id, Log: log, Dispatcher: c.dispatcher})
 	h.node = &node{t: c.t, dir: dir, sys: sys, store: store}
 	h.peers = NewPeers(h, func() *Host { return h.host })
 	h.logs = &failingStore{DiskStore: OnDisk(store)}

@@ -23,6 +23,11 @@ import (
 func clusterWithLaggingMember(t *testing.T, rate int64) (c *cluster, lost msg.NodeID) {
 	c = newCluster(t, 1, 2, 3)
 	c.rate = rate
+	return c, c.leaveMemberBehind()
+}
+
+// leaveMemberBehind starts three nodes, stops a follower, and deletes the beginning of what it misses.
+func (c *cluster) leaveMemberBehind() (lost msg.NodeID) {
 	c.up(1, 2, 3)
 	c.fill(0, 5)
 	lost = c.follower()
@@ -30,7 +35,7 @@ func clusterWithLaggingMember(t *testing.T, rate int64) (c *cluster, lost msg.No
 	c.down(lost)
 	c.fill(5, 70)
 	c.deleteRecords(12_000)
-	return c, lost
+	return lost
 }
 
 // pieceOf tells what a frame says about files.
@@ -211,25 +216,27 @@ func TestInterruptedFileTransferContinues(t *testing.T) {
 
 // The leader's node answers that it no longer offers the files.
 func TestMemberGivesUpClosedOffer(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 0)
-	stopped := c.dropPiecesAfter(100 << 10)
-	c.tick = 20 * time.Millisecond // a transfer counts as stuck after 150 ticks
-	c.up(lost)
-	await(t, stopped, "some pieces")
-	c.nodes[c.leader()].host.files.closeOffers(clusterPartition, func(*heldOffer) bool { return true })
-	gave := make(chan struct{}, 100)
-	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if f, ok := pieceOf(k, p); ok && f.kind == fetchAbandoned {
-			gave <- struct{}{}
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		stopped := c.dropPiecesAfter(100 << 10)
+		c.tick = 20 * time.Millisecond // a transfer counts as stuck after 150 ticks
+		c.up(lost)
+		await(t, stopped, "some pieces")
+		c.nodes[c.leader()].host.files.closeOffers(clusterPartition, func(*heldOffer) bool { return true })
+		gave := make(chan struct{}, 100)
+		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if f, ok := pieceOf(k, p); ok && f.kind == fetchAbandoned {
+				gave <- struct{}{}
+			}
+			return p
+		})
+		began := time.Now()
+		await(t, first(gave), "the member to give up")
+		if took, most := time.Since(began), c.nodes[lost].host.ticks(stuckTicks)*2/3; took > most {
+			t.Errorf("it gave up after %v, want at most %v", took, most)
 		}
-		return p
+		c.awaitSame(lost)
 	})
-	began := time.Now()
-	await(t, first(gave), "the member to give up")
-	if took, most := time.Since(began), c.nodes[lost].host.ticks(stuckTicks)*2/3; took > most {
-		t.Errorf("it waited for %v", took)
-	}
-	c.awaitSame(lost)
 }
 
 func (c *cluster) sizeAt(id msg.NodeID) int64 { return c.state(id).Size }
