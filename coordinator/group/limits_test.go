@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -259,6 +260,15 @@ func TestEstimatedAssignmentSizeIsLargeEnough(t *testing.T) {
 	}
 }
 
+// cpuTime returns the processor time that this process has used. Other work on the machine does not add to it.
+func cpuTime(t *testing.T) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // Ten thousand members that join at once cost the other groups moments, and end up with everything shared out.
 func TestManyMembersCanJoinAtOnce(t *testing.T) {
 	members := long.Size(2000, 10_000)
@@ -270,12 +280,12 @@ func TestManyMembersCanJoinAtOnce(t *testing.T) {
 		s.set.maxRecord = 16 << 20
 		s.core.random = rand.New(rand.NewSource(1))
 		s.topic("t", 10_000)
-		began := time.Now()
-		var total, longest time.Duration // of events
+		began := cpuTime(t)
+		var longest time.Duration // of events
 		timed := func(event func()) {
-			at := time.Now()
+			at := cpuTime(t)
 			event()
-			longest = max(longest, time.Since(at))
+			longest = max(longest, cpuTime(t)-at)
 			s.collectAnswers(nil)
 		}
 		pass := func(d time.Duration) {
@@ -293,8 +303,7 @@ func TestManyMembersCanJoinAtOnce(t *testing.T) {
 			}
 		}
 		pass(5 * time.Second)
-		total = time.Since(began)
-		t.Logf("%s: %d members took %s, the longest event %s", name, members, total, longest)
+		t.Logf("%s: %d members took %s of CPU time, the longest event %s", name, members, cpuTime(t)-began, longest)
 		targets := 0
 		for _, r := range s.log.records() {
 			if r.Key[1] == targetKey {
@@ -315,7 +324,8 @@ func TestManyMembersCanJoinAtOnce(t *testing.T) {
 		pass(10 * time.Minute)
 		t.Logf("%s: when all are silent, the longest event takes %s", name, longest)
 		if longest > 10*time.Second || !g.empty() {
-			t.Errorf("%s: when all are silent, the longest event takes %s; the group is empty: %v", name, longest, g.empty())
+			t.Errorf("%s: when all are silent, got %s of CPU time for one event and an empty group: %v; want at most 10s and true",
+				name, longest, g.empty())
 		}
 	}
 }

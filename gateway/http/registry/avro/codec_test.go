@@ -3,9 +3,9 @@ package avro
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -70,7 +70,8 @@ func TestValuesThatDoNotFitAreRefused(t *testing.T) {
 
 // A few bytes can stand for very much JSON, and a few words of JSON for many defaults.
 func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
-	started := time.Now()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	many := "\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01" // an array of 2^63-1 items
 	nested := `"null"`
 	for range 40 {
@@ -81,8 +82,9 @@ func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
 			t.Errorf("%.50s: got %v, want that the value is too large", schemaText, err)
 		}
 	}
-	if took := time.Since(started); took > 20*time.Second {
-		t.Errorf("it took %v", took)
+	runtime.ReadMemStats(&after)
+	if got, want := (after.TotalAlloc-before.TotalAlloc)>>20, uint64(32); got > want {
+		t.Errorf("%d MiB were allocated, want at most %d", got, want)
 	}
 }
 

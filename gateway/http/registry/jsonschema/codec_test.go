@@ -2,9 +2,9 @@ package jsonschema
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -42,7 +42,8 @@ func TestValuesMustFitTheirSchema(t *testing.T) {
 
 // Each definition applies the next one twice, so the last one would be applied 2^60 times.
 func TestSchemasThatExplodeAreNotApplied(t *testing.T) {
-	started := time.Now()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	definitions := `"d60":{"type":"string"}`
 	for i := range 60 {
 		definitions += fmt.Sprintf(`,"d%d":{"allOf":[{"$ref":"#/definitions/d%d"},{"$ref":"#/definitions/d%d"}]}`, i, i+1, i+1)
@@ -59,7 +60,8 @@ func TestSchemasThatExplodeAreNotApplied(t *testing.T) {
 	if got, err := codecOf(t, tree).Encode([]byte(`{"a":{"a":{"b":1}}}`)); err != nil {
 		t.Errorf("a small value of a schema that contains itself: got %s, %v", got, err)
 	}
-	if took := time.Since(started); took > 20*time.Second {
-		t.Errorf("it took %v", took)
+	runtime.ReadMemStats(&after)
+	if got, want := (after.TotalAlloc-before.TotalAlloc)>>20, uint64(32); got > want {
+		t.Errorf("%d MiB were allocated, want at most %d", got, want)
 	}
 }

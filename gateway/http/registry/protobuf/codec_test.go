@@ -2,9 +2,9 @@ package protobuf
 
 import (
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -75,7 +75,8 @@ func TestValuesThatDoNotFitAreRefused(t *testing.T) {
 
 // Each byte is the number of a value with a long name, or an empty message with many fields.
 func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
-	started := time.Now()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	long := strings.Repeat("N", 200)
 	for text, data := range map[string]string{
 		`syntax = "proto3"; enum E { ` + long + ` = 0; } message M { repeated E all = 1; }`:                      "\x00\n\x80\x80\x40" + strings.Repeat("\x00", 1<<20),
@@ -85,7 +86,8 @@ func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
 			t.Errorf("%.60s: got %v, want that the value is too large", text, err)
 		}
 	}
-	if took := time.Since(started); took > 20*time.Second {
-		t.Errorf("it took %v", took)
+	runtime.ReadMemStats(&after)
+	if got, want := (after.TotalAlloc-before.TotalAlloc)>>20, uint64(512); got > want {
+		t.Errorf("%d MiB were allocated, want at most %d", got, want)
 	}
 }
