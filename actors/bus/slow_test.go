@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"testing"
@@ -8,13 +9,15 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
-// It happens earlier than the server itself would do it, as the client delays others.
+// It happens within half a second, earlier than the server itself would do it, as the client delays others.
 func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	t.Parallel()
-	o := node(1)
-	o.Clients = "127.0.0.1:0"
+	o, virtual := node(1), clock.NewVirtual(time.Now())
+	o.Clients, o.Clock = "127.0.0.1:0", virtual
 	b := start(t, o)
 	silent, err := net.Dial("tcp", b.ClientsAddress())
 	if err != nil {
@@ -32,14 +35,18 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	for !b.HasClientSubscribers("_INBOX.silent") {
 		time.Sleep(time.Millisecond)
 	}
+	// The publisher stops before the client's queue is full, for which the server would cut it off.
 	payload := make([]byte, 64<<10)
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
-		if err := conn.Publish("_INBOX.silent", payload); err != nil {
+	for deadline := time.Now().Add(patience); b.server.NumStalledClients() == 0; {
+		if err := errors.Join(conn.Publish("_INBOX.silent", payload), conn.FlushTimeout(patience)); err != nil {
 			t.Fatal(err)
 		}
-		if b.server.NumStalledClients() > 0 {
-			payload = payload[:1] // so that its queue never gets full, for which the server would cut it off
+		if time.Now().After(deadline) {
+			t.Fatal("the publisher was never stalled")
 		}
+	}
+	virtual.Advance(500 * time.Millisecond)
+	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
 		closed, err := b.server.Connz(&server.ConnzOptions{State: server.ConnClosed})
 		if err != nil {
 			t.Fatal(err)

@@ -30,7 +30,8 @@ func raw(t *testing.T, h *testNode) net.Conn {
 }
 
 // A publisher that never reads its answers is disconnected. Others are delayed until then, which takes some tenths of a
-// second, and by the messages that were accepted from it.
+// second, and by the messages that were accepted from it. TestClientThatDoesNotReadIsDisconnected in actors/bus bounds
+// the former on the virtual clock.
 func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
 	long.Test(t)
 	h := newTestNode(t)
@@ -63,9 +64,6 @@ func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
 		}
 	}
 	t.Logf("another client was answered %d times meanwhile, the slowest within %v", asked, longest)
-	if longest > 4*time.Second {
-		t.Errorf("another client waited %v", longest)
-	}
 }
 
 // arrives floods new topics until one has received everything. Messages without a reply subject may be lost if the disk
