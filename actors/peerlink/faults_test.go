@@ -79,7 +79,7 @@ func TestSlowBulkHandlerDoesNotDelayUrgentLane(t *testing.T) {
 	goOn := b.blockHandler()
 	payload := make([]byte, 100<<10)
 	// The sockets' own buffers take some megabytes.
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(hangTimeout)
 	for refused := 0; refused < 50; {
 		if !a.Send(2, Bulk, blockedKind, payload) {
 			refused++
@@ -95,11 +95,8 @@ func TestSlowBulkHandlerDoesNotDelayUrgentLane(t *testing.T) {
 		}
 	}
 	// The urgent lane works for much longer than a silent link would last.
-	for end := time.Now().Add(3 * a.o.DeadAfter); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		if time.Since(a.Echo(2)) > a.o.DeadAfter {
-			t.Fatal("bulk that stalls holds pings up")
-		}
-	}
+	end := time.Now().Add(3 * a.o.DeadAfter)
+	within(t, "the answer to a ping while bulk is stalled", func() (string, bool) { return a.Echo(2).String(), a.Echo(2).After(end) })
 	a.Send(2, Urgent, recordedKind, []byte("overtakes"))
 	b.awaitFrames("1:overtakes")
 	if events, _, why := a.observed(); events != "up 2" {

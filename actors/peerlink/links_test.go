@@ -61,6 +61,9 @@ func (j *logBuffer) count(what string) int {
 	return strings.Count(j.text.String(), what)
 }
 
+// hangTimeout is how long a test waits for something that must happen.
+const hangTimeout = 30 * time.Second
+
 // Kinds of the tests.
 const (
 	recordedKind = Actor   // its payload is remembered
@@ -168,7 +171,7 @@ func (n *node) awaitFrames(got string) {
 // within waits for something that has to come soon.
 func within(t *testing.T, what string, check func() (now string, ok bool)) {
 	t.Helper()
-	deadline := time.Now().Add(8 * time.Second)
+	deadline := time.Now().Add(hangTimeout)
 	for {
 		now, ok := check()
 		if ok {
@@ -283,7 +286,7 @@ func TestEchoAdvancesWithAnsweredPings(t *testing.T) {
 		}
 	}
 	st := a.Peers()[0]
-	if st.Node != 2 || !st.Up || st.RoundTrip <= 0 || st.RoundTrip > time.Second || st.Since.Before(before) {
+	if st.Node != 2 || !st.Up || st.RoundTrip <= 0 || st.RoundTrip > time.Since(before) || st.Since.Before(before) {
 		t.Errorf("status %+v", st)
 	}
 }

@@ -73,7 +73,7 @@ func TestTunnelLeadsThroughThirdNode(t *testing.T) {
 		}
 	}
 	through.Close() // ends what is passed on
-	_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(hangTimeout))
 	if _, err := c.Read(got); err != io.EOF && !isReset(err) {
 		t.Errorf("after the third node has closed: %v", err)
 	}

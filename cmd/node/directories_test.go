@@ -42,7 +42,12 @@ func (d *failingDisk) SyncAll(*os.File) error { return wal.ErrNoSyncAll }
 // produceTo appends a record to a partition.
 func produceTo(t *testing.T, c *kgo.Client, partition int32, value string) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	return produceWithin(t, c, partition, value, patience)
+}
+
+func produceWithin(t *testing.T, c *kgo.Client, partition int32, value string, timeout time.Duration) error {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return c.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: partition, Value: []byte(value)}).FirstErr()
 }
@@ -103,7 +108,7 @@ func TestFailedDirectoryTakesOnlyItsPartitionsOffline(t *testing.T) {
 		t.Fatalf("the partitions are placed as %v, want 3 in each directory", at)
 	}
 	disk.broken.Store(&o.OtherDirs[0])
-	if err := produceTo(t, c, at["b"][0], "lost"); err == nil {
+	if err := produceWithin(t, c, at["b"][0], "lost", 2*time.Second); err == nil {
 		t.Error("a record on the broken disk was acknowledged")
 	}
 	for _, p := range at["a"] {

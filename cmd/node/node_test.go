@@ -257,7 +257,7 @@ func TestStopAnswersInFlightRequests(t *testing.T) {
 	stop(t, n)
 	cancel()
 	<-producing
-	if err := idle.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
+	if err := idle.SetReadDeadline(time.Now().Add(patience)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := idle.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {

@@ -113,8 +113,6 @@ func (f *fakeCoordinator) respondWithStatus(m *nats.Msg, body any) {
 // pollOffsets polls once, and returns the offsets of the messages.
 func pollOffsets(ctx context.Context, t *testing.T, s *natsGroupSession) (offsets []int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
 	if err := s.poll(ctx, 10, func(all []Message) {
 		for _, m := range all {
 			offsets = append(offsets, m.Offset)
@@ -174,8 +172,15 @@ func TestFullMemberKeepsPartitionsAtAnotherNode(t *testing.T) {
 		}
 	}}
 	f.switchNode()
-	pollCtx, stop := context.WithTimeout(ctx, 100*time.Millisecond)
-	defer stop()
+	pollCtx, stop := context.WithCancel(ctx)
+	go func() {
+		defer stop()
+		for requests := 0; requests < 3 && pollCtx.Err() == nil; time.Sleep(time.Millisecond) { // until two responses are handled
+			f.mu.Lock()
+			requests = len(f.verbs)
+			f.mu.Unlock()
+		}
+	}()
 	_ = s.poll(pollCtx, 0, nil)
 	f.mu.Lock()
 	defer f.mu.Unlock()

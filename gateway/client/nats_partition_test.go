@@ -33,11 +33,9 @@ func TestFlushIgnoresLaterMessages(t *testing.T) {
 			}
 		}
 	}()
-	shortCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
 	for range 5 {
 		f := p.PublishAsync(ctx, Message{Topic: "orders"})
-		if err := p.Flush(shortCtx); err != nil {
+		if err := p.Flush(ctx); err != nil {
 			t.Errorf("flushing: %v", err)
 			break
 		}
@@ -51,16 +49,14 @@ func TestFlushIgnoresLaterMessages(t *testing.T) {
 
 // The delivery timeout also applies while the publisher waits for a producer id.
 func TestMessageExpiresWithoutProducerID(t *testing.T) {
-	node, c, ctx := connectToFakeNode(t, 1)
+	node, c, ctx := connectToFakeNode(t, 1, WithTimeout(time.Hour))
 	node.mu.Lock()
 	node.unansweredVerb = protocol.InitProducerID
 	node.mu.Unlock()
-	shortCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	_, err := c.Publisher(DeliveryTimeout(100*time.Millisecond)).Publish(shortCtx, Message{Topic: "orders"})
+	_, err := c.Publisher(DeliveryTimeout(100*time.Millisecond)).Publish(ctx, Message{Topic: "orders"})
 	var e *Error
-	if !errors.Is(err, ErrTimedOut) || !errors.As(err, &e) || e.Unknown {
-		t.Errorf("got error %v, want ErrTimedOut with a known outcome", err)
+	if !errors.Is(err, ErrTimedOut) || !errors.As(err, &e) || e.Unknown || ctx.Err() != nil {
+		t.Errorf("got error %v, want ErrTimedOut with a known outcome, before the context ends", err)
 	}
 }
 

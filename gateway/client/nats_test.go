@@ -12,7 +12,7 @@ import (
 )
 
 // connectToFakeNode starts a fakeNode, and returns it with a client and a context that bounds the test.
-func connectToFakeNode(t *testing.T, partitions int) (*fakeNode, Client, context.Context) {
+func connectToFakeNode(t *testing.T, partitions int, opts ...Option) (*fakeNode, Client, context.Context) {
 	t.Helper()
 	// This cleanup is registered first, so that it runs after all others.
 	before := goleak.IgnoreCurrent()
@@ -20,7 +20,7 @@ func connectToFakeNode(t *testing.T, partitions int) (*fakeNode, Client, context
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	t.Cleanup(cancel)
 	node := newFakeNode(t, partitions)
-	c, err := Connect(ctx, node.url, func(c *config) { c.responseTimeout = 20 * time.Millisecond })
+	c, err := Connect(ctx, node.url, append(opts, func(c *config) { c.responseTimeout = 20 * time.Millisecond })...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -174,6 +174,9 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 	}
 }
 
+// anHourInMillis is the max wait of fetches that must not wait: any response proves that they did not.
+const anHourInMillis = 3_600_000
+
 // If a size limit stopped the read before min bytes were reached, waiting would not add any records.
 func TestFetchDoesNotWaitWhenMaxBytesLimitsIt(t *testing.T) {
 	env := newTestEnv(t)
@@ -195,12 +198,11 @@ func TestFetchDoesNotWaitWhenMaxBytesLimitsIt(t *testing.T) {
 		},
 	} {
 		req := newFetchRequest(13, "topic", 0, 0, 1)
-		req.MinBytes = 2*batchSize + 1
+		req.MinBytes, req.MaxWaitMillis = 2*batchSize+1, anHourInMillis
 		bound(req)
-		start := time.Now()
 		resp := roundTrip[*kmsg.FetchResponse](c, req)
-		if took := time.Since(start); took > testTimeout || len(resp.Topics[0].Partitions[0].RecordBatches) == 0 {
-			t.Errorf("a bound %s: %d bytes after %s", name, len(resp.Topics[0].Partitions[0].RecordBatches), took)
+		if len(resp.Topics[0].Partitions[0].RecordBatches) == 0 {
+			t.Errorf("a bound %s: got no records, want some", name)
 		}
 	}
 }
@@ -479,11 +481,9 @@ func TestFetchMinBytesIsCappedByMaxBytes(t *testing.T) {
 	env.createTopic("topic", 1)[0].append("a")
 	_, addr := env.startServer()
 	req := newFetchRequest(13, "topic", 0, 0)
-	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1<<20, 10, int32(testTimeout.Milliseconds())
-	start := time.Now()
-	got := onlyFetched(t, roundTrip[*kmsg.FetchResponse](dial(t, addr), req))
-	if len(got.RecordBatches) == 0 || time.Since(start) > testTimeout/2 {
-		t.Errorf("%d bytes after %s: the fetch waited for more than max bytes", len(got.RecordBatches), time.Since(start))
+	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1<<20, 10, anHourInMillis
+	if got := onlyFetched(t, roundTrip[*kmsg.FetchResponse](dial(t, addr), req)); len(got.RecordBatches) == 0 {
+		t.Error("got no records, want one")
 	}
 }
 

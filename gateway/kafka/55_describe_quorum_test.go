@@ -35,6 +35,7 @@ func TestDescribeQuorum(t *testing.T) {
 	_, addr := env.startServer()
 	c := dial(t, addr)
 	for version := int16(0); version <= 2; version++ {
+		asked := time.Now()
 		resp := roundTrip[*kmsg.DescribeQuorumResponse](c, newDescribeQuorumRequest(version, msg.MetadataTopic, 0))
 		if resp.ErrorCode != 0 || len(resp.Topics) != 1 || resp.Topics[0].Topic != msg.MetadataTopic {
 			t.Fatalf("v%d: %+v", version, resp)
@@ -51,7 +52,7 @@ func TestDescribeQuorum(t *testing.T) {
 		}
 		if version >= 1 && (follower.LastFetchTimestamp != 5000 || follower.LastCaughtUpTimestamp != 4000 ||
 			observer.LastFetchTimestamp != -1 ||
-			time.Since(time.UnixMilli(leader.LastCaughtUpTimestamp)) > testTimeout) {
+			leader.LastCaughtUpTimestamp < asked.UnixMilli()) {
 			t.Errorf("v%d: times %+v", version, p)
 		}
 		if version >= 2 && (follower.ReplicaDirectoryID != directory || len(resp.Nodes) != 2 || resp.Nodes[0].Listeners[0].Name != "PEER") {

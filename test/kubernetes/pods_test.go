@@ -222,7 +222,7 @@ func (n *pod) get(path string) (status int, body string) {
 }
 
 func (n *pod) ask(q *http.Request) (status int, body string) {
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: 30 * time.Second}
 	answer, err := client.Do(q)
 	if err != nil {
 		return 0, err.Error()

@@ -18,6 +18,9 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
+// patience is how long a test waits for a response that must come.
+const patience = 30 * time.Second
+
 // damagedPartition is a partition that node 1 leads, and whose log can't be read. It accepts appends. It is also a
 // Directory that has only itself.
 type damagedPartition struct {
@@ -105,7 +108,7 @@ func TestUnreadableWindowRefusesMessagesWithID(t *testing.T) {
 	})
 	m := nats.NewMsg("troupe.t")
 	m.Header.Set(protocol.MessageID, "a")
-	answer, err := c.RequestMsg(m, 2*time.Second)
+	answer, err := c.RequestMsg(m, patience)
 	if err != nil {
 		t.Fatalf("%v; the log was read %d times", err, log.reads.Load())
 	}
@@ -114,7 +117,7 @@ func TestUnreadableWindowRefusesMessagesWithID(t *testing.T) {
 		log.reads.Load() != 1 {
 		t.Errorf("it says %s, %v, after %d reads", answer.Data, err, log.reads.Load())
 	}
-	if answer, err = c.Request("troupe.t", nil, 2*time.Second); err != nil || answer.Header.Get(protocol.ErrorName) != "" {
+	if answer, err = c.Request("troupe.t", nil, patience); err != nil || answer.Header.Get(protocol.ErrorName) != "" {
 		t.Errorf("without an id: %v, %v", answer, err)
 	}
 }
@@ -178,11 +181,11 @@ func TestMissingPartitionIsReported(t *testing.T) {
 		"troupe.t.1":         "INVALID_TOPIC_EXCEPTION",
 		"troupe.nowhere.p31": "UNKNOWN_TOPIC_OR_PARTITION",
 	} {
-		if m, err := c.Request(subject, nil, 2*time.Second); err != nil || m.Header.Get(protocol.ErrorName) != want {
+		if m, err := c.Request(subject, nil, patience); err != nil || m.Header.Get(protocol.ErrorName) != want {
 			t.Errorf("%s: %v, %v", subject, m, err)
 		}
 	}
-	if _, err := c.Request("troupe.nowhere.p32", nil, 2*time.Second); !errors.Is(err, nats.ErrNoResponders) {
+	if _, err := c.Request("troupe.nowhere.p32", nil, patience); !errors.Is(err, nats.ErrNoResponders) {
 		t.Error(err)
 	}
 }
@@ -205,7 +208,7 @@ func TestMissingPartitionIsReportedUnlessTopicHasItsName(t *testing.T) {
 		api.subscribeMissing(step.image) // other changes of the metadata follow
 		api.interest.mu.Unlock()
 		api.conn.Sync()
-		if _, err := c.Request("troupe.nowhere.p3", nil, 2*time.Second); !errors.Is(err, step.want) {
+		if _, err := c.Request("troupe.nowhere.p3", nil, patience); !errors.Is(err, step.want) {
 			t.Errorf("%s: got %v, want %v", step.name, err, step.want)
 		}
 	}
@@ -217,7 +220,7 @@ func TestPartitionMessageIsReceivedOnce(t *testing.T) {
 	_, api, c := open(t, log)
 	t.Cleanup(func() { api.Close(context.Background()) })
 	for range 20 { // a message that was received twice would be counted before the next answer
-		if m, err := c.Request("troupe.t.p0", nil, 2*time.Second); err != nil || m.Header.Get(protocol.ErrorName) != "" {
+		if m, err := c.Request("troupe.t.p0", nil, patience); err != nil || m.Header.Get(protocol.ErrorName) != "" {
 			t.Fatalf("%v, %v", m, err)
 		}
 	}

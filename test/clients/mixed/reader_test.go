@@ -146,7 +146,7 @@ func TestAnyNodeServesFetches(t *testing.T) {
 	for _, n := range h.All() {
 		conn := h.connect("nats://" + n.NATS)
 		got, status := ask[protocol.FetchStatus](t, conn, protocol.FetchSubject("fetched.twice", 0),
-			protocol.FetchRequest{Start: protocol.Start{Offset: number(1)}, MaxRecords: 3}, 5*time.Second)
+			protocol.FetchRequest{Start: protocol.Start{Offset: number(1)}, MaxRecords: 3}, 30*time.Second)
 		if values(got) != "1 2 3" || status.Next != 4 || status.HighWatermark != 5 || status.Messages != 3 {
 			t.Fatalf("node %d: %s, %+v", n.ID, values(got), status)
 		}
@@ -158,7 +158,7 @@ func TestAnyNodeServesFetches(t *testing.T) {
 	}
 	conn := h.connect(h.NATS())
 	if _, _, err := tryAsk[protocol.FetchStatus](conn, protocol.LeaderFetchSubject("fetched.twice", 1), protocol.FetchRequest{},
-		time.Second); err != nats.ErrNoResponders {
+		30*time.Second); err != nats.ErrNoResponders {
 		t.Errorf("the leader of a partition that is not there: %v", err)
 	}
 }

@@ -95,12 +95,12 @@ func aTopicIsDeleted(t *testing.T, w *world) {
 	}
 }
 
-// Offsets of a deleted topic can't be committed. A member soon stops trying, and continues with its other topics.
+// Offsets of a deleted topic can't be committed. A member soon stops trying, and continues with its other topics. One
+// that tried until its client's timeout would take an hour.
 func aDeletedTopicHoldsNobodyUp(t *testing.T, w *world) {
-	c := w.connect()
+	c := w.connect(client.WithTimeout(time.Hour))
 	gone, stays := w.topic(c, 1), w.topic(c, 1)
 	w.publish(c, gone, "a")
-	var deleted time.Time
 	ctx, cancel := context.WithCancel(w.ctx())
 	defer cancel()
 	for m, err := range c.Group("without "+gone, []string{gone, stays}, client.CommitEvery(100*time.Millisecond)).Messages(ctx) {
@@ -108,17 +108,14 @@ func aDeletedTopicHoldsNobodyUp(t *testing.T, w *world) {
 			t.Fatal(err)
 		}
 		if m.Topic == stays {
-			break
+			return
 		}
 		if err := c.Admin().DeleteTopic(w.ctx(), gone); err != nil {
 			t.Fatal(err)
 		}
-		deleted = time.Now()
 		time.AfterFunc(time.Second, func() { c.Publisher().PublishAsync(ctx, message(stays, "b")) })
 	}
-	if after := time.Since(deleted); after > 10*time.Second {
-		t.Errorf("the member went on after %v", after)
-	}
+	t.Error("got no message after the deletion, want that of the other topic")
 }
 
 // Here the leaders of the old and the new topic and the client's own node may be different ones, which learn of changes

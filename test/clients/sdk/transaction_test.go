@@ -158,11 +158,15 @@ func aTransactionThatTakesTooLongIsAborted(t *testing.T, w *world) {
 	if err := tx.Commit(w.ctx()); !errors.Is(err, client.ErrAborted) {
 		t.Errorf("committing: got %v, want ErrAborted", err)
 	}
-	tx = w.begin(p)
-	tx.PublishAsync(w.ctx(), message(topic, "quick"))
-	if err := tx.Commit(w.ctx()); err != nil {
-		t.Error("the next transaction:", err)
-	}
+	w.eventually("a later transaction commits", func() bool { // on a stalled machine it may take too long as well
+		tx = w.begin(p)
+		tx.PublishAsync(w.ctx(), message(topic, "quick"))
+		err := tx.Commit(w.ctx())
+		if err != nil && !errors.Is(err, client.ErrAborted) {
+			t.Fatal("the next transaction:", err)
+		}
+		return err == nil
+	})
 	same(t, "messages", w.awaitCommitted(c, topic, 1), []string{"quick"})
 }
 

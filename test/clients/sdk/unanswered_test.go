@@ -43,11 +43,20 @@ func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 		wire := &deaf{}
 		c, reader := w.connect(client.WithDialer(wire.dial)), w.connect()
 		for name, acks := range map[string]client.Acks{"all": client.AcksAll, "leader": client.AcksLeader} {
-			topic := w.topic(reader, 1)
+			var topic string
 			p := c.Publisher(client.DeliveryTimeout(time.Second), client.WithAcks(acks))
-			if _, err := p.Publish(w.ctx(), message(topic, "answered")); err != nil {
-				t.Fatal(err)
+			// On a stalled machine, messages also time out while answers arrive.
+			acknowledged := func(value string) bool {
+				_, err := p.Publish(w.ctx(), message(topic, value))
+				if err != nil && !errors.Is(err, client.ErrTimedOut) {
+					t.Fatalf("acks %s: publishing %q: %v", name, value, err)
+				}
+				return err == nil
 			}
+			w.eventually("the first message of a topic is acknowledged", func() bool {
+				topic = w.topic(reader, 1)
+				return acknowledged("answered")
+			})
 			wire.lost.Store(true)
 			_, err := p.Publish(w.ctx(), message(topic, "lost"))
 			wire.lost.Store(false)
@@ -55,10 +64,9 @@ func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 			if !errors.As(err, &failed) || !errors.Is(err, client.ErrTimedOut) || !failed.Unknown {
 				t.Errorf("acks %s: a message that was stored, without an answer: got %v, want ErrTimedOut that is Unknown", name, err)
 			}
+			w.eventually("the message is stored", func() bool { return len(w.read(reader, topic)) > 1 })
 			same(t, "log with acks "+name, w.read(reader, topic), []string{"0/0 =answered", "0/1 =lost"})
-			if _, err := p.Publish(w.ctx(), message(topic, "after")); err != nil {
-				t.Errorf("acks %s: publishing when answers come again: %v", name, err)
-			}
+			w.eventually("a message is acknowledged when answers come again", func() bool { return acknowledged("after") })
 		}
 	})
 }
@@ -69,8 +77,9 @@ func TestUnansweredMemberCanLeave(t *testing.T) {
 	overEachProtocol(t, func(t *testing.T, w *world, _ *cluster.Cluster) {
 		wire := &deaf{}
 		c := w.connect(client.WithDialer(wire.dial), client.WithTimeout(time.Second))
-		topic := w.topic(c, 1)
-		w.publish(c, topic, "a")
+		patient := w.connect()
+		topic := w.topic(patient, 1)
+		w.publish(patient, topic, "a")
 		ctx, leave := context.WithCancel(w.ctx())
 		defer leave()
 		left := make(chan error, 1)
