@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -181,6 +182,13 @@ func visitNewTopic(t testing.TB, c *Cluster, adm operator, minInSync string) (pu
 	partitions := int32(2 * len(c.All()))
 	if _, err := adm.CreateTopic(t.Context(), partitions, 3, map[string]*string{"min.insync.replicas": &minInSync}, "pulse"); err != nil {
 		t.Fatal(err)
+	}
+	// A node reserves producer ids when it is first asked for one. On the smaller side of a split it can't, and new clients would wait.
+	for _, n := range c.All() {
+		await(t, time.Minute, fmt.Sprintf("node %d has producer ids", n.ID), func() bool {
+			r, err := adm.raw.Broker(int(n.ID)).Request(t.Context(), kmsg.NewPtrInitProducerIDRequest())
+			return err == nil && r.(*kmsg.InitProducerIDResponse).ErrorCode == 0
+		})
 	}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
