@@ -115,7 +115,7 @@ func TestBrokenLinkStartsElectionWithoutTicks(t *testing.T) {
 		c.up(1, 2, 3)
 		c.fill(0, 1)
 		old := c.leader()
-		h := c.nodes[old]
+		defer c.nodes[old].stop()
 		c.mu.Lock()
 		delete(c.nodes, old)
 		c.mu.Unlock()
@@ -132,7 +132,6 @@ func TestBrokenLinkStartsElectionWithoutTicks(t *testing.T) {
 		if took := time.Since(began); took >= slowTick {
 			t.Errorf("the next append took %v, want less than a tick of %v", took, slowTick)
 		}
-		h.stop()
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -222,6 +223,7 @@ func TestMemberGivesUpClosedOffer(t *testing.T) {
 		c.tick = 20 * time.Millisecond // a transfer counts as stuck after 150 ticks
 		c.up(lost)
 		await(t, stopped, "some pieces")
+		synctest.Wait() // no request is on its way
 		c.nodes[c.leader()].host.files.closeOffers(clusterPartition, func(*heldOffer) bool { return true })
 		gave := make(chan struct{}, 100)
 		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
@@ -231,7 +233,7 @@ func TestMemberGivesUpClosedOffer(t *testing.T) {
 			return p
 		})
 		began := time.Now()
-		await(t, first(gave), "the member to give up")
+		await(t, gave, "the member to give up")
 		if took, most := time.Since(began), c.nodes[lost].host.ticks(stuckTicks)*2/3; took > most {
 			t.Errorf("it gave up after %v, want at most %v", took, most)
 		}
