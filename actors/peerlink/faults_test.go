@@ -21,12 +21,7 @@ import (
 func linked(t *testing.T, change ...func(*Options)) (a, b *node, p *proxy) {
 	t.Helper()
 	noLeaks(t)
-	oa, ob := options(1), options(2)
-	for _, c := range change {
-		c(&oa)
-		c(&ob)
-	}
-	a, b = start(t, oa), start(t, ob)
+	a, b = start(t, options(1, change...)), start(t, options(2, change...))
 	p = newProxy(t, b.listener.Addr().String())
 	t.Cleanup(p.close)
 	a.Connect(2, p.endpoint())
@@ -47,7 +42,7 @@ func TestSilentConnectionBreaksLink(t *testing.T) {
 		{"nobody reads", func(p *proxy, cut bool) { p.forth.stall.Store(cut); p.back.stall.Store(cut) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a, b, p := linked(t)
+			a, b, p := linked(t, expires)
 			p.dead.Store(true)
 			c.cut(p, true)
 			a.awaitEvents("up 2, down 2")
@@ -75,7 +70,7 @@ func TestSilentConnectionBreaksLink(t *testing.T) {
 // The data queued for a slow peer is bounded, too.
 func TestSlowBulkHandlerDoesNotDelayUrgentLane(t *testing.T) {
 	const limit = 1 << 20
-	a, b, _ := linked(t, func(o *Options) { o.QueueBytes = limit })
+	a, b, _ := linked(t, expires, func(o *Options) { o.QueueBytes = limit })
 	goOn := b.blockHandler()
 	payload := make([]byte, 100<<10)
 	// The sockets' own buffers take some megabytes.
@@ -110,7 +105,7 @@ func TestSlowBulkHandlerDoesNotDelayUrgentLane(t *testing.T) {
 
 // The peer still sends pings, but its urgent lane handles none. It closes the link as well, as it receives no answers.
 func TestUnansweredPingsBreakLink(t *testing.T) {
-	a, b, _ := linked(t)
+	a, b, _ := linked(t, expires)
 	goOn := b.blockHandler()
 	a.Send(2, Urgent, blockedKind)
 	within(t, "the end of the link", func() (string, bool) {

@@ -71,14 +71,22 @@ const (
 	blockedKind  = Leaders // its handler stops at node.stop
 )
 
-func options(id msg.NodeID) Options {
-	return Options{
+// options returns those of a node whose links outlast any stall of the machine.
+func options(id msg.NodeID, changes ...func(*Options)) Options {
+	o := Options{
 		Self:         Identity{Cluster: "c", Directory: fmt.Sprintf("d%d", id), Incarnation: fmt.Sprintf("i%d", id), Node: id},
 		Clock:        clock.System(),
 		PingInterval: 10 * time.Millisecond,
-		DeadAfter:    300 * time.Millisecond,
+		DeadAfter:    time.Minute,
 	}
+	for _, change := range changes {
+		change(&o)
+	}
+	return o
 }
+
+// expires is for tests that wait until a silent link breaks, or until the node with the higher id dials.
+func expires(o *Options) { o.DeadAfter = time.Second }
 
 // start runs a node. Its goroutines are counted at the end of the test.
 func start(t *testing.T, o Options) *node {
@@ -203,7 +211,7 @@ func TestThereIsOneLinkWhicheverSideConnects(t *testing.T) {
 	for _, who := range []string{"lower", "higher", "both"} {
 		t.Run(who, func(t *testing.T) {
 			noLeaks(t)
-			a, b := start(t, options(1)), start(t, options(2))
+			a, b := start(t, options(1)), start(t, options(2, expires))
 			if who != "higher" {
 				a.Connect(2, b.endpoint())
 			}
@@ -360,9 +368,7 @@ func TestLinkWaitsUntilClusterIsSet(t *testing.T) {
 
 func TestRestartedNodeReplacesLink(t *testing.T) {
 	noLeaks(t)
-	o := options(1)
-	o.DeadAfter = time.Minute // so that it does not notice by itself
-	a, b := start(t, o), start(t, options(2))
+	a, b := start(t, options(1)), start(t, options(2))
 	p := newProxy(t, b.listener.Addr().String())
 	t.Cleanup(p.close)
 	a.Connect(2, p.endpoint())
@@ -372,7 +378,7 @@ func TestRestartedNodeReplacesLink(t *testing.T) {
 	p.forth.cut.Store(true)
 	p.back.cut.Store(true)
 	b.Close()
-	o = options(2)
+	o := options(2, expires)
 	o.Self.Incarnation = "i2 again"
 	again := start(t, o)
 	again.Connect(1, a.endpoint())
@@ -388,7 +394,7 @@ func TestSecondDirectoryWithSameNodeIDIsRefused(t *testing.T) {
 	a, b := start(t, options(1)), start(t, options(2))
 	a.Connect(2, b.endpoint())
 	a.awaitEvents("up 2")
-	o := options(2)
+	o := options(2, expires)
 	o.Self.Incarnation, o.Self.Directory = "other", "other"
 	twin := start(t, o)
 	twin.Connect(1, a.endpoint())
@@ -416,7 +422,7 @@ func TestBrokenLinkIsRedialed(t *testing.T) {
 
 func TestHigherNodeDialsIfLowerCannot(t *testing.T) {
 	noLeaks(t)
-	a, b := start(t, options(1)), start(t, options(2))
+	a, b := start(t, options(1)), start(t, options(2, expires))
 	nowhere, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -65,7 +65,7 @@ func TestRefusedConnectionIsNotReportedGone(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			gone, change := recordGone(1)
-			a, b, p := linked(t, change, func(o *Options) { o.DeadAfter = time.Minute })
+			a, b, p := linked(t, change)
 			c.refuse(p, b)
 			p.reset()
 			a.awaitEvents("up 2, down 2")
@@ -85,7 +85,6 @@ func TestDisconnectIsNotReportedGone(t *testing.T) {
 	gone, change := recordGone(2)
 	oa, ob := options(1), options(2)
 	change(&ob)
-	ob.DeadAfter = time.Minute
 	a, b := start(t, oa), start(t, ob)
 	a.Connect(2, b.endpoint())
 	b.awaitEvents("up 1")

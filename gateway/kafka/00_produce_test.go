@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -474,13 +475,17 @@ func TestIdleTimeoutDuringFullMailboxReleasesBudget(t *testing.T) {
 	env := newTestEnv(t)
 	p := env.createTopic("topic", 1)[0]
 	p.mailboxFull = true
-	s, addr := env.startServer(func(o *Options) { o.Limits.IdleTimeout = 500 * time.Millisecond })
+	virtual := clock.NewVirtual(time.Now())
+	s, addr := env.startServer(func(o *Options) { o.Clock, o.Limits.IdleTimeout = virtual, 500*time.Millisecond })
 	c := dial(t, addr)
 	req := newProduceRequest(9, "topic", 0, -1, newBatch("a"))
 	req.TimeoutMillis = 1 << 30
 	c.send(req)
 	waitFor(t, "the request", func() bool { return s.requestBudget.InUse() > 0 })
-	waitFor(t, "the budget to be returned", func() bool { return s.requestBudget.InUse() == 0 })
+	waitFor(t, "the budget to be returned", func() bool {
+		virtual.Advance(100 * time.Millisecond)
+		return s.requestBudget.InUse() == 0
+	})
 }
 
 func TestProduceRejectsTooManyTaggedFields(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 // Empty keys, values and headers are stored as empty, and only null or missing ones as null. Readers of both protocols
 // can distinguish them.
 func TestEmptyIsNotNull(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	b64 := base64.StdEncoding.EncodeToString([]byte("a b"))
@@ -110,6 +111,7 @@ func asRecord(t *testing.T, m *nats.Msg) *kgo.Record {
 
 // Where 0 or an empty text has a meaning of its own, a missing or null field is not treated as that.
 func TestMissingIsNotZero(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	h.publish(message("troupe.t", "a"))

@@ -51,6 +51,7 @@ func createTopic(t *testing.T, c *cluster.Cluster, partitions int32) *kadm.Clien
 
 // Leaders are killed while messages with ids are published through another node. Each message is stored once, in order.
 func TestMessageIDsSurviveTheirLeaders(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	admin := createTopic(t, c, 2)
 	stays := c.Node(1)
@@ -81,6 +82,7 @@ func TestMessageIDsSurviveTheirLeaders(t *testing.T) {
 // A client publishes to a partition through any node. That one finds the leader, or answers that the partition does not
 // exist.
 func TestPartitionsAreReachedThroughAnyNode(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	createTopic(t, c, 3)
 	for n, each := range c.All() {

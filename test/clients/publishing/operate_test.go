@@ -29,6 +29,7 @@ func ask[A any](h *testNode, verb string, question any) (A, error) {
 }
 
 func TestTopicsAreManagedOverNATS(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	one := protocol.NewTopics{Topics: []protocol.NewTopic{{Name: "t", Partitions: 2, Configs: map[string]string{"retention.ms": "7"}},
 		{Name: "a b"}, {Name: "u"}}}
@@ -82,6 +83,7 @@ func TestTopicsAreManagedOverNATS(t *testing.T) {
 }
 
 func TestClusterIsManagedOverNATS(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	c, err := ask[protocol.Cluster](h, protocol.DescribeCluster, nil)
 	if err != nil || c.ID != h.node.ClusterID() || c.Node != 1 || c.Controller != 1 || len(c.Nodes) != 1 {

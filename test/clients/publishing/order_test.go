@@ -28,6 +28,7 @@ func (h *testNode) keepsOrder(topic string, n int, header func(i int) []string) 
 // Messages that arrive while their topic is created wait behind the one that caused it, until the topic accepts
 // records.
 func TestOrderIsKeptWhileTopicIsCreated(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	for i := range 5 {
 		h.keepsOrder("fresh"+strconv.Itoa(i), 300, func(int) []string { return nil })
@@ -37,6 +38,7 @@ func TestOrderIsKeptWhileTopicIsCreated(t *testing.T) {
 // A message with an id waits until the ids of the partition's last messages are loaded, and later messages wait behind
 // it.
 func TestOrderIsKeptBetweenMessagesWithAndWithoutID(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	for i := range 5 {
 		topic := "t" + strconv.Itoa(i)

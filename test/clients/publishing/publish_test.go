@@ -19,6 +19,7 @@ import (
 )
 
 func TestKafkaClientsReadWhatNATSClientsPublish(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("eu.orders", 1, nil)
 	to := protocol.PublishSubject("eu.orders")
@@ -59,6 +60,7 @@ func TestKafkaClientsReadWhatNATSClientsPublish(t *testing.T) {
 
 // Timestamps of 0 and below are valid, except -1, which is Kafka's "no timestamp".
 func TestRecordsKeepAnyTimestamp(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	times := []int64{-86_400_000, 0, -1, 1, 0}
@@ -85,6 +87,7 @@ func TestRecordsKeepAnyTimestamp(t *testing.T) {
 }
 
 func TestManyMessagesKeepTheirOrder(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	const n = 5000
@@ -115,6 +118,7 @@ func TestManyMessagesKeepTheirOrder(t *testing.T) {
 }
 
 func TestKeysChoosePartitionsAsInKafka(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 7, nil)
 	for i := range 50 {
@@ -143,6 +147,7 @@ func batchOf(values ...string) record.Batch {
 // A batch that takes long to decompress keeps its place in its partition. Messages for other partitions are answered
 // before it.
 func TestSlowDecompressionDelaysOnlyItsPartition(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 2, nil)
 	long, err := batchOf(string(make([]byte, 64<<20))).Recompress(record.Gzip, 1)
@@ -184,6 +189,7 @@ func TestSlowDecompressionDelaysOnlyItsPartition(t *testing.T) {
 }
 
 func TestGarbageInCompressedBatchesIsRefused(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	for _, codec := range []record.Compression{record.Gzip, record.Snappy, record.Lz4, record.Zstd} {
@@ -201,6 +207,7 @@ func TestGarbageInCompressedBatchesIsRefused(t *testing.T) {
 }
 
 func TestBatchesArePublishedWhole(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	to := protocol.PartitionSubject("t", 0)
@@ -221,6 +228,7 @@ func TestBatchesArePublishedWhole(t *testing.T) {
 }
 
 func TestIdempotentProducerPublishesSingleRecords(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	send := func(sequence string) (protocol.Ack, error) {
@@ -246,6 +254,7 @@ func pair(name, value string) map[string]*string { return map[string]*string{nam
 
 // Invalid messages are refused with Kafka's error codes, and nothing of them is stored.
 func TestInvalidMessagesAreRefusedWithKafkasCodes(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	h.topic("compact", 1, pair("cleanup.policy", "compact"))
@@ -314,6 +323,7 @@ func TestInvalidMessagesAreRefusedWithKafkasCodes(t *testing.T) {
 }
 
 func TestTopicsAreCreatedAutomatically(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	inbox := h.nats.NewInbox()
 	answers, err := h.nats.SubscribeSync(inbox)
@@ -338,6 +348,7 @@ func TestTopicsAreCreatedAutomatically(t *testing.T) {
 }
 
 func TestDisabledAutoCreationCreatesNoTopics(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t, "auto.create.topics.enable=false")
 	if _, err := publish(h.nats, message("troupe.other", "x")); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("it says %v", err)

@@ -73,6 +73,7 @@ func (h *testNode) initTransactions(id string) protocol.Transaction {
 
 // Records of several topics and the offsets of a group become visible with the commit, and not after an abort.
 func TestNATSTransactionIsVisibleAfterCommit(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("debits", 1, nil)
 	h.topic("credits", 1, nil)
@@ -137,6 +138,7 @@ func (h *testNode) awaitGroupOffset(want int64) {
 }
 
 func TestFencedNATSPublisherIsRefused(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	old := h.initTransactions("writer")

@@ -9,6 +9,7 @@ import (
 
 // A message with an id is stored once, however often it is published.
 func TestMessageWithIDIsStoredOnce(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, pair("compression.type", "lz4"))
 	send := func(id string) protocol.Ack { return h.publish(message("troupe.t", "x"+id, protocol.MessageID, id)) }
@@ -34,6 +35,7 @@ func TestMessageWithIDIsStoredOnce(t *testing.T) {
 
 // Copies that arrive at the same time are stored as one message, and each is answered.
 func TestConcurrentCopiesAreStoredOnce(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 3, nil)
 	inbox := h.nats.NewInbox()
@@ -61,6 +63,7 @@ func TestConcurrentCopiesAreStoredOnce(t *testing.T) {
 
 // A message whose id has left the window is stored again. A window of size 0 finds no duplicates.
 func TestIDsOutsideTheWindowAreStoredAgain(t *testing.T) {
+	t.Parallel()
 	h := newTestNode(t)
 	h.topic("few", 1, pair("message.id.window.count", "3"))
 	h.topic("short", 1, pair("message.id.window.ms", "0"))

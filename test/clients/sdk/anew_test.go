@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 // A topic that is deleted and created again is another topic. Consumers read it from its beginning, whatever their
@@ -121,6 +122,7 @@ func aDeletedTopicHoldsNobodyUp(t *testing.T, w *world) {
 // Here the leaders of the old and the new topic and the client's own node may be different ones, which learn of changes
 // at different times.
 func TestRecreatedTopicsAreReadFromTheirBeginning(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
 	w := &world{T: t, number: new(atomic.Int64), dial: func(ctx context.Context, opts ...client.Option) (client.Client, error) {

@@ -38,6 +38,7 @@ func firstScreen(t *testing.T) string {
 
 // The lines that README.md shows compile as they are, and work with a node.
 func TestExampleInReadmeWorks(t *testing.T) {
+	t.Parallel()
 	code := firstScreen(t)
 	if n := strings.Count(code, "\n"); n >= 15 {
 		t.Errorf("README.md takes %d lines for it, and promises less than 15", n)
