@@ -33,4 +33,7 @@ type Spec struct {
 	// Restart returns how long to wait before the n-th consecutive restart (n starts at 1), or false to give up. Nil
 	// means a backoff from 100 ms to 30 s. After a minute without a failure the count starts again.
 	Restart func(n int) (time.Duration, bool)
+	// Standby creates the actor that takes over the name and the mailbox after a failed assertion. It must not run the
+	// code that has failed. If it is nil, or if an assertion fails in the standby too, the actor is only stopped.
+	Standby func(failure error) Actor
 }

@@ -2,6 +2,7 @@ package actors
 
 import (
 	"fmt"
+	"runtime/debug"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // cell holds an actor through all its incarnations, and turns protoactor's lifecycle messages into calls of our Actor's methods.
@@ -35,6 +37,8 @@ type cell struct {
 	healthySince time.Time
 	// failures counts consecutive failures.
 	failures int
+	// assertion is the failed assertion that has ended the last incarnation, or nil.
+	assertion *invariants.Failure
 	// restartTimer is the timer of the last restart, nil if there was none.
 	restartTimer clock.Timer
 }
@@ -70,9 +74,10 @@ func (c *cell) receive(pc actor.Context) {
 // start begins an incarnation.
 func (c *cell) start() {
 	c.incarnation++
-	if c.incarnation > 1 {
+	if c.incarnation > 1 && c.assertion == nil {
 		c.system.restarts.Add(1)
 	}
+	c.assertion = nil
 	c.context = &Context{cell: c, incarnation: c.incarnation}
 	c.actor = c.spec.New()
 	c.running = true
@@ -107,10 +112,27 @@ func (c *cell) endIncarnation() {
 		return
 	}
 	c.running = false
-	c.system.callSafely(func() { c.actor.Stopped(c.context) }, "stopping actor "+c.spec.Name)
+	c.system.callSafely(c.callStopped, "stopping actor "+c.spec.Name)
 	c.actor = nil
 	c.context.stopTimers()
 	c.mailbox.hold(0)
+}
+
+// callStopped calls Stopped, and reports an assertion that fails there like any other.
+func (c *cell) callStopped() {
+	defer func() {
+		reason := recover()
+		if reason == nil {
+			return
+		}
+		f := assertionIn(reason)
+		if f == nil {
+			panic(reason)
+		}
+		c.assertion = f
+		c.reportAssertion(f, nil, debug.Stack())
+	}()
+	c.actor.Stopped(c.context)
 }
 
 func (c *cell) logger() *zerolog.Logger {

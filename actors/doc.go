@@ -29,6 +29,10 @@
 // configuration, are kept for the next incarnation, within the mailbox's budget. A timer's message is only delivered to
 // the incarnation that set the timer.
 //
+// A failed assertion (wal/invariants) ends the incarnation in the same way, but the actor is never restarted: its logic is
+// wrong, so it would fail again, or do harm. Its state is logged (assertions.go). If others depend on its address,
+// Spec.Standby takes its place at once, to reject requests and hand its work over to other nodes.
+//
 // # Parts of protoactor that are not used
 //
 //   - its remote and cluster packages;

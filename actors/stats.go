@@ -8,6 +8,8 @@ type Stats struct {
 	Actors int
 	// Restarts counts the restarts since the system was created.
 	Restarts uint64
+	// FailedAssertions counts the failed assertions since then.
+	FailedAssertions uint64
 	// Full counts the posts rejected by full mailboxes since then.
 	Full uint64
 	// QueuedBytes is the total of the bytes in all mailboxes.
@@ -25,7 +27,7 @@ func (s *System) ReleaseMemory() {
 func (s *System) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stats := Stats{Actors: len(s.cells), Restarts: s.restarts.Load(), Full: s.full.Load()}
+	stats := Stats{Actors: len(s.cells), Restarts: s.restarts.Load(), FailedAssertions: s.failedAssertions.Load(), Full: s.full.Load()}
 	for _, c := range s.cells {
 		stats.QueuedBytes += c.mailbox.queuedBytes.Load()
 	}

@@ -29,6 +29,20 @@ func (c *cell) failed(reason any, stack []byte) {
 	current := c.mailbox.current
 	c.mailbox.current = nil
 	err := panicError(reason)
+	if c.assertion = assertionIn(err); c.assertion != nil {
+		c.reportAssertion(c.assertion, current, stack)
+	} else {
+		c.logFailure(err, current, stack)
+	}
+	if current != nil {
+		c.system.refuse(current, failedError(c.spec.Name, err))
+	}
+	c.countFailure()
+	c.endIncarnation()
+	c.mailbox.invoker.EscalateFailure(err, nil)
+}
+
+func (c *cell) logFailure(err error, current any, stack []byte) {
 	event := c.logger().Error().Err(err).Uint64("incarnation", c.incarnation)
 	if current != nil {
 		event.Type("message", current)
@@ -37,12 +51,6 @@ func (c *cell) failed(reason any, stack []byte) {
 		event.Bytes("stack", stack)
 	}
 	event.Msg("the actor has failed")
-	if current != nil {
-		c.system.refuse(current, failedError(c.spec.Name, err))
-	}
-	c.countFailure()
-	c.endIncarnation()
-	c.mailbox.invoker.EscalateFailure(err, nil)
 }
 
 // panicError turns the value of a panic into an error.
@@ -72,10 +80,8 @@ var _ actor.SupervisorStrategy = supervisor{}
 func (s supervisor) HandleFailure(_ *actor.ActorSystem, guardian actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason,
 	_ any) {
 	c := s.system.find(child.Id)
-	wait, again := c.spec.Restart(c.failures)
+	wait, again := c.nextIncarnation(reason)
 	if !again {
-		c.logger().Error().Int("failures", c.failures).AnErr("last", panicError(reason)).
-			Msg("the actor fails again and again: it is stopped")
 		guardian.StopChildren(child)
 		return
 	}
@@ -87,4 +93,16 @@ func (s supervisor) HandleFailure(_ *actor.ActorSystem, guardian actor.Superviso
 		return
 	}
 	c.restartTimer = s.system.clock.AfterFunc(wait, restart)
+}
+
+// nextIncarnation returns how long to wait for the next incarnation after a failure, or false if there is none.
+func (c *cell) nextIncarnation(reason any) (wait time.Duration, again bool) {
+	if c.assertion != nil {
+		return 0, c.useStandby()
+	}
+	if wait, again = c.spec.Restart(c.failures); !again {
+		c.logger().Error().Int("failures", c.failures).AnErr("last", panicError(reason)).
+			Msg("the actor fails again and again: it is stopped")
+	}
+	return wait, again
 }

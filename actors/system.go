@@ -24,6 +24,8 @@ type Options struct {
 	Log   zerolog.Logger
 	// Dispatcher defaults to Goroutines.
 	Dispatcher Dispatcher
+	// AssertionFailed is called on the step of an actor whose assertion has failed. nil is allowed.
+	AssertionFailed func(actor string, failure error)
 }
 
 // System holds the actors of a node. It is safe for concurrent use, unless its dispatcher is Deterministic.
@@ -40,7 +42,9 @@ type System struct {
 	// onDemand finds the actors that run only while they are needed.
 	onDemand atomic.Pointer[func(name string) msg.Target]
 
-	full, restarts atomic.Uint64
+	assertionFailed func(actor string, failure error)
+
+	full, restarts, failedAssertions atomic.Uint64
 
 	mu sync.Mutex
 	// cells holds the actors that have not stopped yet, by name.
@@ -54,7 +58,8 @@ type System struct {
 
 // NewSystem returns a system without actors.
 func NewSystem(o Options) *System {
-	s := &System{clock: o.Clock, log: o.Log, dispatcher: o.Dispatcher, node: o.Node, cells: map[string]*cell{}}
+	s := &System{clock: o.Clock, log: o.Log, dispatcher: o.Dispatcher, node: o.Node, cells: map[string]*cell{},
+		assertionFailed: o.AssertionFailed}
 	if s.clock == nil {
 		s.clock = clock.System()
 	}

@@ -34,7 +34,8 @@ func (n *Node) releaseMemory() {
 // startActors starts the actor system, the partition of the metadata log, and the controller that follows it.
 func (n *Node) startActors(context.Context) error {
 	id := n.member.identity.Load()
-	n.actors.system = actors.NewSystem(actors.Options{Node: n.o.ID, Clock: n.o.Clock, Log: n.log, Dispatcher: n.o.Dispatcher})
+	n.actors.system = actors.NewSystem(actors.Options{Node: n.o.ID, Clock: n.o.Clock, Log: n.log, Dispatcher: n.o.Dispatcher,
+		AssertionFailed: n.deps.assertionFailed})
 	if err := n.openMessenger(); err != nil {
 		return err
 	}

@@ -119,6 +119,8 @@ var actorMetrics = metrics[actors.Stats]{
 	{newDesc("actors", "running", "Running actors."), gauge, func(s *actors.Stats) float64 { return float64(s.Actors) }},
 	{newDesc("actors", "restarts_total", "Restarts of actors after a panic."), counter,
 		func(s *actors.Stats) float64 { return float64(s.Restarts) }},
+	{newDesc("actors", "assertions_failed_total", "Failed assertions. Each stops an actor until the node restarts."), counter,
+		func(s *actors.Stats) float64 { return float64(s.FailedAssertions) }},
 	{newDesc("actors", "mailbox_full_total", "Messages rejected because a mailbox was full."), counter,
 		func(s *actors.Stats) float64 { return float64(s.Full) }},
 	{newDesc("actors", "queued_bytes", "Bytes of messages queued in mailboxes."), gauge,

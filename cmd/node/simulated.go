@@ -33,6 +33,8 @@ type dependencies struct {
 	updatePeers func(*metadata.Image)
 	// shown has the contract of partitions.HostOptions.Published.
 	shown func(msg.TopicPartition)
+	// assertionFailed has the contract of actors.Options.AssertionFailed.
+	assertionFailed func(actor string, failure error)
 }
 
 // setDependencies connects the actors to this node's own directory, links and bus.
@@ -95,6 +97,8 @@ type Environment struct {
 	Announce func(to msg.NodeID, frame []byte) bool
 	// Shown is called for each view that a partition publishes, on the partition's step.
 	Shown func(msg.TopicPartition)
+	// AssertionFailed is called for each failed assertion, on the step of its actor.
+	AssertionFailed func(actor string, failure error)
 }
 
 // Simulated is a node without its listeners: the actors, and the partitions that follow the metadata image. It uses the
@@ -124,7 +128,7 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 		frames:    s.Frames,
 		transport: s.Transport(func() *partitions.Host { return n.actors.host }),
 		actors:    s.Actors, updatePeers: func(*metadata.Image) {},
-		shown: s.Shown,
+		shown: s.Shown, assertionFailed: s.AssertionFailed,
 	}
 	if err := n.startActors(n.lifetime.running); err != nil {
 		return nil, fmt.Errorf("starting simulated node %d: %w", o.ID, err)

@@ -45,6 +45,9 @@
 //	plan.go          a run as text: a seed, knobs (knobs.go), works and faults; play.go runs it
 //	check_*.go       the checkers, one per file; porcupine checks that the creation of topics is linearizable
 //
+// A failed assertion of the broker (wal/invariants) ends the run too, with the checker "assertion". Build with
+// -tags invariants to include the expensive ones. The tag does not change the course of a run.
+//
 // # Long runs
 //
 // New seeds find faults that no test was written for. One process per core simulates about 70 minutes in a minute:

@@ -78,7 +78,7 @@ func (n *node) start() {
 		Transport: func(host func() *partitions.Host) partitions.Transport {
 			return partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
 		},
-		Shown: n.shows,
+		Shown: n.shows, AssertionFailed: n.assertionFailed,
 		Announce: func(to msg.NodeID, frame []byte) bool {
 			return p.relay.Send(to, peerlink.Urgent, peerlink.Leaders, frame)
 		},
