@@ -286,9 +286,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 	r.drain(c)
 	r.handleEarly(c)
 	for r.core.CanPropose() {
-		r.mu.Lock()
-		r.core.Propose(c.Now())
-		r.mu.Unlock()
+		r.propose(c.Now())
 		r.drain(c)
 	}
 	if len(r.forks) > 0 {
@@ -325,6 +323,13 @@ func (r *replicaActor) drain(c *actors.Context) {
 	r.core.Answer()
 }
 
+// propose also unlocks mu after a panic, as readers of earlier views still take it.
+func (r *replicaActor) propose(now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.core.Propose(now)
+}
+
 // ready returns the core's Ready. Raft panics when it can't read the entries that it has to apply. If the log is
 // damaged, ready returns that as an error.
 func (r *replicaActor) ready(now time.Time) (rd replica.Ready, err error) {
@@ -333,6 +338,7 @@ func (r *replicaActor) ready(now time.Time) (rd replica.Ready, err error) {
 	defer func() {
 		if damage := r.log.Damage(); len(damage) > 0 {
 			if raised := recover(); raised != nil {
+				rethrowAssertion(raised)
 				err = fmt.Errorf("applying what the log holds: %v", raised)
 			}
 		}
@@ -452,6 +458,7 @@ func (r *replicaActor) publish(now time.Time) {
 		return
 	}
 	s := r.core.State(now)
+	r.assertPublishable(&s)
 	old, wasIdle := &r.published, r.showsIdle()
 	moved := s.HighWatermark != old.HighWatermark || s.LastStable != old.LastStable
 	changed := s.Role != old.Role || s.Leader != old.Leader || s.Epoch != old.Epoch || s.LogStart != old.LogStart || old.Err != nil ||
@@ -483,13 +490,6 @@ func (r *replicaActor) producers() []msg.ProducerState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.core.Producers()
-}
-
-// fail ends this replica actor: it fails everything that is pending, and the log is recovered anew. It does not return.
-func (r *replicaActor) fail(c *actors.Context, err error) {
-	r.close(msg.Errorf(kerr.KafkaStorageError, "partition %s of %s: %v; whether what was under way is appended is unknown; try again",
-		r.spec.ID, r.spec.Topic, err))
-	c.Fail(err)
 }
 
 var _ Log = diskLog{(*wal.Log)(nil)}

@@ -1,6 +1,11 @@
 package partitions
 
-import "github.com/troupe/troupe/actors"
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // Stopped fails what is pending, saves the state if it can be trusted, and closes the log.
 func (r *replicaActor) Stopped(c *actors.Context) {
@@ -11,6 +16,10 @@ func (r *replicaActor) Stopped(c *actors.Context) {
 	}
 	if r.host.files != nil {
 		r.host.files.stopFetching(r.spec.ID)
+	}
+	if failure := c.FailedAssertion(); failure != nil {
+		r.halt(failure)
+		return
 	}
 	if r.log == nil {
 		return
@@ -38,6 +47,13 @@ func (r *replicaActor) save() error {
 		r.log.SaveState(index, state, nil)
 	}
 	return err
+}
+
+// fail ends this replica actor: it fails everything that is pending, and the log is recovered anew. It does not return.
+func (r *replicaActor) fail(c *actors.Context, err error) {
+	r.close(msg.Errorf(kerr.KafkaStorageError, "partition %s of %s: %v; whether what was under way is appended is unknown; try again",
+		r.spec.ID, r.spec.Topic, err))
+	c.Fail(err)
 }
 
 // close fails everything that is pending with err, which the view returns from now on, and closes the log. It may be

@@ -17,6 +17,7 @@
 //	actor.go           passes waiting requests to the core, and does what the core returns: it sends, writes and syncs
 //	                   frames, publishes the new view, and answers
 //	close.go           ends all requests, and closes the log
+//	invariants.go      takes a replica offline when one of its assertions fails
 //	peers.go, wire.go  carry frames between nodes: a small header, and the frame as it lies in memory and in the log
 //	payloads.go        gives the memory of received frames back to the links
 //	commits.go         sends news of a commit that no entry has carried in time

@@ -37,6 +37,8 @@ type hosted struct {
 	assigned *msg.Assign
 	closedAt int64
 	opened   bool
+	// failedAssertion has taken the replica offline. It is nil otherwise.
+	failedAssertion error
 
 	// mu guards the following fields.
 	mu    sync.Mutex
@@ -163,8 +165,9 @@ func (h *hosted) openFor(first ...msg.Message) error {
 	before := h.phase
 	h.enter(running) // first, as the actor may handle messages and publish a view at once
 	ref, err := h.host.o.System.Spawn(actors.Spec{
-		Name: msg.PartitionName(h.spec.ID),
-		New:  func() actors.Actor { return &replicaActor{host: h.host, hosted: h} },
+		Name:    msg.PartitionName(h.spec.ID),
+		New:     h.newActor,
+		Standby: h.newStandby,
 	})
 	if err != nil {
 		h.enter(before)
@@ -177,6 +180,14 @@ func (h *hosted) openFor(first ...msg.Message) error {
 	}
 	h.running.Store(&ref)
 	return nil
+}
+
+// newActor also keeps a replica offline whose assertion has failed while it was being closed for being idle.
+func (h *hosted) newActor() actors.Actor {
+	if h.failedAssertion != nil {
+		return h.newStandby(h.failedAssertion)
+	}
+	return &replicaActor{host: h.host, hosted: h}
 }
 
 func refuse(m msg.Message, err error) {

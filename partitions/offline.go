@@ -89,8 +89,16 @@ func (r *replicaActor) goOffline(c *actors.Context, err error) bool {
 
 // disownFollower makes the replica on another node leave a leader on this node. A request for repair that names no member
 // does only that.
-func (r *replicaActor) disownFollower(node msg.NodeID) {
-	r.host.files.send(node, fileFrame{kind: repairRequest, id: r.spec.ID})
+func (h *hosted) disownFollower(node msg.NodeID) {
+	h.host.files.send(node, fileFrame{kind: repairRequest, id: h.spec.ID})
+}
+
+// disownSender disowns the sender of an answer to a heartbeat. It follows the leader that was here, as a heartbeat arrived
+// after the notification. That heartbeat may have asked it to quiesce.
+func (h *hosted) disownSender(m *Step) {
+	if h.host.files != nil && m.Message.GetType() == raftpb.MsgHeartbeatResp {
+		h.disownFollower(m.From)
+	}
 }
 
 // refuseOffline refuses requests while the partition is offline, and drops other messages. It reports whether it did. If
@@ -103,11 +111,7 @@ func (r *replicaActor) refuseOffline(c *actors.Context, m msg.Message) bool {
 	case *finish:
 		m.done()
 	case *Step:
-		// Only followers answer heartbeats. This one follows the leader that was here, as a heartbeat arrived after the
-		// notification. That heartbeat may have asked it to quiesce.
-		if r.host.files != nil && m.Message.GetType() == raftpb.MsgHeartbeatResp {
-			r.disownFollower(m.From)
-		}
+		r.disownSender(m)
 	case *msg.Assign:
 		if r.assigned = m; m.Self > r.spec.Self {
 			r.spec.Self = m.Self

@@ -45,6 +45,7 @@ func (l *Log) Append(first uint64, frames []Frame) error {
 		}
 	}
 	l.recordAppend(h, frames)
+	l.assertIntact()
 	return nil
 }
 

@@ -44,6 +44,7 @@ func (l *Log) DropHead(offset int64) (uint64, error) {
 	l.sealed = kept
 	l.dropTerms()
 	l.keepAborted()
+	l.assertIntact()
 	if !l.offers.deferDeletion(dropped) {
 		l.store.runInBackground(func() { l.deleteSegments(dropped) })
 	}

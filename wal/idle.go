@@ -1,5 +1,7 @@
 package wal
 
+import "github.com/troupe/troupe/wal/invariants"
+
 // ClosedLog is what a node has to know about a log that it has closed, so that the log needs to be opened only when it is
 // read or written. The journal keeps it until the log is written again.
 type ClosedLog struct {
@@ -30,6 +32,9 @@ func (s *Store) ClosedLog(name string, replica uint64) (c *ClosedLog, exists boo
 func (l *Log) CloseIdle(c *ClosedLog) error {
 	if l.closed || l.failed != nil {
 		return l.Close()
+	}
+	if invariants.Enabled {
+		invariants.Check(l.unsyncedTail == nil, "a log is recorded as closed only after a sync of its last write")
 	}
 	l.closed = true
 	l.closeOffers()

@@ -265,6 +265,7 @@ func (l *Log) Replace(r *Replacement) error {
 	if !slices.Equal(l.aborted[from:to], r.aborted) {
 		l.aborted = slices.Concat(l.aborted[:from], r.aborted, l.aborted[to:])
 	}
+	l.assertIntact()
 	number := l.writeManifestLater()
 	for i := range r.old {
 		l.deleteUnused(r.old[i].seg, number)

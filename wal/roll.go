@@ -21,6 +21,7 @@ func (l *Log) Roll() error {
 	}
 	l.sealTail()
 	l.setTail(next)
+	l.assertIntact()
 	return nil
 }
 

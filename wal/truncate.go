@@ -26,6 +26,7 @@ func (l *Log) TruncateBack(index uint64) error {
 			err)
 		return l.failed
 	}
+	l.assertIntact()
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -125,6 +126,9 @@ func (p *Pass) Rewrite(f wal.Frame) (wal.Frame, error) {
 		return nil, nil
 	}
 	out.Seal(wal.KindRecords, f.Term(), first, uint32(next-first), latest)
+	if invariants.Enabled {
+		assertRemains(out, f)
+	}
 	return out, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // Config has the settings of a topic that matter for compaction.
@@ -75,6 +76,9 @@ func NewPlan(segments []wal.Segment, b Bounds, c Config, now time.Time) Plan {
 	}
 	if dirty > 0 {
 		p.DirtyRatio = float64(dirty) / float64(clean+dirty)
+	}
+	if invariants.Enabled && p.Due() {
+		p.assertWithin(b)
 	}
 	return p
 }

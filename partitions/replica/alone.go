@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // A leader without other members needs no raft to commit: an entry is committed once it is durable here. For each entry,
@@ -39,6 +40,7 @@ func (a *alone) hasReady(durable uint64) bool {
 
 // proposeFrame proposes a frame as the next entry.
 func (c *Core) proposeFrame(f wal.Frame) error {
+	invariants.Check(c.Leads(), "only a leader proposes")
 	if !c.alone.active && c.canStopRaft() {
 		c.alone.active, c.rn = true, nil
 	}
@@ -91,6 +93,7 @@ func (c *Core) commitAlone(now time.Time) error {
 		return nil
 	}
 	c.commit += uint64(n)
+	c.assertDurable(c.commit)
 	c.completeProposals(c.countInSync(now) >= c.TopicConfig.MinInsyncReplicas)
 	for _, e := range a.entries[:n] {
 		if err := c.applyFrame(e.frame, c.applied+1, now); err != nil {

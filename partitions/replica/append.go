@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -122,6 +123,7 @@ func (c *Core) proposeGroup(group []*msg.Append, size int, now time.Time) {
 		case verdict != nil:
 			c.answerDuplicate(a, verdict)
 		default:
+			c.useRegistration(a, d.now)
 			d.add(a)
 		}
 	}
@@ -168,6 +170,9 @@ func (d *draft) add(a *msg.Append) {
 	c := d.core
 	a.Base, a.AppendTime, a.Err = c.next, -1, nil
 	for _, b := range a.Batches {
+		if invariants.Enabled && b.ProducerID() >= 0 {
+			c.producers.lookup(b.ProducerID(), d.now).assertContinues(b)
+		}
 		at := len(d.frame)
 		d.frame = append(d.frame, b...)
 		own := record.Batch(d.frame[at:])
@@ -335,6 +340,9 @@ func (c *Core) answerDuplicate(a *msg.Append, dup *producedBatch) {
 	if p := c.proposals.find(dup.index); p != nil && a.Acks == -1 {
 		p.appends = append(p.appends, a)
 		return
+	}
+	if a.Acks == -1 {
+		invariants.AtMost(dup.index, c.commit, "acks=all succeeds only for committed records")
 	}
 	c.succeed(a)
 }

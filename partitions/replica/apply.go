@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -20,6 +21,9 @@ func (c *Core) commitTo(index uint64, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("committing up to %d: %w", index, err)
 	}
+	if invariants.Enabled {
+		c.assertMajority(index)
+	}
 	c.commit = index
 	c.highWater = max(c.highWater, next)
 	c.completeProposals(c.countInSync(now) >= c.TopicConfig.MinInsyncReplicas)
@@ -29,6 +33,9 @@ func (c *Core) commitTo(index uint64, now time.Time) error {
 // apply applies committed entries to the state, and reports that to raft at once.
 func (c *Core) apply(m *raftpb.Message, now time.Time) error {
 	for _, e := range m.GetEntries() {
+		if invariants.Enabled {
+			invariants.Equal(e.GetIndex(), c.applied+1, "entries are applied once, in order")
+		}
 		if err := c.applyEntry(e, now); err != nil {
 			return fmt.Errorf("applying entry %d: %w", e.GetIndex(), err)
 		}

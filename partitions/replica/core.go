@@ -110,6 +110,7 @@ type Core struct {
 	outbox            []*raftpb.Message
 
 	maintenance maintenance
+	witness     witness
 }
 
 // termState is what the replica knows of raft's term and its leader.
@@ -217,6 +218,7 @@ func (c *Core) recover(now time.Time) error {
 	}
 	c.producers.expire(now.UnixMilli())
 	c.initOwner()
+	c.witness.open(last, hs)
 	c.store = &storage{
 		log: c.Log, members: c.members.conf, ring: ring{first: last + 1}, snapshots: c.offerSnapshot(), farBehind: c.farBehind,
 	}
@@ -456,6 +458,7 @@ func (c *Core) State(now time.Time) msg.State {
 	if !c.onlyMember {
 		s.InSync = c.updateInSyncNodes(now)
 	}
+	c.assertState(&s, now)
 	return s
 }
 

@@ -88,6 +88,7 @@
 //	alone.go      takes the place of raft at a leader without other members
 //	commits.go    holds news of a commit back for a moment, so that it can travel with the next entries
 //	apply.go      handles the commit: advances the high watermark, completes requests, settles producers
+//	invariants.go asserts what leaves the core, against an independent record of what is durable
 //
 // # Transactions
 //

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -46,6 +47,9 @@ func (p *producer) end(m record.Marker) {
 // proposeMarker adds a marker to the pending state. It was proposed in the frame at index.
 func (t *producers) proposeMarker(m record.Marker, index uint64, now int64) {
 	p := t.overlay(m.ProducerID, m.ProducerEpoch, now)
+	if invariants.Enabled {
+		invariants.AtLeast(m.ProducerEpoch, p.epoch, "a marker never ends a transaction of a later epoch")
+	}
 	p.end(m)
 	p.index = index
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -276,6 +277,9 @@ func (t *producers) link(p *producer) {
 // transaction stay.
 func (t *producers) expire(now int64) {
 	for p := t.idle.oldest; p != nil && (now-p.settledAt >= t.expiry || t.overLimit()); p = t.idle.oldest {
+		if invariants.Enabled {
+			invariants.Check(p.transaction != openTransaction, "a producer with an open transaction is never forgotten")
+		}
 		t.idle.remove(p)
 		delete(t.settled, p.id)
 		t.census.add(-1)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // proposal is an in-flight proposal: a frame that is proposed and not yet committed, and the requests that wait for its
@@ -139,6 +140,7 @@ func (c *Core) completeProposals(enough bool) {
 					"appending to partition %s of %s: it is appended and committed, but fewer than min.insync.replicas are in sync now",
 					c.ID, c.Topic))
 			default:
+				invariants.AtMost(p.frame.NextOffset(), c.highWater, "acks=all succeeds only for committed records")
 				c.succeed(a)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // Ready is what the owner of the log has to do next, in the order of the fields. Fields that are zero ask for nothing.
@@ -116,7 +117,11 @@ func (c *Core) Ready(now time.Time) (Ready, error) {
 	}
 	c.reportRecovered(&out)
 	out.Quarantined, c.quarantine.reportDue = c.quarantine.reportDue, false
-	return out, c.addMaintenance(&out, now)
+	if err := c.addMaintenance(&out, now); err != nil {
+		return out, err
+	}
+	c.assertReady(&out)
+	return out, nil
 }
 
 // translateReady translates what raft wants done into a Ready.
@@ -235,6 +240,7 @@ func changesMembers(entries []*raftpb.Entry) bool {
 
 func (c *Core) makeFrames(entries []*raftpb.Entry, out *Ready) error {
 	out.First = entries[0].GetIndex()
+	invariants.AtLeast(out.First, c.commit+1, "committed entries are never replaced")
 	next, err := c.offsetAfter(out.First - 1)
 	if err != nil {
 		return err
@@ -279,6 +285,7 @@ func (c *Core) Written() {
 // Durable reports that the first n syncs requested with SyncNow are complete.
 func (c *Core) Durable(n uint64) {
 	c.syncs.durable = max(c.syncs.durable, n)
+	c.witness.synced(n)
 	c.release()
 }
 
@@ -304,6 +311,7 @@ func (c *Core) deliver(m *raftpb.Message) {
 		c.outbox = append(c.outbox, m)
 		return
 	}
+	c.assertBacked(m)
 	if err := c.rn.Step(m); err != nil {
 		c.Logger.Debug().Err(err).Stringer("type", m.GetType()).Msg("raft did not take its own answer")
 	}

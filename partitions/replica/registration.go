@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -112,7 +113,6 @@ func (c *Core) awaitsRegistration(a *msg.Append, now time.Time) bool {
 		r = nil
 	}
 	if r != nil && r.confirmed {
-		c.registrations.remove(r)
 		return false
 	}
 	if r == nil {
@@ -122,6 +122,24 @@ func (c *Core) awaitsRegistration(a *msg.Append, now time.Time) bool {
 	c.ask(r)
 	c.setAside(r, a)
 	return true
+}
+
+// useRegistration is called for a request that is about to be appended. If that begins a transaction, the coordinator's
+// confirmation is used up.
+func (c *Core) useRegistration(a *msg.Append, now int64) {
+	if a.Transaction == nil || !a.Batches[0].Transactional() {
+		return
+	}
+	b := a.Batches[0]
+	if c.producers.inTransaction(b.ProducerID(), b.ProducerEpoch(), now) {
+		return
+	}
+	r := c.registrations.byProducer[b.ProducerID()]
+	invariants.Check(r != nil && r.confirmed && r.producer.Epoch == b.ProducerEpoch(),
+		"a partition is registered before it has records of a transaction")
+	if r != nil {
+		c.registrations.remove(r)
+	}
 }
 
 // checkBegin returns why a batch can't be the first one of its transaction here, or nil. r is the registration of its
