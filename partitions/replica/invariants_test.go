@@ -73,3 +73,22 @@ func TestHaltFailsEachRequestOfAnInterruptedStepOnce(t *testing.T) {
 		t.Errorf("got the answers %v, want %v three times", got, halted)
 	}
 }
+
+func TestDiskThatGetsRoomAdmitsNoUnregisteredTransaction(t *testing.T) {
+	d, answers, full := newLoneLeader(t), &countedAnswers{}, errors.New("no room")
+	d.core.Room = func(int) (err error) {
+		err, full = full, nil
+		return err
+	}
+	b := replicatest.Batch(5, 0, 0, 1, 1)
+	b.StampTransaction()
+	a := answers.request(b, 1)
+	a.Transaction = &msg.AppendTransaction{TransactionalID: "x", Version: msg.TransactionV2}
+	d.core.Append(a)
+	if err := d.drive(); err != nil {
+		t.Fatal(err)
+	}
+	if len(answers.errs) != 1 || answers.errs[0] == nil || d.log.NextOffset() != 0 {
+		t.Errorf("got the answers %v and %d records, want one error and no record", answers.errs, d.log.NextOffset())
+	}
+}

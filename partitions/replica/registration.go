@@ -101,10 +101,14 @@ func (c *Core) awaitsRegistration(a *msg.Append, now time.Time) bool {
 		c.setAside(r, a)
 		return true
 	}
-	if dup, err := c.admit(a, now.UnixMilli(), now); dup != nil || err != nil {
+	dup, err := c.admit(a, now.UnixMilli(), now)
+	if dup != nil {
 		return false
 	}
-	if err := c.checkBegin(b, r, a.Transaction.Version, now.UnixMilli()); err != nil {
+	if err == nil {
+		err = c.checkBegin(b, r, a.Transaction.Version, now.UnixMilli())
+	}
+	if err != nil { // the caller's own admit may succeed: the disk's room and the lease change on other goroutines
 		c.refuse(a, err)
 		return true
 	}
