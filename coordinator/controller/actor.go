@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -30,7 +32,12 @@ const (
 func Spec(o Options) actors.Spec {
 	// The last image passed to the node survives a panic of the actor, since committed changes stay committed.
 	published := metadata.Empty()
-	return actors.Spec{Name: Name, New: func() actors.Actor { return newActor(o, &published) }}
+	return actors.Spec{Name: Name, New: func() actors.Actor { return newActor(o, &published) }, Standby: func(error) actors.Actor {
+		// The node must go on applying the metadata, or it would keep access that was withdrawn.
+		a := newActor(o, &published)
+		a.core.standby = true
+		return a
+	}}
 }
 
 // actor connects a core to its surroundings: it passes messages in, and carries out the effects on the log, the node
@@ -86,6 +93,7 @@ func (a *actor) Started(c *actors.Context) error {
 		return errors.New("starting the controller: no cluster id to found a cluster with")
 	}
 	a.self = c.Self()
+	a.handOver()
 	c.After(a.core.settings.HeartbeatInterval, heartbeatDue{})
 	return a.self.Post(logChanged)
 }
@@ -96,6 +104,7 @@ func (a *actor) Receive(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case heartbeatDue:
 		a.sendHeartbeat(c)
+		a.handOver()
 	case registerResult:
 		a.finishRegistration(c, m.err)
 	case heartbeatResult:
@@ -161,6 +170,16 @@ func (a *actor) Stopped(c *actors.Context) {
 	}
 }
 
+// LogState implements actors.StateLogger.
+func (a *actor) LogState(e *zerolog.Event) { a.core.logState(e) }
+
+// handOver has a standby give up the leadership of the log. It is repeated with every heartbeat.
+func (a *actor) handOver() {
+	if a.core.standby && a.Log.View().State().Role == msg.Leader {
+		_ = a.Log.Post(&msg.Transfer{To: msg.NoNode, Completion: msg.Completion{Done: func(error) {}}})
+	}
+}
+
 // followLog applies new batches from the log, or leaves a waiter if there are none.
 func (a *actor) followLog(c *actors.Context) {
 	view := a.Log.View()
@@ -213,7 +232,11 @@ func (a *actor) readLog(view msg.View) error {
 		return fmt.Errorf("reading the cluster's metadata log at offset %d: nothing there, below the high watermark %d",
 			a.core.nextOffset(), view.State().HighWatermark)
 	}
-	return a.core.apply(batches)
+	err = a.core.apply(batches)
+	if invariants.Enabled && err == nil {
+		invariants.AtMost(a.core.nextOffset(), view.State().HighWatermark, "only committed metadata records are applied")
+	}
+	return err
 }
 
 // applyEffects carries out the core's effects.

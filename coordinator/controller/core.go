@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -57,6 +58,8 @@ type core struct {
 
 	// now is the time of the current event.
 	now time.Time
+	// standby is set after a failed assertion. The core then follows the log, but never acts as its leader.
+	standby bool
 	// stopping is set when this node is about to stop.
 	stopping bool
 	// The fields from here to tokensCheckedAt are valid only if leads is set. caughtUp is set once the image has included the
@@ -70,6 +73,8 @@ type core struct {
 	// tokensCheckedAt is when expired delegation tokens were last removed.
 	tokensCheckedAt time.Time
 
+	// deciding holds the requests of the round that is being decided, so that stop finds them after a panic.
+	deciding []request
 	waiting  []request
 	inFlight *proposal
 	out      effects
@@ -119,7 +124,7 @@ func (c *core) takeEffects() effects {
 
 // observe updates the core from the log's published state.
 func (c *core) observe(s *msg.State) {
-	leads := s.Role == msg.Leader && s.Leader == c.node.ID && s.Err == nil
+	leads := s.Role == msg.Leader && s.Leader == c.node.ID && s.Err == nil && !c.standby
 	if c.leads && (!leads || s.Epoch != c.epoch) {
 		c.refuseWaiting()
 	}
@@ -215,6 +220,9 @@ func (c *core) publish() {
 	if c.draft == nil {
 		return
 	}
+	if invariants.Enabled {
+		invariants.AtLeast(c.draft.Image().Offset(), c.image.Offset(), "the metadata image never goes back")
+	}
 	c.image = c.draft.Image()
 	c.out.applied, c.out.changes = c.image, c.draft.Changes()
 	c.draft = nil
@@ -281,6 +289,7 @@ func (c *core) decide() {
 	c.maintainCluster(r)
 	requests := c.decideWaiting(r)
 	if len(r.records) == 0 {
+		c.deciding = nil
 		for _, q := range requests {
 			c.answer(q, nil)
 		}
@@ -288,13 +297,17 @@ func (c *core) decide() {
 		c.advanceLogStart()
 		return
 	}
+	if invariants.Enabled {
+		r.assertNewRaftIDs()
+	}
 	c.propose(r.records, requests, r.answers)
 }
 
 // propose starts a round: it hands the records to the log, with the answers to the requests.
 func (c *core) propose(records []record.Record, requests []request, answers []keptAnswer) {
+	invariants.Check(c.leads && c.inFlight == nil && c.draft == nil, "the leader decides one round at a time, on committed metadata")
 	records[0].Headers = []record.Header{encodeAnswers(answers)}
-	c.inFlight = &proposal{requests: requests, records: len(records)}
+	c.inFlight, c.deciding = &proposal{requests: requests, records: len(records)}, nil
 	c.out.propose, c.out.epoch = records, c.epoch
 }
 
@@ -344,7 +357,7 @@ func (c *core) decideWaiting(r *round) []request {
 			requests = append(requests, q)
 		}
 	}
-	c.waiting = c.waiting[taken:]
+	c.waiting, c.deciding = c.waiting[taken:], requests
 	return requests
 }
 
@@ -367,5 +380,6 @@ func (c *core) hasRegistration() bool {
 // stop answers the in-flight requests with err and refuses the waiting ones.
 func (c *core) stop(err error) {
 	c.appended(-1, err)
+	c.waiting, c.deciding = append(c.deciding, c.waiting...), nil
 	c.refuseWaiting()
 }

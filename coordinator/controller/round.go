@@ -95,6 +95,7 @@ func (r *round) decideKind(q request) {
 		r.registerNode(q)
 	case *msg.JoinCluster:
 		r.joinCluster(q)
+		r.assertJoined(q)
 	case *msg.Heartbeat:
 		r.stopNode(q)
 	case *msg.ChangeNode:

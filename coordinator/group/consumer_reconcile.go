@@ -59,6 +59,7 @@ func (c *core) setAssignment(g *group, m *consumerMember, epoch int32, state mem
 	if epoch == m.epoch && state == m.state && assigned.equal(m.assigned) && revoking.equal(m.revoking) {
 		return
 	}
+	g.consumer.assertOneOwner(m, assigned)
 	if epoch != m.epoch {
 		m.previous = m.epoch
 	}

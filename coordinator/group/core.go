@@ -112,6 +112,7 @@ func (c *core) Handle(q request, now time.Time) {
 	default:
 		c.answer(q, msg.Errorf(kerr.InvalidRequest, "a group coordinator does not know the request %T", q))
 	}
+	c.assertGroups()
 }
 
 // Tick handles everything that is due.
@@ -138,6 +139,7 @@ func (c *core) Tick(now time.Time) {
 		c.expireOffsets()
 		c.nextExpiry = now.Add(c.settings.expiryInterval)
 	}
+	c.assertGroups()
 }
 
 // NextDeadline returns the time at which Tick has something to do.

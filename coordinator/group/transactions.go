@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/statelog"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -106,6 +107,9 @@ func (c *core) writePending(producer int64, records []record.Record) {
 		for n < len(records) && (n == 0 || size+statelog.SizeOf(records[n]) <= pendingBatch) {
 			size += statelog.SizeOf(records[n])
 			n++
+		}
+		if invariants.Enabled {
+			invariants.AtLeast(len(c.producers[producer].groups), 1, "offsets of a transaction wait for its marker")
 		}
 		b := record.Build(records[:n], c.now)
 		b.StampProducer(producer, c.producers[producer].Epoch, -1)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -45,7 +46,12 @@ func (i *Image) Draft() *Draft {
 func (d *Draft) Image() *Image { return d.next }
 
 // Changes returns the differences from the image that the draft started from.
-func (d *Draft) Changes() Changes { return d.touched.changes(d.before, d.next) }
+func (d *Draft) Changes() Changes {
+	if invariants.Enabled {
+		d.next.assertConsistent()
+	}
+	return d.touched.changes(d.before, d.next)
+}
 
 // Apply makes one change. The records of a snapshot repeat what the image already has, so they are applied to an image
 // of their own.

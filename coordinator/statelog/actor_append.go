@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -92,6 +93,10 @@ func (a *actor) finishAppend(c *actors.Context, p *msg.Append) {
 		a.stopCoordinating(a.coordinatorError(err))
 		c.After(recheckDelay, recheckLog)
 		return
+	}
+	invariants.Check(a.phase == serving && p.LeaderEpoch == a.epoch, "a coordinator answers only for commits of its own epoch")
+	if invariants.Enabled {
+		invariants.AtLeast(p.Base, a.end, "a coordinator appends behind the records that it has loaded")
 	}
 	r := a.inFlight
 	a.inFlight = nil

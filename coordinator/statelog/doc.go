@@ -44,5 +44,5 @@
 //
 // Reading order: core.go (what a coordinator implements), options.go, then actor.go: actor_follow.go starts and stops
 // coordinating as leadership changes, actor_load.go reads the log, and actor_append.go writes it. coordinators.go runs one
-// actor per replica. Package fakelog has a log for tests.
+// actor per replica, and standby.go replaces one whose assertion has failed. Package fakelog has a log for tests.
 package statelog

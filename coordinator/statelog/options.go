@@ -46,5 +46,9 @@ type Names struct {
 // Spec describes the coordinator of one partition. It serves requests while the partition's replica on this node leads,
 // and is inactive otherwise.
 func Spec(o Options) actors.Spec {
-	return actors.Spec{Name: o.Actor(o.ID.Partition), New: func() actors.Actor { return &actor{Options: o, waitedEpoch: -1} }}
+	return actors.Spec{
+		Name:    o.Actor(o.ID.Partition),
+		New:     func() actors.Actor { return &actor{Options: o, waitedEpoch: -1} },
+		Standby: func(failure error) actors.Actor { return &standby{o, failure} },
+	}
 }

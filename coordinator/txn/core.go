@@ -113,6 +113,12 @@ func (c *core) TakeEffects() statelog.Effects {
 
 // Stop implements statelog.Core.
 func (c *core) Stop(err error) {
+	// After a panic, a request may be half handled, and TakeEffects must not run into the same panic again.
+	if w := c.resumed; w != nil {
+		w.waits = true
+		c.refuse(w, err)
+	}
+	c.markers = markers{}
 	for _, w := range c.waiting {
 		c.refuse(w, err)
 	}
@@ -126,6 +132,7 @@ func (c *core) write(r record.Record) { c.out.Records = append(c.out.Records, r)
 
 // store replaces the state of a transactional id and writes it.
 func (c *core) store(t *transaction, s state) {
+	t.assertChange(&s)
 	s.updated = milliseconds(c.now)
 	t.state = s
 	c.trackOpen(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // Markers are collected for each partition over all transactional ids, so that the markers of many short transactions
@@ -128,6 +129,7 @@ func (c *core) send(to *target) {
 	for _, m := range missing {
 		m.attempts++
 		s := &m.of.state
+		invariants.Check(s.status.ending(), "markers are sent only between a transaction's outcome and its completion")
 		d.request.Markers = append(d.request.Markers, msg.Marker{
 			ProducerID: s.producer, Epoch: s.epoch, Version: s.version, Commit: s.status.commits(),
 			CoordinatorEpoch: max(c.epoch, m.of.markerEpoch), Number: m.number,
