@@ -27,6 +27,19 @@ func isGone(guards ...string) bool { return slices.Contains(guards, goneGuard) }
 var goneGuard = os.Getenv("` + withoutEnv + `")
 `
 
+// probes are applied together with the cuts. They silence the broker's assertions, so that a run goes on until a checker
+// finds the mutant too. The first failed assertion and the checker's verdict are noted on standard error, in their order.
+var probes = []cut{
+	{"wal/invariants/invariants.go", "panic(&Failure{invariant, values})\n}",
+		"if !noted {\nnoted = true\nprintln(`" + assertionNote + "` + invariant)\n}\n}\n\nvar noted bool"},
+	{"test/sim/checks.go", "c.broken = &Violation{", "println(`" + checkerNote + "`)\nc.broken = &Violation{"},
+}
+
+const (
+	assertionNote = "silenced assertion: "
+	checkerNote   = "a checker has failed"
+)
+
 // raftModule contains some of the guards, in the files whose names begin with raftDir.
 const (
 	raftModule = "go.etcd.io/raft/v3"
@@ -54,7 +67,7 @@ func allCuts() (cuts []cut, of map[cut][]string) {
 func cutAll(raft string) (map[string]string, error) {
 	files := map[string]string{}
 	cuts, of := allCuts()
-	for _, c := range cuts {
+	for _, c := range append(cuts, probes...) {
 		text, begun := files[c.file]
 		if !begun {
 			path := c.file
@@ -140,7 +153,8 @@ func compile(dir string, replace map[string]string, program string) error {
 			return err
 		}
 	}
-	args := []string{"build", "-ldflags=-s -w", "-modfile", modules, "-overlay", overlay, "-o", program, "./test/sim/mutants"}
+	args := []string{"build", "-tags=invariants", "-ldflags=-s -w", "-modfile", modules, "-overlay", overlay, "-o", program,
+		"./test/sim/mutants"}
 	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("building the mutants: %w\n%s", err, out)
 	}

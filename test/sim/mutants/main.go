@@ -6,6 +6,12 @@
 //
 // The plan of a mutant is in testdata, under the mutant's name. It passes with the guard and fails without it.
 //
+// # Assertions and checkers
+//
+// The mutants are built with all assertions (wal/invariants), which are silenced: the first that fails is noted, and the run
+// goes on. So one run shows that a checker finds the mutant on its own, and whether an assertion was first. The report
+// says that for each mutant, and ends with the totals.
+//
 // # Guards that back each other up
 //
 // Some guards are backed up by others, so that removing only one changes nothing visible. These are removed together:
@@ -42,6 +48,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -87,39 +94,68 @@ func all() (missed int, err error) {
 			return 0, err
 		}
 	}
+	tried, asserted := 0, 0
 	for _, m := range mutants {
 		if !strings.Contains(m.name, *only) {
 			continue
 		}
-		found, err := m.isFound(program)
+		v, err := m.judge(program)
 		if err != nil {
 			return missed, fmt.Errorf("%s: %w", m.name, err)
 		}
-		if !found {
+		if tried++; !v.found {
 			missed++
 		}
+		if v.assertion != "" {
+			asserted++
+		}
 	}
+	fmt.Printf("%d mutants: checkers find %d, and an assertion fails first for %d\n", tried, tried-missed, asserted)
 	return missed, nil
 }
 
-// isFound tries the mutant's plan with several seeds, or searches for a plan. What is red without the guard must be green with
-// it.
-func (m mutant) isFound(program string) (bool, error) {
+// verdict is what has caught a mutant.
+type verdict struct {
+	// found: a checker has found it, or the broker has panicked, with assertions silenced.
+	found bool
+	// assertion is the invariant that has failed before that, or "".
+	assertion string
+}
+
+// judge tries the mutant's plan with several seeds, until it has been caught in all expected ways, or searches for a plan.
+// What is red without the guard must be green with it.
+func (m mutant) judge(program string) (all verdict, err error) {
 	if _, err := m.plan(); err != nil || *seeds > 0 {
 		return m.try(program, 0)
 	}
+	want := caughtByAssertion[m.name]
 	for variant := range uint64(planVariants) {
-		if found, err := m.try(program, variant); err != nil {
-			return false, err
-		} else if found {
-			return true, m.keeps(variant)
+		v, err := m.try(program, variant)
+		before := all
+		all.found = all.found || v.found
+		if v.assertion != "" && (all.assertion == "" || v.assertion == want) {
+			all.assertion = v.assertion
+		}
+		if err == nil && all != before {
+			err = m.keeps(variant)
+		}
+		if err != nil || all.found && (want == "" || all.assertion == want) {
+			return all, err
 		}
 	}
-	return false, nil
+	return all, nil
 }
 
-// try hunts for the mutant in a child process, and reports whether it was found.
-func (m mutant) try(program string, variant uint64) (found bool, err error) {
+// firstAssertion returns the invariant that has failed before any checker, given a hunt's standard error, or "".
+func firstAssertion(notes string) string {
+	notes, _, _ = strings.Cut(notes, checkerNote)
+	_, invariant, _ := strings.Cut(notes, assertionNote)
+	invariant, _, _ = strings.Cut(invariant, "\n")
+	return invariant
+}
+
+// try hunts for the mutant in a child process.
+func (m mutant) try(program string, variant uint64) (v verdict, err error) {
 	began := time.Now()
 	var said strings.Builder
 	hunter := exec.Command(program, "-play", m.name, fmt.Sprint("-seeds=", *seeds), fmt.Sprint("-from=", *from), fmt.Sprint("-aim=", *aim),
@@ -127,24 +163,33 @@ func (m mutant) try(program string, variant uint64) (found bool, err error) {
 	hunter.Stderr, hunter.Env = &said, append(os.Environ(), withoutEnv+"="+m.name)
 	out, err := hunter.Output()
 	what := strings.TrimSpace(string(out))
+	v.assertion = firstAssertion(said.String())
 	var code *exec.ExitError
 	switch {
 	case err == nil:
 	case !errors.As(err, &code):
-		return false, err
+		return v, err
 	case code.ExitCode() == huntFound:
-		found = true
+		v.found = true
 	case strings.Contains(said.String(), "panic: "):
-		// One of the broker's own assertions has found it.
-		before, _, _ := strings.Cut(said.String(), "panic: ")
-		lines := strings.Split(strings.TrimSpace(before), "\n")
-		what, found = lines[len(lines)-1]+", by a panic", true
+		what, v.found = "by a panic", true
+		if runs := runNote.FindAllString(said.String(), -1); len(runs) > 0 {
+			what = runs[len(runs)-1] + ", " + what
+		}
 	default:
-		return false, fmt.Errorf("%w: %s", err, said.String())
+		return v, fmt.Errorf("%w: %s", err, said.String())
 	}
 	fmt.Printf("%-40s %s (%.0f s)\n", m.name, what, time.Since(began).Seconds())
-	if *save && code != nil && code.ExitCode() == huntFound {
-		return found, m.keeps(0)
+	if v.assertion != "" {
+		fmt.Printf("%-40s first: assertion %q\n", "", v.assertion)
+	} else if v.found {
+		fmt.Printf("%-40s first: checker\n", "")
 	}
-	return found, nil
+	if *save && code != nil && code.ExitCode() == huntFound {
+		return v, m.keeps(0)
+	}
+	return v, nil
 }
+
+// runNote matches the line with which a hunt begins a run.
+var runNote = regexp.MustCompile(`(?m)^(its plan|seed \d+)$`)

@@ -160,6 +160,28 @@ var mutants = []mutant{
 	{"an outcome is in the log before it is answered", []cut{answeredEarly}, ""},
 }
 
+// caughtByAssertion lists the mutants whose plan trips an assertion before any checker, each with that invariant.
+var caughtByAssertion = map[string]string{
+	"sync before ack":                    "entries are durable before they are acknowledged",
+	"sync before vote":                   "a vote is durable before a message depends on it",
+	"lease shorter than election":        "a lease ends before the election timeout",
+	"lease of a quiesced group":          "a lease ends before the election timeout",
+	"own entry before serving":           "a leader serves only after it has applied an entry of its term",
+	"term of the answered entry":         "only a leader has proposals in flight",
+	"only what is committed is shown":    "consumers see only committed records",
+	"sequence check":                     "a producer's sequence numbers have no gaps",
+	"sequences go back with the log":     "only a leader has uncommitted producer state",
+	"duplicate waits for its commit":     "acks=all succeeds only for committed records",
+	"raft id of a wiped node":            "a raft id belongs to one data directory",
+	"a partition has one owner":          "a partition has one owner in a group",
+	"epoch of the next transaction":      "markers of TransactionV2 have a later epoch than their records",
+	"epoch of a marker":                  "a marker never ends a transaction of a later epoch",
+	"registration of a partition":        "a partition is registered before it has records of a transaction",
+	"registration after a leader change": "only a leader holds registrations of transactions",
+	"last stable offset":                 "the last stable offset stays before open transactions",
+	"offsets wait for their transaction": "offsets of a transaction wait for its marker",
+}
+
 // find returns the mutant with that name.
 func find(name string) mutant {
 	for _, m := range mutants {

@@ -34,7 +34,7 @@ func TestPlansKeep(t *testing.T) {
 }
 
 // TestPlansFind shows that the simulator still finds out what is missing: each mutant's plan is red without the guard, with one
-// of some seeds.
+// of some seeds. Checkers must do that on their own, and the assertions in caughtByAssertion must fail before them.
 func TestPlansFind(t *testing.T) {
 	long.Test(t)
 	t.Chdir("../../..")
@@ -48,10 +48,34 @@ func TestPlansFind(t *testing.T) {
 			continue
 		}
 		t.Run(m.name, func(t *testing.T) {
-			found, err := m.isFound(program)
-			if err != nil || !found {
-				t.Errorf("found: %v, %v", found, err)
+			v, err := m.judge(program)
+			if err != nil || !v.found {
+				t.Errorf("with assertions silenced: got found %v, error %v; want it found", v.found, err)
+			}
+			if want := caughtByAssertion[m.name]; want != "" && v.assertion != want {
+				t.Errorf("first failed assertion: got %q, want %q", v.assertion, want)
 			}
 		})
+	}
+}
+
+func TestMutantsCaughtByAssertionsHavePlans(t *testing.T) {
+	t.Chdir("../../..")
+	for name := range caughtByAssertion {
+		if _, err := find(name).plan(); err != nil {
+			t.Errorf("%s: got %v, want a mutant with a plan", name, err)
+		}
+	}
+}
+
+func TestOnlyAnAssertionBeforeTheCheckerCounts(t *testing.T) {
+	for notes, want := range map[string]string{
+		"its plan\n" + assertionNote + "a holds\n" + checkerNote + "\n": "a holds",
+		"its plan\n" + checkerNote + "\n" + assertionNote + "a holds\n": "",
+		"its plan\n": "",
+	} {
+		if got := firstAssertion(notes); got != want {
+			t.Errorf("%q: got %q, want %q", notes, got, want)
+		}
 	}
 }
