@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/internal/process"
 )
 
 // Node is one node of a cluster. Its process can be restarted, and keeps its addresses and data directory.
@@ -283,7 +284,8 @@ func firstRace(log string) string {
 	return begin + report
 }
 
-// end stops the node at the end of its test. The test fails if the race detector has reported anything in the node.
+// end stops the node at the end of its test. The test fails if the race detector has reported anything in the node, or if
+// an assertion has failed there, which a failover would hide.
 func (n *Node) end() {
 	if n.Up() {
 		n.cmd.Process.Signal(syscall.SIGCONT) // a paused process does not end
@@ -293,6 +295,9 @@ func (n *Node) end() {
 	text := n.Log()
 	if report := firstRace(text); report != "" {
 		n.t.Errorf("node %d: %s", n.ID, report)
+	}
+	if line := process.FailedAssertion(text); line != "" {
+		n.t.Errorf("node %d: %s", n.ID, line)
 	}
 	if n.t.Failed() {
 		n.keepLog(text)

@@ -28,3 +28,17 @@ func TestDataRaceInANodeFailsItsTest(t *testing.T) {
 		t.Errorf("the test failed with %q, want %q", got, want)
 	}
 }
+
+func TestFailedAssertionInANodeFailsItsTest(t *testing.T) {
+	test := &recordedErrors{TB: t}
+	n := &Node{ID: 2, t: test}
+	if err := n.openLog(t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+	const line = `{"level":"error","invariant":"a holds","message":"assertion failed: the actor is stopped"}`
+	fmt.Fprint(n.log, "started\n"+line+"\nstopped\n")
+	n.end()
+	if got, want := strings.Join(test.errors, ""), "node 2: "+line; got != want {
+		t.Errorf("the test failed with %q, want %q", got, want)
+	}
+}

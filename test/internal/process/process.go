@@ -80,8 +80,11 @@ func Start(t testing.TB, options ...Option) *Node {
 	t.Cleanup(func() {
 		n.Kill()
 		log.Close()
+		text, _ := os.ReadFile(log.Name())
+		if line := FailedAssertion(string(text)); line != "" {
+			t.Error(line)
+		}
 		if t.Failed() {
-			text, _ := os.ReadFile(log.Name())
 			t.Logf("the node said:\n%s", tail(string(text), 4000))
 		}
 	})
@@ -167,6 +170,16 @@ func (n *Node) ExitCode() int { return n.cmd.ProcessState.ExitCode() }
 
 // Exited returns a channel that is closed when the process has ended.
 func (n *Node) Exited() <-chan struct{} { return n.exited }
+
+// FailedAssertion returns the first line of a node's log that reports a failed assertion, or "".
+func FailedAssertion(log string) string {
+	for line := range strings.Lines(log) {
+		if strings.Contains(line, "assertion failed: ") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return ""
+}
 
 func tail(s string, n int) string {
 	if len(s) > n {

@@ -22,6 +22,12 @@ groups:
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} can't be served"
           description: Their logs are probably damaged. `/readyz` of the node names one, with the error.
+      - alert: TroupeAssertionFailed
+        expr: troupe_actors_assertions_failed_total > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A bug has stopped {{ $value }} actors on {{ $labels.instance }}"
+          description: Save the node's log lines with "assertion failed" for a bug report, and restart the node.
       - alert: TroupeNoController
         expr: sum by (job, namespace) (troupe_controller_leads) != 1
         for: 2m
