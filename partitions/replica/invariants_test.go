@@ -92,3 +92,26 @@ func TestDiskThatGetsRoomAdmitsNoUnregisteredTransaction(t *testing.T) {
 		t.Errorf("got the answers %v and %d records, want one error and no record", answers.errs, d.log.NextOffset())
 	}
 }
+
+// Other partitions fill the census on their own goroutines, so a producer can be forgotten between two looks at a request. A
+// duplicate that was left to a second look would then begin a transaction that no coordinator knows.
+func TestDuplicateOfEndedTransactionIsDecidedOnce(t *testing.T) {
+	d, answers := newLoneLeader(t), &countedAnswers{}
+	c, now := d.core, d.now.UnixMilli()
+	b := replicatest.Batch(5, 0, 0, 1, 1)
+	b.StampTransaction()
+	c.producers.settle(b, c.commit, now)
+	c.producers.settleMarker(record.Marker{ProducerID: 5, Commit: true}, 1, c.commit, now)
+	a := answers.request(b, -1)
+	a.Transaction = &msg.AppendTransaction{TransactionalID: "x", Version: msg.TransactionV1}
+	if !c.awaitsRegistration(a, d.now) {
+		c.producers.maxSettled = 0
+		if dup, err := c.admit(a, now, d.now); dup == nil && err == nil {
+			c.useRegistration(a, now)
+		}
+	}
+	duplicate := a.Duplicate
+	if c.Answer(); !duplicate || len(answers.errs) != 1 || answers.errs[0] != nil {
+		t.Errorf("got duplicate %v and the answers %v, want one success as a duplicate", duplicate, answers.errs)
+	}
+}

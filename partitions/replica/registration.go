@@ -90,7 +90,8 @@ func (q *registrations) expire(now time.Time) {
 }
 
 // awaitsRegistration deals with a producer's request if this partition may not be part of its transaction yet: it sets the
-// request aside, or refuses it. It returns false if the request can be appended like any other, or be refused.
+// request aside, refuses it, or answers it as a duplicate. It returns false if the request can be appended like any other, or
+// be refused.
 func (c *Core) awaitsRegistration(a *msg.Append, now time.Time) bool {
 	b := a.Batches[0]
 	if !b.Transactional() || c.producers.inTransaction(b.ProducerID(), b.ProducerEpoch(), now.UnixMilli()) {
@@ -102,8 +103,9 @@ func (c *Core) awaitsRegistration(a *msg.Append, now time.Time) bool {
 		return true
 	}
 	dup, err := c.admit(a, now.UnixMilli(), now)
-	if dup != nil {
-		return false
+	if dup != nil { // the caller's own admit may not find it: the census changes on other goroutines, and the producer may be forgotten
+		c.answerDuplicate(a, dup)
+		return true
 	}
 	if err == nil {
 		err = c.checkBegin(b, r, a.Transaction.Version, now.UnixMilli())
