@@ -12,7 +12,7 @@ TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{en
 # Packages with long tests. Each imports test/long.
 LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
 # Packages whose long tests run under the race detector, and only there.
-RACE_LONG = ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
+RACE_LONG = ./cmd/memory ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
 # The race detector has nothing to find in packages that run on one goroutine, or whose nodes are a binary built without it.
 NO_GOROUTINES = ./actors/bus/presence ./cmd/troupe/packaging ./coordinator/bootstrap ./coordinator/metadata% ./gateway/client/order \
 	./gateway/client/outbox ./gateway/nats/member ./gateway/nats/protocol ./partitions/compaction ./test/lint ./test/sim/mutants

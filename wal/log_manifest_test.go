@@ -15,11 +15,14 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // Whenever the process is killed while files are sealed, dropped or truncated, the next start finds the log as it was
 // before or as it is afterwards, and so does the start after that if the next one is killed, too.
 func TestChangesOfFilesAreAtomic(t *testing.T) {
+	long.Test(t)
 	for name, change := range map[string]func(*testing.T, *Log, *model) error{
 		"drop":                      func(t *testing.T, l *Log, w *model) error { return dropFrames(t, l, w, 9) },
 		"drop all":                  func(t *testing.T, l *Log, w *model) error { return dropFrames(t, l, w, 18) },

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestGOGCFollowsHowFastGarbageIsMade(t *testing.T) {
@@ -32,6 +34,7 @@ func TestGOGCFollowsHowFastGarbageIsMade(t *testing.T) {
 }
 
 func TestGOGCRisesUnderLoadAndFallsAfterIt(t *testing.T) {
+	long.Test(t)
 	limit, percent := debug.SetMemoryLimit(-1), debug.SetGCPercent(100)
 	k := keep(Options{Percent: true, Log: zerolog.Nop()}, func() int64 { return 16384 * mib })
 	defer func() {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	port := freePort(t)
 	w := localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port))

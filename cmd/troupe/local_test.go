@@ -85,6 +85,9 @@ func (w *town) until(start string) (before []string, line string) {
 	}
 }
 
+// promised holds the addresses that freePort has looked at. A parallel test may not listen on its own ones yet.
+var promised sync.Map
+
 // freePort is a first port for `troupe local`, all of whose ports are free now.
 func freePort(t testing.TB) int {
 	t.Helper()
@@ -93,9 +96,13 @@ func freePort(t testing.TB) int {
 		l.port = 29_000 + rand.IntN(3000) // with its offsets, above the ports that other test packages reserve first
 		free := true
 		for i := range 3 {
-			for _, offset := range []int{0, httpPort, peerPort, routesPort} {
+			for _, offset := range []int{0, httpPort, peerPort, routesPort, natsPort} {
+				_, taken := promised.LoadOrStore(l.address(i+1, offset), true)
+				if free = free && !taken; !free {
+					continue
+				}
 				listener, err := net.Listen("tcp", l.address(i+1, offset))
-				if free = free && err == nil; err == nil {
+				if free = err == nil; free {
 					listener.Close()
 				}
 			}

@@ -76,6 +76,8 @@ func TestSeedsOfAnotherClusterAreIgnored(t *testing.T) {
 	await(t, 30*time.Second, "it says that the seed belongs to another cluster", func() bool {
 		return strings.Contains(n.Log(), "belongs to another cluster; take it out of --seeds")
 	})
+	// They must not know the next node, which accepts connections and never responds.
+	admins := map[*Cluster]operator{ours: admin(t, ours), theirs: admin(t, theirs)}
 	lost := ours.unusedNode(t)
 	lost.spec.Seeds = append(ours.seeds(), theirs.seeds()...)
 	if err := lost.launch(); err != nil {
@@ -83,8 +85,7 @@ func TestSeedsOfAnotherClusterAreIgnored(t *testing.T) {
 	}
 	await(t, 30*time.Second, "an empty node joins neither",
 		func() bool { return strings.Contains(lost.Log(), "name seeds of one cluster only") })
-	for _, c := range []*Cluster{ours, theirs} {
-		adm := admin(t, c)
+	for c, adm := range admins {
 		if got := adm.brokers(t); len(got) != len(c.seeds()) {
 			t.Errorf("brokers %v, want %d", got, len(c.seeds()))
 		}

@@ -130,6 +130,7 @@ func TestMetadataOmitsStoppedNodes(t *testing.T) {
 func TestSecondNodeWithTheSameIDDoesNotJoin(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
+	adm := admin(t, c) // it must not know the next node, which accepts connections and never responds
 	again := c.launch(c.seeds())
 	again.Kill()
 	again.spec.ID = 2 // in a directory of its own
@@ -140,7 +141,6 @@ func TestSecondNodeWithTheSameIDDoesNotJoin(t *testing.T) {
 	await(t, 30*time.Second, "the second node knows the first", func() bool {
 		return strings.Contains(again.Log(), "is alive")
 	})
-	adm := admin(t, c)
 	if got := adm.brokers(t); len(got) != 3 {
 		t.Errorf("brokers %v", got)
 	}
