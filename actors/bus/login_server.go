@@ -105,7 +105,7 @@ func (s *LoginServer) start() error {
 		return err
 	}
 	s.server.Start()
-	if err := awaitListeners(s.server, Options{Clients: s.o.Clients}, log); err != nil {
+	if _, err := awaitListeners(s.server, Options{Clients: s.o.Clients}, log); err != nil {
 		return err
 	}
 	if s.o.WebSocket == "" {

@@ -71,47 +71,56 @@ func startServer(o Options, p *pace, log *serverLog) (s *server.Server, webSocke
 		}
 	}
 	s.Start()
-	if err := awaitListeners(s, o, log); err != nil {
+	if webSocket, err = awaitListeners(s, o, log); err != nil {
 		s.Shutdown()
 		return nil, "", err
 	}
-	return s, webSocketAddress(s, o), nil
+	return s, webSocket, nil
 }
 
-// webSocketAddress returns the address of the WebSocket listener, with the actual port if port 0 was asked for.
-func webSocketAddress(s *server.Server, o Options) string {
-	if o.WebSocket == "" {
-		return ""
-	}
-	host, _, _ := splitAddress(o.WebSocket) // Options.check has validated it
-	at, err := url.Parse(s.PortsInfo(startPause).WebSocket[0])
-	if err != nil {
-		return o.WebSocket
-	}
-	return net.JoinHostPort(host, at.Port())
+// listeners is what a server tells about its listeners.
+type listeners interface {
+	Addr() net.Addr
+	ClusterAddr() *net.TCPAddr
+	// PortsInfo may return nil at any time, as it does whenever its goroutine does not run within maxWait.
+	PortsInfo(maxWait time.Duration) *server.Ports
 }
 
 // awaitListeners waits until the listeners are open, or returns an error. It uses the machine's clock, as the server
 // does.
-func awaitListeners(s *server.Server, o Options, log *serverLog) error {
+func awaitListeners(s listeners, o Options, log *serverLog) (webSocket string, err error) {
 	for range startTries {
 		if err := log.startError(); err != nil {
-			return err
+			return "", err
 		}
-		if (o.Routes == "" || s.ClusterAddr() != nil) && (o.Clients == "" || s.Addr() != nil) &&
-			(o.WebSocket == "" || webSocketListens(s)) {
-			return nil
+		if (o.Routes == "" || s.ClusterAddr() != nil) && (o.Clients == "" || s.Addr() != nil) {
+			if address, open := webSocketAddress(s, o); open {
+				return address, nil
+			}
 		}
 		passed := make(chan struct{})
 		clock.System().AfterFunc(startPause, func() { close(passed) })
 		<-passed
 	}
-	return fmt.Errorf("the listeners did not open within %v", startPause*startTries)
+	return "", fmt.Errorf("the listeners did not open within %v", startPause*startTries)
 }
 
-func webSocketListens(s *server.Server) bool {
+// webSocketAddress returns the address of the WebSocket listener, with the actual port if port 0 was asked for. It returns false
+// if that listener is not known to be open yet.
+func webSocketAddress(s listeners, o Options) (address string, open bool) {
+	if o.WebSocket == "" {
+		return "", true
+	}
 	ports := s.PortsInfo(startPause)
-	return ports != nil && len(ports.WebSocket) > 0
+	if ports == nil || len(ports.WebSocket) == 0 {
+		return "", false
+	}
+	host, _, _ := splitAddress(o.WebSocket) // Options.check has validated it
+	at, err := url.Parse(ports.WebSocket[0])
+	if err != nil {
+		return o.WebSocket, true
+	}
+	return net.JoinHostPort(host, at.Port()), true
 }
 
 func serverOptions(o Options) (*server.Options, error) {
