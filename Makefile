@@ -14,8 +14,9 @@ LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/tes
 # Packages whose long tests run under the race detector, and only there.
 RACE_LONG = ./cmd/memory ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
 # The race detector has nothing to find in packages that run on one goroutine, or whose nodes are a binary built without it.
-NO_GOROUTINES = ./actors/bus/presence ./cmd/troupe/packaging ./coordinator/bootstrap ./coordinator/metadata% ./gateway/client/order \
-	./gateway/client/outbox ./gateway/nats/member ./gateway/nats/protocol ./partitions/compaction ./test/lint ./test/sim/mutants
+NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/% ./gateway/client/order \
+	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/nats/member ./gateway/nats/protocol \
+	./partitions/compaction ./partitions/replica ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
 	./test/upgrade
 # The simulator runs on one goroutine, except in the tests that have real clients.
