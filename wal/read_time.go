@@ -143,13 +143,11 @@ func maxTimestampInBatch(b record.Batch, from int64) (int64, error) {
 		return b.MaxTimestamp(), nil
 	}
 	greatest := int64(-1)
-	for rec, err := range b.Records() {
-		if err != nil {
-			return 0, err
+	err := b.VisitTimestamps(func(offset, timestamp int64) bool {
+		if offset >= from {
+			greatest = max(greatest, timestamp)
 		}
-		if rec.Offset >= from {
-			greatest = max(greatest, rec.Timestamp)
-		}
-	}
-	return greatest, nil
+		return true
+	})
+	return greatest, err
 }

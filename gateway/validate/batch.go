@@ -171,17 +171,15 @@ func checkTimestamps(b record.Batch, earliest, latest int64) *Refusal {
 	bad := Refuse(kerr.InvalidTimestamp,
 		"one or more records have been rejected due to invalid timestamp (message.timestamp.before.max.ms, message.timestamp.after.max.ms)")
 	index := int32(-1)
-	for r, err := range b.Records() {
-		if err != nil {
-			return RefuseError(err)
-		}
+	err := b.VisitTimestamps(func(_, timestamp int64) bool {
 		index++
-		if r.Timestamp != record.NoTimestamp && (r.Timestamp < earliest || r.Timestamp > latest) {
+		if timestamp != record.NoTimestamp && (timestamp < earliest || timestamp > latest) {
 			bad.Records = append(bad.Records, RefusedRecord{index, "the record's timestamp is out of the topic's range"})
 		}
-		if len(bad.Records) == maxRefused {
-			break
-		}
+		return len(bad.Records) < maxRefused
+	})
+	if err != nil {
+		return RefuseError(err)
 	}
 	// A maximum timestamp that is later than that of all records would break the search by time.
 	if len(bad.Records) > 0 || b.MaxTimestamp() > latest {

@@ -181,6 +181,9 @@ func (p *payload) checkLarge(length int, index int32, to io.Writer) (f fields, f
 	if headers < 0 {
 		return fields{}, flawHeaders, nil
 	}
+	if headers > MaxHeaders {
+		return fields{}, flawHeaderCount, nil
+	}
 	for ; headers > 0 && !r.flawed; headers-- {
 		name := r.integer()
 		r.flawed = r.flawed || name < 0

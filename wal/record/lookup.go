@@ -35,6 +35,12 @@ func (b Batch) visitPrefixes(visit func(index int32, p prefix) (more bool)) erro
 	return p.end()
 }
 
+// VisitTimestamps calls visit with the offset and the timestamp of each record, in order, until it returns false. Unlike Records,
+// it needs no memory for keys, values and headers.
+func (b Batch) VisitTimestamps(visit func(offset, timestamp int64) (more bool)) error {
+	return b.visitPrefixes(func(_ int32, p prefix) bool { return visit(p.offset, p.timestamp) })
+}
+
 // maxKeyless limits the result of KeylessRecords, because a small compressed batch may contain very many records.
 const maxKeyless = 10_000
 

@@ -1,6 +1,8 @@
 package record
 
-import "iter"
+import (
+	"iter"
+)
 
 // The format of a record. Its numbers are zigzag varints (varint.go).
 //
@@ -19,6 +21,10 @@ import "iter"
 //	  value
 const attributesSize = 1
 
+// MaxHeaders is the maximum number of headers of one record. A header can take two bytes, and far less if it is compressed,
+// but 40 in a Record.
+const MaxHeaders = 1 << 20
+
 type Header struct {
 	Key   string
 	Value []byte // nil for null
@@ -35,7 +41,14 @@ type Record struct {
 
 // Records iterates over the records of a batch, and decompresses them if necessary. The slices alias the batch, or a
 // buffer that is never written again. The iteration ends after an error.
-func (b Batch) Records() iter.Seq2[Record, error] {
+// A record with more than MaxHeaders headers, which an earlier release may have stored, is an error.
+func (b Batch) Records() iter.Seq2[Record, error] { return b.records(nil) }
+
+// RecordsWithHeader is like Records, but leaves out all headers with another key. These don't count towards MaxHeaders.
+func (b Batch) RecordsWithHeader(key string) iter.Seq2[Record, error] { return b.records(&key) }
+
+// records iterates over the records. If only is not nil, it is the key of the headers to return.
+func (b Batch) records(only *string) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		p, err := b.open(true)
 		if err != nil {
@@ -43,7 +56,7 @@ func (b Batch) Records() iter.Seq2[Record, error] {
 			return
 		}
 		for i := range b.Count() {
-			r, err := b.read(p, i)
+			r, err := b.read(p, i, only)
 			if !yield(r, err) || err != nil {
 				return
 			}
@@ -55,20 +68,20 @@ func (b Batch) Records() iter.Seq2[Record, error] {
 }
 
 // read reads the next record of p.
-func (b Batch) read(p *payload, index int32) (Record, error) {
+func (b Batch) read(p *payload, index int32, only *string) (Record, error) {
 	body, _, err := p.next(index, MaxDecompressed)
 	if err != nil {
 		return Record{}, err
 	}
-	r, ok := b.decode(body)
-	if !ok {
-		return Record{}, &InvalidRecord{Index: index, Detail: "a field is not within the record"}
+	r, flaw := b.decode(body, only)
+	if flaw != "" {
+		return Record{}, &InvalidRecord{Index: index, Detail: flaw}
 	}
 	return r, nil
 }
 
-// decode decodes a record without its length field.
-func (b Batch) decode(p []byte) (r Record, ok bool) {
+// decode decodes a record without its length field, or describes what is wrong with it.
+func (b Batch) decode(p []byte, only *string) (r Record, flaw string) {
 	timestampDelta, at := varlong(p, attributesSize)
 	offsetDelta, at := varint(p, at)
 	r.Timestamp = b.timestamp(timestampDelta)
@@ -77,20 +90,31 @@ func (b Batch) decode(p []byte) (r Record, ok bool) {
 	r.Value, at = field(p, at)
 	count, at := varint(p, at)
 	if count < 0 || count > (len(p)-at)/minHeaderSize {
-		return Record{}, false
+		return Record{}, flawField
 	}
-	if count > 0 {
-		r.Headers = make([]Header, count)
+	if count > 0 && only == nil {
+		if count > MaxHeaders {
+			return Record{}, flawHeaderCount
+		}
+		r.Headers = make([]Header, 0, count)
 	}
-	for i := range r.Headers {
+	for range count {
 		key, next := field(p, at)
-		r.Headers[i].Key = string(key)
-		r.Headers[i].Value, at = field(p, next)
-		if key == nil {
-			return Record{}, false
+		var value []byte
+		switch value, at = field(p, next); {
+		case key == nil:
+			return Record{}, flawField
+		case only != nil && string(key) != *only:
+		case len(r.Headers) == MaxHeaders:
+			return Record{}, flawHeaderCount
+		default:
+			r.Headers = append(r.Headers, Header{string(key), value})
 		}
 	}
-	return r, at == len(p)
+	if at != len(p) {
+		return Record{}, flawField
+	}
+	return r, ""
 }
 
 // minHeaderSize is the size of a header with an empty key and an empty value.

@@ -94,6 +94,8 @@ const (
 	flawField   = "a field is not within the record"
 	flawHeaders = "its headers are not within the record"
 	flawLength  = "its fields do not fill its length"
+	// flawHeaderCount names MaxHeaders.
+	flawHeaderCount = "it has more than 1048576 headers"
 )
 
 // checkRecord checks one record without its length field, and describes what is wrong.
@@ -106,6 +108,9 @@ func checkRecord(p []byte) (f fields, flaw string) {
 	headers, at := varint(p, at)
 	if at == broken {
 		return fields{}, flawField
+	}
+	if headers > MaxHeaders {
+		return fields{}, flawHeaderCount
 	}
 	if headers != 0 {
 		at = skipHeaders(p, at, headers)

@@ -109,13 +109,13 @@ func (w *window) remember(b record.Batch, now time.Time) error {
 		return nil
 	}
 	offset := b.BaseOffset() - 1
-	for r, err := range b.Records() {
+	for r, err := range b.RecordsWithHeader(protocol.MessageID) {
 		if err != nil {
 			return err
 		}
 		offset = r.Offset
 		for _, h := range r.Headers {
-			if h.Key == protocol.MessageID && len(h.Value) > 0 {
+			if len(h.Value) > 0 {
 				id := idOf(h.Value)
 				w.places[id] = place{offset, r.Timestamp}
 				w.order = append(w.order, seenID{id, offset, now})
