@@ -1,14 +1,13 @@
 package group
 
 import (
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	clientpattern "github.com/troupe/troupe/actors/pattern"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
@@ -18,6 +17,8 @@ const (
 	// long program.
 	maxPattern      = 4096
 	maxInstructions = 10_000
+	// maxPatternMemory limits what compiling a pattern may allocate.
+	maxPatternMemory = 16 << 20
 	// matchBudget limits the matching per event, in instructions times bytes of topic names. It takes a few
 	// milliseconds at worst. The remaining names are matched after matchRetryDelay, so that events of other groups come
 	// in between.
@@ -39,10 +40,9 @@ type patterns struct {
 
 // pattern is one subscription pattern. matches is sorted, and complete except for the names in unmatched.
 type pattern struct {
-	re           *regexp.Regexp
-	instructions int
-	matches      []string
-	unmatched    []string // names to be matched; shared, so it may only be resliced
+	re        *clientpattern.Pattern
+	matches   []string
+	unmatched []string // names to be matched; shared, so it may only be resliced
 }
 
 // compile compiles a pattern, which has to match the whole name of a topic.
@@ -50,32 +50,15 @@ func compile(text string) (*pattern, error) {
 	if len(text) > maxPattern {
 		return nil, msg.Errorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex has %d bytes, and may have %d.", len(text), maxPattern)
 	}
-	parsed, err := syntax.Parse(text, syntax.Perl)
+	re, err := clientpattern.NewBudget(maxPatternMemory).CompileWhole(text)
 	if err != nil {
 		return nil, msg.Errorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v", text, err)
 	}
-	n := instructions(parsed)
-	if n > maxInstructions {
+	if re.Instructions > maxInstructions {
 		return nil, msg.Errorf(kerr.InvalidRegularExpression,
 			"SubscribedTopicRegex `%s` repeats too much: it stands for more than %d steps.", text, maxInstructions)
 	}
-	re, err := regexp.Compile("^(?:" + text + ")$")
-	if err != nil {
-		return nil, msg.Errorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v", text, err)
-	}
-	return &pattern{re: re, instructions: n}, nil
-}
-
-// instructions estimates the size of a pattern's program. The result is at most maxInstructions+1.
-func instructions(re *syntax.Regexp) int {
-	n := 1 + len(re.Rune)
-	for _, sub := range re.Sub {
-		n += instructions(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		n *= max(1, re.Min, re.Max)
-	}
-	return min(n, maxInstructions+1)
+	return &pattern{re: re}, nil
 }
 
 // findPattern returns a pattern by its text, or nil if it can't be compiled. Members with such a pattern are refused,
@@ -165,7 +148,7 @@ func (p *pattern) match(budget *int) bool {
 	for len(p.unmatched) > 0 && *budget > 0 {
 		name := p.unmatched[0]
 		p.unmatched = p.unmatched[1:]
-		*budget -= p.instructions * (len(name) + 1)
+		*budget -= p.re.Instructions * (len(name) + 1)
 		if p.re.MatchString(name) {
 			matches = append(matches, name)
 		}

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/pattern"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -81,12 +81,15 @@ func addListedTransactions(q *msg.ListTransactions, matches func(*msg.DescribedT
 	}
 }
 
+// maxPatternMemory limits what compiling the pattern of a request may allocate.
+const maxPatternMemory = 16 << 20
+
 // transactionFilter returns a function that applies all filters of a request. The error is that of the request's pattern.
 func transactionFilter(req *kmsg.ListTransactionsRequest, now time.Time) (func(*msg.DescribedTransaction) bool, error) {
-	var pattern *regexp.Regexp
+	var ids *pattern.Pattern
 	if p := orEmpty(req.TransactionalIDPattern); p != "" {
 		var err error
-		if pattern, err = regexp.Compile("^(?:" + p + ")$"); err != nil {
+		if ids, err = pattern.NewBudget(maxPatternMemory).CompileWhole(p); err != nil {
 			return nil, err
 		}
 	}
@@ -98,6 +101,6 @@ func transactionFilter(req *kmsg.ListTransactionsRequest, now time.Time) (func(*
 		return (len(req.ProducerIDFilters) == 0 || slices.Contains(req.ProducerIDFilters, t.ID)) &&
 			(len(req.StateFilters) == 0 || slices.Contains(req.StateFilters, t.State)) &&
 			(minDuration < 0 || !t.Start.IsZero() && now.Sub(t.Start) > minDuration) &&
-			(pattern == nil || pattern.MatchString(t.TransactionalID))
+			(ids == nil || ids.MatchString(t.TransactionalID))
 	}, nil
 }

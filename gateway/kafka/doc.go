@@ -20,6 +20,8 @@
 //   - A resource that a request names repeatedly is described once (DescribeGroups, ConsumerGroupDescribe,
 //     DescribeTransactions, DescribeConfigs), and OffsetFetch rejects a repeated group with INVALID_REQUEST. Otherwise a short request
 //     could cause an answer of any size.
+//   - ListTransactions rejects a pattern with INVALID_REGULAR_EXPRESSION if compiling it would take more than 16 MiB. That is
+//     about 18,000 bytes of plain text, or 120 Unicode classes.
 //   - An unclean election fails with ELIGIBLE_LEADERS_NOT_AVAILABLE, because it could lose acknowledged records.
 //   - An OffsetCommit with an earlier member epoch fails only for the partitions that the member has not owned
 //     continuously since that epoch. Kafka rejects all partitions of the request, so that those which the member
@@ -63,6 +65,7 @@
 //   - Bytes after a record batch are rejected with INVALID_RECORD. Kafka discards them.
 //   - Offset deltas that differ from the records' indexes are corrected. Kafka corrects them in compressed batches
 //     only, and stores others as received: their consumers see offsets twice.
+//   - A record with more than 1,048,576 headers is rejected with INVALID_RECORD, as each reader would have to expand them.
 //   - The answer to a duplicate batch has an append time only if the topic uses LogAppendTime. Kafka always answers
 //     with the batch's max timestamp, which the Java producer then reports for each record.
 //

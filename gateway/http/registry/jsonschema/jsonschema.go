@@ -7,13 +7,16 @@
 package jsonschema
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	clientpattern "github.com/troupe/troupe/actors/pattern"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
@@ -34,14 +37,16 @@ func (Language) Parse(text string, all []schema.Dependency) (schema.Schema, erro
 	c := jsonschema.NewCompiler()
 	c.DefaultDraft(jsonschema.Draft7)
 	c.UseLoader(loader(all))
-	c.UseRegexpEngine(compilePattern)
+	patterns := patternCompiler{budget: clientpattern.NewBudget(maxPatternMemory), known: map[string]pattern{}}
+	c.UseRegexpEngine(patterns.compile)
 	if err := c.AddResource(place, doc); err != nil {
 		return nil, err
 	}
 	root, err := c.Compile(place)
-	if err != nil {
+	if err := cmp.Or(patterns.err, err); err != nil {
 		return nil, err
 	}
+	patterns.budget, patterns.known = nil, nil
 	return parsed{root}, nil
 }
 
@@ -52,8 +57,8 @@ func decode(text string) (any, error) {
 		return nil, fmt.Errorf("a JSON Schema is JSON: %w", err)
 	}
 	if effort(doc, 0, 0) > maxEffort {
-		return nil, fmt.Errorf("the schema is too large: it may have %d objects, %d levels, lists of 7000 items, references of %d bytes",
-			maxEffort/objectEffort, maxDepth, maxReferenceBytes)
+		return nil, fmt.Errorf("the schema is too large: it may have %d objects, %d levels, lists of 7000 items, references of %d bytes, "+
+			"numbers of %d digits", maxEffort/objectEffort, maxDepth, maxReferenceBytes, maxSchemaDigits)
 	}
 	if o, ok := doc.(map[string]any); ok {
 		if draft, _ := o["$schema"].(string); !drafts.MatchString(draft) {
@@ -72,6 +77,8 @@ const (
 	maxDepth = 200
 	// maxReferenceBytes is the limit of $id and $ref, which the compiler repeats for each object below them.
 	maxReferenceBytes = 2000
+	// maxSchemaDigits is the limit of a number when it is written without an exponent, as the compiler does.
+	maxSchemaDigits = 5000
 )
 
 // effort returns a measure of the time and memory that the compiler takes, which is above maxEffort if a value nests too deep. path
@@ -82,6 +89,10 @@ func effort(v any, depth, path int) int {
 	}
 	n := 0
 	switch v := v.(type) {
+	case json.Number:
+		if digits(v) > maxSchemaDigits {
+			return maxEffort + 1
+		}
 	case []any:
 		n = len(v) * len(v)
 		for _, item := range v {
@@ -99,6 +110,13 @@ func effort(v any, depth, path int) int {
 	return n
 }
 
+// digits returns at least as many digits as a number has without its exponent.
+func digits(n json.Number) int64 {
+	mantissa, exponent, _ := strings.Cut(strings.ToLower(n.String()), "e")
+	zeros, _ := strconv.ParseInt(exponent, 10, 32) // 0 without an exponent, and the nearest int32 for a larger one
+	return int64(len(mantissa)) + max(zeros, -zeros)
+}
+
 var drafts = regexp.MustCompile(`^https?://json-schema\.org/(draft-0[467]|draft/(2019-09|2020-12))/schema#?$`)
 
 // loader finds what a schema refers to among its references. The name of a reference is what $ref says, relative or not.
@@ -113,26 +131,6 @@ func (l loader) Load(url string) (any, error) {
 	}
 	return nil, fmt.Errorf("$ref leads to %s: register that schema, and add it to the references, as nothing is fetched", url)
 }
-
-// pattern is a regular expression. Those that only JavaScript knows match nothing here, as they are only compared.
-type pattern struct {
-	text     string
-	compiled *regexp.Regexp
-}
-
-func compilePattern(text string) (jsonschema.Regexp, error) {
-	compiled, err := regexp.Compile(text)
-	if err != nil {
-		compiled = nil
-	}
-	return pattern{text, compiled}, nil
-}
-
-// String implements jsonschema.Regexp.
-func (p pattern) String() string { return p.text }
-
-// MatchString implements jsonschema.Regexp.
-func (p pattern) MatchString(s string) bool { return p.compiled != nil && p.compiled.MatchString(s) }
 
 // Store implements schema.Language. It removes the whitespace between the parts of the schema, and nothing else.
 func (Language) Store(text string) (string, error) {
