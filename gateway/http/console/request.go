@@ -39,6 +39,10 @@ func (c *Console) handle(r route) http.HandlerFunc {
 	return func(w http.ResponseWriter, hq *http.Request) {
 		q := &request{Request: hq, console: c, writer: w, client: c.o.Client(hq)}
 		defer q.close()
+		if hq.ContentLength != 0 && q.client.Principal == auth.Anonymous && !c.o.Authority.AdmitsAnonymous(q.client) {
+			replyError(w, fail(http.StatusUnauthorized, "this request needs authentication")) // before its body is decoded
+			return
+		}
 		if c.o.Kafka() == nil || c.o.Records() == nil {
 			replyError(w, fail(http.StatusServiceUnavailable, "the node is starting: try again in a moment"))
 			return

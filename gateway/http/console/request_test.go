@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
@@ -46,6 +48,28 @@ func TestAnswersHaveTimeLimitsOfTheirOwn(t *testing.T) {
 		}
 		if len(w.write) != 1 || !w.write[0].After(time.Now()) {
 			t.Errorf("%s: got the write deadlines %v, want one", name, w.write)
+		}
+	}
+}
+
+// Decoding a body can take 60 times its size.
+func TestBodyIsNotDecodedBeforeAuthentication(t *testing.T) {
+	image := metadata.Empty()
+	authority, err := auth.New(auth.Options{Image: func() *metadata.Image { return image }, Clock: clock.System(), Guarded: true,
+		Static: map[string]string{"authorizer.mode": "on", "super.users": "User:ann"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	authority.Apply(image)
+	for principal, want := range map[auth.Principal]int{auth.Anonymous: http.StatusUnauthorized, auth.User("ann"): http.StatusNoContent} {
+		c := &Console{o: Options{
+			Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Records: func() *intake.API { return &intake.API{} },
+			Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: principal} }, Authority: authority,
+		}}
+		w, body := httptest.NewRecorder(), strings.NewReader("{}")
+		c.handle(route{answer: func(q *request) (any, error) { return nil, q.decode(&struct{}{}) }})(w, httptest.NewRequest("POST", "/", body))
+		if read := body.Len() == 0; w.Code != want || read != (want == http.StatusNoContent) {
+			t.Errorf("%s: got status %d, body read: %v; want %d, and it read only for a user", principal, w.Code, read, want)
 		}
 	}
 }
