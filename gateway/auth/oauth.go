@@ -137,6 +137,9 @@ func (t *tokens) session(payload []byte, now time.Time) (Session, error) {
 	if err := claims.ValidateWithLeeway(t.expected.WithTime(now), t.skew); err != nil {
 		return Session{}, &LoginError{explainClaims(err)}
 	}
+	if len(claims.Audience) > 0 && len(t.expected.AnyAudience) == 0 && !t.unsecured { // RFC 7519, section 4.1.3
+		return Session{}, &LoginError{"the token has an audience, and the node expects none: set sasl.oauthbearer.expected.audience"}
+	}
 	granted := scopes(all[t.scopeClaim])
 	for _, scope := range t.scope {
 		if !slices.Contains(granted, scope) {

@@ -135,17 +135,21 @@ func (s *keySource) fetch() (set jose.JSONWebKeySet, err error) {
 	if len(text) > maxKeysBytes {
 		return set, fmt.Errorf("they are larger than %d bytes", maxKeysBytes)
 	}
-	if err := json.Unmarshal(text, &set); err != nil {
+	var listed struct{ Keys []json.RawMessage }
+	if err := json.Unmarshal(text, &listed); err != nil {
 		return set, fmt.Errorf("not a JSON Web Key Set: %w", err)
 	}
-	public := set.Keys[:0]
-	for _, k := range set.Keys {
-		if k.IsPublic() && k.Use != "enc" {
-			public = append(public, k)
+	var unknown error
+	for _, raw := range listed.Keys {
+		var k jose.JSONWebKey
+		if err := k.UnmarshalJSON(raw); err != nil { // RFC 7517, section 5: keys that are not understood are ignored
+			unknown = err
+		} else if k.IsPublic() && k.Use != "enc" {
+			set.Keys = append(set.Keys, k)
 		}
 	}
-	if set.Keys = public; len(public) == 0 {
-		return set, errors.New("there is no public key for signatures in them")
+	if len(set.Keys) == 0 {
+		return set, errors.Join(errors.New("there is no public key for signatures in them"), unknown)
 	}
 	return set, nil
 }

@@ -242,3 +242,34 @@ func TestUnsignedTokensNeedASetting(t *testing.T) {
 		}
 	}
 }
+
+// withKeys returns an authority that has a key set, and no expected audience.
+func withKeys(t *testing.T, keys []byte) *Authority {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "keys.json")
+	if err := os.WriteFile(path, keys, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return newTokenAuthority(t, clock.NewVirtual(time.Unix(0, 0)), map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file://" + path})
+}
+
+func TestTokenWithAnAudienceIsRejectedWhereNoneIsExpected(t *testing.T) {
+	p := newProvider(t, "1")
+	a := withKeys(t, p.keys())
+	_, err := a.LoginWithToken(t.Context(), p.token(map[string]any{"sub": "ann", "exp": 60, "aud": "wiki"}))
+	if err == nil || !strings.Contains(err.Error(), "expected.audience") {
+		t.Errorf("a token for another application: got %v, want an error that names the config", err)
+	}
+	if _, err := a.LoginWithToken(t.Context(), p.token(map[string]any{"sub": "ann", "exp": 60})); err != nil {
+		t.Errorf("a token without an audience: got %v, want it accepted", err)
+	}
+}
+
+func TestKeysOfUnknownTypesAreIgnored(t *testing.T) {
+	p := newProvider(t, "1")
+	const others = `"keys":[{"kty":"OKP","crv":"Ed448","x":"AA"},{"kty":"AKP"},{"kty":"EC","crv":"secp256k1"},`
+	a := withKeys(t, bytes.Replace(p.keys(), []byte(`"keys":[`), []byte(others), 1))
+	if _, err := a.LoginWithToken(t.Context(), p.token(map[string]any{"sub": "ann", "exp": 60})); err != nil {
+		t.Errorf("got %v, want the token accepted", err)
+	}
+}
