@@ -39,7 +39,13 @@ func (c consumer) read(n int) (all []string) {
 		if time.Now().After(until) {
 			c.Fatalf("got %v, want %d values", all, n)
 		}
-		a := c.want(http.StatusOK, "", "GET", c.path+"/records?timeout=1000", "", "Accept", typeJSON)
+		a := c.send("GET", c.path+"/records?timeout=1000", "", "Accept", typeJSON)
+		if a.status == http.StatusServiceUnavailable { // the group's coordinator is being elected
+			continue
+		}
+		if a.status != http.StatusOK {
+			c.Fatalf("reading %s: got %d %.500s, want 200", c.path, a.status, a.body)
+		}
 		for _, r := range decode[[]struct{ Value any }](c.T, a) {
 			all = append(all, fmt.Sprint(r.Value))
 		}
