@@ -250,7 +250,8 @@ func withKeys(t *testing.T, keys []byte) *Authority {
 	if err := os.WriteFile(path, keys, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return newTokenAuthority(t, clock.NewVirtual(time.Unix(0, 0)), map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file://" + path})
+	return newTokenAuthority(t, clock.NewVirtual(time.Unix(0, 0)),
+		map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file://" + path})
 }
 
 func TestTokenWithAnAudienceIsRejectedWhereNoneIsExpected(t *testing.T) {

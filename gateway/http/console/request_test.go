@@ -67,7 +67,8 @@ func TestBodyIsNotDecodedBeforeAuthentication(t *testing.T) {
 			Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: principal} }, Authority: authority,
 		}}
 		w, body := httptest.NewRecorder(), strings.NewReader("{}")
-		c.handle(route{answer: func(q *request) (any, error) { return nil, q.decode(&struct{}{}) }})(w, httptest.NewRequest("POST", "/", body))
+		decode := func(q *request) (any, error) { return nil, q.decode(&struct{}{}) }
+		c.handle(route{answer: decode})(w, httptest.NewRequest("POST", "/", body))
 		if read := body.Len() == 0; w.Code != want || read != (want == http.StatusNoContent) {
 			t.Errorf("%s: got status %d, body read: %v; want %d, and it read only for a user", principal, w.Code, read, want)
 		}
