@@ -11,7 +11,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -57,8 +56,11 @@ func decode(text string) (any, error) {
 		return nil, fmt.Errorf("a JSON Schema is JSON: %w", err)
 	}
 	if effort(doc, 0, 0) > maxEffort {
-		return nil, fmt.Errorf("the schema is too large: it may have %d objects, %d levels, lists of 7000 items, references of %d bytes, "+
-			"numbers of %d digits", maxEffort/objectEffort, maxDepth, maxReferenceBytes, maxSchemaDigits)
+		return nil, fmt.Errorf("the schema is too large: it may have %d objects, %d levels, lists of 7000 items, references of %d bytes",
+			maxEffort/objectEffort, maxDepth, maxReferenceBytes)
+	}
+	if err := new(longNumbers).add(doc); err != nil {
+		return nil, err
 	}
 	if o, ok := doc.(map[string]any); ok {
 		if draft, _ := o["$schema"].(string); !drafts.MatchString(draft) {
@@ -77,8 +79,6 @@ const (
 	maxDepth = 200
 	// maxReferenceBytes is the limit of $id and $ref, which the compiler repeats for each object below them.
 	maxReferenceBytes = 2000
-	// maxSchemaDigits is the limit of a number when it is written without an exponent, as the compiler does.
-	maxSchemaDigits = 5000
 )
 
 // effort returns a measure of the time and memory that the compiler takes, which is above maxEffort if a value nests too deep. path
@@ -89,10 +89,6 @@ func effort(v any, depth, path int) int {
 	}
 	n := 0
 	switch v := v.(type) {
-	case json.Number:
-		if digits(v) > maxSchemaDigits {
-			return maxEffort + 1
-		}
 	case []any:
 		n = len(v) * len(v)
 		for _, item := range v {
@@ -108,13 +104,6 @@ func effort(v any, depth, path int) int {
 		}
 	}
 	return n
-}
-
-// digits returns at least as many digits as a number has without its exponent.
-func digits(n json.Number) int64 {
-	mantissa, exponent, _ := strings.Cut(strings.ToLower(n.String()), "e")
-	zeros, _ := strconv.ParseInt(exponent, 10, 32) // 0 without an exponent, and the nearest int32 for a larger one
-	return int64(len(mantissa)) + max(zeros, -zeros)
 }
 
 var drafts = regexp.MustCompile(`^https?://json-schema\.org/(draft-0[467]|draft/(2019-09|2020-12))/schema#?$`)

@@ -36,13 +36,16 @@ func TestOrdinaryPatternsTakeLittleMemory(t *testing.T) {
 func TestExpensiveSchemasAreRejectedByName(t *testing.T) {
 	for text, want := range map[string]string{
 		withProperties(1000, `"pattern":"%d`+strings.Repeat("x{1000}", 20)+`"`): "regular expression is too large",
-		withProperties(60, `"minimum":1%de999999`):                              "digits",
+		withProperties(60, `"minimum":1%de99999`):                               "digits",
 		withProperties(1, `"enum":[%d.1E-999999]`):                              "digits",
 		withProperties(1, `"minimum":1%de99999999999999999999`):                 "digits",
 	} {
 		if _, err := (Language{}).Parse(text, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60s: got %v, want an error with %q", text, err, want)
 		}
+	}
+	if _, err := (Language{}).Parse(`{"maximum":1e6000}`, nil); err != nil {
+		t.Errorf("one long number: got %v, want it accepted", err)
 	}
 	if _, err := (Language{}).Parse(withProperties(2000, `"minimum":-1.797693134862315%de+308,"multipleOf":4.9E-324`), nil); err != nil {
 		t.Errorf("the limits of a double: got %v, want them accepted", err)

@@ -50,7 +50,8 @@ func (c *patternCompiler) compile(text string) (jsonschema.Regexp, error) {
 	}
 	compiled, err := c.budget.Compile(text)
 	if errors.Is(err, clientpattern.ErrTooLarge) {
-		c.err = fmt.Errorf("pattern %.60q: %w", text, err)
+		c.err = fmt.Errorf("the patterns of the schema and its references share a budget, which is used up at %.60q; use fewer "+
+			"different patterns: %w", text, err)
 	}
 	c.known[text] = pattern{text, compiled}
 	return c.known[text], nil
