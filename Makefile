@@ -13,8 +13,9 @@ TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{en
 LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
 # Packages whose long tests run under the race detector, and only there.
 RACE_LONG = ./cmd/memory ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
-# The race detector has nothing to find in packages that run on one goroutine, or whose nodes are a binary built without it.
-NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/% ./gateway/client/order \
+# The race detector has nothing to find in packages whose tests run on one goroutine, or whose nodes are a binary built without it.
+NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
+	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/nats/member ./gateway/nats/protocol \
 	./partitions/compaction ./partitions/replica ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
@@ -56,7 +57,7 @@ lint: ## formatting, vet, staticcheck (pinned in go.mod), and the repository's o
 	$(GO) tool staticcheck ./...
 	$(GO) test -count=1 ./test/lint
 
-lint-js: ## ESLint; needs `npm install -g eslint @eslint/js globals`
+lint-js: ## ESLint; needs `npm install -g eslint@10 @eslint/js@10 globals@17`
 	NODE_PATH="$$(npm root -g)" eslint --max-warnings 0 .
 
 vulns: ## known vulnerabilities in the code that the binary uses, from vuln.go.dev

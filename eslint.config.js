@@ -20,9 +20,9 @@ const older = [
 module.exports = [
   { ignores: [...older, `${assets}/vendor/`, 'data/', 'dist/'] },
   js.configs.recommended,
-  { files: [`${assets}/**/*.js`], languageOptions: { globals: globals.browser } },
+  { files: [`${assets}/**/*.{js,mjs}`], languageOptions: { globals: globals.browser } },
   { files: ['**/*.js'], ignores: [`${assets}/**`], languageOptions: { sourceType: 'commonjs', globals: globals.node } },
-  { files: ['**/*.{mjs,cjs}'], languageOptions: { globals: globals.node } },
+  { files: ['**/*.{mjs,cjs}'], ignores: [`${assets}/**`], languageOptions: { globals: globals.node } },
   // Browser tests pass functions to the page.
-  { files: ['test/clients/**/*.mjs'], languageOptions: { globals: globals.browser } },
+  { files: ['test/clients/**/*.{js,mjs}'], languageOptions: { globals: globals.browser } },
 ];

@@ -9,13 +9,18 @@ package long
 
 import (
 	"os"
+	"strconv"
 	"testing"
 )
 
 // Enabled reports whether long tests run.
-func Enabled() bool {
-	value := os.Getenv("TROUPE_LONG")
-	return value != "" && value != "0"
+func Enabled() bool { return isSet("TROUPE_LONG") }
+
+// isSet reads a variable as a boolean. Any value but a false one, such as 0, sets it, so that a typo skips no test.
+func isSet(name string) bool {
+	value := os.Getenv(name)
+	set, err := strconv.ParseBool(value)
+	return set || err != nil && value != ""
 }
 
 // Test skips a test unless long tests run.

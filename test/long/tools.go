@@ -11,7 +11,7 @@ import (
 // Missing ends a test that lacks a program or a permission: it is skipped, or fails if TROUPE_REQUIRE_TOOLS is set.
 func Missing(t testing.TB, why error) {
 	t.Helper()
-	if os.Getenv("TROUPE_REQUIRE_TOOLS") != "" {
+	if isSet("TROUPE_REQUIRE_TOOLS") {
 		t.Fatal(why)
 	}
 	t.Skip(why)
