@@ -7,9 +7,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestImageRunsTheProgramWithoutRootOrShell(t *testing.T) {
+	long.NeedCommands(t, "tar")
 	p, err := compile(".", "linux/"+runtime.GOARCH)
 	if err != nil {
 		t.Fatal(err)
