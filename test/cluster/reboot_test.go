@@ -38,12 +38,13 @@ func TestReplicaWithWriteCachingIsReplacedAfterPowerLoss(t *testing.T) {
 	c.Node(2).Start()
 	awaitQuarantine(t, c, 2)
 	for _, topic := range []string{"cached", "synced"} {
+		var all map[uint64]msg.NodeID
 		await(t, 30*time.Second, "there are three replicas of "+topic+" again", func() bool {
-			all := adm.replicas(t, topic, 0)
+			all = adm.replicas(t, topic, 0) // none while there is no leader, and four during the replacement
 			same := slices.Equal(ids(all), ids(before[topic]))
-			return adm.isReplicated(t, topic, 3) && same == (topic == "synced")
+			return len(all) == 3 && same == (topic == "synced") && adm.isReplicated(t, topic, 3)
 		})
-		for id, node := range adm.replicas(t, topic, 0) {
+		for id, node := range all {
 			if _, was := before[topic][id]; was == (topic == "cached" && node == 2) {
 				t.Errorf("the replica of %s on node %d is %d; before they were %v", topic, node, id, before[topic])
 			}

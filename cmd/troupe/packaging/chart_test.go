@@ -4,9 +4,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestChartHasTheVersionOfTheRelease(t *testing.T) {
+	long.NeedCommands(t, "tar")
 	dir := t.TempDir()
 	name, err := writeChart(dir, "1.2.0+more", time.Unix(0, 0))
 	if err != nil {
