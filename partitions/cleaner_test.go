@@ -84,7 +84,10 @@ func TestCompactedLogKeepsLastValueOfEachKey(t *testing.T) {
 			last[a.Base] = key + "=" + value
 		}
 	}
-	eventually(t, "the log is compacted", func() bool { return p.View().State().Size < 10<<10 })
+	eventually(t, "the log is compacted", func() bool {
+		v := p.View()
+		return v.State().Size < 10<<10 && len(recordsOf(t, v)) <= records/4
+	})
 	check := func(found map[int64]string) {
 		t.Helper()
 		for offset, want := range last {
