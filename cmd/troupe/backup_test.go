@@ -23,6 +23,18 @@ func listing(t *testing.T, kafka, topic string) string {
 		t.Fatal(err)
 	}
 	defer cl.Close()
+	var out strings.Builder
+	for last := false; !last; {
+		fetched := cl.PollFetches(t.Context())
+		if err := fetched.Err(); err != nil {
+			t.Fatal(err)
+		}
+		fetched.EachRecord(func(r *kgo.Record) {
+			fmt.Fprintf(&out, "%d: time %d, %s=%s %v\n", r.Offset, r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers)
+			last = string(r.Value) == "last"
+		})
+	}
+	// Only now is the marker of the last transaction known to be written: a commit is acknowledged before that.
 	admin := kadm.NewClient(cl)
 	starts, err := admin.ListStartOffsets(t.Context(), topic)
 	if err != nil {
@@ -34,19 +46,7 @@ func listing(t *testing.T, kafka, topic string) string {
 	}
 	start, _ := starts.Lookup(topic, 0)
 	end, _ := ends.Lookup(topic, 0)
-	var out strings.Builder
-	fmt.Fprintf(&out, "offsets %d to %d\n", start.Offset, end.Offset)
-	for last := false; !last; {
-		fetched := cl.PollFetches(t.Context())
-		if err := fetched.Err(); err != nil {
-			t.Fatal(err)
-		}
-		fetched.EachRecord(func(r *kgo.Record) {
-			fmt.Fprintf(&out, "%d: time %d, %s=%s %v\n", r.Offset, r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers)
-			last = string(r.Value) == "last"
-		})
-	}
-	return out.String()
+	return fmt.Sprintf("offsets %d to %d\n%s", start.Offset, end.Offset, &out)
 }
 
 // writeHistory gives a topic records of several batches and codecs, with a committed and an aborted transaction between
