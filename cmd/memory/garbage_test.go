@@ -36,7 +36,7 @@ func TestGOGCFollowsHowFastGarbageIsMade(t *testing.T) {
 func TestGOGCRisesUnderLoadAndFallsAfterIt(t *testing.T) {
 	long.Test(t)
 	limit, percent := debug.SetMemoryLimit(-1), debug.SetGCPercent(100)
-	k := keep(Options{Percent: true, Log: zerolog.Nop()}, func() int64 { return 16384 * mib })
+	k := Keep(Options{Percent: true, Available: func() int64 { return 16384 * mib }, Log: zerolog.Nop()})
 	defer func() {
 		k.Stop()
 		debug.SetMemoryLimit(limit)

@@ -2,7 +2,6 @@ package memory
 
 import (
 	"math"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -17,6 +16,8 @@ import (
 type Options struct {
 	// Fixed is the limit that the user has set, and math.MaxInt64 for no limit. With 0 the keeper derives the limit.
 	Fixed int64
+	// Available returns the memory that the process has, or 0 if that is not known. It may change, as a container's does.
+	Available func() int64
 	// Untouched is how many bytes of live objects are never written to, and therefore use no physical memory. They
 	// are added to every limit.
 	Untouched int64
@@ -29,8 +30,7 @@ type Options struct {
 // prometheus.Collector.
 type Keeper struct {
 	prometheus.Collector
-	o         Options
-	available func() int64
+	o Options
 
 	collected chan struct{}
 	stopped   chan struct{}
@@ -45,14 +45,8 @@ type Keeper struct {
 
 // Keep sets the limit, and adjusts it after each collection until Stop is called.
 func Keep(o Options) *Keeper {
-	root := os.DirFS("/")
-	return keep(o, func() int64 { return Available(root) })
-}
-
-func keep(o Options, available func() int64) *Keeper {
 	k := &Keeper{
-		o: o, available: available,
-		collected: make(chan struct{}, 1), stopped: make(chan struct{}), done: make(chan struct{}),
+		o: o, collected: make(chan struct{}, 1), stopped: make(chan struct{}), done: make(chan struct{}),
 	}
 	k.Collector = prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Namespace: "troupe", Subsystem: "memory", Name: "short",
@@ -120,7 +114,7 @@ func (k *Keeper) run() {
 func (k *Keeper) look() {
 	u := inUse()
 	u.untouched = k.o.Untouched
-	available := k.available()
+	available := k.o.Available()
 	if k.percent > 0 {
 		now := time.Now()
 		percent := percentFor(u.live, u.allocated-k.allocated, available, now.Sub(k.at))

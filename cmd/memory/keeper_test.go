@@ -35,7 +35,7 @@ func (l *logged) warnings() int {
 // kept starts a keeper that is stopped, and the runtime's limit restored, when the test ends.
 func kept(t *testing.T, fixed, available int64) (*Keeper, *logged) {
 	before, log := debug.SetMemoryLimit(-1), &logged{}
-	k := keep(Options{Fixed: fixed, Log: zerolog.New(log)}, func() int64 { return available })
+	k := Keep(Options{Fixed: fixed, Available: func() int64 { return available }, Log: zerolog.New(log)})
 	t.Cleanup(func() {
 		k.Stop()
 		debug.SetMemoryLimit(before)

@@ -1,5 +1,9 @@
 package node
 
+import (
+	"github.com/troupe/troupe/gateway/budget"
+)
+
 // budgets limits the bytes that a node holds for clients at the same time.
 type budgets struct {
 	tails      int64 // write buffers of logs
@@ -24,4 +28,23 @@ func budgetsFor(memory int64) budgets {
 		}
 	}
 	return b
+}
+
+// maxExpansion bounds the budget for what requests expand to. Expanding takes processor time, so more would not serve more
+// requests, and the page cache has better use for it.
+const maxExpansion = 512 << 20
+
+// expansionFor returns the budget for what requests expand to: a quarter of the memory available to the process.
+func expansionFor(memory int64) int {
+	if memory == 0 {
+		return maxExpansion
+	}
+	return int(min(memory/4, maxExpansion))
+}
+
+var expansionMetrics = metrics[*budget.Budget]{
+	{newDesc("requests", "memory_bytes", "Memory reserved for what requests expand to, in all protocols."), gauge,
+		func(b **budget.Budget) float64 { return float64((*b).InUse()) }},
+	{newDesc("requests", "waiting_for_memory", "Requests that wait until the budget for what requests expand to has room."), gauge,
+		func(b **budget.Budget) float64 { return float64((*b).Waiting()) }},
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/bus"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/access"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/publish"
@@ -95,6 +96,7 @@ func (n *Node) registerMetrics() {
 		collector[remote.Stats]{n, messengerMetrics, func(n *Node) remote.Stats { return n.network.messenger.Stats() }},
 		collector[access.Stats]{n, loginMetrics, func(n *Node) access.Stats { return n.loginStats() }},
 		collector[consume.Stats]{n, consumerMetrics, func(n *Node) consume.Stats { return n.consumerStats() }},
+		collector[*budget.Budget]{n, expansionMetrics, func(n *Node) *budget.Budget { return n.expansion }},
 		linkCollector{n},
 		directoryCollector{n},
 	)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/storage"
 	"github.com/troupe/troupe/gateway/quota"
@@ -33,6 +34,7 @@ type Node struct {
 	deps        dependencies
 	authority   *auth.Authority
 	quotas      *quota.Quotas
+	expansion   *budget.Budget // memory for what requests expand to, in all protocols
 	schemas     *registry.Store
 
 	listeners listeners
@@ -75,6 +77,7 @@ func newNode(o Options) (*Node, error) {
 	n := &Node{
 		o: o, log: o.Log.With().Int32("node", o.ID).Logger(), registry: prometheus.NewRegistry(),
 		started: newStartGauge(), startup: newStartup(), lifetime: newLifetime(), quotas: quota.New(o.Clock, o.Static),
+		expansion: budget.New(expansionFor(o.Memory)),
 	}
 	n.image.Store(metadata.Empty())
 	n.schemas = registry.NewStore(&storage.Log{Admin: n.gateways.admin.Load, Node: configs.Node{ID: o.ID, Static: n.static()}}, n.log)

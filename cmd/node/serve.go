@@ -31,7 +31,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		Ready: n.Ready, InSync: n.InSync, Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
 		RecoverMetadata: n.RecoverMetadata,
 		VerifyLogs:      n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
-		Schemas: n.schemas,
+		Schemas: n.schemas, Expansion: n.expansion,
 		Records: n.gateways.intake.Load, Kafka: n.gateways.inside.Load,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID,
 		Log: n.log, Clock: n.o.Clock,

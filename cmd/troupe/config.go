@@ -44,6 +44,9 @@ func (s shell) config() *cobra.Command {
 		if _, err := parseMemoryLimit(set.memoryLimit); err != nil {
 			return misuse{err}
 		}
+		if _, err := set.availableMemory(); err != nil {
+			return misuse{err}
+		}
 		shown := set.show(c, all)
 		if asJSON {
 			return printJSON(c.OutOrStdout(), shown)

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"os"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -37,7 +38,33 @@ func (s *settings) limitMemory(lookup func(string) (string, bool), log zerolog.L
 	if !percentSet {
 		ballast = make([]byte, ballastSize)
 	}
-	return memory.Keep(memory.Options{Fixed: fixed, Untouched: int64(len(ballast)), Percent: !percentSet, Log: log}), nil
+	available := func() int64 {
+		bytes, _ := s.availableMemory() // the setting was checked at the start
+		return bytes
+	}
+	return memory.Keep(memory.Options{
+		Fixed: fixed, Available: available, Untouched: int64(len(ballast)), Percent: !percentSet, Log: log,
+	}), nil
+}
+
+// leastMemory is the smallest value of --memory. A lower one is probably a number without its unit.
+const leastMemory = 64 << 20
+
+// availableMemory returns the memory that the node has, in bytes: --memory, but no more than the machine or container has. It
+// returns 0 if that is not known.
+func (s *settings) availableMemory() (int64, error) {
+	has := memory.Available(os.DirFS("/"))
+	if s.memory == "auto" {
+		return has, nil
+	}
+	given, err := parseBytes(s.memory)
+	if err != nil || given < leastMemory || given == math.MaxInt64 {
+		return 0, fmt.Errorf("invalid memory: got %q, want auto, or a size of at least 64MiB, such as 512MiB or 2GiB", s.memory)
+	}
+	if has == 0 {
+		return given, nil
+	}
+	return min(given, has), nil
 }
 
 // parseMemoryLimit parses --memory-limit. It returns 0 for auto and math.MaxInt64 for off.

@@ -16,7 +16,7 @@ func TestASmallHeapIsCollectedSeldom(t *testing.T) {
 		debug.SetMemoryLimit(limit)
 		debug.SetGCPercent(percent)
 	}()
-	s := settings{memoryLimit: defaultMemoryLimit}
+	s := settings{memory: "auto", memoryLimit: defaultMemoryLimit}
 	keeper, err := s.limitMemory(func(string) (string, bool) { return "", false }, zerolog.Nop())
 	if err != nil {
 		t.Fatal(err)
@@ -35,3 +35,14 @@ func TestASmallHeapIsCollectedSeldom(t *testing.T) {
 }
 
 var garbage []byte
+
+func TestMemoryIsASizeWithAUnit(t *testing.T) {
+	if got, err := (&settings{memory: "128MiB"}).availableMemory(); got != 128<<20 || err != nil {
+		t.Errorf("128MiB: got %d and %v, want %d", got, err, 128<<20)
+	}
+	for _, invalid := range []string{"1024", "off", "1GB", ""} {
+		if got, err := (&settings{memory: invalid}).availableMemory(); err == nil {
+			t.Errorf("%q: got %d, want an error", invalid, got)
+		}
+	}
+}

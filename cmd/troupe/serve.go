@@ -16,7 +16,6 @@ import (
 
 	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/cmd/memory"
 	"github.com/troupe/troupe/cmd/node"
 )
 
@@ -63,6 +62,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 		o.Log.Warn().Strs("variables", strange).Msg("ignoring environment variables that are not settings")
 	}
 	makeRoomForSyncs(lookup)
+	if o.Memory, err = set.availableMemory(); err != nil {
+		return misuse{err}
+	}
 	keeper, err := set.limitMemory(lookup, o.Log)
 	if err != nil {
 		return misuse{err}
@@ -72,7 +74,6 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 		defer o.TLS.Close()
 	}
 	o.Collectors = append(o.Collectors, keeper)
-	o.Memory = memory.Available(os.DirFS("/"))
 	for _, dir := range set.directories() {
 		if onOverlay(dir) {
 			o.Log.Warn().Str("data", dir).Msg("the data directory is on an overlay file system: in a container, all records are lost " +

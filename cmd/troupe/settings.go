@@ -43,6 +43,7 @@ type settings struct {
 	peerTLS       string
 	logLevel      string
 	logFormat     string
+	memory        string
 	memoryLimit   string
 	superUsers    string
 	users         string
@@ -123,6 +124,9 @@ func (s *settings) declare(f *pflag.FlagSet) {
 		"`users` who may do everything, whatever the ACLs say, separated by semicolons: Kafka's super.users")
 	f.StringVar(&s.logLevel, "log-level", "info", "trace, debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "auto", "console, json, or auto: console on a terminal")
+	f.StringVar(&s.memory, "memory", "auto",
+		"memory that the node has, such as 1GiB; it sizes the budgets for requests, and the heap stays below it; auto is that of the "+
+			"machine or container")
 	f.StringVar(&s.memoryLimit, "memory-limit", defaultMemoryLimit,
 		"soft limit of the heap, such as 128MiB, or off; auto follows the live heap, up to the memory of the machine or container "+
 			"(GOMEMLIMIT applies if this is not given)")

@@ -92,7 +92,7 @@ func newHandler(o Options) http.Handler {
 	if o.Kafka != nil && o.Records != nil && o.Admin != nil {
 		mountConsole(mux, &o, rights)
 	}
-	return o.ownPages(rights.login(newAudit(o.Log, rights.clock).record(mux)))
+	return o.ownPages(rights.login(newAudit(o.Log, rights.clock).record(withReservation(o.Expansion, mux))))
 }
 
 // mountConsole adds the console, to which browsers are led from the root.

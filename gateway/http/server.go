@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
@@ -68,6 +69,8 @@ type Options struct {
 	Pprof bool
 	// Authority verifies logins, and decides who gets details, metrics and administration. Nil allows everything.
 	Authority *auth.Authority
+	// Expansion is the memory for what requests expand to. Each request's context has a reservation. Nil means no limit.
+	Expansion *budget.Budget
 	// TLS holds the node's certificates. If it is set, the listener accepts connections with TLS, and those without, too.
 	TLS *certificates.Store
 	Log zerolog.Logger

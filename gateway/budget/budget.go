@@ -1,0 +1,172 @@
+package budget
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/troupe/troupe/gateway/auth"
+)
+
+// Budget is an amount, of bytes or slots, that principals share. A nil Budget has no limit.
+type Budget struct {
+	size int
+
+	mu   sync.Mutex
+	free int
+	// held is what each principal holds, without the overdraft.
+	held map[auth.Principal]int
+	// overdraft is the reservation that counts in neither free nor held, or nil.
+	overdraft *Reservation
+	// lines hold the reservations that wait. The first line has the next turn at the overdraft.
+	lines []*line
+}
+
+// line holds waiting reservations of one principal, oldest first. Large and small ones have a line each, so that small
+// ones pass.
+type line struct {
+	principal auth.Principal
+	large     bool
+	waiting   []*Reservation
+}
+
+// largeDivisor makes a reservation large if it wants more than this part of the budget.
+const largeDivisor = 16
+
+// New returns a budget of that size. One principal can hold half of it.
+func New(size int) *Budget {
+	return &Budget{size: size, free: size, held: map[auth.Principal]int{}}
+}
+
+// For returns an empty reservation of a principal. It must not be copied once it is used.
+func (b *Budget) For(principal auth.Principal) Reservation {
+	return Reservation{budget: b, principal: principal}
+}
+
+// InUse returns the sum of all reservations.
+func (b *Budget) InUse() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.overdraft != nil {
+		return b.size - b.free + b.overdraft.held
+	}
+	return b.size - b.free
+}
+
+// Waiting returns the number of reservations that wait.
+func (b *Budget) Waiting() (n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, l := range b.lines {
+		n += len(l.waiting)
+	}
+	return n
+}
+
+// room returns how much more a principal may hold.
+func (b *Budget) room(principal auth.Principal) int { return max(0, (b.free-b.held[principal])/2) }
+
+// charge counts n more, or less if it is negative, towards the share of a principal.
+func (b *Budget) charge(principal auth.Principal, n int) {
+	b.free -= n
+	if held := b.held[principal] + n; held == 0 {
+		delete(b.held, principal)
+	} else {
+		b.held[principal] = held
+	}
+}
+
+// add changes the size of a reservation.
+func (b *Budget) add(r *Reservation, n int) {
+	if r.held += n; r != b.overdraft {
+		b.charge(r.principal, n)
+	}
+}
+
+// lineFor returns the line in which a principal waits for n more, or nil.
+func (b *Budget) lineFor(principal auth.Principal, n int) *line {
+	for _, l := range b.lines {
+		if l.principal == principal && l.large == b.isLarge(n) {
+			return l
+		}
+	}
+	return nil
+}
+
+func (b *Budget) isLarge(n int) bool { return n > b.size/largeDivisor }
+
+// tryAdd grows a reservation if its share has room, and no earlier one of its line waits.
+func (b *Budget) tryAdd(r *Reservation, n int) bool {
+	if r != b.overdraft && (n > b.room(r.principal) || b.lineFor(r.principal, n) != nil) {
+		return false
+	}
+	b.add(r, n)
+	return true
+}
+
+// beginOverdraft takes a reservation out of its principal's share.
+func (b *Budget) beginOverdraft(r *Reservation) {
+	b.charge(r.principal, -r.held)
+	b.overdraft = r
+}
+
+func (b *Budget) enqueue(r *Reservation, n int, granted func()) {
+	l := b.lineFor(r.principal, n)
+	if l == nil {
+		l = &line{principal: r.principal, large: b.isLarge(n)}
+		b.lines = append(b.lines, l)
+	}
+	r.wanted, r.granted = n, granted
+	l.waiting = append(l.waiting, r)
+}
+
+// dequeue ends the wait of a reservation, and reports whether it waited.
+func (b *Budget) dequeue(r *Reservation) bool {
+	if r.granted == nil {
+		return false
+	}
+	l := b.lineFor(r.principal, r.wanted)
+	if l.waiting[0] == r {
+		l.waiting[0], l.waiting = nil, l.waiting[1:]
+	} else {
+		l.waiting = slices.DeleteFunc(l.waiting, func(other *Reservation) bool { return other == r })
+	}
+	if len(l.waiting) == 0 {
+		b.lines = slices.DeleteFunc(b.lines, func(other *line) bool { return other == l })
+	}
+	r.granted = nil
+	return true
+}
+
+// grantAndUnlock grows the waiting reservations that can grow now, and notifies them after it has unlocked the budget.
+func (b *Budget) grantAndUnlock() {
+	var notify []func()
+	for r := b.next(); r != nil; r = b.next() {
+		notify = append(notify, r.granted)
+		b.dequeue(r)
+		b.add(r, r.wanted)
+	}
+	b.mu.Unlock()
+	for _, granted := range notify {
+		granted()
+	}
+}
+
+// next returns a waiting reservation that can grow, or nil.
+func (b *Budget) next() *Reservation {
+	if r := b.overdraft; r != nil && r.held <= b.room(r.principal) {
+		b.overdraft = nil
+		b.charge(r.principal, r.held)
+	}
+	for _, l := range b.lines {
+		if r := l.waiting[0]; r.wanted <= b.room(r.principal) {
+			return r
+		}
+	}
+	if b.overdraft != nil || len(b.lines) == 0 {
+		return nil
+	}
+	first := b.lines[0]
+	b.lines = append(slices.Delete(b.lines, 0, 1), first)
+	b.beginOverdraft(first.waiting[0])
+	return b.overdraft
+}
