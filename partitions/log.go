@@ -37,7 +37,7 @@ type Reader interface {
 
 // sectionReader is a Reader of a log that consists of files, such as wal.Reader.
 type sectionReader interface {
-	ReadSections(offset, limit int64, maxBytes int, atLeastOne bool) (wal.Pieces, error)
+	ReadPieces(offset, limit int64, maxBytes int, atLeastOne bool, o wal.ReadOptions) (wal.Pieces, error)
 }
 
 var _ sectionReader = (*wal.Reader)(nil)

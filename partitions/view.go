@@ -94,7 +94,7 @@ func (v *view) Read(req msg.ReadRequest) (msg.ReadResult, error) {
 }
 
 func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
-	if files, ok := v.reader.(sectionReader); ok && req.Sections {
+	if files, ok := v.reader.(sectionReader); ok {
 		return v.readSections(files, req, limit)
 	}
 	chunks, n, release, err := v.reader.Read(req.Offset, limit, req.MaxBytes, req.AtLeastOne)
@@ -109,7 +109,7 @@ func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, er
 }
 
 func (v *view) readSections(r sectionReader, req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
-	p, err := r.ReadSections(req.Offset, limit, req.MaxBytes, req.AtLeastOne)
+	p, err := r.ReadPieces(req.Offset, limit, req.MaxBytes, req.AtLeastOne, wal.ReadOptions{Sections: req.Sections, Memory: req.Memory})
 	if err != nil {
 		p.Release()
 		return msg.ReadResult{Release: noRelease}, v.readError(err)

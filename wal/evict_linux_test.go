@@ -91,7 +91,7 @@ func TestEvictedEntriesAreVerifiedBeforeTheyAreSent(t *testing.T) {
 	l := newFollowerLog(t, 64*mib)
 	l.follow(16)
 	rewriteFile(t, l.tail.seg.path(), func(b []byte) []byte { b[mib/2] ^= 1; return b })
-	p, err := l.Reader().ReadSections(0, l.NextOffset(), 2*mib, true)
+	p, err := l.Reader().ReadPieces(0, l.NextOffset(), 2*mib, true, ReadOptions{Sections: true})
 	defer p.Release()
 	if p.Bytes > 0 || err == nil {
 		t.Errorf("got %d bytes and error %v from a damaged entry, want only an error", p.Bytes, err)

@@ -45,7 +45,7 @@ type query struct {
 	offset, limit int64
 	maxBytes      int
 	atLeastOne    bool
-	allowSections bool // whether sections may be returned
+	ReadOptions
 
 	sections []Section
 	handle   *handle // of the file that the sections refer to
@@ -88,7 +88,7 @@ func (r *Reader) readSpan(sp *span, q *query) error {
 	if err != nil {
 		return err
 	}
-	if q.allowSections {
+	if q.Sections {
 		if from = r.readSections(sp, q, from); q.full || from.pos >= sp.end {
 			return nil
 		}
@@ -159,6 +159,9 @@ func (q *query) collectBatches(c *cursor, verify bool) error {
 			return errSkipped
 		case q.bytes > 0 && !c.inWindow(size):
 			return nil
+		case !q.reserve(c, size):
+			q.full = true
+			return nil
 		}
 		f, err := c.frame(size)
 		if err != nil {
@@ -177,9 +180,14 @@ func (q *query) collectBatches(c *cursor, verify bool) error {
 	return nil
 }
 
+// reserve reports whether there is memory for the current frame.
+func (q *query) reserve(c *cursor, size int64) bool {
+	return size <= largeFrame || q.Memory == nil || c.inWindow(size) || q.Memory.ReserveFrame(int(size))
+}
+
 // stopAtLimit ends a read at a frame beyond the limit. If nothing was read yet, it first verifies that frame.
 func (q *query) stopAtLimit(c *cursor, size int64) error {
-	if q.bytes == 0 {
+	if q.bytes == 0 && q.reserve(c, size) {
 		if _, err := c.frame(size); err != nil {
 			return err
 		}

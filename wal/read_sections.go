@@ -1,6 +1,8 @@
 package wal
 
-import "os"
+import (
+	"os"
+)
 
 // Section is a part of a segment file that contains whole batches.
 type Section struct {
@@ -26,7 +28,19 @@ const (
 	smallSections = 8
 )
 
-// ReadSections is like Read, for callers that can send file contents directly. Large frames that were verified recently
+// ReadOptions are what ReadPieces offers beyond Read.
+type ReadOptions struct {
+	// Sections is for callers that can send file contents directly.
+	Sections bool
+	// Memory, if set, is asked before a frame of more than largeFrame bytes is read beyond maxBytes. If it returns false, the read ends
+	// without that frame.
+	Memory interface{ ReserveFrame(bytes int) bool }
+}
+
+// largeFrame equals msg.LargeFrame.
+const largeFrame = 4 << 20
+
+// ReadPieces is like Read. With o.Sections, large frames that were verified recently
 // (verified.go) are returned as sections, without reading or copying their records, and so are a few small ones between them.
 // From the first other frame on, it works like Read.
 //
@@ -37,8 +51,8 @@ const (
 //
 // To find the bounds of the sections, the headers of frames are read, and those of batches if only a part of a frame is
 // requested.
-func (r *Reader) ReadSections(offset, limit int64, maxBytes int, atLeastOne bool) (Pieces, error) {
-	q := &query{offset: max(offset, r.start), limit: limit, maxBytes: maxBytes, atLeastOne: atLeastOne, allowSections: true}
+func (r *Reader) ReadPieces(offset, limit int64, maxBytes int, atLeastOne bool, o ReadOptions) (Pieces, error) {
+	q := &query{offset: max(offset, r.start), limit: limit, maxBytes: maxBytes, atLeastOne: atLeastOne, ReadOptions: o}
 	err := r.read(q)
 	return Pieces{q.sections, q.chunks(), q.bytes, q.release()}, err
 }

@@ -78,7 +78,7 @@ func TestReadSectionsMatchesRead(t *testing.T) {
 		offset, limit := rng.Int64N(next), bases[rng.IntN(len(bases))]
 		maxBytes, atLeastOne := rng.IntN(1<<rng.IntN(22)), rng.IntN(2) == 0
 		chunks, _, release, err := r.Read(offset, limit, maxBytes, atLeastOne)
-		p, perr := r.ReadSections(offset, limit, maxBytes, atLeastOne)
+		p, perr := r.ReadPieces(offset, limit, maxBytes, atLeastOne, ReadOptions{Sections: true})
 		if err != nil || perr != nil {
 			t.Fatal(err, perr)
 		}
@@ -119,7 +119,7 @@ func TestSmallFramesAreSectionsOnlyAmongLargeOnes(t *testing.T) {
 		for _, kib := range c.kib {
 			appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, make([]byte, kib<<10)))
 		}
-		p, err := l.Reader().ReadSections(0, l.NextOffset(), 1<<20, true)
+		p, err := l.Reader().ReadPieces(0, l.NextOffset(), 1<<20, true, ReadOptions{Sections: true})
 		if got := len(p.Sections); got != c.want || err != nil {
 			t.Errorf("%s: got %d sections and error %v, want %d", name, got, err, c.want)
 		}
@@ -143,7 +143,7 @@ func TestSectionsContainOnlyVerifiedFrames(t *testing.T) {
 	end, want := l.NextOffset(), len(f)
 	read := func(note string, sectioned bool) {
 		t.Helper()
-		p, err := l.Reader().ReadSections(0, end, 1<<20, true)
+		p, err := l.Reader().ReadPieces(0, end, 1<<20, true, ReadOptions{Sections: true})
 		if err != nil {
 			t.Fatalf("%s: %v", note, err)
 		}
@@ -165,7 +165,7 @@ func TestSectionsContainOnlyVerifiedFrames(t *testing.T) {
 	rewriteFile(t, l.tail.seg.path(), func(b []byte) []byte { b[2000] ^= 1; return b })
 	now += verifiedFor.Nanoseconds() + 1
 	for range 2 {
-		p, err := l.Reader().ReadSections(0, end, 1<<20, true)
+		p, err := l.Reader().ReadPieces(0, end, 1<<20, true, ReadOptions{Sections: true})
 		var damaged *DamagedError
 		if !errors.As(err, &damaged) || p.Bytes > 0 {
 			t.Errorf("rot was served: %d bytes, %v", p.Bytes, err)
@@ -186,7 +186,7 @@ func TestDamageClearsVerifiedRanges(t *testing.T) {
 	if _, err := l.Frames(2, 3, 1<<20); err == nil {
 		t.Fatal("the second frame is damaged, and was read")
 	}
-	if p, err := l.Reader().ReadSections(0, l.NextOffset(), 1<<20, true); err == nil {
+	if p, err := l.Reader().ReadPieces(0, l.NextOffset(), 1<<20, true, ReadOptions{Sections: true}); err == nil {
 		t.Errorf("%d bytes of the first frame, which is damaged too, were served", p.Bytes)
 	}
 }
@@ -201,7 +201,7 @@ func TestSectionIsReadableAfterFileIsDeleted(t *testing.T) {
 	appendTo(t, l, f)
 	l.Roll()
 	appendTo(t, l, bigFrame(rng, f.NextOffset(), true))
-	p, err := l.Reader().ReadSections(0, l.NextOffset(), 1<<20, true)
+	p, err := l.Reader().ReadPieces(0, l.NextOffset(), 1<<20, true, ReadOptions{Sections: true})
 	if err != nil || len(p.Sections) != 1 {
 		t.Fatal(p, err)
 	}

@@ -1,12 +1,39 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/troupe/troupe/wal/record"
 )
+
+// searchMemory bounds the large frames and decoders of all searches by time that run at once. A search that needs more runs alone.
+const searchMemory = 32 << 20
+
+var searching = semaphore.NewWeighted(searchMemory)
+
+// searchShare is the part of searchMemory that one search holds.
+type searchShare int64
+
+// raise waits until the search has that many bytes. It holds nothing meanwhile, and holders wait for nothing else, so that is brief.
+func (s *searchShare) raise(bytes int64) {
+	if bytes = min(bytes, searchMemory); bytes > max(int64(*s), 1<<20) {
+		s.release()
+		_ = searching.Acquire(context.Background(), bytes) // fails only when its context ends
+		*s = searchShare(bytes)
+	}
+}
+
+func (s *searchShare) release() {
+	if *s > 0 {
+		searching.Release(int64(*s))
+		*s = 0
+	}
+}
 
 // ForTime returns the first record with an offset from from up to limit whose timestamp is at least ts. ok is false if
 // there is none.
@@ -82,6 +109,8 @@ func (r *Reader) maxTimestampIn(sp *span, from, limit int64) (int64, error) {
 // visitBatches calls f for the batches of sp from the position pos on that end after the offset from and start before
 // limit, until f returns false.
 func (r *Reader) visitBatches(sp *span, pos, from, limit int64, f func(record.Batch) (bool, error)) error {
+	var share searchShare
+	defer share.release()
 	buf := newReadBuffer(readAhead)
 	defer buf.release()
 	c := cursor{r: r, buf: buf}
@@ -97,6 +126,9 @@ func (r *Reader) visitBatches(sp *span, pos, from, limit int64, f func(record.Ba
 		if err != nil {
 			return err
 		}
+		if size > largeFrame {
+			share.raise(searchMemory)
+		}
 		frame, err := c.frame(size)
 		if err != nil {
 			return err
@@ -107,7 +139,10 @@ func (r *Reader) visitBatches(sp *span, pos, from, limit int64, f func(record.Ba
 		if frame.Kind() != KindRecords || frame.NextOffset() <= from {
 			continue
 		}
-		more, err := eachBatch(frame.Payload(), from, limit, f)
+		more, err := eachBatch(frame.Payload(), from, limit, func(b record.Batch) (bool, error) {
+			share.raise(int64(b.DecoderMemory()))
+			return f(b)
+		})
 		if err != nil {
 			return fmt.Errorf("looking for a time in %s, in the frame at byte %d of %s: %w", r.name(), c.pos-size, sp.seg.path(), err)
 		}

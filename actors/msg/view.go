@@ -131,6 +131,19 @@ type ReadRequest struct {
 	// Later means that the caller does not wait until an idle partition is open. The result is then empty, and a Wait at
 	// Offset opens the partition and ends when it can be read.
 	Later bool
+	// Memory, if set, is asked before a frame of more than LargeFrame bytes is read beyond MaxBytes.
+	Memory FrameMemory
+}
+
+// LargeFrame is the size above which a frame of the log is large. Its checksum covers all its batches, so it is read whole even if
+// one small batch is wanted. Only requests of many MiB make such frames.
+const LargeFrame = 4 << 20
+
+// FrameMemory reserves memory for reads of large frames.
+type FrameMemory interface {
+	// ReserveFrame reserves that many more bytes, at least until the result is released. If it returns false, the read ends
+	// without the frame.
+	ReserveFrame(bytes int) bool
 }
 
 // ReadResult is the result of a read: sections followed by chunks, each with whole batches. In this order their bytes

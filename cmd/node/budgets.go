@@ -7,15 +7,15 @@ import (
 // budgets limits the bytes that a node holds for clients at the same time.
 type budgets struct {
 	tails      int64 // write buffers of logs
-	requests   int64 // requests of Kafka clients that are not answered yet
-	fetches    int64 // records read for Kafka clients that are not sent yet
-	answers    int64 // other answers to Kafka clients that are larger than their requests
+	requests   int64 // requests of one principal's Kafka clients that are not answered yet
+	fetches    int64 // records read for them that are not sent yet
 	publishers int64 // messages of NATS clients that are not appended yet
 }
 
-var defaultBudgets = budgets{tails: 48 << 20, requests: 32 << 20, fetches: 32 << 20, answers: 16 << 20, publishers: 32 << 20}
+var defaultBudgets = budgets{tails: 48 << 20, requests: 32 << 20, fetches: 32 << 20, publishers: 32 << 20}
 
-func (b budgets) sum() int64 { return b.tails + b.requests + b.fetches + b.answers + b.publishers }
+// sum counts the budgets of one principal twice, as all principals together have that much.
+func (b budgets) sum() int64 { return b.tails + 2*b.requests + 2*b.fetches + b.publishers }
 
 // budgetsFor returns the usual budgets. They are reduced in proportion if they would exceed half of the memory
 // available to the process; 0 means that this is unknown.
@@ -23,7 +23,7 @@ func budgetsFor(memory int64) budgets {
 	b := defaultBudgets
 	if sum := b.sum(); memory > 0 && memory/2 < sum {
 		factor := float64(memory/2) / float64(sum)
-		for _, budget := range []*int64{&b.tails, &b.requests, &b.fetches, &b.answers, &b.publishers} {
+		for _, budget := range []*int64{&b.tails, &b.requests, &b.fetches, &b.publishers} {
 			*budget = int64(float64(*budget) * factor)
 		}
 	}

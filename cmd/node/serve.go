@@ -74,7 +74,7 @@ func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At, Clock: n.o.Clock,
 		Lost: n.network.announcer.lostSince, Reaches: n.network.announcer.reaches, Silent: n.network.announcer.silent,
 		Leaders: n.network.announcer.watch, Quiesced: n.actors.host.Quiesced,
-		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas,
+		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion,
 		Schemas: n.schemas, Log: n.log, Random: n.o.Random, Registerer: n.registry, Limits: n.limits(),
 	})
 }
@@ -115,7 +115,6 @@ func (n *Node) limits() kafka.Limits {
 		MaxRequestBytes: int(n.intConfig("socket.request.max.bytes")),
 		BytesInFlight:   int(budgets.requests),
 		FetchBytes:      int(budgets.fetches),
-		AnswerBytes:     int(budgets.answers),
 		FetchMaxBytes:   int(n.intConfig("fetch.max.bytes")),
 		Connections:     connections,
 		IdleTimeout:     n.durationConfig("connections.max.idle.ms"),

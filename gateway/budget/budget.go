@@ -54,6 +54,9 @@ func (b *Budget) InUse() int {
 
 // Waiting returns the number of reservations that wait.
 func (b *Budget) Waiting() (n int) {
+	if b == nil {
+		return 0
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, l := range b.lines {

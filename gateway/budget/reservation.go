@@ -72,6 +72,28 @@ func (r *Reservation) TryGrow(n int) bool {
 	return b.tryAdd(r, n)
 }
 
+// GrowUpTo reserves up to n more, as much as the principal's share has room for beyond spare, and returns that amount.
+func (r *Reservation) GrowUpTo(n, spare int) int {
+	b := r.budget
+	if b == nil {
+		return n
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	n = max(0, min(n, b.room(r.principal)-spare))
+	b.add(r, n)
+	return n
+}
+
+// Correct adds n, which may be negative, without a check. It is for what turned out to be in use.
+func (r *Reservation) Correct(n int) {
+	if b := r.budget; b != nil && n != 0 {
+		b.mu.Lock()
+		b.add(r, n)
+		b.grantAndUnlock()
+	}
+}
+
 // Shrink returns what the reservation holds beyond n.
 func (r *Reservation) Shrink(n int) {
 	if b := r.budget; b != nil {

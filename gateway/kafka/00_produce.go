@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -46,8 +47,11 @@ func init() {
 	a := register(3, 13, (*Server).produce)
 	a.advertisedMin = 0
 	a.pipelined, a.inPlace = true, true
-	a.checkBody = checkProduce
+	a.maxBytes, a.maxElements = math.MaxInt32, maxProduceElements
 }
+
+// maxProduceElements bounds the topics and partitions of one request together. No client sends as many.
+const maxProduceElements = 100_000
 
 // produceRequest is the state of one Produce request. It implements msg.AppendSink.
 type produceRequest struct {
@@ -57,6 +61,7 @@ type produceRequest struct {
 	acks    int16
 	resp    *kmsg.ProduceResponse
 	appends []producedBatch
+	checks  validate.Request
 	// transaction is that of the request's transactional batches, or nil.
 	transaction *msg.AppendTransaction
 	// next is the index of the first batch not yet posted. Only the connection's goroutine uses it and reposter.
@@ -80,6 +85,7 @@ type producedBatch struct {
 
 func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 	p := &produceRequest{server: s, call: c, frame: c.Frame(), acks: req.Acks, resp: req.ResponseKind().(*kmsg.ProduceResponse)}
+	p.checks.Memory = c
 	p.setTransaction(req)
 	p.validate(req)
 	if p.pending = len(p.appends); p.pending == 0 {
@@ -197,9 +203,9 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 		p.validateStored(partition, target, config, requested, out)
 		return
 	}
-	batch, refusal := validateBatch(p.call.Version, requested.Records, config, now)
+	batch, refusal := p.validateBatch(requested.Records, config, now)
 	if refusal == nil {
-		refusal = validate.AwaitSchemas(batch, topic.Name, config, p.server.Schemas)
+		refusal = p.checks.AwaitSchemas(batch, topic.Name, config, p.server.Schemas)
 	}
 	if refusal == nil && !hasTransactions(image) {
 		refusal = validate.RefuseTransaction(batch)
@@ -228,7 +234,7 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 			return
 		}
 	}
-	batches, refusal := validate.Stored(records)
+	batches, refusal := p.checks.Stored(records)
 	if refusal != nil {
 		p.setError(out, refusal)
 		return
@@ -240,15 +246,15 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 
 // validateBatch does the checks of a partition's records that don't depend on the partition's state, and returns the
 // batch as it is to be stored.
-func validateBatch(version int16, records []byte, config *msg.TopicConfig, now time.Time) (record.Batch, *validate.Refusal) {
+func (p *produceRequest) validateBatch(records []byte, config *msg.TopicConfig, now time.Time) (record.Batch, *validate.Refusal) {
 	b, refusal := validate.Read(records)
 	if refusal != nil {
 		return nil, refusal
 	}
-	if b.Compression() == record.Zstd && version < 7 {
+	if b.Compression() == record.Zstd && p.call.Version < 7 {
 		return nil, validate.Refuse(kerr.UnsupportedCompressionType, "zstd needs Produce version 7")
 	}
-	return validate.Admit(b, config, now)
+	return p.checks.Admit(b, config, now)
 }
 
 // post posts the batches to their partitions, in order. If a mailbox is full, it stops and is resumed later.

@@ -460,11 +460,11 @@ func TestProduceRejectsTooManyPartitions(t *testing.T) {
 	for version := int16(3); version <= 13; version++ {
 		req := newProduceRequest(version, "topic", 0, -1, newBatch("a"))
 		req.TransactionID = kmsg.StringPtr("tx")
-		if err := checkProduce(version, req.AppendTo(nil)); err != nil {
+		if _, err := measureRequest(req); err != nil {
 			t.Errorf("v%d: %v", version, err)
 		}
 		req.Topics[0].Partitions = make([]kmsg.ProduceRequestTopicPartition, maxProduceElements+1)
-		if err := checkProduce(version, req.AppendTo(nil)); err == nil {
+		if _, err := measureRequest(req); err == nil {
 			t.Errorf("v%d: %d partitions are accepted", version, maxProduceElements+1)
 		}
 	}
@@ -493,7 +493,7 @@ func TestProduceRejectsTooManyTaggedFields(t *testing.T) {
 	for key := range uint32(maxTags + 1) {
 		req.Topics[0].Partitions[0].UnknownTags.Set(key, nil)
 	}
-	if err := checkProduce(9, req.AppendTo(nil)); err == nil {
+	if _, err := measureRequest(req); err == nil {
 		t.Errorf("%d tagged fields are accepted", maxTags+1)
 	}
 }

@@ -104,7 +104,9 @@ type fetch struct {
 	timedOut bool // the max wait is over
 	starved  bool // the budget was used up when some partition was read
 	answered bool
-	waiter   *fetchWaiter
+	// largeFrames is the size of the frames that were read beyond the fetch budget (01_fetch_memory.go).
+	largeFrames int
+	waiter      *fetchWaiter
 }
 
 func (s *Server) fetch(c *conn.Call, req *kmsg.FetchRequest) {
@@ -117,13 +119,14 @@ func (s *Server) fetch(c *conn.Call, req *kmsg.FetchRequest) {
 	if f.allowFollowers = supportsFollowerFetch(req); f.allowFollowers {
 		f.rack = req.Rack
 	}
-	c.ReleaseFrame() // the request's strings are copies, and the fetch may wait long
 	if err := f.begin(req); err != nil {
 		c.Failed(err.Code)
 		f.answered = true
 		c.Finish(&fetchAnswer{server: s, version: f.version, code: err.Code})
 		return
 	}
+	*req = kmsg.FetchRequest{Version: req.Version} // the fetch may wait long, and keeps only its parts, whose strings are copies
+	c.ReleaseFrame(len(f.parts) * elementMemory)
 	stateOf(c.Connection()).fetch.record(f, s.Clock.Now())
 	f.step()
 }
@@ -180,13 +183,6 @@ func dedupeParts(parts []fetchPart) []fetchPart {
 }
 
 const (
-	// minRead is how many bytes of the budget must be free to read a partition, unless fewer are requested.
-	minRead = 64 << 10
-	// newRecords is how many of a partition's last records count as new. A quarter of the budget is reserved for them, so
-	// that consumers of old data, who take all that they get, don't delay others. maxReservedRead is how many bytes of the
-	// reserve a partition may take.
-	newRecords      = 10_000
-	maxReservedRead = 256 << 10
 	// budgetRetryInterval is how soon a fetch retries that found the budget used up. minBytesRetryInterval is how
 	// soon a fetch that has some data, but less than its min bytes, looks for more, so that a busy partition is not
 	// read for each of its batches.
@@ -199,7 +195,7 @@ func (f *fetch) step() {
 	if f.answered {
 		return
 	}
-	a := &fetchAnswer{server: f.server, version: f.version}
+	a := &fetchAnswer{server: f.server, version: f.version, memory: f.server.fetchBudget.For(f.call.Client().Principal)}
 	final := f.readAll(a)
 	starved := f.starved && a.bytes == 0
 	if final || f.timedOut || !starved && f.hasEnough(a) || f.session == nil && len(f.parts) == 0 || f.maxWait <= 0 && !starved {
@@ -207,6 +203,7 @@ func (f *fetch) step() {
 		return
 	}
 	a.Done()
+	f.releaseLargeFrames()
 	for i := range f.parts {
 		f.parts[i].read = msg.ReadResult{}
 	}
@@ -234,7 +231,7 @@ func (f *fetch) readAll(a *fetchAnswer) (final bool) {
 		}
 		err := refused
 		if err == nil {
-			err = f.readPart(image, topic, p, f.maxBytes-a.bytes, a.bytes == 0)
+			err = f.readPart(image, topic, p, a)
 		}
 		if err != nil {
 			p.fail(err)
@@ -264,9 +261,8 @@ func (f *fetch) findTopic(image *metadata.Image, p *fetchPart) (t *metadata.Topi
 	return t, nil
 }
 
-// readPart reads up to room bytes of one partition. If first is set, no partition had data yet, and the first batch
-// is read whatever its size.
-func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchPart, room int, first bool) *kerr.Error {
+// readPart reads one partition for an answer.
+func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchPart, a *fetchAnswer) *kerr.Error {
 	p.replica, p.read, p.diverges, p.hasPreferred, p.redirected, p.opening = nil, msg.ReadResult{}, false, false, false, false
 	if topic == nil && f.version >= 13 {
 		return kerr.UnknownTopicID
@@ -300,7 +296,7 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 	if p.preferred, p.hasPreferred = f.preferredReplica(image, view, p.request.offset); p.hasPreferred {
 		return nil
 	}
-	return f.readRecords(p, view, min(room, int(p.request.maxBytes)), first)
+	return f.readRecords(p, view, a)
 }
 
 // setOffsets makes the answer one without records, with the offsets that the local replica shows. The partition is
@@ -318,40 +314,6 @@ func (p *fetchPart) readable(isolation msg.Isolation) int64 {
 	}
 	return p.highWatermark
 }
-
-// readRecords reads from a view, with memory from the node's budget. If that is used up, it sets starved and returns
-// no records.
-func (f *fetch) readRecords(p *fetchPart, view msg.View, room int, first bool) *kerr.Error {
-	switch state := view.State(); {
-	case p.request.offset < state.LogStart || p.request.offset > state.LogEnd:
-		return kerr.OffsetOutOfRange
-	case p.request.offset >= state.HighWatermark || room <= 0 && !first:
-		return nil // not committed yet, or no room
-	}
-	room = max(room, 1)
-	granted := f.server.fetchBudget.TryUpTo(room, f.server.reservedForNewRecords())
-	if granted < min(room, minRead) && view.State().HighWatermark-p.request.offset <= newRecords {
-		f.server.fetchBudget.Put(granted)
-		room = min(room, maxReservedRead)
-		granted = f.server.fetchBudget.TryUpTo(room, 0)
-	}
-	if granted < min(room, minRead) {
-		f.server.fetchBudget.Put(granted)
-		f.starved = true
-		return nil
-	}
-	read, err := view.Read(msg.ReadRequest{Offset: p.request.offset, MaxBytes: granted, AtLeastOne: first, Isolation: f.isolation,
-		Sections: f.call.Connection().CanSendFiles(), Later: true})
-	f.server.fetchBudget.Put(granted - read.Bytes)
-	if err != nil {
-		return kerr.TypedErrorForCode(msg.Code(err))
-	}
-	p.read = read
-	p.opening = read.Bytes == 0 && p.request.offset < p.readable(f.isolation)
-	return nil
-}
-
-func (s *Server) reservedForNewRecords() int { return s.Limits.FetchBytes / 4 }
 
 // fail sets an error as the partition's answer, without any offsets.
 func (p *fetchPart) fail(err *kerr.Error) {
@@ -437,7 +399,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 	case f.session != nil:
 		f.omitUnchanged(a)
 	case f.full:
-		a.sessionID = f.server.sessions.open(a.parts, f.terms, f.version >= 13, f.server.Clock.Now())
+		a.sessionID = f.server.sessions.open(f.call.Client().Principal, a.parts, f.terms, f.version >= 13, f.server.Clock.Now())
 	}
 	f.call.Finish(a)
 }

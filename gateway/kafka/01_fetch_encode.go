@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -41,7 +42,8 @@ type fetchAnswer struct {
 	sessionID int32
 	parts     []fetchPart // those with omit set are not encoded
 	nodes     []fetchNode
-	bytes     int // of records, taken from the budget
+	bytes     int // of records
+	memory    budget.Reservation
 	throttle  int32
 }
 
@@ -58,7 +60,7 @@ func (a *fetchAnswer) Done() {
 			release()
 		}
 	}
-	a.server.fetchBudget.Put(a.bytes)
+	a.memory.Release()
 }
 
 // SetThrottle implements kmsg.SetThrottleResponse.

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // A fetch session remembers which partitions a client fetches, so that each request names only the partitions that
@@ -26,9 +28,10 @@ const (
 	// staleSessionAge is how long a session must be unused before any other session may take its slot, and how old it
 	// must be before a larger session may (min.incremental.fetch.session.eviction.ms in Kafka's code).
 	staleSessionAge = 2 * time.Minute
-	// maxSessionPartitions bounds the partitions of all sessions together. Beyond it, clients are served without
-	// sessions.
-	maxSessionPartitions = 500_000
+	// maxSessionBytes bounds the sessions of one principal. Beyond it, its clients are served without sessions.
+	maxSessionBytes = 64 << 20
+	// sessionPartBytes is the memory for a partition in a session, without the name of its topic.
+	sessionPartBytes = 200
 )
 
 // sessionKey identifies a partition as the client does: by the topic's name or, from v13 on, by its id.
@@ -57,10 +60,12 @@ type session struct {
 	usesTopicIDs bool
 	created      time.Time
 	lastUsed     time.Time // guarded by the cache's mutex
+	memory       budget.Reservation
 
 	mu    sync.Mutex
 	epoch int32 // the epoch that the next request must have
 	parts map[sessionKey]*sessionPart
+	bytes int // of parts
 	// root is the sentinel of the linked list, which has the partitions in the order in which they are read.
 	root    sessionPart
 	terms   sessionTerms
@@ -80,6 +85,7 @@ func (s *session) setRequest(key sessionKey, request partitionRequest) *sessionP
 	if p == nil {
 		p = &sessionPart{sessionKey: key, highWatermark: -1, lastStable: -1, logStart: -1}
 		s.parts[key] = p
+		s.bytes += sessionPartBytes + len(key.topic)
 		s.pushBack(p)
 	}
 	p.request = request
@@ -90,6 +96,7 @@ func (s *session) setRequest(key sessionKey, request partitionRequest) *sessionP
 func (s *session) removePartition(key sessionKey) {
 	if p := s.parts[key]; p != nil {
 		delete(s.parts, key)
+		s.bytes -= sessionPartBytes + len(key.topic)
 		p.prev.next, p.next.prev = p.next, p.prev
 		p.unsettle()
 	}
@@ -143,16 +150,17 @@ func nextSessionEpoch(epoch int32) int32 {
 
 // sessionCache holds the node's sessions.
 type sessionCache struct {
-	mu         sync.Mutex
-	slots      int
-	random     io.Reader
-	sessions   map[int32]*session
-	sizes      map[int32]int // number of partitions of each session
-	partitions int           // of all sessions
+	mu       sync.Mutex
+	slots    int
+	random   io.Reader
+	sessions map[int32]*session
+	sizes    map[int32]int // number of partitions of each session
+	memory   *budget.Budget
 }
 
 func newSessionCache(slots int, random io.Reader) *sessionCache {
-	return &sessionCache{slots: slots, random: random, sessions: map[int32]*session{}, sizes: map[int32]int{}}
+	return &sessionCache{slots: slots, random: random, sessions: map[int32]*session{}, sizes: map[int32]int{},
+		memory: budget.New(2 * maxSessionBytes)}
 }
 
 // resume finds the session of an incremental request, applies the request's changes, and advances its epoch. If the
@@ -173,12 +181,11 @@ func (c *sessionCache) resume(req *kmsg.FetchRequest, now time.Time) (*session, 
 		return nil, kerr.FetchSessionTopicIDError
 	}
 	s.update(req)
-	c.resize(s)
 	switch {
 	case len(s.parts) == 0:
 		c.remove(s.id)
 		return nil, nil
-	case c.partitions > maxSessionPartitions:
+	case !c.resize(s):
 		c.remove(s.id)
 		return nil, kerr.FetchSessionIDNotFound
 	}
@@ -187,9 +194,14 @@ func (c *sessionCache) resume(req *kmsg.FetchRequest, now time.Time) (*session, 
 	return s, nil
 }
 
-func (c *sessionCache) resize(s *session) {
-	c.partitions += len(s.parts) - c.sizes[s.id]
+// resize records the size of a session, and reports whether its principal's share has room for it.
+func (c *sessionCache) resize(s *session) bool {
 	c.sizes[s.id] = len(s.parts)
+	more := s.bytes - s.memory.Held()
+	if more < 0 {
+		s.memory.Correct(more)
+	}
+	return more <= 0 || s.memory.TryGrow(more)
 }
 
 // close removes a session, if it exists.
@@ -202,31 +214,34 @@ func (c *sessionCache) close(id int32) {
 func (c *sessionCache) remove(id int32) {
 	if s := c.sessions[id]; s != nil {
 		s.waiters.closed.Store(true)
+		s.memory.Release()
 	}
-	c.partitions -= c.sizes[id]
 	delete(c.sizes, id)
 	delete(c.sessions, id)
 }
 
 // open creates a session for a full request whose answer is parts, and returns its id. It returns 0 if there is no
 // room: the client is then served without a session.
-func (c *sessionCache) open(parts []fetchPart, terms sessionTerms, usesTopicIDs bool, now time.Time) int32 {
+func (c *sessionCache) open(owner auth.Principal, parts []fetchPart, terms sessionTerms, usesTopicIDs bool, now time.Time) int32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(parts) == 0 || c.partitions+len(parts) > maxSessionPartitions || !c.findSlot(len(parts), now) {
+	if len(parts) == 0 || !c.findSlot(len(parts), now) {
 		return 0
 	}
 	s := newSession(usesTopicIDs, now)
 	if s.id = c.newID(); s.id == 0 {
 		return 0
 	}
-	s.terms = terms
+	s.terms, s.memory = terms, c.memory.For(owner)
 	for i := range parts {
 		f := &parts[i]
 		s.recordReported(s.setRequest(sessionKey{f.topic, f.id, f.partition}, f.request), f)
 	}
 	c.sessions[s.id] = s
-	c.resize(s)
+	if !c.resize(s) {
+		c.remove(s.id)
+		return 0
+	}
 	return s.id
 }
 

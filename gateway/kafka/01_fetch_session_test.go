@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 )
 
 // sessionClient sends the requests of one fetch session, each without a max wait.
@@ -113,8 +114,8 @@ func TestFetchSessionReportsOnlyChanges(t *testing.T) {
 	}
 	s.sessions.mu.Lock()
 	defer s.sessions.mu.Unlock()
-	if n := len(s.sessions.sessions); n != 0 || s.sessions.partitions != 0 {
-		t.Errorf("%d sessions with %d partitions are left", n, s.sessions.partitions)
+	if n := len(s.sessions.sessions); n != 0 || s.sessions.memory.InUse() != 0 {
+		t.Errorf("%d sessions with %d bytes are left", n, s.sessions.memory.InUse())
 	}
 }
 
@@ -148,11 +149,11 @@ func TestFetchSessionEviction(t *testing.T) {
 		return list
 	}
 	c := newSessionCache(2, rand.Reader)
-	small, large := c.open(parts(1), sessionTerms{}, true, now), c.open(parts(3), sessionTerms{}, true, now)
+	small, large := c.open(auth.Anonymous, parts(1), sessionTerms{}, true, now), c.open(auth.Anonymous, parts(3), sessionTerms{}, true, now)
 	if small == 0 || large == 0 {
 		t.Fatal("free slots were not used")
 	}
-	if c.open(parts(9), sessionTerms{}, true, now.Add(time.Minute)) != 0 {
+	if c.open(auth.Anonymous, parts(9), sessionTerms{}, true, now.Add(time.Minute)) != 0 {
 		t.Error("a new session was evicted")
 	}
 	req := kmsg.NewPtrFetchRequest()
@@ -164,10 +165,10 @@ func TestFetchSessionEviction(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if c.open(parts(1), sessionTerms{}, true, now) != 0 {
+	if c.open(auth.Anonymous, parts(1), sessionTerms{}, true, now) != 0 {
 		t.Error("a session that is in use was evicted for one that is not larger")
 	}
-	medium := c.open(parts(2), sessionTerms{}, true, now)
+	medium := c.open(auth.Anonymous, parts(2), sessionTerms{}, true, now)
 	if medium == 0 || c.sessions[small] != nil {
 		t.Error("a larger session did not take the smallest one's slot")
 	}
@@ -176,13 +177,13 @@ func TestFetchSessionEviction(t *testing.T) {
 	if _, err := c.resume(req, now); err != nil {
 		t.Fatal(err)
 	}
-	if c.open(parts(1), sessionTerms{}, true, now) == 0 || c.sessions[large] != nil {
+	if c.open(auth.Anonymous, parts(1), sessionTerms{}, true, now) == 0 || c.sessions[large] != nil {
 		t.Error("an unused session was not evicted")
 	}
-	if c.partitions != 3 {
-		t.Errorf("%d partitions are counted, want 3", c.partitions)
+	if got := c.memory.InUse(); got != 3*sessionPartBytes {
+		t.Errorf("%d bytes are counted, want %d", got, 3*sessionPartBytes)
 	}
-	if c.open(parts(maxSessionPartitions), sessionTerms{}, true, now.Add(time.Hour)) != 0 {
+	if c.open(auth.Anonymous, []fetchPart{{topic: string(make([]byte, maxSessionBytes))}}, sessionTerms{}, true, now.Add(time.Hour)) != 0 {
 		t.Error("a session exceeds the limit for all sessions")
 	}
 }
@@ -220,10 +221,14 @@ func TestFetchSessionPartitionsAreBounded(t *testing.T) {
 	now := time.Unix(1000, 0)
 	c := newSessionCache(2, rand.Reader)
 	req := newFetchRequest(13, "topic", 0, 0, 1)
-	req.SessionID, req.SessionEpoch = c.open(requestedParts(req), sessionTerms{}, true, now), 1
-	c.partitions += maxSessionPartitions - 2 // of other sessions
+	req.SessionID, req.SessionEpoch = c.open(auth.Anonymous, requestedParts(req), sessionTerms{}, true, now), 1
+	others := c.memory.For(auth.Anonymous)
+	others.GrowUpTo(maxSessionBytes, 0)
 	req.Topics[0].Partitions[0].Partition = 9
-	if _, err := c.resume(req, now); err != kerr.FetchSessionIDNotFound || c.partitions != maxSessionPartitions-2 {
-		t.Errorf("got %v with %d partitions, want that the session is gone", err, c.partitions)
+	if _, err := c.resume(req, now); err != kerr.FetchSessionIDNotFound || c.memory.InUse() != others.Held() {
+		t.Errorf("got %v with %d bytes, want that the session is gone", err, c.memory.InUse())
+	}
+	if c.open(auth.User("bob"), requestedParts(req), sessionTerms{}, true, now) == 0 {
+		t.Error("another principal got no session, want one")
 	}
 }

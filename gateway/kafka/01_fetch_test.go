@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -394,7 +395,7 @@ func TestFetchEncodingMatchesKmsg(t *testing.T) {
 	for i := range parts {
 		parts[i].index = i
 	}
-	server := &Server{fetchBudget: conn.NewBudget(0)}
+	server := new(Server)
 	for _, nodes := range [][]fetchNode{nil, {{node, metadata.Endpoint{Host: "h", Port: 9}},
 		{&metadata.Node{Registration: msg.Registration{ID: 3}}, metadata.Endpoint{Host: "i"}}}} {
 		for version := int16(4); version <= 18; version++ {
@@ -418,9 +419,9 @@ func encodeAnswer(a conn.Answer) []byte {
 	var written []byte
 	server := conn.New(conn.Options{
 		APIs: &conn.Table{{
-			Decode: func(int16, []byte) (kmsg.Request, error) { return nil, nil }, Serve: func(c *conn.Call) { c.Finish(a) },
+			MaxBytes: 100, Decode: func(int16, []byte) (kmsg.Request, error) { return nil, nil }, Serve: func(c *conn.Call) { c.Finish(a) },
 		}},
-		Requests: conn.NewBudget(1 << 20), MaxRequestBytes: 100, Clock: clock.NewVirtual(time.Unix(0, 0)),
+		MaxRequestBytes: 100, Clock: clock.NewVirtual(time.Unix(0, 0)),
 	})
 	client := server.Converse(conn.ConversationOptions{
 		Client: new(net.TCPAddr), Schedule: func(step func()) { steps = append(steps, step) },
@@ -492,8 +493,9 @@ func TestFetchOfNewRecordsDoesNotWaitForFetchesOfOldOnes(t *testing.T) {
 	env := newTestEnv(t)
 	env.createTopic("topic", 1)[0].append("a")
 	s, addr := env.startServer()
-	old := s.fetchBudget.TryUpTo(1<<30, s.reservedForNewRecords())
-	defer s.fetchBudget.Put(old)
+	old := s.fetchBudget.For(auth.Anonymous)
+	old.GrowUpTo(1<<30, s.reservedForNewRecords())
+	defer old.Release()
 	req := newFetchRequest(13, "topic", 0, 0)
 	req.MaxWaitMillis = 0
 	if got := onlyFetched(t, roundTrip[*kmsg.FetchResponse](dial(t, addr), req)); len(got.RecordBatches) == 0 {
@@ -505,7 +507,8 @@ func TestFetchWaitsForFetchBudget(t *testing.T) {
 	env := newTestEnv(t)
 	env.createTopic("topic", 1)[0].append("a")
 	s, addr := env.startServer()
-	all := s.fetchBudget.TryUpTo(1<<30, 0)
+	all := s.fetchBudget.For(auth.Anonymous)
+	all.GrowUpTo(1<<30, 0)
 	c := dial(t, addr)
 	req := newFetchRequest(13, "topic", 0, 0)
 	req.MaxWaitMillis = 20
@@ -514,7 +517,7 @@ func TestFetchWaitsForFetchBudget(t *testing.T) {
 	}
 	req.MaxWaitMillis = 20_000
 	c.send(req)
-	s.fetchBudget.Put(all)
+	all.Release()
 	_, body := c.receive()
 	if got := onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body)); len(got.RecordBatches) == 0 {
 		t.Error("no records were read although the budget has room again")

@@ -16,7 +16,10 @@ import (
 // v1: a rebalance timeout, for which v0 uses the session timeout; v4: the client must rejoin with a member id that it
 // is given (KIP-394); v5: static members (KIP-345); v6: flexible; v7: the protocol type in the answer; v8: a reason
 // (KIP-800); v9: the answer can tell the leader to skip the assignment (KIP-814).
-func init() { register(0, 9, (*Server).joinGroup) }
+func init() { register(0, 9, (*Server).joinGroup).maxElements = maxJoinProtocols }
+
+// maxJoinProtocols bounds the protocols of a member. Its request waits for the rebalance without a reservation.
+const maxJoinProtocols = 1000
 
 func (s *Server) joinGroup(c *conn.Call, req *kmsg.JoinGroupRequest) {
 	q := &msg.JoinGroup{
@@ -32,7 +35,7 @@ func (s *Server) joinGroup(c *conn.Call, req *kmsg.JoinGroupRequest) {
 	for _, p := range req.Protocols {
 		q.Protocols = append(q.Protocols, msg.GroupProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)})
 	}
-	c.ReleaseFrame() // the request's bytes are copied, and the answer may take long
+	c.ReleaseFrame(0) // the request's bytes are copied, and the answer may take long
 	s.askGroup(c, req.Group, q, func(err error) {
 		resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
 		resp.ErrorCode, resp.Generation = msg.Code(err), -1

@@ -15,7 +15,10 @@ import (
 //
 // v1: throttle time; v3: static members; v4: flexible; v5: protocol type and name are required, checked, and
 // returned.
-func init() { register(0, 5, (*Server).syncGroup) }
+func init() { register(0, 5, (*Server).syncGroup).maxElements = maxSyncAssignments }
+
+// maxSyncAssignments bounds the members that a leader assigns partitions to. Its request waits without a reservation.
+const maxSyncAssignments = 50_000
 
 func (s *Server) syncGroup(c *conn.Call, req *kmsg.SyncGroupRequest) {
 	if c.Version >= 5 && (req.ProtocolType == nil || req.Protocol == nil) {
@@ -32,7 +35,7 @@ func (s *Server) syncGroup(c *conn.Call, req *kmsg.SyncGroupRequest) {
 	for _, a := range req.GroupAssignment {
 		q.Assignments = append(q.Assignments, msg.MemberAssignment{ID: a.MemberID, Assignment: bytes.Clone(a.MemberAssignment)})
 	}
-	c.ReleaseFrame() // the request's bytes are copied, and the answer may take long
+	c.ReleaseFrame(0) // the request's bytes are copied, and the answer may take long
 	s.askGroup(c, req.Group, q, func(err error) {
 		resp := req.ResponseKind().(*kmsg.SyncGroupResponse)
 		resp.ErrorCode = msg.Code(err)

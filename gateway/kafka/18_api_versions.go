@@ -75,7 +75,7 @@ const flexibleApiVersions = 3
 // headers can.
 func unknownApiVersions(known *api) *conn.API {
 	return &conn.API{
-		Key: known.key, Name: known.name,
+		Key: known.key, Name: known.name, MaxBytes: known.maxBytes,
 		Decode: func(version int16, rest []byte) (req kmsg.Request, err error) {
 			if version >= flexibleApiVersions {
 				_, err = conn.SkipTags(rest)

@@ -28,6 +28,18 @@ func init() {
 		func(_ *Server, req *kmsg.DescribeConfigsRequest) int { return len(req.Resources) * configsAnswerSize })
 }
 
+// maxDescribedBytes bounds the memory for the configs in one response. That is enough for about 25,000 topics.
+const maxDescribedBytes = 256 << 20
+
+var errTooManyConfigs error = msg.Errorf(kerr.InvalidRequest,
+	"the configs of the request's earlier resources take more than %d MiB: describe fewer in one request", maxDescribedBytes>>20)
+
+// describedSize estimates the memory for a config in a response, decoded and encoded.
+func describedSize(c *kmsg.DescribeConfigsResponseResourceConfig) int {
+	each := 128 + 2*(len(c.Name)+len(orEmpty(c.Value)))
+	return 64 + each*(1+len(c.ConfigSynonyms)) + 2*len(orEmpty(c.Documentation))
+}
+
 func (s *Server) describeConfigs(c *conn.Call, req *kmsg.DescribeConfigsRequest) {
 	resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
 	type resource struct {
@@ -38,15 +50,20 @@ func (s *Server) describeConfigs(c *conn.Call, req *kmsg.DescribeConfigsRequest)
 		return resource{r.ResourceType,
 			r.ResourceName}
 	})
+	size := 0
 	for i := range req.Resources {
 		r := &req.Resources[i]
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-		values, err := s.configsOf(msg.ResourceType(r.ResourceType), r.ResourceName)
+		values, err := []configs.Value(nil), errTooManyConfigs
+		if size <= maxDescribedBytes {
+			values, err = s.configsOf(msg.ResourceType(r.ResourceType), r.ResourceName)
+		}
 		out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err)
 		for _, v := range values {
 			if len(r.ConfigNames) == 0 || slices.Contains(r.ConfigNames, v.Key.Name) {
 				out.Configs = append(out.Configs, describeConfig(v, req))
+				size += describedSize(&out.Configs[len(out.Configs)-1])
 			}
 		}
 		resp.Resources = append(resp.Resources, out)

@@ -1,9 +1,11 @@
 package kafka
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // An answer can be much larger than its request: the metadata of all topics, the configs of some, the members of a
-// group. Such an API estimates the size beforehand, and its calls begin only when the budget for answers has room
+// group. Such an API estimates the size beforehand, and its calls begin only when that is reserved
 // (conn.API.AnswerSize).
 
 // Rough sizes of parts of answers, in bytes, for their decoded and encoded form together.

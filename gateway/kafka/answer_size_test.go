@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 )
 
 type answerable interface{ Answer(error) }
@@ -15,16 +16,19 @@ type answerable interface{ Answer(error) }
 func TestLargeAnswersWaitForBudget(t *testing.T) {
 	received := make(chan answerable, 3)
 	s, first := startWithCoordinator(t, func(m msg.Message) error { received <- m.(answerable); return nil })
-	// Leave room for one group and a half.
-	taken := s.answerBudget.TryUpTo(s.Limits.AnswerBytes-groupAnswerSize*3/2, 0)
-	defer s.answerBudget.Put(taken)
+	// Leave room for one group and a half, and no overdraft.
+	taken, overdraft := s.Expansion.For(auth.Anonymous), s.Expansion.For(auth.Anonymous)
+	taken.GrowUpTo(1<<30, groupAnswerSize*3/2)
+	overdraft.Grow(nil, 1<<30)
+	defer taken.Release()
+	defer overdraft.Release()
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Version, req.Groups = 5, []string{"g"}
 	first.send(req)
 	start := <-received
 	second := dial(t, first.RemoteAddr().String())
 	second.send(req)
-	waitFor(t, "the second to wait", s.answerBudget.HasWaiters)
+	waitFor(t, "the second to wait", func() bool { return s.Expansion.Waiting() > 0 })
 	third := dial(t, first.RemoteAddr().String())
 	third.send(kmsg.NewPtrHeartbeatRequest())
 	(<-received).Answer(nil) // small answers do not wait

@@ -3,6 +3,7 @@ package kafka
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,9 +24,10 @@ type api struct {
 	pipelined bool
 	// inPlace decodes strings without copying them: they are valid only until the call is answered.
 	inPlace bool
-	// checkBody validates a body before it is decoded. An API has it if decoding is bounded by a limit of its own, so
-	// that it can't take more memory than the frame was charged.
-	checkBody func(version int16, body []byte) error
+	// maxBytes bounds the size of a request, and maxElements the elements of its arrays (request_scan.go).
+	maxBytes, maxElements int
+	// layouts return the layout of each version, which is derived when it is first needed.
+	layouts []func() layout
 	// answerSize estimates how much memory an answer takes, if that can be much more than the request (answer_size.go);
 	// else nil.
 	answerSize func(*Server, kmsg.Request) int
@@ -44,6 +46,10 @@ var apis [conn.MaxKeys]*api
 func register[R kmsg.Request](min, max int16, handle func(*Server, *conn.Call, R)) *api {
 	var none R
 	a := &api{key: none.Key(), min: min, max: max, advertisedMin: min, name: kmsg.NameForKey(none.Key())}
+	a.maxBytes, a.maxElements = maxPlainBytes, maxElements
+	for version := range max + 1 {
+		a.layouts = append(a.layouts, sync.OnceValue(func() layout { return layoutOf(a.key, version) }))
+	}
 	a.serve = func(s *Server, c *conn.Call) { handle(s, c, c.Request.(R)) }
 	if apis[a.key] != nil || max > none.MaxVersion() {
 		panic("API " + a.name + " is registered twice, or beyond what kmsg knows")
@@ -67,7 +73,7 @@ func (s *Server) bindAPIs() *conn.Table {
 	for _, a := range registeredAPIs() {
 		bound := &conn.API{
 			Key: a.key, Name: a.name, Min: a.min, Max: a.max, OtherVersions: a.otherVersions, Pipelined: a.pipelined,
-			Decode: a.decode, Bounded: a.checkBody != nil, Serve: func(c *conn.Call) { s.serveChecked(c, a) },
+			MaxBytes: a.maxBytes, Measure: a.measure, Decode: a.decode, Serve: func(c *conn.Call) { s.serveChecked(c, a) },
 		}
 		if a.answerSize != nil {
 			bound.AnswerSize = func(r kmsg.Request) int { return a.answerSize(s, r) }
@@ -98,11 +104,6 @@ func (a *api) decode(version int16, body []byte) (kmsg.Request, error) {
 	if req.IsFlexible() {
 		var err error
 		if body, err = conn.SkipTags(body); err != nil {
-			return nil, err
-		}
-	}
-	if a.checkBody != nil {
-		if err := a.checkBody(version, body); err != nil {
 			return nil, err
 		}
 	}

@@ -12,8 +12,6 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // prependLength returns a frame with these bytes.
@@ -134,28 +132,6 @@ func TestLargeFramesArriveComplete(t *testing.T) {
 	got := onlyProduced(t, roundTrip[*kmsg.ProduceResponse](c, newProduceRequest(9, "topic", 0, -1, newBatch(string(payload)))))
 	if got.ErrorCode != 0 || len(p.storedBatches()[0]) < len(payload) {
 		t.Fatalf("error %d (%s)", got.ErrorCode, messageText(got.ErrorMessage))
-	}
-}
-
-// A small frame that claims many elements must not make the server allocate much more than it was charged for.
-func TestClaimedArrayLengthsAllocateLittle(t *testing.T) {
-	const size = 32 << 10
-	for _, a := range registeredAPIs() {
-		charge := uint64(size * conn.DecodeFactor)
-		if a.checkBody != nil {
-			charge = size + 64*maxProduceElements
-		}
-		for _, version := range []int16{a.min, (a.min + a.max) / 2, a.max} {
-			for at := range 20 { // an array length near the start
-				body := bytes.Repeat([]byte{byte(at % 2)}, size)
-				binary.BigEndian.PutUint32(body[at:], size/3)
-				before := totalAllocated()
-				_, _ = a.decode(version, body)
-				if took := totalAllocated() - before; took > 2*charge {
-					t.Fatalf("%s, version %d: decoding %d bytes allocates %d", a.name, version, size, took)
-				}
-			}
-		}
 	}
 }
 

@@ -3,7 +3,7 @@ package kafka
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/troupe/troupe/gateway/kafka/conn"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // registerBudgets exports how much of each budget is in use.
@@ -14,10 +14,10 @@ func (s *Server) registerBudgets() {
 	s.Registerer.MustRegister(
 		inUseGauge("request_bytes_in_flight", "Bytes of requests that are read and not yet answered.", s.requestBudget),
 		inUseGauge("fetch_bytes_in_flight", "Bytes of records that are read and not yet written to a socket.", s.fetchBudget),
-		inUseGauge("answer_bytes_in_flight", "Bytes set aside for answers that are larger than their requests.", s.answerBudget))
+		inUseGauge("answer_bytes_in_flight", "Deprecated: use troupe_requests_memory_bytes, which it equals.", s.Expansion))
 }
 
-func inUseGauge(name, help string, b *conn.Budget) prometheus.GaugeFunc {
+func inUseGauge(name, help string, b *budget.Budget) prometheus.GaugeFunc {
 	opts := prometheus.GaugeOpts{Namespace: "troupe", Subsystem: "kafka", Name: name, Help: help}
 	return prometheus.NewGaugeFunc(opts, func() float64 { return float64(b.InUse()) })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/gateway/validate"
 )
@@ -47,7 +48,9 @@ type Options struct {
 	Authority *auth.Authority
 	// Quotas limit what clients use. If nil, there are none.
 	Quotas *quota.Quotas
-	Log    zerolog.Logger
+	// Expansion is the node's memory for what requests expand to. If nil, the server has 256 MiB of its own.
+	Expansion *budget.Budget
+	Log       zerolog.Logger
 	// Random is the source of fetch session ids.
 	Random io.Reader
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.
@@ -89,16 +92,11 @@ type LogPlace struct {
 type Limits struct {
 	// MaxRequestBytes is the maximum size of a frame, socket.request.max.bytes: 100 MiB.
 	MaxRequestBytes int
-	// BytesInFlight bounds the requests that are read and not yet answered, for all connections together: 64 MiB.
-	// When it is used up, requests that have partly arrived are still read to their end, one at a time, in excess of
-	// this limit.
+	// BytesInFlight bounds the requests of one principal that are read and not yet answered: 64 MiB. All principals together have
+	// less than twice as much, and one request at a time may exceed it.
 	BytesInFlight int
-	// FetchBytes bounds the records that are read and not yet written to a socket, for all connections together: 64
-	// MiB.
+	// FetchBytes bounds the records that are read and not yet written to a socket, in the same way: 64 MiB.
 	FetchBytes int
-	// AnswerBytes bounds the answers that are larger than their requests, for all connections together: 16 MiB. An
-	// answer that needs more is produced alone.
-	AnswerBytes int
 	// FetchMaxBytes bounds the records in one fetch answer, fetch.max.bytes: 55 MiB.
 	FetchMaxBytes int
 	// Connections bounds the number of connections (max.connections), and ConnectionsPerIP the number from one
@@ -126,7 +124,6 @@ func (l Limits) withDefaults() Limits {
 	orInt(&l.MaxRequestBytes, 100<<20)
 	orInt(&l.BytesInFlight, 64<<20)
 	orInt(&l.FetchBytes, 64<<20)
-	orInt(&l.AnswerBytes, 16<<20)
 	orInt(&l.FetchMaxBytes, 55<<20)
 	orInt(&l.FetchSessions, 1000)
 	switch {

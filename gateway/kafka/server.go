@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/admin"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/validate"
 )
@@ -21,9 +22,8 @@ import (
 type Server struct {
 	Options
 	connections   *conn.Server
-	requestBudget *conn.Budget
-	fetchBudget   *conn.Budget
-	answerBudget  *conn.Budget
+	requestBudget *budget.Budget
+	fetchBudget   *budget.Budget
 	configs       *validate.Configs
 	sessions      *sessionCache
 	producerIDs   producerIDs
@@ -46,18 +46,20 @@ func New(o Options) *Server {
 	if o.Leaders == nil {
 		o.Leaders = leaders.NewWatch(o.Clock)
 	}
+	if o.Expansion == nil {
+		o.Expansion = budget.New(256 << 20)
+	}
 	o.Limits = o.Limits.withDefaults()
 	s := &Server{Options: o, refusedLogins: o.Log.Sample(&zerolog.BurstSampler{Burst: 20, Period: time.Second})}
 	s.rawLogin = s.newRawLogin()
-	s.requestBudget = conn.NewBudget(s.Limits.BytesInFlight)
-	s.fetchBudget = conn.NewBudget(s.Limits.FetchBytes)
-	s.answerBudget = conn.NewBudget(s.Limits.AnswerBytes)
+	s.requestBudget = budget.New(2 * s.Limits.BytesInFlight)
+	s.fetchBudget = budget.New(2 * s.Limits.FetchBytes)
 	s.configs = validate.NewConfigs(o.Node, o.Static)
 	s.sessions = newSessionCache(s.Limits.FetchSessions, o.Random)
 	s.admin = admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: o.Clock,
 		Name: fmt.Sprintf("kafka-%d", o.Node)})
 	s.connections = conn.New(conn.Options{
-		APIs: s.bindAPIs(), Requests: s.requestBudget, Answers: s.answerBudget,
+		APIs: s.bindAPIs(), Requests: s.requestBudget, Expansion: s.Expansion,
 		MaxConnections: s.maxConnections, MaxRequestBytes: s.Limits.MaxRequestBytes,
 		IdleTimeout: s.Limits.IdleTimeout, StallTimeout: s.Limits.StallTimeout,
 		NewState: func() any { return new(connectionState) },

@@ -43,8 +43,8 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 		if n := s.fetchBudget.InUse(); n != 0 {
 			t.Errorf("%d bytes of the budget for fetches were not returned", n)
 		}
-		if n := s.answerBudget.InUse(); n != 0 {
-			t.Errorf("%d bytes of the budget for answers were not returned", n)
+		if n := s.Expansion.InUse(); n != 0 {
+			t.Errorf("%d bytes of the budget for expansion were not returned", n)
 		}
 	})
 	return s, l.Addr().String()

@@ -3,7 +3,6 @@ package validate
 import (
 	"fmt"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -44,9 +43,20 @@ func Read(p []byte) (record.Batch, *Refusal) {
 	return b, nil
 }
 
+// Admit is Request.Admit for a batch that the node has built, which expands to nothing.
+func Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {
+	return new(Request).Admit(b, config, now)
+}
+
 // Admit checks a batch against its topic's configs, as far as that is possible without the partition's state. It
 // returns the batch as it is to be stored.
-func Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {
+func (q *Request) Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {
+	b, bad := q.admit(b, config, now)
+	q.finishBatch(bad)
+	return b, bad
+}
+
+func (q *Request) admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {
 	if config.StoredBatches {
 		return nil, importing()
 	}
@@ -54,36 +64,40 @@ func Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch
 		return nil, tooLarge(len(b), config)
 	}
 	if b.LogAppendTime() {
-		if bad := checkAppendTime(b, config); bad != nil {
+		if bad := q.checkAppendTime(b, config); bad != nil {
 			return nil, bad
 		}
 		b.StampCreateTime()
 	}
 	if b.Compression() != record.None && !config.TrustCompressed {
-		return admitCompressed(b, config, now)
-	}
-	if config.Compact {
-		if bad := checkKeys(b); bad != nil {
-			return nil, bad
-		}
+		return q.admitCompressed(b, config, now)
 	}
 	earliest, latest := timeBounds(config, now)
-	if earliest > math.MinInt64 || b.MaxTimestamp() > latest || b.BaseTimestamp() > latest {
-		if bad := checkTimestamps(b, earliest, latest); bad != nil {
+	timed := earliest > math.MinInt64 || b.MaxTimestamp() > latest || b.BaseTimestamp() > latest
+	if b.Compression() != record.None && (config.Compact || timed || recompresses(b, config)) {
+		defer q.countUnknown(b)
+	}
+	if config.Compact {
+		if bad := q.checkKeys(b); bad != nil {
 			return nil, bad
 		}
 	}
-	return pack(b, config)
+	if timed {
+		if bad := q.checkTimestamps(b, earliest, latest); bad != nil {
+			return nil, bad
+		}
+	}
+	return q.pack(b, b.MaxUncompressedSize(), config)
 }
 
 // checkAppendTime checks a batch whose timestamp type is LogAppendTime, which only the broker may set. Like Kafka, it
 // ignores that in a topic with CreateTime if the batch has a timestamp.
-func checkAppendTime(b record.Batch, config *msg.TopicConfig) *Refusal {
+func (q *Request) checkAppendTime(b record.Batch, config *msg.TopicConfig) *Refusal {
 	if !config.LogAppendTime && b.MaxTimestamp() != record.NoTimestamp {
 		return nil
 	}
 	bad := Refuse(kerr.InvalidTimestamp, "producers may not set the timestamp type to LogAppendTime")
-	for index := range min(b.Count(), maxRefused) {
+	for index := range min(b.Count(), int32(q.mayName())) {
 		bad.Records = append(bad.Records, RefusedRecord{index, bad.Message})
 	}
 	return bad
@@ -114,42 +128,11 @@ func tooLarge(size int, config *msg.TopicConfig) *Refusal {
 		config.MaxMessageBytes))
 }
 
-// packers holds encoders for topics with a compression.type of their own.
-var packers = sync.Pool{New: func() any { return new(record.Packer) }}
-
-// pack compresses a batch with the topic's compression.type, if it has one, and checks the size against the limits
-// for stored batches.
-func pack(b record.Batch, config *msg.TopicConfig) (record.Batch, *Refusal) {
-	if config.Compression != record.Producer && config.Compression != b.Compression() {
-		level := 0
-		switch config.Compression {
-		case record.Gzip:
-			level = config.GzipLevel
-		case record.Lz4:
-			level = config.Lz4Level
-		case record.Zstd:
-			level = config.ZstdLevel
-		}
-		var err error
-		k := packers.Get().(*record.Packer)
-		b, err = k.Recompress(b, config.Compression, level)
-		packers.Put(k)
-		if err != nil {
-			return nil, RefuseError(err)
-		}
-		if len(b) > config.MaxMessageBytes {
-			return nil, tooLarge(len(b), config)
-		}
-	}
-	if int64(len(b)) > config.SegmentBytes {
-		return nil, Refuse(kerr.RecordListTooLarge, fmt.Sprintf("a record batch of %d bytes, where segment.bytes is %d", len(b),
-			config.SegmentBytes))
-	}
-	return b, nil
-}
-
 // checkKeys refuses a batch with records that have no key, for compacted topics.
-func checkKeys(b record.Batch) *Refusal {
+func (q *Request) checkKeys(b record.Batch) *Refusal {
+	if bad := q.beginDecompressing(b); bad != nil {
+		return bad
+	}
 	keyless, err := b.KeylessRecords()
 	if err != nil {
 		return RefuseError(err)
@@ -158,16 +141,16 @@ func checkKeys(b record.Batch) *Refusal {
 		return nil
 	}
 	bad := Refuse(kerr.InvalidRecord, "a compacted topic does not accept records without a key")
-	for _, index := range keyless {
+	for _, index := range keyless[:min(len(keyless), q.mayName())] {
 		bad.Records = append(bad.Records, RefusedRecord{index, "the record has no key, and the topic is compacted"})
 	}
 	return bad
 }
 
-// maxRefused is the maximum number of records that one refusal names: a small compressed batch may hold very many.
-const maxRefused = 10_000
-
-func checkTimestamps(b record.Batch, earliest, latest int64) *Refusal {
+func (q *Request) checkTimestamps(b record.Batch, earliest, latest int64) *Refusal {
+	if bad := q.beginDecompressing(b); bad != nil {
+		return bad
+	}
 	bad := Refuse(kerr.InvalidTimestamp,
 		"one or more records have been rejected due to invalid timestamp (message.timestamp.before.max.ms, message.timestamp.after.max.ms)")
 	index := int32(-1)
@@ -176,7 +159,7 @@ func checkTimestamps(b record.Batch, earliest, latest int64) *Refusal {
 		if timestamp != record.NoTimestamp && (timestamp < earliest || timestamp > latest) {
 			bad.Records = append(bad.Records, RefusedRecord{index, "the record's timestamp is out of the topic's range"})
 		}
-		return len(bad.Records) < maxRefused
+		return len(bad.Records) < q.mayName()
 	})
 	if err != nil {
 		return RefuseError(err)

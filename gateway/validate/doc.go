@@ -9,8 +9,8 @@
 // except for a new schema, which is looked up once.
 //
 // Compressed records are decompressed for the checks through a window, and never more than record.MaxDecompressed
-// bytes of a batch. This never blocks, except in AwaitSchemas, and that batches whose decoders need more than 1 MiB at a time share 32
-// MiB. The package keeps nothing but parsed configs and idle decoders.
+// bytes of a batch. A Request bounds what the batches of one request expand to. Nothing blocks, except AwaitSchemas and
+// Memory.Reserve. The package keeps nothing but parsed configs and idle decoders.
 //
 // A record passes through it between the request in which it arrived and the message to its partition.
 package validate

@@ -26,12 +26,22 @@ func NeedsSchemas(config *msg.TopicConfig) bool {
 // CheckSchemas refuses a batch with keys or values whose schemas are not registered for the topic, as far as this node knows. It never
 // blocks. unsure means that AwaitSchemas may decide otherwise.
 func CheckSchemas(b record.Batch, topic string, config *msg.TopicConfig, known Schemas) (bad *Refusal, unsure bool) {
+	return new(Request).checkSchemas(b, topic, config, known)
+}
+
+func (q *Request) checkSchemas(b record.Batch, topic string, config *msg.TopicConfig, known Schemas) (bad *Refusal, unsure bool) {
 	if !NeedsSchemas(config) || known == nil {
 		return nil, false
 	}
+	if bad := q.checkDecompressed(); bad != nil {
+		return bad, false
+	}
+	if config.TrustCompressed {
+		q.countUnknown(b)
+	}
 	check := schemaCheck{known: known, topic: topic}
 	index := int32(-1)
-	for r, err := range b.Records() {
+	for r, err := range b.RecordsWithin(q.reserveScratch) {
 		if err != nil {
 			return RefuseError(err), false
 		}
@@ -43,7 +53,7 @@ func CheckSchemas(b record.Batch, topic string, config *msg.TopicConfig, known S
 		if bad == nil {
 			bad = Refuse(kerr.InvalidRecord, problem)
 		}
-		if bad.Records = append(bad.Records, RefusedRecord{index, problem}); len(bad.Records) == maxRefused {
+		if bad.Records = append(bad.Records, RefusedRecord{index, problem}); len(bad.Records) == q.mayName() {
 			break
 		}
 	}
@@ -64,14 +74,21 @@ func CheckSchema(r *record.Record, topic string, config *msg.TopicConfig, known 
 
 // AwaitSchemas is CheckSchemas with the latest state of the schema registry. It can block for seconds.
 func AwaitSchemas(b record.Batch, topic string, config *msg.TopicConfig, known Schemas) *Refusal {
-	bad, unsure := CheckSchemas(b, topic, config, known)
+	return new(Request).AwaitSchemas(b, topic, config, known)
+}
+
+// AwaitSchemas is the function of that name for a client's batch, which may be compressed.
+func (q *Request) AwaitSchemas(b record.Batch, topic string, config *msg.TopicConfig, known Schemas) (bad *Refusal) {
+	defer func() { q.finishBatch(bad) }()
+	bad, unsure := q.checkSchemas(b, topic, config, known)
 	if !unsure {
 		return bad
 	}
+	q.finishBatch(nil) // others need the memory while this request waits
 	if err := known.Refresh(); err != nil {
 		return Refuse(kerr.NotEnoughReplicas, fmt.Sprintf("the schema registry can't be read to check the records' schemas: %v", err))
 	}
-	bad, _ = CheckSchemas(b, topic, config, known)
+	bad, _ = q.checkSchemas(b, topic, config, known)
 	return bad
 }
 

@@ -24,8 +24,9 @@ func importing() *Refusal {
 }
 
 // Stored checks the batches of a backup that is being restored. They are stored as they are, one after the other, in one
-// frame, which counts its offsets in 32 bits.
-func Stored(p []byte) (batches []record.Batch, bad *Refusal) {
+// frame, which counts its offsets in 32 bits. They may exceed max.message.bytes, as their source may have had another limit.
+func (q *Request) Stored(p []byte) (batches []record.Batch, bad *Refusal) {
+	defer q.finishBatch(nil)
 	offsets := int64(0)
 	for len(p) > 0 {
 		b, rest, err := record.Next(p)
@@ -34,6 +35,11 @@ func Stored(p []byte) (batches []record.Batch, bad *Refusal) {
 		}
 		if err != nil {
 			return nil, RefuseError(err)
+		}
+		if b.Count() > 0 || len(b) > record.HeaderSize { // compaction leaves the header of a batch, in Kafka with its codec
+			if _, bad := q.check(b); bad != nil {
+				return nil, bad
+			}
 		}
 		if offsets += int64(b.LastOffsetDelta()) + 1; offsets > math.MaxUint32 {
 			return nil, Refuse(kerr.InvalidRecord,

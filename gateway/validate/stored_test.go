@@ -38,7 +38,7 @@ func TestStoredBatchesMayHaveGapsButNoProducer(t *testing.T) {
 	damaged := record.Batch(slices.Clone(plain))
 	damaged[len(damaged)-1] ^= 1
 	marker := record.BuildMarker(record.Marker{ProducerID: 7}, time.UnixMilli(5))
-	if got, bad := Stored(slices.Concat(plain, record.Gap(100), plain)); bad != nil || len(got) != 3 {
+	if got, bad := new(Request).Stored(slices.Concat(plain, record.Gap(100), plain)); bad != nil || len(got) != 3 {
 		t.Errorf("got %d batches, %+v; want 3", len(got), bad)
 	}
 	for _, c := range []struct {
@@ -53,7 +53,7 @@ func TestStoredBatchesMayHaveGapsButNoProducer(t *testing.T) {
 			kerr.InvalidRecord},
 		{"a changed byte", slices.Concat(plain, damaged), kerr.CorruptMessage},
 	} {
-		if _, bad := Stored(c.p); bad == nil || bad.Code != c.want {
+		if _, bad := new(Request).Stored(c.p); bad == nil || bad.Code != c.want {
 			t.Errorf("%s: got %+v, want %v", c.name, bad, c.want)
 		}
 	}

@@ -41,7 +41,7 @@ var arrows = []struct {
 	{"gateway/http", []string{"actors", "wal/record", "coordinator/metadata", "gateway/admin", "gateway/auth", "gateway/http",
 		"gateway/budget", "gateway/quota", "gateway/intake", "gateway/nats/protocol", "gateway/kafka/inprocess", "gateway/overview"}},
 	{"gateway/overview", []string{"gateway/auth"}},
-	{"gateway/validate", []string{"actors", "wal/record", "coordinator/metadata", "gateway/budget"}},
+	{"gateway/validate", []string{"actors", "wal/record", "coordinator/metadata"}},
 	{"gateway", []string{"actors", "wal/record", "coordinator/metadata", "gateway/admin", "gateway/auth", "gateway/validate",
 		"gateway/nats/protocol"}},
 	{"cmd/troupe", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test/sim"}},

@@ -9,22 +9,14 @@ import (
 // batch, because creating them costs more than decompressing a small one. The zero value is ready to use. A Checker is
 // not safe for concurrent use; to check many batches, keep a few Checkers.
 type Checker struct {
-	// Reserve, if set, is called with the number of bytes before a batch uses more than 1 MiB of memory at once. It may
-	// block. It returns a function that releases the memory.
-	Reserve func(bytes int) (release func())
-
 	decoders decoders
 	whole    wholeZstd
 	unpacked []byte // buffer for whole
 	window   []byte
 }
 
-const (
-	// unreservedMemory is the memory that a batch may use at once without a call of Reserve.
-	unreservedMemory = 1 << 20
-	// maxKeptMemory is the maximum memory of a decoder that is kept for the next batch.
-	maxKeptMemory = 8 << 20
-)
+// maxKeptMemory is the maximum memory of a decoder that is kept for the next batch.
+const maxKeptMemory = 8 << 20
 
 // Contents summarizes the records of a batch.
 type Contents struct {
@@ -41,8 +33,8 @@ type Contents struct {
 
 // Check decompresses b and checks its records like Validate does for uncompressed ones, with the same errors. It
 // processes at most MaxDecompressed bytes, and keeps only a window of them in memory, regardless of the size of a
-// record.
-func (k *Checker) Check(b Batch) (Contents, error) {
+// record. reserve may be nil.
+func (k *Checker) Check(b Batch, reserve Reserve) (Contents, error) {
 	codec, src := b.Compression(), b.payload()
 	if codec == None {
 		return b.contents(&payload{buf: src})
@@ -55,13 +47,12 @@ func (k *Checker) Check(b Batch) (Contents, error) {
 			return b.contents(&payload{buf: whole})
 		}
 	}
-	if n := decoderMemory(codec, src); n > unreservedMemory {
-		if k.Reserve != nil {
-			defer k.Reserve(n)()
-		}
-		if n > maxKeptMemory {
-			defer func() { k.decoders = decoders{} }()
-		}
+	memory := decoderMemory(codec, src)
+	if err := reserve.call(memory); err != nil {
+		return Contents{}, err
+	}
+	if memory > maxKeptMemory {
+		defer func() { k.decoders = decoders{} }()
 	}
 	from, err := k.decoders.startDecoder(codec, src)
 	if err != nil {
@@ -72,29 +63,6 @@ func (k *Checker) Check(b Batch) (Contents, error) {
 		k.window = make([]byte, 0, 2*maxWindow)
 	}
 	return b.contents(&payload{window: k.window[:0], from: from, budget: MaxDecompressed})
-}
-
-// decoderMemory estimates the memory that a decoder needs at once for src, in addition to a few hundred KiB.
-func decoderMemory(c Compression, src []byte) int {
-	switch c {
-	case Snappy:
-		return largestSnappyBlock(src)
-	case Lz4:
-		return largestLz4Block(src)
-	case Zstd:
-		return zstdMemory(src)
-	}
-	return 0
-}
-
-// largestLz4Block returns the block size in the header of src: 64 KiB from nearly all clients, and up to 4 MiB.
-func largestLz4Block(src []byte) int {
-	// Position of the block size field, and its value for 64 KiB; each increment multiplies the size by four.
-	const at, is64K = 5, 4
-	if len(src) <= at {
-		return 0
-	}
-	return 64 << 10 << (2 * max(int(src[at]>>4&7)-is64K, 0))
 }
 
 // contents reads all records of b, whose payload is p.

@@ -33,7 +33,7 @@ func BenchmarkCheck(b *testing.B) {
 				b.SetBytes(int64(len(records)))
 				var k Checker
 				for b.Loop() {
-					if _, err := k.Check(batch); err != nil {
+					if _, err := k.Check(batch, nil); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -34,7 +34,7 @@ func TestCheckMatchesValidate(t *testing.T) {
 		}
 		for _, c := range codecs {
 			got := "<nil>"
-			if _, err := k.Check(compressPayload(t, b, c)); err != nil {
+			if _, err := k.Check(compressPayload(t, b, c), nil); err != nil {
 				got = fmt.Sprint(errors.Is(err, kerr.InvalidRecord))
 			}
 			if got != want {
@@ -72,11 +72,11 @@ func TestCheckRejectsInvalidCompressedData(t *testing.T) {
 			"nothing": nil, "text": []byte("neither compressed nor records"), "half": good[:len(good)/2],
 			"0xff": bytes.Repeat([]byte{0xff}, 20),
 		} {
-			if _, err := k.Check(withPayload(manyRecords(100, 100), c, payload)); !errors.Is(err, kerr.InvalidRecord) {
+			if _, err := k.Check(withPayload(manyRecords(100, 100), c, payload), nil); !errors.Is(err, kerr.InvalidRecord) {
 				t.Errorf("%s of %s: got %v, want INVALID_RECORD", name, c, err)
 			}
 		}
-		if _, err := k.Check(mustRecompress(t, manyRecords(100, 100), c, -1)); err != nil {
+		if _, err := k.Check(mustRecompress(t, manyRecords(100, 100), c, -1), nil); err != nil {
 			t.Errorf("%s after garbage: %v", c, err)
 		}
 	}
@@ -93,7 +93,7 @@ func TestCheckReturnsContents(t *testing.T) {
 	want := Contents{MinTimestamp: 20, MaxTimestamp: 90, Keyless: true, Size: len(b.payload())}
 	var k Checker
 	for _, c := range codecs {
-		if got, err := k.Check(mustRecompress(t, b, c, -1)); err != nil || got != want {
+		if got, err := k.Check(mustRecompress(t, b, c, -1), nil); err != nil || got != want {
 			t.Errorf("%s: got %+v, %v; want %+v", c, got, err, want)
 		}
 	}
@@ -112,7 +112,7 @@ func TestLargeRecordsAreCheckedLikeSmallOnes(t *testing.T) {
 			p := bytes.Clone(good)
 			p[at+spoilt] = byte(v)
 			want, flaw := checkRecord(p[at : at+length])
-			got, err := k.Check(batchOf(1, p...))
+			got, err := k.Check(batchOf(1, p...), nil)
 			if (err == nil) != (flaw == "") || err == nil && (got.Keyless != want.keyless || got.Misnumbered != (want.offsetDelta != 0)) {
 				t.Fatalf("byte %d is %d: got %+v, %v; want %+v, %q", spoilt, v, got, err, want, flaw)
 			}
@@ -130,7 +130,7 @@ func TestRenumberKeepsCodecAndRecords(t *testing.T) {
 		Batch(wrong).putInt32(lengthAt, int32(len(wrong)-lengthEnd))
 		for _, c := range codecs {
 			b := compressPayload(t, wrong, c)
-			if found, err := k.Check(b); err != nil || !found.Misnumbered {
+			if found, err := k.Check(b, nil); err != nil || !found.Misnumbered {
 				t.Errorf("%s: misnumbered %v, %v; want true", c, found.Misnumbered, err)
 			}
 			got, err := new(Packer).Renumber(b)
@@ -141,27 +141,30 @@ func TestRenumberKeepsCodecAndRecords(t *testing.T) {
 	}
 }
 
-// Check calls Reserve only for a batch that needs much memory at once, and releases the memory afterwards.
 func TestCheckReservesOnlyLargeMemory(t *testing.T) {
-	var reserved, released int
-	k := Checker{Reserve: func(bytes int) func() {
-		reserved = bytes
-		return func() { released = bytes }
-	}}
+	var reserved int
+	var k Checker
+	reserve := func(bytes int) error { reserved = bytes; return nil }
 	for _, c := range codecs {
-		if _, err := k.Check(mustRecompress(t, manyRecords(1000, 500), c, -1)); err != nil || reserved > 0 {
+		if _, err := k.Check(mustRecompress(t, manyRecords(1000, 500), c, -1), reserve); err != nil || reserved > 0 {
 			t.Errorf("%s: reserved %d, %v; want nothing", c, reserved, err)
 		}
 	}
 	claim := binary.AppendUvarint(nil, 2<<20)
+	lz4Block, zstdWindow := []byte{4, 0x22, 0x4d, 0x18, 0x40, 0x70, 0}, []byte{0x28, 0xb5, 0x2f, 0xfd, 0, 13 << 3, 7, 0, 0}
+	second := func(c Compression, frame []byte) Batch {
+		return withPayload(sample(), c, append(bytes.Clone(mustRecompress(t, sample(), c, -1).payload()), frame...))
+	}
 	for name, b := range map[string]Batch{
-		"a raw snappy block":     withPayload(sample(), Snappy, append(claim, make([]byte, 2<<20/maxSnappyRatio+1)...)),
-		"an lz4 block of 4 MiB":  withPayload(sample(), Lz4, []byte{4, 0x22, 0x4d, 0x18, 0x40, 0x70, 0}),
-		"a zstd window of 8 MiB": withPayload(sample(), Zstd, []byte{0x28, 0xb5, 0x2f, 0xfd, 0, 13 << 3, 7, 0, 0}),
+		"a raw snappy block":              withPayload(sample(), Snappy, append(claim, make([]byte, 2<<20/maxSnappyRatio+1)...)),
+		"an lz4 block of 4 MiB":           withPayload(sample(), Lz4, lz4Block),
+		"the same in the second frame":    second(Lz4, lz4Block),
+		"a zstd window of 8 MiB":          withPayload(sample(), Zstd, zstdWindow),
+		"that window in the second frame": second(Zstd, zstdWindow),
 	} {
-		reserved, released = 0, 0
-		if _, err := k.Check(b); err == nil || reserved < 2<<20 || released != reserved {
-			t.Errorf("%s: reserved %d, released %d, %v; want at least 2 MiB, and all of it back", name, reserved, released, err)
+		reserved = 0
+		if _, _ = k.Check(b, reserve); reserved < 2<<20 {
+			t.Errorf("%s: reserved %d, want at least 2 MiB", name, reserved)
 		}
 	}
 }

@@ -3,7 +3,7 @@
 //
 // It never panics, whatever the input, and its memory use is limited. Uncompressed batches are read in place.
 // Compressed ones are read through a window of 64 KiB, or of the size of the largest record if records are returned,
-// plus the memory of the decoder (see zstd.go). A batch may not decompress to more than MaxDecompressed bytes. The
+// plus the memory of the decoder (memory.go). A batch may not decompress to more than MaxDecompressed bytes. The
 // package imports no other package of this module, has no global state and does no I/O. Its errors have the codes that
 // Kafka defines for each fault of a batch, so that a producer gets them unchanged.
 //

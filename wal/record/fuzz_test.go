@@ -141,7 +141,7 @@ func FuzzRecords(f *testing.F) {
 		if err == nil && skimmed != nil {
 			t.Fatalf("%d records are whole, and yet: %v", records, skimmed)
 		}
-		if _, checked := new(Checker).Check(b); checked == nil && err != nil {
+		if _, checked := new(Checker).Check(b, nil); checked == nil && err != nil {
 			t.Fatalf("Check finds nothing wrong, and yet: %v", err)
 		}
 		_, _, _, _ = b.FirstAtOrAfter(1, 0)

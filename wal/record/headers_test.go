@@ -20,7 +20,7 @@ func TestHeadersOfARecordAreLimited(t *testing.T) {
 	for n, accepted := range map[int]bool{MaxHeaders - 1: true, MaxHeaders: false} {
 		plain := withHeaders(n)
 		_, validated := Validate(plain)
-		_, checked := new(Checker).Check(mustRecompress(t, plain, Lz4, -1))
+		_, checked := new(Checker).Check(mustRecompress(t, plain, Lz4, -1), nil)
 		var read error
 		for _, read = range plain.Records() {
 		}

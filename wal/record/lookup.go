@@ -13,7 +13,7 @@ const maxPrefixSize = attributesSize + 10 + 5 + 5
 // visitPrefixes calls visit with the prefix of each record, in order, until it returns false. Keys, values and headers
 // are skipped, so a compressed batch needs no more memory than its decoder.
 func (b Batch) visitPrefixes(visit func(index int32, p prefix) (more bool)) error {
-	p, err := b.open(false)
+	p, err := b.open(false, nil)
 	if err != nil {
 		return err
 	}

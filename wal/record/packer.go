@@ -1,11 +1,20 @@
 package record
 
-import "io"
+import (
+	"errors"
+	"io"
+)
+
+// ErrPackerLimit is the error for a batch that would exceed Packer.Limit.
+var ErrPackerLimit = errors.New("the rewritten record batch is too large")
 
 // Packer keeps the encoder of the last batch for the next one, because creating an encoder costs more than compressing
 // a batch of a few kilobytes. The zero value is ready to use. A Packer is not safe for concurrent use. To compress many
 // batches, keep a few Packers; this package has no pool of its own.
 type Packer struct {
+	// Limit is the size beyond which a batch is not built. 0 means no limit.
+	Limit int
+
 	codec        Compression
 	encoderLevel int
 	kept         encoder // for codec and encoderLevel; may be nil

@@ -30,17 +30,31 @@ type payload struct {
 	toSkip int
 	// retain is set if returned records must stay valid.
 	retain bool
+	// reserve may be nil. decoder is the memory beside the window, and only set with reserve.
+	reserve Reserve
+	decoder int
 }
 
 // open starts reading the records. With retain, returned records stay valid, which takes more memory.
-func (b Batch) open(retain bool) (*payload, error) {
+func (b Batch) open(retain bool, reserve Reserve) (*payload, error) {
 	c, src := b.Compression(), b.payload()
 	if c == None {
-		return &payload{buf: src}, nil
+		return &payload{buf: src, reserve: reserve}, nil
 	}
+	decoder := 0
 	if c == Zstd {
+		decoder = zstdBufferSize(src)
+		if err := reserve.call(decoder); err != nil {
+			return nil, err
+		}
 		if whole, ok := unpackZstd(src); ok {
-			return &payload{buf: whole}, nil
+			return &payload{buf: whole, retain: retain, reserve: reserve, decoder: decoder}, nil
+		}
+	}
+	if reserve != nil {
+		decoder += decoderMemory(c, src)
+		if err := reserve.call(decoder); err != nil {
+			return nil, err
 		}
 	}
 	from, err := newUnpacker(c, src)
@@ -48,7 +62,7 @@ func (b Batch) open(retain bool) (*payload, error) {
 		return nil, err
 	}
 	window := make([]byte, 0, min(max(4*len(src), minWindow), maxWindow))
-	return &payload{window: window, from: from, budget: MaxDecompressed, retain: retain}, nil
+	return &payload{window: window, from: from, budget: MaxDecompressed, retain: retain, reserve: reserve, decoder: decoder}, nil
 }
 
 // next returns the next record without its length field, or at most its first limit bytes, and its size.
@@ -126,7 +140,9 @@ func (p *payload) fill(n int) error {
 		if p.from == nil {
 			return io.EOF
 		}
-		p.makeRoom()
+		if err := p.makeRoom(n); err != nil {
+			return err
+		}
 		if err := p.unpackMore(); err != nil {
 			return err
 		}
@@ -134,19 +150,26 @@ func (p *payload) fill(n int) error {
 	return nil
 }
 
-// makeRoom makes free space in the window. The window grows with the data that was really decompressed, and never with
-// a length that a record claims.
-func (p *payload) makeRoom() {
+// makeRoom makes free space in the window, for a record of n bytes. The length that a record claims is believed only once
+// unreservedMemory of it was really decompressed. Doubling the window from there on would take three times the record's size.
+func (p *payload) makeRoom(n int) error {
 	switch {
 	case len(p.window) < cap(p.window):
-		return
+		return nil
 	case !p.retain && len(p.buf) <= cap(p.window)/2:
 		p.window = append(p.window[:0], p.buf...)
 	default:
 		size := max(min(2*cap(p.window), maxWindow), 2*len(p.buf))
+		if len(p.buf) >= unreservedMemory {
+			size = n + minWindow
+		}
+		if err := p.reserve.call(p.decoder + size); err != nil {
+			return err
+		}
 		p.window = append(make([]byte, 0, size), p.buf...)
 	}
 	p.buf = p.window
+	return nil
 }
 
 // unpackMore decompresses some data into the free space of the window.

@@ -55,7 +55,7 @@ func TestDecompressionIsLimited(t *testing.T) {
 		b := bomb(t, c, MaxDecompressed-lengthSize)
 		for name, walk := range map[string]func() error{
 			"KeylessRecords": func() error { _, err := b.KeylessRecords(); return err },
-			"Check":          func() error { _, err := new(Checker).Check(b); return err },
+			"Check":          func() error { _, err := new(Checker).Check(b, nil); return err },
 			"Recompress":     func() error { _, err := b.Recompress(otherThan(c), -1); return err },
 		} {
 			taken := allocated(func() {

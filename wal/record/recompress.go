@@ -29,7 +29,7 @@ func (k *Packer) Renumber(b Batch) (Batch, error) { return b.rebuild(k, b.Compre
 func (b Batch) rebuild(k *Packer, c Compression, level int) (Batch, error) {
 	out := bytes.NewBuffer(make([]byte, 0, len(b)))
 	out.Write(b[:HeaderSize])
-	maxTimestamp, err := b.repack(k, out, c, level)
+	maxTimestamp, err := b.repack(k, limitedBuffer{out, k.Limit}, c, level)
 	if err != nil {
 		return nil, err
 	}
@@ -41,8 +41,21 @@ func (b Batch) rebuild(k *Packer, c Compression, level int) (Batch, error) {
 	return rebuilt, nil
 }
 
+// limitedBuffer fails instead of growing beyond a limit, unless that is 0.
+type limitedBuffer struct {
+	buffer *bytes.Buffer
+	limit  int
+}
+
+func (w limitedBuffer) Write(p []byte) (int, error) {
+	if w.limit > 0 && w.buffer.Len()+len(p) > w.limit {
+		return 0, ErrPackerLimit
+	}
+	return w.buffer.Write(p)
+}
+
 // repack writes the records to out in another codec, and returns their max timestamp.
-func (b Batch) repack(k *Packer, out *bytes.Buffer, c Compression, level int) (maxTimestamp int64, err error) {
+func (b Batch) repack(k *Packer, out io.Writer, c Compression, level int) (maxTimestamp int64, err error) {
 	if c == None {
 		return b.copyRecords(out)
 	}
@@ -65,7 +78,7 @@ func (b Batch) repack(k *Packer, out *bytes.Buffer, c Compression, level int) (m
 
 // copyRecords decompresses and checks the records, writes them to w, and returns their max timestamp.
 func (b Batch) copyRecords(w io.Writer) (maxTimestamp int64, err error) {
-	p, err := b.open(false)
+	p, err := b.open(false, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -2,6 +2,7 @@ package record
 
 import (
 	"iter"
+	"unsafe"
 )
 
 // The format of a record. Its numbers are zigzag varints (varint.go).
@@ -42,15 +43,21 @@ type Record struct {
 // Records iterates over the records of a batch, and decompresses them if necessary. The slices alias the batch, or a
 // buffer that is never written again. The iteration ends after an error.
 // A record with more than MaxHeaders headers, which an earlier release may have stored, is an error.
-func (b Batch) Records() iter.Seq2[Record, error] { return b.records(nil) }
+func (b Batch) Records() iter.Seq2[Record, error] { return b.records(nil, nil) }
+
+// RecordsWithin is like Records, for batches of clients. It reserves the memory for the decoder and for one record at a time.
+// A caller that keeps records has to count them itself.
+func (b Batch) RecordsWithin(reserve Reserve) iter.Seq2[Record, error] {
+	return b.records(nil, reserve)
+}
 
 // RecordsWithHeader is like Records, but leaves out all headers with another key. These don't count towards MaxHeaders.
-func (b Batch) RecordsWithHeader(key string) iter.Seq2[Record, error] { return b.records(&key) }
+func (b Batch) RecordsWithHeader(key string) iter.Seq2[Record, error] { return b.records(&key, nil) }
 
 // records iterates over the records. If only is not nil, it is the key of the headers to return.
-func (b Batch) records(only *string) iter.Seq2[Record, error] {
+func (b Batch) records(only *string, reserve Reserve) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		p, err := b.open(true)
+		p, err := b.open(true, reserve)
 		if err != nil {
 			yield(Record{}, err)
 			return
@@ -73,52 +80,70 @@ func (b Batch) read(p *payload, index int32, only *string) (Record, error) {
 	if err != nil {
 		return Record{}, err
 	}
-	r, flaw := b.decode(body, only)
+	timestampDelta, at := varlong(body, attributesSize)
+	offsetDelta, at := varint(body, at)
+	r := Record{Timestamp: b.timestamp(timestampDelta), Offset: b.BaseOffset() + int64(offsetDelta)}
+	r.Key, at = field(body, at)
+	r.Value, at = field(body, at)
+	count, at := varint(body, at)
+	var flaw string
+	switch {
+	case count < 0 || count > (len(body)-at)/minHeaderSize || count == 0 && at != len(body):
+		flaw = flawField
+	case count == 0:
+	case count > MaxHeaders && only == nil:
+		flaw = flawHeaderCount
+	default:
+		memory := p.decoder + cap(p.window) + min(count, MaxHeaders)*headerMemory
+		if !p.retain {
+			memory += len(body) - at // the keys are copied
+		}
+		if err := p.reserve.call(memory); err != nil {
+			return Record{}, err
+		}
+		r.Headers, flaw = p.headers(body[at:], count, only)
+	}
 	if flaw != "" {
 		return Record{}, &InvalidRecord{Index: index, Detail: flaw}
 	}
 	return r, nil
 }
 
-// decode decodes a record without its length field, or describes what is wrong with it.
-func (b Batch) decode(p []byte, only *string) (r Record, flaw string) {
-	timestampDelta, at := varlong(p, attributesSize)
-	offsetDelta, at := varint(p, at)
-	r.Timestamp = b.timestamp(timestampDelta)
-	r.Offset = b.BaseOffset() + int64(offsetDelta)
-	r.Key, at = field(p, at)
-	r.Value, at = field(p, at)
-	count, at := varint(p, at)
-	if count < 0 || count > (len(p)-at)/minHeaderSize {
-		return Record{}, flawField
+// headers decodes the count headers that fill src, or describes what is wrong with them.
+func (p *payload) headers(src []byte, count int, only *string) (all []Header, flaw string) {
+	if only == nil {
+		all = make([]Header, 0, count)
 	}
-	if count > 0 && only == nil {
-		if count > MaxHeaders {
-			return Record{}, flawHeaderCount
-		}
-		r.Headers = make([]Header, 0, count)
-	}
+	at := 0
 	for range count {
-		key, next := field(p, at)
+		key, next := field(src, at)
 		var value []byte
-		switch value, at = field(p, next); {
+		switch value, at = field(src, next); {
 		case key == nil:
-			return Record{}, flawField
+			return nil, flawField
 		case only != nil && string(key) != *only:
-		case len(r.Headers) == MaxHeaders:
-			return Record{}, flawHeaderCount
+		case len(all) == MaxHeaders:
+			return nil, flawHeaderCount
+		case p.retain && len(key) > maxCopiedKey: // the window is never written again
+			all = append(all, Header{unsafe.String(&key[0], len(key)), value})
 		default:
-			r.Headers = append(r.Headers, Header{string(key), value})
+			all = append(all, Header{string(key), value})
 		}
 	}
-	if at != len(p) {
-		return Record{}, flawField
+	if at != len(src) {
+		return nil, flawField
 	}
-	return r, ""
+	return all, ""
 }
 
-// minHeaderSize is the size of a header with an empty key and an empty value.
-const minHeaderSize = 2
+const (
+	// minHeaderSize is the size of a header with an empty key and an empty value.
+	minHeaderSize = 2
+	// maxCopiedKey is the length up to which the key of a decompressed header is copied. Longer ones could double a record's size.
+	maxCopiedKey = 24
+	// headerMemory is the size of a Header with a copied key.
+	headerMemory = 40 + maxCopiedKey
+)
 
 // timestamp returns the timestamp of a record with that delta.
 func (b Batch) timestamp(delta int64) int64 {

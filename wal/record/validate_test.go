@@ -205,7 +205,7 @@ func TestRecordsBefore1970AreAccepted(t *testing.T) {
 			if got := b.MaxTimestamp(); got < NoTimestamp {
 				t.Errorf("%v, %s: validated with max timestamp %d", c.timestamps, codec, got)
 			}
-			found, err := new(Checker).Check(b)
+			found, err := new(Checker).Check(b, nil)
 			if got, want := found.MaxTimestamp, slices.Max(c.timestamps); err != nil || got != want {
 				t.Errorf("%v, %s: the records' max timestamp is %d, %v; want %d", c.timestamps, codec, got, err, want)
 			}
@@ -238,7 +238,7 @@ func TestTimestampsThatExceed64BitsAreRefused(t *testing.T) {
 			b.putCRC()
 			b, err := Validate(b)
 			if err == nil {
-				_, err = new(Checker).Check(b)
+				_, err = new(Checker).Check(b, nil)
 			}
 			if !errors.Is(err, c.want) {
 				t.Errorf("base timestamp %d, %s: got %v, want %v", c.base, codec, err, c.want)

@@ -13,8 +13,8 @@ import (
 const (
 	// maxZstdRatio is the maximum compression ratio of a batch that is decompressed as a whole.
 	maxZstdRatio = 16
-	// minZstdBuffer is the minimum size of the buffer for that.
-	minZstdBuffer = 64 << 10
+	// minZstdBuffer and maxZstdBuffer bound the size of the buffer for that.
+	minZstdBuffer, maxZstdBuffer = 64 << 10, 16 << 20
 	// maxZstdWindow is the largest window that zstd's own streaming decoder, and so a Java consumer, accepts by default
 	// (ZSTD_WINDOWLOG_LIMIT_DEFAULT).
 	maxZstdWindow = 128 << 20
@@ -23,8 +23,11 @@ const (
 // unpackZstd decompresses src as a whole. ok is false if that needs more memory than src's size allows, or if src is
 // damaged. The decoder's errors don't always distinguish the two, so the streaming decoder is tried next.
 func unpackZstd(src []byte) (whole []byte, ok bool) {
-	capacity := min(max(maxZstdRatio*len(src), minZstdBuffer), MaxDecompressed)
-	return new(wholeZstd).unpack(src, make([]byte, 0, capacity))
+	return new(wholeZstd).unpack(src, make([]byte, 0, zstdBufferSize(src)))
+}
+
+func zstdBufferSize(src []byte) int {
+	return min(max(maxZstdRatio*len(src), minZstdBuffer), maxZstdBuffer)
 }
 
 // wholeZstd is a reusable decoder for whole frames. The zero value is ready to use.
@@ -40,19 +43,6 @@ func (w *wholeZstd) unpack(src, to []byte) (whole []byte, ok bool) {
 	}
 	whole, err = w.decoder.DecodeAll(src, to[:0])
 	return whole, err == nil
-}
-
-// zstdMemory returns the memory that the streaming decoder allocates for the window of src.
-func zstdMemory(src []byte) int {
-	var h zstd.Header
-	if err := h.Decode(src); err != nil {
-		return 0
-	}
-	window := h.WindowSize
-	if h.SingleSegment {
-		window = h.FrameContentSize
-	}
-	return int(min(window, maxZstdWindow))
 }
 
 // newZstdReader returns a decoder that runs on the caller's goroutine. That is the effect of a concurrency of one, so

@@ -1,6 +1,8 @@
 package conn
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // API is one Kafka API, as its caller implements it.
 type API struct {
@@ -12,14 +14,14 @@ type API struct {
 	OtherVersions *API
 	// Pipelined allows a request to begin while earlier ones of its connection are in flight.
 	Pipelined bool
-	// Decode decodes what follows the client id in a frame. An error closes the connection.
-	Decode func(version int16, body []byte) (kmsg.Request, error)
-	// Bounded declares that Decode limits what it allocates in addition to the frame. If false, the frame is charged
-	// DecodeFactor times its size, and may have at most maxPlainBytes.
-	Bounded bool
+	// MaxBytes is the maximum size of a frame, if Options.MaxRequestBytes allows that much.
+	MaxBytes int
+	// Measure returns the memory that a request needs beside its frame, in bytes, without decoding it. Decode is called once that
+	// is reserved. Both get what follows the client id in a frame, and an error closes the connection. Measure may be nil.
+	Measure func(version int16, body []byte) (int, error)
+	Decode  func(version int16, body []byte) (kmsg.Request, error)
 	// AnswerSize estimates how much memory an answer takes in bytes, if that can be much more than the request; else
-	// nil. Such a call begins only when the budget for answers has room. An answer that needs more than the whole budget
-	// takes all of it, and so runs alone.
+	// nil. Such a call begins only when that is reserved, too.
 	AnswerSize func(kmsg.Request) int
 	// Serve starts to handle a call, on the connection's goroutine. It must not wait.
 	Serve func(*Call)
@@ -30,17 +32,6 @@ type Table [MaxKeys]*API
 
 // MaxKeys exceeds the highest API key in Kafka.
 const MaxKeys = 128
-
-const (
-	// DecodeFactor is how much larger than its frame a decoded request can be. kmsg checks an array's length against
-	// the remaining bytes, with at least two bytes for each element, and its smallest elements take up to 64 bytes of
-	// memory.
-	DecodeFactor = 32
-	// maxPlainBytes is the maximum size of requests without record batches.
-	maxPlainBytes = 8 << 20
-	// maxUnbudgetedAnswer is the size in bytes up to which an answer takes nothing from the budget.
-	maxUnbudgetedAnswer = 32 << 10
-)
 
 // find returns the API that handles requests with this key and version, or nil.
 func (t *Table) find(key, version int16) *API {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // Call is one client request and its answer. It must be answered exactly once, by Reply, Drop or Hangup, which may be
@@ -24,8 +26,10 @@ type Call struct {
 	raw           bool // neither the request nor its answer has a header
 	startTime     time.Time
 	frame         *Frame // nil if it was released before the answer
-	budgetedBytes int    // bytes taken from the budget for answers
 	size          int    // of the frame
+	// memory is the sum of reservedAhead and reservedByHandler (memory.go).
+	memory                           budget.Reservation
+	reservedAhead, reservedByHandler int
 	// pause is for how long the client must pause after this call.
 	pause time.Duration
 
@@ -120,24 +124,6 @@ func (c *Call) Abandoned() bool {
 func (c *Call) Failed(code int16) {
 	if code != 0 {
 		c.conn.server.metrics.forAPI(c.api).errors.Inc()
-	}
-}
-
-// ReleaseFrame releases the frame before the answer. Byte slices of the request must not be used afterwards.
-func (c *Call) ReleaseFrame() {
-	if c.frame != nil {
-		c.frame.Release()
-		c.frame = nil
-	}
-}
-
-// releaseMemory releases the memory that a call holds. It is called when the call's answer is written, or never will
-// be.
-func (c *Call) releaseMemory() {
-	c.ReleaseFrame()
-	if c.budgetedBytes > 0 {
-		c.conn.server.Answers.Put(c.budgetedBytes)
-		c.budgetedBytes = 0
 	}
 }
 

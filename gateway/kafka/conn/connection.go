@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/reuse"
 	"github.com/troupe/troupe/actors/unverified"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // Connection is one client's connection. Its own goroutine reads requests and runs their handlers. A second goroutine
@@ -47,6 +47,12 @@ type Connection struct {
 	writeStall   stall
 	// bufferFill measures how long it takes to fill the current size of a frame's buffer.
 	bufferFill stall
+	// largeWrite measures how long it takes to send an answer that holds much memory.
+	largeWrite stall
+	// expansion is Options.Expansion, or nil for a connection that reserves nothing.
+	expansion *budget.Budget
+	// hasShare is set once the connection counts for its principal (shares.go). Only the connection's goroutine uses it.
+	hasShare bool
 
 	// current is the call whose handler runs, or ran last. Only the goroutine of the connection changes it, and holds mu for that.
 	current *Call
@@ -182,12 +188,33 @@ func (c *Connection) decodeCall(f *Frame) (*Call, error) {
 	if call.api = c.server.APIs.find(h.key, h.version); call.api == nil {
 		return nil, frameErrorf("unsupported API %d, version %d, from client %q", h.key, h.version, h.clientID)
 	}
-	if call.Request, err = call.api.Decode(h.version, rest); err != nil {
-		return nil, &frameError{err.Error()}
+	if err := c.claimShare(); err != nil {
+		return nil, err
 	}
-	f.shrink(max(len(f.buf.b), reuse.MinSize))
+	call.memory = c.expansion.For(c.client.Load().Principal)
+	if err := call.decode(rest); err != nil {
+		call.memory.Release()
+		return nil, err
+	}
 	c.server.metrics.forAPI(call.api).in.Add(float64(len(f.buf.b)))
 	return call, nil
+}
+
+// decode reserves the memory for the request, and decodes it.
+func (c *Call) decode(body []byte) (err error) {
+	if c.api.Measure != nil {
+		memory, err := c.api.Measure(c.Version, body)
+		if err != nil {
+			return &frameError{err.Error()}
+		}
+		if !c.reserveAhead(memory) {
+			return io.EOF
+		}
+	}
+	if c.Request, err = c.api.Decode(c.Version, body); err != nil {
+		return &frameError{err.Error()}
+	}
+	return nil
 }
 
 // rawCall makes a call of a frame without a header.
@@ -204,26 +231,12 @@ func (c *Connection) handle(call *Call) bool {
 		call.releaseMemory()
 		return false
 	}
-	if !c.reserveAnswerBudget(call) {
+	if call.api.AnswerSize != nil && !call.reserveAhead(call.api.AnswerSize(call.Request)) {
 		call.releaseMemory()
 		return false
 	}
 	c.startCall(call)
 	return c.await(call)
-}
-
-// reserveAnswerBudget waits until the budget has room for a call's answer. It returns false if the connection is
-// closed.
-func (c *Connection) reserveAnswerBudget(call *Call) (ok bool) {
-	if call.api.AnswerSize == nil {
-		return true
-	}
-	size := call.api.AnswerSize(call.Request)
-	if size <= maxUnbudgetedAnswer {
-		return true
-	}
-	call.budgetedBytes, ok = c.server.Answers.take(size, c.done)
-	return ok
 }
 
 // startCall queues a call and runs its handler.
@@ -240,13 +253,21 @@ func (c *Connection) startCall(call *Call) {
 // run runs one step of a handler, then writes the answers that have become ready meanwhile, from this handler or
 // others.
 func (c *Connection) run(step func()) {
+	c.beginStep()
+	step()
+	c.endStep()
+}
+
+func (c *Connection) beginStep() {
 	c.mu.Lock()
 	c.handling = true
 	if c.server.metered() {
 		c.stepBegan = c.server.Clock.Now()
 	}
 	c.mu.Unlock()
-	step()
+}
+
+func (c *Connection) endStep() {
 	c.mu.Lock()
 	c.handling = false
 	if !c.stepBegan.IsZero() {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 func TestIdleConnectionsUseLittleMemory(t *testing.T) {
@@ -94,7 +96,10 @@ func TestIdleAndStalledConnectionsAreClosed(t *testing.T) {
 // A client may send slowly, but not while others wait for the budget that its frame takes.
 func TestSlowFrameIsClosedWhileOthersWaitForBudget(t *testing.T) {
 	virtual := clock.NewVirtual(time.Unix(1_000_000, 0))
-	env := startServer(t, func(o *Options) { o.Clock, o.Requests = virtual, NewBudget(1<<20) })
+	env := startServer(t, func(o *Options) { o.Clock, o.Requests = virtual, budget.New(2<<20) })
+	overdraft := env.Requests.For(auth.User("ann"))
+	overdraft.Grow(nil, 4<<20)
+	defer overdraft.Release()
 	slow := env.dial(t)
 	waitFor(t, "the connection", func() bool { return len(env.Connections()) == 1 })
 	reading := &env.Connections()[0].readStall.since
@@ -116,7 +121,7 @@ func TestSlowFrameIsClosedWhileOthersWaitForBudget(t *testing.T) {
 		t.Fatalf("%d connections, want 2: nobody else waits", n)
 	}
 	other.send(apiVersionsKey)
-	waitFor(t, "the other client to wait for budget", env.Requests.HasWaiters)
+	waitFor(t, "the other client to wait for budget", func() bool { return env.Requests.Waiting() > 0 })
 	trickle(0)
 	other.receive()
 }

@@ -1,7 +1,6 @@
 package conn
 
 import (
-	"encoding/binary"
 	"net"
 	"time"
 )
@@ -112,19 +111,17 @@ func (v *Conversation) decodeNext() bool {
 	return err == nil
 }
 
-// newFrame makes a frame of bytes that are in memory already. It takes their share of the budget without waiting.
+// newFrame makes a frame of bytes that are in memory already. It reserves nothing, as a conversation can't wait.
 func (c *Connection) newFrame(request []byte) (*Frame, error) {
 	if len(request) < minHeader || len(request) > c.server.MaxRequestBytes {
 		return nil, frameErrorf("a frame of %d bytes: want %d to %d (socket.request.max.bytes)", len(request), minHeader,
 			c.server.MaxRequestBytes)
 	}
-	charge, err := c.server.chargeFor(len(request), int16(binary.BigEndian.Uint16(request)), int16(binary.BigEndian.Uint16(request[2:])))
-	if err != nil {
+	if err := c.server.checkSize(len(request), request); err != nil {
 		return nil, err
 	}
 	c.recordActivity()
-	c.server.Requests.Put(-charge)
-	f := &Frame{buf: &buffer{b: request, borrowed: true}, budget: c.server.Requests, charged: charge}
+	f := &Frame{buf: &buffer{b: request, borrowed: true}}
 	f.references.Store(1)
 	return f, nil
 }

@@ -6,9 +6,11 @@
 //
 //	server.go      accepts connections on a listener, and closes idle and stalled ones
 //	login.go       finishes the TLS handshake, and bounds clients that have not logged in
+//	shares.go      bounds the connections of one principal
 //	connection.go  reads and handles the requests of a connection, one after the other
-//	frame.go       reads a frame into a pooled buffer (buffer.go), within the node's memory budget (budget.go)
+//	frame.go       reads a frame into a pooled buffer (buffer.go), within the budget for frames
 //	header.go      parses the API key and version, for which api.go finds the API
+//	memory.go      reserves what a request expands to
 //	call.go        takes the handler's answer, from any goroutine
 //	reply.go       encodes and writes answers in the order of the requests
 //	sendfile.go    sends records in large answers from the page cache to the socket
@@ -23,6 +25,6 @@
 // Guarantees:
 //
 //   - Replies leave in the order of a connection's requests.
-//   - Memory is bounded by the budgets, whatever clients send.
+//   - Memory is bounded by the budgets, whatever clients send, and each principal has a share of them.
 //   - A frame that can't be parsed, or a handler that panics, closes its own connection and nothing else.
 package conn

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // testTimeout bounds how long a test waits for something that should happen immediately.
@@ -39,13 +40,13 @@ func startServer(t testing.TB, change ...func(*Options)) *testEnv {
 	decode := func(int16, []byte) (kmsg.Request, error) { return nil, nil }
 	o := Options{
 		APIs: &Table{
-			produceKey: {Key: produceKey, Name: "Produce", Max: 9, Pipelined: true, Bounded: true, Decode: decode,
+			produceKey: {Key: produceKey, Name: "Produce", Max: 9, MaxBytes: 100 << 20, Pipelined: true, Decode: decode,
 				Serve: func(c *Call) { env.held <- c; c.Started() }},
-			fetchKey: {Key: fetchKey, Name: "Fetch", Max: 9, Decode: decode, Serve: func(c *Call) { c.Finish(env.answer()) }},
-			apiVersionsKey: {Key: apiVersionsKey, Name: "ApiVersions", Max: 9, Decode: decode,
+			fetchKey: {Key: fetchKey, Name: "Fetch", Max: 9, MaxBytes: 100 << 20, Decode: decode, Serve: func(c *Call) { c.Finish(env.answer()) }},
+			apiVersionsKey: {Key: apiVersionsKey, Name: "ApiVersions", Max: 9, MaxBytes: 100 << 20, Decode: decode,
 				Serve: func(c *Call) { c.Reply(kmsg.NewPtrApiVersionsResponse()) }},
 		},
-		Requests: NewBudget(64 << 20), Answers: NewBudget(16 << 20), MaxRequestBytes: 100 << 20,
+		Requests: budget.New(64 << 20), Expansion: budget.New(16 << 20), MaxRequestBytes: 100 << 20,
 		IdleTimeout: 10 * time.Minute, StallTimeout: 30 * time.Second,
 		Clock: clock.System(), Log: zerolog.Nop(),
 	}
@@ -65,8 +66,8 @@ func startServer(t testing.TB, change ...func(*Options)) *testEnv {
 		if err := env.Shutdown(ctx); err != nil {
 			t.Errorf("the server did not shut down: %v", err)
 		}
-		if requests, answers := env.Requests.InUse(), env.Answers.InUse(); requests != 0 || answers != 0 {
-			t.Errorf("%d bytes of the budget for requests and %d of that for answers were not returned", requests, answers)
+		if requests, answers := env.Requests.InUse(), env.Expansion.InUse(); requests != 0 || answers != 0 {
+			t.Errorf("%d bytes of the budget for requests and %d of that for expansion were not returned", requests, answers)
 		}
 	})
 	return env

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/reuse"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // A frame, request or reply:
@@ -24,8 +25,7 @@ const maxInitialBuffer = 1 << 20
 // share of the budget are returned.
 type Frame struct {
 	buf        *buffer
-	budget     *Budget
-	charged    int
+	memory     budget.Reservation
 	references atomic.Int32
 }
 
@@ -37,15 +37,7 @@ func (f *Frame) Retain() { f.references.Add(1) }
 func (f *Frame) Release() {
 	if f.references.Add(-1) == 0 {
 		f.buf.release()
-		f.budget.Put(f.charged)
-	}
-}
-
-// shrink returns to the budget what the frame was charged beyond n bytes.
-func (f *Frame) shrink(n int) {
-	if n < f.charged {
-		f.budget.Put(f.charged - n)
-		f.charged = n
+		f.memory.Release()
 	}
 }
 
@@ -69,25 +61,22 @@ func (c *Connection) readFrame() (*Frame, error) {
 	if !c.isVerified() || c.raw != nil {
 		return c.readLoginFrame(size)
 	}
-	// The charge depends on the API and its version. A frame of which only the length has arrived holds no budget.
+	// The limit depends on the API. A frame of which only the length has arrived holds no budget.
 	head, err := c.reader.Peek(minHeader)
 	if err != nil {
 		return nil, truncationError(err, len(head), size)
 	}
-	charge, err := c.server.chargeFor(size, int16(binary.BigEndian.Uint16(head)), int16(binary.BigEndian.Uint16(head[2:])))
-	if err != nil {
+	if err := c.server.checkSize(size, head); err != nil {
 		return nil, err
 	}
 	// The frame is charged as its bytes arrive: one that was only announced holds at most maxInitialBuffer.
-	f := &Frame{budget: c.server.Requests}
-	charge = min(charge, f.budget.size)
-	var ok bool
-	if f.charged, ok = f.budget.take(min(charge, maxInitialBuffer), c.done); !ok {
+	f := &Frame{memory: c.server.Requests.For(c.client.Load().Principal)}
+	if !f.memory.Grow(c.done, min(max(size, reuse.MinSize), maxInitialBuffer)) {
 		return nil, io.EOF
 	}
 	f.buf = getBuffer(min(size, maxInitialBuffer))
 	f.references.Store(1)
-	if err := c.readBody(f, size, charge); err != nil {
+	if err := c.readBody(f, size); err != nil {
 		f.Release()
 		return nil, err
 	}
@@ -96,26 +85,13 @@ func (c *Connection) readFrame() (*Frame, error) {
 
 // readLoginFrame reads a frame of a login. It holds nothing of the budgets, as these frames are small and few.
 func (c *Connection) readLoginFrame(size int) (*Frame, error) {
-	f := &Frame{budget: c.server.Requests, buf: getBuffer(min(size, initialLoginBuffer))}
+	f := &Frame{buf: getBuffer(min(size, initialLoginBuffer))}
 	f.references.Store(1)
-	if err := c.readBody(f, size, 0); err != nil {
+	if err := c.readBody(f, size); err != nil {
 		f.Release()
 		return nil, err
 	}
 	return f, nil
-}
-
-// grow raises the frame's charge to n bytes, bounded by charge, which is the most that the frame will need. It
-// returns io.EOF if done was closed first.
-func (f *Frame) grow(n, charge int, done <-chan struct{}) error {
-	if n = min(n, charge); n <= f.charged {
-		return nil
-	}
-	more, ok := f.budget.grow(n-f.charged, charge-f.charged, done)
-	if f.charged += more; !ok {
-		return io.EOF
-	}
-	return nil
 }
 
 func (c *Connection) readLength() (int, error) {
@@ -138,21 +114,22 @@ func (c *Connection) readLength() (int, error) {
 	return size, nil
 }
 
-// chargeFor returns how many bytes of the budget a frame of size bytes needs until it is decoded. It fails if size is
-// too large for an API without record batches.
-func (s *Server) chargeFor(size int, key, version int16) (int, error) {
-	if a := s.APIs.find(key, version); a != nil && a.Bounded {
-		return max(size, reuse.MinSize), nil
+// checkSize fails if a frame is too large for the API that its first bytes name.
+func (s *Server) checkSize(size int, head []byte) error {
+	key, version := int16(binary.BigEndian.Uint16(head)), int16(binary.BigEndian.Uint16(head[2:]))
+	limit := maxInitialBuffer // for an API that is not supported, which decodeCall reports with the client's id
+	if a := s.APIs.find(key, version); a != nil {
+		limit = a.MaxBytes
 	}
-	if size > maxPlainBytes {
-		return 0, frameErrorf("a request of %d bytes to API %d, version %d: at most %d make sense without record batches",
-			size, key, version, maxPlainBytes)
+	if size > limit {
+		return frameErrorf("a request of %d bytes to API %d, version %d: at most %d make sense without record batches",
+			size, key, version, limit)
 	}
-	return max(size*DecodeFactor, reuse.MinSize), nil
+	return nil
 }
 
 // readBody reads size bytes into the frame's buffer, which it enlarges as they arrive.
-func (c *Connection) readBody(f *Frame, size, charge int) error {
+func (c *Connection) readBody(f *Frame, size int) error {
 	defer c.readStall.end()
 	defer c.bufferFill.end()
 	c.bufferFill.begin(c.server.Clock)
@@ -160,8 +137,7 @@ func (c *Connection) readBody(f *Frame, size, charge int) error {
 		c.readStall.begin(c.server.Clock)
 		n, err := c.reader.Read(f.buf.b[filled:])
 		if filled += n; filled == size {
-			c.readStall.end()
-			return f.grow(charge, charge, c.done) // for the decoded request
+			return nil
 		}
 		if err != nil {
 			return truncationError(err, filled, size)
@@ -169,8 +145,9 @@ func (c *Connection) readBody(f *Frame, size, charge int) error {
 		if filled == len(f.buf.b) {
 			next := min(size, 2*filled)
 			c.readStall.end()
-			if err := f.grow(next, charge, c.done); err != nil {
-				return err
+			c.bufferFill.end()
+			if !f.memory.Grow(c.done, next-filled) {
+				return io.EOF
 			}
 			larger := getBuffer(next)
 			copy(larger.b, f.buf.b)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -214,6 +215,10 @@ func (c *Connection) removeWritten(calls []*Call) {
 func (c *Connection) send(o *Outgoing) (err error) {
 	pieces := o.mergePieces()
 	defer c.writeStall.end()
+	if slices.ContainsFunc(o.calls, (*Call).holdsMuchMemory) {
+		c.largeWrite.begin(c.server.Clock)
+		defer c.largeWrite.end()
+	}
 	for len(pieces) > 0 && err == nil {
 		c.writeStall.begin(c.server.Clock)
 		if s := &pieces[0].section; s.Size == 0 {

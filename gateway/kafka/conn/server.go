@@ -14,15 +14,14 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // Options configure a Server.
 type Options struct {
 	APIs *Table
-	// Requests is the budget for requests that are read and not yet answered. When it is used up, requests that have
-	// partly arrived are still read to their end, one at a time, in excess of it. Answers is the budget for answers that
-	// are larger than their requests.
-	Requests, Answers *Budget
+	// Requests is the budget for the frames of requests that are not yet answered. Expansion is the one for what they expand to.
+	Requests, Expansion *budget.Budget
 	// MaxConnections returns how many connections may be open, and how many of them from one address. The limits may
 	// change at any time. If nil, there are none.
 	MaxConnections func() (all, perIP int)
@@ -32,7 +31,7 @@ type Options struct {
 	IdleTimeout time.Duration
 	// StallTimeout is how long a connection may stop in the middle of a frame or of a reply before it is closed, as it
 	// holds memory that others may need. While others do wait for memory, it also bounds how long the first MiB of a
-	// frame may take, and then each doubling of its size.
+	// frame may take, then each doubling of its size, and the sending of a large answer.
 	StallTimeout time.Duration
 	// Admit decides whether a client may use an API now. It is called before a request is decoded, and an error closes the
 	// connection. If nil, clients may use all.
@@ -61,8 +60,11 @@ type Server struct {
 	listeners   map[net.Listener]struct{}
 	connections map[*Connection]netip.Addr
 	perIP       map[netip.Addr]int // number of connections by address; none is zero
-	draining    bool
-	sweepTimer  clock.Timer
+	// principals has the connections of authenticated clients, and perPrincipal their numbers (shares.go).
+	principals   map[*Connection]auth.Principal
+	perPrincipal map[auth.Principal]int
+	draining     bool
+	sweepTimer   clock.Timer
 	// running counts the goroutines of connections.
 	running sync.WaitGroup
 }
@@ -73,12 +75,14 @@ func New(o Options) *Server {
 		o.MaxConnections = func() (int, int) { return math.MaxInt, math.MaxInt }
 	}
 	return &Server{
-		Options:     o,
-		sampledLog:  o.Log.Sample(&zerolog.BurstSampler{Burst: 20, Period: time.Second}),
-		metrics:     newMetrics(o.APIs, o.Registerer),
-		listeners:   map[net.Listener]struct{}{},
-		connections: map[*Connection]netip.Addr{},
-		perIP:       map[netip.Addr]int{},
+		Options:      o,
+		sampledLog:   o.Log.Sample(&zerolog.BurstSampler{Burst: 20, Period: time.Second}),
+		metrics:      newMetrics(o.APIs, o.Registerer),
+		listeners:    map[net.Listener]struct{}{},
+		connections:  map[*Connection]netip.Addr{},
+		perIP:        map[netip.Addr]int{},
+		principals:   map[*Connection]auth.Principal{},
+		perPrincipal: map[auth.Principal]int{},
 	}
 }
 
@@ -138,6 +142,7 @@ func (s *Server) isDraining() bool {
 func (s *Server) admit(socket net.Conn, listener Listener) {
 	ip := remoteIP(socket)
 	c := newConnection(s, socket, listener)
+	c.expansion = s.Expansion
 	maxConnections, maxPerIP := s.MaxConnections()
 	s.mu.Lock()
 	full := len(s.connections) >= maxConnections && !s.Logins.makeRoom() || s.perIP[ip] >= maxPerIP
@@ -194,6 +199,7 @@ func (s *Server) removeConnection(c *Connection) {
 	defer s.mu.Unlock()
 	ip := s.connections[c]
 	delete(s.connections, c)
+	s.releaseShareLocked(c)
 	if s.perIP[ip]--; s.perIP[ip] == 0 {
 		delete(s.perIP, ip)
 	}
@@ -220,15 +226,14 @@ func (s *Server) sweepInterval() time.Duration {
 
 // closeIdle closes the connections that have been idle or stalled for too long.
 func (s *Server) closeIdle() {
-	now, budgetScarce := s.Clock.Now(), s.Requests.HasWaiters()
+	now, budgetScarce := s.Clock.Now(), s.Requests.Waiting()+s.Expansion.Waiting() > 0
 	for _, c := range s.Connections() {
 		idle := now.UnixNano()-c.lastActivity.Load() > int64(s.IdleTimeout)
 		stalled := c.readStall.exceeds(now, s.StallTimeout) || c.writeStall.exceeds(now, s.StallTimeout) ||
-			budgetScarce && c.bufferFill.exceeds(now, s.StallTimeout)
+			budgetScarce && (c.bufferFill.exceeds(now, s.StallTimeout) || c.largeWrite.exceeds(now, s.StallTimeout))
 		if stalled {
 			s.sampledLog.Warn().Stringer("client", c.socket.RemoteAddr()).Dur("after", s.StallTimeout).
-				Msg("closing the connection of a client that stopped in the middle of a frame, or sent it slowly while others waited " +
-					"for memory")
+				Msg("closing the connection of a client that stopped in the middle of a frame, or was slow while others waited for memory")
 		}
 		slow := c.loginExpired(now)
 		if slow {

@@ -1,0 +1,74 @@
+package conn
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/gateway/auth"
+)
+
+func TestARequestIsDecodedOnlyWhenItsMemoryIsReserved(t *testing.T) {
+	decoded := make(chan struct{}, 1)
+	env := startServer(t, func(o *Options) {
+		o.APIs[produceKey].Measure = func(int16, []byte) (int, error) { return 100 << 20, nil }
+		o.APIs[produceKey].Decode = func(int16, []byte) (kmsg.Request, error) { decoded <- struct{}{}; return nil, nil }
+	})
+	env.dial(t).send(produceKey)
+	<-decoded
+	env.dial(t).send(produceKey)
+	waitFor(t, "the second request to wait", func() bool { return env.Expansion.Waiting() == 1 })
+	if env.dial(t).roundTrip(); len(decoded) > 0 {
+		t.Error("the second request was decoded, want it to wait")
+	}
+	(<-env.held).Drop()
+	<-decoded
+	(<-env.held).Drop()
+}
+
+func TestAHandlerThatWaitsForMemoryLetsEarlierAnswersPass(t *testing.T) {
+	var earlier *Call
+	env := startServer(t, func(o *Options) {
+		o.APIs[produceKey].Serve = func(c *Call) {
+			if earlier == nil {
+				earlier = c
+				c.Reserve(100 << 20)
+				c.Started()
+				return
+			}
+			earlier.Reply(kmsg.NewPtrProduceResponse())
+			c.Reserve(100 << 20)
+			c.Reply(kmsg.NewPtrProduceResponse())
+		}
+	})
+	c := env.dial(t)
+	c.send(produceKey)
+	c.send(produceKey)
+	c.receive()
+	c.receive()
+}
+
+func TestOnePrincipalLeavesConnectionsForOthers(t *testing.T) {
+	s := New(Options{APIs: new(Table), MaxConnections: func() (int, int) { return 100, 100 }})
+	connect := func(user string) (all []*Connection) {
+		for {
+			c := &Connection{server: s, waiting: new(unverified.Connection)}
+			c.client.Store(&auth.Client{Principal: auth.User(user)})
+			if s.connections[c] = c.client.Load().Address; c.claimShare() != nil {
+				return all
+			}
+			all = append(all, c)
+		}
+	}
+	anns := connect("ann")
+	if bobs := connect("bob"); len(anns) != 90 || len(bobs) != 9 {
+		t.Errorf("got %d and %d connections, want 90 and 9", len(anns), len(bobs))
+	}
+	for _, c := range anns {
+		s.releaseShareLocked(c)
+	}
+	if got := len(connect("ann")); got != 82 {
+		t.Errorf("after closing all: got %d connections, want 82", got)
+	}
+}

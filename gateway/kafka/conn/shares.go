@@ -1,0 +1,38 @@
+package conn
+
+import "github.com/troupe/troupe/gateway/auth"
+
+// maxShareOfConnections is the percentage of the allowed connections that one principal may have, of those that others leave.
+const maxShareOfConnections = 90
+
+// claimShare counts a connection for its principal, with its first request after authentication. It fails if the principal has
+// its share already, so that there is always room for another one.
+func (c *Connection) claimShare() error {
+	principal := c.client.Load().Principal
+	if c.hasShare || c.waiting == nil || principal == auth.Anonymous || !c.isVerified() {
+		return nil
+	}
+	s := c.server
+	limit, _ := s.MaxConnections()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	held := s.perPrincipal[principal]
+	if left := limit - (len(s.principals) - held); float64(held) >= float64(left)*maxShareOfConnections/100 {
+		return frameErrorf("%s has %d connections, its share of max.connections: close some, or raise the limit", principal, held)
+	}
+	if _, open := s.connections[c]; open {
+		s.principals[c] = principal
+		s.perPrincipal[principal]++
+	}
+	c.hasShare = true
+	return nil
+}
+
+func (s *Server) releaseShareLocked(c *Connection) {
+	if principal, counted := s.principals[c]; counted {
+		delete(s.principals, c)
+		if s.perPrincipal[principal]--; s.perPrincipal[principal] == 0 {
+			delete(s.perPrincipal, principal)
+		}
+	}
+}
