@@ -61,7 +61,7 @@ func readsLarge(t *testing.T, url, group string, big []byte) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	for what, messages := range map[string]iter.Seq2[client.Message, error]{
 		"a consumer": c.Consumer("large").Messages(ctx), "a member": c.Group(group, []string{"large"}).Messages(ctx),

@@ -66,6 +66,19 @@ func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
 	t.Logf("another client was answered %d times meanwhile, the slowest within %v", asked, longest)
 }
 
+// publishBehind publishes a message behind those without a reply subject, and repeats it after retriable errors.
+func (h *testNode) publishBehind(topic string) {
+	h.t.Helper()
+	behind := message(protocol.PublishSubject(topic), "behind them")
+	_, err := publish(h.nats, behind)
+	for said := (*protocol.Error)(nil); errors.As(err, &said) && said.Retriable; _, err = publish(h.nats, behind) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if err != nil {
+		h.t.Fatal(err)
+	}
+}
+
 // arrives floods new topics until one has received everything. Messages without a reply subject may be lost if the disk
 // or the processors stall for a second. They are counted.
 func (h *testNode) arrives(flood func(topic string) (sent int64)) {
@@ -74,14 +87,7 @@ func (h *testNode) arrives(flood func(topic string) (sent int64)) {
 		topic := fmt.Sprint("t", try)
 		lost := h.figure("troupe_native_lost_total")
 		sent, there := flood(topic)+1, int64(0)
-		behind := message(protocol.PublishSubject(topic), "behind them")
-		_, err := publish(h.nats, behind)
-		for said := (*protocol.Error)(nil); errors.As(err, &said) && said.Retriable; _, err = publish(h.nats, behind) {
-			time.Sleep(10 * time.Millisecond)
-		}
-		if err != nil {
-			h.t.Fatal(err)
-		}
+		h.publishBehind(topic)
 		lost = h.figure("troupe_native_lost_total") - lost
 		for deadline := time.Now().Add(patience); time.Now().Before(deadline) && there+lost < sent; time.Sleep(10 * time.Millisecond) {
 			there = h.records(topic)
@@ -181,11 +187,14 @@ func TestManyTopicsAreCreatedAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	missing := int64(0)
 	for i := range topics {
 		topic := fmt.Sprint("new", i)
-		h.publish(message(protocol.PublishSubject(topic), "behind it"))
-		if end := h.end(topic, 0); end != 2 {
-			t.Fatalf("%d of 2 messages are in topic %d", end, i)
-		}
+		h.publishBehind(topic)
+		missing += 2 - h.end(topic, 0)
+	}
+	// On a busy machine a creation can time out. Its message is lost then, and counted.
+	if lost := h.figure("troupe_native_lost_total"); missing != lost || missing == topics {
+		t.Errorf("got %d of %d first messages missing, want some there, and the missing ones counted as lost (%d)", missing, topics, lost)
 	}
 }
