@@ -19,8 +19,13 @@ import (
 // While one of the node's coordinators is loading, the list would be incomplete, and the request fails with
 // COORDINATOR_LOAD_IN_PROGRESS.
 func init() {
-	setAnswerSize(register(0, 5, (*Server).listGroups), func(*Server, *kmsg.ListGroupsRequest) int { return groupListAnswerSize })
+	a := register(0, 5, (*Server).listGroups)
+	a.maxElements = maxGroupFilters
+	setAnswerSize(a, func(*Server, *kmsg.ListGroupsRequest) int { return groupListAnswerSize })
 }
+
+// maxGroupFilters bounds the states and types of a request, with which coordinators compare each group.
+const maxGroupFilters = 100
 
 func (s *Server) listGroups(c *conn.Call, req *kmsg.ListGroupsRequest) {
 	resp := req.ResponseKind().(*kmsg.ListGroupsResponse)

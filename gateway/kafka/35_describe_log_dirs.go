@@ -40,13 +40,16 @@ func (s *Server) describeLogDirs(c *conn.Call, req *kmsg.DescribeLogDirsRequest)
 	for _, t := range req.Topics {
 		requested[t.Topic] = append(requested[t.Topic], t.Partitions...)
 	}
+	for _, partitions := range requested {
+		slices.Sort(partitions)
+	}
 	for _, t := range s.Image().Topics() {
 		only, named := requested[t.Name]
 		if req.Topics != nil && !named {
 			continue
 		}
 		for n := range t.Partitions {
-			if p := int32(n); req.Topics == nil || slices.Contains(only, p) {
+			if p := int32(n); req.Topics == nil || sortedContains(only, p) {
 				s.describeReplica(resp, t.Name, msg.TopicPartition{Topic: t.ID, Partition: p})
 			}
 		}

@@ -23,11 +23,14 @@ func (s *Server) listPartitionReassignments(c *conn.Call, req *kmsg.ListPartitio
 	for _, t := range req.Topics {
 		requested[t.Topic] = append(requested[t.Topic], t.Partitions...)
 	}
+	for _, partitions := range requested {
+		slices.Sort(partitions)
+	}
 	for _, t := range image.Topics() {
 		out := kmsg.NewListPartitionReassignmentsResponseTopic()
 		out.Topic = t.Name
 		for n := range t.Partitions {
-			if req.Topics != nil && !slices.Contains(requested[t.Name], int32(n)) {
+			if req.Topics != nil && !sortedContains(requested[t.Name], int32(n)) {
 				continue
 			}
 			if p, moves := reassignment(&t.Partitions[n]); moves {

@@ -23,7 +23,12 @@ import (
 func init() {
 	a := register(0, 2, (*Server).listTransactions)
 	a.level = metadata.TransactionsLevel
-	setAnswerSize(a, func(*Server, *kmsg.ListTransactionsRequest) int { return groupListAnswerSize })
+	setAnswerSize(a, func(_ *Server, req *kmsg.ListTransactionsRequest) int {
+		if orEmpty(req.TransactionalIDPattern) != "" {
+			return groupListAnswerSize + maxPatternMemory
+		}
+		return groupListAnswerSize
+	})
 }
 
 // transactionStates are the states of a transactional id in Kafka.
@@ -44,41 +49,44 @@ func (s *Server) listTransactions(c *conn.Call, req *kmsg.ListTransactionsReques
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, state)
 		}
 	}
-	g := newGather(s, groupTimeout, func() {
-		if c.Failed(resp.ErrorCode); resp.ErrorCode != 0 {
-			resp.TransactionStates = nil
+	var all []msg.DescribedTransaction
+	// A pattern can take long, so it is matched on the connection's goroutine, and not on a coordinator's.
+	g := newGather(s, groupTimeout, func() { c.Resume(func() { replyWithTransactions(c, resp, all, matches) }) })
+	c.Interrupt(func() {
+		if c.Abandoned() {
+			c.Drop()
 		}
-		slices.SortFunc(resp.TransactionStates, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
-			return strings.Compare(a.TransactionalID, b.TransactionalID)
-		})
-		c.Reply(resp)
 	})
 	for _, p := range s.hostedCoordinators(transactionCoordinators) {
 		q := &msg.ListTransactions{}
 		deliver := g.expect()
 		s.postCoordinator(transactionCoordinators, p, q, func(err error) {
-			deliver(func() { addListedTransactions(q, matches, coordinatorError(err), resp) })
+			deliver(func() {
+				// A partition that this node does not lead coordinates no ids, which is not an error.
+				if code := msg.Code(coordinatorError(err)); code == 0 {
+					all = append(all, q.Transactions...)
+				} else if code != kerr.NotCoordinator.Code {
+					resp.ErrorCode = code
+				}
+			})
 		})
 	}
 	g.seal()
 }
 
-// addListedTransactions adds the transactional ids of one coordinator. A partition that this node does not lead coordinates
-// none, which is not an error.
-func addListedTransactions(q *msg.ListTransactions, matches func(*msg.DescribedTransaction) bool, err error,
-	resp *kmsg.ListTransactionsResponse) {
-	if err != nil {
-		if code := msg.Code(err); code != kerr.NotCoordinator.Code {
-			resp.ErrorCode = code
-		}
-		return
-	}
-	for i := range q.Transactions {
-		if t := &q.Transactions[i]; matches(t) {
+func replyWithTransactions(c *conn.Call, resp *kmsg.ListTransactionsResponse, all []msg.DescribedTransaction,
+	matches func(*msg.DescribedTransaction) bool) {
+	c.Failed(resp.ErrorCode)
+	for i := 0; i < len(all) && resp.ErrorCode == 0 && !c.Abandoned(); i++ {
+		if t := &all[i]; matches(t) {
 			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
 				TransactionalID: t.TransactionalID, ProducerID: t.ID, TransactionState: t.State})
 		}
 	}
+	slices.SortFunc(resp.TransactionStates, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
+		return strings.Compare(a.TransactionalID, b.TransactionalID)
+	})
+	c.Reply(resp)
 }
 
 // maxPatternMemory limits what compiling the pattern of a request may allocate.
@@ -93,13 +101,14 @@ func transactionFilter(req *kmsg.ListTransactionsRequest, now time.Time) (func(*
 			return nil, err
 		}
 	}
+	producers, states := slices.Sorted(slices.Values(req.ProducerIDFilters)), slices.Sorted(slices.Values(req.StateFilters))
 	minDuration := time.Duration(-1)
 	if req.Version >= 1 && req.DurationFilterMillis >= 0 {
 		minDuration = time.Duration(min(req.DurationFilterMillis, maxRetention.Milliseconds())) * time.Millisecond
 	}
 	return func(t *msg.DescribedTransaction) bool {
-		return (len(req.ProducerIDFilters) == 0 || slices.Contains(req.ProducerIDFilters, t.ID)) &&
-			(len(req.StateFilters) == 0 || slices.Contains(req.StateFilters, t.State)) &&
+		return (len(producers) == 0 || sortedContains(producers, t.ID)) &&
+			(len(states) == 0 || sortedContains(states, t.State)) &&
 			(minDuration < 0 || !t.Start.IsZero() && now.Sub(t.Start) > minDuration) &&
 			(ids == nil || ids.MatchString(t.TransactionalID))
 	}, nil

@@ -1,6 +1,9 @@
 package kafka
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -43,6 +46,12 @@ func dedupe[T any, K comparable](all []T, key func(T) K) []T {
 		}
 	}
 	return kept
+}
+
+// sortedContains is for the lists in requests that are compared with everything that the node has.
+func sortedContains[T cmp.Ordered](sorted []T, v T) bool {
+	_, found := slices.BinarySearch(sorted, v)
+	return found
 }
 
 func identity[T any](v T) T { return v }
