@@ -46,7 +46,8 @@ func (a *api) measure(version int16, body []byte) (memory int, err error) {
 	case w.invalid:
 		problem = "is cut off, or has a null array"
 	case w.repeated > maxRepeatedBytes:
-		problem = fmt.Sprintf("has names that take more than %d MiB when repeated for their elements: use shorter ones", maxRepeatedBytes>>20)
+		problem = fmt.Sprintf("has names that take more than %d MiB when repeated for their elements: use shorter ones",
+			maxRepeatedBytes>>20)
 	default:
 		// Strings are copied, and come back in the response, also quoted in errors.
 		memory = (w.elements+w.tags)*elementMemory + 8*(w.strings+w.repeated)

@@ -54,7 +54,8 @@ func (q *Request) admitCompressed(b record.Batch, config *msg.TopicConfig, now t
 		return nil, tooLarge(size, config)
 	}
 	if found.Misnumbered {
-		if b, bad = q.rewrite(b, found.Size, math.MaxInt, func(k *record.Packer) (record.Batch, error) { return k.Renumber(b) }); bad != nil {
+		b, bad = q.rewrite(b, found.Size, math.MaxInt, func(k *record.Packer) (record.Batch, error) { return k.Renumber(b) })
+		if bad != nil {
 			return nil, bad
 		}
 	}

@@ -76,7 +76,8 @@ func (q *Request) checkDecompressed() *Refusal {
 		return nil
 	}
 	return Refuse(kerr.MessageTooLarge, fmt.Sprintf(
-		"the request's earlier batches decompress to more than %d MiB, or are invalid: send fewer in one request", maxDecompressedBytes>>20))
+		"the request's earlier batches decompress to more than %d MiB, or are invalid: send fewer in one request",
+		maxDecompressedBytes>>20))
 }
 
 // countUnknown counts a batch that was decompressed without learning its size, by the most that it can have.

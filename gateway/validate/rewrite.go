@@ -70,5 +70,6 @@ func (q *Request) rewrite(b record.Batch, size, limit int, build func(*record.Pa
 			"with the topic's compression.type, the record batch has more than %d bytes (max.message.bytes)", limit))
 	}
 	return nil, Refuse(kerr.MessageTooLarge, fmt.Sprintf(
-		"with their topics' compression.type, the request's batches have more than %d MiB: send fewer in one request", maxRewrittenBytes>>20))
+		"with their topics' compression.type, the request's batches have more than %d MiB: send fewer in one request",
+		maxRewrittenBytes>>20))
 }

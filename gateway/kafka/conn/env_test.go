@@ -42,7 +42,8 @@ func startServer(t testing.TB, change ...func(*Options)) *testEnv {
 		APIs: &Table{
 			produceKey: {Key: produceKey, Name: "Produce", Max: 9, MaxBytes: 100 << 20, Pipelined: true, Decode: decode,
 				Serve: func(c *Call) { env.held <- c; c.Started() }},
-			fetchKey: {Key: fetchKey, Name: "Fetch", Max: 9, MaxBytes: 100 << 20, Decode: decode, Serve: func(c *Call) { c.Finish(env.answer()) }},
+			fetchKey: {Key: fetchKey, Name: "Fetch", Max: 9, MaxBytes: 100 << 20, Decode: decode,
+				Serve: func(c *Call) { c.Finish(env.answer()) }},
 			apiVersionsKey: {Key: apiVersionsKey, Name: "ApiVersions", Max: 9, MaxBytes: 100 << 20, Decode: decode,
 				Serve: func(c *Call) { c.Reply(kmsg.NewPtrApiVersionsResponse()) }},
 		},
