@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -8,6 +9,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -17,6 +19,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -39,6 +42,8 @@ type Subject struct {
 	Hosts []string
 	// Node gives the certificate the node role.
 	Node bool
+	// Role is the URI of that role: NodeRoleWithHost, or NodeRole, which is the default.
+	Role string
 	// Valid is how long the certificate is valid.
 	Valid time.Duration
 }
@@ -117,13 +122,39 @@ func (a *Authority) Issue(s Subject, now time.Time) (certificate, key []byte, er
 		}
 	}
 	if s.Node {
-		role, err := url.Parse(NodeRole)
+		role, err := url.Parse(cmp.Or(s.Role, NodeRole))
 		if err != nil {
 			return nil, nil, err
 		}
 		template.URIs = []*url.URL{role}
 	}
 	return a.sign(template)
+}
+
+// nameConstraints identifies the extension that limits the names for which a CA may sign (RFC 5280, 4.2.1.10).
+var nameConstraints = asn1.ObjectIdentifier{2, 5, 29, 30}
+
+// CheckNames returns an error if the authority's name constraints would make a subject's certificate invalid.
+func (a *Authority) CheckNames(s Subject, now time.Time) error {
+	if !slices.ContainsFunc(a.certificate.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(nameConstraints) }) {
+		return nil
+	}
+	s.Valid = time.Hour
+	text, key, err := a.Issue(s, now)
+	if err != nil {
+		return err
+	}
+	issued, err := tls.X509KeyPair(text, key)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(a.certificate)
+	options := x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	if _, err := issued.Leaf.Verify(options); err != nil {
+		return fmt.Errorf("the certificate would be invalid: %w", explainRole(err))
+	}
+	return nil
 }
 
 // sign creates a key, and signs its certificate: with the authority's key or, for the authority itself, with the new one.

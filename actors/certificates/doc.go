@@ -5,7 +5,7 @@
 // used, the Store keeps the old certificates and logs the reason.
 //
 // Connections between nodes use mutual TLS (Nodes, CheckNode). Both sides require a certificate with the node role,
-// which is the URI NodeRole among its names. `troupe cert` gives it to the certificates of nodes only, so a client's
-// certificate does not suffice to join a cluster. The names and addresses in a node's certificate are not compared with
-// the address that was dialed: the role proves as much, and nodes stay reachable at new addresses and through relays.
+// which is the URI NodeRole or NodeRoleWithHost among its names. `troupe cert` gives it to the certificates of nodes only, so
+// a client's certificate does not suffice to join a cluster. The names and addresses in a node's certificate are not compared
+// with the address that was dialed: the role proves as much, and nodes stay reachable at new addresses and through relays.
 package certificates

@@ -6,19 +6,22 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/url"
+	"slices"
+	"strings"
 )
 
-// NodeRole is the URI among a certificate's names that makes it the certificate of a node.
-const NodeRole = "troupe:node"
+// Either of these URIs among a certificate's names makes it the certificate of a node.
+const (
+	// NodeRole is the one that every release accepts. Go rejects a URI without a host under a CA with name constraints,
+	// whatever other names the certificate has.
+	NodeRole = "troupe:node"
+	// NodeRoleWithHost replaces it under such a CA. Releases up to 28375a93 don't accept it.
+	NodeRoleWithHost = "troupe://node"
+)
 
-// hasNodeRole reports whether a certificate is one of a node.
-func hasNodeRole(c *x509.Certificate) bool {
-	for _, u := range c.URIs {
-		if u.String() == NodeRole {
-			return true
-		}
-	}
-	return false
+func hasURI(c *x509.Certificate, uri string) bool {
+	return slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == uri })
 }
 
 // CheckNode returns an error unless the other side of a connection has presented the certificate of a node, signed by
@@ -61,12 +64,21 @@ func (s *Store) checkNode(chain []*x509.Certificate) error {
 		return fmt.Errorf("the certificate of %s was signed by %q, which is not among the authorities in %s", Name(leaf), leaf.Issuer,
 			s.files.Authorities)
 	case err != nil:
-		return fmt.Errorf("the certificate of %s can't be verified: %w", Name(leaf), err)
-	case !hasNodeRole(leaf):
-		return fmt.Errorf("the certificate of %s is not one of a node: it lacks the URI %s, which `troupe cert node` adds", Name(leaf),
-			NodeRole)
+		return fmt.Errorf("the certificate of %s can't be verified: %w", Name(leaf), explainRole(err))
+	case !hasURI(leaf, NodeRole) && !hasURI(leaf, NodeRoleWithHost):
+		return fmt.Errorf("the certificate of %s is not one of a node: it lacks the URI %s (or %s), which `troupe cert node` adds",
+			Name(leaf), NodeRole, NodeRoleWithHost)
 	}
 	return nil
+}
+
+// explainRole adds the next step to a verification error that is about NodeRole. Package x509 has no type for it.
+func explainRole(err error) error {
+	if !strings.Contains(err.Error(), NodeRole) {
+		return err
+	}
+	return fmt.Errorf("%w; under a CA with name constraints, replace the URI %s with %s (troupe cert node --uri %[3]s)", err, NodeRole,
+		NodeRoleWithHost)
 }
 
 // Nodes returns a configuration for both sides of connections between nodes. It always uses the current files. The

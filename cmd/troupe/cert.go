@@ -30,6 +30,7 @@ type certificate struct {
 	dir       string
 	out       string
 	hosts     []string
+	uri       string
 	days      int
 	overwrite bool
 }
@@ -91,22 +92,39 @@ func (s shell) certNode() *cobra.Command {
 	}
 	k.declare(c, certificateDays)
 	c.Flags().StringSliceVar(&k.hosts, "host", nil, "another `name or address` at which the node is reached; repeat for more")
+	c.Flags().StringVar(&k.uri, "uri", certificates.NodeRole,
+		"the `URI` that marks the certificate of a node; under a CA with name constraints, use "+certificates.NodeRoleWithHost)
 	c.Flags().StringVar(&k.out, "out", "", "`directory` for the node's files (default: that of the authority)")
 	return c
 }
 
 func (k *certificate) makeNode() error {
-	hosts := ownHosts()
-	for _, host := range k.hosts {
-		host = strings.Trim(host, "[]")
-		if net.ParseIP(host) == nil && !isHostName(host) {
-			return misusef("host %q is neither a name nor an address; give it without a port", host)
+	if k.uri != certificates.NodeRole && k.uri != certificates.NodeRoleWithHost {
+		return misusef("invalid --uri: got %q, want %s or %s", k.uri, certificates.NodeRole, certificates.NodeRoleWithHost)
+	}
+	for i, host := range k.hosts {
+		if k.hosts[i] = strings.Trim(host, "[]"); net.ParseIP(k.hosts[i]) == nil && !isHostName(k.hosts[i]) {
+			return misusef("host %q is neither a name nor an address; give it without a port", k.hosts[i])
 		}
+	}
+	a, valid, err := k.openAuthority()
+	if err != nil {
+		return err
+	}
+	// Nobody asked for this machine's names, so those that the authority may not sign are left out.
+	hosts := slices.DeleteFunc(ownHosts(), func(host string) bool {
+		return a.CheckNames(certificates.Subject{Hosts: []string{host}}, time.Now()) != nil
+	})
+	for _, host := range k.hosts {
 		if !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}
 	}
-	a, text, key, err := k.issue(certificates.Subject{Name: "node", Hosts: hosts, Node: true})
+	subject := certificates.Subject{Name: "node", Hosts: hosts, Node: true, Role: k.uri, Valid: valid}
+	if err := a.CheckNames(subject, time.Now()); err != nil {
+		return err
+	}
+	text, key, err := a.Issue(subject, time.Now())
 	if err != nil {
 		return err
 	}
@@ -153,26 +171,27 @@ func (k *certificate) makeClient(name string) error {
 		file == certificates.AuthorityFile || file == certificates.NodeFile {
 		return misusef("a client can't be named %q, as that is no name for a new file", name)
 	}
-	_, text, key, err := k.issue(certificates.Subject{Name: name})
+	a, valid, err := k.openAuthority()
+	if err != nil {
+		return err
+	}
+	text, key, err := a.Issue(certificates.Subject{Name: name, Valid: valid}, time.Now())
 	if err != nil {
 		return err
 	}
 	return k.write(k.dir, "", nil, file, append(text, key...))
 }
 
-// issue makes a certificate that the authority signs.
-func (k *certificate) issue(s certificates.Subject) (a *certificates.Authority, text, key []byte, err error) {
-	if s.Valid, err = k.valid(); err != nil {
-		return nil, nil, nil, err
+// openAuthority returns the authority that signs, and how long the certificate is to be valid.
+func (k *certificate) openAuthority() (a *certificates.Authority, valid time.Duration, err error) {
+	if valid, err = k.valid(); err != nil {
+		return nil, 0, err
 	}
 	a, err = certificates.OpenAuthority(k.dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, nil, fmt.Errorf("%w; make an authority with `troupe cert ca --dir %s`", err, k.dir)
+		err = fmt.Errorf("%w; make an authority with `troupe cert ca --dir %s`", err, k.dir)
 	}
-	if err == nil {
-		text, key, err = a.Issue(s, time.Now())
-	}
-	return a, text, key, err
+	return a, valid, err
 }
 
 func (k *certificate) valid() (time.Duration, error) {

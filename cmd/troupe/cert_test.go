@@ -1,12 +1,18 @@
 package main
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -53,6 +59,7 @@ func TestCertWritesFilesForServe(t *testing.T) {
 		{[]string{"client", "ca", "--overwrite"}, "a client can't be named"},
 		{[]string{"client", "../x"}, "a client can't be named"},
 		{[]string{"node", "--host", "a:9092", "--overwrite"}, "give it without a port"},
+		{[]string{"node", "--uri", "spiffe://node", "--overwrite"}, "want troupe:node or troupe://node"},
 		{[]string{"node", "--days", "0", "--overwrite"}, "want a number from 1"},
 	} {
 		if out := run(c.args...); !strings.Contains(out, c.want) {
@@ -83,5 +90,51 @@ func TestCertNodeKeepsTrustedAuthorities(t *testing.T) {
 	runShell(t, nil, "", "cert", "node", "--dir", other, "--out", node, "--overwrite")
 	if trusted, err := os.ReadFile(filepath.Join(node, "ca.pem")); err != nil || !slices.Equal(trusted, both) {
 		t.Errorf("the node trusts (%v):\n%s\nwant the old and the new authority:\n%s", err, trusted, both)
+	}
+}
+
+// writeConstrainedCA writes a CA that may sign only for names below svc.
+func writeConstrainedCA(t *testing.T, dir string) {
+	t.Helper()
+	private := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "company"}, NotAfter: time.Now().Add(day), KeyUsage: x509.KeyUsageCertSign,
+		IsCA: true, BasicConstraintsValid: true, PermittedDNSDomains: []string{"svc"}, PermittedDNSDomainsCritical: true,
+	}
+	signed, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = certificates.WriteFiles(filepath.Join(dir, "ca.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}),
+		filepath.Join(dir, "ca.key"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCertNodeWorksUnderNameConstraints(t *testing.T) {
+	dir := t.TempDir()
+	writeConstrainedCA(t, dir)
+	for _, c := range []struct{ flags, want string }{
+		{"--host a.svc", "replace the URI troupe:node with troupe://node"},
+		{"--host a.example.com --uri troupe://node", "a.example.com"},
+		{"--host a.svc --uri troupe://node", "it is valid for 127.0.0.1"},
+	} {
+		out := runShell(t, nil, "", append([]string{"cert", "node", "--dir", dir}, strings.Fields(c.flags)...)...)
+		if !strings.Contains(out, c.want) {
+			t.Fatalf("troupe cert node %s: got %s, want %q", c.flags, out, c.want)
+		}
+	}
+	s, err := certificates.Open(certificates.InDirectory(dir), clock.System(), zerolog.Nop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.CheckOwn(); err != nil {
+		t.Errorf("checking the certificate as other nodes do: got %v, want no error", err)
 	}
 }
