@@ -7,12 +7,14 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/overview"
 )
 
 // openListenersConfig is the broker config that shows a node's open listeners, so that operators see those of all nodes.
 const openListenersConfig = "open.listeners"
 
-// exposed is a listener that everybody who reaches this machine can use without a login, until the cluster enforces rights.
+// exposed is a listener that everybody who reaches this machine can use without a login. One for clients is closed to them once
+// the cluster enforces ACLs, one for nodes once it requires mutual TLS.
 type exposed struct{ kind, address string }
 
 // exposedListeners leaves out loopback listeners, which other machines can't reach by themselves.
@@ -35,6 +37,10 @@ func (n *Node) exposedListeners() []exposed {
 	if n.listeners.http != nil {
 		add("HTTP", n.listeners.http.Addr().String())
 	}
+	if !n.requiresPeerTLS() { // otherwise the route listener is on loopback (setRoutes)
+		add(overview.PeerListener, n.o.Peer)
+		add(overview.RouteListener, n.o.Routes)
+	}
 	return all
 }
 
@@ -43,16 +49,21 @@ func (d kafkaListener) needsLogin(static map[string]string) bool {
 	return d.protocol.SASL() || d.protocol.TLS() && clientCertificates(static, d) == tls.RequireAndVerifyClientCert
 }
 
-// openListeners describes the exposed listeners. There are none while the cluster enforces rights: clients without a login
-// have only those of auth.Anonymous then.
+// openListeners describes the exposed listeners. Those for clients are left out while the cluster enforces ACLs: clients
+// without a login have only the permissions of auth.Anonymous then.
 func (n *Node) openListeners() []string {
-	if n.authority.Mode() == auth.On {
-		return nil
-	}
 	var all []string
 	for _, e := range n.exposedListeners() {
 		text := "the %s listener at %s is open to everyone: it needs no login"
-		if e.kind == "HTTP" && !n.o.AdminAnywhere && n.o.needsLogin() {
+		switch {
+		case e.kind == overview.PeerListener:
+			text = "the %s listener at %s is open to everyone: anyone can join the cluster without --tls and --peer-tls require"
+		case e.kind == overview.RouteListener:
+			text = "the %s listener at %s is open to everyone who joins the cluster or reads its secret on the network: use --tls " +
+				"and --peer-tls require"
+		case n.authority.Mode() == auth.On:
+			continue
+		case e.kind == "HTTP" && !n.o.AdminAnywhere && n.o.needsLogin():
 			text = "the %s listener at %s shows metrics to everyone: it needs no login"
 		}
 		all = append(all, fmt.Sprintf(text, e.kind, e.address))

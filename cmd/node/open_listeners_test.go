@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -82,6 +83,41 @@ func TestListenersThatAreOpenToEveryoneSaySo(t *testing.T) {
 	stop(t, n)
 	if !strings.Contains(log.String(), "the Kafka listener at") || !strings.Contains(log.String(), "is open to everyone") {
 		t.Errorf("the log does not warn: %s", log.String())
+	}
+}
+
+func TestOpenPeerListenerIsReportedWhileACLsAreEnforced(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	o := options(t, t.TempDir())
+	o.Peer, o.Static, o.Log = "0.0.0.0:0", map[string]string{"authorizer.mode": "on"}, zerolog.New(zerolog.SyncWriter(&log))
+	o.Listen = func(network, _ string) (net.Listener, error) { return net.Listen(network, "127.0.0.1:0") }
+	n := start(t, o)
+	const want = "the peer listener at 0.0.0.0:0 is open to everyone"
+	if lines := n.Limitations(); len(lines) != 1 || !strings.HasPrefix(lines[0], want) {
+		t.Errorf("got the limitations %q, want only %q", lines, want)
+	}
+	if got := n.static()[openListenersConfig]; got != "peer 0.0.0.0:0" {
+		t.Errorf("%s: got %q, want the peer listener", openListenersConfig, got)
+	}
+	stop(t, n)
+	if !strings.Contains(log.String(), want) {
+		t.Errorf("got the log %s, want %q in it", log.String(), want)
+	}
+}
+
+func TestListenersForNodesAreOpenUntilMutualTLSIsRequired(t *testing.T) {
+	const both = "peer 0.0.0.0:9093,NATS route 0.0.0.0:6222"
+	for _, c := range []struct {
+		host string
+		tls  PeerTLS
+		want string
+	}{{"0.0.0.0", PeerTLSOff, both}, {"0.0.0.0", PeerTLSAccept, both}, {"0.0.0.0", PeerTLSRequire, ""}, {"127.0.0.1", PeerTLSOff, ""}} {
+		n := &Node{o: Options{Peer: c.host + ":9093", Routes: c.host + ":6222", TLS: &certificates.Store{}, PeerTLS: c.tls}}
+		shown := map[string]string{}
+		if n.showOpenListeners(shown); shown[openListenersConfig] != c.want {
+			t.Errorf("on %s with --peer-tls %s: got %q, want %q", c.host, c.tls, shown[openListenersConfig], c.want)
+		}
 	}
 }
 

@@ -148,7 +148,7 @@ const (
 var OwnConfigs = map[string]string{
 	"node.id": "--node-id", "broker.id": "--node-id", "broker.rack": "--rack",
 	"log.dir": "--data", "log.dirs": "--data",
-	"listeners": "--kafka", "advertised.listeners": "--kafka-advertise", openListenersConfig: "--kafka, --nats and --http",
+	"listeners": "--kafka", "advertised.listeners": "--kafka-advertise", openListenersConfig: "--kafka, --nats, --http and --peer",
 }
 
 func (o Options) withDefaults() Options {

@@ -11,6 +11,27 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 )
 
+// The kinds of listeners for other nodes in the config open.listeners, whose entries are "KIND ADDRESS". ACLs don't protect them.
+const (
+	PeerListener  = "peer"
+	RouteListener = "NATS route"
+)
+
+func isForNodes(entry string) bool {
+	return strings.HasPrefix(entry, PeerListener+" ") || strings.HasPrefix(entry, RouteListener+" ")
+}
+
+// openListenersIn returns the listeners that are open according to a node's configs.
+func openListenersIn(configs map[string]string) []string {
+	var open []string
+	for entry := range strings.SplitSeq(configs["open.listeners"], ",") {
+		if isForNodes(entry) || entry != "" && auth.ModeIn(configs) != auth.On {
+			open = append(open, entry)
+		}
+	}
+	return open
+}
+
 // lookAtOpenListeners adds the listeners that other machines can use without a login. It leaves out nodes that do not respond,
 // or whose configs the client may not see.
 func (v *Cluster) lookAtOpenListeners(ctx context.Context, client *kgo.Client) {
@@ -29,11 +50,11 @@ func (v *Cluster) lookAtOpenListeners(ctx context.Context, client *kgo.Client) {
 		for _, c := range d.Configs {
 			configs[c.Key] = c.MaybeValue()
 		}
-		if _, err := fmt.Sscan(d.Name, &id); err != nil || auth.ModeIn(configs) == auth.On {
+		if _, err := fmt.Sscan(d.Name, &id); err != nil {
 			continue
 		}
-		if n, open := v.Node(id), configs["open.listeners"]; n != nil && open != "" {
-			n.OpenListeners = strings.Split(open, ",")
+		if n := v.Node(id); n != nil {
+			n.OpenListeners = openListenersIn(configs)
 		}
 	}
 }

@@ -41,8 +41,8 @@ var securityKeys = []*Key{
 	},
 	{
 		Name: "open.listeners", Type: List, ReadOnly: true, whenSet: true,
-		Doc: "The listeners of the node that other machines reach and that need no login. Until ACLs are enforced, they are open to " +
-			"everyone. The node sets this config itself.",
+		Doc: "The listeners of the node that other machines reach and that need no login. Those for clients are open to " +
+			"everyone until ACLs are enforced, those for nodes until mutual TLS is required. The node sets this config itself.",
 	},
 	{
 		Name: "principal.builder.class", Type: Class,
