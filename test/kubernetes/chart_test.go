@@ -35,8 +35,8 @@ func TestAllOptionsMakeManifestsOfKubernetes(t *testing.T) {
 		kinds = append(kinds, m.Kind)
 	}
 	slices.Sort(kinds)
-	want := []string{"Certificate", "ConfigMap", "Ingress", "NetworkPolicy", "PodDisruptionBudget", "PrometheusRule", "Service",
-		"ServiceMonitor", "StatefulSet"}
+	want := []string{"Certificate", "ConfigMap", "Ingress", "NetworkPolicy", "Notes", "PodDisruptionBudget", "PrometheusRule",
+		"Service", "ServiceMonitor", "StatefulSet"}
 	if got := slices.Compact(kinds); !slices.Equal(got, want) {
 		t.Errorf("got the kinds %v, want %v", got, want)
 	}
@@ -85,12 +85,61 @@ func TestMistakesInValuesAreNamed(t *testing.T) {
 		"external: {enabled: true, hosts: [a]}":       "external.hosts: there are 1, and 3 replicas",
 		"tls: {secret: a, issuer: {name: b}}":         "choose either secret or issuer.name",
 		"tls: {peers: off}":                           "'/tls/peers'",
+		"http: {tls: require}":                        "require needs certificates",
+		"tls: {issuer: {uri: a}}":                     "'/tls/issuer/uri'",
 		"env: {TROUPE_SEEDS: a}":                      "TROUPE_SEEDS is set by the chart",
 		"http: {service: none, ingress: {host: a.b}}": "http.service is none",
 	} {
 		err := check(t, new(any), "-chart", chart, "-values", values)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", values, err, want)
+		}
+	}
+}
+
+func TestNotesWarnOfOpenAccess(t *testing.T) {
+	const users, secure = "users: {secret: u}\n", "users: {secret: u}\ntls: {secret: c}\n"
+	for values, want := range map[string]string{
+		"": "",
+		"external: {enabled: true, hosts: [a, b, c]}":       "external.enabled opens Kafka",
+		"http: {ingress: {host: a.b}}":                      "the ingress a.b opens",
+		"http: {service: LoadBalancer}":                     "http.service opens HTTP",
+		"networkPolicy: false":                              "any pod can join",
+		users:                                               "the HTTP listener takes passwords",
+		secure + "http: {tls: require, ingress: {host: a}}": "the ingress takes passwords",
+		secure + "http: {tls: require, ingress: {host: a, tlsSecret: s}}\nexternal: {enabled: true, hosts: [a, b, c]}": "",
+	} {
+		_, got, _ := strings.Cut(render(t, values)["Notes "].Data["text"], "WARNING: ")
+		if !strings.HasPrefix(got, want) || (got == "") != (want == "") {
+			t.Errorf("with the values %q: got the warning %q, want %q", values, got, want)
+		}
+	}
+}
+
+func TestIngressAndMonitorUseHTTPSWhereItIsRequired(t *testing.T) {
+	// null stands for an upgrade with --reuse-values from a chart without the value.
+	for mode, want := range map[string]bool{"require": true, "accept": false, "null": false} {
+		all := render(t, strings.Replace(everything, "http: {", "http: {tls: "+mode+", ", 1))
+		ingress, variable := all["Ingress troupe"].Metadata.Annotations, false
+		for _, v := range all["StatefulSet troupe"].Spec.Template.Spec.Containers[0].Env {
+			variable = variable || v.Name == "TROUPE_HTTP_TLS"
+		}
+		got := []bool{variable, all["Service troupe-http"].Spec.Ports[0].AppProtocol == "https",
+			ingress["nginx.ingress.kubernetes.io/backend-protocol"] == "HTTPS"}
+		if slices.Contains(got, !want) {
+			t.Errorf("http.tls=%s: got HTTPS only in the pods, the service and the ingress: %v, want %v", mode, got, want)
+		}
+		if scheme := all["ServiceMonitor troupe"].Spec.Endpoints[0].Scheme; scheme != "https" || ingress["a"] != "b" {
+			t.Errorf("http.tls=%s: got metrics by %q and the annotations %v, want https and the given ones", mode, scheme, ingress)
+		}
+	}
+}
+
+func TestCertificateHasOneNodeURI(t *testing.T) {
+	for value, want := range map[string]string{"": "troupe:node", "uri: null": "troupe:node", "uri: 'troupe://node'": "troupe://node"} {
+		got := render(t, "tls: {issuer: {name: a, "+value+"}}")["Certificate troupe"].Spec.URIs
+		if !slices.Equal(got, []string{want}) {
+			t.Errorf("with %q: got the URIs %q, want only %s", value, got, want)
 		}
 	}
 }

@@ -1,8 +1,8 @@
 //go:build ignore
 
 // Command check renders the chart with Helm's engine, decodes each manifest strictly into the type of its kind, and prints
-// them as a JSON array. The tests build it with the versions in check.mod, so that Helm and Kubernetes are no dependencies of the
-// broker. To update them:
+// them as a JSON array. The notes are among them, with the kind Notes. The tests build it with the versions in check.mod, so that
+// Helm and Kubernetes are no dependencies of the broker. To update them:
 //
 //	go get -modfile check.mod helm.sh/helm/v4@latest
 package main
@@ -82,6 +82,11 @@ func render(dir, text string) ([]json.RawMessage, error) {
 	var manifests []json.RawMessage
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if strings.HasSuffix(name, "NOTES.txt") {
+			notes, err := json.Marshal(map[string]any{"kind": "Notes", "data": map[string]string{"text": files[name]}})
+			if err != nil {
+				return nil, err
+			}
+			manifests = append(manifests, notes)
 			continue
 		}
 		for document := range strings.SplitSeq("\n"+files[name], "\n---") {

@@ -76,7 +76,11 @@ type manifest struct {
 		// of a Service
 		PublishNotReadyAddresses bool
 		Selector                 json.RawMessage
-		Ports                    []struct{ Port, TargetPort, NodePort any }
+		Ports                    []struct{ Port, TargetPort, NodePort, AppProtocol any }
+		// of a Certificate
+		URIs []string
+		// of a ServiceMonitor
+		Endpoints []struct{ Scheme string }
 	}
 }
 

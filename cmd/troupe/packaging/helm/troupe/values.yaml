@@ -46,6 +46,8 @@ tls:
   issuer:
     name: ""
     kind: Issuer
+    # The URI that marks the certificate of a node. Under a CA with name constraints, use troupe://node.
+    uri: troupe:node
   # Whether nodes have to use TLS between each other. `accept` is for the restart in which a running cluster gets certificates.
   peers: require
 
@@ -75,6 +77,8 @@ external:
 http:
   # ClusterIP, NodePort, LoadBalancer, or none
   service: ClusterIP
+  # With certificates, the port takes HTTPS and plain HTTP. `require` rejects plain HTTP, except for the probes.
+  tls: accept
   annotations: {}
   ingress:
     # The name under which the ingress is reached. There is none if it is empty.

@@ -37,6 +37,11 @@ helm.sh/chart: troupe-{{ .Chart.Version | replace "+" "_" | trunc 56 | trimSuffi
 {{- if .Values.users.secret }}{{ ternary "SASL_SSL" "SASL_PLAINTEXT" (ne $tls "") }}{{ else }}{{ ternary "SSL" "PLAINTEXT" (ne $tls "") }}{{ end }}
 {{- end }}
 
+{{- /* Not empty if the HTTP listener rejects plain HTTP. After an upgrade with --reuse-values, the value may be missing. */}}
+{{- define "troupe.httpsOnly" -}}
+{{- if eq (.Values.http.tls | default "accept") "require" }}true{{ end }}
+{{- end }}
+
 {{- /* The host that is advertised for a pod outside of the cluster */}}
 {{- define "troupe.externalHost" -}}
 {{- if .root.Values.external.hosts }}{{ index .root.Values.external.hosts .index }}{{ else }}{{ .root.Values.external.host | replace "{index}" (toString .index) }}{{ end }}
@@ -50,6 +55,9 @@ helm.sh/chart: troupe-{{ .Chart.Version | replace "+" "_" | trunc 56 | trimSuffi
 {{- end }}
 {{- if and $v.tls.secret $v.tls.issuer.name }}
 {{- fail "tls: choose either secret or issuer.name" }}
+{{- end }}
+{{- if and (include "troupe.httpsOnly" .) (not (include "troupe.tlsSecret" .)) }}
+{{- fail "http.tls: require needs certificates; set tls.secret or tls.issuer.name" }}
 {{- end }}
 {{- if $v.external.enabled }}
 {{- $hosts := $v.external.hosts }}
@@ -67,7 +75,7 @@ helm.sh/chart: troupe-{{ .Chart.Version | replace "+" "_" | trunc 56 | trimSuffi
 {{- fail "http.ingress: it needs the service, and http.service is none" }}
 {{- end }}
 {{- range $name, $_ := $v.env }}
-{{- if has $name (list "TROUPE_NODE_ID" "TROUPE_SEEDS" "TROUPE_KAFKA" "TROUPE_KAFKA_ADVERTISE" "TROUPE_PEER" "TROUPE_SET" "TROUPE_TLS" "TROUPE_CONFIG" "TROUPE_DATA" "TROUPE_HTTP") }}
+{{- if has $name (list "TROUPE_NODE_ID" "TROUPE_SEEDS" "TROUPE_KAFKA" "TROUPE_KAFKA_ADVERTISE" "TROUPE_PEER" "TROUPE_SET" "TROUPE_TLS" "TROUPE_CONFIG" "TROUPE_DATA" "TROUPE_HTTP" "TROUPE_HTTP_TLS") }}
 {{- fail (printf "env: %s is set by the chart, from other values" $name) }}
 {{- end }}
 {{- end }}

@@ -11,7 +11,7 @@ spec:
     name: {{ .Values.tls.issuer.name }}
     kind: {{ .Values.tls.issuer.kind }}
   # It is what admits a node to the others.
-  uris: ["troupe:node"]
+  uris: [{{ .Values.tls.issuer.uri | default "troupe:node" | quote }}]
   usages: [digital signature, key encipherment, server auth, client auth]
   privateKey:
     rotationPolicy: Always

@@ -29,7 +29,11 @@ kind: Ingress
 metadata:
   name: {{ include "troupe.name" $ }}
   labels: {{- include "troupe.labels" $ | nindent 4 }}
-  {{- with .annotations }}
+  {{- $annotations := deepCopy (.annotations | default dict) }}
+  {{- if include "troupe.httpsOnly" $ }}
+  {{- $annotations = merge $annotations (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") }}
+  {{- end }}
+  {{- with $annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:

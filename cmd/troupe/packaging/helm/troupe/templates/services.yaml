@@ -45,5 +45,5 @@ spec:
   sessionAffinity: ClientIP
   selector: {{- include "troupe.selector" . | nindent 4 }}
   ports:
-    - {name: http, port: 8080, targetPort: http}
+    - {name: http, port: 8080, targetPort: http{{ if include "troupe.httpsOnly" . }}, appProtocol: https{{ end }}}
 {{- end }}

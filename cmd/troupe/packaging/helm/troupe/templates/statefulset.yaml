@@ -111,6 +111,10 @@ spec:
               value: 0.0.0.0:4222
             - name: TROUPE_HTTP
               value: 0.0.0.0:8080
+            {{- if include "troupe.httpsOnly" . }}
+            - name: TROUPE_HTTP_TLS
+              value: require
+            {{- end }}
             {{- with $v.http.ingress.host }}
             - name: TROUPE_HTTP_HOSTS
               value: {{ . }}
