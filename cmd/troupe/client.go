@@ -39,6 +39,18 @@ func (s shell) remoteFlags(c *cobra.Command, r *remote) {
 	s.credentialFlags(c, &r.credentials)
 }
 
+// remoteTextFlags is remoteFlags for a command that prints text, also with --json. Scripts may pass the flag and parse that text, so
+// it can neither be rejected nor change the output.
+func (s shell) remoteTextFlags(c *cobra.Command, r *remote) {
+	s.remoteFlags(c, r)
+	c.Flags().Lookup("json").Usage = "has no effect: this command prints text"
+	c.PreRun = func(c *cobra.Command, _ []string) {
+		if r.asJSON {
+			fmt.Fprintf(c.ErrOrStderr(), "warning: --json has no effect: `%s` prints text; use its exit code\n", c.CommandPath())
+		}
+	}
+}
+
 // resolve determines the login and the address of the cluster.
 func (r *remote) resolve() ([]client.Option, error) {
 	a, err := r.access()

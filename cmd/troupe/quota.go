@@ -156,7 +156,7 @@ func (s shell) quotaChange(c *cobra.Command, done string, parse func(string) (ka
 		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, counted(int64(len(entry.Ops)), "limit"), printable(entityText(entity), ""))
 		return nil
 	}
-	s.remoteFlags(c, &r)
+	s.remoteTextFlags(c, &r)
 	return c
 }
 

@@ -22,6 +22,23 @@ var withoutJSON = []string{
 	"troupe user remove",
 }
 
+func TestCommandsWithoutJSONWarnOfTheFlag(t *testing.T) {
+	for _, command := range withoutJSON {
+		// The file is missing, so the command fails before it connects.
+		args := append(strings.Fields(command)[1:], "--client-config", filepath.Join(t.TempDir(), "missing"), "user:ann")
+		if strings.Contains(command, "quota") {
+			args = append(args, "request_percentage=1")
+		}
+		const want = "! warning: --json has no effect"
+		if out := runShell(t, nil, "", append(args, "--json")...); !strings.HasPrefix(out, want) {
+			t.Errorf("%s --json: got %q, want %q", command, out, want)
+		}
+		if out := runShell(t, nil, "", args...); strings.Contains(out, want) {
+			t.Errorf("%s: got %q, want no warning", command, out)
+		}
+	}
+}
+
 // TestReleasedJSONFieldsStay takes the output of each command with --json from the types that its code encodes. So it covers the
 // fields that only a failure or a large cluster would show, and needs no list of commands.
 func TestReleasedJSONFieldsStay(t *testing.T) {

@@ -222,6 +222,6 @@ func (s shell) tokenChange(use, short string, change func(*cobra.Command, *kadm.
 		}
 		return fmt.Errorf("there is no delegation token %s that you may see; `troupe token list` shows those", args[0])
 	}
-	s.remoteFlags(c, &r)
+	s.remoteTextFlags(c, &r)
 	return c
 }

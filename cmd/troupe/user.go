@@ -135,7 +135,7 @@ func (s shell) userChange(use, short, done string, check func(context.Context, *
 		fmt.Fprintf(c.OutOrStdout(), done, printable(name, ""))
 		return nil
 	}
-	s.remoteFlags(c, &r)
+	s.remoteTextFlags(c, &r)
 	s.newPasswordFlag(c, &p)
 	return c
 }
@@ -171,7 +171,7 @@ func (s shell) userRemove() *cobra.Command {
 		fmt.Fprintf(c.OutOrStdout(), "removed user %s\n", printable(args[0], ""))
 		return nil
 	}
-	s.remoteFlags(c, &r)
+	s.remoteTextFlags(c, &r)
 	return c
 }
 
