@@ -16,7 +16,7 @@ import (
 //	v1    the client says whether the replication factor may change (KIP-860)
 //
 // The request is answered when the moves have begun; ListPartitionReassignments lists those still in progress. If the
-// request fails as a whole, the answer has one error and no partitions.
+// request fails as a whole, each partition has its error, too: Java's admin client looks only at those.
 func init() { register(0, 1, (*Server).alterPartitionReassignments) }
 
 func (s *Server) alterPartitionReassignments(c *conn.Call, req *kmsg.AlterPartitionAssignmentsRequest) {
@@ -24,10 +24,14 @@ func (s *Server) alterPartitionReassignments(c *conn.Call, req *kmsg.AlterPartit
 	askController(s, requestTimeout(req.TimeoutMillis), build, func(q *msg.AlterAssignments, requestErr error) {
 		resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 		resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
-		resp.ErrorCode, resp.ErrorMessage = msg.Code(requestErr), errorText(requestErr)
-		c.Failed(resp.ErrorCode)
+		if requestErr != nil {
+			rejectReassignments(resp, req, requestErr)
+			c.Failed(resp.ErrorCode)
+			c.Reply(resp)
+			return
+		}
 		next := 0
-		for i := 0; requestErr == nil && i < len(req.Topics); i++ {
+		for i := range req.Topics {
 			t := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 			t.Topic = req.Topics[i].Topic
 			for _, requested := range req.Topics[i].Partitions {
@@ -42,6 +46,19 @@ func (s *Server) alterPartitionReassignments(c *conn.Call, req *kmsg.AlterPartit
 		}
 		c.Reply(resp)
 	})
+}
+
+// rejectReassignments sets the error of the whole request, and of each partition.
+func rejectReassignments(resp *kmsg.AlterPartitionAssignmentsResponse, req *kmsg.AlterPartitionAssignmentsRequest, err error) {
+	resp.ErrorCode, resp.ErrorMessage = msg.Code(err), errorText(err)
+	for _, t := range req.Topics {
+		out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			out.Partitions = append(out.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: p.Partition,
+				ErrorCode: resp.ErrorCode, ErrorMessage: resp.ErrorMessage})
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
 }
 
 // alterAssignmentsRequest returns the request to the controller.

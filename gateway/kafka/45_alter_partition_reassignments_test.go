@@ -41,8 +41,13 @@ func TestAlterPartitionReassignments(t *testing.T) {
 		}
 		env.controllerErr = kerr.PolicyViolation
 		if resp := roundTrip[*kmsg.AlterPartitionAssignmentsResponse](c, req); resp.ErrorCode != kerr.PolicyViolation.Code ||
-			len(resp.Topics) != 0 {
-			t.Errorf("v%d: refused as a whole: %+v", version, resp)
+			len(resp.Topics) != 2 || resp.Topics[1].Partitions[1].ErrorCode != resp.ErrorCode {
+			t.Errorf("v%d: rejected as a whole: got %+v, want the error for each partition, too", version, resp)
+		}
+		denied := kmsg.NewPtrAlterPartitionAssignmentsResponse()
+		refuseReassignments(req, denied, new("denied"))
+		if denied.ErrorCode != noClusterRight || len(denied.Topics) != 2 || denied.Topics[0].Partitions[0].ErrorCode != noClusterRight {
+			t.Errorf("v%d: denied: got %+v, want the error for each partition, too", version, denied)
 		}
 	}
 }

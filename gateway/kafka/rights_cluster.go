@@ -39,6 +39,10 @@ func refuseElection(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersRespon
 	rejectElection(resp, req, msg.Errorf(kerr.ClusterAuthorizationFailed, "%s", *text))
 }
 
+func refuseReassignments(req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse, text *string) {
+	rejectReassignments(resp, req, msg.Errorf(kerr.ClusterAuthorizationFailed, "%s", *text))
+}
+
 func refuseNewACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse, text *string) {
 	for range req.Creations {
 		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: noClusterRight, ErrorMessage: text})

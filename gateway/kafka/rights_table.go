@@ -121,12 +121,9 @@ var needs = map[string]need{
 		func(_ *kmsg.DescribeLogDirsRequest, r *kmsg.DescribeLogDirsResponse, _ *string) {
 			r.ErrorCode = noClusterRight
 		}),
-	"AlterReplicaLogDirs": needCluster(msg.AlterOperation, refuseReplicaMoves),
-	"ElectLeaders":        needCluster(msg.AlterOperation, refuseElection),
-	"AlterPartitionAssignments": needCluster(msg.AlterOperation,
-		func(_ *kmsg.AlterPartitionAssignmentsRequest, r *kmsg.AlterPartitionAssignmentsResponse, text *string) {
-			r.ErrorCode, r.ErrorMessage = noClusterRight, text
-		}),
+	"AlterReplicaLogDirs":       needCluster(msg.AlterOperation, refuseReplicaMoves),
+	"ElectLeaders":              needCluster(msg.AlterOperation, refuseElection),
+	"AlterPartitionAssignments": needCluster(msg.AlterOperation, refuseReassignments),
 	"ListPartitionReassignments": needCluster(msg.DescribeOperation,
 		func(_ *kmsg.ListPartitionReassignmentsRequest, r *kmsg.ListPartitionReassignmentsResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
