@@ -185,6 +185,8 @@ type TopicConfig struct {
 	// is not stored again if the window has one with the same id. With a count of 0 there is no deduplication.
 	MessageIDCount int64
 	MessageIDTime  time.Duration
+	// MaxProducerIDs is max.producer.ids.per.partition, 0 for no limit.
+	MaxProducerIDs int
 	// KeySchema and ValueSchema are confluent.key.schema.validation, confluent.value.schema.validation, and how subjects are named.
 	KeySchema, ValueSchema SchemaRule
 }

@@ -41,7 +41,7 @@ func (s sizes) order() []msg.TopicID {
 
 // assignor distributes the partitions of topics over their readers, so that every partition of a topic with readers
 // goes to one of them. It is deterministic, and returns the same result if its result is passed back as the previous
-// assignment.
+// assignment, unless it had reached maxAssignorSteps.
 type assignor func(assignorInput) map[string]assignment
 
 // assignors are the assignors that a group can choose from.

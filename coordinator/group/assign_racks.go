@@ -99,7 +99,7 @@ func (u *uniformAssignment) localize() {
 		u.listOffers()
 		for _, t := range u.order {
 			for p := range u.holder[t] {
-				moved = u.makeLocal(t, int32(p)) || moved
+				moved = !u.exhausted() && u.makeLocal(t, int32(p)) || moved
 			}
 		}
 	}

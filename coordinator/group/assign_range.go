@@ -19,9 +19,11 @@ func ranges(q assignorInput) map[string]assignment {
 	for _, m := range q.members {
 		result[m.id] = assignment{}
 	}
-	l := localityOf(q)
+	l, steps := localityOf(q), 0
 	for _, s := range groupTopics(q) {
+		s.steps = steps
 		s.share(l)
+		steps = s.steps
 		for n, owner := range s.owners {
 			for _, t := range s.topics {
 				result[owner.id][t] = append(result[owner.id][t], int32(n))
@@ -110,7 +112,7 @@ func (s *topicGroup) shareLocally(l *locality) {
 	near := func(r *subscriber, p int32) bool { return s.near(l, r, p) }
 	s.keep(near)
 	for n, owner := range s.owners {
-		if owner != nil {
+		if owner != nil || s.steps > maxAssignorSteps {
 			continue
 		}
 		s.steps += len(s.readers)

@@ -162,16 +162,28 @@ func (u *uniformAssignment) give() {
 	for _, t := range byChoice {
 		for p, taken := range u.taken[t] {
 			if !taken {
-				s := u.leastLoaded(t)
-				if near := u.leastLoadedLocal(t, int32(p)); near != nil && near.load == s.load {
-					s = near
-				}
+				s := u.chooseReader(t, int32(p))
 				u.take(s, t, int32(p))
 				heap.Fix(s.class, s.at)
 			}
 		}
 	}
 }
+
+// chooseReader returns the member that gets an unassigned partition. Beyond maxAssignorSteps, the classes take turns.
+func (u *uniformAssignment) chooseReader(t msg.TopicID, p int32) *share {
+	if u.exhausted() {
+		u.steps++
+		return u.readers[t][u.steps%len(u.readers[t])].shares[0]
+	}
+	s := u.leastLoaded(t)
+	if near := u.leastLoadedLocal(t, p); near != nil && near.load == s.load {
+		return near
+	}
+	return s
+}
+
+func (u *uniformAssignment) exhausted() bool { return u.steps > maxAssignorSteps }
 
 func (u *uniformAssignment) countReaders(t msg.TopicID) int {
 	n := 0
@@ -219,7 +231,7 @@ func (u *uniformAssignment) balance() {
 			s.queue = i
 		}
 		heap.Init(&u.queue)
-		for len(u.queue) > 0 {
+		for len(u.queue) > 0 && !u.exhausted() {
 			if u.reduceLoad(u.queue[0]) {
 				moved = true
 			} else {

@@ -114,9 +114,13 @@ func (a assignment) within(b assignment) bool {
 func assignmentOf(topics []msg.AssignedTopic) assignment {
 	a := assignment{}
 	for _, t := range topics {
-		for _, p := range t.Partitions {
-			a.add(t.Topic, p)
+		if len(t.Partitions) > 0 {
+			a[t.Topic] = append(a[t.Topic], t.Partitions...)
 		}
+	}
+	for t, partitions := range a { // clients choose the order, and adding one by one would be quadratic
+		slices.Sort(partitions)
+		a[t] = slices.Compact(partitions)
 	}
 	return a
 }

@@ -39,12 +39,16 @@ func (c *core) tryJoin(q *msg.JoinGroup) error {
 		if q.MemberID != "" {
 			return kerr.UnknownMemberID
 		}
-		g = c.create(q.Group)
+		var err error
+		if g, err = c.createForClient(q.Group); err != nil {
+			return err
+		}
 	}
 	k := g.classic
 	switch {
 	case !k.accepts(q.MemberID, c.settings.maxSize):
-		return kerr.GroupMaxSizeReached
+		return msg.Errorf(kerr.GroupMaxSizeReached, "joining group %.255q: it has the %d members that group.max.size allows", g.id,
+			c.settings.maxSize)
 	case k.bytes+bytesOf(q.Protocols) > maxGroupBytes:
 		return msg.Errorf(kerr.GroupMaxSizeReached, "the members of group %s would say more than %d bytes about themselves", q.Group,
 			maxGroupBytes)
@@ -93,7 +97,7 @@ func (c *core) joinNew(g *group, q *msg.JoinGroup) error {
 		return c.addMember(g, id, q)
 	}
 	if len(k.pending) >= maxPending {
-		return kerr.GroupMaxSizeReached
+		return errTooManyPending(g)
 	}
 	if k.pending == nil {
 		k.pending = map[string]time.Time{}

@@ -153,7 +153,7 @@ func (c *core) becomeEmpty(g *group) {
 	k.written = true
 }
 
-// subscribedTopics returns the topics of all members' subscriptions, or nil if they can't be read.
+// subscribedTopics returns the topics of all members' subscriptions, or nil if they can't be read or are too many.
 func (k *classic) subscribedTopics() map[string]bool {
 	if k.protocolType != consumerType {
 		return nil
@@ -165,7 +165,9 @@ func (k *classic) subscribedTopics() map[string]bool {
 			return nil
 		}
 		for _, t := range s.topics {
-			topics[t] = true
+			if topics[t] = true; len(topics) > maxSubscribedTopics {
+				return nil
+			}
 		}
 	}
 	return topics

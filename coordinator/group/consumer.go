@@ -249,29 +249,18 @@ func (k *consumer) free(m *consumerMember, t msg.TopicID, p int32) bool {
 	return !taken || owner == m.id
 }
 
-// lookup finds the topics that a group reads. Each is looked up once.
+// lookup finds the topics that a group reads.
 type lookup struct {
 	image  *metadata.Image
 	topics sizes
-	known  map[string]*metadata.Topic
-}
-
-func (r *lookup) topic(name string) *metadata.Topic {
-	t, looked := r.known[name]
-	if !looked {
-		if t, _ = r.image.Topic(name); t != nil {
-			r.topics[t.ID] = len(t.Partitions)
-		}
-		r.known[name] = t
-	}
-	return t
 }
 
 // all returns the existing topics with these names, sorted.
 func (r *lookup) all(names []string) []msg.TopicID {
 	var ids []msg.TopicID
 	for _, name := range names {
-		if t := r.topic(name); t != nil {
+		if t, exists := r.image.Topic(name); exists {
+			r.topics[t.ID] = len(t.Partitions)
 			ids = append(ids, t.ID)
 		}
 	}
@@ -279,11 +268,13 @@ func (r *lookup) all(names []string) []msg.TopicID {
 	return ids
 }
 
-// shareTopics returns the first member's topic list if it equals names, so that members with equal lists share memory.
-// That is the usual case.
+// shareTopics returns the topic list of the first member, or of the one before the newest, if it equals names. So members with
+// equal lists share memory, also while they are replaced by members with another list.
 func (k *consumer) shareTopics(names []string) []string {
-	if first := k.members.list[0]; slices.Equal(first.topics, names) {
-		return first.topics
+	for _, at := range []int{0, max(len(k.members.list)-2, 0)} {
+		if other := k.members.list[at].topics; slices.Equal(other, names) {
+			return other
+		}
 	}
 	return names
 }
@@ -295,7 +286,7 @@ func sameBacking(a, b []string) bool { return len(a) == len(b) && len(a) > 0 && 
 func (c *core) newAssignorInput(g *group, withMembers bool) assignorInput {
 	k := g.consumer
 	k.unmatched = false
-	r := lookup{c.image, sizes{}, map[string]*metadata.Topic{}}
+	r := lookup{c.image, sizes{}}
 	var q assignorInput
 	racks := false
 	var last []string

@@ -44,6 +44,9 @@ func (c *core) joinConsumer(g *group, q *msg.JoinGroup) error {
 	if err := c.checkRecordSize("what the member says about itself", q.Bytes()); err != nil {
 		return err
 	}
+	if err := c.checkSubscriptions(g.id, q.MemberID, q.InstanceID, s.topics, true); err != nil {
+		return err
+	}
 	m, err := c.findClassicMember(g, q)
 	if err != nil {
 		return err
@@ -114,8 +117,11 @@ func (k *consumer) supports(protocols []msg.GroupProtocol) bool {
 // assignMemberID assigns a member id to a client, which has to join again with it (KIP-394).
 func (c *core) assignMemberID(g *group, q *msg.JoinGroup) error {
 	k := g.consumer
-	if len(k.members.list) >= c.settings.consumerMaxSize || len(k.pending) >= maxPending {
-		return kerr.GroupMaxSizeReached
+	switch {
+	case len(k.members.list) >= c.settings.consumerMaxSize:
+		return c.errConsumerGroupFull()
+	case len(k.pending) >= maxPending:
+		return errTooManyPending(g)
 	}
 	id, err := c.newID(q.ClientID)
 	if err != nil {
@@ -154,7 +160,7 @@ func (c *core) findClassicMember(g *group, q *msg.JoinGroup) (*consumerMember, e
 		return nil, kerr.UnknownMemberID
 	}
 	if len(k.members.list) >= c.settings.consumerMaxSize {
-		return nil, kerr.GroupMaxSizeReached
+		return nil, c.errConsumerGroupFull()
 	}
 	delete(k.pending, q.MemberID)
 	return nil, nil
@@ -162,15 +168,13 @@ func (c *core) findClassicMember(g *group, q *msg.JoinGroup) (*consumerMember, e
 
 // resolveNames converts partitions listed by topic name. Unknown topics are left out.
 func (c *core) resolveNames(topics []ownedTopic) assignment {
-	a := assignment{}
+	var known []msg.AssignedTopic
 	for _, o := range topics {
 		if t, ok := c.image.Topic(o.topic); ok {
-			for _, p := range o.partitions {
-				a.add(t.ID, p)
-			}
+			known = append(known, msg.AssignedTopic{Topic: t.ID, Partitions: o.partitions})
 		}
 	}
-	return a
+	return assignmentOf(known)
 }
 
 // listByName converts partitions to a list by topic name. Deleted topics are left out.

@@ -14,7 +14,10 @@ func (c *core) consumerGroup(id string, joins bool) (*group, error) {
 	case !ok && !joins:
 		return nil, msg.Errorf(kerr.GroupIDNotFound, "Consumer group %s not found.", id)
 	case !ok:
-		g = c.create(id)
+		var err error
+		if g, err = c.createForClient(id); err != nil {
+			return nil, err
+		}
 		g.beginConsumer()
 	case g.consumer == nil && joins && g.classic.state == empty:
 		c.forgetMembers(g)
@@ -102,8 +105,7 @@ func checkEpoch(m *consumerMember, q *msg.HeartbeatConsumer) error {
 func (c *core) addConsumer(g *group, q *msg.HeartbeatConsumer) (*consumerMember, error) {
 	k := g.consumer
 	if len(k.members.list) >= c.settings.consumerMaxSize {
-		return nil, msg.Errorf(kerr.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.",
-			c.settings.consumerMaxSize)
+		return nil, c.errConsumerGroupFull()
 	}
 	id := q.MemberID
 	if id == "" {
@@ -119,6 +121,12 @@ func (c *core) addConsumer(g *group, q *msg.HeartbeatConsumer) (*consumerMember,
 	}
 	c.addEvent(g, memberJoined, id, 0, "")
 	return m, nil
+}
+
+// errConsumerGroupFull rejects a member beyond group.consumer.max.size, in Kafka's words.
+func (c *core) errConsumerGroupFull() error {
+	return msg.Errorf(kerr.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.",
+		c.settings.consumerMaxSize)
 }
 
 // replaceConsumer lets a static member return under another member id, with the partitions that it had.

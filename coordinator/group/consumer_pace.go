@@ -135,7 +135,8 @@ func (q *assignorInput) orphans() assignment {
 	return orphans
 }
 
-// evenOut begins the second step after giveOrphans, once all members have heard of the first one.
+// evenOut begins the second step after giveOrphans, or after an assignor that did not finish, once all members have heard of the
+// first one.
 func (c *core) evenOut(g *group) {
 	k := g.consumer
 	if !k.compared { // an earlier coordinator may have taken the first step

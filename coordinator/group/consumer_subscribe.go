@@ -53,10 +53,11 @@ func (c *core) applySubscription(g *group, before, m *consumerMember, isNew bool
 	}
 }
 
+// sortedNames returns names in order and without duplicates, in memory of that size.
 func sortedNames(names []string) []string {
 	sorted := slices.Clone(names)
 	slices.Sort(sorted)
-	return slices.Compact(sorted)
+	return slices.Clone(slices.Compact(sorted))
 }
 
 // sameMember reports whether the log's record of a member is still correct.
@@ -126,7 +127,8 @@ func (c *core) computeTarget(g *group) error {
 			c.write(targetMemberRecord(g.id, m.id, now))
 		}
 	}
-	k.target, k.uneven = target, false
+	k.target = target
+	k.uneven = q.targetPause() > 0 && k.isLopsided() // in a large group, the assignor may have reached maxAssignorSteps
 	c.enterTarget(g, fmt.Sprintf("%s assigned to %s, and moves %s", name, counted(len(q.members), "member"),
 		counted(more, "partition")))
 	return nil

@@ -161,11 +161,11 @@ func TestManyProtocolsDoNotDelayOtherGroups(t *testing.T) {
 		}
 		return q
 	}
-	if got, _ := s.handle(endless("g", 1_000_000)); got != "" {
-		t.Errorf("a member with a million protocols was answered %q, want nothing before the rebalance is over", got)
+	if got, _ := s.handle(endless("g", 150_000)); got != "" {
+		t.Errorf("a member with 150,000 protocols was answered %q, want nothing before the rebalance is over", got)
 	}
-	if got, _ := s.handle(endless("g", 1_000_000)); got != kerr.GroupMaxSizeReached.Message {
-		t.Errorf("a second one was answered %q, want %q", got, kerr.GroupMaxSizeReached.Message)
+	if got, _ := s.handle(endless("g", 200_000)); got != kerr.GroupMaxSizeReached.Message {
+		t.Errorf("one beyond maxJoinBytes was answered %q, want %q", got, kerr.GroupMaxSizeReached.Message)
 	}
 	if got, _ := s.handle(newCommit("other")); got != "yes" {
 		t.Errorf("another group's commit was answered %q, want yes", got)

@@ -56,6 +56,14 @@ func (o offsets) remove(at namedPartition) {
 	}
 }
 
+func (o offsets) count() int {
+	n := 0
+	for _, partitions := range o {
+		n += len(partitions)
+	}
+	return n
+}
+
 // partitions returns the partitions whose offsets are wanted, sorted. A nil function selects all.
 func (o offsets) partitions(wanted func(namedPartition, offset) bool) []namedPartition {
 	var all []namedPartition
@@ -137,7 +145,7 @@ func (c *core) committer(q *msg.CommitOffsets) (*group, error) {
 	case !ok && q.Epoch < 0:
 		// This is a consumer that assigns its partitions itself, or an administrator. The group has no state but its
 		// offsets.
-		return c.create(q.Group), nil
+		return c.createForClient(q.Group)
 	case !ok && q.KnowsEpochs:
 		return nil, kerr.GroupIDNotFound
 	case !ok:
@@ -156,7 +164,7 @@ func (c *core) transactionalCommitter(q *msg.CommitOffsets) (*group, error) {
 	anonymous := q.Epoch < 0 && q.MemberID == "" && q.InstanceID == nil
 	switch {
 	case !ok && q.Epoch < 0:
-		return c.create(q.Group), nil
+		return c.createForClient(q.Group)
 	case !ok:
 		return nil, kerr.IllegalGeneration
 	case anonymous, q.Epoch < 0 && g.empty():
@@ -235,13 +243,17 @@ func (c *core) deleteOffsets(q *msg.DeleteOffsets) error {
 	if k := g.classic; k != nil && k.state != empty && k.protocolType != consumerType {
 		return kerr.NonEmptyGroup
 	}
+	reads := map[string]bool{} // finding out goes through all members
 	for i := range q.Offsets {
 		o := &q.Offsets[i]
 		at := namedPartition{o.Topic, o.Partition}
 		if o.Err != nil {
 			continue
 		}
-		if c.groupReads(g, o.Topic) {
+		if _, known := reads[o.Topic]; !known {
+			reads[o.Topic] = c.groupReads(g, o.Topic)
+		}
+		if reads[o.Topic] {
 			o.Err = kerr.GroupSubscribedToTopic
 			continue
 		}

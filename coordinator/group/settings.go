@@ -24,6 +24,7 @@ type settings struct {
 	migration              string        // group.consumer.migration.policy, in lower case
 	maxRecord              int           // max.message.bytes of the offsets topic
 	producerExpiry         time.Duration // producer.id.expiration.ms
+	maxGroups              int           // max.groups.per.coordinator, 0 for no limit
 	// layers are the sources of a group's configs, except for Own.
 	layers configs.Layers
 }
@@ -52,6 +53,7 @@ func settingsOf(image *metadata.Image, node msg.NodeID, static map[string]string
 		assignors:       strings.Split(text("group.consumer.assignors"), ","),
 		migration:       strings.ToLower(text("group.consumer.migration.policy")),
 		producerExpiry:  milliseconds(number("producer.id.expiration.ms")),
+		maxGroups:       int(number("max.groups.per.coordinator")),
 		layers:          on.Group(image, ""),
 	}
 }

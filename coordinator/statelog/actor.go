@@ -63,6 +63,8 @@ type actor struct {
 	mayWaitAgain bool
 	timer        clock.Timer
 	timerAt      time.Time // when timer expires, or zero
+
+	nextLimitLog time.Time // when a request beyond a limit is logged again
 }
 
 // round is a set of effects whose records are appended together.

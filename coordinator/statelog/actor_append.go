@@ -2,6 +2,7 @@ package statelog
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,7 +19,9 @@ func SizeOf(r record.Record) int { return len(r.Key) + len(r.Value) + 12 }
 // appendCollected appends what was collected unless an append is in flight. Effects that follow no append are carried
 // out at once.
 func (a *actor) appendCollected(c *actors.Context) {
-	a.waiting.add(a.core.TakeEffects())
+	effects := a.core.TakeEffects()
+	a.logLimits(c, effects.Answers)
+	a.waiting.add(effects)
 	if a.inFlight != nil {
 		return
 	}
@@ -31,6 +34,22 @@ func (a *actor) appendCollected(c *actors.Context) {
 	r.append = &msg.Append{Batches: batches(r.Effects, c.Now()), Acks: -1, LeaderEpoch: a.epoch, Sink: a}
 	a.inFlight = &r
 	a.postAppend(c)
+}
+
+// limitLogInterval is how often a coordinator logs a request that it rejects because of a limit.
+const limitLogInterval = time.Minute
+
+// limitErrors are the codes with which cores reject such requests.
+var limitErrors = []int16{kerr.PolicyViolation.Code, kerr.GroupMaxSizeReached.Code, kerr.InvalidCommitOffsetSize.Code}
+
+// logLimits logs a sample of them, since most responses of coordinators have no field for a message that names the limit.
+func (a *actor) logLimits(c *actors.Context, answers []Answer) {
+	for _, answer := range answers {
+		if slices.Contains(limitErrors, msg.Code(answer.Err)) && !c.Now().Before(a.nextLimitLog) {
+			a.nextLimitLog = c.Now().Add(limitLogInterval)
+			c.Log().Warn().Err(answer.Err).Msg("rejected a request that exceeds a limit")
+		}
+	}
 }
 
 // finish gives the answers and sends the messages of effects that are committed.

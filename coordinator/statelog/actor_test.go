@@ -33,6 +33,7 @@ type actorTest struct {
 	core    *wordCore // the latest one
 	notices []string  // what Notify got
 	sent    []sent
+	logged  strings.Builder
 }
 
 type sent struct {
@@ -43,7 +44,7 @@ type sent struct {
 func newActorTest(t *testing.T) *actorTest {
 	test := &actorTest{T: t, steps: actors.NewDeterministic(1), clock: clock.NewVirtual(startTime), log: fakelog.Follower(),
 		image: metadata.Empty()}
-	test.system = actors.NewSystem(actors.Options{Node: 1, Clock: test.clock, Log: zerolog.Nop(), Dispatcher: test.steps})
+	test.system = actors.NewSystem(actors.Options{Node: 1, Clock: test.clock, Log: zerolog.New(&test.logged), Dispatcher: test.steps})
 	var err error
 	if test.ref, err = test.system.Spawn(Spec(test.options())); err != nil {
 		t.Fatal(err)
@@ -117,6 +118,18 @@ func (test *actorTest) want(q *ask, answers ...string) {
 	test.Helper()
 	if !slices.Equal(q.answers, answers) {
 		test.Fatalf("%s: answered %q, want %q", q.command, q.answers, answers)
+	}
+}
+
+func TestRequestsBeyondLimitsAreLoggedOncePerInterval(t *testing.T) {
+	test := newServingTest(t)
+	for want := 1; want <= 2; want++ {
+		test.want(test.ask("exceed"), "POLICY_VIOLATION")
+		test.want(test.ask("exceed"), "POLICY_VIOLATION")
+		if got := strings.Count(test.logged.String(), "max.words is reached"); got != want {
+			t.Fatalf("got %d log lines that name the limit, want %d", got, want)
+		}
+		test.run(limitLogInterval)
 	}
 }
 

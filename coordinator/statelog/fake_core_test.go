@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/wal/record"
@@ -22,6 +24,7 @@ func (text) Bytes() int { return 0 }
 //	marker                     writes the end of that transaction
 //	get KEY                    returns the value
 //	send TEXT                  sends a message, and returns the result
+//	exceed                     is rejected because of a limit
 //	wait                       is answered after 10 seconds
 type ask struct {
 	msg.Completion
@@ -75,6 +78,9 @@ func (c *wordCore) Handle(q Request, now time.Time) {
 		case "send":
 			c.out.Sends = append(c.out.Sends, text(key))
 			c.sending = request
+			return
+		case "exceed":
+			c.answer(request, msg.Errorf(kerr.PolicyViolation, "max.words is reached"))
 			return
 		case "wait":
 			c.waiting, c.deadline = request, now.Add(10*time.Second)

@@ -47,8 +47,9 @@ func (t *transaction) verify(q *msg.AddToTransaction) {
 		if p.Err = nil; t.status == ongoing && t.has(p.TopicPartition) {
 			t.setNumber(p.TopicPartition, q.Number)
 		} else {
-			p.Err = msg.Errorf(kerr.TransactionAbortable, "partition %d of %s is not part of the open transaction of transactional id %q: "+
-				"abort the transaction", p.Partition, p.Name, t.id)
+			// The id is shortened, as the error repeats it for each partition.
+			p.Err = msg.Errorf(kerr.TransactionAbortable, "partition %d of %s is not part of the open transaction of transactional id "+
+				"%.100q: abort the transaction", p.Partition, p.Name, t.id)
 		}
 	}
 }

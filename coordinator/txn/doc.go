@@ -26,6 +26,8 @@
 // CONCURRENT_TRANSACTIONS at once, and clients then pause for 20 to 100 ms. Here they get that answer only after
 // maxWait.
 //
+// max.transactional.ids.per.coordinator limits new ids only. Those in the log are loaded and served whatever it says.
+//
 // A short transaction of one TransactionV2 producer waits for four syncs in a row: the registration, the records, the
 // outcome and the markers. Nothing may precede the sync before it. Completing a transaction costs none of its own if the
 // next one has been requested by then, as both records are appended together. Producers share syncs.

@@ -66,6 +66,11 @@ func (c *core) checkInit(q *msg.InitTransactions) error {
 
 // create adds a transactional id that has no state here. The producer may have had an id before, but it has expired.
 func (c *core) create(q *msg.InitTransactions) {
+	if limit := c.settings.maxIDs; limit > 0 && len(c.transactions) >= limit {
+		c.answer(q, msg.Errorf(kerr.PolicyViolation, "creating transactional id %.255q: its coordinator has the %d ids that "+
+			"max.transactional.ids.per.coordinator allows; reuse ids, or raise the limit", q.Producer.TransactionalID, limit))
+		return
+	}
 	id, ok := c.takeProducerID()
 	if !ok {
 		c.waitForProducerID(q)

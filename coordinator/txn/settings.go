@@ -17,18 +17,21 @@ type settings struct {
 	expiryInterval time.Duration // transaction.remove.expired.transaction.cleanup.interval.ms
 	expiration     time.Duration // transactional.id.expiration.ms
 	maxRecord      int           // max.message.bytes of the transactions topic
+	maxIDs         int           // max.transactional.ids.per.coordinator, 0 for no limit
 }
 
 // settingsOf resolves a node's configs in an image.
 func settingsOf(image *metadata.Image, node msg.NodeID, static map[string]string) settings {
 	on := configs.Node{ID: node, Static: static}
 	layers := on.Broker(image)
-	duration := func(name string) time.Duration {
-		var ms int64
+	number := func(name string) (n int64) {
 		if v := configs.Resolve(msg.BrokerResource, name, layers).Value; v != nil {
-			ms, _ = strconv.ParseInt(*v, 10, 64) // validated when it was set
+			n, _ = strconv.ParseInt(*v, 10, 64) // validated when it was set
 		}
-		return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+		return n
+	}
+	duration := func(name string) time.Duration {
+		return time.Duration(min(number(name), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 	}
 	return settings{
 		maxTimeout:     duration("transaction.max.timeout.ms"),
@@ -36,5 +39,6 @@ func settingsOf(image *metadata.Image, node msg.NodeID, static map[string]string
 		expiryInterval: duration("transaction.remove.expired.transaction.cleanup.interval.ms"),
 		expiration:     duration("transactional.id.expiration.ms"),
 		maxRecord:      configs.Topic(on.Topic(image, msg.TransactionsTopic)).MaxMessageBytes,
+		maxIDs:         int(number("max.transactional.ids.per.coordinator")),
 	}
 }

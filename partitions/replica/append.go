@@ -285,6 +285,9 @@ func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch
 		if dup, err = c.producers.check(b, ms); dup != nil || err != nil {
 			return dup, err
 		}
+		if err := c.checkProducerCount(b, ms); err != nil {
+			return nil, err
+		}
 	}
 	// Markers may use the disk's reserve, as in WriteMarkers.
 	if c.Room != nil && !slices.ContainsFunc(a.Batches, record.Batch.Control) {

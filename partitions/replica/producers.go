@@ -29,6 +29,8 @@ type producers struct {
 	expiry     int64 // milliseconds after which an idle producer is forgotten (producer.id.expiration.ms)
 	maxSettled int   // limit of len(settled): the producer that has been idle for the longest is forgotten first
 	census     *Census
+
+	nextLimitLog int64 // when a producer beyond max.producer.ids.per.partition is logged again, in milliseconds
 }
 
 // producer is the state of one producer. Its window holds n batches of its epoch, up to producerWindow, oldest first.

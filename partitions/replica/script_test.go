@@ -227,6 +227,8 @@ func (s *script) configure(args []datadriven.CmdArg) {
 			s.config.Delete = n == 1
 		case "append-time":
 			s.config.LogAppendTime = n == 1
+		case "max-producer-ids":
+			s.config.MaxProducerIDs = int(n)
 		default:
 			s.t.Fatalf("config %s is not known", a.Key)
 		}

@@ -16,6 +16,7 @@ var ownKeys = map[string]bool{
 	"confluent.key.schema.validation": true, "confluent.key.subject.name.strategy": true, "confluent.value.schema.validation": true,
 	"confluent.value.subject.name.strategy": true, "message.id.window.ms": true, "import.source": true,
 	"validate.compressed.records": true, "log.validate.compressed.records": true,
+	"max.groups.per.coordinator": true, "max.producer.ids.per.partition": true, "max.transactional.ids.per.coordinator": true,
 }
 
 // kafkaKey is a line of testdata/kafka-4.3.1.tsv.

@@ -52,6 +52,8 @@ type Key struct {
 	// PerNode is set if the config can be changed for a single node, but not for all nodes at once (Kafka's
 	// "per-broker").
 	PerNode bool
+	// ClusterWide is set if the config can be changed for all nodes at once, but not for a single one.
+	ClusterWide bool
 	// Synonym is the broker config that supplies the default of a topic or group config, or "".
 	Synonym string
 
@@ -73,6 +75,7 @@ var catalogue = map[msg.ResourceType][]*Key{
 	msg.BrokerResource: sorted(
 		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys,
 		groupCoordinatorKeys, shareKeys, streamsKeys, transactionKeys, securityKeys, saslKeys, oauthKeys, tlsKeys,
+		countKeys,
 	),
 }
 

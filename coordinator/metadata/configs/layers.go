@@ -180,6 +180,13 @@ func (k *Key) ofBroker(layers []brokerLayer) []layerValue {
 	return all
 }
 
+// brokerNumber returns the value of a broker config that is a number and has a default.
+func brokerNumber(name string, layers []brokerLayer) int64 {
+	k := byName[msg.BrokerResource][name]
+	p, _ := k.parse(k.ofBroker(layers)[0].text)
+	return p.whole
+}
+
 // inherited returns the broker's values for a config of a topic or group. A default that comes only from a fallback
 // isn't listed, as in Kafka: it is the key's own default in another unit.
 //

@@ -45,6 +45,7 @@ func Topic(l Layers) msg.TopicConfig {
 		StoredBatches:      r.read("accept.stored.batches").yes,
 		MessageIDCount:     r.read("message.id.window.count").whole,
 		MessageIDTime:      r.milliseconds("message.id.window.ms"),
+		MaxProducerIDs:     int(brokerNumber("max.producer.ids.per.partition", r.brokerLayers)),
 		KeySchema:          r.schemaRule("key"),
 		ValueSchema:        r.schemaRule("value"),
 	}
@@ -53,6 +54,7 @@ func Topic(l Layers) msg.TopicConfig {
 	}
 	if c.StoredBatches { // the records are as old as the topic that they come from, which keeps their timestamps
 		c.RetentionTime, c.RetentionBytes, c.LogAppendTime = -1, -1, false
+		c.MaxProducerIDs = 0
 		c.Imported = r.read("import.source").text != ""
 	}
 	return c
