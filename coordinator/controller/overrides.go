@@ -69,7 +69,10 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		if err := checkOverride(t, key, changed[key]); err != nil {
 			return err
 		}
-		if k, _ := configs.Lookup(t, key); name == "" && k.PerNode {
+		switch k, _ := configs.Lookup(t, key); {
+		case name != "" && k.ClusterWide:
+			return msg.Errorf(configError(t), "%s can't be set for a single node: set it for all nodes", key)
+		case name == "" && k.PerNode:
 			return msg.Errorf(configError(t), "Cannot update these configs at default cluster level, broker id must be specified: Set(%s)",
 				key)
 		}

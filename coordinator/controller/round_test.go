@@ -331,6 +331,16 @@ func TestPerNodeConfigsNeedBrokerID(t *testing.T) {
 	}
 }
 
+func TestClusterWideConfigsRejectBrokerID(t *testing.T) {
+	for name, want := range map[string]int16{"": 0, "1": kerr.InvalidRequest.Code} {
+		a := &msg.AlteredResource{Type: msg.BrokerResource, Name: name, Ops: []msg.ConfigOp{{Name: "transaction.version", Value: new("1")}}}
+		newLeadingCore("d").core.newRound().decide(&msg.AlterConfigs{Resources: []*msg.AlteredResource{a}})
+		if got := msg.Code(a.Err); got != want {
+			t.Errorf("transaction.version of broker %q: got error %d (%v), want %d", name, got, a.Err, want)
+		}
+	}
+}
+
 // With many partitions a check takes long. Load and missing heartbeats, for which it is repeated, need other nodes.
 func TestPlacementIsCheckedAgainOnlyWithOtherNodes(t *testing.T) {
 	s := newLeadingCore("d")

@@ -28,18 +28,20 @@ func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 		c.Reply(resp)
 		return
 	}
-	level := s.Image().Level()
-	resp.ApiKeys = advertisedAPIs(level)
-	resp.FinalizedFeaturesEpoch = featuresEpoch(level)
-	for _, f := range featuresOf(level) {
+	image := s.Image()
+	resp.ApiKeys = advertisedAPIs(image.Level())
+	resp.FinalizedFeaturesEpoch = featuresEpoch(image)
+	for _, f := range s.features(image) {
 		lowest := f.lowest
 		if c.Version < 4 && lowest == 0 {
 			lowest = 1 // some older clients reject a range that begins with 0
 		}
 		resp.SupportedFeatures = append(resp.SupportedFeatures,
-			kmsg.ApiVersionsResponseSupportedFeature{Name: f.name, MinVersion: lowest, MaxVersion: f.level})
-		resp.FinalizedFeatures = append(resp.FinalizedFeatures,
-			kmsg.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
+			kmsg.ApiVersionsResponseSupportedFeature{Name: f.name, MinVersion: lowest, MaxVersion: f.highest})
+		if f.level > 0 { // a disabled feature is not listed
+			resp.FinalizedFeatures = append(resp.FinalizedFeatures,
+				kmsg.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
+		}
 	}
 	c.Reply(resp)
 }

@@ -1,13 +1,17 @@
 package kafka
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -15,72 +19,118 @@ import (
 //
 // v1: the upgrade type, and validation only; v2: no results for single features.
 //
-// The levels are fixed: the cluster's own feature level decides about them, and it rises when all nodes run a newer
-// release. An update to the current level succeeds. Any other makes the whole request fail with INVALID_UPDATE_VERSION,
-// as in Kafka for levels that its nodes don't support.
+// Only transaction.version can be changed. It tells clients which protocol to use; as in Kafka, nodes serve both at any level,
+// by the version of each request. The level is stored as the broker config of that name, which nodes of earlier releases
+// ignore: they keep advertising 2, with a lower epoch. An invalid update fails the whole request with INVALID_UPDATE_VERSION.
 func init() { register(0, 2, (*Server).updateFeatures) }
 
 // feature is a feature of the cluster, as ApiVersions lists it.
 type feature struct {
 	name string
-	// level is the finalized level, and the highest that is supported. lowest is the lowest that clients may use.
-	lowest, level int16
-	since         int // the cluster's feature level from which on it has the feature
+	// level is the finalized level. Those from lowest to highest are supported.
+	lowest, level, highest int16
 }
 
-var features = []feature{
-	{name: "group.version", lowest: 1, level: 1},                                          // consumer groups (KIP-848)
-	{name: "transaction.version", lowest: 0, level: 2, since: metadata.TransactionsLevel}, // KIP-890
-}
-
-// featuresOf returns the features of a cluster with this feature level.
-func featuresOf(level int) []feature {
-	return slices.DeleteFunc(slices.Clone(features), func(f feature) bool { return f.since > level })
-}
-
-// featuresEpoch returns the epoch of the finalized features. Clients use the features with the highest epoch that they
-// have seen, so it rises with the feature level that adds one. Earlier releases answer 0.
-func featuresEpoch(level int) int64 {
-	epoch := 0
-	for _, f := range featuresOf(level) {
-		epoch = max(epoch, f.since)
+// features returns the features of the cluster.
+func (s *Server) features(image *metadata.Image) []feature {
+	all := []feature{{name: "group.version", lowest: 1, level: 1, highest: 1}} // consumer groups (KIP-848)
+	if hasTransactions(image) {
+		all = append(all, feature{name: configs.TransactionVersion, lowest: 0, level: s.configs.Node().TransactionVersion(image),
+			highest: int16(msg.TransactionV2)}) // KIP-890
 	}
-	return int64(epoch)
+	return all
 }
 
-// The lowest and highest upgrade types.
+// featuresEpoch returns the epoch of the finalized features. Clients use the features with the highest epoch that they have
+// seen, so it follows the metadata log, as in Kafka. Earlier releases respond with TransactionsLevel, or 0 without transactions.
+func featuresEpoch(image *metadata.Image) int64 {
+	if !hasTransactions(image) {
+		return 0
+	}
+	return metadata.TransactionsLevel + 1 + image.Offset()
+}
+
+// The upgrade types.
 const (
 	upgrade         = 1
+	safeDowngrade   = 2
 	unsafeDowngrade = 3
 )
 
 func (s *Server) updateFeatures(c *conn.Call, req *kmsg.UpdateFeaturesRequest) {
-	resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
+	reply := func(err error) {
+		resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
+		resp.ErrorCode, resp.ErrorMessage = msg.Code(err), errorText(err)
+		for i := 0; err == nil && i < len(req.FeatureUpdates); i++ {
+			resp.Results = append(resp.Results, kmsg.UpdateFeaturesResponseResult{Feature: req.FeatureUpdates[i].Feature})
+		}
+		c.Failed(resp.ErrorCode)
+		c.Reply(resp)
+	}
+	image := s.Image()
+	features := s.features(image)
+	var change *kmsg.UpdateFeaturesRequestFeatureUpdate
 	for i := range req.FeatureUpdates {
 		u := &req.FeatureUpdates[i]
-		if reason := checkFeature(featuresOf(s.Image().Level()), req.Version, u); reason != "" {
-			resp.ErrorCode, resp.ErrorMessage, resp.Results = kerr.InvalidUpdateVersion.Code, &reason, nil
-			c.Failed(resp.ErrorCode)
-			break
+		if err := checkFeature(features, req.Version, u); err != nil {
+			reply(err)
+			return
 		}
-		resp.Results = append(resp.Results, kmsg.UpdateFeaturesResponseResult{Feature: u.Feature})
+		if u.Feature == configs.TransactionVersion {
+			change = u
+		}
 	}
-	c.Reply(resp)
+	if change == nil {
+		reply(nil)
+		return
+	}
+	s.setTransactionVersion(req, change.MaxVersionLevel, reply)
 }
 
-// checkFeature returns the reason to reject an update, or "" if it is valid.
-func checkFeature(features []feature, version int16, u *kmsg.UpdateFeaturesRequestFeatureUpdate) string {
-	if version >= 1 && (u.UpgradeType < upgrade || u.UpgradeType > unsafeDowngrade) {
-		return fmt.Sprintf("updating feature %q: upgrade type %d is not one of 1, 2 and 3", u.Feature, u.UpgradeType)
+// setTransactionVersion stores a level. It also stores the one that this node knows, since its image may lag.
+func (s *Server) setTransactionVersion(req *kmsg.UpdateFeaturesRequest, level int16, done func(error)) {
+	value := strconv.Itoa(int(level))
+	build := func() *msg.AlterConfigs {
+		return &msg.AlterConfigs{ValidateOnly: req.ValidateOnly, Resources: []*msg.AlteredResource{{
+			Type: msg.BrokerResource, Ops: []msg.ConfigOp{{Kind: msg.ConfigSet, Name: configs.TransactionVersion, Value: &value}},
+		}}}
 	}
-	for _, f := range features {
-		if f.name == u.Feature && f.level == u.MaxVersionLevel {
-			return ""
+	askController(s, requestTimeout(req.TimeoutMillis), build, func(q *msg.AlterConfigs, requestErr error) {
+		switch err := itemError(requestErr, func() error { return q.Resources[0].Err }); {
+		case !errors.Is(err, kerr.InvalidConfig): // which means that the controller does not know the config
+			done(err)
+		case level == s.configs.Node().TransactionVersion(s.Image()):
+			done(nil)
+		default:
+			done(invalidUpdate(configs.TransactionVersion, level, "the controller runs an earlier release: upgrade all nodes first"))
 		}
-		if f.name == u.Feature {
-			return fmt.Sprintf("updating feature %q: the level can't be changed to %d, as only %d is supported", u.Feature,
-				u.MaxVersionLevel, f.level)
+	})
+}
+
+// checkFeature applies Kafka's rules to an update.
+func checkFeature(features []feature, version int16, u *kmsg.UpdateFeaturesRequestFeatureUpdate) error {
+	kind, level := u.UpgradeType, u.MaxVersionLevel
+	if version == 0 {
+		if kind = upgrade; u.AllowDowngrade {
+			kind = safeDowngrade
 		}
 	}
-	return fmt.Sprintf("updating feature %q: the cluster has no such feature", u.Feature)
+	i := slices.IndexFunc(features, func(f feature) bool { return f.name == u.Feature })
+	switch {
+	case kind < upgrade || kind > unsafeDowngrade:
+		return invalidUpdate(u.Feature, level, "the upgrade type is not one of 1, 2 and 3")
+	case i < 0:
+		return invalidUpdate(u.Feature, level, "the cluster has no such feature")
+	case level < features[i].lowest || level > features[i].highest:
+		return invalidUpdate(u.Feature, level, fmt.Sprintf("want a level from %d to %d", features[i].lowest, features[i].highest))
+	case level < features[i].level && kind == upgrade:
+		return invalidUpdate(u.Feature, level, "that is below the current level: request a downgrade")
+	case level > features[i].level && kind != upgrade:
+		return invalidUpdate(u.Feature, level, "that is above the current level: request an upgrade")
+	}
+	return nil
+}
+
+func invalidUpdate(feature string, level int16, why string) error {
+	return msg.Errorf(kerr.InvalidUpdateVersion, "updating feature %.255q to level %d: %s", feature, level, why)
 }

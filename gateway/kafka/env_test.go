@@ -64,6 +64,20 @@ func (env *testEnv) apply(records ...metadata.Record) {
 	env.image = draft.Image()
 }
 
+// commit is like apply, and also advances the image's offset.
+func (env *testEnv) commit(r metadata.Record) {
+	env.mu.Lock()
+	defer env.mu.Unlock()
+	b := record.Build([]record.Record{metadata.Encode(r)}, time.UnixMilli(0))
+	b.Stamp(env.image.Offset()+1, 0)
+	next, _, err := env.image.Apply(b)
+	if err != nil {
+		env.Error(err)
+		return
+	}
+	env.image = next
+}
+
 // topicID returns an id that is easy to read: the name's bytes, then zeros.
 func topicID(name string) msg.TopicID {
 	id := msg.TopicID{}
@@ -243,6 +257,12 @@ func (env *testEnv) Post(m msg.Message) error {
 			}
 		}
 		q.Answer(controllerErr)
+	case *msg.AlterConfigs:
+		r := q.Resources[0]
+		if r.Err = controllerErr; r.Err == nil && !q.ValidateOnly {
+			env.commit(metadata.SetConfig(r.Type, r.Name, r.Ops[0].Name, *r.Ops[0].Value))
+		}
+		q.Answer(nil)
 	case *msg.ChangeNode:
 		env.nodeChanges = append(env.nodeChanges, q)
 		q.Answer(controllerErr)

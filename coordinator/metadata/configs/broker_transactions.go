@@ -1,5 +1,8 @@
 package configs
 
+// TransactionVersion is the name of a Kafka feature, and of the config that stores its level.
+const TransactionVersion = "transaction.version"
+
 // transactionKeys are the configs of transactions and producer state.
 var transactionKeys = []*Key{
 	{
@@ -67,6 +70,11 @@ var transactionKeys = []*Key{
 		Doc: "Whether an external coordinator may end the transactions of producers (two-phase commit), without a " +
 			"timeout.",
 		Effect: "Accepted; has no effect here: two-phase commit with an external coordinator is not supported.",
+	},
+	{
+		Name: TransactionVersion, Type: Short, Default: is("2"), allowed: between(0, 2), whenSet: true, ClusterWide: true,
+		Doc: "The level of Kafka's feature of this name, which kafka-features.sh changes. Below 2, producers keep their epoch from one " +
+			"transaction to the next, as before Kafka 4.0. If it is set at the start, give all nodes the same value.",
 	},
 	{
 		Name: "transactional.id.expiration.ms", Type: Int, Default: is("604800000"), allowed: atLeast(1), ReadOnly: true,
