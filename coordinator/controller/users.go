@@ -34,20 +34,38 @@ func (r *round) alterUsers(q *msg.AlterUsers) {
 			first[of].Err = msg.Errorf(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		}
 	}
+	tokens := r.image().Security().TokensByUser()
 	for _, c := range q.Credentials {
 		of := first[c.Credential.User]
 		if c == of && c.Err == nil {
-			c.Err = r.write([]metadata.Record{credentialChange(c)}, false)
+			c.Err = r.changeCredential(c, tokens[c.Credential.User])
 		}
 		c.Err = of.Err
 	}
 }
 
-func credentialChange(c *msg.AlteredCredential) metadata.Record {
-	if c.Delete {
-		return metadata.UserCredentialRemoved{User: c.Credential.User, Mechanism: c.Credential.Mechanism}
+// changeCredential writes a change. With a user's last credential go its delegation tokens, in the same batch, so that they neither
+// outlive the user nor return with another one of that name.
+func (r *round) changeCredential(c *msg.AlteredCredential, tokens []msg.DelegationToken) error {
+	k := c.Credential
+	if !c.Delete {
+		return r.write([]metadata.Record{metadata.UserCredentialSet{ScramCredential: k}}, false)
 	}
-	return metadata.UserCredentialSet{ScramCredential: c.Credential}
+	other := msg.ScramSHA256
+	if k.Mechanism == other {
+		other = msg.ScramSHA512
+	}
+	if _, remains := r.image().Security().Credential(k.User, other); remains {
+		tokens = nil
+	}
+	for i, t := range tokens {
+		// What fits is removed, so that no number of tokens keeps a user from being deleted.
+		if r.write([]metadata.Record{metadata.TokenRemoved{ID: t.ID}}, false) != nil {
+			return msg.Errorf(kerr.PolicyViolation, "deleting user %s: %d of its delegation tokens are left, as one request may cause %d "+
+				"changes: repeat the request", k.User, len(tokens)-i, maxRequestRecords)
+		}
+	}
+	return r.write([]metadata.Record{metadata.UserCredentialRemoved{User: k.User, Mechanism: k.Mechanism}}, false)
 }
 
 func (r *round) checkCredential(c *msg.AlteredCredential) error {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -107,6 +108,13 @@ func (s *Security) Users() []string {
 	return slices.Compact(users)
 }
 
+// HasPassword reports whether a user has a SCRAM credential.
+func (s *Security) HasPassword(user string) bool {
+	_, sha256 := s.Credential(user, msg.ScramSHA256)
+	_, sha512 := s.Credential(user, msg.ScramSHA512)
+	return sha256 || sha512
+}
+
 // HasPasswords reports whether there are users with a password.
 func (s *Security) HasPasswords() bool { return len(s.credentials) > 0 }
 
@@ -151,6 +159,20 @@ func (s *Security) Token(id string) (msg.DelegationToken, bool) {
 // Tokens lists all delegation tokens, sorted by id.
 func (s *Security) Tokens() []msg.DelegationToken {
 	return slices.SortedFunc(maps.Values(s.tokens), func(a, b msg.DelegationToken) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// TokensByUser lists the delegation tokens that end with each user, sorted by id: those that it owns, and those that it has requested
+// for others, whose secrets it knows.
+func (s *Security) TokensByUser() map[string][]msg.DelegationToken {
+	all := map[string][]msg.DelegationToken{}
+	for _, t := range s.Tokens() {
+		for _, principal := range slices.Compact([]string{t.Owner, t.Requester}) {
+			if user, ok := strings.CutPrefix(principal, "User:"); ok {
+				all[user] = append(all[user], t)
+			}
+		}
+	}
+	return all
 }
 
 // TokenHMAC returns the secret of a delegation token, or nil if the id is not one of a token. Its first 16 bytes are the id,
