@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -46,6 +47,7 @@ type clientConn struct {
 	admission *admission
 	address   netip.Addr
 	waiting   *unverified.Connection
+	ctx       context.Context // see Login.Context
 
 	// The other fields are guarded by the admission's mu.
 	state  connState
@@ -58,7 +60,7 @@ type connState int8
 const (
 	connAnonymous connState = iota
 	connLoggingIn
-	connReserved // it counts as logged in, but its login is still being verified
+	connReserved // it counts as logged in, but its login is not complete
 	connLoggedIn
 )
 
@@ -69,9 +71,14 @@ func (a *admission) admit(socket net.Conn, p *pace) net.Conn {
 		return socket
 	}
 	c := &clientConn{pacedConn: pacedConn{TCPConn: tcp, pace: p, hold: minHold}, admission: a, address: addressOf(tcp)}
+	var cancel context.CancelFunc
+	c.ctx, cancel = context.WithCancel(context.Background())
 	a.conns.Store(tcp.RemoteAddr(), c)
 	// The server closes the connection when it notices that the socket is closed.
-	c.waiting = a.unverified.Add(c.address, func() { _ = tcp.Close() })
+	c.waiting = a.unverified.Add(c.address, func() {
+		_ = tcp.Close()
+		cancel()
+	})
 	return c
 }
 

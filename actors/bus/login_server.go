@@ -2,6 +2,7 @@ package bus
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -54,6 +55,8 @@ type LoginOptions struct {
 
 // Login is a client's attempt to log in.
 type Login struct {
+	// Context ends when the connection is closed to make room for another one.
+	Context               context.Context
 	User, Password, Token string
 	// Certificates is the client's certificate and the chain that it sent. The first one has been verified.
 	Certificates []*x509.Certificate
@@ -178,7 +181,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	if err != nil {
 		s.admission.log(s.o.Log).Warn().Err(err).Stringer("address", from).Str("client", c.GetOpts().Name).
 			Msg("a NATS client could not log in")
-		s.slowDownGuessing()
+		s.delayRejection()
 		return false
 	}
 	account, _ := s.server.LookupOrRegisterAccount(admitted.Account)
@@ -189,7 +192,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 // failedLoginDelay is how long the answer to a failed login takes.
 const failedLoginDelay = 100 * time.Millisecond
 
-func (s *LoginServer) slowDownGuessing() {
+func (s *LoginServer) delayRejection() {
 	elapsed := make(chan struct{})
 	s.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
 	<-elapsed
@@ -204,16 +207,17 @@ func (s *LoginServer) login(c server.ClientAuthentication, from net.Addr) (Admis
 		return Admission{}, errSecondLogin
 	}
 	o, id := c.GetOpts(), c.GetID()
-	q := &Login{User: o.Username, Password: o.Password, Token: o.Token, Address: conn.address, Name: o.Name, Dial: s.InProcessConn,
-		Disconnect: func() { _ = s.server.DisconnectClientByID(id) }} // an error means that it has gone
+	q := &Login{Context: conn.ctx, User: o.Username, Password: o.Password, Token: o.Token, Address: conn.address, Name: o.Name,
+		Dial: s.InProcessConn, Disconnect: func() { _ = s.server.DisconnectClientByID(id) }} // an error means that it has gone
 	if state := c.GetTLSConnectionState(); state != nil && len(state.VerifiedChains) > 0 {
 		q.Certificates = state.PeerCertificates
 	}
-	if err := s.admission.reserve(conn); err != nil {
-		return Admission{}, err
-	}
 	admitted, err := s.o.Login(q)
 	if err != nil {
+		return Admission{}, err
+	}
+	if err := s.admission.reserve(conn); err != nil { // only now, so that clients who wait with wrong passwords hold no slot
+		admitted.Left()
 		return Admission{}, err
 	}
 	if admitted.Limit != nil {

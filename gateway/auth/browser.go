@@ -61,8 +61,11 @@ func (a *Authority) HasPasswords() bool {
 	return len(a.logins.static) > 0 || a.o.Image().Security().HasPasswords()
 }
 
-// NeedsLogin reports whether a client must log in before it may do anything with records and schemas over HTTP, since it must on the Kafka
-// listeners. If rights are enforced, they say what clients without a login may do, unless everybody may do what no ACL covers.
+// Authenticates reports whether clients are expected to authenticate: a Kafka listener requires it, or ACLs are enforced.
+func (a *Authority) Authenticates() bool { return a != nil && (a.o.Guarded || a.Mode() == On) }
+
+// NeedsLogin reports whether a client must log in before it may do anything with records, schemas and the cluster over HTTP, since it must
+// on the Kafka listeners. If rights are enforced, they say what clients without a login may do, unless everybody may do what no ACL covers.
 func (a *Authority) NeedsLogin(c *Client) bool {
 	if a == nil || !a.o.Guarded || c.Principal != Anonymous || a.super[Anonymous] {
 		return false

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -11,6 +12,14 @@ import (
 
 // scramNames are the names of the SCRAM mechanisms.
 var scramNames = map[msg.ScramMechanism]string{msg.ScramSHA256: "SCRAM-SHA-256", msg.ScramSHA512: "SCRAM-SHA-512"}
+
+// maxCredentialBytes limits a SASL message and a JWT, also when a client re-authenticates or a listener accepts larger frames. It is
+// Kafka's default of sasl.server.max.receive.size.
+const maxCredentialBytes = 512 << 10
+
+func errTooLarge(size int) error {
+	return &LoginError{fmt.Sprintf("credentials of %d bytes: want at most %d", size, maxCredentialBytes)}
+}
 
 // Exchange is a login with SASL, from the server's side.
 type Exchange struct {
@@ -24,6 +33,9 @@ type Exchange struct {
 // Step answers a message of the client. Once done is true, Session returns who logged in. An error ends the exchange; a
 // *LoginError may be sent to the client. Step may take a while, until ctx ends.
 func (e *Exchange) Step(ctx context.Context, message []byte) (answer []byte, done bool, err error) {
+	if len(message) > maxCredentialBytes {
+		return nil, true, errTooLarge(len(message))
+	}
 	return e.steps.step(ctx, message)
 }
 
@@ -35,7 +47,7 @@ func (e *Exchange) Session() Session { return e.steps.result() }
 func (a *Authority) Mechanisms(listener string) []string {
 	var enabled []string
 	for name := range strings.SplitSeq(ListenerConfig(a.o.Static, listener, "", "sasl.enabled.mechanisms"), ",") {
-		if name = strings.TrimSpace(name); a.start(listener, name) != nil {
+		if name = strings.TrimSpace(name); a.start(listener, name, netip.Addr{}) != nil {
 			enabled = append(enabled, name)
 		}
 	}
@@ -49,26 +61,26 @@ func (a *Authority) Mechanisms(listener string) []string {
 	return enabled
 }
 
-// Begin starts a login with a mechanism that Mechanisms lists.
-func (a *Authority) Begin(listener, mechanism string) (*Exchange, error) {
+// Begin starts the login of a client at an address, with a mechanism that Mechanisms lists.
+func (a *Authority) Begin(listener, mechanism string, from netip.Addr) (*Exchange, error) {
 	for _, name := range a.Mechanisms(listener) {
 		if name == mechanism {
-			return a.start(listener, name), nil
+			return a.start(listener, name, from), nil
 		}
 	}
 	return nil, &LoginError{fmt.Sprintf("SASL mechanism %.40q is not enabled", mechanism)}
 }
 
 // start starts a login, or returns nil if the mechanism is not supported.
-func (a *Authority) start(listener, mechanism string) *Exchange {
+func (a *Authority) start(listener, mechanism string, from netip.Addr) *Exchange {
 	e := &Exchange{Mechanism: mechanism}
 	switch mechanism {
 	case Plain:
-		e.steps = &plain{authority: a, listener: listener}
+		e.steps = &plain{authority: a, listener: listener, from: from}
 	case scramNames[msg.ScramSHA256]:
-		e.steps = &scram{authority: a, mechanism: msg.ScramSHA256}
+		e.steps = &scram{authority: a, mechanism: msg.ScramSHA256, from: from}
 	case scramNames[msg.ScramSHA512]:
-		e.steps = &scram{authority: a, mechanism: msg.ScramSHA512}
+		e.steps = &scram{authority: a, mechanism: msg.ScramSHA512, from: from}
 	case OAuthBearer:
 		if !a.logins.tokens.enabled() {
 			return nil
@@ -84,11 +96,12 @@ func (a *Authority) start(listener, mechanism string) *Exchange {
 type plain struct {
 	authority *Authority
 	listener  string
+	from      netip.Addr
 	session   Session
 }
 
 func (p *plain) step(ctx context.Context, message []byte) (answer []byte, done bool, err error) {
-	fields := bytes.Split(message, []byte{0})
+	fields := bytes.SplitN(message, []byte{0}, 4)
 	if len(fields) != 3 {
 		return nil, true, &LoginError{"the message is not one of SASL/PLAIN"}
 	}
@@ -96,7 +109,7 @@ func (p *plain) step(ctx context.Context, message []byte) (answer []byte, done b
 	if other != "" && other != user {
 		return nil, true, &LoginError{"a client can't log in for another user"}
 	}
-	p.session, err = p.authority.loginWithPassword(ctx, p.listener, user, password)
+	p.session, err = p.authority.loginWithPassword(ctx, p.listener, p.from, user, password)
 	return nil, true, err
 }
 

@@ -9,16 +9,15 @@ import (
 	"crypto/sha512"
 	"fmt"
 	"hash"
-	"runtime"
 
 	"github.com/troupe/troupe/actors/msg"
 )
 
 // hasher computes password hashes, which take milliseconds of CPU each. Few run at a time, so that a flood of logins
 // slows down other logins only.
-type hasher struct{ slots chan struct{} }
+type hasher struct{ slots slots }
 
-func newHasher() hasher { return hasher{make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))} }
+func newHasher() hasher { return hasher{newCPUSlots()} }
 
 // verify reports whether a password fits a credential. Its error is ctx's.
 func (h hasher) verify(ctx context.Context, c msg.ScramCredential, password string) (bool, error) {
@@ -31,12 +30,10 @@ func (h hasher) verify(ctx context.Context, c msg.ScramCredential, password stri
 
 // salted computes RFC 5802's SaltedPassword.
 func (h hasher) salted(ctx context.Context, m msg.ScramMechanism, password string, salt []byte, iterations int) ([]byte, error) {
-	select {
-	case h.slots <- struct{}{}:
-		defer func() { <-h.slots }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := h.slots.acquire(ctx); err != nil {
+		return nil, err
 	}
+	defer h.slots.release()
 	return pbkdf2.Key(hashOf(m), password, salt, iterations, hashOf(m)().Size())
 }
 

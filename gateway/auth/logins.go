@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"fmt"
-	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -17,7 +16,9 @@ type logins struct {
 	mapping  mappingRules
 	tokens   *tokens
 	hashing  hasher
-	verified verifiedPasswords
+	throttle throttle
+	// verified has right passwords (passwordDigest). Clients that send theirs with each request, as by HTTP, then cost little.
+	verified recent[[sha256.Size]byte]
 	// secret is a random key of this process.
 	secret []byte
 }
@@ -38,7 +39,7 @@ func newLogins(o Options) (*logins, error) {
 	secret := []byte(rand.Text())
 	return &logins{
 		static: static, mapping: mapping, tokens: tokens, hashing: newHasher(), secret: secret,
-		verified: verifiedPasswords{clock: o.Clock, key: secret, until: map[[sha256.Size]byte]time.Time{}},
+		throttle: throttle{clock: o.Clock},
 	}, nil
 }
 

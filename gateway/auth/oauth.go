@@ -22,6 +22,13 @@ const OAuthBearer = "OAUTHBEARER"
 // unsecuredTokens is the config that accepts tokens without a signature.
 const unsecuredTokens = "sasl.oauthbearer.unsecured.tokens"
 
+// maxTokenHeaderBytes limits the header of a JWT, in base64, which is parsed before its signature is verified. It has room for a chain
+// of certificates.
+const maxTokenHeaderBytes = 32 << 10
+
+// lateSession is how long the session of an expired token lasts that is accepted thanks to the clock skew. Others end with their token.
+const lateSession = time.Second
+
 // algorithms are the accepted signatures. None of them uses a shared secret.
 var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512,
@@ -32,6 +39,8 @@ type tokens struct {
 	// keys are those of the token provider, nil if there is none. unsecured is set if tokens need no signature.
 	keys      *keySource
 	unsecured bool
+	// parsing limits the tokens that are parsed and verified at a time.
+	parsing slots
 
 	expected   jwt.Expected
 	scope      []string // all must be in a token
@@ -50,6 +59,7 @@ func newTokens(o Options) (*tokens, error) {
 		unsecured: strings.EqualFold(o.Static[unsecuredTokens], "true"),
 		expected:  jwt.Expected{Issuer: config("expected.issuer")},
 		scope:     strings.Fields(strings.ReplaceAll(o.Static["sasl.oauthbearer.expected.scope"], ",", " ")),
+		parsing:   newCPUSlots(),
 		skew:      time.Duration(seconds) * time.Second,
 		nameClaim: config("sub.claim.name"), scopeClaim: config("scope.claim.name"),
 	}
@@ -80,15 +90,46 @@ func (a *Authority) LoginWithToken(ctx context.Context, token string) (Session, 
 	if !t.enabled() {
 		return Session{}, &LoginError{"tokens are not accepted here"}
 	}
-	payload, err := t.verify(ctx, token)
+	if len(token) > maxCredentialBytes {
+		return Session{}, errTooLarge(len(token))
+	}
+	keys, err := t.findKeys(ctx, token)
+	if err != nil {
+		return Session{}, err
+	}
+	if err := t.parsing.acquire(ctx); err != nil {
+		return Session{}, fmt.Errorf("waiting to verify a token: %w", err)
+	}
+	defer t.parsing.release()
+	payload, err := t.verify(token, keys)
 	if err != nil {
 		return Session{}, err
 	}
 	return t.session(payload, a.o.Clock.Now())
 }
 
+var errMalformedToken = &LoginError{"the token is not a JSON Web Token with a signature of RSA or ECDSA"}
+
+// findKeys returns the keys that may have signed a token, none if it has no signature. It may wait for the provider, so it keeps
+// nothing of the token but the id of its key.
+func (t *tokens) findKeys(ctx context.Context, token string) ([]jose.JSONWebKey, error) {
+	if t.keys == nil || strings.HasSuffix(token, ".") {
+		return nil, nil
+	}
+	encoded, _, _ := strings.Cut(token, ".")
+	if len(encoded) > maxTokenHeaderBytes {
+		return nil, &LoginError{fmt.Sprintf("the token's header has %d bytes: want at most %d", len(encoded), maxTokenHeaderBytes)}
+	}
+	var header struct{ Kid string }
+	text, err := base64.RawURLEncoding.DecodeString(encoded)
+	if err != nil || json.Unmarshal(text, &header) != nil {
+		return nil, errMalformedToken
+	}
+	return t.keys.find(ctx, header.Kid)
+}
+
 // verify returns the claims of a token whose signature is right.
-func (t *tokens) verify(ctx context.Context, token string) (payload []byte, err error) {
+func (t *tokens) verify(token string, keys []jose.JSONWebKey) (payload []byte, err error) {
 	if claims, ok := unsecuredClaims(token); ok {
 		if !t.unsecured {
 			return nil, &LoginError{"the token has no signature"}
@@ -98,13 +139,12 @@ func (t *tokens) verify(ctx context.Context, token string) (payload []byte, err 
 	if t.keys == nil {
 		return nil, &LoginError{"signed tokens are not accepted here"}
 	}
+	if len(keys) == 0 {
+		return nil, errMalformedToken
+	}
 	signed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
-		return nil, &LoginError{"the token is not a JSON Web Token with a signature of RSA or ECDSA"}
-	}
-	keys, err := t.keys.find(ctx, signed.Signatures[0].Header.KeyID)
-	if err != nil {
-		return nil, err
+		return nil, errMalformedToken
 	}
 	for _, key := range keys {
 		if payload, err = signed.Verify(key); err == nil {
@@ -116,7 +156,7 @@ func (t *tokens) verify(ctx context.Context, token string) (payload []byte, err 
 
 // unsecuredClaims returns the claims of a token that says itself that it has no signature.
 func unsecuredClaims(token string) (claims []byte, ok bool) {
-	parts := strings.Split(token, ".")
+	parts := strings.SplitN(token, ".", 4)
 	if len(parts) != 3 || parts[2] != "" {
 		return nil, false
 	}
@@ -147,7 +187,11 @@ func (t *tokens) session(payload []byte, now time.Time) (Session, error) {
 		}
 	}
 	user, err := t.user(all)
-	return Session{Principal: user, Mechanism: OAuthBearer, Expires: claims.Expiry.Time().Add(t.skew)}, err
+	expires := claims.Expiry.Time()
+	if !expires.After(now) {
+		expires = now.Add(lateSession)
+	}
+	return Session{Principal: user, Mechanism: OAuthBearer, Expires: expires}, err
 }
 
 // user returns the principal that claims name.
@@ -202,19 +246,26 @@ func scopes(claim any) []string {
 	return all
 }
 
-// oauth is a login with a token.
+// oauth is a login with a token. As in Kafka, an invalid token gets an error challenge, and the login fails when the client has
+// acknowledged that (RFC 7628, section 3.2.2).
 type oauth struct {
 	authority *Authority
 	session   Session
+	rejected  *LoginError // why the challenge was sent, or nil
 }
 
-// The client's only message is n,[a=USER],^Aauth=Bearer TOKEN^A, with more extensions, each KEY=VALUE^A, and ^A at the end.
+const errorChallenge = `{"status":"invalid_token"}`
+
+// The client's first message is n,[a=USER],^Aauth=Bearer TOKEN^A, with more extensions, each KEY=VALUE^A, and ^A at the end.
 var (
 	oauthMessage   = regexp.MustCompile(`^n,(?:a=([^,\x01]*))?,\x01((?:[^\x01]+\x01)+)\x01$`)
 	oauthExtension = regexp.MustCompile(`^([A-Za-z]+)=([\x21-\x7E \t\r\n]+)$`)
 )
 
 func (o *oauth) step(ctx context.Context, message []byte) (answer []byte, done bool, err error) {
+	if o.rejected != nil {
+		return nil, true, &LoginError{o.rejected.reason + " " + errorChallenge}
+	}
 	form := oauthMessage.FindSubmatch(message)
 	if form == nil {
 		return nil, true, &LoginError{"the message is not one of SASL/OAUTHBEARER"}
@@ -232,7 +283,11 @@ func (o *oauth) step(ctx context.Context, message []byte) (answer []byte, done b
 	if token == "" {
 		return nil, true, &LoginError{"the message has no bearer token"}
 	}
-	if o.session, err = o.authority.LoginWithToken(ctx, token); err != nil {
+	o.session, err = o.authority.LoginWithToken(ctx, token)
+	if errors.As(err, &o.rejected) {
+		return []byte(errorChallenge), false, nil
+	}
+	if err != nil {
 		return nil, true, err
 	}
 	if other := string(form[1]); other != "" && scramName(other) != o.session.Principal.Name {

@@ -274,3 +274,45 @@ func TestKeysOfUnknownTypesAreIgnored(t *testing.T) {
 		t.Errorf("got %v, want the token accepted", err)
 	}
 }
+
+func TestSessionsEndWithTheirJWT(t *testing.T) {
+	p := newProvider(t, "1")
+	a := withKeys(t, p.keys())
+	for exp, want := range map[int]time.Time{60: time.Unix(60, 0), -20: time.Unix(0, 0).Add(lateSession)} {
+		session, err := a.LoginWithToken(t.Context(), p.token(map[string]any{"sub": "ann", "exp": exp}))
+		if err != nil || !session.Expires.Equal(want) {
+			t.Errorf("a token that expires at %d s: got a session until %v, %v, want %v", exp, session.Expires, err, want)
+		}
+	}
+}
+
+func TestInvalidTokensGetAnErrorChallenge(t *testing.T) {
+	p := newProvider(t, "1")
+	a := withKeys(t, p.keys())
+	for reason, token := range map[string]string{
+		"has expired":          p.token(map[string]any{"sub": "ann", "exp": -60}),
+		"not a JSON Web Token": "a.b.c",
+		"the token's header":   strings.Repeat("a", maxTokenHeaderBytes+1) + ".b.c",
+	} {
+		e, err := a.Begin("", OAuthBearer, ingress)
+		if err != nil {
+			t.Fatal(err)
+		}
+		challenge, done, err := e.Step(t.Context(), []byte("n,,\x01auth=Bearer "+token+"\x01\x01"))
+		if string(challenge) != errorChallenge || done || err != nil {
+			t.Errorf("%s: got %q, done %v, %v, want the challenge", reason, challenge, done, err)
+		}
+		var refused *LoginError
+		if _, _, err := e.Step(t.Context(), []byte{1}); !errors.As(err, &refused) || !strings.Contains(err.Error(), reason) {
+			t.Errorf("after the challenge: got %v, want a rejection with %q", err, reason)
+		}
+	}
+}
+
+func TestOversizedTokensAreRejectedUnparsed(t *testing.T) {
+	a := withKeys(t, newProvider(t, "1").keys())
+	_, err := a.LoginWithToken(t.Context(), strings.Repeat(".", maxCredentialBytes+1))
+	if want := strconv.Itoa(maxCredentialBytes); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want an error that names the limit %s", err, want)
+	}
+}

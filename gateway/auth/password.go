@@ -7,12 +7,10 @@ import (
 	"crypto/subtle"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -24,12 +22,12 @@ const plainModule = "PlainLoginModule"
 
 // LoginWithPassword logs a user in, with a password from the static configs or the cluster's SCRAM credentials. A refused
 // login returns a *LoginError; any other error means that the password could not be verified, such as when ctx ended. The id
-// and the secret of a delegation token are a user and a password, too, as in Kafka's SCRAM.
-func (a *Authority) LoginWithPassword(ctx context.Context, user, password string) (Session, error) {
+// and the secret of a delegation token are a user and a password, too, as in Kafka's SCRAM. After wrong passwords it waits (throttle).
+func (a *Authority) LoginWithPassword(ctx context.Context, from netip.Addr, user, password string) (Session, error) {
 	if session, ok := a.loginWithDelegationToken(user, password); ok {
 		return session, nil
 	}
-	return a.loginWithPassword(ctx, "", user, password)
+	return a.loginWithPassword(ctx, "", from, user, password)
 }
 
 // HasLogins reports whether passwords and tokens mean anything: rights are enforced, or somebody could log in.
@@ -39,30 +37,53 @@ func (a *Authority) HasLogins() bool {
 
 // loginWithPassword logs a user in at a Kafka listener. "" stands for the other protocols, for which the static users of
 // all listeners count.
-func (a *Authority) loginWithPassword(ctx context.Context, listener, user, password string) (Session, error) {
+func (a *Authority) loginWithPassword(ctx context.Context, listener string, from netip.Addr, user, password string) (Session, error) {
 	if user == "" || password == "" {
 		return Session{}, &LoginError{"the user name or the password is empty"}
 	}
 	session := Session{Principal: User(user), Mechanism: Plain}
-	if a.logins.static.matches(listener, user, password) {
-		session.credential = staticFingerprint(password)
-		return session, nil
+	cached := func() (bool, error) {
+		if a.logins.static.matches(listener, user, password) {
+			session.credential = staticFingerprint(password)
+			return true, nil
+		}
+		credential, known := a.anyCredential(user)
+		session.credential = fingerprint(credential)
+		return a.logins.verified.has(a.passwordDigest(password, credential)) && known, nil
 	}
-	credential, known := a.anyCredential(user)
-	session.credential = fingerprint(credential)
-	if known && a.logins.verified.has(user, password, session.credential) {
-		return session, nil
+	verify := func() (right bool, err error) {
+		if right, _ = cached(); !right {
+			session.credential, right, err = a.hashPassword(ctx, user, password)
+		}
+		return right, err
 	}
-	// An unknown user takes as long as a wrong password, so that nobody learns who exists.
-	ok, err := a.logins.hashing.verify(ctx, credential, password)
+	right, err := a.logins.throttle.check(ctx, attempt{from: from, user: user, cached: cached, verify: verify})
 	switch {
 	case err != nil:
 		return Session{}, fmt.Errorf("verifying a password: %w", err)
-	case !ok || !known:
+	case !right:
 		return Session{}, &LoginError{"invalid user name or password"}
 	}
-	a.logins.verified.add(user, password, session.credential)
 	return session, nil
+}
+
+// hashPassword verifies a password against a user's credential, and returns the fingerprint of that. An unknown user takes as
+// long as a wrong password, so that nobody learns who exists.
+func (a *Authority) hashPassword(ctx context.Context, user, password string) (_ [sha256.Size]byte, right bool, err error) {
+	credential, known := a.anyCredential(user)
+	right, err = a.logins.hashing.verify(ctx, credential, password)
+	if right = right && known; right {
+		a.logins.verified.add(a.passwordDigest(password, credential))
+	}
+	return fingerprint(credential), right, err
+}
+
+// passwordDigest stands for a password that was tried against a credential. Only this process can compute it.
+func (a *Authority) passwordDigest(password string, c msg.ScramCredential) [sha256.Size]byte {
+	h, credential := hmac.New(sha256.New, a.logins.secret), fingerprint(c)
+	h.Write(credential[:])
+	h.Write([]byte(password))
+	return [sha256.Size]byte(h.Sum(nil))
 }
 
 // anyCredential returns the credential to verify a user's password with. For an unknown user it is one that fits no
@@ -148,43 +169,4 @@ func (s staticUsers) fingerprints(user string) [][sha256.Size]byte {
 		}
 	}
 	return all
-}
-
-const (
-	verifiedFor = 10 * time.Minute
-	maxVerified = 10_000
-)
-
-// verifiedPasswords remembers correct passwords for a while, as hashes with a key that only this process has. Clients
-// that send their password with each request, as by HTTP, then cost little.
-type verifiedPasswords struct {
-	clock clock.Clock
-	key   []byte
-
-	mu    sync.Mutex
-	until map[[sha256.Size]byte]time.Time
-}
-
-func (v *verifiedPasswords) hash(user, password string, credential [sha256.Size]byte) (sum [sha256.Size]byte) {
-	h := hmac.New(sha256.New, v.key)
-	fmt.Fprintf(h, "%d %s%s", len(user), user, password)
-	h.Write(credential[:])
-	return [sha256.Size]byte(h.Sum(nil))
-}
-
-func (v *verifiedPasswords) has(user, password string, credential [sha256.Size]byte) bool {
-	sum := v.hash(user, password, credential)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.clock.Now().Before(v.until[sum])
-}
-
-func (v *verifiedPasswords) add(user, password string, credential [sha256.Size]byte) {
-	sum, now := v.hash(user, password, credential), v.clock.Now()
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if len(v.until) >= maxVerified {
-		clear(v.until) // cheaper than an order, and each costs one hash only
-	}
-	v.until[sum] = now.Add(verifiedFor)
 }

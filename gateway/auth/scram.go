@@ -7,6 +7,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -19,8 +20,10 @@ import (
 //	client  c=biws,r=NONCE+MORE,p=PROOF
 //	server  v=SIGNATURE
 type scram struct {
-	authority  *Authority
-	mechanism  msg.ScramMechanism
+	authority *Authority
+	mechanism msg.ScramMechanism
+	from      netip.Addr
+	// credential lacks the keys of a delegation token until the proof is checked.
 	credential msg.ScramCredential
 	session    Session
 	// known is false for users that don't exist. They are refused at the end, so that nobody learns who does.
@@ -39,23 +42,23 @@ type clientFirst struct {
 
 func (s *scram) step(ctx context.Context, message []byte) (answer []byte, done bool, err error) {
 	if s.nonce == "" {
-		answer, err = s.first(ctx, string(message))
+		answer, err = s.first(string(message))
 		return answer, false, err
 	}
-	answer, err = s.final(string(message))
+	answer, err = s.final(ctx, string(message))
 	return answer, true, err
 }
 
 func (s *scram) result() Session { return s.session }
 
 // first answers the first message.
-func (s *scram) first(ctx context.Context, message string) ([]byte, error) {
+func (s *scram) first(message string) ([]byte, error) {
 	m, err := parseClientFirst(message)
 	if err != nil {
 		return nil, err
 	}
 	if m.token {
-		err = s.findToken(ctx, m.user)
+		err = s.findToken(m.user)
 	} else {
 		s.findUser(m.user)
 	}
@@ -77,26 +80,41 @@ func (s *scram) findUser(user string) {
 }
 
 // final verifies the client's proof, and returns the server's.
-func (s *scram) final(message string) ([]byte, error) {
+func (s *scram) final(ctx context.Context, message string) ([]byte, error) {
 	signed, proofText, ok := strings.Cut(message, ",p=")
 	proof, err := base64.StdEncoding.DecodeString(proofText)
-	attributes := strings.Split(signed, ",")
+	attributes := strings.SplitN(signed, ",", 3)
 	// Older versions of librdkafka repeat their own nonce before the whole one. Kafka accepts that, too.
 	if !ok || err != nil || len(attributes) < 2 || !strings.HasPrefix(attributes[1], "r=") || !strings.HasSuffix(attributes[1], s.nonce) ||
 		attributes[0] != "c="+base64.StdEncoding.EncodeToString([]byte(s.header)) {
 		return nil, &LoginError{"the final SCRAM message does not fit the first one"}
 	}
 	text := s.clientFirst + "," + s.serverFirst + "," + signed
-	signature := keyed(s.mechanism, s.credential.StoredKey, text)
-	if len(proof) != len(signature) {
-		return nil, errCredentials
-	}
-	clientKey := make([]byte, len(proof))
-	subtle.XORBytes(clientKey, proof, signature)
-	if !hmac.Equal(digest(s.mechanism, clientKey), s.credential.StoredKey) || !s.known {
+	verify := func() (bool, error) { return s.verifyProof(ctx, text, proof) }
+	right, err := s.authority.logins.throttle.check(ctx, attempt{from: s.from, user: s.credential.User, cached: verify, verify: verify})
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("verifying a SCRAM proof: %w", err)
+	case !right:
 		return nil, errCredentials
 	}
 	return []byte("v=" + base64.StdEncoding.EncodeToString(keyed(s.mechanism, s.credential.ServerKey, text))), nil
+}
+
+// verifyProof reports whether a proof is the client's signature of a text.
+func (s *scram) verifyProof(ctx context.Context, text string, proof []byte) (bool, error) {
+	if s.session.TokenID != "" && s.credential.StoredKey == nil {
+		if err := s.hashToken(ctx); err != nil {
+			return false, err
+		}
+	}
+	signature := keyed(s.mechanism, s.credential.StoredKey, text)
+	if len(proof) != len(signature) {
+		return false, nil
+	}
+	clientKey := make([]byte, len(proof))
+	subtle.XORBytes(clientKey, proof, signature)
+	return hmac.Equal(digest(s.mechanism, clientKey), s.credential.StoredKey) && s.known, nil
 }
 
 var errCredentials = &LoginError{"invalid credentials"}
@@ -108,7 +126,7 @@ func parseClientFirst(message string) (m clientFirst, err error) {
 		return m, &LoginError{"the first SCRAM message must begin with n,, as there is no channel binding"}
 	}
 	m.header, m.bare = parts[0]+","+parts[1]+",", parts[2]
-	attributes := strings.Split(m.bare, ",")
+	attributes := strings.SplitN(m.bare, ",", 3)
 	name, isName := strings.CutPrefix(attributes[0], "n=")
 	if !isName || len(attributes) < 2 {
 		return m, &LoginError{"the first SCRAM message has no user name"}
@@ -121,7 +139,7 @@ func parseClientFirst(message string) (m clientFirst, err error) {
 	if other, ok := strings.CutPrefix(parts[1], "a="); parts[1] != "" && (!ok || scramName(other) != m.user) {
 		return m, &LoginError{"a client can't log in for another user"}
 	}
-	for _, extension := range attributes[2:] {
+	for extension := range strings.SplitSeq(strings.Join(attributes[2:], ""), ",") {
 		m.token = m.token || strings.EqualFold(extension, "tokenauth=true")
 	}
 	return m, nil

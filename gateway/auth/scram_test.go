@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"errors"
+	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func scramAuthority(t *testing.T, image *metadata.Image) *Authority {
 
 // scramClient logs in with SCRAM-SHA-256, and sends what nonce makes of the nonces of both sides.
 func scramClient(a *Authority, user, password string, nonce func(own, both string) string) (salt string, err error) {
-	e, err := a.Begin("", "SCRAM-SHA-256")
+	e, err := a.Begin("", "SCRAM-SHA-256", netip.Addr{})
 	if err != nil {
 		return "", err
 	}

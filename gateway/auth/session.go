@@ -3,6 +3,7 @@ package auth
 import (
 	"crypto/sha256"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -41,6 +42,13 @@ func (a *Authority) Valid(s Session) bool {
 		}
 	}
 	return s.credential == ([sha256.Size]byte{}) || slices.Contains(a.credentials(s.Principal.Name), s.credential)
+}
+
+// Removed reports whether a client has authenticated with the password of a user that no longer exists. Its connection is about to be
+// closed.
+func (a *Authority) Removed(c *Client) bool {
+	byPassword := c.Mechanism == Plain || strings.HasPrefix(c.Mechanism, "SCRAM-")
+	return a != nil && byPassword && c.TokenID == "" && len(a.credentials(c.Principal.Name)) == 0
 }
 
 // credentials returns the fingerprints of all credentials with which a user can log in with a password.

@@ -14,25 +14,31 @@ const minIterations = 4096
 
 // findToken prepares the login with a delegation token: the user name is its id, and the password its secret in base64.
 // Ids are random, so that it is no harm to say that one does not exist.
-func (s *scram) findToken(ctx context.Context, id string) error {
+func (s *scram) findToken(id string) error {
 	token, known := s.authority.delegationToken(id)
-	secret := s.authority.o.Image().TokenHMAC(id)
-	if !known || secret == nil {
+	if !known || s.authority.o.Image().TokenHMAC(id) == nil {
 		return errCredentials
 	}
 	owner, err := ParsePrincipal(token.Owner)
 	if err != nil {
 		return errCredentials
 	}
-	salt := []byte(rand.Text())
-	salted, err := s.authority.logins.hashing.salted(ctx, s.mechanism, base64.StdEncoding.EncodeToString(secret), salt, minIterations)
-	if err != nil {
-		return err
-	}
 	s.known = true
-	s.credential = StoredCredential(id, s.mechanism, minIterations, salt, salted)
+	s.credential = msg.ScramCredential{User: id, Mechanism: s.mechanism, Iterations: minIterations, Salt: []byte(rand.Text())}
 	s.session = Session{Principal: owner, Mechanism: scramNames[s.mechanism], Expires: token.Expires, TokenID: id}
 	return nil
+}
+
+// hashToken completes the credential of a delegation token. That is left to the last step, where the throttle applies: the id of a token
+// is no secret.
+func (s *scram) hashToken(ctx context.Context) error {
+	id, salt := s.credential.User, s.credential.Salt
+	secret := base64.StdEncoding.EncodeToString(s.authority.o.Image().TokenHMAC(id))
+	salted, err := s.authority.logins.hashing.salted(ctx, s.mechanism, secret, salt, minIterations)
+	if err == nil {
+		s.credential = StoredCredential(id, s.mechanism, minIterations, salt, salted)
+	}
+	return err
 }
 
 // delegationToken finds a delegation token that has not expired and that clients can log in with.

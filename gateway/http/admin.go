@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,10 +37,13 @@ import (
 //
 // Responses are JSON. A change is acknowledged when it is in the metadata log, long before it has been carried out.
 // Requests of other web sites' pages are never accepted (origins.go). While the cluster does not enforce rights, only requests
-// from this machine are, unless the node is configured otherwise.
+// from this machine are, unless the node is configured otherwise. Where Kafka clients have to authenticate, all requests have to.
 
 // adminTimeout limits how long a request waits for the controller.
 const adminTimeout = 10 * time.Second
+
+// maxAdminReads is how many GET requests of one route are processed at a time. The others wait.
+const maxAdminReads = 16
 
 // Node describes a node in the response to GET /admin/nodes.
 type Node struct {
@@ -101,6 +105,9 @@ func (a *administration) routes() []route {
 		{"GET /admin/acls/refused", describeCluster, "", a.refused},
 	} {
 		one := route{pattern: r.pattern, note: r.note, answer: a.started(r.answer)}
+		if strings.HasPrefix(r.pattern, "GET ") {
+			one.answer = newBounded(maxAdminReads, one.answer)
+		}
 		if r.need != (need{}) {
 			one.needs = []need{r.need}
 		}
@@ -145,6 +152,7 @@ func (a *administration) started(answer func(*admin.Client, *http.Request) (any,
 			return
 		}
 		v, err := answer(client, q)
+		limitWriting(w)
 		if missing := new(missingRight); errors.As(err, &missing) {
 			refuse(w, q, missing)
 			return

@@ -7,7 +7,9 @@
 // hostile client costs a bounded amount of resources. The package must not change the cluster except through the
 // controller, and must not serve profiles that are not enabled. Clients log in as in the other protocols and have the same
 // rights (login.go). While the cluster does not enforce rights, admin requests of other machines must not be accepted
-// unless the node is configured to.
+// unless the node is configured to. Where Kafka clients have to authenticate, /admin and profiles need credentials in every mode, and
+// connections without any hold nothing of the node's budget (reservation.go) and make room for new ones (listener.go). TLS can be
+// required of all but the probes (plaintext.go).
 //
 // # Rights
 //

@@ -1,8 +1,10 @@
 package http
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,13 +45,40 @@ type ForkedPartition struct {
 // maxForkBody limits the body of a request. It has room for the offsets of 10,000 partitions.
 const maxForkBody = 1 << 20
 
-func (a *administration) fork(c *admin.Client, q *http.Request) (any, error) {
-	var f Fork
-	if err := json.NewDecoder(http.MaxBytesReader(nil, q.Body, maxForkBody)).Decode(&f); err != nil {
-		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON: %v",
-			q.PathValue("topic"), err)
+// forkExpansion bounds the bytes that are allocated to decode a byte of the body.
+const forkExpansion = 32
+
+// readFork decodes the body of a request. It reserves the bytes before they arrive, and what they expand to afterwards, so that a
+// slow client holds little.
+func readFork(q *http.Request) (f Fork, err error) {
+	size := int64(maxForkBody)
+	if q.ContentLength >= 0 {
+		size = min(size, q.ContentLength)
 	}
+	if !reserve(q, 2*int(size)) {
+		return f, q.Context().Err()
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(nil, q.Body, maxForkBody))
+	if err != nil {
+		return f, err
+	}
+	if !reserve(q, forkExpansion*len(body)) {
+		return f, q.Context().Err()
+	}
+	err = json.NewDecoder(bytes.NewReader(body)).Decode(&f)
+	return f, err
+}
+
+func (a *administration) fork(c *admin.Client, q *http.Request) (any, error) {
 	source := q.PathValue("topic")
+	if a.access.isStranger(q) {
+		return nil, &missingRight{"READ on TOPIC " + source + " and CREATE on the new one", kerr.TopicAuthorizationFailed}
+	}
+	f, err := readFork(q)
+	if err != nil {
+		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON of at most %d bytes: %v",
+			source, maxForkBody, err)
+	}
 	if !a.access.authority.AllowsFork(clientOf(q), source, f.Topic) {
 		return nil, &missingRight{fmt.Sprintf("READ on TOPIC %s and CREATE on TOPIC %s", source, f.Topic), kerr.TopicAuthorizationFailed}
 	}

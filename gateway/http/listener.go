@@ -62,7 +62,11 @@ func (l *listener) run() {
 			continue
 		}
 		c := &boundConn{Conn: conn, connections: l.connections}
-		c.waiting = l.connections.Add(unverified.AddressOf(conn), func() { _ = conn.Close() })
+		c.ctx, c.cancel = context.WithCancel(context.Background())
+		c.waiting = l.connections.Add(unverified.AddressOf(conn), func() {
+			_ = conn.Close()
+			c.cancel()
+		})
 		if l.tls == nil {
 			l.pass(accepted{conn: c})
 		} else {
@@ -122,6 +126,9 @@ type boundConn struct {
 	buffered    *bufio.Reader // has the bytes that were read already; nil if there are none
 	connections *unverified.Set
 	waiting     *unverified.Connection
+	// ctx ends when the connection is closed for another one, which http.Server notices only once it has read the request's body.
+	ctx    context.Context
+	cancel context.CancelFunc
 }
 
 func (c *boundConn) Read(b []byte) (int, error) {
@@ -154,6 +161,11 @@ type connKey struct{}
 func withConn(ctx context.Context, conn net.Conn) context.Context {
 	if encrypted, ok := conn.(*tls.Conn); ok {
 		conn = encrypted.NetConn()
+	}
+	if c, ok := conn.(*boundConn); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		context.AfterFunc(c.ctx, cancel)
 	}
 	return context.WithValue(ctx, connKey{}, conn)
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"net/http"
 	"net/netip"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,8 +42,12 @@ func newAccess(o Options) *access {
 	return a
 }
 
-// failedLoginDelay is how long the answer to a failed login takes, which slows down guessing, as in the other protocols.
+// failedLoginDelay is how long the answer to a failed login takes, as in the other protocols.
 const failedLoginDelay = 100 * time.Millisecond
+
+// probeLoginTimeout is how long a probe waits for the check of its credentials. Then it is answered without details: guessers must not
+// get a node restarted.
+const probeLoginTimeout = 500 * time.Millisecond
 
 // right is what a request needs.
 type right struct {
@@ -96,13 +99,13 @@ func (a *access) login(answer http.Handler) http.Handler {
 			elapsed := make(chan struct{})
 			a.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
 			<-elapsed
-			if q.URL.Path != "/healthz" && q.URL.Path != "/readyz" {
+			if !isProbe(q) {
 				refuseLogin(w, err)
 				return
 			}
 			c.Principal, c.Mechanism, c.TokenID = auth.Anonymous, "", ""
 		}
-		if c.Principal != auth.Anonymous || !a.enforced() {
+		if c.Principal != auth.Anonymous || !a.authority.Authenticates() {
 			connectionVerified(q)
 		}
 		answer.ServeHTTP(w, q.WithContext(context.WithValue(ctx, clientKey{}, c)))
@@ -120,6 +123,12 @@ func (a *access) identify(q *http.Request, from netip.Addr) (auth.Session, error
 	if session.Handles(q.URL.Path) {
 		header = ""
 	}
+	ctx := q.Context()
+	if isProbe(q) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, probeLoginTimeout)
+		defer cancel()
+	}
 	var login auth.Session
 	var err error
 	user, password, basic := q.BasicAuth()
@@ -128,9 +137,9 @@ func (a *access) identify(q *http.Request, from netip.Addr) (auth.Session, error
 	case header != "" && (basic && user == "" && password == "" || !a.authority.HasLogins()):
 		return nobody, nil // some clients send empty ones if they have no login
 	case header != "" && basic:
-		login, err = a.sessions.Passwords.Login(q.Context(), from, user, password)
+		login, err = a.authority.LoginWithPassword(ctx, from, user, password)
 	case bearer:
-		login, err = a.authority.LoginWithToken(q.Context(), strings.TrimSpace(token))
+		login, err = a.authority.LoginWithToken(ctx, strings.TrimSpace(token))
 	case header != "":
 		return nobody, errors.New("this kind of login is not supported; use Basic or Bearer")
 	case q.TLS != nil && len(q.TLS.VerifiedChains) > 0:
@@ -138,8 +147,7 @@ func (a *access) identify(q *http.Request, from netip.Addr) (auth.Session, error
 	default:
 		return nobody, nil
 	}
-	refused, guessed := new(auth.LoginError), new(session.TooManyGuesses)
-	if err != nil && !errors.As(err, &refused) && !errors.As(err, &guessed) {
+	if refused := new(auth.LoginError); err != nil && !errors.As(err, &refused) {
 		err = errors.New("the login can't be checked now; try again")
 	}
 	return login, err
@@ -150,11 +158,6 @@ const challenge = `Basic realm="troupe", charset="UTF-8"`
 
 // refuseLogin answers a request whose login failed, or that needs one.
 func refuseLogin(w http.ResponseWriter, reason error) {
-	if guessed := new(session.TooManyGuesses); errors.As(reason, &guessed) {
-		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(guessed.Wait.Seconds()))))
-		reply(w, http.StatusTooManyRequests, Failure{Error: reason.Error()})
-		return
-	}
 	w.Header().Set("WWW-Authenticate", challenge)
 	reply(w, http.StatusUnauthorized, Failure{Error: reason.Error(), Code: kerr.SaslAuthenticationFailed.Message})
 }
@@ -171,6 +174,24 @@ func (a *access) loggedIn(api http.Handler) http.Handler {
 	})
 }
 
+// authenticated rejects clients without credentials where authentication is required, whatever their address: behind a sidecar or a
+// proxy, everybody is on loopback.
+func (a *access) authenticated(answer http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if a.authority.NeedsLogin(clientOf(q)) {
+			refuseLogin(w, errors.New("this request needs a login, as the Kafka listeners do"))
+			return
+		}
+		answer.ServeHTTP(w, q)
+	})
+}
+
+// isStranger reports whether a request has no credentials, and would need them for everything but probes, metrics and logging in.
+func (a *access) isStranger(q *http.Request) bool {
+	c := clientOf(q)
+	return c.Principal == auth.Anonymous && !a.authority.AdmitsAnonymous(c)
+}
+
 // need answers only clients that have all rights.
 func (a *access) need(all []need, answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
@@ -185,10 +206,11 @@ func (a *access) need(all []need, answer http.Handler) http.Handler {
 	})
 }
 
-// recovery answers requests of this machine without their rights while the users of the cluster are not known.
+// recovery answers requests of this machine without their rights while the users of the cluster are not known. Those that a proxy
+// has marked as its own are not of this machine.
 func (a *access) recovery(answer, checked http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if !a.authority.KnowsUsers() && fromHere(q) {
+		if !a.authority.KnowsUsers() && fromHere(q) && !isForwarded(q) {
 			answer.ServeHTTP(w, q)
 			return
 		}
@@ -228,6 +250,11 @@ func codeOf(r right) *kerr.Error {
 // sees reports whether a client gets details. Unlike allows, it does not log a refusal, since probes ask all the time.
 func (a *access) sees(q *http.Request) bool {
 	return a.authority.Shows(clientOf(q), msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName)
+}
+
+func isForwarded(q *http.Request) bool {
+	return slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto"},
+		func(name string) bool { return q.Header.Get(name) != "" })
 }
 
 func fromHere(q *http.Request) bool {

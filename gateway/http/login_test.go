@@ -145,7 +145,7 @@ func TestWrongLoginsAreRefusedWhateverTheMode(t *testing.T) {
 				t.Errorf("%s with %s: got %s %v, want %d, and for 401 how to log in", path, header, r.Status, r.Header, want)
 			}
 			if took := time.Since(begin); took < failedLoginDelay {
-				t.Errorf("%s with %s: refused after %v, which allows fast guessing", path, header, took)
+				t.Errorf("%s with %s: refused after %v, want at least %v", path, header, took, failedLoginDelay)
 			}
 		}
 	}

@@ -28,6 +28,8 @@ type route struct {
 	answer http.Handler
 	// administers means that the request is one of administration.
 	administers bool
+	// profiles means that the response shows what is in memory.
+	profiles bool
 	// recovers means that the request may be needed when nobody can log in, since the metadata with the users is lost. Then this
 	// machine needs no rights for it.
 	recovers bool
@@ -75,6 +77,9 @@ func newHandler(o Options) http.Handler {
 	mux, rights := http.NewServeMux(), newAccess(o)
 	for _, r := range routes(o, rights) {
 		answer := rights.need(r.needs, r.answer)
+		if r.administers || r.profiles {
+			answer = rights.authenticated(answer)
+		}
 		if r.recovers {
 			answer = rights.recovery(r.answer, answer)
 		}
@@ -92,7 +97,11 @@ func newHandler(o Options) http.Handler {
 	if o.Kafka != nil && o.Records != nil && o.Admin != nil {
 		mountConsole(mux, &o, rights)
 	}
-	return o.ownPages(rights.login(newAudit(o.Log, rights.clock).record(withReservation(o.Expansion, mux))))
+	handler := o.ownPages(rights.login(newAudit(o.Log, rights.clock).record(rights.withReservation(o.Expansion, mux))))
+	if o.RequireTLS {
+		return requireTLS(handler)
+	}
+	return handler
 }
 
 // mountConsole adds the console, to which browsers are led from the root.
@@ -133,19 +142,22 @@ func mount(mux *http.ServeMux, roots []string, api http.Handler) {
 	}
 }
 
+// maxScrapes is how many requests gather the metrics at a time. The others wait.
+const maxScrapes = 2
+
 // routes returns all enabled routes.
 func routes(o Options, rights *access) []route {
 	all := []route{
 		{pattern: "GET /healthz", note: "nothing", answer: http.HandlerFunc(health)},
 		{pattern: "GET /readyz", note: "nothing; for details, Describe on cluster", answer: rights.readiness(o)},
-		{pattern: "GET /metrics", needs: []need{describeCluster}, answer: promhttp.HandlerFor(o.Metrics,
-			promhttp.HandlerOpts{ErrorLog: stdlog.New(complaints{o.Log}, "", 0)})},
+		{pattern: "GET /metrics", needs: []need{describeCluster}, answer: newBounded(maxScrapes, promhttp.HandlerFor(o.Metrics,
+			promhttp.HandlerOpts{ErrorLog: stdlog.New(complaints{o.Log}, "", 0)}))},
 	}
 	for _, r := range rights.sessions.Routes() {
 		all = append(all, route{pattern: r.Pattern, note: "nothing", answer: r.Answer})
 	}
 	if o.Pprof {
-		all = append(all, route{pattern: "/debug/pprof/", needs: []need{alterCluster}, answer: profiles()}) // they show what is in memory
+		all = append(all, route{pattern: "/debug/pprof/", needs: []need{alterCluster}, profiles: true, answer: profiles()})
 	}
 	if o.Admin != nil {
 		a := &administration{access: rights, client: o.Admin, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs}

@@ -73,7 +73,9 @@ type Options struct {
 	Expansion *budget.Budget
 	// TLS holds the node's certificates. If it is set, the listener accepts connections with TLS, and those without, too.
 	TLS *certificates.Store
-	Log zerolog.Logger
+	// RequireTLS rejects requests without TLS, except for /healthz and /readyz.
+	RequireTLS bool
+	Log        zerolog.Logger
 	// Clock defaults to the machine's clock.
 	Clock clock.Clock
 }
@@ -86,7 +88,7 @@ type Server struct {
 	log  zerolog.Logger
 }
 
-// Limits for requests, all of which are small, and for slow clients. There is no limit for writing a response, as
+// Limits for requests, all of which are small, and for slow clients. Routes limit the writing of their responses, as
 // taking a profile lasts as long as its request says.
 const (
 	maxHeaderBytes    = 16 << 10

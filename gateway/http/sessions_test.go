@@ -133,34 +133,19 @@ func TestSessionsEndWithoutRequestsAndAfterTheTotalTime(t *testing.T) {
 	}
 }
 
-func TestGuessersOfPasswordsHaveToWait(t *testing.T) {
+func TestGuessersLockNobodyOut(t *testing.T) {
 	w := newWorld(t)
-	for range 30 { // a program with an old password
-		if a := w.send("GET", "/metrics", "", "ann", "old"); a.Code != http.StatusUnauthorized {
-			t.Fatalf("an old password: got %d %s, want 401", a.Code, a.Body)
-		}
-	}
 	if a := w.send("GET", "/metrics", "", "ann", "secret"); a.Code != http.StatusOK {
-		t.Fatalf("another program with the new one: got %d %s, want 200", a.Code, a.Body)
+		t.Fatalf("before the guesses: got %d %s, want 200", a.Code, a.Body)
 	}
-	for _, guess := range strings.Split("abcdefghi", "") {
+	for _, guess := range strings.Split("abcdefghijkl", "") {
 		if a := w.login(guess); a.Code != http.StatusUnauthorized {
 			t.Errorf("guess %s: got %d %s, want 401", guess, a.Code, a.Body)
 		}
+		w.now.Advance(time.Second)
 	}
-	for name, a := range map[string]*httptest.ResponseRecorder{
-		"a login": w.login("j"), "a request of a program": w.send("GET", "/metrics", "", "ann", "j"),
-	} {
-		if a.Code != http.StatusTooManyRequests || a.Header().Get("Retry-After") != "60" {
-			t.Errorf("%s after ten guesses: got %d %v %s, want 429 and when to try again", name, a.Code, a.Header(), a.Body)
-		}
-	}
-	if a := w.send("GET", "/metrics", "", "ann", "secret"); a.Code != http.StatusOK {
-		t.Errorf("the program that knows the password: got %d %s, want 200", a.Code, a.Body)
-	}
-	w.now.Advance(time.Minute)
 	if a := w.login("secret"); a.Code != http.StatusOK {
-		t.Errorf("a minute later: got %d %s, want 200", a.Code, a.Body)
+		t.Errorf("the right password from the same address: got %d %s, want 200", a.Code, a.Body)
 	}
 }
 

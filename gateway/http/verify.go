@@ -38,6 +38,7 @@ func (a *administration) verify(w http.ResponseWriter, q *http.Request) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	lines, flusher := json.NewEncoder(w), http.NewResponseController(w)
 	send := func(v Verified) {
+		limitWriting(w)
 		_ = lines.Encode(v) // fails only if the client is gone, which ends the request's context
 		_ = flusher.Flush()
 	}

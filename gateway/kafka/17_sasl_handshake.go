@@ -26,7 +26,7 @@ func (s *Server) saslHandshake(c *conn.Call, req *kmsg.SASLHandshakeRequest) {
 		return
 	}
 	resp.SupportedMechanisms = s.Authority.Mechanisms(c.Listener)
-	exchange, err := s.Authority.Begin(c.Listener, req.Mechanism)
+	exchange, err := s.Authority.Begin(c.Listener, req.Mechanism, c.Client().Address)
 	if err != nil {
 		resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		c.Failed(resp.ErrorCode)

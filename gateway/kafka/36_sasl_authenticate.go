@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,6 +29,12 @@ func (s *Server) saslAuthenticate(c *conn.Call, req *kmsg.SASLAuthenticateReques
 		resp.ErrorCode, resp.ErrorMessage = kerr.IllegalSaslState.Code, &text
 		c.Failed(resp.ErrorCode)
 		c.Reply(resp)
+		return
+	}
+	if size := c.Frame().Skipped; size > 0 {
+		err := auth.Refuse(fmt.Sprintf("a request of %d bytes: want at most %d (sasl.server.max.receive.size)", size,
+			s.loginBytes(c.Listener)))
+		s.refuseLogin(c, err, func() { replyRefused(c, resp, err) })
 		return
 	}
 	s.advanceLogin(c, req.SASLAuthBytes, func(answer []byte, session *auth.Session, err error) {

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,15 +20,29 @@ import (
 func init() { register(1, 3, (*Server).createToken).level = metadata.SecurityLevel }
 
 // checkTokenRequest checks that a client may have to do with delegation tokens at all.
-func checkTokenRequest(client *auth.Client) error {
+func (s *Server) checkTokenRequest(client *auth.Client) error {
 	if client.Principal == auth.Anonymous || client.TokenID != "" {
 		return msg.Errorf(kerr.DelegationTokenRequestNotAllowed, "delegation tokens are for clients that have logged in without one")
+	}
+	if s.Authority.Removed(client) {
+		return msg.Errorf(kerr.DelegationTokenRequestNotAllowed, "%s was deleted", client.Principal)
 	}
 	return nil
 }
 
+// removeToken has the controller remove a delegation token. Nobody waits for that: if it fails, the token lasts until it expires.
+func (s *Server) removeToken(t msg.DelegationToken) {
+	remove := msg.ChangedToken{ID: t.ID, By: t.Owner, Expire: true, PeriodMillis: -1}
+	askController(s, alterTimeout, func() *msg.AlterTokens { return &msg.AlterTokens{Change: &remove} }, func(_ *msg.AlterTokens, err error) {
+		if err != nil && !errors.Is(err, kerr.DelegationTokenNotFound) && !errors.Is(err, kerr.DelegationTokenExpired) {
+			s.Log.Warn().Err(err).Str("token", t.ID).Msg("a delegation token of a deleted user is still valid: use troupe token end")
+		}
+	})
+}
+
 func (s *Server) createToken(c *conn.Call, req *kmsg.CreateDelegationTokenRequest) {
-	requester := c.Client().Principal
+	client := c.Client()
+	requester := client.Principal
 	owner := requester
 	if req.OwnerPrincipalName != nil && *req.OwnerPrincipalName != "" {
 		owner = auth.Principal{Name: *req.OwnerPrincipalName}
@@ -40,6 +56,12 @@ func (s *Server) createToken(c *conn.Call, req *kmsg.CreateDelegationTokenReques
 		resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = requester.Type, requester.Name
 		resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = -1, -1, -1
 		if err == nil {
+			// The controller can't tell a user that it has just deleted from one that authenticates without a password.
+			if err = s.checkTokenRequest(client); err != nil {
+				s.removeToken(q.Token)
+			}
+		}
+		if err == nil {
 			t := &q.Token
 			resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = t.Issued.UnixMilli(), t.Expires.UnixMilli(),
 				t.MaxExpires.UnixMilli()
@@ -50,7 +72,7 @@ func (s *Server) createToken(c *conn.Call, req *kmsg.CreateDelegationTokenReques
 		c.Reply(resp)
 	}
 	issue := msg.IssuedToken{Owner: owner.String(), Requester: requester.String(), MaxLifetimeMillis: req.MaxLifetimeMillis}
-	err := checkTokenRequest(c.Client())
+	err := s.checkTokenRequest(c.Client())
 	if err == nil && owner != requester && !s.Authority.Allows(c.Client(), msg.CreateTokensOperation, msg.UserACLResource, owner.String()) {
 		err = msg.Errorf(kerr.DelegationTokenAuthorizationFailed, "%s may not create tokens of %s", requester, owner)
 	}

@@ -33,7 +33,7 @@ func (s *Server) changeToken(c *conn.Call, secret []byte, change msg.ChangedToke
 		reply(expires, msg.Code(err))
 	}
 	id, ok := s.Image().TokenOf(secret)
-	err := checkTokenRequest(c.Client())
+	err := s.checkTokenRequest(c.Client())
 	if err == nil && !ok {
 		err = msg.Errorf(kerr.DelegationTokenNotFound, "no delegation token has this secret")
 	}

@@ -26,17 +26,19 @@ func init() {
 
 func (s *Server) describeTokens(c *conn.Call, req *kmsg.DescribeDelegationTokenRequest) {
 	resp := req.ResponseKind().(*kmsg.DescribeDelegationTokenResponse)
-	if err := checkTokenRequest(c.Client()); err != nil {
+	image := s.Image() // before the check, so that a deleted user sees no later token
+	if err := s.checkTokenRequest(c.Client()); err != nil {
 		resp.ErrorCode = msg.Code(err)
 		c.Failed(resp.ErrorCode)
 		c.Reply(resp)
 		return
 	}
-	image := s.Image()
+	owners := map[string]bool{}
+	for _, o := range req.Owners {
+		owners[auth.Principal{Type: o.PrincipalType, Name: o.PrincipalName}.String()] = true
+	}
 	for _, t := range image.Security().Tokens() {
-		wanted := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o kmsg.DescribeDelegationTokenRequestOwner) bool {
-			return changesToken(&t, auth.Principal{Type: o.PrincipalType, Name: o.PrincipalName}.String())
-		})
+		wanted := req.Owners == nil || owners[t.Owner] || slices.ContainsFunc(t.Renewers, func(r string) bool { return owners[r] })
 		if wanted && !t.OfBrowser() && s.showsToken(c.Client(), &t) {
 			resp.TokenDetails = append(resp.TokenDetails, describedToken(&t, image.TokenHMAC(t.ID)))
 		}

@@ -2,7 +2,10 @@ package kafka
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -12,11 +15,13 @@ import (
 )
 
 // AlterUserScramCredentials (51) sets and deletes the passwords of users (KIP-554). A request can change one credential of a
-// user. Each user succeeds or fails on its own, and has one entry in the answer.
+// user. Each user succeeds or fails on its own, and has one entry in the answer. Delegation tokens end with the last credential
+// of their user.
 func init() { register(0, 0, (*Server).alterCredentials).level = metadata.SecurityLevel }
 
 func (s *Server) alterCredentials(c *conn.Call, req *kmsg.AlterUserSCRAMCredentialsRequest) {
-	changes := credentialChanges(req)
+	empty := usersWithEmptyPassword(req)
+	changes := slices.DeleteFunc(credentialChanges(req), func(c msg.AlteredCredential) bool { return empty[c.Credential.User] })
 	askController(s, alterTimeout, func() *msg.AlterUsers {
 		q := &msg.AlterUsers{}
 		for _, change := range changes {
@@ -37,8 +42,41 @@ func (s *Server) alterCredentials(c *conn.Call, req *kmsg.AlterUserSCRAMCredenti
 				ErrorMessage: errorText(err)})
 			c.Failed(msg.Code(err))
 		}
+		for _, user := range slices.Sorted(maps.Keys(empty)) {
+			resp.Results = append(resp.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user,
+				ErrorCode: kerr.UnacceptableCredential.Code, ErrorMessage: new("Salted password must not be empty")})
+			c.Failed(kerr.UnacceptableCredential.Code)
+		}
+		if requestErr == nil {
+			s.removeTokensLeftBehind(q.Credentials)
+		}
 		c.Reply(resp)
 	})
+}
+
+// usersWithEmptyPassword returns the users that would get an empty salted password, with which anybody could authenticate.
+func usersWithEmptyPassword(req *kmsg.AlterUserSCRAMCredentialsRequest) map[string]bool {
+	users := map[string]bool{}
+	for _, u := range req.Upsertions {
+		if len(u.SaltedPassword) == 0 {
+			users[u.Name] = true
+		}
+	}
+	return users
+}
+
+// removeTokensLeftBehind removes the delegation tokens of deleted users. There are any only in a rolling upgrade, while a node of
+// release 28375a93 or earlier is the controller.
+func (s *Server) removeTokensLeftBehind(changes []*msg.AlteredCredential) {
+	security := s.Image().Security()
+	tokens := security.TokensByUser()
+	for _, c := range changes {
+		if user := c.Credential.User; c.Delete && c.Err == nil && !security.HasPassword(user) {
+			for _, t := range tokens[user] {
+				s.removeToken(t)
+			}
+		}
+	}
 }
 
 // credentialChanges returns the changes that a request asks for. The salted password, with which one could log in, stays here. The

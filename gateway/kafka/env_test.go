@@ -32,7 +32,8 @@ type testEnv struct {
 	reassignments    []*msg.Reassignment
 	nodeChanges      []*msg.ChangeNode
 	quorumMembers    []msg.Member
-	authority        *auth.Authority // nil unless withRights was called
+	authority        *auth.Authority   // nil unless withRights was called
+	decide           func(msg.Request) // carries out the requests that Post does not know; nil rejects them
 }
 
 func newTestEnv(t testing.TB) *testEnv {
@@ -270,6 +271,10 @@ func (env *testEnv) Post(m msg.Message) error {
 		q.Leader, q.Epoch, q.HighWatermark, q.Members = 2, 5, 70, env.quorumMembers
 		q.Answer(controllerErr)
 	default:
+		if env.decide != nil {
+			env.decide(m.(msg.Request))
+			return nil
+		}
 		m.(msg.Request).Refuse(kerr.InvalidRequest)
 	}
 	return nil

@@ -61,16 +61,16 @@ type login struct {
 
 // logins returns the bounds of connections that have not logged in.
 func (s *Server) logins() conn.Logins {
-	return conn.Logins{
-		Timeout: loginTimeout, Connections: unverified.New(maxUnverified, maxUnverifiedPerIP),
-		MaxBytes: func(listener string) int {
-			const key = "sasl.server.max.receive.size"
-			if !auth.HasListenerConfig(s.Static, listener, key) {
-				return maxLoginBytes
-			}
-			return int(s.listenerNumber(listener, "", key))
-		},
+	return conn.Logins{Timeout: loginTimeout, Connections: unverified.New(maxUnverified, maxUnverifiedPerIP), MaxBytes: s.loginBytes}
+}
+
+// loginBytes returns the maximum size of a frame before the login.
+func (s *Server) loginBytes(listener string) int {
+	const key = "sasl.server.max.receive.size"
+	if !auth.HasListenerConfig(s.Static, listener, key) {
+		return maxLoginBytes
 	}
+	return int(s.listenerNumber(listener, "", key))
 }
 
 // listenerNumber returns a numeric config of a listener and mechanism.
@@ -135,7 +135,7 @@ func (s *Server) finishLogin(c *conn.Call, exchange *auth.Exchange) (*auth.Sessi
 	if before := l.session.Load(); before != nil && (before.Principal != session.Principal || before.Mechanism != session.Mechanism) {
 		return nil, auth.Refuse("a client can't log in again as another user, or with another mechanism")
 	}
-	l.exchange, l.expires = nil, time.Time{}
+	l.expires = time.Time{}
 	if limit := s.listenerNumber(c.Listener, exchange.Mechanism, "connections.max.reauth.ms"); limit > 0 {
 		l.expires = s.Clock.Now().Add(time.Duration(min(limit, maxLifetimeMillis)) * time.Millisecond)
 	}
@@ -143,6 +143,10 @@ func (s *Server) finishLogin(c *conn.Call, exchange *auth.Exchange) (*auth.Sessi
 		l.expires = session.Expires
 	}
 	l.session.Store(&session)
+	if !s.Authority.Valid(session) { // closeInvalid did not see it if the change came during the exchange
+		return nil, auth.Refuse("the credentials were withdrawn, or have expired")
+	}
+	l.exchange = nil
 	c.Connection().SetSession(session)
 	c.Connection().Verified()
 	return &session, nil
@@ -156,10 +160,10 @@ func (l *login) lifetime(now time.Time) time.Duration {
 	if l.expires.IsZero() {
 		return 0
 	}
-	return max(l.expires.Sub(now), 0)
+	return max(l.expires.Sub(now), time.Millisecond)
 }
 
-// refuseLogin logs why a login failed, and answers a little later, which slows down guessing.
+// refuseLogin logs why a login failed, and answers a little later, so that clients don't retry in a tight loop.
 func (s *Server) refuseLogin(c *conn.Call, err error, answer func()) {
 	s.refusedLogins.Warn().Err(err).Stringer("client", c.Connection().RemoteAddr()).Str("listener", c.Listener).
 		Str("mechanism", stateOf(c.Connection()).login.exchange.Mechanism).Msg("a login was refused")

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -183,4 +184,52 @@ func TestFirstHandshakeVersionTakesRawMessages(t *testing.T) {
 		t.Fatalf("got %x (%v), want an empty message", answer, err)
 	}
 	roundTrip[*kmsg.ApiVersionsResponse](c, newAPIVersionsRequest(3))
+}
+
+func TestOversizedCredentialsGetAnError(t *testing.T) {
+	env := newTestEnv(t)
+	_, _, addr := env.startSecure(clock.System(), nil)
+	for version := range int16(3) {
+		c := dial(t, addr)
+		roundTrip[*kmsg.SASLHandshakeResponse](c, newHandshake(1, "PLAIN"))
+		resp := roundTrip[*kmsg.SASLAuthenticateResponse](c,
+			&kmsg.SASLAuthenticateRequest{Version: version, SASLAuthBytes: make([]byte, 2*maxLoginBytes)})
+		if resp.ErrorCode != saslFailed || !strings.Contains(*resp.ErrorMessage, "sasl.server.max.receive.size") {
+			t.Errorf("version %d: got %+v, want error %d that names the limit", version, resp, saslFailed)
+		}
+		c.expectClosed()
+	}
+}
+
+func TestUserWhoIsDeletedDuringSCRAMIsRejected(t *testing.T) {
+	env := newTestEnv(t)
+	_, _, addr := env.startSecure(clock.System(), nil)
+	exchange, first, err := scram.Auth{User: "ann", Pass: "secret"}.AsSha256Mechanism().Authenticate(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := dial(t, addr)
+	roundTrip[*kmsg.SASLHandshakeResponse](c, newHandshake(1, "SCRAM-SHA-256"))
+	_, final, err := exchange.Challenge(roundTrip[*kmsg.SASLAuthenticateResponse](c, newToken(string(first))).SASLAuthBytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	env.apply(metadata.UserCredentialRemoved{User: "ann", Mechanism: msg.ScramSHA256})
+	if got := roundTrip[*kmsg.SASLAuthenticateResponse](c, newToken(string(final))).ErrorCode; got != saslFailed {
+		t.Errorf("got error %d, want %d", got, saslFailed)
+	}
+}
+
+// Its connection stays open for up to recheckAfter.
+func TestDeletedUserGetsNoDelegationToken(t *testing.T) {
+	env := newTestEnv(t)
+	_, _, addr := env.startSecure(clock.System(), nil)
+	c := dial(t, addr)
+	roundTrip[*kmsg.SASLHandshakeResponse](c, newHandshake(1, "PLAIN"))
+	roundTrip[*kmsg.SASLAuthenticateResponse](c, newToken("\x00ann\x00secret"))
+	env.apply(metadata.UserCredentialRemoved{User: "ann", Mechanism: msg.ScramSHA256})
+	resp := roundTrip[*kmsg.CreateDelegationTokenResponse](c, &kmsg.CreateDelegationTokenRequest{Version: 3})
+	if want := kerr.DelegationTokenRequestNotAllowed.Code; resp.ErrorCode != want {
+		t.Errorf("got error %d, want %d", resp.ErrorCode, want)
+	}
 }

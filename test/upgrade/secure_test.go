@@ -53,12 +53,12 @@ func TestRunningClusterIsSecured(t *testing.T) {
 	c.troupe("acl mode record")
 	users := c.publish("ann", c.secure, client.WithTLS(&tls.Config{RootCAs: c.authorities()}), client.WithPassword("ann", password))
 	users.goOn("with logins")
+	c.env = append(c.env, "TROUPE_BOOTSTRAP="+c.secure[0], "TROUPE_TLS_CA="+c.authorityFile(), "TROUPE_USER=admin",
+		"TROUPE_PASSWORD="+password)
 	await(t, "the refusals are listed", func() bool { return strings.Contains(c.troupe("acl refused"), "User:ann") })
 	c.troupe("acl add ann read,write --topic orders")
 	anonymous.stop()
 
-	c.env = append(c.env, "TROUPE_BOOTSTRAP="+c.secure[0], "TROUPE_TLS_CA="+c.authorityFile(), "TROUPE_USER=admin",
-		"TROUPE_PASSWORD="+password)
 	c.troupe("acl mode on")
 	users.goOn("with rights")
 	for i := range c.nodes {

@@ -12,6 +12,6 @@
 // IdleTime without requests, and after TotalTime. Nothing that a browser or this package says about a user counts: only what gateway/auth
 // has verified. Nobody has to log in where the cluster does not enforce rights, unless the Kafka listeners demand it.
 //
-// Reading order: session.go has the requests, sessions.go how they begin and end, cookie.go the cookie, passwords.go what slows down
-// guessing, and openid.go the login with a provider.
+// Reading order: session.go has the requests, sessions.go how they begin and end, cookie.go the cookie, and openid.go
+// the login with a provider.
 package session

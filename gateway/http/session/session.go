@@ -3,11 +3,9 @@ package session
 import (
 	"encoding/json"
 	"errors"
-	"math"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -131,7 +129,7 @@ func (s *Sessions) login(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	client := s.o.Client(q)
-	verified, err := s.Passwords.Login(q.Context(), client.Address, given.User, given.Password)
+	verified, err := s.o.Authority.LoginWithPassword(q.Context(), client.Address, given.User, given.Password)
 	if err == nil && verified.TokenID != "" {
 		err = auth.Refuse("a delegation token is for programs: log in with the password of a user")
 	}
@@ -181,11 +179,6 @@ func (s *Sessions) logout(w http.ResponseWriter, q *http.Request) {
 
 // refuse answers a login that failed.
 func refuse(w http.ResponseWriter, err error) {
-	if many := new(TooManyGuesses); errors.As(err, &many) {
-		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(many.Wait.Seconds()))))
-		reply(w, http.StatusTooManyRequests, failure{Message: err.Error()})
-		return
-	}
 	if wrong := new(auth.LoginError); errors.As(err, &wrong) {
 		reply(w, http.StatusUnauthorized, failure{err.Error(), kerr.SaslAuthenticationFailed.Message})
 		return

@@ -35,9 +35,8 @@ const (
 
 // Sessions are those of browsers. They are safe for concurrent use.
 type Sessions struct {
-	o         Options
-	Passwords *Passwords
-	provider  *provider // nil if there is none
+	o        Options
+	provider *provider // nil if there is none
 	// refused is a log that clients can't flood.
 	refused    zerolog.Logger
 	rechecking atomic.Bool
@@ -58,7 +57,7 @@ type running struct {
 // New returns Sessions.
 func New(o Options) *Sessions {
 	s := &Sessions{
-		o: o, Passwords: newPasswords(o.Authority, o.Clock), provider: newProvider(o.OpenID),
+		o: o, provider: newProvider(o.OpenID),
 		refused:  o.Log.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Second}),
 		renewing: map[string]bool{}, running: map[*running]struct{}{},
 	}
@@ -173,6 +172,9 @@ func (s *Sessions) follow(ctx context.Context, session auth.Session, begin func(
 	s.mu.Lock()
 	s.running[r] = struct{}{}
 	s.mu.Unlock()
+	if !s.o.Authority.Valid(session) { // endInvalid did not see it if the change came during the login
+		end()
+	}
 	begin(r)
 	return ctx, func() {
 		s.mu.Lock()

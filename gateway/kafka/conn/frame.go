@@ -24,6 +24,9 @@ const maxInitialBuffer = 1 << 20
 // reply is written, and each append for as long as the partition may read the batches. After that its memory and its
 // share of the budget are returned.
 type Frame struct {
+	// Skipped is the size of the SaslAuthenticate request that this empty one replaces, or 0 (skipOversizedLogin).
+	Skipped int
+
 	buf        *buffer
 	memory     budget.Reservation
 	references atomic.Int32
@@ -53,7 +56,7 @@ func frameErrorf(format string, args ...any) error { return &frameError{fmt.Spri
 func (c *Connection) readFrame() (*Frame, error) {
 	size, err := c.readLength()
 	if err != nil {
-		return nil, err
+		return c.skipOversizedLogin(size, err)
 	}
 	if err := c.awaitPause(); err != nil {
 		return nil, err
@@ -108,7 +111,7 @@ func (c *Connection) readLength() (int, error) {
 		least = 0
 	}
 	if limit, config := c.maxFrameSize(); size < least || size > limit {
-		return 0, frameErrorf("a frame of %d bytes: want %d to %d (%s); is this a Kafka client, and %s?", size, least, limit, config,
+		return size, frameErrorf("a frame of %d bytes: want %d to %d (%s); is this a Kafka client, and %s?", size, least, limit, config,
 			c.listener.expectation())
 	}
 	return size, nil

@@ -3,8 +3,11 @@ package conn
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/binary"
 	"net"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/unverified"
 	"github.com/troupe/troupe/gateway/auth"
@@ -54,6 +57,7 @@ func (c *Connection) beginLogin() {
 		c.server.sampledLog.Warn().Stringer("client", socket.RemoteAddr()).Str("listener", c.listener.Name).
 			Msg("closing the connection that has waited longest without a login: there are too many")
 		_ = socket.Close()
+		go c.close() // ends a login that waits for its turn; the server's lock is held here
 	})
 }
 
@@ -113,6 +117,30 @@ func (c *Connection) maxFrameSize() (limit int, config string) {
 		return min(c.server.MaxRequestBytes, c.server.Logins.MaxBytes(c.listener.Name)), "sasl.server.max.receive.size"
 	}
 	return c.server.MaxRequestBytes, "socket.request.max.bytes"
+}
+
+// maxSkippedBytes is the largest SaslAuthenticate request that gets an error for its size. A larger one closes the connection.
+const maxSkippedBytes = 1 << 20
+
+// skipOversizedLogin discards a SaslAuthenticate request whose size was rejected, and returns one without a message in its place, so
+// that the client can be told why. For any other frame it returns the rejection.
+func (c *Connection) skipOversizedLogin(size int, rejection error) (*Frame, error) {
+	if c.isVerified() || c.raw != nil || size < minHeader || size > maxSkippedBytes {
+		return nil, rejection
+	}
+	head, err := c.reader.Peek(minHeader)
+	if err != nil || kmsg.Key(binary.BigEndian.Uint16(head)) != kmsg.SASLAuthenticate {
+		return nil, rejection
+	}
+	empty := &kmsg.SASLAuthenticateRequest{Version: int16(binary.BigEndian.Uint16(head[2:]))}
+	encoded := new(kmsg.RequestFormatter).AppendRequest(nil, empty, int32(binary.BigEndian.Uint32(head[4:])))[4:]
+	if _, err := c.reader.Discard(size); err != nil {
+		return nil, rejection
+	}
+	f := &Frame{Skipped: size, buf: getBuffer(len(encoded))}
+	copy(f.buf.b, encoded)
+	f.references.Store(1)
+	return f, nil
 }
 
 // ReceiveRaw has the next frame handled by an API although it has no header. Its answer has none either. The first version

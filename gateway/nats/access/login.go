@@ -24,7 +24,7 @@ var errNoCredentials = errors.New("it sent no user, token or certificate, and th
 
 // login verifies a login, and puts the client into the account of its principal.
 func (a *API) login(q *bus.Login) (bus.Admission, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
+	ctx, cancel := context.WithTimeout(q.Context, loginTimeout)
 	defer cancel()
 	session, err := a.verify(ctx, q)
 	if err != nil {
@@ -51,7 +51,7 @@ func (a *API) verify(ctx context.Context, q *bus.Login) (auth.Session, error) {
 	case q.Token != "":
 		return a.o.Authority.LoginWithToken(ctx, q.Token)
 	case q.User != "":
-		return a.o.Authority.LoginWithPassword(ctx, q.User, q.Password)
+		return a.o.Authority.LoginWithPassword(ctx, q.Address, q.User, q.Password)
 	case len(q.Certificates) > 0:
 		return a.o.Authority.LoginWithCertificate(q.Certificates)
 	}
