@@ -69,6 +69,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		Int("partitions", len(n.actors.host.All())).Msg("serving")
 	n.warnOfOpenListeners()
 	n.warnOfLockOut()
+	n.warnOfPlainHTTP()
 	return n, nil
 }
 

@@ -63,7 +63,7 @@ func (n *Node) openListeners() []string {
 				"and --peer-tls require"
 		case n.authority.Mode() == auth.On:
 			continue
-		case e.kind == "HTTP" && !n.o.AdminAnywhere && n.o.needsLogin():
+		case e.kind == "HTTP" && n.o.needsLogin():
 			text = "the %s listener at %s shows metrics to everyone: it needs no login"
 		}
 		all = append(all, fmt.Sprintf(text, e.kind, e.address))

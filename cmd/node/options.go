@@ -76,6 +76,8 @@ type Options struct {
 	TLS *certificates.Store
 	// PeerTLS says whether connections to other nodes use TLS.
 	PeerTLS PeerTLS
+	// HTTPTLS says whether HTTP clients have to use TLS.
+	HTTPTLS HTTPTLS
 
 	// Users reads the first users of a new cluster, at most MaxUsers; nil means none. All founders need the same. An error
 	// keeps a node from starting only if it belongs to no cluster yet.
@@ -209,7 +211,7 @@ func (o Options) Check() error {
 		names[l.Name] = true
 		errs = append(errs, l.check(), o.checkProtocol(l))
 	}
-	errs = append(errs, o.checkListeners(), o.checkPeerTLS())
+	errs = append(errs, o.checkListeners(), o.checkPeerTLS(), o.checkHTTPTLS())
 	return errors.Join(append(errs, CheckStatic(o.Static))...)
 }
 

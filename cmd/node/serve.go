@@ -33,7 +33,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		VerifyLogs:      n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
 		Schemas: n.schemas, Expansion: n.expansion,
 		Records: n.gateways.intake.Load, Kafka: n.gateways.inside.Load,
-		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID,
+		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
 		Log: n.log, Clock: n.o.Clock,
 	})
 	n.serve(n.listeners.http, func(l net.Listener) error { return n.gateways.http.Serve(l) })

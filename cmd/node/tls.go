@@ -41,6 +41,33 @@ func (o *Options) checkPeerTLS() error {
 	return nil
 }
 
+// HTTPTLS says whether the HTTP listener of a node with certificates also serves requests without TLS. "" means HTTPTLSAccept.
+type HTTPTLS string
+
+const (
+	HTTPTLSAccept HTTPTLS = "accept"
+	// HTTPTLSRequire serves only the probes without TLS.
+	HTTPTLSRequire HTTPTLS = "require"
+)
+
+func (o *Options) checkHTTPTLS() error {
+	switch {
+	case o.HTTPTLS != "" && o.HTTPTLS != HTTPTLSAccept && o.HTTPTLS != HTTPTLSRequire:
+		return fmt.Errorf("http-tls %s: want accept or require", o.HTTPTLS)
+	case o.HTTPTLS == HTTPTLSRequire && o.TLS == nil:
+		return errors.New("--http-tls require needs certificates: give them with --tls")
+	}
+	return nil
+}
+
+// warnOfPlainHTTP logs that the HTTP listener does without the node's certificates, once after the start.
+func (n *Node) warnOfPlainHTTP() {
+	if n.o.TLS != nil && n.listeners.http != nil && n.o.HTTPTLS != HTTPTLSRequire {
+		n.log.Warn().Msg("the HTTP listener also accepts passwords and tokens without TLS: when its clients use https://, restart the " +
+			"node with --http-tls require")
+	}
+}
+
 // requiresPeerTLS reports whether connections to other nodes always use TLS.
 func (n *Node) requiresPeerTLS() bool { return n.peerSecurity().Required }
 

@@ -29,6 +29,7 @@ type local struct {
 	restart time.Duration
 	set     map[string]string
 	secure  bool
+	httpTLS string
 
 	out, err io.Writer
 	// mu prevents the output of different nodes from mixing. It also guards pids, the process ids by node.
@@ -69,6 +70,7 @@ func (s shell) local() *cobra.Command {
 	f.Var(assignments{&l.set}, "set", "a Kafka broker config for all nodes, `KEY=VALUE`; repeat for more")
 	f.BoolVar(&l.secure, "secure", false,
 		"encrypt all connections, require a login and enforce rights; makes certificates and an administrator, and shows how to connect")
+	f.StringVar(&l.httpTLS, "http-tls", "accept", "with --secure, "+httpTLSUsage)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := l.check(); err != nil {
 			return misuse{err}
@@ -83,6 +85,9 @@ func (s shell) local() *cobra.Command {
 func (l *local) check() error {
 	if l.nodes < 1 || l.nodes > maxLocal {
 		return fmt.Errorf("nodes %d: want 1 to %d", l.nodes, maxLocal)
+	}
+	if l.httpTLS != "accept" && (l.httpTLS != "require" || !l.secure) {
+		return fmt.Errorf("http-tls %s: want accept, or require together with --secure", l.httpTLS)
 	}
 	if most := 65535 - maxLocal*portStep; l.port < lowestPort || l.port > most {
 		return fmt.Errorf("port %d: want %d to %d", l.port, lowestPort, most)

@@ -70,7 +70,7 @@ func (l *local) writeClientProperties() error {
 
 // secureArguments are the arguments of a secure node.
 func (l *local) secureArguments() []string {
-	return []string{"--tls", l.tlsDir(), "--users", l.usersFile(), "--super-users", localAdmin}
+	return []string{"--tls", l.tlsDir(), "--http-tls", l.httpTLS, "--users", l.usersFile(), "--super-users", localAdmin}
 }
 
 // showLogin prints the commands that connect.

@@ -12,7 +12,7 @@ func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	port := freePort(t)
-	w := localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port))
+	w := localTown(t, "--secure", "--http-tls", "require", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port))
 	lines, ready := w.until("ready bootstrap=")
 	bootstrap, _, _ := strings.Cut(strings.TrimPrefix(ready, "ready bootstrap="), " ")
 	login := filepath.Join(dir, "client.properties")
@@ -34,6 +34,7 @@ func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
 			"produce orders --bootstrap " + bootstrap, "refused the login of user ann"},
 		{nil, "produce orders --bootstrap " + bootstrap, "the listener needs TLS"},
 		{nil, undrain + " --client-config " + login, "in service"},
+		{nil, undrain, "this listener requires TLS"},
 		{nil, undrain + " --tls-ca system --client-config " + login, "signed by an authority that this client does not know"},
 		{map[string]string{"TROUPE_PASSWORD": "hunter2", "TROUPE_USER": "ann", "TROUPE_TLS_CA": filepath.Join(dir, "tls", "ca.pem")},
 			undrain, "an administrator can allow it with `troupe acl add`"},

@@ -153,7 +153,7 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 		Peer: s.peer, PeerAdvertise: s.peerAdv, Routes: s.routes, RoutesAdvertise: s.routesAdv, NATS: s.nats, NATSWebSocket: s.natsWS,
 		NATSConnections: s.natsMax, NATSLogin: node.LoginMode(strings.TrimPrefix(s.natsAuth, "auto")), NATSOrigins: s.natsOrigins,
 		HTTPHosts: s.httpHosts, OpenID: s.openID(),
-		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS),
+		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS), HTTPTLS: node.HTTPTLS(s.httpTLS),
 	}
 	if s.tls != "" {
 		if o.TLS, err = certificates.Open(certificates.InDirectory(s.tls), clock.System(), log); err != nil {

@@ -41,6 +41,7 @@ type settings struct {
 	seeds         []string
 	tls           string // a directory, "" for none
 	peerTLS       string
+	httpTLS       string
 	logLevel      string
 	logFormat     string
 	memory        string
@@ -69,6 +70,8 @@ func variable(name string) string {
 	return "TROUPE_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
+const httpTLSUsage = "TLS on the HTTP listener: accept (also requests without it), or require (for all but /healthz and /readyz)"
+
 // declare adds a flag for each setting, with its default.
 func (s *settings) declare(f *pflag.FlagSet) {
 	f.StringVar(&s.file, "config", "", "YAML `file` with settings; its keys are the names of these flags")
@@ -83,7 +86,8 @@ func (s *settings) declare(f *pflag.FlagSet) {
 			"is 0.0.0.0)")
 	f.StringVar(&s.http, "http", "127.0.0.1:8080", "listener for /metrics, /healthz, /readyz, /admin, the REST API and the schema registry, `HOST:PORT` or off")
 	f.BoolVar(&s.pprof, "pprof", false, "also serve /debug/pprof on --http")
-	f.BoolVar(&s.adminAnywhere, "admin-anywhere", false, "accept /admin requests on --http from other machines, too; there is no login")
+	f.BoolVar(&s.adminAnywhere, "admin-anywhere", false,
+		"accept /admin requests on --http from other machines, too, while ACLs are not enforced")
 	f.StringVar(&s.rack, "rack", "", "the node's rack, Kafka's broker.rack")
 	f.StringVar(&s.peer, "peer", "127.0.0.1:9093", "listener for other nodes, `HOST:PORT` or off")
 	f.StringVar(&s.peerAdv, "peer-advertise", "",
@@ -118,6 +122,7 @@ func (s *settings) declare(f *pflag.FlagSet) {
 			"other nodes")
 	f.StringVar(&s.peerTLS, "peer-tls", "",
 		"TLS between nodes: off, accept (also nodes without it), or require (default: require with --tls, else off)")
+	f.StringVar(&s.httpTLS, "http-tls", "accept", httpTLSUsage)
 	f.StringVar(&s.users, "users", "",
 		"`FILE` with the first users of a new cluster, a line NAME:PASSWORD for each; it is not needed any more once the cluster exists")
 	f.StringVar(&s.superUsers, "super-users", "",

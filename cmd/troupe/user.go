@@ -145,8 +145,8 @@ func (s shell) userRemove() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove the passwords of a user, whose connections end",
-		Long: "Removes the passwords of a user, whose connections end within a second. ACLs and quotas of the user stay; see `troupe acl " +
-			"remove`.",
+		Long: "Removes the passwords of a user, whose connections and delegation tokens end within a second. ACLs and quotas of the user " +
+			"stay; see `troupe acl remove`.",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
