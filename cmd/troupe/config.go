@@ -84,6 +84,8 @@ func (s *settings) show(c *cobra.Command, all bool) []shownSetting {
 			value := s.kafkaConfig[key]
 			if k, ok := configs.Lookup(msg.BrokerResource, key); ok && k.Sensitive {
 				value = hidden
+			} else if ok {
+				value = k.Redact(value)
 			}
 			shown = append(shown, shownSetting{"set." + key, value, s.origins["set."+key]})
 		}

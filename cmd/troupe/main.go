@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,6 +42,13 @@ func main() {
 	os.Exit(s.run(context.Background(), os.Args[1:]))
 }
 
+var urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
+
+// withoutPasswords hides the credentials in the URLs of a text, such as nats://USER:PASSWORD@HOST.
+func withoutPasswords(text string) string {
+	return urlCredentials.ReplaceAllString(text, "://"+hidden+"@")
+}
+
 // run executes a command line and returns its exit code.
 func (s shell) run(ctx context.Context, args []string) int {
 	root := s.root()
@@ -53,7 +61,7 @@ func (s shell) run(ctx context.Context, args []string) int {
 	if errors.As(err, &code) && code.err == nil {
 		return code.code
 	}
-	fmt.Fprintf(s.err, "troupe: %s\n", printable(err.Error(), "\n\t"))
+	fmt.Fprintf(s.err, "troupe: %s\n", printable(withoutPasswords(err.Error()), "\n\t"))
 	if code != nil {
 		return code.code
 	}

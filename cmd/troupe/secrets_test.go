@@ -63,7 +63,8 @@ func startWithSecrets(t *testing.T) *secretNode {
 		"--log-level", "trace", "--users", users, "--super-users", "admin",
 		"--set", `sasl.jaas.config=PlainLoginModule required username="x" password="` + mark + `-inter" user_admin="` + mark + `-jaas";`,
 		"--set", "delegation.token.secret.key=" + mark + "-tokens", "--set", "ssl.keystore.certificate.chain=" + string(chain),
-		"--set", "ssl.keystore.key=" + string(key), "--set", "ssl.key.password=" + mark, "--set", "sasl.oauthbearer.unsecured.tokens=true"}
+		"--set", "ssl.keystore.key=" + string(key), "--set", "ssl.key.password=" + mark, "--set", "sasl.oauthbearer.unsecured.tokens=true",
+		"--set", "sasl.oauthbearer.token.endpoint.url=https://troupe:" + mark + "@provider.test/token"}
 	n.child = spawn(t, filepath.Join(t.TempDir(), "data"), append([]string{"--http", "127.0.0.1:0"}, n.settings...)...)
 	return n
 }
@@ -207,5 +208,12 @@ func TestSecretsAppearNowhere(t *testing.T) {
 				t.Errorf("%s shows a secret: %s", where, text[max(0, at-200):min(len(text), at+50)])
 			}
 		}
+	}
+}
+
+func TestErrorsHidePasswordsInURLs(t *testing.T) {
+	out := runShell(t, map[string]string{"TROUPE_BOOTSTRAP": "nats://ann:" + mark + "@127.0.0.1:1"}, "", "user", "list")
+	if strings.Contains(out, mark) || !strings.Contains(out, hidden) {
+		t.Errorf("got %s, want an error with the password hidden", out)
 	}
 }

@@ -3,7 +3,9 @@ package configs
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -112,4 +114,15 @@ func Lookup(t msg.ResourceType, name string) (*Key, bool) {
 		return listenerKey(name)
 	}
 	return nil, false
+}
+
+// Redact returns a value without the password that a URL can contain.
+func (k *Key) Redact(value string) string {
+	if !strings.HasSuffix(k.Name, ".url") {
+		return value
+	}
+	if u, err := url.Parse(strings.TrimSpace(value)); err == nil && u.User != nil {
+		return u.Redacted()
+	}
+	return value
 }

@@ -218,11 +218,11 @@ func ownSource(t msg.ResourceType) Source {
 func (k *Key) value(all []layerValue) Value {
 	v := Value{Key: k, Value: k.Default, Source: Default}
 	if len(all) > 0 {
-		text := all[0].convertTo(k)
+		text := k.Redact(all[0].convertTo(k))
 		v.Value, v.Source = &text, all[0].source
 	}
 	for _, g := range all {
-		s := Synonym{Name: g.key.Name, Value: &g.text, Source: g.source}
+		s := Synonym{Name: g.key.Name, Value: new(g.key.Redact(g.text)), Source: g.source}
 		if g.key.Sensitive {
 			s.Value = nil
 		}
