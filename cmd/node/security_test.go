@@ -8,6 +8,14 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 )
 
+func TestHTTPTLSIsChecked(t *testing.T) {
+	for mode, valid := range map[HTTPTLS]bool{"": true, HTTPTLSAccept: true, HTTPTLSRequire: false, "off": false} {
+		if err := (&Options{HTTPTLS: mode}).checkHTTPTLS(); (err == nil) != valid {
+			t.Errorf("%q without certificates: got %v, want it valid: %v", mode, err, valid)
+		}
+	}
+}
+
 // HTTP is served while the node starts, and the metadata says only later whether rights are enforced.
 func TestStartingNodeWithLoginsEnforcesRights(t *testing.T) {
 	for listener, want := range map[string]auth.Mode{"PLAINTEXT": auth.Off, "SASL_PLAINTEXT": auth.On} {

@@ -217,3 +217,13 @@ func TestErrorsHidePasswordsInURLs(t *testing.T) {
 		t.Errorf("got %s, want an error with the password hidden", out)
 	}
 }
+
+func TestErrorsInTheSettingsFileQuoteNoLine(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "troupe.yaml")
+	if err := os.WriteFile(path, []byte("set:\n  ssl.key.password: "+mark+"\ndata: [\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out := runShell(t, nil, "", "config", "--config", path); strings.Contains(out, mark) || !strings.Contains(out, "[3:") {
+		t.Errorf("got %s, want an error with the number of the line and without the password", out)
+	}
+}

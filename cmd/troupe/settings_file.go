@@ -28,7 +28,8 @@ func readSettingsFile(path string, names []string) (map[string][]string, error) 
 	}
 	file, err := parseYAML(text)
 	if err != nil {
-		return nil, fmt.Errorf("reading the settings from %s: %w", path, err)
+		// The error's own text quotes the lines around it, which can have passwords.
+		return nil, fmt.Errorf("reading the settings from %s: %s", path, yaml.FormatError(err, false, false))
 	}
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == "config" })
 	all := map[string][]string{}

@@ -31,7 +31,9 @@ func TestTokensEndWithTheLastCredentialOfTheirUser(t *testing.T) {
 		return left
 	}
 	change(msg.ScramSHA256, false)
-	for _, of := range [][2]string{{"User:ann", "User:ann"}, {"User:ann", "User:bob"}, {"User:bob", "User:ann"}, {"User:CN=c", "User:CN=c"}} {
+	for _, of := range [][2]string{
+		{"User:ann", "User:ann"}, {"User:ann", "User:bob"}, {"User:bob", "User:ann"}, {"User:CN=c", "User:CN=c"},
+	} {
 		if err := s.decideOne(t, &msg.AlterTokens{Issue: &msg.IssuedToken{Owner: of[0], Requester: of[1]}}); err != nil {
 			t.Fatal(err)
 		}

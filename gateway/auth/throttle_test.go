@@ -61,7 +61,9 @@ func TestGuessingIsSlowHoweverItIsSpread(t *testing.T) {
 		"one connection":     {1, 2, time.Hour, sameUser},
 		"many connections":   {300, maxGuessesPerSecond, time.Hour, sameUser},
 		"abandoned attempts": {100, maxGuessesPerSecond, 200 * time.Millisecond, sameUser},
-		"many users":         {300, maxGuessesPerSecond, time.Hour, func(i int) (netip.Addr, string) { return ingress, fmt.Sprint("u", i) }},
+		"many users": {300, maxGuessesPerSecond, time.Hour, func(i int) (netip.Addr, string) {
+			return ingress, fmt.Sprint("u", i)
+		}},
 		"many addresses": {200, maxGuessesPerSecond, time.Hour, func(i int) (netip.Addr, string) {
 			return netip.AddrFrom4([4]byte{10, 1, 0, byte(i)}), "ann"
 		}},

@@ -34,7 +34,7 @@ type bounded struct {
 }
 
 // newBounded returns a handler that runs answer for at most parallel requests at a time.
-func newBounded(parallel int, answer http.Handler) *bounded {
+func newBounded(parallel int, answer http.Handler) http.Handler {
 	return &bounded{answer: answer, slots: make(chan struct{}, parallel)}
 }
 

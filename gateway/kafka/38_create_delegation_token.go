@@ -33,7 +33,8 @@ func (s *Server) checkTokenRequest(client *auth.Client) error {
 // removeToken has the controller remove a delegation token. Nobody waits for that: if it fails, the token lasts until it expires.
 func (s *Server) removeToken(t msg.DelegationToken) {
 	remove := msg.ChangedToken{ID: t.ID, By: t.Owner, Expire: true, PeriodMillis: -1}
-	askController(s, alterTimeout, func() *msg.AlterTokens { return &msg.AlterTokens{Change: &remove} }, func(_ *msg.AlterTokens, err error) {
+	build := func() *msg.AlterTokens { return &msg.AlterTokens{Change: &remove} }
+	askController(s, alterTimeout, build, func(_ *msg.AlterTokens, err error) {
 		if err != nil && !errors.Is(err, kerr.DelegationTokenNotFound) && !errors.Is(err, kerr.DelegationTokenExpired) {
 			s.Log.Warn().Err(err).Str("token", t.ID).Msg("a delegation token of a deleted user is still valid: use troupe token end")
 		}
