@@ -114,6 +114,9 @@ func (s *Server) fetch(c *conn.Call, req *kmsg.FetchRequest) {
 		server: s, call: c, version: req.Version, isolation: msg.Isolation(req.IsolationLevel),
 		maxBytes: min(int(req.MaxBytes), s.Limits.FetchMaxBytes), maxWait: requestTimeout(req.MaxWaitMillis),
 	}
+	if expires := stateOf(c.Connection()).login.expires; !expires.IsZero() {
+		f.maxWait = min(f.maxWait, expires.Sub(s.Clock.Now())) // no later record is for this client
+	}
 	f.maxBytes = s.Quotas.AtOnce(c.Client(), quota.Consumed, f.maxBytes)
 	f.minBytes = min(int(req.MinBytes), f.maxBytes)
 	if f.allowFollowers = supportsFollowerFetch(req); f.allowFollowers {

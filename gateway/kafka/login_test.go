@@ -153,6 +153,22 @@ func TestLoginExpiresUnlessItIsRepeated(t *testing.T) {
 	c.expectClosed()
 }
 
+func TestAWaitingFetchEndsWithItsSession(t *testing.T) {
+	env := newTestEnv(t)
+	p := env.createTopic("topic", 1)[0]
+	virtual := clock.NewVirtual(time.Now())
+	_, _, addr := env.startSecure(virtual, map[string]string{"connections.max.reauth.ms": "300"})
+	c := dial(t, addr)
+	roundTrip[*kmsg.SASLHandshakeResponse](c, newHandshake(1, "PLAIN"))
+	roundTrip[*kmsg.SASLAuthenticateResponse](c, newToken("\x00admin\x00secret"))
+	req := newFetchRequest(13, "topic", 0, 0)
+	req.MaxWaitMillis = 60_000
+	c.send(req)
+	waitFor(t, "the waiter", func() bool { return p.waiterCount() == 1 })
+	virtual.Advance(300 * time.Millisecond)
+	c.receive()
+}
+
 func TestDeletedUserIsDisconnected(t *testing.T) {
 	env := newTestEnv(t)
 	_, authority, addr := env.startSecure(clock.System(), nil)
