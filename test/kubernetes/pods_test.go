@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -218,11 +219,11 @@ func (n *pod) get(path string) (status int, body string) {
 	if err != nil {
 		return 0, err.Error()
 	}
-	return n.ask(q)
+	return n.ask(q, nil)
 }
 
-func (n *pod) ask(q *http.Request) (status int, body string) {
-	client := http.Client{Timeout: 30 * time.Second}
+func (n *pod) ask(q *http.Request, settings *tls.Config) (status int, body string) {
+	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}}
 	answer, err := client.Do(q)
 	if err != nil {
 		return 0, err.Error()

@@ -22,7 +22,8 @@ const password = "secret of admin"
 func startSecured(t *testing.T) *pods {
 	t.Helper()
 	certificates, users := t.TempDir(), t.TempDir()
-	all := render(t, `{tls: {secret: certificates}, users: {secret: users}, external: {enabled: true, host: "kafka-{index}.example.com"}}`)
+	all := render(t, `{tls: {secret: certificates}, users: {secret: users}, http: {tls: require},
+		external: {enabled: true, host: "kafka-{index}.example.com"}}`)
 	p := newPods(t, all, map[string]string{"certificates": certificates, "users": users})
 	for _, command := range []string{"ca", "node"} {
 		if out, err := exec.Command(p.binary, "cert", command, "--dir", certificates).CombinedOutput(); err != nil {
@@ -39,16 +40,22 @@ func startSecured(t *testing.T) *pods {
 	return p
 }
 
-func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {
-	p := startSecured(t)
-	authorities := x509.NewCertPool()
+// clientTLS returns the settings of a client that trusts the CA of a secured release.
+func clientTLS(t *testing.T, p *pods) *tls.Config {
+	t.Helper()
 	text, err := os.ReadFile(filepath.Join(p.secrets["certificates"], "ca.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM(text)
+	return &tls.Config{RootCAs: authorities}
+}
+
+func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {
+	p := startSecured(t)
 	for port, want := range map[string]string{"kafka": "127.0.0.1", "external": "kafka-1.example.com"} {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(p.nodes[1].at[port]), kgo.DialTLSConfig(&tls.Config{RootCAs: authorities}),
+		cl, err := kgo.NewClient(kgo.SeedBrokers(p.nodes[1].at[port]), kgo.DialTLSConfig(clientTLS(t, p)),
 			kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()))
 		if err != nil {
 			t.Fatal(err)
@@ -76,7 +83,11 @@ func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 			t.Fatal(err)
 		}
 		q.SetBasicAuth("admin", password)
-		status, text := n.ask(q)
+		if status, text := n.ask(q, nil); status == http.StatusOK {
+			t.Errorf("%s: got %d %.50s, want a request without TLS rejected", q.URL, status, text)
+		}
+		q.URL.Scheme = "https"
+		status, text := n.ask(q, clientTLS(t, p))
 		if status != http.StatusOK {
 			t.Fatalf("%s: %d %s", q.URL, status, text)
 		}
