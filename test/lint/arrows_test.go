@@ -15,6 +15,7 @@ var arrows = []struct {
 	{invariants, nil},
 	{longTests, nil},
 	{programs, nil},
+	{fuzzChecks, nil},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
@@ -50,7 +51,7 @@ var arrows = []struct {
 }
 
 // These packages import nothing of the repository. All code may import the first, and every test the others.
-const invariants, longTests, programs = "wal/invariants", "test/long", "test/program"
+const invariants, longTests, programs, fuzzChecks = "wal/invariants", "test/long", "test/program", "test/fuzzing"
 
 // owners name the only folder that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
@@ -102,7 +103,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 		if !below(s.pkg, a.folder) {
 			continue
 		}
-		if ours == s.pkg || ours == invariants || s.isTest && (ours == longTests || ours == programs) {
+		if ours == s.pkg || ours == invariants || s.isTest && (ours == longTests || ours == programs || ours == fuzzChecks) {
 			return
 		}
 		for _, may := range a.may {
