@@ -75,6 +75,7 @@ var catalogue = map[msg.ResourceType][]*Key{
 	msg.TopicResource: sorted(topicKeys),
 	msg.GroupResource: sorted(groupKeys),
 	msg.BrokerResource: sorted(
+		schemaKeys,
 		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys,
 		groupCoordinatorKeys, shareKeys, streamsKeys, transactionKeys, securityKeys, saslKeys, oauthKeys, tlsKeys,
 		countKeys,
