@@ -22,10 +22,17 @@ const (
 	perClass       = 128 << 10 // a Unicode class such as \pL
 	perFoldedClass = 256 << 10 // the same with (?i)
 	perInstruction = 384
+	// While it matches, it keeps the positions of all groups for each instruction. perInstruction covers the first few.
+	perGroup, freeGroups = 64, 8
 )
 
 // Budget is the memory that compiling the patterns of one request may allocate.
-type Budget struct{ limit, used int }
+type Budget struct {
+	// Reserve, if set, is called with each charge before the memory is allocated. Its error ends the compilation.
+	Reserve func(bytes int) error
+
+	limit, used int
+}
 
 // NewBudget returns a budget of that many bytes.
 func NewBudget(bytes int) *Budget { return &Budget{limit: bytes} }
@@ -55,7 +62,7 @@ func (b *Budget) compile(before, text, after string) (*Pattern, error) {
 		return nil, err
 	}
 	n := instructions(parsed)
-	if err := b.charge(n * perInstruction); err != nil {
+	if err := b.charge(n * (perInstruction + perGroup*max(0, parsed.MaxCap()-freeGroups))); err != nil {
 		return nil, err
 	}
 	// The empty group keeps regexp from building its one-pass matcher, which copies a class for each repetition: megabytes
@@ -69,10 +76,13 @@ func (b *Budget) compile(before, text, after string) (*Pattern, error) {
 
 func (b *Budget) charge(bytes int) error {
 	if bytes > b.limit-b.used {
-		return fmt.Errorf("%w: with it, compiling would take more than %d MiB; use fewer repetitions and Unicode classes",
+		return fmt.Errorf("%w: with it, compiling would take more than %d MiB; use fewer repetitions, groups and Unicode classes",
 			ErrTooLarge, b.limit>>20)
 	}
 	b.used += bytes
+	if b.Reserve != nil {
+		return b.Reserve(bytes)
+	}
 	return nil
 }
 

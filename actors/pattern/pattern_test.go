@@ -80,3 +80,10 @@ func TestWholePatternsMatchNoPart(t *testing.T) {
 		}
 	}
 }
+
+// While it matches, each of the 5000 ways through this pattern would hold the positions of all 5000 groups.
+func TestPatternWithManyGroupsIsTooLarge(t *testing.T) {
+	if _, err := NewBudget(512 << 20).Compile(strings.Repeat("(a?)", 5000)); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("got %v, want %v", err, ErrTooLarge)
+	}
+}
