@@ -31,13 +31,17 @@ func (n *Node) serveHTTP(context.Context) error {
 		Ready: n.Ready, InSync: n.InSync, Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
 		RecoverMetadata: n.RecoverMetadata,
 		VerifyLogs:      n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
-		Schemas: n.schemas, Expansion: n.expansion,
+		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, Quotas: n.quotas,
 		Records: n.gateways.intake.Load, Kafka: n.gateways.inside.Load,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
 		Log: n.log, Clock: n.o.Clock,
 	})
 	n.serve(n.listeners.http, func(l net.Listener) error { return n.gateways.http.Serve(l) })
 	return nil
+}
+
+func (n *Node) schemaLimits() (subjects, versions int) {
+	return configs.SchemaLimits(configs.Node{ID: n.o.ID, Static: n.static()}.Broker(n.image.Load()))
 }
 
 // serveKafka serves the listeners for Kafka clients.

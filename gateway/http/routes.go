@@ -59,7 +59,8 @@ func (n need) of(q *http.Request) right {
 // makeAPIs makes the APIs that are enabled. The handlers of others may use them, too.
 func (o *Options) makeAPIs() {
 	if o.Schemas != nil {
-		o.schemas = registry.New(registry.Options{Store: o.Schemas, Authority: o.Authority, Client: clientOf})
+		o.schemas = registry.New(registry.Options{Store: o.Schemas, Authority: o.Authority, Client: clientOf, Quotas: o.Quotas,
+			Clock: o.Clock, Limits: o.SchemaLimits})
 		o.serde = serde.New(o.schemas)
 	}
 	if o.Records == nil {

@@ -24,6 +24,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/session"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 // Options configure a Server.
@@ -48,6 +49,9 @@ type Options struct {
 	VerifyLogs func(ctx context.Context, rate int64, report func(Verified)) error
 	// Schemas is the state of the schema registry. Nil disables it.
 	Schemas *registry.Store
+	// SchemaLimits and Quotas are those of registry.Options.
+	SchemaLimits func() (subjects, versions int)
+	Quotas       *quota.Quotas
 	// Records returns what publishes and reads records, or nil while the node is starting. If the function itself is nil, the
 	// REST API is disabled.
 	Records func() *intake.API

@@ -1,8 +1,9 @@
 package registry
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -35,53 +36,70 @@ func configOf(c *catalog.Catalog, subject string) catalog.Config {
 	return found
 }
 
-// problemsWith returns what the level of a subject forbids about a new schema, compared with the versions that it is held
-// against.
-func problemsWith(c *catalog.Catalog, v *catalog.Version, s schema.Schema, versions []*catalog.Version) []string {
-	level := configOf(c, v.Subject).Level
+// comparedAt returns the versions that a new schema is compared with at a level, the newest first.
+func comparedAt(level string, versions []*catalog.Version) []*catalog.Version {
 	if level == "NONE" || len(versions) == 0 {
 		return nil
 	}
 	if !strings.HasSuffix(level, "_TRANSITIVE") {
 		versions = versions[len(versions)-1:]
 	}
-	for _, old := range slices.Backward(versions) {
-		if found := compare(c, strings.TrimSuffix(level, "_TRANSITIVE"), v, s, old); len(found) > 0 {
-			return append(found, fmt.Sprintf("compared with version %d of %q; its compatibility is %s", old.Version, v.Subject, level))
-		}
-	}
-	return nil
+	versions = slices.Clone(versions)
+	slices.Reverse(versions)
+	return versions
 }
 
-func compare(c *catalog.Catalog, level string, v *catalog.Version, s schema.Schema, old *catalog.Version) []string {
-	if old.Language() != v.Language() {
-		return []string{fmt.Sprintf("the type of the schema was %s and is now %s", old.Language(), v.Language())}
-	}
-	before, err := parse(c, old)
+// problemsWith parses a new schema, and returns what a level forbids about it for the first of the versions that it conflicts with.
+// It holds one of them in memory at a time.
+func (w *work) problemsWith(v *catalog.Version, used []schema.Dependency, level string, versions []*catalog.Version) ([]string, error) {
+	s, err := parseWith(v, used, w.memory)
 	if err != nil {
-		return []string{fmt.Sprintf("the schema of version %d can't be read: %v", old.Version, err)}
+		return nil, rejected(v, err)
 	}
-	var found []string
-	if level != "FORWARD" {
-		for _, p := range s.Problems(before) {
-			found = append(found, "the new schema can't read data of the old one: "+p)
+	for _, old := range versions {
+		if err := w.ctx.Err(); err != nil {
+			return nil, fail(http.StatusServiceUnavailable, "the request has ended: %v", err)
+		}
+		found, err := w.compare(strings.TrimSuffix(level, "_TRANSITIVE"), v, s, old)
+		switch {
+		case interrupted(err):
+			return nil, err
+		case err != nil:
+			found = []string{fmt.Sprintf("the schemas can't be compared: %.1000v", err)}
+		}
+		if len(found) > 0 {
+			return append(found, fmt.Sprintf("compared with version %d of %q; its compatibility is %s", old.Version, v.Subject, level)), nil
 		}
 	}
-	if level != "BACKWARD" {
-		for _, p := range before.Problems(s) {
-			found = append(found, "the old schema can't read data of the new one: "+p)
-		}
-	}
-	return found
+	return nil, nil
 }
 
-// checked parses a new schema.
-func checked(c *catalog.Catalog, v *catalog.Version) (schema.Schema, error) {
-	s, err := parse(c, v)
-	if known := new(Error); err != nil && !errors.As(err, &known) {
-		return nil, fail(invalidSchema, "the %s schema is not valid: %v", v.Language(), err)
+func (w *work) compare(level string, v *catalog.Version, s schema.Schema, old *catalog.Version) (found []string, err error) {
+	if old.Language() != v.Language() {
+		return []string{fmt.Sprintf("the type of the schema was %s and is now %s", old.Language(), v.Language())}, nil
 	}
-	return s, err
+	defer w.memory.ReleaseTo(w.memory.Used())
+	before, err := w.registry.parse(old, w.memory)
+	if interrupted(err) {
+		return nil, err
+	} else if err != nil {
+		return []string{fmt.Sprintf("the schema of version %d can't be read: %.1000v", old.Version, err)}, nil
+	}
+	add := func(prefix string, reader, writer schema.Schema) error {
+		defer w.memory.ReleaseTo(w.memory.Used())
+		problems, err := reader.Problems(writer, &w.memory.Meter)
+		for _, p := range problems {
+			found = append(found, prefix+p)
+		}
+		return err
+	}
+	if level != "FORWARD" {
+		err = add("the new schema can't read data of the old one: ", s, before)
+	}
+	if level != "BACKWARD" && err == nil {
+		err = add("the old schema can't read data of the new one: ", before, s)
+	}
+	return found, err
 }
 
 // fits is the answer to a compatibility check.
@@ -110,29 +128,31 @@ func (r *Registry) checkVersion(q *request) (any, error) {
 }
 
 func (r *Registry) check(q *request, against func(*catalog.Catalog, string) ([]*catalog.Version, error)) (any, error) {
-	subject, err := q.subject()
-	if err == nil {
-		err = q.need(msg.ReadOperation, subject)
-	}
+	subject, err := q.authorized(msg.ReadOperation)
 	if err != nil {
 		return nil, err
 	}
-	v, _, posted := q.posted(subject)
-	var found []string
-	err = r.store.view(q.Context(), func(c *catalog.Catalog) error {
-		versions, err := against(c, subject)
-		if err == nil {
-			err = posted
+	v, posted := q.posted(subject)
+	var (
+		level    string
+		versions []*catalog.Version
+		used     []schema.Dependency
+		found    []string
+	)
+	err = q.view(ofSubject(subject), func(c *catalog.Catalog) (err error) {
+		if versions, err = against(c, subject); err != nil || posted != nil {
+			return cmp.Or(err, posted)
 		}
-		if err != nil {
-			return err
-		}
-		s, err := checked(c, v)
-		if err == nil {
-			found = problemsWith(c, v, s, versions)
-		}
+		level = configOf(c, subject).Level
+		used, err = dependenciesOf(c, v)
 		return err
 	})
+	if err == nil {
+		err = q.step(func() (err error) {
+			found, err = q.problemsWith(v, used, level, comparedAt(level, versions))
+			return err
+		})
+	}
 	answer := fits{Compatible: len(found) == 0}
 	if q.flag("verbose") {
 		answer.Messages = found

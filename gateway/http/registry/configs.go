@@ -3,6 +3,7 @@ package registry
 import (
 	"slices"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -41,13 +42,17 @@ type newConfig struct {
 
 func (r *Registry) setConfig(q *request) (any, error) {
 	var b newConfig
-	if err := q.body(&b); err != nil {
+	subject, err := q.authorized(msg.AlterOperation)
+	if err == nil {
+		err = q.body(&b)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if !slices.Contains(levels, b.Level) && (b.Level != "" || b.Normalize == nil) {
 		return nil, fail(invalidLevel, "the compatibility level %.40q is not valid: it is one of %v", b.Level, levels)
 	}
-	return b, r.alter(q, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
+	return b, q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
 		set, _ := c.Config(subject)
 		if b.Level != "" {
 			set.Level = b.Level

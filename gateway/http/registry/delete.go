@@ -28,7 +28,7 @@ func (r *Registry) deleteSubject(q *request) (any, error) {
 		if permanent {
 			live = all
 		}
-		if err := checkUnused(c, live, permanent); err != nil {
+		if err := q.checkUnused(c, live, permanent); err != nil {
 			return nil, err
 		}
 		numbers = numbersOf(live)
@@ -59,7 +59,7 @@ func (r *Registry) deleteVersion(q *request) (any, error) {
 		case !v.Deleted && permanent:
 			return nil, fail(versionNotDeleted, "version %d of subject %q must be deleted without permanent=true first", v.Version, subject)
 		}
-		if err := checkUnused(c, []*catalog.Version{v}, permanent); err != nil {
+		if err := q.checkUnused(c, []*catalog.Version{v}, permanent); err != nil {
 			return nil, err
 		}
 		number = v.Version
@@ -72,12 +72,11 @@ func (r *Registry) deleteVersion(q *request) (any, error) {
 }
 
 // checkUnused refuses to delete versions that others refer to. Soft-deleted ones still count before something goes for good.
-func checkUnused(c *catalog.Catalog, versions []*catalog.Version, permanent bool) error {
+func (q *request) checkUnused(c *catalog.Catalog, versions []*catalog.Version, permanent bool) error {
 	for _, v := range versions {
 		for _, user := range c.Users(v.Subject, v.Version, permanent) {
 			if user.Subject != v.Subject {
-				return fail(referenceExists, "version %d of subject %q is used by version %d of subject %q", v.Version, v.Subject,
-					user.Version, user.Subject)
+				return fail(referenceExists, "version %d of subject %q is used by %s", v.Version, v.Subject, q.nameFor(user))
 			}
 		}
 	}

@@ -5,13 +5,16 @@
 // before it answers, and changes it only by writing to the topic. The package must not fetch anything that a schema refers to,
 // and must not keep an id from answering that records were written with.
 //
-//	handlers (subjects.go, register.go, ids.go, …)
-//	   │ view, change
+// A request is throttled, authorized, and then read. It copies what it needs from the catalog under the store's lock, and parses and
+// compares schemas without it, so a slow one delays no other. It reserves memory before each step that expands something.
+//
+//	handlers (subjects.go, register.go, ids.go, …) ── work.go ──▶ avro, jsonschema, protobuf: whether a schema is valid,
+//	   │ view, change                                             and what it can read
 //	   ▼
 //	store (store.go) ── records ──▶ catalog: subjects, versions, ids, configuration
-//	   │                            avro, jsonschema, protobuf: whether a schema is valid, and what it can read
+//	   │
 //	   ▼
 //	storage: the topic, from any node
 //
-// Reading order: registry.go has the routes, store.go how changes are made, register.go the rules for a new schema.
+// Reading order: registry.go has the routes, store.go how changes are made, registration.go the rules for a new schema.
 package registry

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 )
 
 // Error is the answer to a request that failed. Clients decide by the code, whose first three digits are the HTTP status.
@@ -52,8 +53,15 @@ const (
 	unprocessableEntity = http.StatusUnprocessableEntity
 )
 
+// maxMessageBytes is where the message of an error is cut. Parsers quote schemas.
+const maxMessageBytes = 32 << 10
+
 func fail(code int, format string, args ...any) *Error {
-	return &Error{code, fmt.Sprintf(format, args...)}
+	message := fmt.Sprintf(format, args...)
+	if len(message) > maxMessageBytes {
+		message = strings.ToValidUTF8(message[:maxMessageBytes], "") + "…"
+	}
+	return &Error{code, message}
 }
 
 // unavailable returns the error for a request that the topic's partition could not serve.

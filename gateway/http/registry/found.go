@@ -2,7 +2,6 @@ package registry
 
 import (
 	"context"
-	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
@@ -29,41 +28,21 @@ func (r *Registry) Find(ctx context.Context, client *auth.Client, id int, rights
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(all, func(v *catalog.Version) bool {
-		return slices.ContainsFunc(rights, func(op msg.ACLOperation) bool { return r.shows(client, op, v.Subject) })
-	}) {
-		return nil, r.need(client, rights[0], all[0].Subject)
+	if err := r.needForID(client, all, rights...); err != nil {
+		return nil, err
 	}
 	f.version, f.Type = all[0], all[0].Language()
 	return f, nil
 }
 
-// Codec parses the schema, which takes long, and returns what converts its values, and the size of all texts that it needed.
-func (f *Found) Codec() (c schema.Codec, size int, err error) {
-	l, ok := languages[f.Type]
-	if !ok {
-		return nil, 0, errUnknownType
+// Codec parses the schema, which takes long, and returns what converts its values. What that keeps stays charged to m.
+func (f *Found) Codec(m *Memory) (schema.Codec, error) {
+	s, err := f.registry.parse(f.version, m)
+	if err != nil {
+		return nil, err
 	}
-	var all []schema.Dependency
-	if err := f.registry.store.latest(func(c *catalog.Catalog) (err error) {
-		all, err = dependenciesOf(c, f.version)
-		return err
-	}); err != nil {
-		return nil, 0, err
-	}
-	size = minSize + len(f.version.Schema)
-	for _, d := range all {
-		size += len(d.Text)
-	}
-	s, err := l.Parse(f.version.Schema, all)
-	if err == nil {
-		c, err = s.Codec()
-	}
-	return c, size, err
+	return s.Codec()
 }
-
-// minSize is added to the size of a schema's text, since small ones take memory, too.
-const minSize = 1000
 
 // byID returns the versions with an id in a context, soft-deleted ones included, and the topic that they are from.
 func (r *Registry) byID(ctx context.Context, context string, id int, topic *msg.TopicID) ([]*catalog.Version, error) {

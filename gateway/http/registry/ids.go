@@ -26,17 +26,17 @@ func (r *Registry) withID(q *request) ([]*catalog.Version, error) {
 		return nil, fail(schemaNotFound, "%.40q is not the id of a schema", q.PathValue("id"))
 	}
 	context := q.context
-	if subject := q.URL.Query().Get("subject"); subject != "" {
+	if subject := q.query.Get("subject"); subject != "" {
 		context = catalog.ContextOf(catalog.InContext(context, subject))
 	}
 	all, err := r.byID(q.Context(), context, int(id), new(msg.TopicID))
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(all, func(v *catalog.Version) bool { return q.sees(v.Subject) }) {
-		return all, q.need(msg.ReadOperation, all[0].Subject)
+	if err := r.needForID(q.client, all, msg.ReadOperation); err != nil {
+		return nil, err
 	}
-	return all, nil
+	return all, q.memory.Charge(len(all) * listItemBytes)
 }
 
 func (r *Registry) getSchema(q *request) (any, error) {
@@ -56,12 +56,12 @@ func (r *Registry) getSchemaText(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plainText(all[0].Schema), nil
+	return plainText(all[0].Schema), q.chargeResponse(all[0])
 }
 
 // used returns where an id is used, as far as the client may know.
 func (r *Registry) used(q *request) ([]*catalog.Version, error) {
-	if err := r.store.view(q.Context(), func(*catalog.Catalog) error { return nil }); err != nil {
+	if err := q.view(ofAll, func(*catalog.Catalog) error { return nil }); err != nil {
 		return nil, err
 	}
 	all, err := r.withID(q)
@@ -74,7 +74,7 @@ func (r *Registry) listSubjectsOfID(q *request) (any, error) {
 	for _, v := range all {
 		names = append(names, v.Subject)
 	}
-	return page(q.URL.Query(), slices.Compact(names)), err
+	return page(q.query, slices.Compact(names)), err
 }
 
 func (r *Registry) listVersionsOfID(q *request) (any, error) {
@@ -87,7 +87,7 @@ func (r *Registry) listVersionsOfID(q *request) (any, error) {
 	for _, v := range all {
 		places = append(places, place{v.Subject, v.Version})
 	}
-	return page(q.URL.Query(), places), err
+	return page(q.query, places), err
 }
 
 func (r *Registry) listTypes(*request) (any, error) { return types(), nil }

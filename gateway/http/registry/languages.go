@@ -19,62 +19,40 @@ var languages = map[schema.Type]schema.Language{
 // errUnknownType is returned for schemas of types that another registry has stored.
 var errUnknownType = errors.New("this type of schema is not known")
 
-func identify(t schema.Type, text string) (string, error) {
-	l, ok := languages[t]
-	if !ok {
-		return "", errUnknownType
-	}
-	return l.Identity(text, false)
-}
-
 // Limits of what a schema may refer to, directly and through others.
 const (
 	maxDependencies    = 1000
 	maxDependencyBytes = 8 << 20
 )
 
-// parse checks a schema with everything that it refers to.
-func parse(c *catalog.Catalog, v *catalog.Version) (schema.Schema, error) {
-	l, ok := languages[v.Language()]
-	if !ok {
-		return nil, errUnknownType
-	}
-	all, err := dependenciesOf(c, v)
-	if err != nil {
-		return nil, err
-	}
-	return l.Parse(v.Schema, all)
-}
-
 func dependenciesOf(c *catalog.Catalog, v *catalog.Version) ([]schema.Dependency, error) {
-	d := dependencies{catalog: c, seen: map[string]bool{}}
+	d := dependencies{catalog: c, top: v, seen: map[string]bool{}}
 	err := d.add(v)
 	return d.all, err
 }
 
-// formatted returns a version with its schema in the format that a request asks for. The only one besides the schema as it was
-// registered is "serialized", for Protobuf.
+// formatted returns a version with its schema in the format that a request asks for, and charges for sending it. The only format besides
+// the schema as it was registered is "serialized", for Protobuf.
 func (q *request) formatted(v *catalog.Version) (*catalog.Version, error) {
-	if q.URL.Query().Get("format") != "serialized" {
-		return v, nil
-	}
 	out := *v
-	err := q.registry.store.latest(func(c *catalog.Catalog) error {
-		s, err := parse(c, v)
-		if err != nil {
+	if q.query.Get("format") == "serialized" && v.Language() == schema.Protobuf {
+		if err := q.step(func() error {
+			s, err := q.registry.parse(v, q.memory)
+			if err == nil {
+				out.Schema, err = s.(schema.Serialized).Serialized()
+			}
 			return err
+		}); err != nil {
+			return nil, err
 		}
-		if compiled, ok := s.(schema.Serialized); ok {
-			out.Schema, err = compiled.Serialized()
-		}
-		return err
-	})
-	return &out, err
+	}
+	return &out, q.chargeResponse(&out)
 }
 
 // dependencies collects the schemas that one refers to, each once and after those that it refers to itself.
 type dependencies struct {
 	catalog *catalog.Catalog
+	top     *catalog.Version
 	seen    map[string]bool // by the name of the reference
 	all     []schema.Dependency
 	bytes   int
@@ -88,6 +66,8 @@ func (d *dependencies) add(v *catalog.Version) error {
 		d.seen[r.Name] = true
 		used := d.catalog.Version(catalog.InContext(catalog.ContextOf(v.Subject), r.Subject), r.Version)
 		switch {
+		case used == nil && v != d.top: // the client may not be allowed to see the subject
+			return fail(invalidSchema, "the indirect reference %q names a version that does not exist", r.Name)
 		case used == nil:
 			return fail(invalidSchema, "the reference %q names version %d of subject %q, which does not exist", r.Name, r.Version,
 				r.Subject)

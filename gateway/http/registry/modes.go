@@ -3,6 +3,7 @@ package registry
 import (
 	"slices"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -58,13 +59,22 @@ func noMode(subject string) *Error {
 
 func (r *Registry) setMode(q *request) (any, error) {
 	var b mode
-	if err := q.body(&b); err != nil {
+	subject, err := q.authorized(msg.AlterOperation)
+	if err == nil {
+		err = q.body(&b)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if !slices.Contains(modes, b.Mode) {
 		return nil, fail(invalidMode, "the mode %.40q is not valid: it is one of %v", b.Mode, modes)
 	}
-	return b, r.alter(q, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
+	if b.Mode == importing {
+		if err := r.needForImport(q.client); err != nil {
+			return nil, err
+		}
+	}
+	return b, q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
 		if b.Mode == importing && !q.flag("force") && modeOf(c, subject) != importing && hasVersions(c, subject) {
 			return nil, fail(notPermitted, "there are schemas in %q, whose ids an import could collide with; force=true allows it", subject)
 		}
@@ -74,6 +84,9 @@ func (r *Registry) setMode(q *request) (any, error) {
 
 // hasVersions reports whether a subject has versions, or for a context or "" any subject in it.
 func hasVersions(c *catalog.Catalog, scope string) bool {
+	if kind, _ := resourceOf(scope); kind != msg.ClusterACLResource {
+		return len(c.Versions(scope, false)) > 0
+	}
 	return slices.ContainsFunc(c.Subjects(), func(subject string) bool {
 		return slices.Contains(catalog.Scopes(subject), scope) && len(c.Versions(subject, false)) > 0
 	})

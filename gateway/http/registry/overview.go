@@ -42,7 +42,7 @@ type VersionStatus struct {
 // Overview returns all subjects that a client may read, soft-deleted ones included.
 func (r *Registry) Overview(ctx context.Context, client *auth.Client) (*Overview, error) {
 	o := &Overview{Subjects: []*SubjectStatus{}}
-	err := r.store.view(ctx, func(c *catalog.Catalog) error {
+	err := r.newWork(ctx, client).view(ofAll, func(c *catalog.Catalog) error {
 		o.Level = configOf(c, "").Level
 		for _, name := range c.Subjects() {
 			if r.shows(client, msg.ReadOperation, name) {
@@ -59,7 +59,7 @@ func (r *Registry) Subject(ctx context.Context, client *auth.Client, name string
 	if err := r.need(client, msg.ReadOperation, name); err != nil {
 		return nil, err
 	}
-	err = r.store.view(ctx, func(c *catalog.Catalog) error {
+	err = r.newWork(ctx, client).view(ofSubject(name), func(c *catalog.Catalog) error {
 		s = statusOf(c, name)
 		for _, v := range c.Versions(name, true) {
 			s.Versions = append(s.Versions, VersionStatus{v.Version, v.ID, v.Deleted})

@@ -55,11 +55,16 @@ func (r *Registry) Register(ctx context.Context, client *auth.Client, subject st
 	if err := r.need(client, msg.WriteOperation, subject); err != nil {
 		return 0, err
 	}
-	v, identity, err := r.prepare(client, subject, given)
+	w := r.newWork(ctx, client)
+	defer w.memory.ShrinkTo(0)
+	if err := w.memory.Charge(8 * len(given.Schema)); err != nil { // its record
+		return 0, rejected(&catalog.Version{Type: given.Type}, err)
+	}
+	v, err := w.prepare(subject, given)
 	if err != nil {
 		return 0, err
 	}
-	id, err := r.add(ctx, v, identity, false)
+	id, err := w.add(v, false)
 	if err != nil {
 		return 0, err
 	}

@@ -1,18 +1,13 @@
 package registry
 
 import (
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/quota"
 )
-
-// contentType is the type of all answers.
-const contentType = "application/vnd.schemaregistry.v1+json"
 
 // Options configure a Registry.
 type Options struct {
@@ -20,6 +15,11 @@ type Options struct {
 	// Authority decides what clients may do, and Client returns who sent a request. A nil Authority allows everything.
 	Authority *auth.Authority
 	Client    func(*http.Request) *auth.Client
+	// Quotas may be nil. Clock times their delays, and defaults to the machine's.
+	Quotas *quota.Quotas
+	Clock  clock.Clock
+	// Limits returns max.schema.subjects and max.schema.versions. 0 is no limit, and so is a nil function.
+	Limits func() (subjects, versions int)
 }
 
 // Registry serves the schema registry's API. It is safe for concurrent use.
@@ -36,6 +36,9 @@ var Roots = []string{"subjects", "schemas", "compatibility", "config", "mode", "
 
 // New returns a registry. It reads the topic when the first request arrives.
 func New(o Options) *Registry {
+	if o.Clock == nil {
+		o.Clock = clock.System()
+	}
 	r := &Registry{o: o, store: o.Store, routes: http.NewServeMux()}
 	for pattern, answer := range map[string]func(*request) (any, error){
 		"GET /subjects":                                             r.listSubjects,
@@ -100,38 +103,19 @@ func withPath(q *http.Request, path string) *http.Request {
 }
 
 func (r *Registry) handle(answer func(*request) (any, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, q *http.Request) {
-		v, err := answer(&request{Request: q, registry: r, writer: w, context: contextOf(q)})
-		if err != nil {
-			reply(w, errorOf(err))
+	return func(w http.ResponseWriter, from *http.Request) {
+		q := &request{Request: from, work: r.newWork(from.Context(), r.o.Client(from)), writer: w, context: contextOf(from)}
+		if err := q.throttle(); err != nil {
+			reply(w, err)
 			return
 		}
-		reply(w, v)
-	}
-}
-
-// answerTimeout is how long a client may take to receive an answer.
-const answerTimeout = 5 * time.Minute
-
-func reply(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", contentType)
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	// A client that reads nothing must not keep the answer in memory for ever. This fails only where there is no connection.
-	_ = http.NewResponseController(w).SetWriteDeadline(clock.System().Now().Add(answerTimeout))
-	if e, failed := v.(*Error); failed {
-		if e.Status() == http.StatusUnauthorized {
-			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
+		defer q.chargeQuotas()
+		q.query = from.URL.Query()
+		v, err := answer(q)
+		if err != nil {
+			q.memory.ShrinkTo(0)
+			v = errorOf(err)
 		}
-		w.WriteHeader(e.Status())
+		q.sent = reply(w, v)
 	}
-	if text, ok := v.(plainText); ok {
-		_, _ = fmt.Fprint(w, string(text)) // fails only if the client is gone
-		return
-	}
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(v)
 }
-
-// plainText is an answer that is sent as it is.
-type plainText string

@@ -284,32 +284,40 @@ func TestRequestsHaveLimits(t *testing.T) {
 	n.want("GET", "/subjects/a%0Ab/versions", "", 422, `{"error_code":42208`)
 }
 
-func TestClientsNeedRightsToTheTopic(t *testing.T) {
-	draft := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel},
-		rule("reader", msg.ReadOperation, "orders"), rule("writer", msg.WriteOperation, "orders"),
-		rule("owner", msg.AlterOperation, "orders"), rule("other", msg.ReadOperation, "returns"),
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+// users returns what serves a topic's registry to a user, with ACLs enforced.
+func users(t *testing.T, topic *memory, acls ...metadata.Record) func(user string) *node {
+	t.Helper()
+	image := imageWith(t, acls...)
 	authority, err := auth.New(auth.Options{Image: func() *metadata.Image { return image }, Clock: clock.System(), Log: zerolog.Nop(),
 		Static: map[string]string{"authorizer.mode": "on"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	authority.Apply(image)
-	topic := &memory{}
-	serve(t, topic).want("POST", "/subjects/orders-value/versions", avroSchema("R"), 200, `{"id":1}`)
-	as := func(user string) *node {
+	return func(user string) *node {
 		client := func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.User(user)} }
 		s := httptest.NewServer(New(Options{Store: NewStore(topic, zerolog.Nop()), Client: client, Authority: authority}))
 		t.Cleanup(s.Close)
 		return &node{t, s.URL}
 	}
+}
+
+func imageWith(t *testing.T, records ...metadata.Record) *metadata.Image {
+	t.Helper()
+	draft := metadata.Empty().Draft()
+	for _, r := range append([]metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel}}, records...) {
+		if err := draft.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return draft.Image()
+}
+
+func TestClientsNeedRightsToTheTopic(t *testing.T) {
+	topic := &memory{}
+	serve(t, topic).want("POST", "/subjects/orders-value/versions", avroSchema("R"), 200, `{"id":1}`)
+	as := users(t, topic, rule("reader", msg.ReadOperation, "orders"), rule("writer", msg.WriteOperation, "orders"),
+		rule("owner", msg.AlterOperation, "orders"), rule("other", msg.ReadOperation, "returns"))
 	const refused = `{"error_code":40301`
 	as("reader").want("GET", "/schemas/ids/1/subjects", "", 200, `["orders-value"]`)
 	as("reader").want("GET", "/subjects", "", 200, `["orders-value"]`)

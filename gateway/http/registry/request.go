@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,9 +9,13 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 const (
@@ -18,14 +23,19 @@ const (
 	maxBodyBytes = 1 << 20
 	// maxSubjectBytes is the limit of a subject's name.
 	maxSubjectBytes = 1000
+	// maxBodyTime is how long a client has for sending a body, from when there is memory for it.
+	maxBodyTime = 10 * time.Second
 )
 
 // request is a request with what its handler needs.
 type request struct {
 	*http.Request
-	registry *Registry
-	writer   http.ResponseWriter
-	context  string // of the path, or catalog.DefaultContext
+	*work
+	writer  http.ResponseWriter
+	context string // of the path, or catalog.DefaultContext
+	query   url.Values
+	// received and sent are the sizes of the bodies.
+	received, sent int
 }
 
 type contextKey struct{}
@@ -64,17 +74,48 @@ func (q *request) subject() (string, error) {
 	return catalog.InContext(q.context, name), nil
 }
 
+// authorized returns the subject that the path names, if the client has a permission for it.
+func (q *request) authorized(op msg.ACLOperation) (string, error) {
+	subject, err := q.subject()
+	if err != nil {
+		return "", err
+	}
+	return subject, q.need(op, subject)
+}
+
 // flag reports whether a parameter is set. Clients write true, True and 1.
 func (q *request) flag(name string) bool {
-	v, err := strconv.ParseBool(strings.ToLower(q.URL.Query().Get(name)))
+	v, err := strconv.ParseBool(strings.ToLower(q.query.Get(name)))
 	return err == nil && v
 }
 
 // body reads the request's JSON into v. Members that it does not know are ignored, as newer clients send more.
 func (q *request) body(v any) error {
-	err := json.NewDecoder(http.MaxBytesReader(q.writer, q.Body, maxBodyBytes)).Decode(v)
+	size := maxBodyBytes + 1
+	if q.ContentLength >= 0 {
+		size = int(min(q.ContentLength, maxBodyBytes+1))
+	}
+	if err := q.memory.Charge(size); err != nil {
+		return err
+	}
+	// The server's deadline may have passed while the request waited. This fails only where there is no connection.
+	_ = http.NewResponseController(q.writer).SetReadDeadline(clock.System().Now().Add(maxBodyTime))
+	text := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	_, err := text.ReadFrom(http.MaxBytesReader(q.writer, q.Body, maxBodyBytes))
+	if err == nil { // or it would cancel the request's context
+		_ = http.NewResponseController(q.writer).SetReadDeadline(time.Time{})
+	}
+	q.received = text.Len()
 	if large := new(http.MaxBytesError); errors.As(err, &large) {
 		return fail(http.StatusRequestEntityTooLarge, "the request has more than %d bytes, the limit of a schema", large.Limit)
+	}
+	if err == nil {
+		// This lasts: it covers v, and the record that is made of it.
+		shape := schema.ShapeOf(text.Bytes())
+		if err := q.memory.Charge(8*shape.Bytes + 120*shape.Values); err != nil {
+			return err
+		}
+		err = json.NewDecoder(text).Decode(v)
 	}
 	if err != nil {
 		return fail(http.StatusBadRequest, "the body is not the JSON object that it should be: %v", err)

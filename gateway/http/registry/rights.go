@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,7 +40,36 @@ func (r *Registry) need(client *auth.Client, op msg.ACLOperation, subject string
 	if r.o.Authority.Allows(client, op, kind, name) {
 		return nil
 	}
-	needed := fmt.Sprintf("this request needs %s on %s %s", kmsg.ACLOperation(op), kmsg.ACLResourceType(kind), name)
+	return denied(client, fmt.Sprintf("this request needs %s on %s %s", kmsg.ACLOperation(op), kmsg.ACLResourceType(kind), name))
+}
+
+// needForID returns an error unless the client has one of the permissions for a subject that has an id. It names no subject.
+func (r *Registry) needForID(client *auth.Client, all []*catalog.Version, ops ...msg.ACLOperation) error {
+	if slices.ContainsFunc(all, func(v *catalog.Version) bool {
+		return slices.ContainsFunc(ops, func(op msg.ACLOperation) bool { return r.shows(client, op, v.Subject) })
+	}) || r.need(client, ops[0], all[0].Subject) == nil { // which logs the denial
+		return nil
+	}
+	return denied(client, fmt.Sprintf("this request needs %s on a subject with the schema %d", kmsg.ACLOperation(ops[0]), all[0].ID))
+}
+
+// needForImport returns an error unless the client may choose ids, which all subjects share.
+func (r *Registry) needForImport(client *auth.Client) error {
+	if r.o.Authority.Allows(client, msg.AlterOperation, msg.ClusterACLResource, msg.ClusterACLName) {
+		return nil
+	}
+	return denied(client, "mode IMPORT chooses ids that all subjects share, so it needs ALTER on the cluster")
+}
+
+// nameFor returns how an error calls the subject of a version that the request did not name.
+func (w *work) nameFor(v *catalog.Version) string {
+	if !w.registry.shows(w.client, msg.ReadOperation, v.Subject) {
+		return "another subject"
+	}
+	return fmt.Sprintf("version %d of subject %q", v.Version, v.Subject)
+}
+
+func denied(client *auth.Client, needed string) error {
 	if client.Principal == auth.Anonymous {
 		return fail(http.StatusUnauthorized, "%s, and a login", needed)
 	}
@@ -47,12 +77,12 @@ func (r *Registry) need(client *auth.Client, op msg.ACLOperation, subject string
 }
 
 func (q *request) need(op msg.ACLOperation, subject string) error {
-	return q.registry.need(q.registry.o.Client(q.Request), op, subject)
+	return q.registry.need(q.client, op, subject)
 }
 
 // sees reports whether the client may read a subject. It is for lists, from which the others are left out.
 func (q *request) sees(subject string) bool {
-	return q.registry.shows(q.registry.o.Client(q.Request), msg.ReadOperation, subject)
+	return q.registry.shows(q.client, msg.ReadOperation, subject)
 }
 
 func (r *Registry) shows(client *auth.Client, op msg.ACLOperation, subject string) bool {

@@ -36,6 +36,7 @@ const (
 )
 
 // Store keeps the registry's state up to date with the topic, and changes it through the topic. It is safe for concurrent use.
+// The functions that its methods call run under its lock: they must not parse a schema or wait for memory.
 type Store struct {
 	log    Log
 	logger zerolog.Logger
@@ -66,7 +67,7 @@ type attempt struct {
 
 // NewStore returns a store that reads the topic when it is needed.
 func NewStore(log Log, logger zerolog.Logger) *Store {
-	return &Store{log: log, logger: logger, reading: make(chan struct{}, 1), catalog: catalog.New(identify), attempts: map[*attempt]bool{}}
+	return &Store{log: log, logger: logger, reading: make(chan struct{}, 1), catalog: catalog.New(), attempts: map[*attempt]bool{}}
 }
 
 // refresh applies all records that were written before the call.
@@ -107,7 +108,7 @@ func (s *Store) apply(page storage.Page) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if page.Next.Topic != s.at.Topic {
-		s.catalog = catalog.New(identify) // the topic was created, or deleted and created again
+		s.catalog = catalog.New() // the topic was created, or deleted and created again
 	}
 	for _, r := range page.Records {
 		if err := s.catalog.Apply(r); err != nil {
@@ -153,9 +154,16 @@ func (s *Store) latest(read func(*catalog.Catalog) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.outdated() {
-		return read(catalog.New(identify))
+		return read(catalog.New())
 	}
 	return read(s.catalog)
+}
+
+// index makes versions that have been identified known to the catalog's IDOf.
+func (s *Store) index(versions []*catalog.Version) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.catalog.Index(versions)
 }
 
 // change makes the change that decide returns for the current state. decide is called again if others have changed the state
@@ -185,7 +193,7 @@ func (s *Store) change(ctx context.Context, decide func(*catalog.Catalog) ([]rec
 			_ = s.refresh(ctx) // so that a read on this node finds it even if the leader is lost now
 			return nil
 		}
-		if !pause(ctx) {
+		if !pause(ctx, clock.System(), writePause) {
 			return unavailable(fmt.Errorf("%w; the change may still have been made", err))
 		}
 	}
@@ -217,10 +225,10 @@ func (s *Store) forget(sent []*attempt) {
 	}
 }
 
-// pause waits a moment. It returns false if ctx has ended.
-func pause(ctx context.Context) bool {
+// pause waits for d. It returns false if ctx has ended.
+func pause(ctx context.Context, c clock.Clock, d time.Duration) bool {
 	passed := make(chan struct{})
-	timer := clock.System().AfterFunc(writePause, func() { close(passed) })
+	timer := c.AfterFunc(d, func() { close(passed) })
 	defer timer.Stop()
 	select {
 	case <-passed:

@@ -32,32 +32,45 @@ func versionOf(v *catalog.Version) *version {
 
 // read answers a request about a subject from the current state.
 func (r *Registry) read(q *request, answer func(c *catalog.Catalog, subject string) error) error {
-	subject, err := q.subject()
-	if err == nil {
-		err = q.need(msg.ReadOperation, subject)
-	}
+	subject, err := q.authorized(msg.ReadOperation)
 	if err != nil {
 		return err
 	}
-	return r.store.view(q.Context(), func(c *catalog.Catalog) error { return answer(c, subject) })
+	return q.view(ofSubject(subject), func(c *catalog.Catalog) error { return answer(c, subject) })
 }
 
 // alter changes a subject, or what concerns all of them.
 func (r *Registry) alter(q *request, decide func(c *catalog.Catalog, subject string) ([]record.Record, error)) error {
-	subject, err := q.subject()
-	if err == nil {
-		err = q.need(msg.AlterOperation, subject)
-	}
+	subject, err := q.authorized(msg.AlterOperation)
 	if err != nil {
 		return err
 	}
-	return r.store.change(q.Context(), func(c *catalog.Catalog) ([]record.Record, error) { return decide(c, subject) })
+	return q.change(subject, decide)
+}
+
+// change is alter for a request that has been authorized.
+func (q *request) change(subject string, decide func(c *catalog.Catalog, subject string) ([]record.Record, error)) error {
+	versions := 0
+	_ = q.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
+		versions = c.CountOf(subject)
+		return nil
+	})
+	if err := q.memory.Charge(min(versions*4*(listItemBytes+len(subject)), listBytes)); err != nil { // a record for each
+		return err
+	}
+	return q.registry.store.change(q.ctx, func(c *catalog.Catalog) (records []record.Record, err error) {
+		err = q.step(func() (err error) {
+			records, err = decide(c, subject)
+			return err
+		})
+		return records, err
+	})
 }
 
 // listed returns the subjects that a request for a list selects, with their versions.
 func (q *request) listed(c *catalog.Catalog, deleted bool) [][]*catalog.Version {
 	var all [][]*catalog.Version
-	prefix, everywhere := strings.CutPrefix(q.URL.Query().Get("subjectPrefix"), ":*:")
+	prefix, everywhere := strings.CutPrefix(q.query.Get("subjectPrefix"), ":*:")
 	everywhere = everywhere || prefix == "" && q.context == catalog.DefaultContext
 	if !everywhere {
 		prefix = catalog.InContext(q.context, prefix)
@@ -79,7 +92,7 @@ func (q *request) listed(c *catalog.Catalog, deleted bool) [][]*catalog.Version 
 func (r *Registry) listSubjects(q *request) (any, error) {
 	names := []string{}
 	only := q.flag("deletedOnly") || q.flag("deleted_only")
-	err := r.store.view(q.Context(), func(c *catalog.Catalog) error {
+	err := q.view(ofAll, func(c *catalog.Catalog) error {
 		for _, versions := range q.listed(c, only || q.flag("deleted")) {
 			if subject := versions[0].Subject; !only || len(c.Versions(subject, false)) == 0 {
 				names = append(names, subject)
@@ -87,28 +100,30 @@ func (r *Registry) listSubjects(q *request) (any, error) {
 		}
 		return nil
 	})
-	return page(q.URL.Query(), names), err
+	return page(q.query, names), err
 }
 
 func (r *Registry) listSchemas(q *request) (any, error) {
-	all := []*version{}
-	err := r.store.view(q.Context(), func(c *catalog.Catalog) error {
+	var all []*catalog.Version
+	err := q.view(ofAll, func(c *catalog.Catalog) error {
 		for _, versions := range q.listed(c, q.flag("deleted")) {
 			if q.flag("latestOnly") {
 				versions = versions[len(versions)-1:]
 			}
-			for _, v := range versions {
-				all = append(all, versionOf(v))
-			}
+			all = append(all, versions...)
 		}
 		return nil
 	})
-	return page(q.URL.Query(), all), err
+	if err != nil {
+		return nil, err
+	}
+	all = page(q.query, all)
+	return versionList(all), q.chargeResponse(all...)
 }
 
 func (r *Registry) listContexts(q *request) (any, error) {
 	seen := map[string]bool{catalog.DefaultContext: true}
-	err := r.store.view(q.Context(), func(c *catalog.Catalog) error {
+	err := q.view(ofAll, func(c *catalog.Catalog) error {
 		for _, versions := range q.listed(c, true) {
 			seen[catalog.ContextOf(versions[0].Subject)] = true
 		}
@@ -131,7 +146,7 @@ func (r *Registry) listVersions(q *request) (any, error) {
 		}
 		return nil
 	})
-	return page(q.URL.Query(), numbers), err
+	return page(q.query, numbers), err
 }
 
 func numbersOf(versions []*catalog.Version) []int {
@@ -164,10 +179,10 @@ func (r *Registry) getVersionText(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plainText(v.Schema), nil
+	return plainText(v.Schema), q.chargeResponse(v)
 }
 
-// listUsers returns the ids of the schemas that refer to a version.
+// listUsers returns the ids of the schemas that refer to a version, in the subjects that the client may read.
 func (r *Registry) listUsers(q *request) (any, error) {
 	ids := []int{}
 	err := r.read(q, func(c *catalog.Catalog, subject string) error {
@@ -176,7 +191,9 @@ func (r *Registry) listUsers(q *request) (any, error) {
 			return err
 		}
 		for _, user := range c.Users(subject, v.Version, q.flag("deleted")) {
-			ids = append(ids, user.ID)
+			if q.sees(user.Subject) {
+				ids = append(ids, user.ID)
+			}
 		}
 		ids = slices.Compact(ids)
 		return nil

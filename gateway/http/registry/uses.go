@@ -3,12 +3,14 @@ package registry
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 const (
@@ -24,6 +26,11 @@ type uses struct {
 	known      map[msg.SchemaUse]*catalog.Version
 	refreshed  time.Time
 	refreshing bool
+
+	// naming guards named, and is held while a schema is parsed for it: producers have no reservation here, so they take turns.
+	naming sync.Mutex
+	// named has, for a version, the names of its schema with which its subject ends.
+	named map[*catalog.Version][]string
 }
 
 // Allows reports whether a schema is registered for a topic, as far as this node knows (validate.Schemas).
@@ -33,16 +40,20 @@ func (s *Store) Allows(use msg.SchemaUse) bool {
 	s.uses.mu.Unlock()
 	s.refreshSoon()
 	allowed := false
+	var all []*catalog.Version
 	_ = s.latest(func(c *catalog.Catalog) error { // the closure returns no error
 		if v != nil && c.Version(v.Subject, v.Version) == v { // a deleted version is another value
 			allowed = true
 			return nil
 		}
-		v = allowing(c.ByID(catalog.DefaultContext, use.ID), use)
+		all = c.ByID(catalog.DefaultContext, use.ID)
 		return nil
 	})
-	if allowed || v == nil {
-		return allowed
+	if allowed {
+		return true
+	}
+	if v = s.uses.allowing(all, use); v == nil {
+		return false
 	}
 	s.uses.mu.Lock()
 	defer s.uses.mu.Unlock()
@@ -53,27 +64,51 @@ func (s *Store) Allows(use msg.SchemaUse) bool {
 	return true
 }
 
-func allowing(all []*catalog.Version, use msg.SchemaUse) *catalog.Version {
-	i := slices.IndexFunc(all, func(v *catalog.Version) bool { return !v.Deleted && allows(v, use) })
-	if i < 0 {
-		return nil
+// allowing returns the version of an id whose subject is the one that a use needs, or nil.
+func (u *uses) allowing(all []*catalog.Version, use msg.SchemaUse) *catalog.Version {
+	part := "-value"
+	if use.Key {
+		part = "-key"
 	}
-	return all[i]
+	names := sync.OnceValue(func() []string { // all have the same schema
+		if l, ok := languages[all[0].Language()]; ok {
+			return l.Names(all[0].Schema, new(schema.Meter))
+		}
+		return nil
+	})
+	for _, v := range all {
+		name, fits := v.Subject, true
+		switch use.Rule {
+		case msg.SchemaOfTopic:
+			fits = v.Subject == use.Topic+part
+		case msg.SchemaOfTopicRecord:
+			name, fits = strings.CutPrefix(v.Subject, use.Topic+"-")
+		}
+		if fits && !v.Deleted && (use.Rule == msg.SchemaOfTopic || slices.Contains(u.namesOf(v, names), name)) {
+			return v
+		}
+	}
+	return nil
 }
 
-// allows reports whether the subject of a version is the one that a use needs.
-func allows(v *catalog.Version, use msg.SchemaUse) bool {
-	if use.Rule == msg.SchemaOfTopic {
-		part := "-value"
-		if use.Key {
-			part = "-key"
-		}
-		return v.Subject == use.Topic+part
+// namesOf returns those of a schema's names with which the subject of a version ends.
+func (u *uses) namesOf(v *catalog.Version, names func() []string) []string {
+	u.naming.Lock()
+	defer u.naming.Unlock()
+	found, known := u.named[v]
+	if known {
+		return found
 	}
-	l, ok := languages[v.Language()]
-	return ok && slices.ContainsFunc(l.Names(v.Schema), func(name string) bool {
-		return v.Subject == name && use.Rule == msg.SchemaOfRecord || v.Subject == use.Topic+"-"+name && use.Rule == msg.SchemaOfTopicRecord
-	})
+	for _, name := range names() {
+		if strings.HasSuffix(v.Subject, name) {
+			found = append(found, name)
+		}
+	}
+	if len(u.named) >= maxUses || u.named == nil {
+		u.named = map[*catalog.Version][]string{}
+	}
+	u.named[v] = found
+	return found
 }
 
 // Refresh brings the state up to date (validate.Schemas).

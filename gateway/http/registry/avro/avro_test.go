@@ -10,11 +10,20 @@ import (
 
 func parse(t *testing.T, text string, all ...schema.Dependency) schema.Schema {
 	t.Helper()
-	s, err := Language{}.Parse(text, all)
+	s, err := Language{}.Parse(text, all, new(schema.Meter))
 	if err != nil {
 		t.Fatalf("parsing %.200s: %v", text, err)
 	}
 	return s
+}
+
+func problems(t *testing.T, reader, writer schema.Schema) []string {
+	t.Helper()
+	found, err := reader.Problems(writer, new(schema.Meter))
+	if err != nil {
+		t.Fatalf("comparing: %v", err)
+	}
+	return found
 }
 
 func TestProblemsNameTheField(t *testing.T) {
@@ -30,7 +39,7 @@ func TestProblemsNameTheField(t *testing.T) {
 		{"an enum loses a symbol", `{"type":"enum","name":"E","symbols":["A","B"]}`, `{"type":"enum","name":"E","symbols":["A"]}`, `"B"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := parse(t, c.reader).Problems(parse(t, c.writer))
+			got := problems(t, parse(t, c.reader), parse(t, c.writer))
 			if c.want == "" && len(got) > 0 || c.want != "" && (len(got) == 0 || !strings.Contains(got[0], c.want)) {
 				t.Errorf("got %q, want %q in it", got, c.want)
 			}
@@ -42,7 +51,7 @@ func TestTypesComeFromReferences(t *testing.T) {
 	item := schema.Dependency{Name: "shop.Item", Text: `{"type":"record","namespace":"shop","name":"Item","fields":[]}`}
 	order := `{"type":"record","name":"Order","fields":[{"name":"item","type":"shop.Item"}]}`
 	parse(t, order, item)
-	if _, err := (Language{}).Parse(order, nil); err == nil {
+	if _, err := (Language{}).Parse(order, nil, new(schema.Meter)); err == nil {
 		t.Error("a schema with an unknown type was accepted")
 	}
 }
@@ -57,11 +66,11 @@ func TestIdentityIgnoresOnlySpelling(t *testing.T) {
 		strings.Replace(base, `"name":"f"`, `"name":"f","default":"x"`, 1): false,
 		strings.Replace(base, `"name":"f"`, `"name":"f","own":1`, 1):       false,
 	} {
-		one, err := Language{}.Identity(base, false)
+		one, err := Language{}.Identity(base, false, new(schema.Meter))
 		if err != nil {
 			t.Fatal(err)
 		}
-		other, err := Language{}.Identity(text, false)
+		other, err := Language{}.Identity(text, false, new(schema.Meter))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,7 +90,7 @@ func TestSchemaWithManyPathsIsComparedAtOnce(t *testing.T) {
 		all, last = append(all, schema.Dependency{Name: name, Text: text}), name
 	}
 	top := `{"type":"record","name":"Top","fields":[{"name":"x","type":"` + last + `"}]}`
-	if got := parse(t, top, all...).Problems(parse(t, top, all...)); len(got) > 0 {
+	if got := problems(t, parse(t, top, all...), parse(t, top, all...)); len(got) > 0 {
 		t.Errorf("got %q, want no problem", got)
 	}
 }
@@ -89,7 +98,7 @@ func TestSchemaWithManyPathsIsComparedAtOnce(t *testing.T) {
 func TestDeepNestingIsRefused(t *testing.T) {
 	const depth = 100_000
 	text := strings.Repeat(`{"type":"array","items":`, depth) + `"int"` + strings.Repeat("}", depth)
-	if _, err := (Language{}).Parse(text, nil); err == nil {
+	if _, err := (Language{}).Parse(text, nil, new(schema.Meter)); err == nil {
 		t.Error("a schema of 100,000 levels was accepted")
 	}
 }

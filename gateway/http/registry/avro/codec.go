@@ -16,24 +16,60 @@ import (
 type codec struct {
 	schema   *avro.Schema
 	root     *node
-	defaults int
+	defaults amount
+	// unions is set if arrays or maps hold unions, whose values take a map each.
+	unions bool
+	// padding is the most that a number grows by as a decimal.
+	padding int
 }
 
 // Codec implements schema.Schema.
 func (s parsed) Codec() (schema.Codec, error) {
+	root, err := s.root()
+	if err != nil {
+		return nil, err
+	}
+	c := &codec{schema: s.Schema, root: root, defaults: s.defaults}
+	c.survey(root, map[*node]bool{})
+	return c, nil
+}
+
+// rootOf returns the graph of a schema's types. used defines those of its references.
+func rootOf(s *avro.Schema, used []*avro.Schema) (*node, error) {
 	g := graph{}
-	for _, used := range s.used {
-		g.declare(used.Root())
+	for _, u := range used {
+		g.declare(u.Root())
 	}
 	top := s.Root()
 	g.declare(top)
-	root, err := g.node(top, "")
-	return &codec{s.Schema, root, s.defaults}, err
+	return g.node(top, "")
+}
+
+// survey sets unions and padding.
+func (c *codec) survey(n *node, seen map[*node]bool) {
+	if n == nil || seen[n] {
+		return
+	}
+	seen[n] = true
+	c.unions, c.padding = c.unions || n.item != nil && n.item.kind == "union", max(c.padding, n.padding)
+	c.survey(n.item, seen)
+	for _, p := range n.parts {
+		c.survey(p.node, seen)
+	}
 }
 
 // Encode implements schema.Codec. Fields that are missing get their defaults, and a union's value may come without its type.
-func (c *codec) Encode(text []byte) ([]byte, error) {
-	if err := c.checkFilled(string(text)); err != nil {
+func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
+	shape := schema.ShapeOf(text)
+	if shape.Objects*c.defaults.values > maxFilled {
+		return nil, fmt.Errorf("the value may leave out more than %d defaults: split it", maxFilled)
+	}
+	wrapped := shape.Members
+	if c.unions {
+		wrapped = shape.Values
+	}
+	decimals := 4 * (shape.Exponents + shape.Values*c.padding)
+	if err := m.Charge(shape.Decoded() + wrapped*mapBytes + decimals + shape.Objects*c.defaults.bytes); err != nil {
 		return nil, err
 	}
 	var v any
@@ -43,19 +79,23 @@ func (c *codec) Encode(text []byte) ([]byte, error) {
 	return c.schema.Encode(v)
 }
 
-// node is a type as Decode needs it.
+// node is a type as Decode and pairs need it.
 type node struct {
 	name    string // as a union's value names it
+	aliases []string
 	kind    string
 	parts   []part // the fields of a record, the branches of a union
 	item    *node  // of an array or a map
 	symbols []string
 	size    int
+	padding int // the bytes that a decimal has however small its number is
 }
 
 // part is a field or a branch, with the JSON that stands before its value.
 type part struct {
-	label string
+	label   string
+	name    string
+	aliases []string
 	*node
 }
 
@@ -75,12 +115,10 @@ func fullName(n *avro.SchemaNode) string {
 }
 
 // isNamed reports whether a node defines a type with a name.
-func isNamed(n *avro.SchemaNode) bool {
-	switch n.Type {
-	case "record", "error", "enum", "fixed":
-		return n.Name != ""
-	}
-	return false
+func isNamed(n *avro.SchemaNode) bool { return isNamedKind(n.Type) && n.Name != "" }
+
+func isNamedKind(kind string) bool {
+	return kind == "record" || kind == "error" || kind == "enum" || kind == "fixed"
 }
 
 // declare finds the definitions of the named types in a schema.
@@ -112,7 +150,7 @@ func (g graph) find(n *avro.SchemaNode, space string) string {
 	if full := space + "." + n.Type; g[full] != nil && !isPrimitive(n.Type) && !strings.Contains(n.Type, ".") {
 		return full
 	}
-	return n.Type
+	return strings.TrimPrefix(n.Type, ".") // which names a type without a namespace
 }
 
 // node returns a type that is used in a namespace. Types that contain themselves make it a cycle.
@@ -125,7 +163,7 @@ func (g graph) node(n *avro.SchemaNode, space string) (*node, error) {
 	}
 	if known.node == nil {
 		known.node = &node{name: name}
-		if err := g.fill(known.node, known.definition, name[:max(0, strings.LastIndexByte(name, '.'))]); err != nil {
+		if err := g.fill(known.node, known.definition, namespaceOf(name)); err != nil {
 			return nil, err
 		}
 	}
@@ -133,7 +171,10 @@ func (g graph) node(n *avro.SchemaNode, space string) (*node, error) {
 }
 
 func (g graph) fill(to *node, n *avro.SchemaNode, space string) (err error) {
-	to.kind, to.size = n.Type, n.Size
+	to.kind, to.size, to.aliases = n.Type, n.Size, n.Aliases
+	if n.LogicalType == "decimal" {
+		to.padding = min(max(n.Size, n.Scale/2), 1<<20)
+	}
 	switch n.Type {
 	case "record", "error":
 		to.kind = "record"
@@ -142,7 +183,7 @@ func (g graph) fill(to *node, n *avro.SchemaNode, space string) (err error) {
 			if err != nil {
 				return err
 			}
-			to.parts = append(to.parts, part{quoted(n.Fields[i].Name) + ":", field})
+			to.parts = append(to.parts, part{quoted(n.Fields[i].Name) + ":", n.Fields[i].Name, n.Fields[i].Aliases, field})
 		}
 	case "union":
 		for i := range n.Branches {
@@ -150,7 +191,7 @@ func (g graph) fill(to *node, n *avro.SchemaNode, space string) (err error) {
 			if err != nil {
 				return err
 			}
-			to.parts = append(to.parts, part{"{" + quoted(branch.name) + ":", branch})
+			to.parts = append(to.parts, part{"{" + quoted(branch.name) + ":", branch.name, branch.aliases, branch})
 		}
 	case "array":
 		to.item, err = g.node(n.Items, space)

@@ -43,11 +43,11 @@ func TestValuesAreAvrosJSON(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			codec := codecOf(t, c.schema, item)
-			data, err := codec.Encode([]byte(c.given))
+			data, err := codec.Encode([]byte(c.given), new(schema.Meter))
 			if err != nil || string(data) != c.data {
 				t.Errorf("encoding %s: got %q, %v; want %q", c.given, data, err, c.data)
 			}
-			if got, err := codec.Decode([]byte(c.data), 1000); err != nil || string(got) != c.want {
+			if got, err := codec.Decode([]byte(c.data), 1000, new(schema.Meter)); err != nil || string(got) != c.want {
 				t.Errorf("decoding %q: got %s, %v; want %s", c.data, got, err, c.want)
 			}
 		})
@@ -57,12 +57,12 @@ func TestValuesAreAvrosJSON(t *testing.T) {
 func TestValuesThatDoNotFitAreRefused(t *testing.T) {
 	record := codecOf(t, `{"type":"record","name":"R","fields":[{"name":"n","type":"string"}]}`)
 	for _, given := range []string{`{"n":5}`, `{}`, `{"n":"a","other":1}`, `{`, ``, `[]`} {
-		if got, err := record.Encode([]byte(given)); err == nil {
+		if got, err := record.Encode([]byte(given), new(schema.Meter)); err == nil {
 			t.Errorf("encoding %s: got %q, want an error", given, got)
 		}
 	}
 	for _, data := range []string{"", "\x04a", "\x02ab", "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", "\x01"} {
-		if got, err := record.Decode([]byte(data), 1000); err == nil {
+		if got, err := record.Decode([]byte(data), 1000, new(schema.Meter)); err == nil {
 			t.Errorf("decoding %q: got %s, want an error", data, got)
 		}
 	}
@@ -78,7 +78,7 @@ func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
 		nested = `{"type":"record","name":"R` + strings.Repeat("x", strings.Count(nested, "record")) + `","fields":[{"name":"a","type":` + nested + `}]}`
 	}
 	for schemaText, data := range map[string]string{`{"type":"array","items":"null"}`: many, `{"type":"array","items":` + nested + `}`: many} {
-		if _, err := codecOf(t, schemaText).Decode([]byte(data), 1<<20); !errors.Is(err, schema.ErrTooLarge) {
+		if _, err := codecOf(t, schemaText).Decode([]byte(data), 1<<20, new(schema.Meter)); !errors.Is(err, schema.ErrTooLarge) {
 			t.Errorf("%.50s: got %v, want that the value is too large", schemaText, err)
 		}
 	}
@@ -99,18 +99,18 @@ func TestDefaultsThatExplodeAreRefusedAtOnce(t *testing.T) {
 		}
 		return text
 	}
-	if _, err := (Language{}).Parse(nested(30), nil); !errors.Is(err, errDefaults) {
+	if _, err := (Language{}).Parse(nested(30), nil, new(schema.Meter)); !errors.Is(err, errDefaults) {
 		t.Errorf("got %v, want that the defaults stand for too much", err)
 	}
 	list := `{"type":"array","items":` + nested(10) + `}`
-	if _, err := codecOf(t, list).Encode([]byte("[{}" + strings.Repeat(",{}", 100_000) + "]")); err == nil {
+	if _, err := codecOf(t, list).Encode([]byte("[{}"+strings.Repeat(",{}", 100_000)+"]"), new(schema.Meter)); err == nil {
 		t.Error("a value that leaves out very much was encoded")
 	}
 	for _, text := range []string{
 		`{"type":"record","name":"T","fields":[{"name":"all","type":[{"type":"map","values":"T"},"T"],"default":{}}]}`,
 		`{"type":"record","name":"T","fields":[{"name":"next","type":["null","T"],"default":null},{"name":"s","type":"string","default":"x"}]}`,
 	} {
-		if got, err := codecOf(t, text).Encode([]byte(`{}`)); err != nil {
+		if got, err := codecOf(t, text).Encode([]byte(`{}`), new(schema.Meter)); err != nil {
 			t.Errorf("encoding {} as %s: got %q, %v", text, got, err)
 		}
 	}

@@ -2,6 +2,7 @@ package avro
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -22,11 +23,18 @@ type decoding struct {
 	data  []byte
 	out   []byte
 	limit int
+	meter *schema.Meter
+	// room is the length of out that has been charged for.
+	room int
 }
 
 // Decode implements schema.Codec.
-func (c *codec) Decode(data []byte, limit int) ([]byte, error) {
-	d := decoding{data: data, limit: limit, out: make([]byte, 0, min(limit, 2*len(data)+64))}
+func (c *codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
+	d := decoding{data: data, limit: limit, meter: m, room: min(limit, 2*len(data)+64)}
+	if err := m.Charge(growth * d.room); err != nil {
+		return nil, err
+	}
+	d.out = make([]byte, 0, d.room)
 	if err := d.value(c.root, 0); err != nil {
 		return nil, err
 	}
@@ -36,11 +44,27 @@ func (c *codec) Decode(data []byte, limit int) ([]byte, error) {
 	return d.out, nil
 }
 
-func (d *decoding) value(n *node, depth int) (err error) {
-	switch {
-	case len(d.out) > d.limit:
+// growth is the memory for a byte of out, which append copies.
+const growth = 3
+
+// grow fails if out is above the limit, and charges for more room if it is full.
+func (d *decoding) grow() error {
+	if len(d.out) <= d.room {
+		return nil
+	}
+	if len(d.out) > d.limit {
 		return schema.ErrTooLarge
-	case depth > maxDepth:
+	}
+	more := min(d.limit, 2*len(d.out)) - d.room
+	d.room += more
+	return d.meter.Charge(growth * more)
+}
+
+func (d *decoding) value(n *node, depth int) error {
+	if err := d.grow(); err != nil {
+		return err
+	}
+	if depth > maxDepth {
 		return fmt.Errorf("the value nests more than %d levels", maxDepth)
 	}
 	switch n.kind {
@@ -234,7 +258,9 @@ func (d *decoding) text() error {
 		if r >= utf8.RuneSelf {
 			r, size = utf8.DecodeRune(b)
 		}
-		d.char(r)
+		if err := d.char(r); err != nil {
+			return err
+		}
 		b = b[size:]
 	}
 	d.out = append(d.out, '"')
@@ -249,19 +275,22 @@ func (d *decoding) bytes(size int) error {
 	}
 	d.out = append(d.out, '"')
 	for _, c := range b {
-		d.char(rune(c))
+		if err := d.char(rune(c)); err != nil {
+			return err
+		}
 	}
 	d.out = append(d.out, '"')
 	return nil
 }
 
-func (d *decoding) char(r rune) {
+func (d *decoding) char(r rune) error {
 	switch {
 	case r == '"' || r == '\\':
 		d.out = append(d.out, '\\', byte(r))
 	case r < ' ':
-		d.out = fmt.Appendf(d.out, `\u%04x`, r)
+		d.out = hex.AppendEncode(append(d.out, `\u00`...), []byte{byte(r)})
 	default:
 		d.out = utf8.AppendRune(d.out, r)
 	}
+	return d.grow()
 }

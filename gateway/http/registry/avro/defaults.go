@@ -1,11 +1,7 @@
 package avro
 
 import (
-	"encoding/json"
-	"errors"
-	"strings"
-
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"fmt"
 )
 
 const (
@@ -16,13 +12,33 @@ const (
 	maxFilled = 2_000_000
 )
 
-var errDefaults = errors.New("the defaults of the schema stand for too many values: records in them leave out too much")
+var errDefaults = fmt.Errorf("the defaults of a record stand for more than %d values: records in them leave out too much", maxDefaults)
+
+// amount is a number of values, and the memory that encoding them takes.
+type amount struct{ values, bytes int }
+
+// The memory of a value, and what a map or a union adds.
+const valueBytes, mapBytes = 100, 350
+
+// endless is more than any limit allows.
+var endless = amount{maxDefaults + 1, 1 << 30}
+
+func (a amount) plus(b amount) amount {
+	return amount{min(a.values+b.values, endless.values), min(a.bytes+b.bytes, endless.bytes)}
+}
 
 // defaults counts the values that records get when theirs are missing.
 type defaults struct {
 	types map[string]map[string]any // by full name
-	known map[fieldKey]int
+	known map[fieldKey]amount
 	steps int
+	// most is the most that an empty record stands for, and kept the memory in which the parser keeps all defaults.
+	most amount
+	kept int
+}
+
+func newDefaults() *defaults {
+	return &defaults{types: map[string]map[string]any{}, known: map[fieldKey]amount{}}
 }
 
 type fieldKey struct {
@@ -30,27 +46,21 @@ type fieldKey struct {
 	index  int
 }
 
-// countDefaults returns the highest number of values that an empty record of the schemas stands for.
-func countDefaults(text string, all []schema.Dependency) (int, error) {
-	d := &defaults{types: map[string]map[string]any{}, known: map[fieldKey]int{}}
-	for _, one := range append([]schema.Dependency{{Text: text}}, all...) {
-		var v any
-		if json.Unmarshal([]byte(one.Text), &v) == nil { // the parser says what is wrong
-			d.declare(plainType(v, ""))
-		}
-	}
-	most := 0
+// countAll sets most and kept for the types that were declared.
+func (d *defaults) countAll() error {
 	for name, t := range d.types {
-		n := 0
+		var n amount
 		for i := range fieldsOf(t) {
 			one, _ := d.missing(name, i)
-			n += one
+			n = n.plus(one)
 		}
-		if most = max(most, n); most > maxDefaults || d.steps > maxFilled {
-			return most, errDefaults
+		if n.values > maxDefaults || d.steps > maxFilled {
+			return errDefaults
 		}
+		d.most = amount{max(d.most.values, n.values), max(d.most.bytes, n.bytes)}
+		d.kept += n.bytes / 2
 	}
-	return most, nil
+	return nil
 }
 
 func (d *defaults) declare(v any) {
@@ -82,23 +92,23 @@ func fieldsOf(t map[string]any) []any {
 }
 
 // missing returns how many values a field's default is, and whether it has one.
-func (d *defaults) missing(record string, index int) (int, bool) {
+func (d *defaults) missing(record string, index int) (amount, bool) {
 	k := fieldKey{record, index}
 	f, _ := fieldsOf(d.types[record])[index].(map[string]any)
 	value, ok := f["default"]
 	if n, known := d.known[k]; known || !ok {
 		return n, ok
 	}
-	d.known[k] = maxDefaults + 1 // a default that contains itself has no end
+	d.known[k] = endless // a default that contains itself has no end
 	n, _ := d.count(f["type"], value)
-	d.known[k] = min(n, maxDefaults+1)
+	d.known[k] = n
 	return n, true
 }
 
 // count returns how many values a default of a type is, and false if it is none of that type.
-func (d *defaults) count(t, value any) (int, bool) {
+func (d *defaults) count(t, value any) (amount, bool) {
 	if d.steps++; d.steps > maxFilled {
-		return maxDefaults + 1, true
+		return endless, true
 	}
 	if name, ok := t.(string); ok && d.types[name] != nil {
 		return d.record(name, value)
@@ -106,54 +116,52 @@ func (d *defaults) count(t, value any) (int, bool) {
 	if branches, ok := t.([]any); ok {
 		for _, branch := range branches {
 			if n, fits := d.count(branch, value); fits {
+				if value != nil {
+					n.bytes += mapBytes
+				}
 				return n, true
 			}
 		}
-		return 1, true
+		return amount{1, valueBytes}, true
 	}
 	o, _ := t.(map[string]any)
 	if name, ok := o["name"].(string); ok && d.types[name] != nil {
 		return d.record(name, value)
 	}
-	n := 1
+	n := amount{1, valueBytes}
 	switch value := value.(type) {
+	case string:
+		n.bytes += 4 * len(value)
 	case []any:
 		for _, one := range value {
 			more, _ := d.count(o["items"], one)
-			n += more
+			n = n.plus(more)
 		}
 		return n, o["type"] == "array"
 	case map[string]any:
-		for _, one := range value {
+		n.bytes += mapBytes
+		for key, one := range value {
 			more, _ := d.count(o["values"], one)
-			n += more
+			n = n.plus(more).plus(amount{bytes: 4 * len(key)})
 		}
 		return n, o["type"] == "map"
 	}
 	return n, true
 }
 
-func (d *defaults) record(name string, value any) (int, bool) {
+func (d *defaults) record(name string, value any) (amount, bool) {
 	given, ok := value.(map[string]any)
-	n := 1
+	n := amount{1, valueBytes + mapBytes}
 	for i, f := range fieldsOf(d.types[name]) {
 		f, _ := f.(map[string]any)
 		field, _ := f["name"].(string)
 		if one, there := given[field]; there {
 			more, _ := d.count(f["type"], one)
-			n += more
+			n = n.plus(more)
 			continue
 		}
 		more, has := d.missing(name, i)
-		n, ok = n+more, ok && has
+		n, ok = n.plus(more), ok && has
 	}
-	return min(n, maxDefaults+1), ok
-}
-
-// checkFilled refuses a value in which too much may be missing. Each of its records begins with a brace.
-func (c *codec) checkFilled(text string) error {
-	if strings.Count(text, "{")*c.defaults > maxFilled {
-		return errors.New("the value leaves out too many defaults: split it")
-	}
-	return nil
+	return n, ok
 }

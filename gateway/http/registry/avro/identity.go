@@ -5,11 +5,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // Store implements schema.Language. It removes the whitespace between the parts of the schema, and nothing else. The name
 // of a primitive type alone is accepted without quotes, as in Java.
-func (Language) Store(text string) (string, error) {
+func (Language) Store(text string, m *schema.Meter) (string, error) {
+	if err := m.Charge(schema.ShapeOf(text).Decoded()); err != nil {
+		return "", err
+	}
 	if isPrimitive(strings.TrimSpace(text)) {
 		text = `"` + strings.TrimSpace(text) + `"`
 	}
@@ -23,14 +28,15 @@ func (Language) Store(text string) (string, error) {
 // Identity implements schema.Language. The order of JSON's keys does not count, nor does it matter how a name is qualified,
 // or whether a type is written as "string" or as {"type": "string"}. Everything else counts: documentation, defaults, and
 // properties of one's own.
-func (Language) Identity(text string, _ bool) (string, error) {
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
-	var v any
-	if err := d.Decode(&v); err != nil {
-		return "", fmt.Errorf("an Avro schema is JSON: %w", err)
+func (Language) Identity(text string, _ bool, m *schema.Meter) (string, error) {
+	v, err := decode(text, m)
+	if err != nil {
+		return "", err
 	}
 	if err := checkNames(v); err != nil {
+		return "", err
+	}
+	if err := m.Charge(namesCost(v)); err != nil {
 		return "", err
 	}
 	out, err := json.Marshal(plainType(v, "")) // sorts the keys of objects
@@ -91,7 +97,7 @@ func plainObject(o map[string]any, space string) any {
 			name = qualified(name, space)
 			o["name"] = name
 			delete(o, "namespace")
-			space = name[:max(0, strings.LastIndexByte(name, '.'))]
+			space = namespaceOf(name)
 		}
 	case "array":
 		o["items"] = plainType(o["items"], space)
@@ -125,7 +131,7 @@ func isPrimitive(name string) bool {
 }
 
 // Names implements schema.Language: it returns the full name of the record.
-func (Language) Names(text string) []string {
+func (Language) Names(text string, _ *schema.Meter) []string {
 	var o struct{ Name, Namespace string }
 	if json.Unmarshal([]byte(text), &o) != nil || o.Name == "" {
 		return nil

@@ -10,20 +10,32 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// Identify returns a text that is equal for schemas which differ only in how they are written (schema.Language).
-type Identify func(t schema.Type, text string) (string, error)
-
 // Catalog is the state of the registry. The zero value is not usable; New returns an empty one.
 type Catalog struct {
-	identify Identify
 	subjects map[string]map[int]*Version
-	byID     map[contextID][]*Version
-	// identities has the id of each schema, by its context and identity.
-	identities map[string]int
+	// versions counts the versions of all subjects, and nameBytes the name of the subject for each.
+	versions, nameBytes int
+	// live has the versions of each subject that are not soft-deleted, and users those that refer to a version.
+	live  index[string]
+	users index[versionKey]
+	byID  index[contextID]
+	// Each version is in one of these two (identity.go).
+	byIdentity index[identityKey]
+	unindexed  index[family]
 	configs    map[string]Config // by subject, "" for all
 	modes      map[string]string
 	keys       map[itemKey][]string
 	last       int
+}
+
+type versionKey struct {
+	subject string
+	version int
+}
+
+// usedBy returns the version that a reference of v names.
+func usedBy(v *Version, r schema.Reference) versionKey {
+	return versionKey{InContext(ContextOf(v.Subject), r.Subject), r.Version}
 }
 
 type contextID struct {
@@ -32,9 +44,10 @@ type contextID struct {
 }
 
 // New returns an empty catalog.
-func New(identify Identify) *Catalog {
+func New() *Catalog {
 	return &Catalog{
-		identify: identify, subjects: map[string]map[int]*Version{}, byID: map[contextID][]*Version{}, identities: map[string]int{},
+		subjects: map[string]map[int]*Version{}, live: index[string]{}, users: index[versionKey]{}, byID: index[contextID]{},
+		byIdentity: index[identityKey]{}, unindexed: index[family]{},
 		configs: map[string]Config{}, modes: map[string]string{}, keys: map[itemKey][]string{},
 	}
 }
@@ -107,16 +120,12 @@ func set[V, W any](all map[string]V, subject string, value []byte, convert func(
 func (c *Catalog) applyVersion(k itemKey, value []byte) error {
 	var v *Version
 	if value != nil {
-		v = &Version{}
-		if err := json.Unmarshal(value, v); err != nil {
+		var stored Version
+		if err := json.Unmarshal(value, &stored); err != nil {
 			return err
 		}
-		v.Subject, v.Version = k.subject, k.version
-		v.Metadata, v.RuleSet = Given(v.Metadata), Given(v.RuleSet)
-		var err error
-		if v.identity, err = Identity(c.identify, v); err != nil {
-			v.identity = v.Schema // still served, as records may need it
-		}
+		stored.Subject, stored.Version = k.subject, k.version
+		v = NewVersion(stored)
 	}
 	c.drop(k.subject, k.version)
 	if v != nil {
@@ -130,9 +139,15 @@ func (c *Catalog) add(v *Version) {
 		c.subjects[v.Subject] = map[int]*Version{}
 	}
 	c.subjects[v.Subject][v.Version] = v
-	at := contextID{ContextOf(v.Subject), v.ID}
-	c.byID[at] = append(c.byID[at], v)
-	c.identities[at.context+"\n"+v.identity] = v.ID
+	c.versions, c.nameBytes = c.versions+1, c.nameBytes+len(v.Subject)
+	if !v.Deleted {
+		c.live.add(v.Subject, v)
+	}
+	for _, r := range v.References {
+		c.users.add(usedBy(v, r), v)
+	}
+	c.byID.add(contextID{ContextOf(v.Subject), v.ID}, v)
+	c.unindexed.add(familyOf(v), v)
 	c.count(v.ID)
 }
 
@@ -145,26 +160,20 @@ func (c *Catalog) drop(subject string, version int) {
 	if len(c.subjects[subject]) == 0 {
 		delete(c.subjects, subject)
 	}
-	at := contextID{ContextOf(subject), v.ID}
-	c.byID[at] = slices.DeleteFunc(c.byID[at], func(o *Version) bool { return o == v })
-	if len(c.byID[at]) == 0 {
-		delete(c.byID, at)
-		delete(c.identities, at.context+"\n"+v.identity)
+	c.versions, c.nameBytes = c.versions-1, c.nameBytes-len(subject)
+	c.live.remove(subject, v)
+	for _, r := range v.References {
+		c.users.remove(usedBy(v, r), v)
+	}
+	c.byID.remove(contextID{ContextOf(subject), v.ID}, v)
+	c.unindexed.remove(familyOf(v), v)
+	if d := v.identities.exact.Load(); d != nil {
+		c.byIdentity.remove(identityKey{ContextOf(subject), *d}, v)
 	}
 }
 
-// Identity returns a text that is equal for versions with the same schema: with the same references, metadata and rules, and
-// with schemas that differ only in how they are written.
-func Identity(identify Identify, v *Version) (string, error) {
-	text, err := identify(v.Language(), v.Schema)
-	if err != nil {
-		return "", err
-	}
-	return string(v.Language()) + string(encode([]any{append([]schema.Reference{}, v.References...), v.Metadata, v.RuleSet})) + text, nil
-}
-
-// Given returns nil for a JSON null, which means the same as no value.
-func Given(v json.RawMessage) json.RawMessage {
+// given returns nil for a JSON null, which means the same as no value.
+func given(v json.RawMessage) json.RawMessage {
 	if string(v) == "null" {
 		return nil
 	}

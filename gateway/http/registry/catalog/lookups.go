@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-
-	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // Subjects returns the names of all subjects, sorted, also of those whose versions are all soft-deleted.
@@ -22,11 +20,9 @@ func (c *Catalog) Contexts() []string {
 
 // Versions returns the versions of a subject, the oldest first.
 func (c *Catalog) Versions(subject string, deleted bool) []*Version {
-	var all []*Version
-	for _, v := range c.subjects[subject] {
-		if deleted || !v.Deleted {
-			all = append(all, v)
-		}
+	all := c.live.list(subject)
+	if deleted {
+		all = slices.Collect(maps.Values(c.subjects[subject]))
 	}
 	slices.SortFunc(all, func(a, b *Version) int { return cmp.Compare(a.Version, b.Version) })
 	return all
@@ -37,35 +33,25 @@ func (c *Catalog) Version(subject string, version int) *Version { return c.subje
 
 // ByID returns the versions with an id in a context, sorted by subject and version. They all have the same schema.
 func (c *Catalog) ByID(context string, id int) []*Version {
-	all := slices.Clone(c.byID[contextID{context, id}])
+	all := c.byID.list(contextID{context, id})
 	slices.SortFunc(all, func(a, b *Version) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 	})
 	return all
 }
 
-// IDOf returns the id that a schema has in a context, if it has one.
-func (c *Catalog) IDOf(context, identity string) (int, bool) {
-	id, ok := c.identities[context+"\n"+identity]
-	return id, ok
-}
+// Count returns the number of subjects, and of versions in all of them. Like CountOf, it includes soft-deleted ones.
+func (c *Catalog) Count() (subjects, versions int) { return len(c.subjects), c.versions }
 
-// Same reports whether a version has a schema with this identity.
-func (v *Version) Same(identity string) bool { return v.identity == identity }
+// NameBytes returns the length of all versions' subjects.
+func (c *Catalog) NameBytes() int { return c.nameBytes }
+
+// CountOf returns the number of versions of a subject.
+func (c *Catalog) CountOf(subject string) int { return len(c.subjects[subject]) }
 
 // Users returns the versions that refer to a version, the oldest ids first.
 func (c *Catalog) Users(subject string, version int, deleted bool) []*Version {
-	var all []*Version
-	for _, versions := range c.subjects {
-		for _, v := range versions {
-			refers := func(r schema.Reference) bool {
-				return r.Version == version && InContext(ContextOf(v.Subject), r.Subject) == subject
-			}
-			if (deleted || !v.Deleted) && slices.ContainsFunc(v.References, refers) {
-				all = append(all, v)
-			}
-		}
-	}
+	all := slices.DeleteFunc(c.users.list(versionKey{subject, version}), func(v *Version) bool { return v.Deleted && !deleted })
 	slices.SortFunc(all, func(a, b *Version) int {
 		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 	})

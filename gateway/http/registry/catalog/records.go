@@ -83,7 +83,16 @@ type Version struct {
 	// Deleted means that the version is soft-deleted: records that were written with it can still be read.
 	Deleted bool `json:"deleted"`
 
-	identity string
+	identities *identities
+}
+
+// Size returns about the length of the version as JSON.
+func (v *Version) Size() int {
+	n := 100 + len(v.Subject) + len(v.Schema) + len(v.Metadata) + len(v.RuleSet)
+	for _, r := range v.References {
+		n += 40 + len(r.Name) + len(r.Subject)
+	}
+	return n
 }
 
 // Language returns the version's type, which is never empty.

@@ -14,24 +14,22 @@ import (
 // codec implements schema.Codec. The bytes of a value are its JSON.
 type codec struct {
 	root *jsonschema.Schema
-	// places is how many schemas there are, each counted for every way that leads to it, or maxVisits if there are more.
-	places int
 	// unsure means that the schema has patterns that only JavaScript knows, so nobody can say here that a value does not match.
 	unsure bool
 }
 
 // Codec implements schema.Schema.
 func (p parsed) Codec() (schema.Codec, error) {
-	s := survey{known: map[*jsonschema.Schema]int{}}
-	c := &codec{root: p.root, places: s.places(p.root)}
-	c.unsure = s.unsure
-	return c, nil
+	return &codec{p.root, hasUnknownPattern(p.root, map[*jsonschema.Schema]bool{})}, nil
 }
 
 // Decode implements schema.Codec. The value is not checked, as its producer has done that.
-func (*codec) Decode(data []byte, limit int) ([]byte, error) {
+func (*codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
 	if len(data) > limit {
 		return nil, schema.ErrTooLarge
+	}
+	if err := m.Charge(2 * len(data)); err != nil {
+		return nil, err
 	}
 	if !json.Valid(data) {
 		return nil, errors.New("the value is not JSON")
@@ -40,7 +38,10 @@ func (*codec) Decode(data []byte, limit int) ([]byte, error) {
 }
 
 // Encode implements schema.Codec.
-func (c *codec) Encode(text []byte) ([]byte, error) {
+func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
+	if err := m.Charge(schema.ShapeOf(text).Decoded()); err != nil {
+		return nil, err
+	}
 	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("the value is not JSON: %w", err)
@@ -49,13 +50,11 @@ func (c *codec) Encode(text []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !c.unsure {
-		if len(text)*c.places >= maxVisits { // a value has no more parts than bytes
-			if err := checkVisits(c.root, v); err != nil {
-				return nil, err
-			}
+		if err := chargeVisits(c.root, v, m); err != nil {
+			return nil, err
 		}
 		if err := c.root.Validate(v); err != nil {
-			return nil, describe(err)
+			return nil, fmt.Errorf("the value does not fit its schema: %.300s", firstCause(err))
 		}
 	}
 	var to bytes.Buffer
@@ -63,8 +62,8 @@ func (c *codec) Encode(text []byte) ([]byte, error) {
 	return to.Bytes(), err
 }
 
-// describe returns the first reason why a value does not fit its schema. There can be very many.
-func describe(err error) error {
+// firstCause returns the first reason why a value does not fit its schema. There can be very many.
+func firstCause(err error) error {
 	e := new(jsonschema.ValidationError)
 	if !errors.As(err, &e) {
 		return err
@@ -72,5 +71,5 @@ func describe(err error) error {
 	for len(e.Causes) > 0 {
 		e = e.Causes[0]
 	}
-	return fmt.Errorf("the value does not fit its schema: %.300s", e)
+	return e
 }

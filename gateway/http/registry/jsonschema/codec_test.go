@@ -11,7 +11,7 @@ import (
 
 func codecOf(t *testing.T, text string) schema.Codec {
 	t.Helper()
-	s, err := Language{}.Parse(text, nil)
+	s, err := Language{}.Parse(text, nil, new(schema.Meter))
 	if err != nil {
 		t.Fatalf("parsing %.200s: %v", text, err)
 	}
@@ -33,7 +33,7 @@ func TestValuesMustFitTheirSchema(t *testing.T) {
 		{order, `{"n":1`, "", "not JSON"},
 		{`{"pattern":"^(?!a).*$"}`, `"b"`, `"b"`, ""}, // only JavaScript knows this pattern
 	} {
-		got, err := codecOf(t, c.schema).Encode([]byte(c.value))
+		got, err := codecOf(t, c.schema).Encode([]byte(c.value), new(schema.Meter))
 		if string(got) != c.want || (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("encoding %s: got %s, %v; want %s, %q", c.value, got, err, c.want, c.problem)
 		}
@@ -53,11 +53,11 @@ func TestSchemasThatExplodeAreNotApplied(t *testing.T) {
 		`{"$ref":"#/definitions/d0","definitions":{` + definitions + `}}`: `1`,
 		tree: strings.Repeat(`{"a":`, 60) + "1" + strings.Repeat("}", 60),
 	} {
-		if _, err := codecOf(t, text).Encode([]byte(value)); err == nil || !strings.Contains(err.Error(), "too many ways") {
+		if _, err := codecOf(t, text).Encode([]byte(value), new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "too many ways") {
 			t.Errorf("%.50s: got %v, want that there are too many ways", text, err)
 		}
 	}
-	if got, err := codecOf(t, tree).Encode([]byte(`{"a":{"a":{"b":1}}}`)); err != nil {
+	if got, err := codecOf(t, tree).Encode([]byte(`{"a":{"a":{"b":1}}}`), new(schema.Meter)); err != nil {
 		t.Errorf("a small value of a schema that contains itself: got %s, %v", got, err)
 	}
 	runtime.ReadMemStats(&after)

@@ -65,9 +65,9 @@ func (c *comparison) compareProperty(r, w *jsonschema.Schema, path, name string)
 	case len(found) == 0:
 		return nil
 	case reads == none:
-		return []string{fmt.Sprintf("%s: the property %q was removed, and others are not accepted", path, name)}
+		return []string{fmt.Sprintf("%s: the property %.200q was removed, and others are not accepted", path, name)}
 	case w.Properties[name] == nil && writes == anything:
-		return []string{fmt.Sprintf("%s: the property %q is new, and any value could have been there, as the object was open", path, name)}
+		return []string{fmt.Sprintf("%s: the property %.200q is new, and any value could have been there, as the object was open", path, name)}
 	default:
 		return found
 	}
@@ -78,7 +78,7 @@ func (c *comparison) property(s *jsonschema.Schema, name string) *jsonschema.Sch
 	if p := s.Properties[name]; p != nil {
 		return p
 	}
-	if c.steps += pairSteps * len(s.PatternProperties); c.steps > maxSteps {
+	if c.steps += pairSteps*len(s.PatternProperties) + patternWork(s)*len(name)/(maxWork/maxSteps); c.steps > maxSteps {
 		return anything
 	}
 	for p, value := range s.PatternProperties {
@@ -127,7 +127,7 @@ func (c *comparison) compareRequired(r, w *jsonschema.Schema, path string) []str
 	}
 	for _, name := range r.Required {
 		if p := r.Properties[name]; !required[name] && (p == nil || p.Default == nil) {
-			found = append(found, fmt.Sprintf("%s: the property %q is required, and was not", path, name))
+			found = append(found, fmt.Sprintf("%s: the property %.200q is required, and was not", path, name))
 		}
 	}
 	for name, needed := range r.DependentRequired {
@@ -136,7 +136,7 @@ func (c *comparison) compareRequired(r, w *jsonschema.Schema, path string) []str
 		}
 		for _, n := range needed {
 			if !slices.Contains(w.DependentRequired[name], n) && !required[n] {
-				found = append(found, fmt.Sprintf("%s: the property %q is required beside %q, and was not", path, n, name))
+				found = append(found, fmt.Sprintf("%s: the property %.200q is required beside %.200q, and was not", path, n, name))
 			}
 		}
 	}
@@ -147,7 +147,7 @@ func (c *comparison) compareRequired(r, w *jsonschema.Schema, path string) []str
 		if s, ok := needed.(*jsonschema.Schema); ok {
 			found = append(found, c.fits(s, schemaOf(w.Dependencies[name]), at(path, "dependencies/"+name))...)
 		} else if !reflect.DeepEqual(needed, w.Dependencies[name]) {
-			found = append(found, fmt.Sprintf("%s: what is required beside the property %q has changed", path, name))
+			found = append(found, fmt.Sprintf("%s: what is required beside the property %.200q has changed", path, name))
 		}
 	}
 	return found

@@ -2,6 +2,7 @@ package jsonschema
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -15,24 +16,33 @@ const (
 	pairSteps = 10
 	// maxProblems bounds how many problems are reported.
 	maxProblems = 20
+	// maxPathBytes is the length at which paths in problems are cut. Two cycles of references make paths of any length.
+	maxPathBytes = 500
 )
 
 // Problems implements schema.Schema.
-func (s parsed) Problems(writer schema.Schema) []string {
-	c := &comparison{known: map[pair][]string{}, split: map[*jsonschema.Schema][]*jsonschema.Schema{}}
+func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
+	c := &comparison{known: map[pair][]string{}, split: map[*jsonschema.Schema][]*jsonschema.Schema{},
+		weights: map[*jsonschema.Schema]int{}, meter: m}
 	found := c.fits(s.root, writer.(parsed).root, "#")
-	if c.steps > maxSteps {
-		return []string{"the schemas are too complex to be compared"}
+	switch {
+	case c.err != nil:
+		return nil, c.err
+	case c.steps > maxSteps:
+		return []string{fmt.Sprintf("the schemas are too complex to be compared in %d steps", maxSteps)}, nil
 	}
-	return found[:min(len(found), maxProblems)]
+	return found[:min(len(found), maxProblems)], nil
 }
 
 // comparison decides whether the values that a writer's schema accepts are accepted by a reader's schema. Both are graphs, as
 // references may lead back. So each pair is compared once, and a pair that leads to itself fits if nothing else is wrong.
 type comparison struct {
-	known map[pair][]string
-	split map[*jsonschema.Schema][]*jsonschema.Schema
-	steps int
+	known   map[pair][]string
+	split   map[*jsonschema.Schema][]*jsonschema.Schema
+	weights map[*jsonschema.Schema]int
+	steps   int
+	meter   *schema.Meter
+	err     error // of the meter
 }
 
 type pair struct {
@@ -54,8 +64,42 @@ func (c *comparison) compare(aspect int, r, w *jsonschema.Schema, path string) [
 	}[aspect](r, w, path)
 }
 
-// lists returns the length of a schema's lists.
-func lists(s *jsonschema.Schema) int { return len(valuesOf(s)) + len(s.Required) + len(s.Properties) }
+// weight returns the steps for the lists, texts and numbers of a schema.
+func (c *comparison) weight(s *jsonschema.Schema) int {
+	n, known := c.weights[s]
+	if known {
+		return n
+	}
+	const bytesPerStep = 500
+	bytes := len(jsonOf(valuesOf(s)))
+	for _, name := range slices.Concat(s.Required, slices.Collect(maps.Keys(s.Properties))) {
+		n, bytes = n+1, bytes+len(name)
+	}
+	for name := range s.DependentSchemas {
+		n, bytes = n+1, bytes+len(name)
+	}
+	for name, needed := range s.DependentRequired {
+		n, bytes = n+1+len(needed), bytes+len(name)
+	}
+	for name, needed := range s.Dependencies {
+		list, _ := needed.([]string)
+		n, bytes = n+1+len(list), bytes+len(name)
+	}
+	first, _ := items(s)
+	n += len(valuesOf(s)) + len(first) + (len(s.AllOf)+len(s.AnyOf)+len(s.OneOf))/pairSteps + (bytes+numberBits(s)*10)/bytesPerStep
+	c.weights[s] = n
+	return n
+}
+
+// charge reports whether the comparison continues.
+func (c *comparison) charge(steps, bytes int) bool {
+	if c.steps += steps; c.steps <= maxSteps {
+		if c.err = c.meter.Charge(bytes); c.err != nil {
+			c.steps = maxSteps + 1
+		}
+	}
+	return c.steps <= maxSteps
+}
 
 // anything accepts every value.
 var anything = &jsonschema.Schema{}
@@ -87,13 +131,20 @@ func (c *comparison) once(p pair, compare func() []string) []string {
 	if found, ok := c.known[p]; ok || p.reader == p.writer || accepts(p.writer, false) {
 		return found
 	}
-	if c.steps += pairSteps + lists(p.reader) + lists(p.writer); c.steps > maxSteps {
+	const perPair, perLevel, perItem = 150, 2 << 10, 200
+	weight := c.weight(p.reader) + c.weight(p.writer)
+	if !c.charge(pairSteps+weight, perPair+perLevel+perItem*weight) {
 		return nil
 	}
 	c.known[p] = nil
 	found := compare()
-	c.known[p] = found[:min(len(found), maxProblems)]
-	return c.known[p]
+	c.meter.Release(perLevel + perItem*weight)
+	found = slices.Clone(found[:min(len(found), maxProblems)])
+	for _, problem := range found {
+		c.charge(0, 16+len(problem))
+	}
+	c.known[p] = found
+	return found
 }
 
 // fitsIn compares one aspect. The writer's values may be limited by what it says itself, by a schema that it includes, or by
@@ -129,9 +180,10 @@ func (c *comparison) fitsOne(options []*jsonschema.Schema, w *jsonschema.Schema,
 	if slices.ContainsFunc(options, func(r *jsonschema.Schema) bool { return len(c.fits(r, w, path)) == 0 }) {
 		return true
 	}
-	if c.steps += pairSteps; c.steps > maxSteps {
+	if !c.charge(pairSteps+len(options)/pairSteps, 512) {
 		return true
 	}
+	defer c.meter.Release(512)
 	for _, alternatives := range c.alternatives(w) {
 		if !slices.ContainsFunc(alternatives, func(o *jsonschema.Schema) bool { return !c.fitsOne(options, o, path) }) {
 			return true
@@ -215,4 +267,9 @@ func or(s *jsonschema.Schema) *jsonschema.Schema {
 	return s
 }
 
-func at(path string, part any) string { return fmt.Sprintf("%s/%v", path, part) }
+func at(path, part string) string {
+	if len(path) > maxPathBytes {
+		return path
+	}
+	return fmt.Sprintf("%s/%.200s", path, part)
+}

@@ -10,11 +10,20 @@ import (
 
 func parse(t *testing.T, text string, all ...schema.Dependency) schema.Schema {
 	t.Helper()
-	s, err := Language{}.Parse(text, all)
+	s, err := Language{}.Parse(text, all, new(schema.Meter))
 	if err != nil {
 		t.Fatalf("parsing %.200s: %v", text, err)
 	}
 	return s
+}
+
+func problems(t *testing.T, reader, writer schema.Schema) []string {
+	t.Helper()
+	found, err := reader.Problems(writer, new(schema.Meter))
+	if err != nil {
+		t.Fatalf("comparing: %v", err)
+	}
+	return found
 }
 
 func TestReaderAcceptsWhatWriterAccepts(t *testing.T) {
@@ -49,7 +58,7 @@ func TestReaderAcceptsWhatWriterAccepts(t *testing.T) {
 		{"nothing to anything", `false`, `{"type":"string"}`, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := parse(t, c.reader).Problems(parse(t, c.writer))
+			got := problems(t, parse(t, c.reader), parse(t, c.writer))
 			if c.want == "" && len(got) > 0 || c.want != "" && !strings.Contains(strings.Join(got, "\n"), c.want) {
 				t.Errorf("got %q, want %q in it", got, c.want)
 			}
@@ -64,7 +73,7 @@ func TestReferencesComeWithTheSchema(t *testing.T) {
 		`{"$id":"http://shop.example/order.json","properties":{"item":{"$ref":"item.json"}}}`,
 	} {
 		parse(t, order, item)
-		if _, err := (Language{}).Parse(order, nil); err == nil || !strings.Contains(err.Error(), "nothing is fetched") {
+		if _, err := (Language{}).Parse(order, nil, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "nothing is fetched") {
 			t.Errorf("without the reference: got %v, want that nothing is fetched", err)
 		}
 	}
@@ -72,10 +81,10 @@ func TestReferencesComeWithTheSchema(t *testing.T) {
 
 func TestSchemaThatContainsItselfIsCompared(t *testing.T) {
 	tree := `{"type":"object","properties":{"left":{"$ref":"#"},"n":{"type":"%s"}},"additionalProperties":false}`
-	if got := parse(t, fmt.Sprintf(tree, "number")).Problems(parse(t, fmt.Sprintf(tree, "integer"))); len(got) > 0 {
+	if got := problems(t, parse(t, fmt.Sprintf(tree, "number")), parse(t, fmt.Sprintf(tree, "integer"))); len(got) > 0 {
 		t.Errorf("integer to number: got %q, want no problem", got)
 	}
-	if got := parse(t, fmt.Sprintf(tree, "integer")).Problems(parse(t, fmt.Sprintf(tree, "number"))); len(got) == 0 {
+	if got := problems(t, parse(t, fmt.Sprintf(tree, "integer")), parse(t, fmt.Sprintf(tree, "number"))); len(got) == 0 {
 		t.Error("number to integer: got no problem")
 	}
 }
@@ -87,7 +96,7 @@ func TestSchemaThatExplodesIsComparedAtOnce(t *testing.T) {
 		fmt.Fprintf(&paths, `"d%d":{"allOf":[{"$ref":"#/definitions/d%[2]d"},{"$ref":"#/definitions/d%[2]d"}],"title":"%%[1]s"},`, i, i+1)
 	}
 	chain := `{"$ref":"#/definitions/d0","definitions":{` + paths.String() + `"d60":{"type":"%[1]s"}}}`
-	if got := parse(t, fmt.Sprintf(chain, "string")).Problems(parse(t, fmt.Sprintf(chain, "null"))); len(got) == 0 {
+	if got := problems(t, parse(t, fmt.Sprintf(chain, "string")), parse(t, fmt.Sprintf(chain, "null"))); len(got) == 0 {
 		t.Error("string to null: got no problem")
 	}
 	options := func(from, step int) string {
@@ -97,7 +106,7 @@ func TestSchemaThatExplodesIsComparedAtOnce(t *testing.T) {
 		}
 		return `{"anyOf":[` + strings.Join(all, ",") + `]}`
 	}
-	if got := parse(t, options(0, 1)).Problems(parse(t, options(2999, -1))); len(got) != 1 || !strings.Contains(got[0], "too complex") {
+	if got := problems(t, parse(t, options(0, 1)), parse(t, options(2999, -1))); len(got) != 1 || !strings.Contains(got[0], "too complex") {
 		t.Errorf("got %q, want that it is too complex", got)
 	}
 }
@@ -113,11 +122,11 @@ func TestIdentityIgnoresOrderOfKeys(t *testing.T) {
 		{`{"required":["a","b"]}`, `{"required":["b","a"]}`, false, false},
 		{`{"required":["a","b"]}`, `{"required":["b","a"]}`, true, true},
 	} {
-		one, err := Language{}.Identity(c.one, c.loose)
+		one, err := Language{}.Identity(c.one, c.loose, new(schema.Meter))
 		if err != nil {
 			t.Fatal(err)
 		}
-		other, err := Language{}.Identity(c.other, c.loose)
+		other, err := Language{}.Identity(c.other, c.loose, new(schema.Meter))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +142,7 @@ func TestSchemasThatCompileForLongAreRefused(t *testing.T) {
 		"a long list": `{"enum":[` + many("1") + `]}`, "many objects": `{"anyOf":[` + many("{}") + `]}`,
 		"many levels": strings.Repeat(`{"not":`, 300) + "{}" + strings.Repeat("}", 300),
 	} {
-		if _, err := (Language{}).Parse(text, nil); err == nil || !strings.Contains(err.Error(), "too large") {
+		if _, err := (Language{}).Parse(text, nil, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "too large") {
 			t.Errorf("%s: got %v, want that it is too large", name, err)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // withProperties returns a schema of n properties. Each has the keywords of format, with its number as the argument.
@@ -27,7 +29,7 @@ func TestOrdinaryPatternsTakeLittleMemory(t *testing.T) {
 		t.Errorf("got a schema that holds %d MiB, want at most 32", got)
 	}
 	for value, fits := range map[string]bool{`{"p7":"Zoë 2"}`: true, `{"p7":"a-b"}`: false} {
-		if _, err := c.Encode([]byte(value)); (err == nil) != fits {
+		if _, err := c.Encode([]byte(value), new(schema.Meter)); (err == nil) != fits {
 			t.Errorf("%s: got %v, want accepted %v", value, err, fits)
 		}
 	}
@@ -40,14 +42,14 @@ func TestExpensiveSchemasAreRejectedByName(t *testing.T) {
 		withProperties(1, `"enum":[%d.1E-999999]`):                              "digits",
 		withProperties(1, `"minimum":1%de99999999999999999999`):                 "digits",
 	} {
-		if _, err := (Language{}).Parse(text, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := (Language{}).Parse(text, nil, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60s: got %v, want an error with %q", text, err, want)
 		}
 	}
-	if _, err := (Language{}).Parse(`{"maximum":1e6000}`, nil); err != nil {
+	if _, err := (Language{}).Parse(`{"maximum":1e6000}`, nil, new(schema.Meter)); err != nil {
 		t.Errorf("one long number: got %v, want it accepted", err)
 	}
-	if _, err := (Language{}).Parse(withProperties(2000, `"minimum":-1.797693134862315%de+308,"multipleOf":4.9E-324`), nil); err != nil {
+	if _, err := (Language{}).Parse(withProperties(2000, `"minimum":-1.797693134862315%de+308,"multipleOf":4.9E-324`), nil, new(schema.Meter)); err != nil {
 		t.Errorf("the limits of a double: got %v, want them accepted", err)
 	}
 }

@@ -3,8 +3,11 @@ package jsonschema
 import (
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 // maxLongDigits limits the digits of all numbers of a schema that are longer than a double. The compiler writes out their
@@ -39,6 +42,16 @@ func (l *longNumbers) add(v any) error {
 		}
 	}
 	return nil
+}
+
+// numberBits returns the size of the numbers with which a schema limits values.
+func numberBits(s *jsonschema.Schema) (n int) {
+	for _, r := range []*big.Rat{s.Minimum, s.Maximum, s.ExclusiveMinimum, s.ExclusiveMaximum, s.MultipleOf} {
+		if r != nil {
+			n += r.Num().BitLen() + r.Denom().BitLen()
+		}
+	}
+	return n
 }
 
 // digits returns at least as many digits as a number has with its exponent written out.

@@ -138,7 +138,7 @@ func compareNumbers(r, w *jsonschema.Schema, path string) []string {
 		found = append(found, path+": numbers above the maximum were accepted")
 	}
 	if r.MultipleOf != nil && (w.MultipleOf == nil || !new(big.Rat).Quo(w.MultipleOf, r.MultipleOf).IsInt()) {
-		found = append(found, fmt.Sprintf("%s: numbers that are not a multiple of %s were accepted", path, r.MultipleOf.RatString()))
+		found = append(found, fmt.Sprintf("%s: numbers that are not a multiple of %.60s were accepted", path, r.MultipleOf.RatString()))
 	}
 	return found
 }

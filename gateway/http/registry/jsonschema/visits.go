@@ -1,46 +1,53 @@
 package jsonschema
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
-// maxVisits bounds how often the validator applies a schema to a part of a value. A schema can apply others twice that do the same, so
-// that a few words take for ever.
-const maxVisits = 2_000_000
+const (
+	// maxVisits bounds how often the validator applies a schema to a part of a value. A schema can apply others twice that do the same,
+	// so that a few words take for ever.
+	maxVisits = 2_000_000
+	// maxWork bounds the time for validating a value. The unit is one instruction of a pattern applied to one byte.
+	maxWork = 2_000_000_000
+	// partWork is the work of looking at an item or a property.
+	partWork = 50
+)
 
-var errTooManyVisits = errors.New("the schema applies too many others to this value: there are too many ways through its parts")
+var (
+	errTooManyVisits = fmt.Errorf("the schema applies others to this value more than %d times: there are too many ways through its parts",
+		maxVisits)
+	errTooMuchWork = fmt.Errorf("validating the value would take more than %d steps: use shorter strings or simpler patterns", maxWork)
+)
 
-// survey looks at a schema once.
-type survey struct {
-	known  map[*jsonschema.Schema]int
-	unsure bool
+// hasUnknownPattern reports whether a schema has a pattern that only JavaScript knows.
+func hasUnknownPattern(s *jsonschema.Schema, seen map[*jsonschema.Schema]bool) bool {
+	if s == nil || seen[s] {
+		return false
+	}
+	seen[s] = true
+	for p := range s.PatternProperties {
+		if isUnknown(p) {
+			return true
+		}
+	}
+	return isUnknown(s.Pattern) || slices.ContainsFunc(slices.Concat(applied(s), nested(s)), func(part *jsonschema.Schema) bool {
+		return hasUnknownPattern(part, seen)
+	})
 }
 
-// places counts the schemas that a schema consists of, each for every way that leads to it. The result is maxVisits if there are more,
-// or if the schema contains itself.
-func (s *survey) places(of *jsonschema.Schema) int {
-	if of == nil {
-		return 0
+// instructions returns the work of matching one byte with a pattern, which may be nil.
+func instructions(r jsonschema.Regexp) int {
+	if p, ok := r.(pattern); ok && p.compiled != nil {
+		return p.compiled.Instructions
 	}
-	if n, ok := s.known[of]; ok {
-		return n
-	}
-	s.known[of] = maxVisits // until it is counted
-	s.unsure = s.unsure || of.Pattern != nil && isUnknown(of.Pattern)
-	n := 1
-	for _, part := range slices.Concat(applied(of), nested(of)) {
-		n = min(maxVisits, n+s.places(part))
-	}
-	for p := range of.PatternProperties {
-		s.unsure = s.unsure || isUnknown(p)
-	}
-	s.known[of] = n
-	return n
+	return 0
 }
 
 func isUnknown(r jsonschema.Regexp) bool {
@@ -83,87 +90,183 @@ func nested(s *jsonschema.Schema) []*jsonschema.Schema {
 	return all
 }
 
-// visits counts how often the validator applies schemas to a value, with each pair of a schema and a part of the value looked at once.
-type visits struct {
-	value any
-	known map[*jsonschema.Schema]int
-	parts map[any]*visits // by name or index
-	left  *int            // pairs to look at
+// usage is what the validator takes for applying a schema to a value.
+type usage struct {
+	// visits includes the values of enums.
+	visits, work int
+	// perByte is the additional work for each byte, if the value is a string.
+	perByte int
+	// errors is how many errors it may collect, and bytes their memory if the value is the root.
+	errors, bytes int
 }
 
-// checkVisits refuses a value that the validator would take long for.
-func checkVisits(s *jsonschema.Schema, value any) error {
-	left := maxVisits
-	v := &visits{value: value, left: &left}
-	if v.count(s) >= maxVisits || left <= 0 {
-		return errTooManyVisits
-	}
-	return nil
+// plus adds the usage for the same value.
+func (u usage) plus(o usage) usage {
+	return usage{u.visits + o.visits, u.work + o.work, u.perByte + o.perByte, u.errors + o.errors, u.bytes + o.bytes}
 }
 
-func (v *visits) count(s *jsonschema.Schema) int {
-	if s == nil {
-		return 0
+// below returns the usage for a part of a value. Each error has a copy of the path to its part.
+func (u usage) below(part any) usage {
+	text, _ := part.(string)
+	return usage{visits: u.visits, work: u.work + min(u.perByte, maxWork)*len(text), errors: u.errors, bytes: u.bytes + 16*u.errors}
+}
+
+// ownUsage returns the usage of a schema without those that it applies.
+func ownUsage(s *jsonschema.Schema) usage {
+	u := usage{visits: 1, work: numberBits(s), perByte: 1 + instructions(s.Pattern), errors: 1, bytes: 200 + 32*len(s.Required)}
+	if u.work > 0 {
+		u.bytes += 400 // the number, written in full
 	}
-	if n, ok := v.known[s]; ok {
-		return n
-	}
-	if *v.left--; *v.left <= 0 {
-		return maxVisits
-	}
-	if v.known == nil {
-		v.known = map[*jsonschema.Schema]int{}
-	}
-	v.known[s] = 1 // the validator ends at a schema that leads to itself for the same value
-	n := 1
 	if s.Enum != nil {
-		n += len(s.Enum.Values)
+		u.visits += len(s.Enum.Values)
 	}
-	add := func(more int) bool {
-		n = min(maxVisits, n+more)
-		return n < maxVisits
+	if s.Format != nil && s.Format.Name == "regex" {
+		u.perByte += 5000
 	}
+	u.work += partWork * (len(s.Dependencies) + len(s.DependentRequired))
+	return u
+}
+
+// survey finds the usage of a validation, with each pair of a schema and a part of the value looked at once.
+type survey struct {
+	meter *schema.Meter
+	// scalar stands for all values without parts, whose usage depends only on the schema.
+	scalar surveyed
+	// cycles counts the schemas that have led to themselves for the same value, and work is the survey's own.
+	cycles, work int
+	err          error
+}
+
+// surveyed is a part of the value.
+type surveyed struct {
+	value any
+	known map[*jsonschema.Schema]*usage // nil while it is counted
+	parts map[any]*surveyed             // by name or index
+}
+
+// chargeVisits charges for validating a value, and rejects one that the validator would take long for.
+func chargeVisits(s *jsonschema.Schema, value any, m *schema.Meter) error {
+	before, v := m.Used(), &survey{meter: m}
+	u := v.count(s, &surveyed{value: value}).below(value)
+	m.ReleaseTo(before)
+	if !v.allows(u) {
+		return v.err
+	}
+	return m.Charge(u.bytes)
+}
+
+// allows reports whether the survey continues.
+func (v *survey) allows(u usage) bool {
+	switch {
+	case v.err != nil:
+	case u.visits >= maxVisits:
+		v.err = errTooManyVisits
+	case max(u.work, v.work) > maxWork:
+		v.err = errTooMuchWork
+	}
+	return v.err == nil
+}
+
+func (v *survey) charge(bytes int) {
+	if v.err == nil {
+		v.err = v.meter.Charge(bytes)
+	}
+}
+
+func (v *survey) count(s *jsonschema.Schema, at *surveyed) usage {
+	if s == nil || v.err != nil {
+		return usage{}
+	}
+	if u, ok := at.known[s]; ok && u != nil {
+		return *u
+	} else if ok { // the validator ends here
+		v.cycles++
+		return ownUsage(s)
+	}
+	if at.known == nil {
+		v.charge(200)
+		at.known = map[*jsonschema.Schema]*usage{}
+	}
+	const perPair, perLevel = 100, 1 << 10
+	v.charge(perPair + perLevel)
+	if v.err != nil {
+		return usage{}
+	}
+	defer v.meter.Release(perLevel)
+	at.known[s] = nil
+	u, cycles := ownUsage(s), v.cycles
 	for _, part := range applied(s) {
-		if !add(v.count(part)) {
-			return n
+		v.work += partWork
+		if u = u.plus(v.count(part, at)); !v.allows(u) {
+			return u
 		}
 	}
-	switch value := v.value.(type) {
+	if at.known[s] = &u; v.cycles != cycles { // on another way to it, the validator ends elsewhere
+		defer delete(at.known, s)
+	}
+	u = u.plus(v.countParts(s, at))
+	return u
+}
+
+// countParts returns the usage for the properties or items of a value.
+func (v *survey) countParts(s *jsonschema.Schema, at *surveyed) (u usage) {
+	add := func(key, value any, schemas []*jsonschema.Schema) bool {
+		v.work, u.work = v.work+partWork, u.work+partWork
+		for _, p := range schemas {
+			if p != nil && v.allows(u) {
+				u = u.plus(v.count(p, v.part(at, key, value)).below(value))
+			}
+		}
+		return v.allows(u)
+	}
+	switch value := at.value.(type) {
 	case map[string]any:
+		matching := patternWork(s)
 		for name, one := range value {
-			for _, p := range propertySchemas(s, name) {
-				if !add(v.part(name, one).count(p)) {
-					return n
-				}
+			work := matching * (1 + len(name))
+			v.work += work
+			u = u.plus(usage{work: work, bytes: 32}).plus(v.count(s.PropertyNames, &v.scalar).below(name))
+			if !v.allows(u) || !add(name, one, propertySchemas(s, name)) {
+				break
 			}
 		}
 	case []any:
 		for i, one := range value {
-			for _, p := range itemSchemas(s, i) {
-				if !add(v.part(i, one).count(p)) {
-					return n
-				}
+			if !add(i, one, itemSchemas(s, i)) {
+				break
 			}
 		}
 	}
-	v.known[s] = n
+	return u
+}
+
+// patternWork returns the work of matching one byte of a property's name.
+func patternWork(s *jsonschema.Schema) (n int) {
+	for p := range s.PatternProperties {
+		n += instructions(p)
+	}
 	return n
 }
 
-func (v *visits) part(key, value any) *visits {
-	if v.parts == nil {
-		v.parts = map[any]*visits{}
+func (v *survey) part(of *surveyed, key, value any) *surveyed {
+	switch value.(type) {
+	case map[string]any, []any:
+	default:
+		return &v.scalar
 	}
-	p := v.parts[key]
-	if p == nil {
-		p = &visits{value: value, left: v.left}
-		v.parts[key] = p
+	if of.parts == nil {
+		v.charge(250)
+		of.parts = map[any]*surveyed{}
 	}
-	return p
+	if of.parts[key] == nil {
+		v.charge(100)
+		of.parts[key] = &surveyed{value: value}
+	}
+	return of.parts[key]
 }
 
 func propertySchemas(s *jsonschema.Schema, name string) []*jsonschema.Schema {
-	all := []*jsonschema.Schema{s.PropertyNames, s.UnevaluatedProperties}
+	all := []*jsonschema.Schema{s.UnevaluatedProperties}
 	if p := s.Properties[name]; p != nil {
 		all = append(all, p)
 	}
@@ -172,7 +275,7 @@ func propertySchemas(s *jsonschema.Schema, name string) []*jsonschema.Schema {
 			all = append(all, p)
 		}
 	}
-	if others, ok := s.AdditionalProperties.(*jsonschema.Schema); ok && len(all) == 2 {
+	if others, ok := s.AdditionalProperties.(*jsonschema.Schema); ok && len(all) == 1 {
 		all = append(all, others)
 	}
 	return all

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,8 @@ const (
 type codec struct {
 	file     protoreflect.FileDescriptor
 	resolver linker.Resolver // for google.protobuf.Any
+	// structs is set if the schema can use google.protobuf.Value, with which every JSON value is a message.
+	structs bool
 }
 
 // Codec implements schema.Schema.
@@ -35,7 +38,20 @@ func (s parsed) Codec() (schema.Codec, error) {
 	if s.file.Messages().Len() == 0 {
 		return nil, errors.New("the schema has no message")
 	}
-	return &codec{s.file, linker.ResolverFromFile(s.file)}, nil
+	structs := imports(s.file, "google/protobuf/struct.proto", map[string]bool{})
+	return &codec{s.file, linker.ResolverFromFile(s.file), structs}, nil
+}
+
+// imports reports whether a file imports a path, directly or through others.
+func imports(file protoreflect.FileDescriptor, path string, seen map[string]bool) bool {
+	for i := range file.Imports().Len() {
+		if used := file.Imports().Get(i); !seen[used.Path()] {
+			if seen[used.Path()] = true; used.Path() == path || imports(used, path, seen) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 var (
@@ -70,7 +86,7 @@ func (c *codec) message(data []byte) (protoreflect.MessageDescriptor, []byte, er
 }
 
 // Decode implements schema.Codec. Fields that are not set are shown with their defaults, unless the schema tells the two apart.
-func (c *codec) Decode(data []byte, limit int) ([]byte, error) {
+func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) ([]byte, error) {
 	if len(data) > maxValueBytes {
 		return nil, errLargeValue
 	}
@@ -79,11 +95,15 @@ func (c *codec) Decode(data []byte, limit int) ([]byte, error) {
 		return nil, err
 	}
 	m := dynamicpb.NewMessage(kind)
-	if err := c.unmarshal(data, m); err != nil {
+	if err := c.unmarshal(data, m, meter); err != nil {
 		return nil, err
 	}
-	if e := (estimate{codec: c, left: limit}); !e.message(m, 0) {
-		return nil, schema.ErrTooLarge
+	e := estimate{codec: c, meter: meter, left: limit}
+	if !e.message(m, 0) {
+		return nil, cmp.Or(e.err, schema.ErrTooLarge)
+	}
+	if err := meter.Charge(jsonBytes * (limit - e.left)); err != nil {
+		return nil, err
 	}
 	text, err := protojson.MarshalOptions{Resolver: c.resolver, EmitDefaultValues: true, AllowPartial: true}.Marshal(m)
 	if err != nil {
@@ -97,14 +117,25 @@ func (c *codec) Decode(data []byte, limit int) ([]byte, error) {
 	return to.Bytes(), err
 }
 
-func (c *codec) unmarshal(data []byte, m proto.Message) error {
+// chargeError is an error of the meter, and not of the value.
+type chargeError struct{ error }
+
+func (e chargeError) Unwrap() error { return e.error }
+
+func (c *codec) unmarshal(data []byte, m proto.Message, meter *schema.Meter) error {
+	if err := meter.Charge(c.wireCost(data, m.ProtoReflect().Descriptor(), 0)); err != nil {
+		return chargeError{err}
+	}
 	return proto.UnmarshalOptions{Resolver: c.resolver, RecursionLimit: maxValueDepth, AllowPartial: true}.Unmarshal(data, m)
 }
 
 // Encode implements schema.Codec. The value is of the first message in the file.
-func (c *codec) Encode(text []byte) ([]byte, error) {
+func (c *codec) Encode(text []byte, meter *schema.Meter) ([]byte, error) {
 	if len(text) > maxValueBytes {
 		return nil, errLargeValue
+	}
+	if err := meter.Charge(c.jsonCost(text)); err != nil {
+		return nil, err
 	}
 	m := dynamicpb.NewMessage(c.file.Messages().Get(0))
 	if err := (protojson.UnmarshalOptions{Resolver: c.resolver, RecursionLimit: maxValueDepth}).Unmarshal(text, m); err != nil {

@@ -11,7 +11,7 @@ import (
 
 func codecOf(t *testing.T, text string, all ...schema.Dependency) schema.Codec {
 	t.Helper()
-	s, err := Language{}.Parse(text, all)
+	s, err := Language{}.Parse(text, all, new(schema.Meter))
 	if err != nil {
 		t.Fatalf("parsing %.200s: %v", text, err)
 	}
@@ -36,10 +36,10 @@ func TestValuesAreProtobufsJSON(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			codec := codecOf(t, c.schema, item)
-			if data, err := codec.Encode([]byte(c.given)); err != nil || string(data) != c.data {
+			if data, err := codec.Encode([]byte(c.given), new(schema.Meter)); err != nil || string(data) != c.data {
 				t.Errorf("encoding %s: got %q, %v; want %q", c.given, data, err, c.data)
 			}
-			if got, err := codec.Decode([]byte(c.data), 1000); err != nil || string(got) != c.want {
+			if got, err := codec.Decode([]byte(c.data), 1000, new(schema.Meter)); err != nil || string(got) != c.want {
 				t.Errorf("decoding %q: got %s, %v; want %s", c.data, got, err, c.want)
 			}
 		})
@@ -58,7 +58,7 @@ func TestIndexesSelectTheMessage(t *testing.T) {
 		"\x01":                 "",
 		"":                     "",
 	} {
-		if got, err := codec.Decode([]byte(data), 1000); string(got) != want || (err == nil) != (want != "") {
+		if got, err := codec.Decode([]byte(data), 1000, new(schema.Meter)); string(got) != want || (err == nil) != (want != "") {
 			t.Errorf("decoding %q: got %s, %v; want %s", data, got, err, want)
 		}
 	}
@@ -67,7 +67,7 @@ func TestIndexesSelectTheMessage(t *testing.T) {
 func TestValuesThatDoNotFitAreRefused(t *testing.T) {
 	codec := codecOf(t, `syntax = "proto3"; message U { string name = 1; }`)
 	for _, given := range []string{`{"name":5}`, `{"other":1}`, `[]`, `{`, ``} {
-		if got, err := codec.Encode([]byte(given)); err == nil {
+		if got, err := codec.Encode([]byte(given), new(schema.Meter)); err == nil {
 			t.Errorf("encoding %s: got %q, want an error", given, got)
 		}
 	}
@@ -82,7 +82,7 @@ func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
 		`syntax = "proto3"; enum E { ` + long + ` = 0; } message M { repeated E all = 1; }`:                      "\x00\n\x80\x80\x40" + strings.Repeat("\x00", 1<<20),
 		`syntax = "proto3"; message M { repeated M all = 1; string ` + long + ` = 2; bytes b` + long + ` = 3; }`: "\x00" + strings.Repeat("\n\x00", 1<<19),
 	} {
-		if _, err := codecOf(t, text).Decode([]byte(data), 8<<20); !errors.Is(err, schema.ErrTooLarge) {
+		if _, err := codecOf(t, text).Decode([]byte(data), 8<<20, new(schema.Meter)); !errors.Is(err, schema.ErrTooLarge) {
 			t.Errorf("%.60s: got %v, want that the value is too large", text, err)
 		}
 	}

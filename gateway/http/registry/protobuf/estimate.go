@@ -1,13 +1,19 @@
 package protobuf
 
 import (
+	"errors"
+
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // estimate counts the bytes of a message's JSON before it is written: a byte of the message can stand for a name, and an empty message
 // for the defaults of all its fields. Characters that JSON escapes are counted once.
 type estimate struct {
 	codec    *codec
+	meter    *schema.Meter
+	err      error // of the meter
 	left     int
 	defaults map[protoreflect.FullName]int
 }
@@ -97,7 +103,10 @@ func (e *estimate) packed(m protoreflect.Message, depth int) bool {
 		return true // writing it fails, and says why
 	}
 	inner := kind.New()
-	if e.codec.unmarshal(data, inner.Interface()) != nil {
+	if err := e.codec.unmarshal(data, inner.Interface(), e.meter); errors.As(err, new(chargeError)) {
+		e.err = err
+		return false
+	} else if err != nil {
 		return true
 	}
 	e.left -= len(url)

@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // qualify writes the names of types in full where the file itself declares them, so that it does not matter how they were
@@ -100,8 +102,8 @@ func sortEnums(all []*descriptorpb.EnumDescriptorProto) {
 }
 
 // Names implements schema.Language: it returns the full names of all messages.
-func (Language) Names(text string) []string {
-	result, err := parseFile(fileName, text)
+func (Language) Names(text string, m *schema.Meter) []string {
+	result, err := parseFile(fileName, text, m)
 	if err != nil {
 		return nil
 	}

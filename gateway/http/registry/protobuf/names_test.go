@@ -3,6 +3,8 @@ package protobuf
 import (
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // Each of the messages would have a full name as long as that of the one around them.
@@ -12,7 +14,7 @@ func TestLongNamesAreRefused(t *testing.T) {
 		"message " + long + "n { message M {} }",
 		strings.Repeat("message "+long+" {", 5) + strings.Repeat("}", 5),
 	} {
-		if _, err := (Language{}).Identity(text, false); err == nil || !strings.Contains(err.Error(), "more than") {
+		if _, err := (Language{}).Identity(text, false, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "more than") {
 			t.Errorf("got %.200v, want that the name is too long", err)
 		}
 	}

@@ -45,13 +45,14 @@ type Language struct{}
 type parsed struct{ file linker.File }
 
 // Parse implements schema.Language.
-func (Language) Parse(text string, all []schema.Dependency) (schema.Schema, error) {
+func (Language) Parse(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
+	before := m.Used()
 	files := sources{}
 	for _, d := range append([]schema.Dependency{{Name: fileName, Text: text}}, all...) {
 		if files[d.Name] != nil {
 			continue
 		}
-		file, err := parseFile(d.Name, d.Text)
+		file, err := parseFile(d.Name, d.Text, m)
 		if err != nil {
 			return nil, err
 		}
@@ -60,17 +61,24 @@ func (Language) Parse(text string, all []schema.Dependency) (schema.Schema, erro
 	if err := files.checkPaths(); err != nil {
 		return nil, err
 	}
+	if err := m.Charge(compilerBytes); err != nil {
+		return nil, err
+	}
 	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(
 		protocompile.CompositeResolver{files, protocompile.ResolverFunc(findKnown)})}
 	compiled, err := c.Compile(context.Background(), fileName)
 	if err != nil {
 		return nil, err
 	}
+	m.Release((m.Used() - before) * 3 / 5)
 	return parsed{compiled[0]}, nil
 }
 
-func parseFile(name, text string) (parser.Result, error) {
+func parseFile(name, text string, m *schema.Meter) (parser.Result, error) {
 	if err := checkText(text); err != nil {
+		return nil, err
+	}
+	if err := m.Charge(textCost(text)); err != nil {
 		return nil, err
 	}
 	handler := reporter.NewHandler(nil)
@@ -79,11 +87,14 @@ func parseFile(name, text string) (parser.Result, error) {
 		return nil, err
 	}
 	result, err := parser.ResultFromAST(tree, true, handler)
-	if err == nil {
-		file := result.FileDescriptorProto()
-		err = errors.Join(checkOneofs(file.MessageType), checkNames(len(file.GetPackage()), file.MessageType))
+	if err != nil {
+		return nil, err
 	}
-	return result, err
+	file := result.FileDescriptorProto()
+	if err := errors.Join(checkOneofs(file.MessageType), checkNames(len(file.GetPackage()), file.MessageType)); err != nil {
+		return nil, err
+	}
+	return result, m.Charge(namesCost(file))
 }
 
 // checkOneofs refuses messages with so many oneofs that the compiler takes long. An optional field has one, too.
@@ -180,16 +191,28 @@ func (s parsed) Serialized() (string, error) {
 }
 
 // Store implements schema.Language. A compiled file is stored as text.
-func (Language) Store(text string) (string, error) {
+func (Language) Store(text string, m *schema.Meter) (string, error) {
+	if err := m.Charge(2 * len(text)); err != nil {
+		return "", err
+	}
 	file := new(descriptorpb.FileDescriptorProto)
 	raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
-	if err != nil || len(raw) == 0 || proto.Unmarshal(raw, file) != nil {
+	if err != nil || len(raw) == 0 {
+		return text, nil
+	}
+	if err := m.Charge(compilerBytes + compiledBytes*len(raw)); err != nil {
+		return "", err
+	}
+	if proto.Unmarshal(raw, file) != nil {
 		return text, nil
 	}
 	if depthOf(file.MessageType) > maxDepth {
 		return "", fmt.Errorf("messages nest more than %d levels", maxDepth)
 	}
 	if err := checkNames(len(file.GetPackage()), file.MessageType); err != nil {
+		return "", err
+	}
+	if err := m.Charge(namesCost(file)); err != nil {
 		return "", err
 	}
 	if file.GetName() == "" {
@@ -213,8 +236,8 @@ func depthOf(messages []*descriptorpb.DescriptorProto) int {
 
 // Identity implements schema.Language. Comments and the way in which names are qualified do not count. If loose is set, nor does
 // the order of declarations.
-func (Language) Identity(text string, loose bool) (string, error) {
-	result, err := parseFile(fileName, text)
+func (Language) Identity(text string, loose bool, m *schema.Meter) (string, error) {
+	result, err := parseFile(fileName, text, m)
 	if err != nil {
 		return "", err
 	}

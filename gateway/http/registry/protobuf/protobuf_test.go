@@ -16,7 +16,7 @@ import (
 
 func parse(t *testing.T, text string, all ...schema.Dependency) schema.Schema {
 	t.Helper()
-	s, err := Language{}.Parse(text, all)
+	s, err := Language{}.Parse(text, all, new(schema.Meter))
 	if err != nil {
 		t.Fatalf("parsing %.200s: %v", text, err)
 	}
@@ -25,11 +25,20 @@ func parse(t *testing.T, text string, all ...schema.Dependency) schema.Schema {
 
 func identity(t *testing.T, text string, loose bool) string {
 	t.Helper()
-	same, err := Language{}.Identity(text, loose)
+	same, err := Language{}.Identity(text, loose, new(schema.Meter))
 	if err != nil {
 		t.Fatalf("identifying %.200s: %v", text, err)
 	}
 	return same
+}
+
+func problems(t *testing.T, reader, writer schema.Schema) []string {
+	t.Helper()
+	found, err := reader.Problems(writer, new(schema.Meter))
+	if err != nil {
+		t.Fatalf("comparing: %v", err)
+	}
+	return found
 }
 
 func TestReaderFindsFieldsByNumber(t *testing.T) {
@@ -56,7 +65,7 @@ func TestReaderFindsFieldsByNumber(t *testing.T) {
 		{"a required field added", `message M {}`, `message M { required int32 a = 1; }`, "M.a is required"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := strings.Join(parse(t, c.reader).Problems(parse(t, c.writer)), "\n")
+			got := strings.Join(problems(t, parse(t, c.reader), parse(t, c.writer)), "\n")
 			if c.want == "" && got != "" || !strings.Contains(got, c.want) {
 				t.Errorf("got %q, want %q in it", got, c.want)
 			}
@@ -78,7 +87,7 @@ func TestImportsAreReferencesOrKnown(t *testing.T) {
 	}
 	parse(t, `syntax = "proto3"; import "confluent/meta.proto"; message M { int32 a = 1 [(confluent.field_meta).doc = "x"]; }`)
 	for _, path := range []string{"base.proto", "/etc/hostname", "raftpb/raft.proto"} {
-		if _, err := (Language{}).Parse(order(path, "Base"), nil); err == nil {
+		if _, err := (Language{}).Parse(order(path, "Base"), nil, new(schema.Meter)); err == nil {
 			t.Errorf("a schema that imports %s was accepted without a reference", path)
 		}
 	}
@@ -110,7 +119,7 @@ func TestCompiledFileIsStoredAsText(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stored, err := Language{}.Store(compiled)
+	stored, err := Language{}.Store(compiled, new(schema.Meter))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,13 +134,13 @@ func TestCompiledFileIsStoredAsText(t *testing.T) {
 
 func TestFilesWithDeepNestingAreRefused(t *testing.T) {
 	deep := strings.Repeat("message M {", 50_000) + strings.Repeat("}", 50_000)
-	if _, err := (Language{}).Parse(deep, nil); err == nil {
+	if _, err := (Language{}).Parse(deep, nil, new(schema.Meter)); err == nil {
 		t.Error("text with 50,000 levels was accepted")
 	}
 	const tree = `syntax = "proto3"; import "google/protobuf/descriptor.proto"; message M { M a = 1; string s = 2; }
 		extend google.protobuf.FileOptions { M tree = 50000; } option (tree) = { %s };`
 	value := strings.Repeat("a <", 2000) + strings.Repeat(">", 2000)
-	if _, err := (Language{}).Parse(fmt.Sprintf(tree, value), nil); err == nil {
+	if _, err := (Language{}).Parse(fmt.Sprintf(tree, value), nil, new(schema.Meter)); err == nil {
 		t.Error("an option with 2000 levels was accepted")
 	}
 	quoted := strings.Repeat("<{", 2000)
@@ -144,7 +153,7 @@ func TestFilesWithDeepNestingAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (Language{}).Store(base64.StdEncoding.EncodeToString(raw)); err == nil {
+	if _, err := (Language{}).Store(base64.StdEncoding.EncodeToString(raw), new(schema.Meter)); err == nil {
 		t.Errorf("a compiled file with %d levels was accepted", maxDepth+2)
 	}
 }
@@ -161,7 +170,7 @@ func TestFilesThatImportEachOtherInManyWaysAreRefused(t *testing.T) {
 	}
 	const text = `syntax = "proto3"; import "%d.proto"; message M { M0 a = 1; }`
 	parse(t, fmt.Sprintf(text, 9), all[:10]...)
-	if _, err := (Language{}).Parse(fmt.Sprintf(text, 39), all); err == nil || !strings.Contains(err.Error(), "too many ways") {
+	if _, err := (Language{}).Parse(fmt.Sprintf(text, 39), all, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "too many ways") {
 		t.Errorf("got %v, want that there are too many ways", err)
 	}
 }
@@ -171,7 +180,7 @@ func TestMessagesWithTooManyOneofsAreRefused(t *testing.T) {
 	for i := range maxOneofs + 1 {
 		text += fmt.Sprintf("oneof o%d { int32 f%[1]d = %d; }", i, i+1)
 	}
-	if _, err := (Language{}).Parse(text+"}", nil); err == nil || !strings.Contains(err.Error(), "oneofs") {
+	if _, err := (Language{}).Parse(text+"}", nil, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "oneofs") {
 		t.Errorf("got %v, want that there are too many oneofs", err)
 	}
 }

@@ -10,17 +10,19 @@ import (
 )
 
 // Problems implements schema.Schema. Messages are found by their names, and fields by their numbers.
-func (s parsed) Problems(writer schema.Schema) []string {
-	c := &comparison{seen: map[[2]protoreflect.MessageDescriptor]bool{},
+func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
+	c := &comparison{meter: m, seen: map[[2]protoreflect.MessageDescriptor]bool{},
 		numbers: map[protoreflect.MessageDescriptor]map[protoreflect.FieldNumber]protoreflect.FieldDescriptor{}}
 	c.declared(s.file.Messages(), writer.(parsed).file.Messages())
-	return c.found
+	return c.found, c.err
 }
 
 // maxProblems bounds how many problems are reported.
 const maxProblems = 20
 
 type comparison struct {
+	meter *schema.Meter
+	err   error // of the meter
 	seen  map[[2]protoreflect.MessageDescriptor]bool
 	found []string
 	// numbers has the fields of messages, since finding one among many takes the compiler's descriptors long.
@@ -68,9 +70,15 @@ func (c *comparison) declared(readers, writers protoreflect.MessageDescriptors) 
 }
 
 func (c *comparison) messages(r, w protoreflect.MessageDescriptor) {
-	if c.seen[[2]protoreflect.MessageDescriptor{r, w}] {
+	if c.seen[[2]protoreflect.MessageDescriptor{r, w}] || c.err != nil {
 		return
 	}
+	// Any two messages can become a pair, each below the one before. The charge for fields also bounds the time.
+	const perPair, perField, perLevel = 150, 50, 2 << 10
+	if c.err = c.meter.Charge(perPair + perField*(r.Fields().Len()+w.Fields().Len()) + perLevel); c.err != nil {
+		return
+	}
+	defer c.meter.Release(perLevel)
 	c.seen[[2]protoreflect.MessageDescriptor{r, w}] = true
 	reads, writes := c.byNumber(r), c.byNumber(w)
 	for i := range w.Fields().Len() {

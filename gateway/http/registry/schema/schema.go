@@ -1,5 +1,8 @@
 // Package schema defines what the schema registry knows of any kind of schema. The packages avro, jsonschema and protobuf
 // implement it.
+//
+// The length of a schema or value says little about its cost, so whatever expands one charges a Meter first. Charges stay on the meter
+// until the caller releases them.
 package schema
 
 import "errors"
@@ -32,7 +35,7 @@ type Dependency struct {
 type Schema interface {
 	// Problems returns why data written with another schema of the same type can't be read with this one, a sentence for
 	// each reason that was found. It is empty if all of that data can be read.
-	Problems(writer Schema) []string
+	Problems(writer Schema, m *Meter) ([]string, error)
 	// Codec returns what converts values of the schema.
 	Codec() (Codec, error)
 }
@@ -41,9 +44,9 @@ type Schema interface {
 // memory have limits, however many values the schema makes of a few bytes.
 type Codec interface {
 	// Decode returns a value as JSON. It fails if that takes more than limit bytes.
-	Decode(data []byte, limit int) ([]byte, error)
+	Decode(data []byte, limit int, m *Meter) ([]byte, error)
 	// Encode returns the bytes of a value.
-	Encode(text []byte) ([]byte, error)
+	Encode(text []byte, m *Meter) ([]byte, error)
 }
 
 // ErrTooLarge is returned for a value whose JSON is above the limit.
@@ -51,15 +54,16 @@ var ErrTooLarge = errors.New("the value as JSON is too large")
 
 // Language parses the schemas of one type.
 type Language interface {
-	// Parse checks a schema. all holds what it refers to, each after those that it refers to itself.
-	Parse(text string, all []Dependency) (Schema, error)
+	// Parse checks a schema. all holds what it refers to, each after those that it refers to itself. Afterwards, the meter
+	// has grown by what the schema and its Codec keep.
+	Parse(text string, all []Dependency, m *Meter) (Schema, error)
 	// Store returns the text to store for the text that a client has sent. It means the same.
-	Store(text string) (string, error)
+	Store(text string, m *Meter) (string, error)
 	// Identity returns a text that is equal for schemas that differ only in how they are written. If loose is set, the order
 	// of parts whose order has no meaning does not count either. It needs no references.
-	Identity(text string, loose bool) (string, error)
+	Identity(text string, loose bool, m *Meter) (string, error)
 	// Names returns the names under which serializers may register a schema that is named after its type.
-	Names(text string) []string
+	Names(text string, m *Meter) []string
 }
 
 // Serialized is implemented by schemas that clients may want in a compiled form, with format=serialized.

@@ -3,6 +3,8 @@ package serde
 import (
 	"container/list"
 	"errors"
+	"fmt"
+	"net/http"
 	"sync"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -10,14 +12,17 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
-// maxCached bounds the parsed schemas, by the bytes of their texts with all that they refer to.
-const maxCached = 4 << 20
+// maxCached bounds the memory of the parsed schemas, in bytes. A schema that is larger is kept alone.
+const maxCached = 48 << 20
+
+// errorBytes is the size of an entry for a schema that can't be parsed.
+const errorBytes = 2 << 10
 
 // cache has the schemas that were used last. The zero value is empty.
 type cache struct {
 	mu    sync.Mutex
 	byID  map[key]*list.Element
-	used  list.List // of *entry, the latest first
+	used  list.List // of entry, the latest first
 	bytes int
 }
 
@@ -28,51 +33,59 @@ type key struct {
 
 type entry struct {
 	key
-	size  int // 0 until it is parsed
-	once  sync.Once
+	size  int
 	codec schema.Codec
 	err   error
 }
 
-// get returns what converts the values of a schema. Requests for the same one wait for the first, which parses it.
-func (c *cache) get(f *registry.Found) (schema.Codec, error) {
-	e := c.entry(key{f.Topic, f.ID})
-	e.once.Do(func() {
-		size := 0
-		e.err = errors.New("its parser has failed") // stays if it panics, since nobody tries again
-		e.codec, size, e.err = f.Codec()
-		c.resize(e, size)
-	})
+// get returns what converts the values of a schema, and charges for it, since it may leave the cache while it is used. A request that
+// does not find it parses it, and does not wait for another: that one may be waiting for the memory that this one holds.
+func (c *cache) get(f *registry.Found, m *registry.Memory) (schema.Codec, error) {
+	k, before := key{f.Topic, f.ID}, m.Used()
+	if err := m.Charge(c.find(k).size); err != nil {
+		return nil, err
+	}
+	if e := c.find(k); e.size > 0 {
+		return e.codec, e.err
+	}
+	m.ReleaseTo(before)
+	codec, err := f.Codec(m)
+	if e := new(registry.Error); errors.As(err, &e) && e.Status() >= http.StatusInternalServerError {
+		return nil, err
+	}
+	e := entry{key: k, size: m.Used() - before, codec: codec}
+	if err != nil {
+		e = entry{key: k, size: errorBytes, err: fmt.Errorf("%.1000v", err)} // the parser's error can hold the whole schema
+	}
+	c.put(e)
 	return e.codec, e.err
 }
 
-func (c *cache) entry(k key) *entry {
+// find returns the entry of a schema, or one of size 0.
+func (c *cache) find(k key) entry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if at := c.byID[k]; at != nil {
-		c.used.MoveToFront(at)
-		return at.Value.(*entry)
+	at := c.byID[k]
+	if at == nil {
+		return entry{}
+	}
+	c.used.MoveToFront(at)
+	return at.Value.(entry)
+}
+
+// put adds an entry, and removes others.
+func (c *cache) put(e entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byID[e.key] != nil {
+		return
 	}
 	if c.byID == nil {
 		c.byID = map[key]*list.Element{}
 	}
-	e := &entry{key: k}
-	c.byID[k] = c.used.PushFront(e)
-	return e
-}
-
-// resize counts a schema that was parsed, and removes others.
-func (c *cache) resize(e *entry, size int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if at := c.byID[e.key]; at == nil || at.Value != e {
-		return // others have removed it
-	}
-	e.size = size
-	c.bytes += size
-	for c.bytes > maxCached && c.used.Len() > 1 {
-		last := c.used.Back()
-		old := c.used.Remove(last).(*entry)
+	c.byID[e.key] = c.used.PushFront(e)
+	for c.bytes += e.size; c.bytes > maxCached && c.used.Len() > 1; {
+		old := c.used.Remove(c.used.Back()).(entry)
 		delete(c.byID, old.key)
 		c.bytes -= old.size
 	}

@@ -3,6 +3,6 @@
 //
 // A client that reads needs Read on one subject that has the schema, and one that writes Read or Write. The subjects T-key and T-value
 // follow topic T, so the rights to the topic suffice for its records. A value whose JSON is above a limit is refused while it is
-// converted, and conversions wait for each other when they need much memory together. The package keeps parsed schemas, as many as
-// maxCached allows, and nothing else.
+// converted, and each conversion reserves its memory in the request's reservation first.
+// The package keeps parsed schemas, as many as maxCached allows, and nothing else.
 package serde

@@ -7,10 +7,9 @@ import (
 	"errors"
 	"fmt"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -20,8 +19,8 @@ const (
 	headBytes = 5
 	// maxJSON is the limit of a value as JSON, in bytes.
 	maxJSON = 8 << 20
-	// maxConverting bounds the values that are converted at the same time, in bytes. Parsed ones take up to 100 times as much.
-	maxConverting = 4 << 20
+	// maxEncoded bounds what a request has reserved when it encodes another value. Defaults can make values much larger than their JSON.
+	maxEncoded = 256 << 20
 )
 
 // ErrNoSchema is returned for bytes that name no schema.
@@ -29,15 +28,14 @@ var ErrNoSchema = errors.New("the bytes do not begin with the id of a schema")
 
 // Serde converts values. It is safe for concurrent use.
 type Serde struct {
-	registry   *registry.Registry
-	converting *semaphore.Weighted
-	cache      cache
-	unknown    unknown
+	registry *registry.Registry
+	cache    cache
+	unknown  unknown
 }
 
 // New returns a Serde with the schemas of a registry.
 func New(r *registry.Registry) *Serde {
-	return &Serde{registry: r, converting: semaphore.NewWeighted(maxConverting)}
+	return &Serde{registry: r}
 }
 
 // Decoded is a value as JSON.
@@ -56,22 +54,22 @@ func SchemaID(data []byte) (id int, named bool) {
 }
 
 // Decode returns a key or value as JSON for a client: in Avro's own encoding, in which a value of a union names its type, or in that of
-// Protobuf.
+// Protobuf. The caller accounts for the result.
 func (s *Serde) Decode(ctx context.Context, c *auth.Client, data []byte) (Decoded, error) {
 	id, named := SchemaID(data)
 	if !named {
 		return Decoded{}, ErrNoSchema
 	}
-	found, codec, err := s.codec(ctx, c, id, msg.ReadOperation)
+	m := registry.NewMemory(ctx)
+	defer m.ShrinkTo(0)
+	found, codec, err := s.codec(ctx, c, m, id, msg.ReadOperation)
 	if err != nil {
 		return Decoded{}, err
 	}
-	release, err := s.reserve(ctx, len(data))
-	if err != nil {
-		return Decoded{}, err
+	text, err := codec.Decode(data[headBytes:], maxJSON, &m.Meter)
+	if errors.Is(err, schema.ErrTooLarge) {
+		err = fmt.Errorf("%w: the limit is %d bytes", err, maxJSON)
 	}
-	defer release()
-	text, err := codec.Decode(data[headBytes:], maxJSON)
 	if err != nil {
 		return Decoded{}, fmt.Errorf("reading a value with schema %d: %w", id, err)
 	}
@@ -79,20 +77,24 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, data []byte) (Decode
 }
 
 // Encode returns the bytes of a key or value that a client has sent as JSON. The errors of values that do not fit are of type *Mismatch.
+// The result stays in the reservation of the request.
 func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage) ([]byte, error) {
-	_, codec, err := s.codec(ctx, c, id, msg.ReadOperation, msg.WriteOperation)
+	if budget.FromContext(ctx).Held() > maxEncoded {
+		return nil, &Mismatch{id, fmt.Errorf("the request's values take more than %d MiB: send fewer at a time", maxEncoded>>20)}
+	}
+	m, kept := registry.NewMemory(ctx), 0
+	defer func() { m.ShrinkTo(kept) }()
+	_, codec, err := s.codec(ctx, c, m, id, msg.ReadOperation, msg.WriteOperation)
 	if err != nil {
 		return nil, err
 	}
-	release, err := s.reserve(ctx, len(text))
-	if err != nil {
+	value, err := codec.Encode(text, &m.Meter)
+	if errors.As(err, new(*registry.Error)) {
 		return nil, err
-	}
-	defer release()
-	value, err := codec.Encode(text)
-	if err != nil {
+	} else if err != nil {
 		return nil, &Mismatch{id, err}
 	}
+	kept = len(value)
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), value...), nil
 }
 
@@ -114,14 +116,9 @@ func (m *Mismatch) Error() string {
 // Unwrap returns the reason.
 func (m *Mismatch) Unwrap() error { return m.Err }
 
-// reserve waits until a value can be converted.
-func (s *Serde) reserve(ctx context.Context, size int) (release func(), err error) {
-	n := int64(min(size, maxConverting))
-	return func() { s.converting.Release(n) }, s.converting.Acquire(ctx, n)
-}
-
 // codec returns what converts the values of a schema, if the client has one of the rights to it.
-func (s *Serde) codec(ctx context.Context, c *auth.Client, id int, rights ...msg.ACLOperation) (*registry.Found, schema.Codec, error) {
+func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id int, rights ...msg.ACLOperation,
+) (*registry.Found, schema.Codec, error) {
 	if err := s.unknown.get(id); err != nil {
 		return nil, nil, err
 	}
@@ -130,7 +127,7 @@ func (s *Serde) codec(ctx context.Context, c *auth.Client, id int, rights ...msg
 		s.unknown.put(id, err)
 		return nil, nil, err
 	}
-	codec, err := s.cache.get(found)
+	codec, err := s.cache.get(found, m)
 	if err != nil {
 		return nil, nil, fmt.Errorf("schema %d can't be used: %w", id, err)
 	}

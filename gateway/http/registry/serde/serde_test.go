@@ -146,10 +146,10 @@ func TestRightsToTheTopicSuffice(t *testing.T) {
 func TestTheSchemasUsedLastAreKept(t *testing.T) {
 	r := registry.New(registry.Options{Store: registry.NewStore(&topic{}, zerolog.Nop())})
 	s := New(r)
-	large := strings.Repeat("d", 900_000)
+	// The patterns are short, and large once they are compiled.
 	for i := range 6 {
-		id, err := r.Register(t.Context(), nil, fmt.Sprint("s", i), registry.NewSchema{
-			Schema: fmt.Sprintf(`{"type":"record","name":"R%d","doc":"%s","fields":[]}`, i, large)})
+		id, err := r.Register(t.Context(), nil, fmt.Sprint("s", i), registry.NewSchema{Type: schema.JSON,
+			Schema: fmt.Sprintf(`{"pattern":"%d%s"}`, i, strings.Repeat(`\\p{Greek}`, 450))})
 		if err != nil {
 			t.Fatal(err)
 		}

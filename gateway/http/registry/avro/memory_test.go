@@ -1,0 +1,123 @@
+package avro
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/test/fuzzing"
+)
+
+// FuzzParse checks that each step allocates at most schema.GarbageFactor times what it has charged.
+func FuzzParse(f *testing.F) {
+	for _, text := range []string{
+		`{"type":"record","name":"a.R","fields":[{"name":"u","type":["null","a.R","U"],"default":null},{"name":"v","type":"U","default":{}}]}`,
+		`{"type":"map","values":{"type":"enum","name":"E","aliases":["F"],"symbols":["A"]}}`,
+		`{"type":"fixed","name":"F","size":8,"logicalType":"decimal","precision":9,"scale":2}`,
+		`{"type":"record","namespace":"` + strings.Repeat("n", 900) + `","name":"R","fields":[` + repeat(50, `{"name":"f@","type":["R"]}`, ",") + `]}`,
+		repeat(50, `{"type":"record","name":"R@","fields":[{"name":"f","type":`, "") + `"U"` + strings.Repeat("}]}", 50),
+	} {
+		f.Add(text, `{"type":"record","name":"U","fields":[{"name":"s","type":"string","default":"text"}]}`)
+	}
+	f.Fuzz(func(t *testing.T, text, used string) {
+		var s schema.Schema
+		for _, step := range []func(*schema.Meter){
+			func(m *schema.Meter) { _, _ = Language{}.Store(text, m) },
+			func(m *schema.Meter) { _, _ = Language{}.Identity(text, true, m) },
+			func(m *schema.Meter) {
+				if s, _ = (Language{}).Parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
+					_, _ = s.Codec()
+					_, _ = s.Problems(s, m)
+				}
+			},
+		} {
+			var m schema.Meter
+			step(&m)
+			fuzzing.CheckMemory(t, schema.GarbageFactor*m.Peak()+16<<10, func() { step(new(schema.Meter)) })
+		}
+	})
+}
+
+// repeat joins n copies of a text, in which @ becomes the number of the copy and ^ that of the next one, which is 0 after the last.
+func repeat(n int, text, separator string) string {
+	all := make([]string, n)
+	for i := range all {
+		all[i] = strings.NewReplacer("@", fmt.Sprint(i), "^", fmt.Sprint((i+1)%n)).Replace(text)
+	}
+	return strings.Join(all, separator)
+}
+
+// nearlyFull returns a meter with room for 8 MiB, so that a test reaches the limit quickly.
+func nearlyFull() *schema.Meter {
+	m := new(schema.Meter)
+	for m.Charge(1<<20) == nil {
+	}
+	m.Release(8 << 20)
+	return m
+}
+
+func TestChainOfReferencesTakesLinearMemory(t *testing.T) {
+	all := []schema.Dependency{{Name: "T0", Text: `{"type":"fixed","name":"T0","size":1}`}}
+	for i := 1; i <= 200; i++ {
+		text := fmt.Sprintf(`{"type":"record","name":"T%d","fields":[{"name":"a","type":"T%d"}]}`, i, i-1)
+		all = append(all, schema.Dependency{Name: fmt.Sprint("T", i), Text: text})
+	}
+	fuzzing.CheckMemory(t, 16<<20, func() { parse(t, `"T200"`, all...) })
+}
+
+func TestReferencesMayRepeatASchema(t *testing.T) {
+	const text = `{"type":"fixed","name":"F","size":1}`
+	twice := []schema.Dependency{{Name: "a", Text: text}, {Name: "b", Text: `{"name":"F","type":"fixed","size":1}`}}
+	parse(t, `["F"]`, twice...)
+	parse(t, text, twice...)
+}
+
+func TestNameWithALeadingDotIsCompared(t *testing.T) {
+	const text = `{"type":"record","name":"R","fields":[{"name":"a","type":["null",".R"]}]}`
+	if got := problems(t, parse(t, text), parse(t, text)); len(got) > 0 {
+		t.Errorf("got %q, want no problem", got)
+	}
+}
+
+func TestWhatExpandsIsChargedFirst(t *testing.T) {
+	// All records have the same short name, so cycles of 50 and 51 of them make a path through 2550 pairs.
+	cycle := func(n int) schema.Schema {
+		return parse(t, repeat(n, `{"type":"record","name":"n@.R","fields":[{"name":"next","type":["null",`, "")+`"n0.R"`+strings.Repeat("]}]}", n))
+	}
+	long := `{"type":"record","name":"L","fields":[{"name":"s","type":"string","default":"` + strings.Repeat("d", 50_000) + `"}]}`
+	encode := func(text, value string) func(*schema.Meter) (any, error) {
+		return func(m *schema.Meter) (any, error) { return codecOf(t, text).Encode([]byte(value), m) }
+	}
+	for name, run := range map[string]func(*schema.Meter) (any, error){
+		"two cycles": func(m *schema.Meter) (any, error) { return cycle(50).Problems(cycle(51), m) },
+		"a long namespace": func(m *schema.Meter) (any, error) {
+			return Language{}.Identity(`{"type":"record","namespace":"`+strings.Repeat("n", 1000)+`","name":"R","fields":[{"type":[`+
+				repeat(10_000, `"R"`, ",")+`]}]}`, false, m)
+		},
+		"a long default in a schema": func(m *schema.Meter) (any, error) {
+			return Language{}.Parse(`{"type":"record","name":"R","fields":[`+repeat(200, `{"name":"f@","type":"L","default":{}}`, ",")+`]}`,
+				[]schema.Dependency{{Name: "L", Text: long}}, m)
+		},
+		"a long default in a value": encode(`{"type":"array","items":`+long+`}`, "["+repeat(200, "{}", ",")+"]"),
+		"long decimals": encode(`{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":50000}}`,
+			"["+repeat(2000, "1e4000", ",")+"]"),
+		"a billion nulls": func(m *schema.Meter) (any, error) {
+			return codecOf(t, `{"type":"array","items":"null"}`).Decode([]byte("\x80\xa8\xd6\xb9\x07\x00"), 8<<20, m)
+		},
+	} {
+		if _, err := run(nearlyFull()); !errors.Is(err, schema.ErrTooExpensive) {
+			t.Errorf("%s: got %v, want %v", name, err, schema.ErrTooExpensive)
+		}
+	}
+}
+
+func TestLongStringEndsAtTheLimit(t *testing.T) {
+	c, data := codecOf(t, `"string"`), append([]byte("\x80\x80\x80\x01"), make([]byte, 1<<20)...)
+	fuzzing.CheckMemory(t, 16<<10, func() {
+		if _, err := c.Decode(data, 1000, new(schema.Meter)); !errors.Is(err, schema.ErrTooLarge) {
+			t.Errorf("got %v, want %v", err, schema.ErrTooLarge)
+		}
+	})
+}

@@ -1,0 +1,122 @@
+package catalog
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"sync/atomic"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
+)
+
+// Finding out whether two schemas are the same means parsing them, which can take seconds. So Apply does not, and readers never wait
+// for it. A request that needs the identity of a version computes it without a lock, and leaves it with the version.
+
+type digest [sha256.Size]byte
+
+// identities holds the digests of a version's identities, as far as they were computed.
+type identities struct{ exact, loose atomic.Pointer[digest] }
+
+func (i *identities) of(loose bool) *atomic.Pointer[digest] {
+	if loose {
+		return &i.loose
+	}
+	return &i.exact
+}
+
+// NewVersion returns a version that can be identified.
+func NewVersion(v Version) *Version {
+	v.Metadata, v.RuleSet, v.identities = given(v.Metadata), given(v.RuleSet), new(identities)
+	return &v
+}
+
+// Identified reports whether Identify was called.
+func (v *Version) Identified(loose bool) bool { return v.identities.of(loose).Load() != nil }
+
+// Identify stores the result of schema.Language.Identity. The identity also covers the type and the references, and unless it is loose,
+// the metadata and the rules. It is safe for concurrent use.
+func (v *Version) Identify(loose bool, text string) {
+	parts := []any{v.Language(), append([]schema.Reference{}, v.References...)}
+	if !loose {
+		parts = append(parts, v.Metadata, v.RuleSet)
+	}
+	d := digest(sha256.Sum256(append(encode(parts), text...)))
+	v.identities.of(loose).Store(&d)
+}
+
+// Same reports whether two versions are identified, and have the same schema.
+func (v *Version) Same(other *Version, loose bool) bool {
+	a, b := v.identities.of(loose).Load(), other.identities.of(loose).Load()
+	return a != nil && b != nil && *a == *b
+}
+
+// Adopt gives the stored copy of a version its identity, so that this node does not compute it again.
+func (c *Catalog) Adopt(v *Version) {
+	if stored := c.Version(v.Subject, v.Version); stored != nil && string(encode(stored)) == string(encode(v)) {
+		stored.identities.exact.Store(v.identities.exact.Load())
+	}
+}
+
+// family is the versions that can share an id.
+type family struct {
+	context  string
+	language schema.Type
+}
+
+func familyOf(v *Version) family { return family{ContextOf(v.Subject), v.Language()} }
+
+type identityKey struct {
+	context string
+	digest  digest
+}
+
+// Unindexed returns the versions that could have the same schema as v, and that IDOf does not know yet.
+func (c *Catalog) Unindexed(v *Version) []*Version { return c.unindexed.list(familyOf(v)) }
+
+// Indexed reports whether Unindexed is empty.
+func (c *Catalog) Indexed(v *Version) bool { return len(c.unindexed[familyOf(v)]) == 0 }
+
+// Index makes versions that have been identified known to IDOf. It changes the catalog.
+func (c *Catalog) Index(versions []*Version) {
+	for _, v := range versions {
+		if d := v.identities.exact.Load(); d != nil && c.Version(v.Subject, v.Version) == v {
+			c.unindexed.remove(familyOf(v), v)
+			c.byIdentity.add(identityKey{ContextOf(v.Subject), *d}, v)
+		}
+	}
+}
+
+// IDOf returns the id that the schema of an identified version has in its context, if it has one. It has several only after an import;
+// then the highest is returned. Unindexed must be empty.
+func (c *Catalog) IDOf(v *Version) (int, bool) {
+	same := c.byIdentity.list(identityKey{ContextOf(v.Subject), *v.identities.exact.Load()})
+	if len(same) == 0 {
+		return 0, false
+	}
+	return slices.MaxFunc(same, func(a, b *Version) int { return cmp.Compare(a.ID, b.ID) }).ID, true
+}
+
+// index has sets of versions, so that adding and removing one takes constant time.
+type index[K comparable] map[K]map[*Version]struct{}
+
+func (x index[K]) add(key K, v *Version) {
+	if x[key] == nil {
+		x[key] = map[*Version]struct{}{}
+	}
+	x[key][v] = struct{}{}
+}
+
+func (x index[K]) remove(key K, v *Version) {
+	if delete(x[key], v); len(x[key]) == 0 {
+		delete(x, key)
+	}
+}
+
+// list returns a set in no particular order.
+func (x index[K]) list(key K) []*Version {
+	all := make([]*Version, 0, len(x[key]))
+	for v := range x[key] {
+		all = append(all, v)
+	}
+	return all
+}

@@ -1,0 +1,155 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/http/registry/schema"
+)
+
+// work is what one request does with schemas. Its methods can take long and wait for memory, so they are never called while the store
+// is locked. They need no lock, since versions don't change.
+type work struct {
+	registry *Registry
+	ctx      context.Context
+	client   *auth.Client
+	memory   *Memory
+	// busy is the time that counts towards the client's quota.
+	busy time.Duration
+}
+
+func (r *Registry) newWork(ctx context.Context, client *auth.Client) *work {
+	return &work{registry: r, ctx: ctx, client: client, memory: NewMemory(ctx)}
+}
+
+// step runs a part of the work that waits only for memory, and releases what it has charged.
+func (w *work) step(run func() error) error {
+	used, waited, began := w.memory.Used(), w.memory.waited, clock.System().Now()
+	err := run()
+	w.busy += clock.System().Now().Sub(began) - (w.memory.waited - waited)
+	w.memory.ShrinkTo(used)
+	return err
+}
+
+// The memory for a version or a subject in a list, without its name, and the most that a list is charged.
+const listItemBytes, listBytes = 200, 256 << 20
+
+// ofAll estimates the memory for a list of all subjects or versions.
+func ofAll(c *catalog.Catalog) int {
+	_, versions := c.Count()
+	return versions*listItemBytes + 3*c.NameBytes()
+}
+
+// ofSubject returns what estimates the memory for a list of a subject's versions.
+func ofSubject(subject string) func(*catalog.Catalog) int {
+	return func(c *catalog.Catalog) int { return c.CountOf(subject) * listItemBytes }
+}
+
+// view is Store.view, after charging for the lists that read makes.
+func (w *work) view(estimate func(*catalog.Catalog) int, read func(*catalog.Catalog) error) error {
+	bytes := 0
+	if err := w.registry.store.view(w.ctx, func(c *catalog.Catalog) error {
+		bytes = min(estimate(c), listBytes)
+		return nil
+	}); err != nil {
+		return err
+	}
+	if err := w.memory.Charge(bytes); err != nil {
+		return err
+	}
+	return w.step(func() error { return w.registry.store.latest(read) })
+}
+
+// interrupted reports whether an error means that the request has ended, and so says nothing about a schema.
+func interrupted(err error) bool {
+	e := new(Error)
+	return errors.As(err, &e) && e.Code == http.StatusServiceUnavailable
+}
+
+// rejected returns the response for a schema that a client has sent, and that a language has returned an error for.
+func rejected(v *catalog.Version, err error) error {
+	if err == nil || interrupted(err) {
+		return err
+	}
+	return fail(invalidSchema, "the %s schema is not valid: %v", v.Language(), err)
+}
+
+// identify computes the identity of a version, unless that was done.
+func identify(v *catalog.Version, loose bool, m *Memory) error {
+	if v.Identified(loose) {
+		return nil
+	}
+	l, ok := languages[v.Language()]
+	if !ok {
+		return errUnknownType
+	}
+	defer m.ReleaseTo(m.Used())
+	text, err := l.Identity(v.Schema, loose, &m.Meter)
+	if err == nil {
+		v.Identify(loose, text)
+	}
+	return err
+}
+
+// identifyStored is identify for a stored version. One that can't be parsed is still served, and equals no valid one.
+func (w *work) identifyStored(v *catalog.Version, loose bool) error {
+	if v.Identified(loose) {
+		return nil
+	}
+	m := NewMemory(w.ctx) // the result is for all requests, so it must not depend on what this one has charged
+	defer m.ShrinkTo(0)
+	err := identify(v, loose, m)
+	w.memory.waited += m.waited
+	if err != nil && !interrupted(err) {
+		v.Identify(loose, "invalid\x00"+v.Schema)
+		return nil
+	}
+	return err
+}
+
+// find returns the newest version with the schema of v, or nil.
+func (w *work) find(versions []*catalog.Version, v *catalog.Version, normalize bool) (*catalog.Version, error) {
+	kinds := []bool{false}
+	if normalize {
+		if err := identify(v, true, w.memory); err != nil {
+			return nil, rejected(v, err)
+		}
+		kinds = append(kinds, true)
+	}
+	for i := len(versions) - 1; i >= 0; i-- {
+		for _, loose := range kinds {
+			if err := w.identifyStored(versions[i], loose); err != nil {
+				return nil, err
+			}
+			if versions[i].Same(v, loose) {
+				return versions[i], nil
+			}
+		}
+	}
+	return nil, nil
+}
+
+// parse checks a schema with everything that it refers to now.
+func (r *Registry) parse(v *catalog.Version, m *Memory) (schema.Schema, error) {
+	var all []schema.Dependency
+	if err := r.store.latest(func(c *catalog.Catalog) (err error) {
+		all, err = dependenciesOf(c, v)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return parseWith(v, all, m)
+}
+
+func parseWith(v *catalog.Version, all []schema.Dependency, m *Memory) (schema.Schema, error) {
+	l, ok := languages[v.Language()]
+	if !ok {
+		return nil, errUnknownType
+	}
+	return l.Parse(v.Schema, all, &m.Meter)
+}
