@@ -27,11 +27,12 @@ func (r topicReader) schemaRule(part string) msg.SchemaRule {
 // schemaKeys are the broker configs of the schema registry.
 var schemaKeys = []*Key{
 	{
-		Name: "max.schema.subjects", Type: Int, Default: is("0"), allowed: atLeast(0), whenSet: true,
-		Doc: "How many subjects the schema registry may have. Soft-deleted ones count. Existing subjects are not affected. 0 sets no limit.",
+		Name: "max.schema.subjects", Type: Int, Default: is("0"), allowed: atLeast(0),
+		Doc: "How many subjects the schema registry may have. Soft-deleted ones count. Existing subjects are not affected. " +
+			"0 sets no limit.",
 	},
 	{
-		Name: "max.schema.versions", Type: Int, Default: is("0"), allowed: atLeast(0), whenSet: true,
+		Name: "max.schema.versions", Type: Int, Default: is("0"), allowed: atLeast(0),
 		Doc: "How many versions a subject of the schema registry may have. Soft-deleted ones count. Existing versions are not affected. " +
 			"0 sets no limit.",
 	},
@@ -39,10 +40,6 @@ var schemaKeys = []*Key{
 
 // SchemaLimits returns max.schema.subjects and max.schema.versions.
 func SchemaLimits(node Layers) (subjects, versions int) {
-	read := func(name string) int {
-		v := Resolve(msg.BrokerResource, name, node)
-		p, _ := v.Key.parse(*v.Value)
-		return int(p.whole)
-	}
-	return read("max.schema.subjects"), read("max.schema.versions")
+	layers := node.brokerLayers(msg.BrokerResource)
+	return int(brokerNumber("max.schema.subjects", layers)), int(brokerNumber("max.schema.versions", layers))
 }
