@@ -77,6 +77,22 @@ func TestSlowCheckDelaysNoOtherRequest(t *testing.T) {
 	}
 }
 
+func TestRequestThatHasWaitedIsAuthorizedAgain(t *testing.T) {
+	avro := languages[schema.Avro]
+	defer func() { languages[schema.Avro] = avro }()
+	for _, path := range []string{"/subjects/s/versions", "/compatibility/subjects/s/versions"} {
+		h := held{avro, make(chan struct{}), make(chan struct{})}
+		languages[schema.Avro] = h
+		authority := enforcing(t, rule("ann", msg.AllOperations, "s"))
+		r, slow := direct(Options{Authority: authority}), make(chan *httptest.ResponseRecorder)
+		go func() { slow <- send(t.Context(), r, "POST", path, avroSchema("Slow")) }()
+		<-h.entered
+		authority.Apply(imageWith(t, rule("ann", msg.DescribeOperation, "s")))
+		close(h.resume)
+		wantResponse(t, <-slow, 403, "lacks")
+	}
+}
+
 // counting is a language that counts the identities that it computes.
 type counting struct {
 	schema.Language

@@ -49,7 +49,7 @@ func NewMemory(ctx context.Context) *Memory {
 func (m *Memory) ShrinkTo(used int) {
 	m.Reset(min(used, m.Used()))
 	if extra := m.reserved - m.Used(); extra > 0 {
-		m.reservation.Shrink(max(0, m.reservation.Held()-extra))
+		m.reservation.Correct(-extra)
 		m.reserved -= extra
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/wal/record"
@@ -96,6 +97,9 @@ func (g *registration) checkLimits(c *catalog.Catalog) error {
 
 // decide gives the schema its id and its version, or returns errUnchecked.
 func (g *registration) decide(c *catalog.Catalog) ([]record.Record, error) {
+	if err := g.stillNeed(msg.WriteOperation, g.v.Subject); err != nil {
+		return nil, err
+	}
 	was, now := g.basis, g.basisIn(c)
 	g.basis = now
 	if now.level != was.level || now.unresolved != nil || !slices.Equal(now.used, was.used) {

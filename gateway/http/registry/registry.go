@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -112,6 +113,9 @@ func (r *Registry) handle(answer func(*request) (any, error)) http.HandlerFunc {
 		defer q.chargeQuotas()
 		q.query = from.URL.Query()
 		v, err := answer(q)
+		if err == nil && q.reads != nil {
+			err = q.stillNeed(msg.ReadOperation, *q.reads)
+		}
 		if err != nil {
 			q.memory.ShrinkTo(0)
 			v = errorOf(err)

@@ -284,8 +284,7 @@ func TestRequestsHaveLimits(t *testing.T) {
 	n.want("GET", "/subjects/a%0Ab/versions", "", 422, `{"error_code":42208`)
 }
 
-// users returns what serves a topic's registry to a user, with ACLs enforced.
-func users(t *testing.T, topic *memory, acls ...metadata.Record) func(user string) *node {
+func enforcing(t *testing.T, acls ...metadata.Record) *auth.Authority {
 	t.Helper()
 	image := imageWith(t, acls...)
 	authority, err := auth.New(auth.Options{Image: func() *metadata.Image { return image }, Clock: clock.System(), Log: zerolog.Nop(),
@@ -294,6 +293,13 @@ func users(t *testing.T, topic *memory, acls ...metadata.Record) func(user strin
 		t.Fatal(err)
 	}
 	authority.Apply(image)
+	return authority
+}
+
+// users returns what serves a topic's registry to a user, with ACLs enforced.
+func users(t *testing.T, topic *memory, acls ...metadata.Record) func(user string) *node {
+	t.Helper()
+	authority := enforcing(t, acls...)
 	return func(user string) *node {
 		client := func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.User(user)} }
 		s := httptest.NewServer(New(Options{Store: NewStore(topic, zerolog.Nop()), Client: client, Authority: authority}))

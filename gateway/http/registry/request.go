@@ -33,7 +33,9 @@ type request struct {
 	*work
 	writer  http.ResponseWriter
 	context string // of the path, or catalog.DefaultContext
-	query   url.Values
+	// reads is the subject that the request was authorized to read, or nil.
+	reads *string
+	query url.Values
 	// received and sent are the sizes of the bodies.
 	received, sent int
 }
@@ -79,6 +81,9 @@ func (q *request) authorized(op msg.ACLOperation) (string, error) {
 	subject, err := q.subject()
 	if err != nil {
 		return "", err
+	}
+	if op == msg.ReadOperation {
+		q.reads = &subject
 	}
 	return subject, q.need(op, subject)
 }

@@ -43,6 +43,14 @@ func (r *Registry) need(client *auth.Client, op msg.ACLOperation, subject string
 	return denied(client, fmt.Sprintf("this request needs %s on %s %s", kmsg.ACLOperation(op), kmsg.ACLResourceType(kind), name))
 }
 
+// stillNeed is need for a request that was authorized before, and may have waited since.
+func (w *work) stillNeed(op msg.ACLOperation, subject string) error {
+	if w.registry.shows(w.client, op, subject) { // unlike need, it does not log the request again
+		return nil
+	}
+	return w.registry.need(w.client, op, subject)
+}
+
 // needForID returns an error unless the client has one of the permissions for a subject that has an id. It names no subject.
 func (r *Registry) needForID(client *auth.Client, all []*catalog.Version, ops ...msg.ACLOperation) error {
 	if slices.ContainsFunc(all, func(v *catalog.Version) bool {

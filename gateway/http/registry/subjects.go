@@ -59,6 +59,9 @@ func (q *request) change(subject string, decide func(c *catalog.Catalog, subject
 		return err
 	}
 	return q.registry.store.change(q.ctx, func(c *catalog.Catalog) (records []record.Record, err error) {
+		if err := q.stillNeed(msg.AlterOperation, subject); err != nil {
+			return nil, err
+		}
 		err = q.step(func() (err error) {
 			records, err = decide(c, subject)
 			return err

@@ -53,7 +53,8 @@ func TestSchemasThatExplodeAreNotApplied(t *testing.T) {
 		`{"$ref":"#/definitions/d0","definitions":{` + definitions + `}}`: `1`,
 		tree: strings.Repeat(`{"a":`, 60) + "1" + strings.Repeat("}", 60),
 	} {
-		if _, err := codecOf(t, text).Encode([]byte(value), new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "too many ways") {
+		_, err := codecOf(t, text).Encode([]byte(value), new(schema.Meter))
+		if err == nil || !strings.Contains(err.Error(), "too many ways") {
 			t.Errorf("%.50s: got %v, want that there are too many ways", text, err)
 		}
 	}

@@ -67,7 +67,8 @@ func (c *comparison) compareProperty(r, w *jsonschema.Schema, path, name string)
 	case reads == none:
 		return []string{fmt.Sprintf("%s: the property %.200q was removed, and others are not accepted", path, name)}
 	case w.Properties[name] == nil && writes == anything:
-		return []string{fmt.Sprintf("%s: the property %.200q is new, and any value could have been there, as the object was open", path, name)}
+		return []string{fmt.Sprintf("%s: the property %.200q is new, and any value could have been there, as the object was open",
+			path, name)}
 	default:
 		return found
 	}

@@ -170,7 +170,8 @@ func TestFilesThatImportEachOtherInManyWaysAreRefused(t *testing.T) {
 	}
 	const text = `syntax = "proto3"; import "%d.proto"; message M { M0 a = 1; }`
 	parse(t, fmt.Sprintf(text, 9), all[:10]...)
-	if _, err := (Language{}).Parse(fmt.Sprintf(text, 39), all, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "too many ways") {
+	_, err := (Language{}).Parse(fmt.Sprintf(text, 39), all, new(schema.Meter))
+	if err == nil || !strings.Contains(err.Error(), "too many ways") {
 		t.Errorf("got %v, want that there are too many ways", err)
 	}
 }

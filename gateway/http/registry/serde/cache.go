@@ -50,11 +50,13 @@ func (c *cache) get(f *registry.Found, m *registry.Memory) (schema.Codec, error)
 	}
 	m.ReleaseTo(before)
 	codec, err := f.Codec(m)
-	if e := new(registry.Error); errors.As(err, &e) && e.Status() >= http.StatusInternalServerError {
-		return nil, err
-	}
 	e := entry{key: k, size: m.Used() - before, codec: codec}
-	if err != nil {
+	if known := new(registry.Error); errors.As(err, &known) {
+		if known.Status() >= http.StatusInternalServerError {
+			return nil, err
+		}
+		e = entry{key: k, size: errorBytes + len(known.Message), err: known}
+	} else if err != nil {
 		e = entry{key: k, size: errorBytes, err: fmt.Errorf("%.1000v", err)} // the parser's error can hold the whole schema
 	}
 	c.put(e)

@@ -19,6 +19,8 @@ import (
 const (
 	// maxRecordBytes is the limit of the topic for a record, which other registries may have written.
 	maxRecordBytes = 8 << 20
+	// decodedBytes is the memory at which a page ends early. Other tools may have written compressed batches.
+	decodedBytes = 32 << 20
 	// retryInterval is the pause before a request is sent again, since the partition has no leader yet.
 	retryInterval = 20 * time.Millisecond
 	// createTimeout bounds how long a write waits for the topic to be created.
@@ -83,7 +85,7 @@ func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
 		}
 		q := &msg.ReadSchemas{Topic: topic.ID, From: at.Offset}
 		if err = ask(ctx, c, topic.ID, q); err == nil {
-			return newPage(q)
+			return newPage(q, decodedBytes)
 		}
 		if !pause(ctx, c) {
 			return Page{}, fmt.Errorf("reading %s: %w", msg.SchemasTopic, err)
@@ -117,7 +119,8 @@ func (l *Log) find(ctx context.Context, c *admin.Client) (*metadata.Topic, error
 	}
 }
 
-func newPage(q *msg.ReadSchemas) (Page, error) {
+// newPage decodes records until they take limit bytes.
+func newPage(q *msg.ReadSchemas, limit int) (Page, error) {
 	p := Page{Next: Position{q.Topic, q.Next}, More: q.Next < q.End}
 	for rest := q.Records; len(rest) > 0; {
 		var b record.Batch
@@ -125,13 +128,19 @@ func newPage(q *msg.ReadSchemas) (Page, error) {
 		if b, rest, err = record.Next(rest); err != nil {
 			return Page{}, fmt.Errorf("reading %s: %w", msg.SchemasTopic, err)
 		}
-		for r, err := range b.Records() {
+		for r, err := range b.RecordsWithHeader("") { // the registry uses no headers
 			if err != nil {
 				return Page{}, fmt.Errorf("reading %s at offset %d: %w", msg.SchemasTopic, b.BaseOffset(), err)
 			}
-			if r.Offset >= q.From {
-				p.Records = append(p.Records, r)
+			if r.Offset < q.From {
+				continue
 			}
+			if limit <= 0 {
+				p.Next.Offset, p.More = r.Offset, true
+				return p, nil
+			}
+			r.Headers = nil
+			p.Records, limit = append(p.Records, r), limit-len(r.Key)-len(r.Value)-200
 		}
 	}
 	return p, nil

@@ -1,0 +1,24 @@
+package storage
+
+import (
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/record"
+)
+
+func TestLargeBatchIsReadInSeveralPages(t *testing.T) {
+	large := record.Record{Key: []byte("k"), Value: make([]byte, 1000)}
+	batch := record.Build([]record.Record{large, large, large}, time.Unix(1, 0))
+	for from, want := range map[int64]struct {
+		records int
+		next    int64
+		more    bool
+	}{0: {2, 2, true}, 2: {1, 3, false}} {
+		p, err := newPage(&msg.ReadSchemas{From: from, Next: 3, End: 3, Records: batch}, 2000)
+		if err != nil || len(p.Records) != want.records || p.Next.Offset != want.next || p.More != want.more {
+			t.Errorf("from %d: got %d records, next %d, more %v, error %v; want %+v", from, len(p.Records), p.Next.Offset, p.More, err, want)
+		}
+	}
+}
