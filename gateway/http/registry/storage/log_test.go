@@ -18,7 +18,8 @@ func TestLargeBatchIsReadInSeveralPages(t *testing.T) {
 	}{0: {2, 2, true}, 2: {1, 3, false}} {
 		p, err := newPage(&msg.ReadSchemas{From: from, Next: 3, End: 3, Records: batch}, 2000)
 		if err != nil || len(p.Records) != want.records || p.Next.Offset != want.next || p.More != want.more {
-			t.Errorf("from %d: got %d records, next %d, more %v, error %v; want %+v", from, len(p.Records), p.Next.Offset, p.More, err, want)
+			t.Errorf("from %d: got %d records, next %d, more %v, error %v; want %+v",
+				from, len(p.Records), p.Next.Offset, p.More, err, want)
 		}
 	}
 }
