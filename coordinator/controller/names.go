@@ -19,8 +19,9 @@ func checkNewTopicName(image *metadata.Image, name string) error {
 	if _, ok := image.Topic(name); ok {
 		return msg.Errorf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	}
-	if other, ok := image.Colliding(name); ok {
-		return msg.Errorf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other)
+	if _, ok := image.Colliding(name); ok {
+		return msg.Errorf(kerr.InvalidTopicException,
+			"Topic '%s' collides with an existing topic, as '.' and '_' count as the same character.", name)
 	}
 	return nil
 }
