@@ -317,6 +317,9 @@ type HeartbeatConsumer struct {
 	Rack       *string `json:"Rack"`
 	ClientID   string  `json:"ClientID"`
 	ClientHost string  `json:"ClientHost"`
+	// Principal is the client's, as TYPE:NAME. Regex matches only the topics that it may describe, or all if it is empty. Nodes
+	// of release 28375a93 neither send nor read it.
+	Principal string `json:"Principal,omitempty"`
 	// RebalanceTimeout is how long the member may take to give up partitions. A negative value means unchanged.
 	RebalanceTimeout time.Duration `json:"RebalanceTimeout"`
 	// Nil means unchanged for Topics, Regex, Assignor and Owned.

@@ -3,8 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
+	"net/netip"
+	"strings"
 
 	"github.com/troupe/troupe/actors/bus"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/consume"
 )
 
@@ -32,6 +36,16 @@ func (n *Node) serveConsumers(context.Context) error {
 		return fmt.Errorf("subscribing to the group members of other nodes: %w", err)
 	}
 	return nil
+}
+
+// describable implements group.Options.Describable. A host is an address after a slash, as in descriptions of groups.
+func (n *Node) describable(principal, host string) func(topic string) bool {
+	who, err := auth.ParsePrincipal(principal)
+	address, _ := netip.ParseAddr(strings.TrimPrefix(host, "/")) // clients inside the node have none
+	client := &auth.Client{Principal: who, Address: address.Unmap().WithZone("")}
+	return func(topic string) bool {
+		return err == nil && n.authority.Shows(client, msg.DescribeOperation, msg.TopicACLResource, topic)
+	}
 }
 
 // publishMembers sends a message to the NATS gateways of other nodes. It is a hint and may be lost.

@@ -61,8 +61,9 @@ func (n *Node) startActors(context.Context) error {
 	}
 	n.actors.coordinators = group.NewCoordinators(group.Options{
 		Node: n.o.ID, Directory: n.actors.host, Image: n.image.Load, Static: n.o.Static, Random: n.o.Random,
-		Transactions: n.transactionRouter().Add, At: n.actors.system.At, Room: n.room,
+		Transactions: n.transactionRouter().Add, At: n.actors.system.At, Room: n.room, Describable: n.describable,
 	}, n.actors.system, n.log)
+	n.authority.OnChange(n.actors.coordinators.AccessChanged)
 	n.actors.transactions = n.newTransactionCoordinators()
 	n.startup.reachedStage.Store(int32(actorsStarted))
 	if err := n.actors.host.Start(metadataSpec(id)); err != nil {

@@ -30,6 +30,12 @@ func (c *core) subscribe(g *group, m *consumerMember, q *msg.HeartbeatConsumer, 
 			m.pattern = nil
 		}
 	}
+	if m.principal = ""; m.pattern != nil {
+		m.principal = q.Principal
+	}
+	if m.principal != before.principal || m.principal != "" && m.clientHost != before.clientHost {
+		m.visible, g.consumer.seen = visibleMatches{}, nil
+	}
 	if q.Assignor != nil {
 		m.assignor = *q.Assignor
 	}
@@ -65,7 +71,7 @@ func sameMember(a, b *consumerMember) bool {
 	return a.clientID == b.clientID && a.clientHost == b.clientHost && equalPointers(a.instance, b.instance) &&
 		equalPointers(a.rack, b.rack) &&
 		a.rebalanceTimeout == b.rebalanceTimeout && slices.Equal(a.topics, b.topics) && equalPointers(a.pattern, b.pattern) &&
-		a.assignor == b.assignor && a.classic == b.classic
+		a.assignor == b.assignor && a.classic == b.classic && a.principal == b.principal
 }
 
 func equalPointers(a, b *string) bool {

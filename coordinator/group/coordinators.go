@@ -29,6 +29,9 @@ type Options struct {
 	At msg.Locate
 	// Room returns why nothing more can be written to the disk of a partition on this node, or nil if n more bytes can.
 	Room func(id msg.TopicPartition, n int) error
+	// Describable returns a function that reports whether a member may describe a topic, and so whether its pattern may match it.
+	// If it is nil, all may. Call AccessChanged when its results change.
+	Describable func(principal, host string) func(topic string) bool
 }
 
 // Coordinators runs one coordinator for each replica of the offsets topic on this node.
@@ -50,6 +53,9 @@ func (s *Coordinators) Forget(deleted []*metadata.Topic) {
 		s.Notify(topics)
 	}
 }
+
+// AccessChanged notifies the coordinators that Options.Describable may have other results. It is safe for concurrent use.
+func (s *Coordinators) AccessChanged() { s.Notify(accessChanged{}) }
 
 func (o Options) statelog() statelog.Options {
 	return statelog.Options{
@@ -99,19 +105,24 @@ type cores struct {
 func (s *cores) New(_ int32, now time.Time) statelog.Core {
 	s.deletions.begin()
 	c := newCore(s.Random)
-	c.now, c.lags.enabled = now, s.At != nil
+	c.now, c.lags.enabled, c.patterns.describable = now, s.At != nil, s.Describable
 	return &logCore{core: c, cores: s}
 }
 
 // Notify implements statelog.Cores.
 func (s *cores) Notify(m msg.Message, serving statelog.Core) (known bool) {
-	topics, known := m.(deletedTopics)
-	if !known {
+	c, serves := serving.(*logCore)
+	switch m := m.(type) {
+	case deletedTopics:
+		if s.deletions.add(m); serves {
+			c.forgetTopics(s.deletions.last())
+		}
+	case accessChanged:
+		if serves {
+			c.forgetAccess()
+		}
+	default:
 		return false
-	}
-	s.deletions.add(topics)
-	if c, serves := serving.(*logCore); serves {
-		c.forgetTopics(s.deletions.last())
 	}
 	return true
 }

@@ -13,6 +13,7 @@
 //   - An event of one group delays the other groups only for its own processing time, which is limited (limits.go,
 //     patterns.go).
 //   - Offsets that are committed in a transaction become visible together, once the transaction is committed.
+//   - A pattern matches only the topics that its member's principal may describe.
 //
 // The code must not interpret assignments and subscriptions of unknown protocol types, and must not range over a map
 // where the order is visible.

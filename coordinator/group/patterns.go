@@ -36,7 +36,20 @@ type patterns struct {
 	budget int
 	// names are the names of the image's topics, or nil if they have not been listed yet.
 	names []string
+	// describable is Options.Describable.
+	describable func(principal, host string) func(topic string) bool
 }
+
+// visibleMatches are the matches of a pattern that a member may describe.
+type visibleMatches struct {
+	of    []string // the matches from which names were selected
+	names []string
+}
+
+// accessChanged notifies a coordinator that principals may describe other topics than before.
+type accessChanged struct{}
+
+func (accessChanged) Bytes() int { return 0 }
 
 // pattern is one subscription pattern. matches is sorted, and complete except for the names in unmatched.
 type pattern struct {
@@ -175,12 +188,49 @@ func (c *core) topicsOf(m *consumerMember) (names []string, more bool) {
 		return m.topics, false
 	}
 	more = !p.match(&c.patterns.budget)
+	matches := c.visibleTo(m, p.matches)
 	if len(m.topics) == 0 {
-		return p.matches, more
+		return matches, more
 	}
-	names = slices.Concat(m.topics, p.matches)
+	names = slices.Concat(m.topics, matches)
 	slices.Sort(names)
 	return slices.Compact(names), more
+}
+
+// visibleTo is describableBy for the matches of the member's pattern, with a cache.
+func (c *core) visibleTo(m *consumerMember, matches []string) []string {
+	if !sameBacking(m.visible.of, matches) {
+		m.visible = visibleMatches{matches, c.describableBy(m, matches)}
+	}
+	return m.visible.names
+}
+
+// describableBy returns the topics that a member may describe. Kafka filters a group's matches once, for the member whose heartbeat
+// resolves them. Here each member has its own, so that none is assigned partitions that it can't see.
+func (c *core) describableBy(m *consumerMember, topics []string) []string {
+	if m.principal == "" || c.patterns.describable == nil {
+		return topics
+	}
+	allowed := c.patterns.describable(m.principal, m.clientHost)
+	hidden := func(topic string) bool { return !allowed(topic) }
+	if !slices.ContainsFunc(topics, hidden) {
+		return topics
+	}
+	return slices.DeleteFunc(slices.Clone(topics), hidden)
+}
+
+// forgetAccess makes each group with patterns check its topics at the next heartbeat.
+func (c *core) forgetAccess() {
+	for _, g := range c.groups {
+		if g.consumer == nil {
+			continue
+		}
+		for _, m := range g.consumer.members.list {
+			if m.principal != "" {
+				m.visible, g.consumer.seen = visibleMatches{}, nil
+			}
+		}
+	}
 }
 
 // consumerReads reports whether a member of a group reads a topic.
@@ -192,7 +242,7 @@ func (c *core) consumerReads(k *consumer, topic string) bool {
 		if m.pattern == nil {
 			continue
 		}
-		if p := c.findPattern(*m.pattern); p != nil && p.has(topic) {
+		if p := c.findPattern(*m.pattern); p != nil && p.has(topic) && len(c.describableBy(m, []string{topic})) > 0 {
 			return true
 		}
 	}

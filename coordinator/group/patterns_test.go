@@ -105,3 +105,40 @@ func TestUnusedPatternsAreDropped(t *testing.T) {
 		t.Errorf("%d patterns are kept for one member", n)
 	}
 }
+
+func TestPatternMatchesOnlyWhatItsMemberMayDescribe(t *testing.T) {
+	s := newCoreTest(t)
+	s.topic("mine", 2)
+	s.topic("payroll", 2)
+	hidden := "payroll"
+	s.core.patterns.describable = func(principal, _ string) func(string) bool {
+		return func(topic string) bool { return principal != "User:ann" || topic != hidden }
+	}
+	pattern := ".*"
+	heartbeat := func(id string, epoch int32) {
+		s.core.Handle(&msg.HeartbeatConsumer{Completion: msg.Completion{Done: func(error) {}}, Group: "g", MemberID: id, Epoch: epoch,
+			Principal: "User:" + id, RebalanceTimeout: time.Minute, Regex: &pattern, Owned: []msg.AssignedTopic{}}, s.now)
+		s.now = s.now.Add(5 * time.Second)
+	}
+	heartbeat("ann", 0)
+	g, _ := s.core.find("g")
+	ann := g.consumer.members.get("ann")
+	expect := func(when, id, want string) {
+		t.Helper()
+		if got := s.core.describeAssignment(g.consumer.target[id]); len(got) != 1 || got[0].Name != want || len(got[0].Partitions) != 2 {
+			t.Errorf("%s: got the target %v for %s, want both partitions of %s", when, got, id, want)
+		}
+	}
+	expect("alone", "ann", "mine")
+	hidden = "mine"
+	s.core.forgetAccess()
+	heartbeat("ann", ann.epoch)
+	expect("after a change of ACLs", "ann", "payroll")
+	heartbeat("bob", 0)
+	expect("beside a member that sees all", "bob", "mine")
+
+	var stored consumerMember
+	if err := readConsumerMember(memberRecord("g", ann).Value, &stored); err != nil || stored.principal != "User:ann" {
+		t.Errorf("the next coordinator: got the principal %q and error %v, want User:ann", stored.principal, err)
+	}
+}

@@ -20,6 +20,7 @@ import (
 //	                          assignor                compact string, null: none
 //	                          tag 0                   only for members that use the classic protocol: session timeout,
 //	                                                  ms, int32, and protocols, a compact array of name and metadata
+//	                          tag 10000               only for members with a pattern: the principal. Kafka has no such tag
 //	key 6, group            target epoch int32
 //	key 7, group, member    target assignment: partitions
 //	key 8, group, member    current assignment: epoch int32, previous epoch int32, state int8, assigned partitions,
@@ -71,17 +72,19 @@ func memberRecord(group string, m *consumerMember) record.Record {
 		assignor = &m.assignor
 	}
 	w.compactNullable(assignor)
-	if m.classic == nil {
+	switch {
+	case m.classic != nil:
+		w.oneTag(0, m.classic.encode())
+	case m.principal != "":
+		w.oneTag(principalTag, []byte(m.principal))
+	default:
 		w.noTags()
-	} else {
-		tag := m.classic.encode()
-		w.uvarint(1)
-		w.uvarint(0)
-		w.uvarint(len(tag))
-		w.raw(tag)
 	}
 	return record.Record{Key: memberKeyOf(memberKey, group, m.id), Value: w}
 }
+
+// principalTag is far from the tags that Kafka may add. Earlier releases skip it.
+const principalTag = 10_000
 
 func (m *classicMember) encode() writer {
 	var w writer
@@ -134,10 +137,7 @@ func (w *writer) partitions(a assignment, since epochs) {
 		for _, p := range a[t] {
 			tag.int32(since.of(t, p, 0))
 		}
-		w.uvarint(1)
-		w.uvarint(0)
-		w.uvarint(len(tag))
-		w.raw(tag)
+		w.oneTag(0, tag)
 	}
 }
 
@@ -205,10 +205,13 @@ func readConsumerMember(value []byte, m *consumerMember) error {
 	if wish := r.compactNullable(); wish != nil {
 		m.assignor = *wish
 	}
-	m.classic = nil
+	m.classic, m.principal = nil, ""
 	r.tags(func(tag int, b []byte) {
-		if tag == 0 && len(b) > 1 {
+		switch {
+		case tag == 0 && len(b) > 1:
 			m.classic = readClassicMember(b)
+		case tag == principalTag:
+			m.principal = string(b)
 		}
 	})
 	return r.err

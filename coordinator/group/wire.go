@@ -57,6 +57,14 @@ func (w *writer) compactNullable(s *string) {
 // noTags ends a flexible structure that has no tagged fields.
 func (w *writer) noTags() { w.uvarint(0) }
 
+// oneTag ends a structure with a single tagged field.
+func (w *writer) oneTag(tag int, value []byte) {
+	w.uvarint(1)
+	w.uvarint(tag)
+	w.uvarint(len(value))
+	w.raw(value)
+}
+
 var errShort = errors.New("it ends in the middle of a field")
 
 // reader reads primitives from its bytes. After the first missing field, every further one is zero, and err is set.

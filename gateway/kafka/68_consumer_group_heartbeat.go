@@ -22,6 +22,9 @@ func (s *Server) consumerGroupHeartbeat(c *conn.Call, req *kmsg.ConsumerGroupHea
 		ClientID: c.ClientID, ClientHost: clientHost(c), RebalanceTimeout: time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
 		Topics: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, Assignor: req.ServerAssignor,
 	}
+	if client := c.Client(); client != nil {
+		q.Principal = client.Principal.String()
+	}
 	if req.Topics != nil {
 		q.Owned = make([]msg.AssignedTopic, len(req.Topics))
 	}

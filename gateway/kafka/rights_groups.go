@@ -33,8 +33,9 @@ var (
 		func(r *kmsg.SyncGroupResponse) { r.ErrorCode = noGroupRight })
 )
 
-// checkConsumerGroupHeartbeat refuses a member that subscribes to a topic by a name that it may not describe. Such topics that
-// match its pattern are left out of its assignment: a client that heard of them would fail to read them.
+// checkConsumerGroupHeartbeat refuses a member that subscribes to a topic by a name that it may not describe. The coordinator
+// leaves such topics out of what a pattern matches. They are removed from the assignment here, too, as that of release 28375a93
+// does not.
 func checkConsumerGroupHeartbeat(a *asker, req *kmsg.ConsumerGroupHeartbeatRequest) bool {
 	if !a.mayGroup(msg.ReadOperation, req.Group) {
 		return refuse(a, kerr.GroupAuthorizationFailed, func(r *kmsg.ConsumerGroupHeartbeatResponse) {

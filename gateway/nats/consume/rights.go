@@ -51,6 +51,18 @@ func (c *Consumers) shows(to *Caller, topic string) bool {
 	return to == nil || c.o.Authority.Shows(to.Client, msg.DescribeOperation, msg.TopicACLResource, topic)
 }
 
+// hideTopics removes the topics from an assignment that the client has not named and may not describe. The coordinator assigns
+// them if it is of release 28375a93, or if the member had another principal before.
+func (s *session) hideTopics(q *msg.HeartbeatConsumer) {
+	if q.Assignment == nil || s.from == nil {
+		return
+	}
+	shown := slices.DeleteFunc(slices.Clone(*q.Assignment), func(t msg.AssignedTopic) bool {
+		return !s.c.shows(s.from, t.Name) && !slices.Contains(q.Topics, t.Name)
+	})
+	q.Assignment = &shown
+}
+
 // groupRights has the right to the group that each verb needs.
 var groupRights = func() map[string]protocol.Right {
 	all := map[string]protocol.Right{}

@@ -108,6 +108,7 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 	case *request:
 		s.request(now, m)
 	case heartbeatAnswered:
+		s.hideTopics(m.request)
 		s.member.HeartbeatAnswered(now, m.request, m.err)
 	case offsetsFetched:
 		s.member.OffsetsFetched(now, m.request, m.err)
@@ -226,6 +227,9 @@ func (s *session) execute(now time.Time, e member.Effect) {
 	switch e := e.(type) {
 	case member.Heartbeat:
 		s.addTopicIDs(e.Request)
+		if s.from != nil {
+			e.Request.Principal = s.from.Client.Principal.String()
+		}
 		s.c.heartbeat(s.key.group, e.Request, s.leaveAgain,
 			func(q *msg.HeartbeatConsumer, err error) { _ = s.ref.Post(heartbeatAnswered{q, err}) })
 	case member.Leave:
@@ -260,14 +264,14 @@ func (s *session) leaveAgain() {
 	}
 }
 
-// addTopicIDs adds the ids of topics that the client named without them, and removes unknown topics.
+// addTopicIDs adds the ids of topics that the client named without them, and removes those that are unknown or hidden from it.
 func (s *session) addTopicIDs(q *msg.HeartbeatConsumer) {
 	image := s.c.o.Image()
 	known := q.Owned[:0]
 	for _, t := range q.Owned {
 		if t.Topic == (msg.TopicID{}) {
 			topic, ok := image.Topic(t.Name)
-			if !ok {
+			if !ok || !s.c.shows(s.from, t.Name) {
 				continue
 			}
 			t.Topic = topic.ID

@@ -1,7 +1,10 @@
 package member
 
 import (
+	"errors"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -258,6 +261,8 @@ func (m *Member) finish() {
 		m.sendStatus(d.subject, protocol.StatusIdle)
 		m.fetchNext()
 	case d.push:
+	case errors.Is(m.failure, kerr.TopicAuthorizationFailed) && !d.full() && m.recordsExpected():
+		// The error comes again and again, and must not keep the client from the topics that it may read.
 	case m.mustReport() || d.full() || d.messages > 0 && !m.recordsExpected() || !m.now.Before(d.until) && !m.answerExpected():
 		m.endDemand()
 	}

@@ -231,7 +231,7 @@ func (m *Member) Due() time.Time {
 		sooner(d.idleAt)
 	} else if d != nil && d.until.After(m.now) {
 		sooner(d.until)
-	} else if d != nil {
+	} else if d != nil && d.until.Add(remoteAnswerTimeout).After(m.now) { // later, only a fetch keeps the pull open
 		sooner(d.until.Add(remoteAnswerTimeout))
 	}
 	for _, p := range m.partitions {
