@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -20,6 +22,9 @@ const (
 	// address.
 	maxAnonymous           = 1000
 	maxAnonymousPerAddress = maxAnonymous / 2
+	// maxAnonymousBytes is how much a connection may send before it is authenticated: a TLS handshake, the upgrade to WebSocket, and
+	// CONNECT. Then it is closed. The server would buffer 8 MiB of compressed WebSocket frames.
+	maxAnonymousBytes = 128 << 10
 )
 
 // admission limits the connections that have not logged in, and those that have. Each of the first may take loginTimeout for a
@@ -31,14 +36,16 @@ type admission struct {
 	conns      sync.Map // net.Addr, as the server gets it from a connection → *clientConn
 	unverified *unverified.Set
 
-	mu         sync.Mutex
-	admitted   int // clients that are logged in
-	logged     time.Time
-	suppressed int
+	mu          sync.Mutex
+	admitted    int                      // clients that are logged in
+	byPrincipal map[string][]*clientConn // the same, oldest first
+	logged      time.Time
+	suppressed  int
 }
 
 func newAdmission(c clock.Clock, limit int) *admission {
-	return &admission{clock: c, limit: limit, unverified: unverified.New(maxAnonymous, maxAnonymousPerAddress)}
+	return &admission{clock: c, limit: limit, unverified: unverified.New(maxAnonymous, maxAnonymousPerAddress),
+		byPrincipal: map[string][]*clientConn{}}
 }
 
 // clientConn is the connection of a client that logs in.
@@ -48,21 +55,29 @@ type clientConn struct {
 	address   netip.Addr
 	waiting   *unverified.Connection
 	ctx       context.Context // see Login.Context
+	// authenticated is set when the login has succeeded. Until then, Read counts anonymousBytes.
+	authenticated  atomic.Bool
+	anonymousBytes int
 
 	// The other fields are guarded by the admission's mu.
-	state  connState
-	closed bool
-	left   func()
+	loginBegun bool
+	principal  string
+	closed     bool
+	left       func()
 }
 
-type connState int8
-
-const (
-	connAnonymous connState = iota
-	connLoggingIn
-	connReserved // it counts as logged in, but its login is not complete
-	connLoggedIn
-)
+// Read implements net.Conn.
+func (c *clientConn) Read(b []byte) (int, error) {
+	if c.authenticated.Load() {
+		return c.pacedConn.Read(b)
+	}
+	if c.anonymousBytes >= maxAnonymousBytes {
+		return 0, fmt.Errorf("the client has sent %d bytes without authenticating", maxAnonymousBytes)
+	}
+	n, err := c.pacedConn.Read(b[:min(len(b), maxAnonymousBytes-c.anonymousBytes)])
+	c.anonymousBytes += n
+	return n, err
+}
 
 // admit returns the connection for a new socket. If there are too many, it closes the socket of another one.
 func (a *admission) admit(socket net.Conn, p *pace) net.Conn {
@@ -91,19 +106,37 @@ func (a *admission) find(address net.Addr) *clientConn {
 	return nil
 }
 
-// reserve counts a connection as logged in, if there is room.
-func (a *admission) reserve(c *clientConn) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.admitted >= a.limit {
-		return fmt.Errorf("%d NATS clients are connected, as many as this node allows: see --nats-connections", a.admitted)
+// makeRoom returns nil if another connection of a principal fits. Otherwise the principal with the most connections gives up its
+// newest, which is returned, unless that would leave it with fewer than the newcomer. The caller holds mu.
+func (a *admission) makeRoom(principal string) (evicted *clientConn, err error) {
+	if a.admitted < a.limit {
+		return nil, nil
 	}
-	if c.closed {
-		return errClosedMeanwhile
+	var most []*clientConn
+	for _, conns := range a.byPrincipal {
+		if len(conns) > len(most) {
+			most = conns
+		}
 	}
-	c.state = connReserved
-	a.admitted++
-	return nil
+	if len(most) < len(a.byPrincipal[principal])+2 {
+		return nil, fmt.Errorf("%d NATS clients are connected, as many as this node allows: see --nats-connections", a.admitted)
+	}
+	evicted = most[len(most)-1]
+	a.uncount(evicted)
+	return evicted, nil
+}
+
+// uncount takes a connection out of those that are logged in, if it is one. The caller holds mu.
+func (a *admission) uncount(c *clientConn) {
+	conns := a.byPrincipal[c.principal]
+	i := slices.Index(conns, c)
+	if i < 0 {
+		return
+	}
+	a.admitted--
+	if a.byPrincipal[c.principal] = slices.Delete(conns, i, i+1); len(conns) == 1 {
+		delete(a.byPrincipal, c.principal)
+	}
 }
 
 var errClosedMeanwhile = errors.New("the connection was closed during the login")
@@ -112,25 +145,34 @@ var errClosedMeanwhile = errors.New("the connection was closed during the login"
 func (c *clientConn) beginLogin() bool {
 	c.admission.mu.Lock()
 	defer c.admission.mu.Unlock()
-	first := c.state == connAnonymous
-	if first {
-		c.state = connLoggingIn
-	}
+	first := !c.loginBegun
+	c.loginBegun = true
 	return first
 }
 
-// loggedIn ends the limits for anonymous connections. left is called when the connection is closed.
-func (c *clientConn) loggedIn(left func()) error {
+// loggedIn ends the limits for anonymous connections, if there is room for the client. left is called when the connection is
+// closed, or before an error is returned.
+func (c *clientConn) loggedIn(principal string, left func()) error {
 	a := c.admission
 	a.mu.Lock()
-	if c.closed {
+	evicted, err := (*clientConn)(nil), errClosedMeanwhile
+	if !c.closed {
+		evicted, err = a.makeRoom(principal)
+	}
+	if err != nil {
 		a.mu.Unlock()
 		left()
-		return errClosedMeanwhile
+		return err
 	}
-	c.state, c.left = connLoggedIn, left
+	c.principal, c.left = principal, left
+	a.admitted++
+	a.byPrincipal[principal] = append(a.byPrincipal[principal], c)
 	a.mu.Unlock()
+	c.authenticated.Store(true)
 	a.unverified.Remove(c.waiting)
+	if evicted != nil {
+		_ = evicted.TCPConn.Close() // the server notices it, and closes the connection
+	}
 	return nil
 }
 
@@ -141,9 +183,7 @@ func (c *clientConn) Close() error {
 	first := !c.closed
 	c.closed = true
 	left := c.left
-	if first && (c.state == connLoggedIn || c.state == connReserved) {
-		a.admitted--
-	}
+	a.uncount(c)
 	a.mu.Unlock()
 	if first {
 		a.unverified.Remove(c.waiting)

@@ -22,7 +22,8 @@
 // node or send messages to another client.
 //
 // pace.go slows down clients that publish faster than this node processes, through the listener of listen.go. slow.go
-// disconnects clients that read too slowly and delay others. bus.go holds the node's own connection, subscribe.go its
+// disconnects clients that read too slowly and delay others, and buffers.go those for which the server holds too much.
+// admission.go limits connections before and after authentication. bus.go holds the node's own connection, subscribe.go its
 // subscriptions.
 //
 // # Routes

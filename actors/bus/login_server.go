@@ -45,6 +45,9 @@ type LoginOptions struct {
 	AllowPlain bool
 	// Login decides who a client is. It may block. The error is logged, and the client only learns that it is refused.
 	Login func(*Login) (Admission, error)
+	// Principal returns whose account that is. Principals share Connections, and the memory for clients. If it is nil, each account
+	// is one.
+	Principal func(account string) string
 	// Connections is the maximum number of clients that are logged in; 0 means 10 000.
 	Connections int
 	// Accepts reports whether an address may open another connection. If nil, it may.
@@ -89,6 +92,7 @@ func StartLoginServer(o LoginOptions) (*LoginServer, error) {
 		return nil, fmt.Errorf("starting the NATS server for clients that log in: %w", err)
 	}
 	s.slow.server, s.slow.clock, s.slow.log = s.server, s.clock, o.Log
+	s.slow.buffers.principalOf = s.principalOf
 	s.slow.check()
 	return s, nil
 }
@@ -141,7 +145,7 @@ func (s *LoginServer) serverOptions() (*server.Options, error) {
 		MaxPayload:  MaxPayload, MaxPending: maxPending, MaxControlLine: maxControlLine,
 		WriteDeadline: writeDeadline, WriteTimeout: server.WriteTimeoutPolicyRetry, MaxClosedClients: 1,
 		// Each client may have an account of its own, in which there is a connection of this node.
-		MaxConn: 2*connections + maxAnonymous + ownConnections, MaxSubs: maxSubscriptions,
+		MaxConn: 2*connections + maxAnonymous + ownConnections, MaxSubs: maxSubscriptions, MaxSubTokens: maxSubjectTokens,
 		PingInterval: clientPing, MaxPingsOut: clientPingsOut,
 		CustomClientAuthentication: s,
 	}
@@ -216,14 +220,17 @@ func (s *LoginServer) login(c server.ClientAuthentication, from net.Addr) (Admis
 	if err != nil {
 		return Admission{}, err
 	}
-	if err := s.admission.reserve(conn); err != nil { // only now, so that clients who wait with wrong passwords hold no slot
-		admitted.Left()
-		return Admission{}, err
-	}
 	if admitted.Limit != nil {
 		conn.limit.Store(&admitted.Limit)
 	}
-	return admitted, conn.loggedIn(admitted.Left)
+	return admitted, conn.loggedIn(s.principalOf(admitted.Account), admitted.Left)
+}
+
+func (s *LoginServer) principalOf(account string) string {
+	if s.o.Principal == nil {
+		return account
+	}
+	return s.o.Principal(account)
 }
 
 // Subscriptions calls f for each subscription of a client, with the client's account.

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -237,5 +238,30 @@ func TestClientsGetTLSOneByOne(t *testing.T) {
 			t.Fatalf("with TLS, plain clients allowed: %v: %v", allowPlain, err)
 		}
 		secured.Close()
+	}
+}
+
+func TestConnectionReadsLittleBeforeAuthentication(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		defer client.Close()
+		_, _ = client.Write(make([]byte, 2*maxAnonymousBytes)) // it fails when the other end closes
+	}()
+	socket, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := newAdmission(clock.System(), 1).admit(socket, newPace(clock.System()))
+	defer conn.Close()
+	if got, err := io.ReadAll(conn); len(got) != maxAnonymousBytes || err == nil {
+		t.Errorf("got %d bytes and error %v, want %d and an error", len(got), err, maxAnonymousBytes)
 	}
 }

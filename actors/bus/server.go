@@ -34,6 +34,8 @@ const (
 	// maxSubscriptions is the limit per connection. The server has one limit for all of them, and the node's internal
 	// connections need two subscriptions for each partition that is led here.
 	maxSubscriptions = 50_000
+	// maxSubjectTokens limits the tokens of a subject that is subscribed to. The server allocates several maps for each.
+	maxSubjectTokens = 128
 	// With clientPing and clientPingsOut a dead client is detected within a minute and a half.
 	clientPing     = 30 * time.Second
 	clientPingsOut = 2
@@ -137,6 +139,7 @@ func serverOptions(o Options) (*server.Options, error) {
 		MaxClosedClients:           1,
 		MaxConn:                    cmp.Or(o.Connections, maxClients) + ownConnections,
 		MaxSubs:                    maxSubscriptions,
+		MaxSubTokens:               maxSubjectTokens,
 		PingInterval:               clientPing,
 		MaxPingsOut:                clientPingsOut,
 		ConnectErrorReports:        reportEvery,

@@ -29,7 +29,8 @@ type slowReaders struct {
 	log    zerolog.Logger
 	stalls int64
 	// slow holds the clients that delayed others at the last check, by connection id.
-	slow map[uint64]slowReader
+	slow    map[uint64]slowReader
+	buffers buffers
 
 	mu      sync.Mutex
 	stopped bool
@@ -47,6 +48,7 @@ func (r *slowReaders) check() {
 		r.stalls = stalls
 		r.disconnectSlow()
 	}
+	r.buffers.check(r.server, r.log)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.stopped {
