@@ -25,7 +25,7 @@ func (n *Node) serveConsumers(context.Context) error {
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
 		OffsetsTopic: n.gateways.kafka.Load().EnsureOffsetsTopic, Tell: n.publishMembers, Log: n.log, Random: n.o.Random,
-		Authority: n.authority, Quotas: n.quotas,
+		Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion,
 	})
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ func (n *Node) servePublishers(context.Context) error {
 		HasSubscribers: n.deps.nats.HasClientSubscribers, Pace: n.pacePublishers,
 		Image: n.image.Load, Directory: n.actors.host, Admin: n.gateways.admin.Load(), Static: n.static(), Clock: n.o.Clock, Log: n.log,
 		HeldBytes: budgetsFor(n.o.Memory).publishers, Leaders: n.network.announcer.watch, Schemas: n.schemas,
+		Expansion: n.expansion,
 	})
 	if err != nil {
 		return err
@@ -32,7 +33,7 @@ func (n *Node) servePublishers(context.Context) error {
 		At: n.actors.system.At, Admin: n.gateways.admin.Load(), Configs: validate.NewConfigs(n.o.ID, n.static()),
 		ProducerID: n.gateways.kafka.Load().TakeProducerID, WhenOpen: d.WhenOpen, Clock: n.o.Clock, Log: n.log,
 		EnsureTransactions: n.gateways.kafka.Load().EnsureTransactionsTopic, Transactions: n.transactionRouter().Send,
-		Authority: n.authority,
+		Authority: n.authority, Expansion: n.expansion,
 	}); err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@
 // The code is in the sub-packages: protocol defines every subject, header and body in Go; publish, consume and operate
 // implement them; member is the state machine of a consumer group member; led holds the subscriptions of partition leaders;
 // access lets clients log in, and checks their rights; wire speaks the NATS protocol to the NATS server that runs in each
-// node.
+// node; payload bounds what JSON requests expand to.
 //
 // A client that is connected to any node reaches every partition and every group. Errors have Kafka's codes and names.
 // One client must never block another.
@@ -117,6 +117,19 @@
 // A request sent directly to a leader (troupe.topic.…) gets "no responders" from NATS if the partition does not exist
 // or has no leader at the moment. Retry soon.
 //
+// # Limits
+//
+// What a node has only so much of is shared among principals: one alone gets the stated amount, and there is always room for
+// another. Without authentication all clients are one principal. Beyond a limit the response is THROTTLING_QUOTA_EXCEEDED, which
+// names the limit; try again. Also:
+//
+//   - A JSON request lists at most 65,536 objects and names. A large one is rejected, with the same error, while the node's memory
+//     for requests is in use. A response that exceeds 1 MiB is replaced by MESSAGE_TOO_LARGE.
+//   - Records of a batch that expands to more than 24 MiB wait for that memory, so a fetch or pull can take longer than wait_ms.
+//   - When --nats-connections clients are connected, the principal with the most loses its newest connection to one with fewer.
+//   - When subscriptions and unread messages of all clients exceed 192 MiB, the principal with the most loses its largest
+//     connections. A subject that is subscribed to has at most 128 tokens.
+//
 // # Quotas
 //
 // A client that has used up a quota (producer_byte_rate, consumer_byte_rate) is slowed down, and stays connected:
@@ -162,6 +175,9 @@
 // "auto_commit":true also commits it. A client that processes records for a long time stays in the group by sending
 // troupe.group.billing.credit {"member":"a1"}; one that sends no request for session_ms (45 s) is removed from the
 // group.
+//
+// Instead of "topics", "pattern" subscribes to the topics whose whole names match a regular expression, and that the client may
+// describe. One of them that it may not read is reported in each status, while the others are delivered.
 //
 // With push, records are sent to a subject that begins with deliver. or _INBOX., as many as credit allows:
 //
@@ -213,7 +229,8 @@
 //
 // If the cluster enforces ACLs (authorizer.mode), a client needs these rights. They are those of the same requests in Kafka's
 // protocol. A refusal does not depend on whether the resource exists. A subscription with wildcards receives only what is meant
-// for the client's own user.
+// for the client's own user. When a permission is withdrawn, tails, waiting fetches and pulls get the error at once. A member is
+// removed from its group when it may no longer read the group, or when its credentials are withdrawn.
 //
 //	troupe.<topic>                     Write on topic (to create it, Create, too; in a transaction also Write on transactional id)
 //	troupe.<topic>.p<N>                Write on topic (in a transaction also Write on transactional id)

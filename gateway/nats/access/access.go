@@ -53,6 +53,8 @@ type Options struct {
 	Group func(*consume.Caller, *wire.Message)
 	Fetch func(*wire.Message)
 	Admin func(*auth.Client, *wire.Message)
+	// Revoked is called when consume.Caller.Revoked has become true as a client left. It must not block.
+	Revoked func(*consume.Caller)
 	// Published calls done when every message that was published before has been processed.
 	Published func(done func())
 	Clock     clock.Clock
@@ -124,7 +126,8 @@ func Open(o Options) (*API, error) {
 	a.relay.Sync()
 	a.server, err = bus.StartLoginServer(bus.LoginOptions{
 		Node: o.Node, Clients: o.Clients, WebSocket: o.WebSocket, Origins: o.Origins, TLS: o.TLS,
-		AllowPlain: o.Anonymous, Login: a.login, Accepts: o.Accepts, Connections: o.Connections, Clock: o.Clock, Log: o.Log,
+		AllowPlain: o.Anonymous, Login: a.login, Principal: a.principalOf, Accepts: o.Accepts, Connections: o.Connections,
+		Clock: o.Clock, Log: o.Log,
 	})
 	if err != nil {
 		a.relay.Close()

@@ -31,6 +31,10 @@ type account struct {
 	api    *API
 	client *auth.Client
 	caller *consume.Caller
+	// fetchHeader names the client in its fetches.
+	fetchHeader []byte
+	// departed is the session of the client that left last, while the account has no clients.
+	departed atomic.Pointer[auth.Session]
 	// name is the account's name on the server. Accounts are used again for other principals, because the server never
 	// deletes one.
 	name string
@@ -80,11 +84,13 @@ func (a *API) enter(client *auth.Client, dial func() (net.Conn, error)) (*accoun
 	if first {
 		token := inboxToken(key)
 		acc = &account{api: a, client: client, name: a.newName(), opened: make(chan struct{}), grants: map[string]*grant{},
-			caller: &consume.Caller{Client: client, Inbox: a.inbox + token + "."}}
+			caller: &consume.Caller{Client: client, Inbox: a.inbox + token + "."}, fetchHeader: consume.FetchHeader(client)}
+		acc.caller.Revoked = acc.revoked
 		a.accounts[key], a.byName[acc.name] = acc, acc
 		a.byInbox.Store(token, acc)
 	}
 	acc.clients++
+	acc.departed.Store(nil)
 	a.mu.Unlock()
 	if first {
 		acc.open(dial)
@@ -135,11 +141,38 @@ func (acc *account) connection() *wire.Conn {
 // leave is called when a client has left. l is nil if its login failed.
 func (a *API) leave(acc *account, l *login) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
 	delete(a.logins, l)
 	if acc.clients--; acc.clients == 0 {
-		acc.unused = a.o.Clock.Now()
+		if acc.unused = a.o.Clock.Now(); l != nil {
+			acc.departed.Store(&l.session)
+		}
 	}
+	a.mu.Unlock()
+	if acc.revoked() {
+		a.o.Revoked(acc.caller)
+	}
+}
+
+// revoked reports whether the account has no clients, and the credentials of the last one were withdrawn. Credentials that have
+// expired don't count: their client reconnects with new ones, and its members continue.
+func (acc *account) revoked() bool {
+	last := acc.departed.Load()
+	if last == nil {
+		return false
+	}
+	session := *last
+	session.Expires = time.Time{}
+	return !acc.api.o.Authority.Valid(session)
+}
+
+// principalOf implements bus.LoginOptions.Principal.
+func (a *API) principalOf(name string) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if acc := a.byName[name]; acc != nil {
+		return acc.client.Principal.String()
+	}
+	return ""
 }
 
 // closeUnused closes the accounts that had no clients for a while, and adapts maxQueued to what is queued for all.

@@ -56,8 +56,11 @@ func (acc *account) receive(m *wire.Message) {
 		acc.refuse(m, g, err)
 		return
 	}
-	if g.fetch && acc.throttled(m) {
-		return
+	if g.fetch {
+		if acc.throttled(m) {
+			return
+		}
+		m.Header = acc.fetchHeader
 	}
 	if !receivable(m.Reply) {
 		m.Reply = nil

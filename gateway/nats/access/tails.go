@@ -6,9 +6,14 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
+
+// maxIdleTails limits a principal's tails of topics that don't exist or that it may not read. All principals share twice as many.
+// Further ones get no error, and begin a moment after their topic can be read. The relay could not subscribe to any number.
+const maxIdleTails = 10_000
 
 // tails are the tails that clients subscribe to. The node's own server has a subscription for each of their topics, so that
 // the leaders send the records.
@@ -65,15 +70,27 @@ func (a *API) tailSubscribers(image *metadata.Image) (wanted map[string]map[*acc
 		}
 		wanted[topic][acc] = may
 	}
+	wildcards, idle := map[*account]bool{}, budget.New(2*maxIdleTails)
 	err = a.server.Subscriptions(func(name, subject string) {
 		acc, token := a.byName[name], strings.TrimPrefix(subject, tailPrefix)
 		if acc == nil || token == subject {
 			return
 		}
 		if topic, ok := protocol.Topic(token); ok {
-			add(acc, topic, acc.allows(msg.ReadOperation, msg.TopicACLResource, topic))
+			if _, known := wanted[topic][acc]; known {
+				return
+			}
+			_, exists := image.Topic(topic)
+			may := acc.allows(msg.ReadOperation, msg.TopicACLResource, topic)
+			if slot := idle.For(acc.client.Principal); may && exists || slot.TryGrow(1) {
+				add(acc, topic, may)
+			}
 			return
 		}
+		if wildcards[acc] {
+			return
+		}
+		wildcards[acc] = true
 		for _, topic := range image.Topics() { // the subscription has a wildcard
 			if a.o.Authority.Shows(acc.client, msg.ReadOperation, msg.TopicACLResource, topic.Name) {
 				add(acc, topic.Name, true)

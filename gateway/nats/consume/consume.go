@@ -8,7 +8,6 @@ import (
 	"net"
 	"strconv"
 	"sync"
-	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -17,14 +16,12 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/led"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
 )
-
-// defaultMembers is the default maximum number of sessions on a node.
-const defaultMembers = 10_000
 
 // Options of a Consumers.
 type Options struct {
@@ -54,7 +51,9 @@ type Options struct {
 	Authority *auth.Authority
 	// Quotas limit what clients read. If nil, there are none.
 	Quotas *quota.Quotas
-	// Members limits the number of sessions on this node. The default is 10 000.
+	// Expansion is the node's memory for what requests and stored batches expand to. If nil, it has no limit.
+	Expansion *budget.Budget
+	// Members limits the number of sessions of one principal on this node. The default is 10 000.
 	Members int
 }
 
@@ -69,8 +68,8 @@ type Consumers struct {
 	inbox      string // prefix of the subjects on which other nodes answer
 	dispatcher actors.Ref
 	stats      counters
-	// retryingBytes is the size of the requests that wait for coordinators.
-	retryingBytes atomic.Int64
+	shares
+	background sync.WaitGroup // of largeReads
 
 	mu            sync.Mutex
 	closed        bool
@@ -82,6 +81,7 @@ type Consumers struct {
 	checksToSkip  int         // how many checks to skip; only used by runChecks
 	lookups       map[int64]*lookup
 	remoteFetches map[remoteFetchID]remoteFetch
+	largeReads    map[*largeRead]struct{}
 }
 
 // memberKey identifies a member.
@@ -90,7 +90,7 @@ type memberKey struct{ group, member string }
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
 	if o.Members == 0 {
-		o.Members = defaultMembers
+		o.Members = maxMembers
 	}
 	var random [8]byte
 	if _, err := io.ReadFull(o.Random, random[:]); err != nil {
@@ -100,13 +100,14 @@ func Open(o Options) (*Consumers, error) {
 		o: o, inbox: fmt.Sprintf("%s%d-%x.", nodeInbox, o.Node, random),
 		sessions: map[memberKey]*session{}, byNumber: map[int64]*session{}, readers: map[msg.TopicPartition]*reader{},
 		lookups: map[int64]*lookup{}, remoteFetches: map[remoteFetchID]remoteFetch{},
+		shares: newShares(o.Members), largeReads: map[*largeRead]struct{}{},
 	}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
 	var err error
 	if c.dispatcher, err = o.System.Spawn(actors.Spec{Name: "native-dispatcher", New: func() actors.Actor { return dispatcher{c} },
-		MailboxBytes: dispatcherMailbox}); err != nil {
+		MailboxBytes: 2 * maxQueuedBytes}); err != nil {
 		c.conn.Close()
 		c.tails.Close()
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
@@ -151,6 +152,9 @@ func (c *Consumers) Close(ctx context.Context) {
 	for _, r := range c.readers {
 		all = append(all, r.ref)
 	}
+	for l := range c.largeReads {
+		l.cancel(errLeaderMoves)
+	}
 	c.mu.Unlock()
 	stopped := make(chan struct{}, len(all))
 	for _, ref := range all {
@@ -164,6 +168,7 @@ func (c *Consumers) Close(ctx context.Context) {
 	}
 	c.conn.Close()
 	c.tails.Close()
+	c.background.Wait()
 }
 
 // Lead subscribes for partitions that this node already leads.

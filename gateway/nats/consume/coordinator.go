@@ -24,11 +24,11 @@ const (
 	maxHeartbeatAttempts = 5
 	// leaveTimeout is how long a client that leaves waits for the coordinator's confirmation.
 	leaveTimeout = 2 * time.Second
-	// maxRetryingBytes limits the size of the requests that wait for coordinators, in bytes. requestOverhead is roughly
-	// the memory for a request without its offsets, offsetOverhead for one offset.
-	maxRetryingBytes = 64 << 20
+	// requestOverhead is roughly the memory for a request that waits for a coordinator, without its offsets. offsetOverhead is that
+	// for one offset, and rejectedOverhead for one with an error.
 	requestOverhead  = 1 << 10
 	offsetOverhead   = 128
+	rejectedOverhead = 512
 )
 
 // groupRequest is a request to a group's coordinator.
@@ -142,15 +142,13 @@ func (c *Consumers) coordinateWithoutTopic(group string, q groupRequest, done fu
 }
 
 // coordinateWithRetry is coordinate for idempotent requests: while the coordinator moves, it retries with a new request
-// from build. The total size of waiting requests is limited.
-func coordinateWithRetry[Q groupRequest](c *Consumers, group string, build func() Q, done func(Q, error)) {
+// from build. It counts towards maxRetryingBytes, as do the kept bytes that done refers to.
+func coordinateWithRetry[Q groupRequest](c *Consumers, from *Caller, group string, kept int, build func() Q, done func(Q, error)) {
 	late := c.o.Clock.Now().Add(coordinatorTimeout)
 	q := build()
-	size := sizeOfRequest(q)
-	if c.retryingBytes.Add(size) > maxRetryingBytes {
-		c.retryingBytes.Add(-size)
-		done(q, msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"asking the coordinator of group %s: too much waits for coordinators at this node; nothing was done, try again", group))
+	waits := c.retrying.For(from.principal())
+	if !waits.TryGrow(sizeOfRequest(q) + kept) {
+		done(q, errRetrying(group, from))
 		return
 	}
 	var try func(Q)
@@ -160,20 +158,26 @@ func coordinateWithRetry[Q groupRequest](c *Consumers, group string, build func(
 				c.o.Clock.AfterFunc(coordinatorRetryDelay, func() { try(build()) })
 				return
 			}
-			c.retryingBytes.Add(-size)
+			waits.Release()
 			done(q, err)
 		})
 	}
 	try(q)
 }
 
+func errRetrying(group string, from *Caller) error {
+	return msg.Errorf(kerr.ThrottlingQuotaExceeded,
+		"group %s: %s has used its share of the requests that wait for coordinators, at most %d MiB; nothing was done, try again", group,
+		from.principal(), maxRetryingBytes>>20)
+}
+
 // sizeOfRequest is roughly the memory that a waiting request takes, in bytes.
-func sizeOfRequest(q groupRequest) int64 {
+func sizeOfRequest(q groupRequest) int {
 	size := requestOverhead + q.Bytes()
 	if c, is := q.(*msg.CommitOffsets); is {
 		size += offsetOverhead * len(c.Offsets)
 	}
-	return int64(size)
+	return size
 }
 
 // coordinatorMoving reports whether err means that the coordinator is unavailable but may soon be back.

@@ -3,8 +3,8 @@
 //
 // A client that is connected to any node can read every partition and join every group. Memory is bounded by what
 // members may have in flight, and by the maximum number of members. A slow client delays no others. A member whose
-// client is gone leaves its group. The package must never block an actor, except to read from a file, and must never
-// let a client make it publish to a subject that is not meant for answers.
+// client is gone leaves its group. The package must never block an actor, except to read from a file or to send a
+// member's large record, and must never let a client make it publish to a subject that is not meant for answers.
 //
 // # Components
 //
@@ -16,6 +16,8 @@
 //	reader    one actor per partition that this node leads, except for idle ones that nobody reads. It answers
 //	          LeaderFetchSubject for clients and for the sessions of other nodes, and publishes the tail (tail.go)
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader
+//	large     large.go decodes batches that expand to much in the background, within the node's budget
+//	shares    shares.go has what is limited for each principal, and tells leaders whose fetch they serve
 //	quotas    quotas.go charges what clients read, and lets sessions wait while a quota is used up
 //	requests  the dispatcher, one actor that decodes the requests on GroupSubject and passes them to the session
 //	          (requests.go); offsets.go handles those without a session
@@ -25,5 +27,5 @@
 // notification is lost, the old session ends when it has received no request for the session timeout.
 //
 // Reading order: consume.go, requests.go, session.go, session_fetch.go, remote_fetch.go, coordinator.go, reader.go,
-// tail.go.
+// reader_fetch.go, tail.go.
 package consume

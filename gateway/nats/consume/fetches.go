@@ -9,7 +9,7 @@ import (
 )
 
 // ReceiveFetch handles a fetch on FetchSubject, and passes it to the partition's leader. It does not block, and does not keep
-// the message. The caller has checked the client's rights.
+// the message. The caller has checked the client's rights, and has set FetchHeader if the client is authenticated.
 func (c *Consumers) ReceiveFetch(m *wire.Message) {
 	reply := string(m.Reply)
 	if !isReplySubject(reply) {
@@ -23,7 +23,7 @@ func (c *Consumers) ReceiveFetch(m *wire.Message) {
 	case r != nil:
 		r.receiveFetch(m)
 	default:
-		c.conn.PublishReply([]byte(subject), m.Reply, nil, m.Payload)
+		c.conn.PublishReply([]byte(subject), m.Reply, m.Header, m.Payload)
 	}
 }
 

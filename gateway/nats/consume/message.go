@@ -41,7 +41,7 @@ func (o *outgoing) appendHeader(h []byte) []byte {
 	if o.record.Value == nil {
 		h = wire.AppendField(h, protocol.NullHeader, "1")
 	}
-	if size := sizeOfText(o.record); size > maxHeader {
+	if size := sizeOfText(o.record); size > maxHeader || len(o.record.Headers) > maxHeader/len("a: \r\n") {
 		return appendNumber(h, protocol.OmittedHeader, int64(size))
 	}
 	whole := appendText(h, o.record)

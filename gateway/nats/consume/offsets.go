@@ -18,6 +18,7 @@ import (
 func (c *Consumers) commit(q *msg.CommitOffsets, from *Caller, reply string, others *commits) {
 	image := c.o.Image()
 	var refused []msg.CommittedOffset
+	kept := 0
 	q.Offsets = slices.DeleteFunc(slices.Clone(q.Offsets), func(o msg.CommittedOffset) bool {
 		if err := c.checkTopic(from, o.Topic); err != nil {
 			o.Err = err
@@ -29,7 +30,7 @@ func (c *Consumers) commit(q *msg.CommitOffsets, from *Caller, reply string, oth
 				o.Topic)
 		}
 		if o.Err != nil {
-			refused = append(refused, o)
+			refused, kept = append(refused, o), kept+rejectedOverhead+2*len(o.Topic)+len(o.Metadata)
 		}
 		return o.Err != nil
 	})
@@ -41,7 +42,7 @@ func (c *Consumers) commit(q *msg.CommitOffsets, from *Caller, reply string, oth
 		anew.Offsets, overtaken = others.split(number, q.Offsets)
 		return &anew
 	}
-	coordinateWithRetry(c, q.Group, build, func(q *msg.CommitOffsets, err error) {
+	coordinateWithRetry(c, from, q.Group, kept, build, func(q *msg.CommitOffsets, err error) {
 		others.end()
 		a := protocol.OffsetsAnswer{Offsets: []protocol.Position{}, Error: protocol.ErrorOf(err)}
 		for _, o := range slices.Concat(q.Offsets, overtaken, refused) {
@@ -82,14 +83,15 @@ func (c *Consumers) commitFor(group string, q *protocol.CommitRequest, from *req
 }
 
 // leaveFor removes a member without a session on this node from its group.
-func (c *Consumers) leaveFor(group string, q *protocol.LeaveRequest, reply string) error {
+func (c *Consumers) leaveFor(group string, q *protocol.LeaveRequest, from *request) error {
+	reply := from.reply
 	if q.Member == "" {
 		return unknownMember(group)
 	}
 	build := func() *msg.HeartbeatConsumer {
 		return &msg.HeartbeatConsumer{Group: group, MemberID: q.Member, Epoch: -1, RebalanceTimeout: -1}
 	}
-	coordinateWithRetry(c, group, build, func(_ *msg.HeartbeatConsumer, err error) {
+	coordinateWithRetry(c, from.from, group, 0, build, func(_ *msg.HeartbeatConsumer, err error) {
 		s := protocol.Status{Member: q.Member, Assignment: []protocol.Partitions{}, Error: protocol.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &s, s.Error)
 	})
@@ -107,16 +109,22 @@ type lookup struct {
 
 func (l *lookup) receiveAnswer(a *remoteAnswer) { l.finish(a.offset(), a.failure()) }
 
-func (l *lookup) finish(offset int64, err error) { l.once.Do(func() { l.done(offset, err) }) }
+func (l *lookup) finish(offset int64, err error) {
+	l.once.Do(func() {
+		l.done(offset, err)
+		l.done = nil // the timeout keeps the lookup, and must not keep the request
+	})
+}
 
-// findOffset finds the offset for a start position, on whichever node the partition's leader is.
-func (c *Consumers) findOffset(at member.Place, start *protocol.Start, done func(offset int64, err error)) {
+// findOffset finds the offset for a start position, on whichever node the partition's leader is. A time is left to the
+// partition's reader on this node, too: it takes a read from the log, for which other group requests must not wait.
+func (c *Consumers) findOffset(header []byte, at member.Place, start *protocol.Start, done func(offset int64, err error)) {
 	topic, ok := c.o.Image().Topic(at.Topic)
 	if !ok || !topic.Has(at.Partition) {
 		done(0, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %d of %s", at.Partition, at.Topic))
 		return
 	}
-	if p, view := c.ledPartition(msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}); p != nil {
+	if p, view := c.ledPartition(msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}); p != nil && start.Time == nil {
 		offset, _, err := offsetOf(view, start, msg.ReadUncommitted)
 		done(offset, err)
 		return
@@ -135,10 +143,11 @@ func (c *Consumers) findOffset(at member.Place, start *protocol.Start, done func
 	c.o.Clock.AfterFunc(lookupTimeout, func() {
 		l.finish(0, msg.Errorf(kerr.RequestTimedOut, "the leader of partition %d of %s did not answer in time", at.Partition, at.Topic))
 	})
-	c.fetchElsewhere(at, &protocol.FetchRequest{TopicID: topic.ID, Start: *start, MaxRecords: -1, Format: protocol.FormatBatches}, 0, token)
+	q := &protocol.FetchRequest{TopicID: topic.ID, Start: *start, MaxRecords: -1, Format: protocol.FormatBatches}
+	c.fetchElsewhere(at, q, header, 0, token)
 }
 
-// seekFor moves a group without members, by committing the positions.
+// seekFor moves a group without members, by committing the positions. Of several for one partition, the last one counts.
 func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request) error {
 	if err := c.checkPositions(from.from, q.Positions); err != nil {
 		return err
@@ -146,24 +155,41 @@ func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request
 	if q.Member != "" {
 		return unknownMember(group)
 	}
+	caller, reply := from.from, from.reply
+	waits := c.retrying.For(caller.principal())
+	if !waits.TryGrow(len(q.Positions)*rejectedOverhead + 2*len(from.payload)) {
+		return errRetrying(group, caller)
+	}
+	found, indexes := make([]protocol.Position, len(q.Positions)), map[member.Place][]int{}
+	for i, to := range q.Positions {
+		at := member.Place{Topic: to.Topic, Partition: to.Partition}
+		found[i], indexes[at] = protocol.Position{Topic: to.Topic, Partition: to.Partition, Offset: -1}, append(indexes[at], i)
+	}
 	var mu sync.Mutex
-	found := make([]protocol.Position, len(q.Positions))
-	remaining := len(found) + 1
+	remaining := len(indexes) + 1
 	one := func() {
 		mu.Lock()
 		remaining--
 		last := remaining == 0
 		mu.Unlock()
 		if last {
-			c.commitFound(group, found, from.reply)
+			waits.Release()
+			c.commitFound(group, found, caller, reply)
 		}
 	}
+	header := caller.fetchHeader()
 	for i := range q.Positions {
 		to := &q.Positions[i]
-		found[i] = protocol.Position{Topic: to.Topic, Partition: to.Partition, Offset: -1}
-		c.findOffset(member.Place{Topic: to.Topic, Partition: to.Partition}, &to.Start, func(offset int64, err error) {
-			if found[i].Error = protocol.ErrorOf(err); err == nil {
-				found[i].Offset = offset
+		at := member.Place{Topic: to.Topic, Partition: to.Partition}
+		same := indexes[at]
+		if i != same[len(same)-1] {
+			continue
+		}
+		c.findOffset(header, at, &to.Start, func(offset int64, err error) {
+			for _, i := range same {
+				if found[i].Error = protocol.ErrorOf(err); err == nil {
+					found[i].Offset = offset
+				}
 			}
 			one()
 		})
@@ -173,12 +199,12 @@ func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request
 }
 
 // commitFound commits the positions whose offsets were found, and answers with the errors of the others.
-func (c *Consumers) commitFound(group string, found []protocol.Position, reply string) {
+func (c *Consumers) commitFound(group string, found []protocol.Position, from *Caller, reply string) {
 	whole := slices.DeleteFunc(slices.Clone(found), func(p protocol.Position) bool { return p.Error != nil })
 	build := func() *msg.CommitOffsets {
 		return &msg.CommitOffsets{Group: group, Epoch: msg.Unassigned, KnowsEpochs: true, Retention: -1, Offsets: member.Commits(whole)}
 	}
-	coordinateWithRetry(c, group, build, func(q *msg.CommitOffsets, err error) {
+	coordinateWithRetry(c, from, group, len(found)*rejectedOverhead, build, func(q *msg.CommitOffsets, err error) {
 		next := 0
 		for i := range found {
 			if found[i].Error == nil {
@@ -194,7 +220,7 @@ func (c *Consumers) commitFound(group string, found []protocol.Position, reply s
 // describe answers with a group's members and committed offsets.
 func (c *Consumers) describe(group string, from *request) {
 	reply := from.reply
-	c.describeAs(group, true, func(q *msg.DescribeGroup, err error) {
+	c.describeAs(from, group, true, func(q *msg.DescribeGroup, err error) {
 		d := protocol.Description{Group: group, Members: []protocol.DescribedMember{}, Offsets: []protocol.Position{},
 			Error: protocol.ErrorOf(err)}
 		if err != nil {
@@ -216,7 +242,7 @@ func (c *Consumers) describe(group string, from *request) {
 		offsets := func() *msg.FetchOffsets {
 			return &msg.FetchOffsets{Group: group, MemberEpoch: msg.Unassigned, All: true}
 		}
-		coordinateWithRetry(c, group, offsets, func(q *msg.FetchOffsets, err error) {
+		coordinateWithRetry(c, from.from, group, 0, offsets, func(q *msg.FetchOffsets, err error) {
 			d.Error = protocol.ErrorOf(err)
 			for _, o := range q.Offsets {
 				if !c.shows(from.from, o.Topic) {
@@ -231,11 +257,11 @@ func (c *Consumers) describe(group string, from *request) {
 }
 
 // describeAs describes a group of the consumer protocol, or a classic group if there is none.
-func (c *Consumers) describeAs(group string, consumer bool, done func(*msg.DescribeGroup, error)) {
+func (c *Consumers) describeAs(from *request, group string, consumer bool, done func(*msg.DescribeGroup, error)) {
 	build := func() *msg.DescribeGroup { return &msg.DescribeGroup{Group: group, Consumer: consumer} }
-	coordinateWithRetry(c, group, build, func(q *msg.DescribeGroup, err error) {
+	coordinateWithRetry(c, from.from, group, 0, build, func(q *msg.DescribeGroup, err error) {
 		if consumer && errors.Is(err, kerr.GroupIDNotFound) {
-			c.describeAs(group, false, done)
+			c.describeAs(from, group, false, done)
 			return
 		}
 		done(q, err)

@@ -11,8 +11,8 @@ import (
 // testTopic is the id of topic t.
 var testTopic = msg.TopicID{2}
 
-// fakePartition is the only partition of topic t, and also a Directory in which node 1 leads everything. Each record is
-// a batch.
+// fakePartition is the only partition of topic t, and also a Directory in which node 1 leads everything. Its log has
+// the batch for each offset.
 type fakePartition struct {
 	mu      sync.Mutex
 	log     []record.Batch
@@ -77,7 +77,9 @@ func (s *fakePartition) append(b record.Batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b.Stamp(int64(len(s.log)), 1)
-	s.log = append(s.log, b)
+	for range b.Count() {
+		s.log = append(s.log, b)
+	}
 	for _, w := range s.waiting {
 		w.Wake()
 	}
@@ -109,8 +111,8 @@ func (v fakeView) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 		panic("the partition is broken")
 	}
 	r := msg.ReadResult{Release: func() {}}
-	for _, b := range v.log[q.Offset:] {
-		r.Chunks = append(r.Chunks, b)
+	for at := q.Offset; at < int64(len(v.log)); at = v.log[at].LastOffset() + 1 {
+		r.Chunks = append(r.Chunks, v.log[at])
 	}
 	return r, nil
 }

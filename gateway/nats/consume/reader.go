@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,20 +13,17 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
-	"github.com/troupe/troupe/gateway/quota"
 )
 
-const (
-	// leaders is the queue group of a partition's leaders, of which there may be two during a leader change.
-	leaders = "leaders"
-	// maxWaiting is the maximum number of waiting fetches per partition.
-	maxWaiting = 1000
-	// readerMailbox limits the size of queued fetches, in bytes.
-	readerMailbox = 1 << 20
-)
+// leaders is the queue group of a partition's leaders, of which there may be two during a leader change.
+const leaders = "leaders"
+
+var errLeaderMoves = msg.Errorf(kerr.NotLeaderForPartition, "the partition's leader moves: try again")
 
 // reader is the actor that reads a partition led by this node, for clients and for the sessions of other nodes.
 type reader struct {
@@ -41,6 +39,11 @@ type reader struct {
 	timer     clock.Timer
 	tail      tail
 	lastCheck tailCheck
+	step      step
+	// queued and slots are the budgets for maxQueuedFetchBytes and maxWaiting.
+	queued, slots *budget.Budget
+	// hasClients means that an authenticated client has fetched.
+	hasClients atomic.Bool
 }
 
 // fetchRequest is a fetch that arrived over NATS.
@@ -53,6 +56,28 @@ type fetchRequest struct {
 	// seen is the high watermark at which there was nothing to read, and seenStable the last stable offset.
 	seen, seenStable int64
 	bytes            int
+	// from is nil unless the fetch has a FetchHeader.
+	from *auth.Client
+	// queued is held until the fetch is first handled, and slot and nodeSlot while waits is set.
+	queued, slot, nodeSlot budget.Reservation
+	waits                  bool
+}
+
+func (q *fetchRequest) principal() auth.Principal {
+	if q.from == nil {
+		return auth.Anonymous
+	}
+	return q.from.Principal
+}
+
+// mayWait reports whether the fetch has the slots to wait for records.
+func (q *fetchRequest) mayWait() bool {
+	if !q.waits && q.slot.TryGrow(1) {
+		if q.waits = q.nodeSlot.TryGrow(1); !q.waits {
+			q.slot.Release()
+		}
+	}
+	return q.waits
 }
 
 // Bytes implements msg.Message.
@@ -60,10 +85,17 @@ func (q *fetchRequest) Bytes() int { return q.bytes }
 
 // Refuse answers a fetch that the reader can no longer handle.
 func (q *fetchRequest) Refuse(error) {
-	q.end(&protocol.FetchStatus{Error: protocol.ErrorOf(msg.Errorf(kerr.NotLeaderForPartition, "the partition's leader moves: try again"))})
+	q.queued.Release()
+	q.fail(errLeaderMoves)
 }
 
+func (q *fetchRequest) fail(err error) { q.end(&protocol.FetchStatus{Error: protocol.ErrorOf(err)}) }
+
 func (q *fetchRequest) end(s *protocol.FetchStatus) {
+	if q.waits {
+		q.slot.Release()
+		q.nodeSlot.Release()
+	}
 	sendStatus(q.conn, q.reply, protocol.StatusEnd, s, s.Error)
 }
 
@@ -107,9 +139,9 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 	}
 	c.lastNumber++
 	r := &reader{c: c, id: id, at: member.Place{Topic: topic.Name, Partition: id.Partition},
-		lastCheck: tailCheck{highWatermark: highWatermark}}
+		lastCheck: tailCheck{highWatermark: highWatermark}, queued: budget.New(2 * maxQueuedFetchBytes), slots: budget.New(2 * maxWaiting)}
 	ref, err := c.o.System.Spawn(actors.Spec{Name: fmt.Sprintf("native-reader-%d", c.lastNumber), New: r.reset,
-		MailboxBytes: readerMailbox})
+		MailboxBytes: 2 * maxQueuedFetchBytes})
 	if err != nil {
 		c.o.Log.Warn().Err(err).Str("topic", topic.Name).Int32("partition", id.Partition).
 			Msg("starting the reader of a partition failed: NATS clients can't read it")
@@ -190,15 +222,30 @@ func (c *Consumers) stopReader(id msg.TopicPartition) {
 	c.o.System.Stop(r.ref, nil)
 }
 
+// fetchOverhead is what a queued fetch counts for its payload.
+const fetchOverhead = 64
+
 // receiveFetch receives a fetch, on the connection's reading goroutine.
 func (r *reader) receiveFetch(m *wire.Message) {
-	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, bytes: len(m.Payload) + len(m.Reply)}
+	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, from: clientOf(m.Header)}
 	if !isReplySubject(q.reply) {
 		return
 	}
 	if err := readFetch(m.Payload, &q.FetchRequest); err != nil {
-		q.end(&protocol.FetchStatus{Error: protocol.ErrorOf(err)})
+		q.fail(err)
 		return
+	}
+	of := q.principal()
+	q.bytes = len(m.Header) + len(m.Reply) + len(q.From) + fetchOverhead
+	q.queued, q.slot, q.nodeSlot = r.queued.For(of), r.slots.For(of), r.c.waiting.For(of)
+	if !q.queued.TryGrow(q.bytes) {
+		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,
+			"reading partition %d of %s: the client has used its share of the queued fetches, at most %d MiB: try again", r.at.Partition,
+			r.at.Topic, maxQueuedFetchBytes>>20))
+		return
+	}
+	if q.from != nil {
+		r.hasClients.Store(true)
 	}
 	if err := r.ref.Post(q); err != nil {
 		q.Refuse(err)
@@ -244,7 +291,12 @@ func (r *reader) Started(c *actors.Context) error {
 func (r *reader) Receive(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *fetchRequest:
+		m.queued.Release()
 		r.fetch(c.Now(), m)
+	case rightsChanged:
+		r.recheck()
+	case tailDecoded:
+		r.tailDecoded(c, m)
 	case moreToRead:
 		if r.alarm == m.alarm {
 			r.alarm = nil
@@ -281,6 +333,7 @@ func (r *reader) Stopped(*actors.Context) {
 	if r.alarm != nil {
 		r.alarm.PutOff()
 	}
+	r.endLargeTail()
 }
 
 // awaitRecords registers at the partition to be notified of new records.
@@ -308,118 +361,5 @@ func (r *reader) awaitRecords() {
 	}
 	if err != nil {
 		r.alarm = nil
-	}
-}
-
-// fetch answers a fetch, or keeps it until there are records.
-func (r *reader) fetch(now time.Time, q *fetchRequest) {
-	if q.until.IsZero() {
-		q.until = now.Add(time.Duration(max(0, min(q.WaitMillis, protocol.MaxWaitMillis))) * time.Millisecond)
-	}
-	p, view := r.c.ledPartition(r.id)
-	if p == nil {
-		q.Refuse(msg.ErrStopped)
-		return
-	}
-	if r.c.conn.Pending() > maxPending {
-		q.end(&protocol.FetchStatus{Error: protocol.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"node %d has as much to send as it may: try again", r.c.o.Node))})
-		return
-	}
-	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
-		q.end(&protocol.FetchStatus{Error: protocol.ErrorOf(QuotaError(pause))})
-		return
-	}
-	isolation := msg.ReadUncommitted
-	if q.Isolation == protocol.IsolationCommitted {
-		isolation = msg.ReadCommitted
-	}
-	offset, end, err := offsetOf(view, &q.Start, isolation)
-	if q.TopicID != (msg.TopicID{}) && q.TopicID != r.id.Topic {
-		err = msg.Errorf(kerr.UnknownTopicID, "reading partition %d of %s: the topic was deleted and created again", r.at.Partition,
-			r.at.Topic)
-	}
-	state := view.State()
-	s := &protocol.FetchStatus{
-		TopicID: r.id.Topic, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
-		LastStable: state.LastStable, End: end,
-		LeaderEpoch: state.Epoch, Error: protocol.ErrorOf(err),
-	}
-	switch {
-	case err != nil || q.MaxRecords < 0:
-	case offset < end:
-		if err := r.sendRead(q, view, isolation, s); err != nil {
-			s.Error = protocol.ErrorOf(err)
-		}
-	case q.until.After(now) && len(r.waiting) < maxWaiting:
-		q.Start = protocol.Start{Offset: &offset} // for "latest", the records committed from now on
-		q.seen, q.seenStable = state.HighWatermark, state.LastStable
-		r.waiting = append(r.waiting, q)
-		return
-	}
-	q.end(s)
-}
-
-// sendRead sends the records for a fetch.
-func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolation, s *protocol.FetchStatus) error {
-	room := q.MaxBytes
-	if room <= 0 {
-		room = protocol.DefaultMaxBytes
-	}
-	room = min(room, protocol.MaxWindowBytes)
-	read, err := view.Read(msg.ReadRequest{Offset: s.Offset, MaxBytes: room, AtLeastOne: true, Isolation: isolation})
-	if err != nil {
-		return err
-	}
-	defer read.Release()
-	r.out.sent = 0
-	defer r.out.charge(r.c.o.Quotas, q.client())
-	records := q.MaxRecords
-	if records == 0 {
-		records = protocol.MaxBatch
-	}
-	for run, err := range member.Runs(&read, s.Offset, runBytes) {
-		if err != nil {
-			return err
-		}
-		switch {
-		case records <= 0:
-			return nil
-		case q.Format == protocol.FormatBatches: // also an empty run: it has the offset to continue at
-			r.out.send(q.reply, &outgoing{place: r.at, run: run})
-			records -= run.Count
-			s.Next, s.Messages = run.Next, s.Messages+1
-		case len(run.Bytes) == 0:
-			s.Next = run.Next
-		default:
-			n, next, err := r.out.sendRecords(&run, s.Next, records, outgoing{place: r.at, bare: q.Format == protocol.FormatBare}, q.reply)
-			records -= n
-			if s.Next, s.Messages = next, s.Messages+n; err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// retryWaiting retries all waiting fetches.
-func (r *reader) retryWaiting(now time.Time) {
-	all := r.waiting
-	r.waiting = nil
-	for _, q := range all {
-		r.fetch(now, q)
-	}
-}
-
-// expire answers the fetches that have reached their time limits.
-func (r *reader) expire(now time.Time) {
-	all := r.waiting
-	r.waiting = nil
-	for _, q := range all {
-		if q.until.After(now) {
-			r.waiting = append(r.waiting, q)
-		} else {
-			r.fetch(now, q)
-		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -17,8 +18,8 @@ import (
 const (
 	// sessionMailbox limits the queue of a session: requests, and answers from leaders on other nodes.
 	sessionMailbox = 8 << 20
-	// dispatcherMailbox limits the queue of requests to decode.
-	dispatcherMailbox = 16 << 20
+	// queuedOverhead is roughly the memory of a queued request beside its bytes.
+	queuedOverhead = 256
 )
 
 // dispatcher is the actor that decodes group requests. The connection's reading goroutine can't do that: decoding may
@@ -34,6 +35,9 @@ func (d dispatcher) Receive(_ *actors.Context, m msg.Message) {
 	q := m.(*undecodedRequest)
 	if err := d.c.serve(q.at, &q.request); err != nil {
 		refuse(d.c.conn, q.reply, err)
+	}
+	if !q.passedOn {
+		q.release()
 	}
 }
 
@@ -55,13 +59,28 @@ func (c *Consumers) ReceiveRequest(from *Caller, m *wire.Message) {
 		refuse(c.conn, reply, msg.Errorf(kerr.InvalidRequest, "subject %.100q names no group", m.Subject))
 		return
 	}
-	q := &undecodedRequest{request{verb: at.Verb, payload: bytes.Clone(m.Payload), reply: reply, conn: c.conn, from: from}, at}
-	if err := c.dispatcher.Post(q); errors.Is(err, msg.ErrMailboxFull) {
-		refuse(c.conn, reply, msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"%s of group %s: node %d has more requests than it can read: try again", at.Verb, at.Group, c.o.Node))
-	} else if err != nil {
+	q := &undecodedRequest{request{verb: at.Verb, reply: reply, conn: c.conn, from: from, queued: c.queued.For(from.principal()),
+		memory: c.o.Expansion.For(from.principal())}, at}
+	if err := c.admit(q, m); err != nil {
+		q.release()
+		refuse(c.conn, reply, err)
+		return
+	}
+	q.payload = bytes.Clone(m.Payload)
+	if err := c.dispatcher.Post(q); err != nil {
 		q.Refuse(err)
 	}
+}
+
+// admit reserves what a request needs until it is handled.
+func (c *Consumers) admit(q *undecodedRequest, m *wire.Message) (err error) {
+	if !q.queued.TryGrow(len(m.Subject) + len(m.Reply) + len(m.Payload) + queuedOverhead) {
+		return msg.Errorf(kerr.ThrottlingQuotaExceeded,
+			"%s of group %s: %s has used its share of the requests that node %d queues, at most %d MiB: try again", q.verb, q.at.Group,
+			q.from.principal(), c.o.Node, maxQueuedBytes>>20)
+	}
+	q.large, err = payload.Reserve(&q.memory, m.Payload)
+	return err
 }
 
 // requester is the part of a request that identifies the member.
@@ -125,7 +144,7 @@ func (c *Consumers) post(key memberKey, q *request) error {
 // post passes a request to the session. It returns msg.ErrStopped if the session has ended.
 func (s *session) post(q *request) error {
 	err := s.ref.Post(q)
-	if errors.Is(err, msg.ErrMailboxFull) {
+	if q.passedOn = err == nil; errors.Is(err, msg.ErrMailboxFull) {
 		return msg.Errorf(kerr.ThrottlingQuotaExceeded, "%s of group %s: too much waits for member %s already: try again", q.verb,
 			s.key.group, s.key.member)
 	}
@@ -136,19 +155,20 @@ func (s *session) post(q *request) error {
 func (c *Consumers) open(key memberKey, from *Caller) (*session, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	s := newSession(c, key, from, c.lastNumber+1)
 	switch {
 	case c.closed:
 		return nil, msg.Errorf(kerr.NotCoordinator, "this node is stopping: send the request to another one")
-	case len(c.sessions) >= c.o.Members:
+	case !s.slot.TryGrow(1):
 		return nil, msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"this node has sessions for %d members, as many as it may: try another node, or later", len(c.sessions))
+			"%s has used its share of this node's group members, at most %d: try another node, or later", from.principal(), c.o.Members)
 	}
 	c.lastNumber++
-	s := newSession(c, key, from, c.lastNumber)
 	ref, err := c.o.System.Spawn(actors.Spec{
 		Name: fmt.Sprintf("native-member-%d", s.number), New: func() actors.Actor { return s.reset() }, MailboxBytes: sessionMailbox,
 	})
 	if err != nil {
+		s.slot.Release()
 		return nil, msg.Errorf(kerr.NotCoordinator, "opening a session for member %s of group %s: %v", key.member, key.group, err)
 	}
 	s.ref = ref
@@ -166,6 +186,7 @@ func (c *Consumers) forget(s *session) {
 		delete(c.sessions, s.key)
 	}
 	delete(c.byNumber, s.number)
+	s.slot.Release()
 	c.mu.Unlock()
 	c.o.System.Stop(s.ref, nil)
 }
@@ -178,7 +199,7 @@ func (c *Consumers) serveWithoutSession(at protocol.Address, from *request) erro
 	case protocol.VerbSeek:
 		return withBody(at, from.payload, func(q *protocol.SeekRequest) error { return c.seekFor(at.Group, q, from) })
 	case protocol.VerbLeave:
-		return withBody(at, from.payload, func(q *protocol.LeaveRequest) error { return c.leaveFor(at.Group, q, from.reply) })
+		return withBody(at, from.payload, func(q *protocol.LeaveRequest) error { return c.leaveFor(at.Group, q, from) })
 	}
 	return unknownMember(at.Group)
 }
@@ -188,9 +209,9 @@ func unknownMember(group string) error {
 }
 
 // withBody decodes a request's payload and passes it to f.
-func withBody[Q any](at protocol.Address, payload []byte, f func(*Q) error) error {
+func withBody[Q any](at protocol.Address, text []byte, f func(*Q) error) error {
 	var q Q
-	if err := json.Unmarshal(payload, &q); err != nil {
+	if err := json.Unmarshal(text, &q); err != nil {
 		return msg.Errorf(kerr.InvalidRequest, "%s of group %s: the payload is not the JSON that it should be: %v", at.Verb, at.Group, err)
 	}
 	return f(&q)

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -15,6 +16,8 @@ type Caller struct {
 	Client *auth.Client
 	// Inbox is put in front of every subject on which the client wants to receive something.
 	Inbox string
+	// Revoked reports whether the client is gone and its credentials are no longer valid. It may be nil.
+	Revoked func() bool
 }
 
 // subject returns the subject on which to publish what the client receives on the given one.
@@ -133,7 +136,7 @@ func (c *Consumers) checkMembers(from *Caller, members []protocol.DescribedMembe
 	return nil
 }
 
-// rightsChanged makes the sessions of clients that may no longer read their group end.
+// rightsChanged ends the memberships and the waiting fetches for which clients have lost the permission.
 func (c *Consumers) rightsChanged() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -142,4 +145,51 @@ func (c *Consumers) rightsChanged() {
 			_ = s.ref.Post(rightsChanged{}) // an error means that the session has ended
 		}
 	}
+	for _, r := range c.readers {
+		if r.hasClients.Load() {
+			_ = r.ref.Post(rightsChanged{}) // an error means that the reader has stopped
+		}
+	}
+	for l := range c.largeReads {
+		if err := c.checkFetch(l.client, l.topic); err != nil {
+			l.cancel(err)
+		}
+	}
+}
+
+// EndRevoked removes the members of a client from their groups, if Caller.Revoked is true. It does not block.
+func (c *Consumers) EndRevoked(from *Caller) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.sessions {
+		if s.serves(from) {
+			_ = s.ref.Post(rightsChanged{}) // an error means that the session has ended
+		}
+	}
+}
+
+// checkFetch returns an error if the client of a fetch is known, and may not read a topic.
+func (c *Consumers) checkFetch(client *auth.Client, topic string) error {
+	return c.checkTopic(&Caller{Client: client}, topic)
+}
+
+// recheck ends what the session's client may no longer do.
+func (s *session) recheck(now time.Time) {
+	if err := s.c.checkGroup(protocol.Address{Group: s.key.group, Verb: protocol.VerbPull}, s.from); err != nil {
+		s.member.Exclude(now, err)
+	} else if revoked := s.latest.Revoked; revoked != nil && revoked() {
+		s.member.Exclude(now, msg.Errorf(kerr.GroupAuthorizationFailed, "the credentials of %s are no longer valid", s.from.principal()))
+	}
+	s.member.Recheck(now, func(topic string) error { return s.c.checkTopic(s.from, topic) })
+}
+
+// recheck rejects the waiting fetches of clients that may no longer read the topic.
+func (r *reader) recheck() {
+	r.waiting = slices.DeleteFunc(r.waiting, func(q *fetchRequest) bool {
+		err := r.c.checkFetch(q.from, r.at.Topic)
+		if err != nil {
+			q.fail(err)
+		}
+		return err != nil
+	})
 }

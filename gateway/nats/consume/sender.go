@@ -2,12 +2,17 @@ package consume
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // maxPending is the maximum number of bytes queued for the NATS server. Above it, nothing more is read for clients.
@@ -25,7 +30,14 @@ type sender struct {
 	reply []byte
 	// sent is the size of the records sent so far, with their headers, in bytes.
 	sent int
+	// record is the one that sendBatch is sending.
+	record record.Record
+	// paced makes send wait while much is queued, so that other clients' messages pass between the parts of a large record.
+	paced bool
 }
+
+// keptHeaderBytes is the largest header buffer that a sender keeps.
+const keptHeaderBytes = 16 << 10
 
 // send sends records, split over several messages if necessary.
 func (s *sender) send(subject string, o *outgoing) {
@@ -48,39 +60,63 @@ func (s *sender) send(subject string, o *outgoing) {
 		} else {
 			h = nil
 		}
+		if s.paced && s.conn.Pending() > maxPending/4 {
+			s.conn.Sync()
+		}
 		s.conn.PublishReply([]byte(subject), s.reply, h, payload[:n])
 		s.sent += len(h) + n
 		if payload = payload[n:]; len(payload) == 0 {
-			return
+			break
 		}
+	}
+	if cap(s.buf) > keptHeaderBytes {
+		s.buf = nil
 	}
 }
 
 // sendRecords sends up to limit records of a run, one message each. It returns their number and the offset to continue
-// at.
-func (s *sender) sendRecords(run *member.Run, from int64, limit int, o outgoing, subject string) (n int, next int64, err error) {
+// at. The error is a largeBatch if d gives up.
+func (s *sender) sendRecords(run *member.Run, d *member.Decoding, from int64, limit int, o outgoing, subject string) (int, int64, error) {
+	total := 0
 	for b, err := range run.Batches() {
+		if err != nil {
+			return total, from, err
+		}
+		d.Begin(b)
+		n, next, err := s.sendBatch(b, d.Reserve, d.Add, from, limit-total, o, subject)
+		if total, from = total+n, next; errors.Is(err, member.ErrLarge) {
+			return total, from, largeBatch{b}
+		} else if err != nil || from <= b.LastOffset() {
+			return total, from, err
+		}
+	}
+	return total, max(from, run.Next), nil
+}
+
+// sendBatch is sendRecords for one batch. An error of decoded, which is called for each record, ends it.
+func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(*record.Record) error, from int64, limit int, o outgoing,
+	subject string) (n int, next int64, err error) {
+	o.record = &s.record
+	defer func() { s.record = record.Record{} }()
+	for s.record, err = range b.RecordsWithin(reserve) {
+		if err == nil {
+			err = decoded(&s.record)
+		}
 		if err != nil {
 			return n, from, err
 		}
-		for rec, err := range b.Records() {
-			if err != nil {
-				return n, from, err
-			}
-			if rec.Offset < from {
-				continue
-			}
-			if n == limit {
-				return n, from, nil
-			}
-			from = rec.Offset + 1
-			o.record, o.run = &rec, member.Run{Offset: rec.Offset, Next: from, Epoch: b.LeaderEpoch()}
-			s.send(subject, &o)
-			n++
+		if s.record.Offset < from {
+			continue
 		}
-		from = max(from, b.LastOffset()+1)
+		if n == limit {
+			return n, from, nil
+		}
+		from = s.record.Offset + 1
+		o.run = member.Run{Offset: s.record.Offset, Next: from, Epoch: b.LeaderEpoch()}
+		s.send(subject, &o)
+		n++
 	}
-	return n, max(from, run.Next), nil
+	return n, max(from, b.LastOffset()+1), nil
 }
 
 const continues = protocol.ContinuesHeader + ": 1\r\n"
@@ -102,7 +138,13 @@ func sendStatus(conn *wire.Conn, subject, kind string, body any, err *protocol.E
 	if err != nil {
 		h = wire.AppendField(h, protocol.ErrorName, err.Name)
 	}
-	conn.Publish([]byte(subject), wire.EndHeader(h), text)
+	if h = wire.EndHeader(h); len(h)+len(text) > protocol.MaxPayload { // the server would close the connection that all clients share
+		refuse(conn, subject, msg.Errorf(kerr.MessageTooLarge,
+			"the response has %d bytes, and a message at most %d; the request may have taken effect: name fewer partitions", len(text),
+			protocol.MaxPayload))
+		return
+	}
+	conn.Publish([]byte(subject), h, text)
 }
 
 // refuse answers a request with an error.

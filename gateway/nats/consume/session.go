@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -25,6 +26,13 @@ type session struct {
 	ref    actors.Ref
 	// from is the client that the session serves.
 	from *Caller
+	// latest is the caller of the last request: the same principal, perhaps with other credentials.
+	latest *Caller
+	// fetchHeader names the client in fetches from other nodes.
+	fetchHeader []byte
+	// slot counts the member, and kept what it keeps of large requests, which is keptBytes.
+	slot, kept budget.Reservation
+	keptBytes  int
 
 	member *member.Member
 	// leaveRequest is the request with which the member left its group, nil until then.
@@ -36,10 +44,17 @@ type session struct {
 	// waiting are the fetches that wait at local partitions, at most one per partition.
 	waiting map[msg.TopicPartition]*waiting
 	pieces  pieces
+	step    step
+	// large decodes a batch for the fetch with largeToken, or is nil. It holds its memory until largeEnded is closed.
+	large      *largeRead
+	largeToken int64
+	largeEnded chan struct{}
 }
 
 func newSession(c *Consumers, key memberKey, from *Caller, number int64) *session {
-	return &session{c: c, key: key, from: from, number: number}
+	of := from.principal()
+	return &session{c: c, key: key, from: from, latest: from, number: number, slot: c.members.For(of), kept: c.held.For(of),
+		step: step{memory: c.o.Expansion.For(of)}, fetchHeader: from.fetchHeader()}
 }
 
 // reset creates the actor, and recreates it after a panic. The member then joins again with its client's next
@@ -59,12 +74,25 @@ type request struct {
 	reply   string
 	conn    *wire.Conn
 	from    *Caller
+	// queued and memory are held until the request is handled. memory is only used if the request is large.
+	queued, memory budget.Reservation
+	large          bool
+	// passedOn means that a session will release them. It belongs to the dispatcher.
+	passedOn bool
+}
+
+func (q *request) release() {
+	q.payload = nil // the request may still wait for a coordinator
+	if q.queued.Release(); q.large {
+		q.memory.Release()
+	}
 }
 
 func (q *request) Bytes() int { return len(q.payload) }
 
 // Refuse answers a request that the session can no longer handle.
 func (q *request) Refuse(error) {
+	q.release()
 	refuse(q.conn, q.reply, msg.Errorf(kerr.NotCoordinator, "the member's session at this node has ended: ask again"))
 }
 
@@ -106,7 +134,10 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 	now := c.Now()
 	switch m := m.(type) {
 	case *request:
+		defer m.release()
 		s.request(now, m)
+	case largeDecoded:
+		s.deliverLarge(now, m)
 	case heartbeatAnswered:
 		s.hideTopics(m.request)
 		s.member.HeartbeatAnswered(now, m.request, m.err)
@@ -120,10 +151,7 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 		s.commits.stop()
 		s.member.TakenOver(now)
 	case rightsChanged:
-		if err := s.c.checkGroup(protocol.Address{Group: s.key.group, Verb: protocol.VerbPull}, s.from); err != nil {
-			s.member.Exclude(now, err)
-		}
-		s.member.Recheck(now, func(topic string) error { return s.c.checkTopic(s.from, topic) })
+		s.recheck(now)
 	case timerFired:
 		s.timerAt = time.Time{}
 		s.member.Tick(now)
@@ -131,12 +159,16 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 		c.Log().Error().Type("message", m).Msg("a member's session does not know this message")
 	}
 	s.executeEffects(now)
+	s.step.release()
 }
 
 // Idle implements actors.Actor. It updates the timer, and drops the parts of a batch that is no longer wanted.
 func (s *session) Idle(c *actors.Context) {
 	if s.pieces.token != 0 && !s.member.Wants(s.pieces.token) {
 		s.pieces = pieces{}
+	}
+	if s.large != nil && !s.member.AwaitsDecoded(s.largeToken) {
+		s.endLarge()
 	}
 	due := s.member.Due()
 	if due.Equal(s.timerAt) {
@@ -155,11 +187,16 @@ func (s *session) Stopped(*actors.Context) {
 	for _, w := range s.waiting {
 		w.alarm.PutOff()
 	}
+	s.endLarge()
+	s.step.release()
+	s.kept.Release()
+	s.keptBytes = 0
 }
 
 // request passes a client's request to the member.
 func (s *session) request(now time.Time, q *request) {
 	at := protocol.Address{Group: s.key.group, Verb: q.verb}
+	s.latest = q.from
 	var err error
 	switch q.verb {
 	case protocol.VerbPull:
@@ -198,6 +235,26 @@ func (s *session) request(now time.Time, q *request) {
 	}
 	if err != nil {
 		refuse(q.conn, q.reply, err)
+	}
+	s.account(now)
+}
+
+// uncountedBytes is what a member may keep of its requests beside maxHeldBytes.
+const uncountedBytes = 4 << 10
+
+// account counts what the member keeps towards its principal's share, and ends the membership if that has no room.
+func (s *session) account(now time.Time) {
+	switch size := max(0, s.member.Size()-uncountedBytes); {
+	case size < s.keptBytes:
+		s.kept.Shrink(size)
+		s.keptBytes = size
+	case size == s.keptBytes:
+	case s.kept.TryGrow(size - s.keptBytes):
+		s.keptBytes = size
+	default:
+		s.member.Exclude(now, msg.Errorf(kerr.ThrottlingQuotaExceeded,
+			"%s has used its share of the memory for the topics and partitions that members name, at most %d MiB: name fewer",
+			s.from.principal(), maxHeldBytes>>20))
 	}
 }
 
@@ -241,6 +298,8 @@ func (s *session) execute(now time.Time, e member.Effect) {
 		s.c.commit(e.Request, s.from, e.Reply, &s.commits)
 	case member.Fetch:
 		s.fetch(now, &e)
+	case member.DecodeLarge:
+		s.decodeLarge(now, e)
 	case member.Deliver:
 		s.c.stats.delivered.Add(1)
 		s.out.send(e.Subject, &outgoing{place: e.Place, number: e.Number, run: e.Run, record: e.Record, bare: e.Bare})

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"context"
 	"encoding/json"
 	"strconv"
 	"time"
@@ -52,7 +53,7 @@ func (s *session) fetch(now time.Time, f *member.Fetch) {
 		q.MaxRecords = -1
 	}
 	s.c.trackRemoteFetch(s.number, f, now.Add(f.Wait+member.FetchGrace))
-	s.c.fetchElsewhere(f.Place, &q, s.number, f.Token)
+	s.c.fetchElsewhere(f.Place, &q, s.fetchHeader, s.number, f.Token)
 	s.member.Waiting(now, f.Token, false)
 }
 
@@ -72,14 +73,14 @@ func (c *Consumers) ledPartition(id msg.TopicPartition) (msg.Partition, msg.View
 
 // fetchElsewhere sends a fetch to a partition's leader on another node. session and token identify the fetch in the
 // answer.
-func (c *Consumers) fetchElsewhere(at member.Place, q *protocol.FetchRequest, session, token int64) {
+func (c *Consumers) fetchElsewhere(at member.Place, q *protocol.FetchRequest, header []byte, session, token int64) {
 	text, err := json.Marshal(q)
 	if err != nil {
 		panic("consume: a fetch that is no JSON: " + err.Error())
 	}
 	reply := append([]byte(c.inbox), strconv.FormatInt(session, 10)...)
 	reply = strconv.AppendInt(append(reply, '.'), token, 10)
-	c.conn.PublishReply([]byte(protocol.LeaderFetchSubject(at.Topic, at.Partition)), reply, nil, text)
+	c.conn.PublishReply([]byte(protocol.LeaderFetchSubject(at.Topic, at.Partition)), reply, header, text)
 }
 
 // fetchHere reads from a local partition. If there is nothing to read yet, it waits for up to the given time.
@@ -105,6 +106,8 @@ func (s *session) readHere(now time.Time, f *member.Fetch, view msg.View, offset
 		return err
 	}
 	defer read.Release()
+	defer s.step.release()
+	s.member.Decoding = member.Decoding{Reserve: s.step.reserve}
 	for run, err := range member.Runs(&read, offset, runBytes) {
 		if err != nil {
 			return err
@@ -113,6 +116,59 @@ func (s *session) readHere(now time.Time, f *member.Fetch, view msg.View, offset
 		s.executeEffects(now)
 	}
 	return nil
+}
+
+// largeDecoded is the result of member.DecodeLarge. Its memory stays reserved until the session ends the largeRead.
+type largeDecoded struct {
+	member.Decoded
+	token int64
+	// failed is why nothing was decoded, or nil.
+	failed error
+}
+
+func (largeDecoded) Bytes() int { return 0 }
+
+// decodeLarge executes member.DecodeLarge.
+func (s *session) decodeLarge(now time.Time, e member.DecodeLarge) {
+	s.endLarge()
+	ended := make(chan struct{})
+	s.largeToken, s.largeEnded = e.Token, ended
+	s.large = s.c.readLarge(s.from.principal(), nil, "", e.Batch, func(l *largeRead) {
+		result := largeDecoded{token: e.Token}
+		if e.Batch = l.batch; l.reserve(stepBytes) == nil {
+			result.Decoded = e.Decode(l.reserve)
+		}
+		if result.failed = context.Cause(l.ctx); s.ref.Post(result) == nil {
+			<-ended
+		}
+	})
+	if s.large == nil {
+		s.member.Fetched(now, s.largeToken, 0, 0, member.Throttled(largeRetryDelay))
+	}
+}
+
+// deliverLarge sends what was decoded in the background. It waits for the connection, which delays only this member.
+func (s *session) deliverLarge(now time.Time, d largeDecoded) {
+	if d.failed != nil {
+		s.member.Fetched(now, d.token, 0, 0, member.Throttled(largeRetryDelay))
+	} else {
+		s.member.Decoded(now, d.token, d.Decoded)
+	}
+	s.out.paced = true
+	s.executeEffects(now)
+	s.out.paced = false
+	if s.largeToken == d.token {
+		s.endLarge()
+	}
+}
+
+// endLarge cancels the decoding in the background, if there is one, and releases its memory.
+func (s *session) endLarge() {
+	if s.large != nil {
+		s.large.cancel(nil)
+		close(s.largeEnded)
+		s.large = nil
+	}
 }
 
 // runBytes is the maximum size of a run of batches, which becomes one message. The NATS server reads up to 64 KiB at a
@@ -169,6 +225,7 @@ func (s *session) receiveAnswer(now time.Time, a *remoteAnswer) {
 	case !a.run.Whole():
 		s.member.Fetched(now, a.token, 0, 0, member.Busy) // a part was lost
 	default:
+		s.member.Decoding = member.Decoding{Reserve: s.step.reserve}
 		s.member.RunFetched(now, a.token, a.run)
 	}
 }

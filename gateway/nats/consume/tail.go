@@ -1,14 +1,17 @@
 package consume
 
 import (
+	"errors"
 	"math"
 	"time"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // Tails. Subscribers to the TailSubject of a topic receive its records as they are committed. The leaders of its
@@ -25,7 +28,12 @@ const (
 	// maxChecksPerInterval is the maximum number of partitions to check per tailCheckInterval, on average. Without it,
 	// an idle node with ten thousand partitions would spend a tenth of a processor on these checks.
 	maxChecksPerInterval = 1000
+	// maxTailRecords is how many records of one batch a tail sends. It skips the others.
+	maxTailRecords = 1 << 20
 )
+
+// tailsPrincipal has the share of memory for all tails, as one may serve many principals.
+var tailsPrincipal = auth.Principal{Type: "Node", Name: "tails"}
 
 // tailCheck is the result of a check: whether the tail had subscribers, and the high watermark.
 type tailCheck struct {
@@ -41,7 +49,18 @@ type tail struct {
 	// seen is the high watermark at which there was nothing more to send, and seenStable the last stable offset.
 	seen, seenStable int64
 	more             bool // there may be more to send immediately
+	// large sends the batch at next in the background, or is nil.
+	large *largeRead
 }
+
+// tailDecoded is the end of tail.large.
+type tailDecoded struct {
+	large *largeRead
+	next  int64
+	err   error
+}
+
+func (tailDecoded) Bytes() int { return 0 }
 
 // switchTail starts or stops the tail of a partition.
 type switchTail struct {
@@ -120,12 +139,13 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 
 // switchTail starts or stops sending.
 func (r *reader) switchTail(t switchTail) {
+	r.endLargeTail()
 	r.tail = tail{on: t.on, next: t.from, more: t.on}
 }
 
 // sendTails sends some records, and schedules itself if there are more.
 func (r *reader) sendTails(c *actors.Context) {
-	if !r.tail.on {
+	if !r.tail.on || r.tail.large != nil {
 		return
 	}
 	p, view := r.c.ledPartition(r.id)
@@ -137,7 +157,7 @@ func (r *reader) sendTails(c *actors.Context) {
 		c.After(time.Millisecond, moreToRead{})
 		return
 	}
-	if r.tail.more = r.sendTail(c, view); r.tail.more {
+	if r.tail.more = r.sendTail(c, view); r.tail.more && r.tail.large == nil {
 		_ = r.ref.Post(moreToRead{}) // an actor's own mailbox accepts this while the actor runs
 	}
 }
@@ -159,12 +179,18 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 		return false
 	}
 	defer read.Release()
+	decoding := r.beginStep(tailsPrincipal)
+	defer r.step.release()
 	subject := protocol.TailSubject(r.at.Topic)
 	for run, err := range member.Runs(&read, r.tail.next, runBytes) {
 		if err == nil && len(run.Bytes) > 0 {
-			_, _, err = r.tailOut.sendRecords(&run, r.tail.next, math.MaxInt, outgoing{place: r.at, tail: true}, subject)
+			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, outgoing{place: r.at, tail: true},
+				subject)
 		}
 		if err != nil {
+			if large := asLarge(err); large != nil {
+				return r.sendLargeTail(c, large)
+			}
 			c.Log().Warn().Err(err).Msg("a tail can't be read, and goes on at its end")
 			r.tail.next = state.LastStable
 			return false
@@ -172,4 +198,37 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 		r.tail.next = run.Next
 	}
 	return r.tail.next < state.LastStable
+}
+
+// sendLargeTail sends the rest of a batch in the background. It returns false if that has to be tried again later.
+func (r *reader) sendLargeTail(c *actors.Context, b record.Batch) (started bool) {
+	from := r.tail.next
+	r.tail.large = r.c.readLarge(tailsPrincipal, nil, r.at.Topic, b, func(l *largeRead) {
+		_, next, err := l.send(&sender{conn: r.c.tails}, from, maxTailRecords, outgoing{place: r.at, tail: true},
+			protocol.TailSubject(l.topic))
+		if !errors.Is(err, errNoMemory) {
+			next = l.batch.LastOffset() + 1
+		}
+		_ = r.ref.Post(tailDecoded{l, next, err}) // an error means that the reader has stopped
+	})
+	if r.tail.large == nil {
+		c.After(largeRetryDelay, moreToRead{})
+	}
+	return r.tail.large != nil
+}
+
+// tailDecoded continues the tail after a large batch.
+func (r *reader) tailDecoded(c *actors.Context, d tailDecoded) {
+	if r.tail.large != d.large {
+		return
+	}
+	if r.tail.large, r.tail.next = nil, d.next; d.err != nil {
+		c.Log().Warn().Err(d.err).Int64("next", d.next).Msg("a tail could not read a large batch")
+	}
+}
+
+func (r *reader) endLargeTail() {
+	if r.tail.large != nil {
+		r.tail.large.cancel(nil)
+	}
 }

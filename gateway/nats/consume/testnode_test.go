@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -67,7 +68,7 @@ func newTestNode(t *testing.T, members int) *testNode {
 		Directory: w.partition,
 		InUse:     func() []msg.TopicPartition { return []msg.TopicPartition{{Topic: testTopic}} }, System: system, Clock: w.clock,
 		Tell: func(data []byte) { w.notifications <- data },
-		Log:  zerolog.Nop(), Random: rand.Reader, Members: members,
+		Log:  zerolog.Nop(), Random: rand.Reader, Members: members, Expansion: budget.New(256 << 20),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -184,8 +184,17 @@ func (m *Member) deliver(p *partition, r Run) error {
 		if err != nil {
 			return err
 		}
-		for rec, err := range b.Records() {
-			if err != nil {
+		m.Decoding.Begin(b)
+		for rec, err := range b.RecordsWithin(m.Decoding.Reserve) {
+			if err == nil {
+				err = m.Decoding.Add(&rec)
+			}
+			if err != nil && errors.Is(err, ErrLarge) {
+				if !m.demand.full() {
+					m.decodeLarge(p, b)
+				}
+				return nil
+			} else if err != nil {
 				return err
 			}
 			if rec.Offset < p.position {
@@ -203,10 +212,7 @@ func (m *Member) deliver(p *partition, r Run) error {
 }
 
 func (m *Member) sendRecord(p *partition, rec record.Record, epoch int32) {
-	size := len(rec.Key) + len(rec.Value)
-	for _, h := range rec.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
+	size := sizeOf(&rec)
 	m.recordSize = (7*m.recordSize + size + recordOverhead) / 8
 	m.send(p, Deliver{Record: &rec, Run: Run{Offset: rec.Offset, Next: rec.Offset + 1, Count: 1, Epoch: epoch},
 		Bare: m.settings.Format == protocol.FormatBare}, rec.Offset+1, 1, size)
@@ -263,6 +269,7 @@ func (m *Member) finish() {
 	case d.push:
 	case errors.Is(m.failure, kerr.TopicAuthorizationFailed) && !d.full() && m.recordsExpected():
 		// The error comes again and again, and must not keep the client from the topics that it may read.
+	case m.decodingFrom != nil && !m.mustReport() && !d.full():
 	case m.mustReport() || d.full() || d.messages > 0 && !m.recordsExpected() || !m.now.Before(d.until) && !m.answerExpected():
 		m.endDemand()
 	}

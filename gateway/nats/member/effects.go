@@ -44,6 +44,15 @@ type Fetch struct {
 	Wait time.Duration
 }
 
+// DecodeLarge decodes a batch in the background, from Offset on, after Member.Decoding has returned ErrLarge. Batch is valid as long
+// as the run that it is from. The result goes to Decoded, or an error to Fetched.
+type DecodeLarge struct {
+	Token   int64
+	Batch   record.Batch
+	Offset  int64
+	Records int
+}
+
 // Deliver sends a record or a run of batches to the client.
 type Deliver struct {
 	Subject string

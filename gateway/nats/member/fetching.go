@@ -47,7 +47,7 @@ type fetching struct {
 
 // fetchNext starts a fetch from the next partition, unless one is in progress.
 func (m *Member) fetchNext() {
-	if m.fetchingFrom != nil {
+	if m.fetchingFrom != nil || m.decodingFrom != nil {
 		return
 	}
 	for _, p := range m.partitions {
@@ -126,6 +126,9 @@ func (m *Member) forgetFetch(p *partition) {
 	if m.fetchingFrom == p {
 		m.fetchingFrom = nil
 	}
+	if m.decodingFrom == p {
+		m.decodingFrom = nil
+	}
 }
 
 // fetched returns the partition of a fetch, or nil if the answer is no longer wanted.
@@ -160,7 +163,7 @@ func (m *Member) Waiting(now time.Time, token int64, nothing bool) {
 func (m *Member) RunFetched(now time.Time, token int64, r Run) {
 	m.now = now
 	p := m.fetched(token)
-	if p == nil || r.Offset != p.position {
+	if p == nil || p == m.decodingFrom || r.Offset != p.position {
 		return
 	}
 	if len(r.Bytes) == 0 {
@@ -172,9 +175,7 @@ func (m *Member) RunFetched(now time.Time, token int64, r Run) {
 		return
 	}
 	if err := m.deliver(p, r); err != nil {
-		p.err = msg.Errorf(kerr.CorruptMessage, "reading partition %d of %s at offset %d: %v", p.place.Partition, p.place.Topic, p.position,
-			err)
-		m.failure = p.err
+		m.failCorrupt(p, err)
 	}
 }
 
@@ -197,6 +198,10 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 	m.now = now
 	p := m.fetched(token)
 	if p == nil {
+		return
+	}
+	if p == m.decodingFrom && err == nil { // Decoded ends the fetch
+		m.Waiting(now, token, false)
 		return
 	}
 	resolveOnly := p.fetch.resolveOnly

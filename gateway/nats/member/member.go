@@ -39,6 +39,9 @@ const (
 // up. unacknowledged has the deliveries up to last. The used counters of a push are the sums over it. At most one
 // fetch, that of fetchingFrom, has not been answered by Waiting or Fetched.
 type Member struct {
+	// Decoding limits what RunFetched decodes. The session replaces it for each read.
+	Decoding Decoding
+
 	group       string
 	now         time.Time
 	settings    protocol.Membership // with defaults
@@ -48,10 +51,10 @@ type Member struct {
 	phase             phase
 	epoch             int32
 	heartbeatInFlight bool
-	heartbeatSent     bool      // a heartbeat was sent, so the coordinator may know the member, whatever it answered
-	heartbeatAt       time.Time // when the next heartbeat is due
-	coordinatorErr    error     // why the last heartbeat got no answer from a coordinator
-	claims            []protocol.Position
+	heartbeatSent     bool                // a heartbeat was sent, so the coordinator may know the member, whatever it answered
+	heartbeatAt       time.Time           // when the next heartbeat is due
+	coordinatorErr    error               // why the last heartbeat got no answer from a coordinator
+	claims            []protocol.Position // sorted, one for each place
 
 	partitions []*partition
 	paused     []Place // sorted
@@ -69,7 +72,8 @@ type Member struct {
 
 	demand       *demand // nil if the client has no pull or push
 	fetchingFrom *partition
-	lastFetched  Place // the partition that was read last
+	decodingFrom *partition // its fetch waits for Decoded
+	lastFetched  Place      // the partition that was read last
 	tokens       int64
 	// recordSize is the average size of recent records, in bytes.
 	recordSize int
@@ -278,13 +282,39 @@ func (m *Member) update(q *protocol.Membership) error {
 		m.heartbeatAt = immediately
 	}
 	if m.phase == notJoined && m.epoch == 0 && !m.heartbeatInFlight && q.MemberEpoch > 0 {
-		m.epoch, m.claims = q.MemberEpoch, q.Owned
+		m.epoch, m.claims = q.MemberEpoch, sortedClaims(q.Owned)
 	}
 	if m.phase == joined {
 		m.reportUnowned(q.Owned)
 	}
 	m.settings = next
 	return nil
+}
+
+func sortedClaims(owned []protocol.Position) []protocol.Position {
+	slices.SortStableFunc(owned, func(a, b protocol.Position) int { return compareClaim(a, Place{b.Topic, b.Partition}) })
+	return slices.CompactFunc(owned, func(a, b protocol.Position) bool { return a.Topic == b.Topic && a.Partition == b.Partition })
+}
+
+func compareClaim(c protocol.Position, at Place) int { return Place{c.Topic, c.Partition}.Compare(at) }
+
+// Size returns roughly the memory that the member keeps of its client's requests.
+func (m *Member) Size() int {
+	const name, place, claim = 16, 24, 192 // with what a heartbeat makes of it
+	s := &m.settings
+	n := len(m.group) + len(s.Pattern) + len(s.Instance) + len(s.Client) + (cap(m.paused)+cap(m.lost))*place + cap(m.claims)*claim
+	for _, t := range s.Topics {
+		n += len(t) + 2*name
+	}
+	for i := range m.claims {
+		n += len(m.claims[i].Topic) + len(m.claims[i].Metadata)
+	}
+	for i, at := range m.paused {
+		if i == 0 || at.Topic != m.paused[i-1].Topic {
+			n += len(at.Topic)
+		}
+	}
+	return n
 }
 
 // reportUnowned reports partitions as lost that the client believes to have but has not. An earlier status with them

@@ -55,13 +55,11 @@ func optional(s string) *string {
 	return &s
 }
 
-// appendOwned adds a partition to the owned partitions of a heartbeat.
+// appendOwned adds a partition to the owned partitions of a heartbeat. Partitions must be added in order.
 func appendOwned(all []msg.AssignedTopic, id msg.TopicID, at Place) []msg.AssignedTopic {
-	for i := range all {
-		if all[i].Name == at.Topic && all[i].Topic == id {
-			all[i].Partitions = append(all[i].Partitions, at.Partition)
-			return all
-		}
+	if i := len(all) - 1; i >= 0 && all[i].Name == at.Topic && all[i].Topic == id {
+		all[i].Partitions = append(all[i].Partitions, at.Partition)
+		return all
 	}
 	return append(all, msg.AssignedTopic{Topic: id, Name: at.Topic, Partitions: []int32{at.Partition}})
 }
@@ -182,9 +180,8 @@ func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 	}
 	p := &partition{id: id, place: at, position: -1, committed: -1, done: -1, epoch: -1}
 	_, p.paused = slices.BinarySearchFunc(m.paused, at, Place.Compare)
-	for _, c := range m.claims {
-		switch {
-		case at != (Place{c.Topic, c.Partition}):
+	if i, claimed := slices.BinarySearchFunc(m.claims, at, compareClaim); claimed {
+		switch c := &m.claims[i]; {
 		case !p.isOf(c.TopicID):
 			m.lost = append(m.lost, at) // the client has the partition of the previous topic
 			m.sortLost()

@@ -1,11 +1,11 @@
 package operate
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -16,14 +16,18 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/validate"
 )
 
 const (
-	// maxInFlight is the maximum number of requests in flight.
+	// maxInFlight is the maximum number of requests in flight of one principal. All together may have twice as many.
 	maxInFlight = 256
+	// maxPending is the maximum size of the responses that are queued for the NATS server. Above it, requests are rejected.
+	maxPending = 32 << 20
 	// defaultTimeout is the time limit for a change, maxTimeout the highest limit that a client can request.
 	defaultTimeout = 30 * time.Second
 	maxTimeout     = time.Hour
@@ -52,6 +56,8 @@ type Options struct {
 	WhenOpen func(msg.TopicID, func())
 	// Authority decides what clients that have logged in may do.
 	Authority *auth.Authority
+	// Expansion is the node's memory for what requests expand to. If nil, it has no limit.
+	Expansion *budget.Budget
 	Clock     clock.Clock
 	Log       zerolog.Logger
 }
@@ -60,12 +66,12 @@ type Options struct {
 type API struct {
 	o        Options
 	conn     *wire.Conn
-	inFlight atomic.Int64
+	inFlight *budget.Budget
 }
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*API, error) {
-	api := &API{o: o}
+	api := &API{o: o, inFlight: budget.New(2 * maxInFlight)}
 	var err error
 	api.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-operators", o.Node), Clock: o.Clock,
 		Log: o.Log})
@@ -88,6 +94,8 @@ type request struct {
 	reply []byte
 	body  []byte
 	once  sync.Once
+	// slot and memory are held until the response is sent.
+	slot, memory budget.Reservation
 }
 
 // verbs maps each verb to its handler.
@@ -106,27 +114,48 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 	if len(m.Reply) == 0 {
 		return
 	}
-	own := m.Clone()
-	r := &request{api: api, from: from, verb: protocol.Parse(string(own.Subject)).Verb, reply: own.Reply, body: own.Payload}
+	r := &request{api: api, from: from, verb: protocol.Parse(string(m.Subject)).Verb, reply: bytes.Clone(m.Reply),
+		body: bytes.Clone(m.Payload)}
+	principal := auth.Anonymous
+	if from != nil {
+		principal = from.Principal
+	}
+	r.slot, r.memory = api.inFlight.For(principal), api.o.Expansion.For(principal)
 	answer := verbs[r.verb]
-	busy := api.inFlight.Add(1) > maxInFlight
 	switch {
 	case answer == nil:
 		r.fail(msg.Errorf(kerr.InvalidRequest, "asking for %q: there is no such verb", r.verb))
-	case busy:
+	case !r.slot.TryGrow(1):
 		r.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"asking for %s: %d requests are in flight on this node; nothing was done, try again", r.verb, maxInFlight))
+			"%s: %s has used its share of the requests in flight on this node, at most %d; nothing was done, try again", r.verb, principal,
+			maxInFlight))
+	case api.conn.Pending() > maxPending:
+		r.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, "%s: %d MiB of responses are queued on this node; nothing was done, try again",
+			r.verb, maxPending>>20))
 	default:
-		answer(r)
+		r.start(answer)
+	}
+}
+
+// start handles a request once its memory is reserved. A large one gets a goroutine, so that it delays no others.
+func (r *request) start(handle func(*request)) {
+	switch large, err := payload.Reserve(&r.memory, r.body); {
+	case err != nil:
+		r.fail(err)
+	case large:
+		go handle(r)
+	default:
+		handle(r)
 	}
 }
 
 // read decodes the request into to. If that fails, it answers with an error and returns false.
 func (r *request) read(to any) bool {
-	if len(r.body) == 0 {
+	body := r.body
+	if r.body = nil; len(body) == 0 { // a timer may keep the request long after its response
 		return true
 	}
-	if err := json.Unmarshal(r.body, to); err != nil {
+	if err := json.Unmarshal(body, to); err != nil {
 		r.fail(msg.Errorf(kerr.InvalidRequest, "asking for %s: the payload is not the JSON that it takes: %v", r.verb, err))
 		return false
 	}
@@ -150,17 +179,22 @@ func (r *request) fail(err error) {
 	r.answer(wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name)), protocol.Failure{Error: failure})
 }
 
+func (r *request) tooLarge() error {
+	return msg.Errorf(kerr.MessageTooLarge, "%s: the response exceeds the %d bytes of a message; request less at a time", r.verb,
+		protocol.MaxPayload)
+}
+
 func (r *request) answer(header []byte, body any) {
 	r.once.Do(func() {
-		r.api.inFlight.Add(-1)
+		r.slot.Release()
+		defer r.memory.Release()
 		text, err := json.Marshal(body)
 		if err != nil {
 			r.api.o.Log.Error().Err(err).Str("verb", r.verb).Msg("an answer can't be written")
 			return
 		}
 		if len(header)+len(text) > protocol.MaxPayload {
-			failure := protocol.ErrorOf(msg.Errorf(kerr.MessageTooLarge,
-				"asking for %s: the answer has %d bytes, more than a message may have; ask for less at a time", r.verb, len(text)))
+			failure := protocol.ErrorOf(r.tooLarge())
 			header = wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name))
 			text, _ = json.Marshal(protocol.Failure{Error: failure}) // it has nothing that could fail
 		}

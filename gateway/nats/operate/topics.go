@@ -43,7 +43,7 @@ func (r *request) describeTopics() {
 		}
 	}
 	if len(missing) == 0 {
-		r.respond(r.describe(q.Names, refused))
+		r.describe(q.Names, refused)
 		return
 	}
 	build := func() *msg.CreateTopics {
@@ -60,7 +60,7 @@ func (r *request) describeTopics() {
 				created = append(created, c.Topics[i].ID)
 			}
 		}
-		r.api.whenOpen(created, func() { r.respond(r.describe(q.Names, refused)) })
+		r.api.whenOpen(created, func() { r.describe(q.Names, refused) })
 	})
 }
 
@@ -73,11 +73,19 @@ func (api *API) whenOpen(topics []msg.TopicID, f func()) {
 	api.o.WhenOpen(topics[0], func() { api.whenOpen(topics[1:], f) })
 }
 
-// describe describes topics, except for those that are refused.
-func (r *request) describe(names []string, refused map[string]error) protocol.Topics {
+// partitionBytes is the least that a partition adds to a response.
+const partitionBytes = len(`{"partition":0,"leader":0}`)
+
+// describe responds with the topics, except for those that are refused. It gives up once they can't fit into a message, as a request
+// may name a large topic many times.
+func (r *request) describe(names []string, refused map[string]error) {
 	out, api := protocol.Topics{Topics: []protocol.TopicInfo{}}, r.api
-	image := api.o.Image()
+	image, size := api.o.Image(), 0
 	for _, name := range names {
+		if size > protocol.MaxPayload {
+			r.fail(r.tooLarge())
+			return
+		}
 		if err := refused[name]; err != nil {
 			out.Topics = append(out.Topics, protocol.TopicInfo{Name: name, Error: protocol.ErrorOf(err)})
 			continue
@@ -89,6 +97,7 @@ func (r *request) describe(names []string, refused map[string]error) protocol.To
 			continue
 		}
 		info := api.topicInfo(t)
+		size += len(info.Partitions) * partitionBytes
 		if !r.shows(msg.DescribeConfigsOperation, msg.TopicACLResource, name) {
 			out.Topics = append(out.Topics, info)
 			continue
@@ -97,11 +106,12 @@ func (r *request) describe(names []string, refused map[string]error) protocol.To
 		for _, v := range configs.Describe(msg.TopicResource, api.o.Configs.Node().Topic(image, name)) {
 			if v.Value != nil && !v.Key.Sensitive {
 				info.Configs[v.Key.Name] = *v.Value
+				size += len(v.Key.Name) + len(*v.Value)
 			}
 		}
 		out.Topics = append(out.Topics, info)
 	}
-	return out
+	r.respond(out)
 }
 
 func (api *API) topicInfo(t *metadata.Topic) protocol.TopicInfo {

@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"bytes"
 	"sync"
 	"time"
 
@@ -31,6 +30,9 @@ type appender struct {
 	dirty      bool
 
 	window window
+	// validations limits how many of the partition's messages compete for API.validations, so that a long queue of expensive ones
+	// delays other partitions by only a few batches.
+	validations chan struct{}
 
 	load
 
@@ -181,83 +183,6 @@ func (a *appender) finish(b record.Batch) {
 		return
 	}
 	a.post(q)
-}
-
-// acceptBatches appends record batches that the client built. Compressed ones are validated in the background, because
-// that can take long and must not delay other messages. Their append keeps its position in the order.
-func (a *appender) acceptBatches(p *parsedMessage) error {
-	a.seal() // keeps the order of messages
-	payload := bytes.Clone(p.message.Payload)
-	first, packed, err := scanBatches(payload)
-	if err != nil {
-		return refusalError(a, validate.RefuseError(err))
-	}
-	packed = packed || validate.NeedsSchemas(a.config)
-	q := a.newPending(p, p.acks)
-	if !packed {
-		if err := q.admit(payload, a.config, a.api.now); err != nil {
-			return err
-		}
-	}
-	q.answerTo(p.message.Reply, 0, first.BaseTimestamp())
-	q.count = 1
-	q.charge(len(p.message.Payload) + len(p.message.Reply) + messageOverhead)
-	if packed {
-		q.validating = true
-		config, now := a.config, a.api.now
-		a.api.background.Go(func() {
-			a.api.validations <- struct{}{}
-			err := q.admit(payload, config, now)
-			<-a.api.validations
-			if err == nil {
-				err = a.awaitSchemas(q, config)
-			}
-			a.validated(q, err)
-		})
-	}
-	a.post(q)
-	return nil
-}
-
-// scanBatches returns the first batch in p, and reports whether any batch is compressed.
-func scanBatches(p []byte) (first record.Batch, packed bool, err error) {
-	for len(first) == 0 || len(p) > 0 {
-		b, rest, err := record.Next(p)
-		if err != nil {
-			return nil, false, err
-		}
-		if first == nil {
-			first = b
-		}
-		p, packed = rest, packed || b.Compression() != record.None
-	}
-	return first, packed, nil
-}
-
-// admit validates batches that the client built, and adds them to the append.
-func (q *pendingAppend) admit(batches []byte, config *msg.TopicConfig, now time.Time) error {
-	for rest := batches; len(rest) > 0; {
-		b, more, err := record.Next(rest)
-		if err != nil {
-			return refusalError(q.appender, validate.RefuseError(err))
-		}
-		b, bad := validate.Read(b)
-		switch {
-		case bad != nil:
-		case q.Transaction == nil:
-			bad = validate.RefuseTransaction(b)
-		case !b.Transactional():
-			bad = validate.Refuse(kerr.InvalidRequest, "the message has a transactional id, and a batch that is not transactional")
-		}
-		if bad == nil {
-			b, bad = validate.Admit(b, config, now)
-		}
-		if bad != nil {
-			return refusalError(q.appender, bad)
-		}
-		q.Batches, rest = append(q.Batches, b), more
-	}
-	return nil
 }
 
 // validated receives the result of an append's validation.

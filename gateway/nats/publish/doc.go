@@ -20,6 +20,7 @@
 //	window.go         looks up the message id, if there is one; window_read.go restores the known ids from the log
 //	appender.go       collects the messages that arrived together into one batch per partition, and appends it
 //	forward.go        forwards messages to other leaders, no faster than their nodes process them
+//	memory.go         reserves what compressed batches expand to
 //	load.go           stops reading while too much is in flight
 //	pending.go        receives the partition's answer
 //	answer.go         answers the publishers

@@ -32,6 +32,8 @@ type pendingAppend struct {
 	// appender's mu.
 	validating bool
 	invalid    error
+	// memory is held for batches that the validation has built anew. It may be nil.
+	memory *memory
 
 	mu       sync.Mutex
 	answered bool // answered, or timed out
@@ -106,6 +108,9 @@ func (q *pendingAppend) Appended(*msg.Append) {
 	}
 	if len(q.ids) > 0 {
 		a.window.settle(q)
+	}
+	if q.memory != nil {
+		q.memory.release()
 	}
 	a.remove(q.size, api.o.Clock.Now())
 	api.release(q.size)

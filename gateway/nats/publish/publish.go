@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/admin"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/validate"
@@ -43,8 +44,10 @@ type Options struct {
 	Static map[string]string
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.
 	Schemas validate.Schemas
-	Clock   clock.Clock
-	Log     zerolog.Logger
+	// Expansion is the node's memory for what batches expand to. If nil, it has no limit.
+	Expansion *budget.Budget
+	Clock     clock.Clock
+	Log       zerolog.Logger
 	// HeldBytes limits the size of all in-flight messages, PartitionBytes of those for one partition. The defaults are
 	// 32 and 8 MiB.
 	HeldBytes, PartitionBytes int64
@@ -195,7 +198,8 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 func (api *API) appender(id msg.TopicPartition, topic string) *appender {
 	a := api.appenders[id]
 	if a == nil {
-		a = &appender{api: api, id: id, topic: topic, load: load{limit: api.o.PartitionBytes}}
+		a = &appender{api: api, id: id, topic: topic, load: load{limit: api.o.PartitionBytes},
+			validations: make(chan struct{}, cap(api.validations))}
 		api.appenders[id] = a
 	}
 	return a

@@ -20,7 +20,7 @@ func (a *appender) checkSchemas(q *pendingAppend) *validate.Refusal {
 		if unsure {
 			q.validating = true
 			config := a.config
-			a.api.background.Go(func() { a.validated(q, a.awaitSchemas(q, config)) })
+			a.api.background.Go(func() { a.validated(q, a.awaitSchemas(q, config, new(validate.Request))) })
 			return nil
 		}
 		if bad != nil {
@@ -30,9 +30,9 @@ func (a *appender) checkSchemas(q *pendingAppend) *validate.Refusal {
 	return nil
 }
 
-func (a *appender) awaitSchemas(q *pendingAppend, config *msg.TopicConfig) error {
+func (a *appender) awaitSchemas(q *pendingAppend, config *msg.TopicConfig, request *validate.Request) error {
 	for _, b := range q.Batches {
-		if bad := validate.AwaitSchemas(b, a.topic, config, a.api.o.Schemas); bad != nil {
+		if bad := request.AwaitSchemas(b, a.topic, config, a.api.o.Schemas); bad != nil {
 			return refusalError(a, bad)
 		}
 	}

@@ -2,6 +2,9 @@ package publish
 
 import (
 	"bytes"
+	"errors"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,7 +31,7 @@ func (a *appender) parkUntilRead(p *parsedMessage, state *msg.State) error {
 	to, _ := a.api.o.Directory.Partition(a.id)
 	view, config := to.View(), a.config
 	a.api.background.Go(func() {
-		read, err := readWindow(view, config, a.api.o.Clock.Now())
+		read, err := readWindow(view, config, a.api.o.Clock.Now(), a.api.newMemory())
 		a.api.onReader(func() { a.installWindow(read, view.State().Epoch, err) })
 	})
 	return nil
@@ -71,7 +74,7 @@ func (a *appender) installWindow(read *window, epoch int32, err error) {
 
 // readWindow reads the ids of a partition's last records. It treats all of them as if they had arrived now: their time
 // of arrival is not known, because records may have timestamps of their own.
-func readWindow(view msg.View, config *msg.TopicConfig, now time.Time) (*window, error) {
+func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory) (*window, error) {
 	w := &window{places: map[messageID]place{}}
 	s := view.State()
 	for at := max(s.LogStart, s.HighWatermark-config.MessageIDCount); at < s.HighWatermark; {
@@ -85,7 +88,7 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time) (*window,
 				var b record.Batch
 				if b, rest, err = record.Next(rest); err == nil {
 					next = b.LastOffset() + 1
-					err = w.remember(b, now)
+					err = w.remember(b, at, now, m)
 				}
 			}
 		}
@@ -103,24 +106,43 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time) (*window,
 
 var messageIDHeader = []byte(protocol.MessageID)
 
-// remember adds the ids of a batch's records.
-func (w *window) remember(b record.Batch, now time.Time) error {
+// remember adds the ids of a batch's records from an offset on.
+func (w *window) remember(b record.Batch, from int64, now time.Time, m *memory) error {
 	if b.Control() || b.Compression() == record.None && !bytes.Contains(b, messageIDHeader) {
 		return nil
 	}
-	offset := b.BaseOffset() - 1
-	for r, err := range b.RecordsWithHeader(protocol.MessageID) {
+	defer m.release()
+	from, err := w.rememberRecords(b.RecordsWithin(m.grow), from, now)
+	if invalid := (*record.InvalidRecord)(nil); !errors.As(err, &invalid) {
+		return err
+	}
+	// An earlier release may have stored more headers than a Record can have.
+	if err := m.grow(b.DecoderMemory() + b.MaxUncompressedSize()); err != nil {
+		return err
+	}
+	_, err = w.rememberRecords(b.RecordsWithHeader(protocol.MessageID), from, now)
+	return err
+}
+
+// rememberRecords returns the offset after the last record that it has added. Of a record's ids the last one counts, as when it is
+// published.
+func (w *window) rememberRecords(records iter.Seq2[record.Record, error], from int64, now time.Time) (next int64, err error) {
+	for r, err := range records {
 		if err != nil {
-			return err
+			return from, err
 		}
-		offset = r.Offset
-		for _, h := range r.Headers {
-			if len(h.Value) > 0 {
+		if r.Offset < from {
+			continue
+		}
+		from = r.Offset + 1
+		for _, h := range slices.Backward(r.Headers) {
+			if h.Key == protocol.MessageID && len(h.Value) > 0 {
 				id := idOf(h.Value)
-				w.places[id] = place{offset, r.Timestamp}
-				w.order = append(w.order, seenID{id, offset, now})
+				w.places[id] = place{r.Offset, r.Timestamp}
+				w.order = append(w.order, seenID{id, r.Offset, now})
+				break
 			}
 		}
 	}
-	return nil
+	return from, nil
 }

@@ -1,0 +1,117 @@
+package consume
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// largeKeyBatch has a record that no step may decode, between two small ones. Messages omit its key, so they are small.
+var largeKeyBatch = sync.OnceValues(func() (record.Batch, error) {
+	return record.Build([]record.Record{{Value: []byte("a")}, {Key: make([]byte, stepBytes), Value: []byte("b")}, {Value: []byte("c")}},
+		time.UnixMilli(1)).Recompress(record.Lz4, -1)
+})
+
+// await advances the clock in small steps until a condition holds.
+func (w *testNode) await(what string, holds func() bool) {
+	w.Helper()
+	for late := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
+		if w.clock.Advance(time.Millisecond); time.Now().After(late) {
+			w.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+// exhaustMemory takes the overdraft and the share of unauthenticated clients and of tails.
+func (w *testNode) exhaustMemory() (release func()) {
+	held := []budget.Reservation{w.api.o.Expansion.For(auth.Anonymous), w.api.o.Expansion.For(tailsPrincipal),
+		w.api.o.Expansion.For(auth.User("other"))}
+	for held[0].TryGrow(1<<20) || held[1].TryGrow(1<<20) {
+	}
+	held[2].Grow(nil, 1<<30)
+	return func() {
+		for i := range held {
+			held[i].Release()
+		}
+	}
+}
+
+// send sends a request, and returns the subscription for its responses.
+func (w *testNode) send(subject, body string) *nats.Subscription {
+	w.Helper()
+	sub, err := w.conn.SubscribeSync(nats.NewInbox())
+	if err == nil {
+		err = w.conn.PublishRequest(subject, sub.Subject, []byte(body))
+	}
+	if err != nil {
+		w.Fatal(err)
+	}
+	return sub
+}
+
+func (w *testNode) next(sub *nats.Subscription) (m *nats.Msg) {
+	w.Helper()
+	w.await("a message arrives", func() bool {
+		m, _ = sub.NextMsg(0)
+		return m != nil
+	})
+	return m
+}
+
+func TestLargeBatchWaitsForMemoryAndDelaysNoOtherReader(t *testing.T) {
+	batch, err := largeKeyBatch()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		read func(w *testNode) *nats.Subscription
+		want string
+	}{
+		"fetch": {func(w *testNode) *nats.Subscription {
+			return w.send(protocol.FetchSubject("t", 0), `{"offset":1,"wait_ms":60000}`)
+		}, "bc"},
+		"pull": {func(w *testNode) *nats.Subscription {
+			w.assigned = []msg.AssignedTopic{{Topic: testTopic, Name: "t", Partitions: []int32{0}}}
+			return w.send(protocol.GroupSubject("g", protocol.VerbPull), `{"member":"m","topics":["t"],"reset":"earliest","wait_ms":30000}`)
+		}, "ab"},
+		"tail": {func(w *testNode) *nats.Subscription {
+			sub, _ := w.conn.SubscribeSync(protocol.TailSubject("t"))
+			w.await("the tail is known", func() bool { return w.api.o.HasSubscribers(sub.Subject) })
+			return sub
+		}, "abc"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTestNode(t, 1)
+			release := w.exhaustMemory()
+			w.partition.append(append(record.Batch{}, batch...))
+			sub := c.read(w)
+			w.await("the read waits for memory", func() bool { return w.api.o.Expansion.Waiting() == 1 })
+			if m := w.next(w.send(protocol.FetchSubject("t", 0), `{"offset":0,"format":"batches"}`)); len(m.Data) != len(batch) {
+				t.Errorf("another reader: got %d bytes, want the %d of the batch", len(m.Data), len(batch))
+			}
+			release()
+			for _, want := range c.want {
+				if m := w.next(sub); string(m.Data) != string(want) {
+					t.Fatalf("got %q, want %q", m.Data, want)
+				}
+			}
+			w.await("all memory is released", func() bool { return w.api.o.Expansion.InUse()+w.api.held.InUse() == 0 })
+		})
+	}
+}
+
+func TestEmptyHeadersAreOmittedWithoutBeingEncoded(t *testing.T) {
+	o := outgoing{record: &record.Record{Headers: make([]record.Header, maxHeader/4)}}
+	h := make([]byte, 0, 1<<10)
+	if allocations := testing.AllocsPerRun(1, func() { o.appendHeader(h) }); allocations > 1 {
+		t.Errorf("got %v allocations, want none for the headers", allocations)
+	}
+}

@@ -1,0 +1,69 @@
+package publish
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+// maxMemoryWait is how long a batch waits for the memory to decompress it. Then its message is rejected with a retriable error. The
+// wait must end: later messages for the partition are queued behind it, and may be from an HTTP request that holds that memory.
+const maxMemoryWait = 5 * time.Second
+
+// publishers has the share of memory for all publishers, as a message does not say who published it.
+var publishers = auth.Principal{Type: "Node", Name: "publishers"}
+
+var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded,
+	"the node's memory for decompressing records is in use (--memory); nothing was appended, try again")
+
+// memory is what the batches of one message, or of one window, expand to.
+type memory struct {
+	api         *API
+	reservation budget.Reservation
+	held        int
+	// validates means that its user has a slot of API.validations, which it gives up while it waits.
+	validates bool
+	// timedOut means that a wait has failed.
+	timedOut bool
+}
+
+func (api *API) newMemory() *memory {
+	return &memory{api: api, reservation: api.o.Expansion.For(publishers)}
+}
+
+// Reserve implements validate.Memory.
+func (m *memory) Reserve(total int) bool {
+	if total < m.held {
+		m.reservation.Shrink(total)
+	} else if total > m.held && !m.reservation.TryGrow(total-m.held) && !m.await(total-m.held) {
+		m.timedOut = true
+		return false
+	}
+	m.held = total
+	return true
+}
+
+// grow implements record.Reserve.
+func (m *memory) grow(total int) error {
+	if !m.Reserve(max(total, m.held)) {
+		return errNoMemory
+	}
+	return nil
+}
+
+func (m *memory) release() { m.Reserve(0) }
+
+func (m *memory) await(more int) bool {
+	if m.validates {
+		<-m.api.validations
+		defer func() { m.api.validations <- struct{}{} }()
+	}
+	late := make(chan struct{})
+	timer := m.api.o.Clock.AfterFunc(maxMemoryWait, func() { close(late) })
+	defer timer.Stop()
+	return m.reservation.Grow(late, more)
+}

@@ -1,0 +1,49 @@
+package publish
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
+)
+
+func TestWindowKeepsOneIDForEachOfItsRecords(t *testing.T) {
+	id := func(text string) record.Header { return record.Header{Key: protocol.MessageID, Value: []byte(text)} }
+	b := record.Build([]record.Record{{Headers: []record.Header{id("old")}}, {Headers: []record.Header{id("first"), id("last")}}},
+		time.UnixMilli(1))
+	w := &window{places: map[messageID]place{}}
+	err := w.remember(b, 1, time.UnixMilli(1), new(API).newMemory())
+	if err != nil || len(w.order) != 1 || w.order[0].id != idOf([]byte("last")) {
+		t.Errorf("got %v, %v, want only the last id of the second record", w.order, err)
+	}
+}
+
+// An HTTP request may hold the overdraft while its message waits for the window.
+func TestWaitForMemoryEnds(t *testing.T) {
+	b, err := record.Build([]record.Record{{Value: make([]byte, 2<<20)}}, time.UnixMilli(1)).Recompress(record.Lz4, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	virtual := clock.NewVirtual(time.UnixMilli(1))
+	api := &API{o: Options{Clock: virtual, Expansion: budget.New(1 << 20)}}
+	overdraft := api.o.Expansion.For(auth.Anonymous)
+	overdraft.Grow(nil, 1<<30)
+	done := make(chan error)
+	go func() { done <- (&window{}).remember(b, 0, time.UnixMilli(1), api.newMemory()) }()
+	for {
+		select {
+		case err := <-done:
+			if !errors.Is(err, errNoMemory) {
+				t.Errorf("got %v, want %v", err, errNoMemory)
+			}
+			return
+		case <-time.After(time.Millisecond):
+			virtual.Advance(maxMemoryWait)
+		}
+	}
+}
