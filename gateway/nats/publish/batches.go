@@ -40,10 +40,19 @@ func (a *appender) acceptBatches(p *parsedMessage) error {
 	return nil
 }
 
+// maxValidationWait is how long a message waits for the validation of its partition's earlier ones. Then it is rejected with a
+// retriable error. A few MiB of batches can take minutes, during which they would hold the room that all publishers share.
+const maxValidationWait = 5 * time.Second
+
 // validate validates the batches of a message in the background. Other messages get their turn after each batch.
 func (a *appender) validate(q *pendingAppend, batches []byte, config *msg.TopicConfig, now time.Time) error {
 	a.validations <- struct{}{}
 	defer func() { <-a.validations }()
+	if a.api.o.Clock.Now().Sub(now) > maxValidationWait {
+		return msg.Errorf(kerr.ThrottlingQuotaExceeded,
+			"publishing to partition %d of %s: its compressed batches have waited over %v to be validated; nothing was appended, try again",
+			a.id.Partition, a.topic, maxValidationWait)
+	}
 	request := &validate.Request{Memory: q.memory}
 	err := q.admit(batches, config, now, func(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *validate.Refusal) {
 		a.api.validations <- struct{}{}
