@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -83,8 +84,10 @@ func TestLargeBatchWaitsForMemoryAndDelaysNoOtherReader(t *testing.T) {
 			return w.send(protocol.GroupSubject("g", protocol.VerbPull), `{"member":"m","topics":["t"],"reset":"earliest","wait_ms":30000}`)
 		}, "ab"},
 		"tail": {func(w *testNode) *nats.Subscription {
-			sub, _ := w.conn.SubscribeSync(protocol.TailSubject("t"))
-			w.await("the tail is known", func() bool { return w.api.o.HasSubscribers(sub.Subject) })
+			sub, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
+			if err != nil || w.conn.Flush() != nil {
+				w.Fatalf("subscribing to the tail: %v", errors.Join(err, w.conn.LastError()))
+			}
 			return sub
 		}, "abc"},
 	} {
