@@ -94,6 +94,9 @@ func (c *Consumers) serve(at protocol.Address, q *request) error {
 	if err := c.checkGroup(at, q.from); err != nil {
 		return err
 	}
+	if err := payload.Check(q.payload); err != nil {
+		return err
+	}
 	var from requester
 	if len(q.payload) > 0 || at.Verb != protocol.VerbDescribe {
 		if err := json.Unmarshal(q.payload, &from); err != nil {

@@ -155,6 +155,10 @@ func (r *request) read(to any) bool {
 	if r.body = nil; len(body) == 0 { // a timer may keep the request long after its response
 		return true
 	}
+	if err := payload.Check(body); err != nil {
+		r.fail(err)
+		return false
+	}
 	if err := json.Unmarshal(body, to); err != nil {
 		r.fail(msg.Errorf(kerr.InvalidRequest, "asking for %s: the payload is not the JSON that it takes: %v", r.verb, err))
 		return false

@@ -1,6 +1,8 @@
 package payload
 
 import (
+	"bytes"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -17,16 +19,10 @@ const (
 	unreserved = 1 << 20
 )
 
-// Reserve grows an empty reservation by what a payload expands to. large is false if that is too little to count.
+// Reserve grows an empty reservation by what a payload may expand to, if it passes Check. large is false if that is too little to
+// count. It is fast enough for a connection's reading goroutine.
 func Reserve(r *budget.Reservation, text []byte) (large bool, err error) {
-	if len(text)*(perByte+perItem) <= unreserved {
-		return false, nil
-	}
-	items := countItems(text)
-	if items > maxItems {
-		return false, msg.Errorf(kerr.InvalidRequest, "the request lists %d items, and the limit is %d: send several requests", items,
-			maxItems)
-	}
+	items := min(bytes.Count(text, []byte(","))+1, maxItems)
 	size := len(text)*perByte + items*perItem
 	if size <= unreserved {
 		return false, nil
@@ -37,6 +33,17 @@ func Reserve(r *budget.Reservation, text []byte) (large bool, err error) {
 			"the node's memory for large requests is in use (--memory); nothing was done, try again")
 	}
 	return true, nil
+}
+
+// Check returns an error if a payload lists too much to be decoded.
+func Check(text []byte) error {
+	if len(text) <= maxItems {
+		return nil
+	}
+	if items := countItems(text); items > maxItems {
+		return msg.Errorf(kerr.InvalidRequest, "the request lists %d items, and the limit is %d: send several requests", items, maxItems)
+	}
+	return nil
 }
 
 // countItems counts the objects, strings and nulls that are elements of arrays. For invalid JSON, which is never decoded, the

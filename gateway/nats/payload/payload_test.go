@@ -25,11 +25,14 @@ func TestItemsAreObjectsNamesAndNullsInArrays(t *testing.T) {
 func TestOnlyLargePayloadsNeedRoomAndNoneWaits(t *testing.T) {
 	b := budget.New(1 << 20)
 	list := func(n int) []byte { return []byte("[" + strings.Repeat("{},", n-1) + "{}]") }
+	if at, beyond := Check(list(maxItems)), Check(list(maxItems+1)); at != nil || !errors.Is(beyond, kerr.InvalidRequest) {
+		t.Errorf("got %v at the limit and %v beyond it, want no error and INVALID_REQUEST", at, beyond)
+	}
 	first := b.For(auth.Anonymous)
 	if large, err := Reserve(&first, list(maxItems)); !large || err != nil {
 		t.Fatalf("the largest request, alone: got %v, %v, want a reservation", large, err)
 	}
-	for items, want := range map[int]error{100: nil, 10_000: kerr.ThrottlingQuotaExceeded, maxItems + 1: kerr.InvalidRequest} {
+	for items, want := range map[int]error{100: nil, 10_000: kerr.ThrottlingQuotaExceeded} {
 		r := b.For(auth.Anonymous)
 		if _, err := Reserve(&r, list(items)); !errors.Is(err, want) || b.Waiting() > 0 {
 			t.Errorf("%d items: got %v with %d waiting, want %v and none", items, err, b.Waiting(), want)
