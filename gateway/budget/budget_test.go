@@ -34,7 +34,7 @@ func TestEachPrincipalLeavesRoomForTheNext(t *testing.T) {
 func TestRequestsLargerThanTheBudgetAreServedOneAtATimeAndPrincipalsTakeTurns(t *testing.T) {
 	b := New(100)
 	first := reserve(b, "ann")
-	if !first.GrowThen(5000, nil) {
+	if !first.GrowAtOnce(5000) {
 		t.Fatal("the first request waits, want it served")
 	}
 	var served []string
@@ -57,7 +57,7 @@ func TestRequestsLargerThanTheBudgetAreServedOneAtATimeAndPrincipalsTakeTurns(t 
 
 func TestSmallRequestsPassLargeOnesThatWait(t *testing.T) {
 	b := New(1000)
-	reserve(b, "ann").GrowThen(5000, nil)
+	reserve(b, "ann").GrowAtOnce(5000)
 	reserve(b, "ann").GrowThen(5000, func() {})
 	for _, user := range []string{"ann", "bob"} {
 		if !reserve(b, user).TryGrow(10) {
@@ -69,7 +69,7 @@ func TestSmallRequestsPassLargeOnesThatWait(t *testing.T) {
 func TestAnOverdraftEndsWhenItFitsTheShare(t *testing.T) {
 	b := New(100)
 	long, next, granted := reserve(b, "ann"), reserve(b, "bob"), false
-	long.GrowThen(5000, nil)
+	long.GrowAtOnce(5000)
 	next.GrowThen(5000, func() { granted = true })
 	if long.Shrink(10); !granted || b.InUse() != 5010 {
 		t.Errorf("got granted %v and %d in use, want true and 5010", granted, b.InUse())
@@ -79,7 +79,7 @@ func TestAnOverdraftEndsWhenItFitsTheShare(t *testing.T) {
 func TestAWaitThatIsGivenUpReservesNothing(t *testing.T) {
 	b := New(100)
 	first, second, third := reserve(b, "ann"), reserve(b, "ann"), reserve(b, "ann")
-	first.GrowThen(5000, nil)
+	first.GrowAtOnce(5000)
 	done := make(chan struct{})
 	close(done)
 	if second.Grow(done, 5000) {

@@ -41,7 +41,8 @@ func (r *Reservation) Grow(done <-chan struct{}, n int) bool {
 }
 
 // GrowThen is Grow for actors. It returns true if it has reserved n more. Otherwise it calls granted once it has, on any
-// goroutine; granted must not block. Release ends the wait, but a call that is under way may still arrive.
+// goroutine; granted must not block. Release ends the wait, but a call that is under way may still arrive. If granted is nil,
+// nothing waits.
 func (r *Reservation) GrowThen(n int, granted func()) bool {
 	b := r.budget
 	if b == nil {
@@ -55,11 +56,16 @@ func (r *Reservation) GrowThen(n int, granted func()) bool {
 		b.beginOverdraft(r)
 		b.add(r, n)
 	default:
-		b.enqueue(r, n, granted)
+		if granted != nil {
+			b.enqueue(r, n, granted)
+		}
 		return false
 	}
 	return true
 }
+
+// GrowAtOnce is Grow for callers that can't wait. It returns false where Grow would wait.
+func (r *Reservation) GrowAtOnce(n int) bool { return r.GrowThen(n, nil) }
 
 // TryGrow reserves n more if the principal's share has room for it. It neither waits nor begins an overdraft, which suits slots.
 func (r *Reservation) TryGrow(n int) bool {

@@ -33,7 +33,7 @@ const (
 	largeRetryDelay = 100 * time.Millisecond
 )
 
-var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded, "the node's memory for decompressing records is in use (--memory): try again")
+var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded, "the node's memory for large records is in use (--memory): try again")
 
 // step is the memory with which an actor decodes one read. It never waits.
 type step struct {

@@ -70,7 +70,7 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 		room = protocol.DefaultMaxBytes
 	}
 	room = min(room, protocol.MaxWindowBytes)
-	read, err := view.Read(msg.ReadRequest{Offset: s.Offset, MaxBytes: room, AtLeastOne: true, Isolation: isolation})
+	read, err := r.c.read(q.principal(), view, s.Offset, room, isolation)
 	if err != nil {
 		return false, err
 	}

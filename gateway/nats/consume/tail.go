@@ -172,7 +172,11 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	if r.tail.next >= state.LastStable {
 		return false
 	}
-	read, err := view.Read(msg.ReadRequest{Offset: r.tail.next, MaxBytes: tailBytes, AtLeastOne: true, Isolation: msg.ReadCommitted})
+	read, err := r.c.read(tailsPrincipal, view, r.tail.next, tailBytes, msg.ReadCommitted)
+	if err == errNoMemory {
+		c.After(largeRetryDelay, moreToRead{})
+		return false
+	}
 	if err != nil {
 		c.Log().Warn().Err(err).Msg("a tail can't be read, and goes on at its end")
 		r.tail.next = state.LastStable

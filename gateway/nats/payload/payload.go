@@ -27,8 +27,7 @@ func Reserve(r *budget.Reservation, text []byte) (large bool, err error) {
 	if size <= unreserved {
 		return false, nil
 	}
-	if !r.GrowThen(size, func() {}) {
-		r.Release()
+	if !r.GrowAtOnce(size) {
 		return false, msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"the node's memory for large requests is in use (--memory); nothing was done, try again")
 	}

@@ -1,0 +1,42 @@
+package consume
+
+import (
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+// read reads at least one batch for a principal. It fails with errNoMemory if that is in a large frame, for which the budget
+// has no room now.
+func (c *Consumers) read(of auth.Principal, view msg.View, offset int64, maxBytes int, isolation msg.Isolation) (msg.ReadResult, error) {
+	frame := &frameMemory{reserved: c.o.Expansion.For(of)}
+	read, err := view.Read(msg.ReadRequest{Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, Isolation: isolation, Memory: frame})
+	if !frame.asked {
+		return read, err
+	}
+	if err != nil || read.Bytes == 0 {
+		read.Release()
+		frame.reserved.Release()
+		if err == nil && frame.denied {
+			err = errNoMemory
+		}
+		return msg.ReadResult{Release: func() {}}, err
+	}
+	release := read.Release
+	read.Release = func() {
+		release()
+		frame.reserved.Release()
+	}
+	return read, nil
+}
+
+// frameMemory implements msg.FrameMemory for actors, which can't wait.
+type frameMemory struct {
+	reserved      budget.Reservation
+	asked, denied bool
+}
+
+func (m *frameMemory) ReserveFrame(bytes int) bool {
+	m.asked, m.denied = true, !m.reserved.GrowAtOnce(bytes)
+	return !m.denied
+}

@@ -1,0 +1,32 @@
+package consume
+
+import (
+	"testing"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+// largeFrameView is a partition whose records are in a frame of 100 MiB.
+type largeFrameView struct{ msg.View }
+
+func (largeFrameView) Read(req msg.ReadRequest) (msg.ReadResult, error) {
+	read := msg.ReadResult{Release: func() {}}
+	if req.Memory.ReserveFrame(100 << 20) {
+		read.Bytes = 100
+	}
+	return read, nil
+}
+
+func TestLargeFramesBeyondTheBudgetAreReadOneAtATime(t *testing.T) {
+	c := &Consumers{o: Options{Expansion: budget.New(64 << 20)}}
+	read := func() (msg.ReadResult, error) { return c.read(auth.User("ann"), largeFrameView{}, 0, 1000, msg.ReadCommitted) }
+	first, err := read()
+	if _, second := read(); err != nil || second != errNoMemory {
+		t.Fatalf("got %v and %v, want no error and %v", err, second, errNoMemory)
+	}
+	if first.Release(); c.o.Expansion.InUse() != 0 {
+		t.Errorf("got %d bytes in use after the release, want 0", c.o.Expansion.InUse())
+	}
+}
