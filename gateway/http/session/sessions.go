@@ -167,7 +167,7 @@ func (s *Sessions) FollowLogin(ctx context.Context, login auth.Session) (_ conte
 }
 
 func (s *Sessions) follow(ctx context.Context, session auth.Session, begin func(*running)) (_ context.Context, done func()) {
-	ctx, end := context.WithCancel(ctx)
+	ctx, end := context.WithCancel(context.WithValue(ctx, contextKey{}, session))
 	r := &running{session: session, end: end}
 	s.mu.Lock()
 	s.running[r] = struct{}{}
