@@ -29,7 +29,7 @@ type Groups struct {
 	Silent int `json:"silent,omitempty"`
 }
 
-// ListedGroup is a group in a list. Lag is -1 while it is not known.
+// ListedGroup is a group in a list. Members and Lag are -1 if they are not known, or not shown to the client.
 type ListedGroup struct {
 	Name    string   `json:"name"`
 	Type    string   `json:"type"`
@@ -81,7 +81,16 @@ func showGroup(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return describeGroup(q, admin, q.PathValue("group"))
+	g, err := describeGroup(q, admin, q.PathValue("group"))
+	if err != nil {
+		return nil, err
+	}
+	for i := range g.Members { // in the classic protocol, assignments are opaque to the node that has answered
+		g.Members[i].Assigned = slices.DeleteFunc(g.Members[i].Assigned, func(s Share) bool {
+			return !q.console.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, s.Topic)
+		})
+	}
+	return g, nil
 }
 
 // describeGroup finds a group in either protocol.

@@ -9,8 +9,9 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 )
 
-// Groups lists the groups that a client may describe, sorted by name, and of their topics those that it may describe. silent is the
-// number of coordinators that did not answer, whose groups are missing.
+// Groups lists the groups that a client may describe, sorted by name, and of their topics those that it may describe. With Describe
+// on the cluster it also lists the other groups, with only what Kafka's ListGroups shows. silent is the number of coordinators that did
+// not answer, whose groups are missing.
 func Groups(c *admin.Client, authority *auth.Authority, client *auth.Client) (all []msg.ListedGroup, silent int) {
 	topic, found := c.Image().Topic(msg.OffsetsTopic)
 	if !found {
@@ -34,10 +35,18 @@ func Groups(c *admin.Client, authority *auth.Authority, client *auth.Client) (al
 			continue
 		}
 		for _, g := range q.Groups {
-			if everything || shows(msg.GroupACLResource, g.ID) {
+			switch count := len(g.Topics); {
+			case shows(msg.GroupACLResource, g.ID):
 				g.Topics = slices.DeleteFunc(g.Topics, func(t string) bool { return !shows(msg.TopicACLResource, t) })
-				all = append(all, g)
+				if len(g.Topics) < count {
+					g.Lag = -1 // it is the sum over all topics
+				}
+			case everything:
+				g.Members, g.Topics, g.Lag = -1, nil, -1
+			default:
+				continue
 			}
+			all = append(all, g)
 		}
 	}
 	slices.SortFunc(all, func(a, b msg.ListedGroup) int { return strings.Compare(a.ID, b.ID) })
