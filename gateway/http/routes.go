@@ -70,7 +70,8 @@ func (o *Options) makeAPIs() {
 	if clk == nil {
 		clk = clock.System()
 	}
-	o.rest = rest.New(rest.Options{Records: o.Records, Schemas: o.serde, Client: clientOf, Clock: clk, Log: o.Log})
+	o.rest = rest.New(rest.Options{Records: o.Records, Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
+		Clock: clk, Log: o.Log})
 }
 
 // newHandler returns the handler of all enabled routes.
@@ -113,7 +114,7 @@ func mountConsole(mux *http.ServeMux, o *Options, rights *access) {
 	}
 	pages := console.New(console.Options{
 		Kafka: o.Kafka, Admin: o.Admin, Records: o.Records, Client: clientOf, Authority: o.Authority,
-		Schemas: o.schemas, Serde: o.serde, Clock: clk, Log: o.Log,
+		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log,
 		Administers: func(q *http.Request) error { return rights.checkAddress(o.AdminAnywhere, q) },
 	})
 	mux.Handle(console.Root, o.knownHosts(afterLogin(o.Authority, pages)))

@@ -4,10 +4,11 @@
 //
 // Every request has the rights and the quotas of its client. One that was refused reveals nothing about the resource. An
 // error has Kafka's code, and says whether anything was done. The package must not keep anything of a request that was given up,
-// and a client that waits or reads slowly must not delay another one.
+// and a client that waits or reads slowly must not delay another one. Records are decompressed one at a time, within the reservation
+// of the request's context (gateway/budget).
 //
 //	publish.go    appends records to a topic: in batches (batches.go) of idempotent producers (producers.go)
-//	fetch.go      reads a partition
+//	fetch.go      reads a partition; answer.go keeps the batches that there is memory for
 //	member.go     represents a client in a consumer group
 //	request.go    administration, and requests about groups
 //	exchange.go   sends a request on the node's NATS connection, and receives its answers

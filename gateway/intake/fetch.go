@@ -3,6 +3,7 @@ package intake
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,77 +13,133 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
-	"github.com/troupe/troupe/wal/record"
 )
 
 // answerTimeout is how much longer than a client wants to wait for records the answer may take.
 const answerTimeout = 10 * time.Second
 
-// Fetch reads records of a partition, from its leader on any node. It returns whole batches, so there can be more records
-// than asked for, but at least one if there is any. The status says where to go on. MaxRecords -1 requests only the status.
-func (a *API) Fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q protocol.FetchRequest) ([]Record,
-	protocol.FetchStatus, error) {
-	got, status, err := a.fetch(ctx, c, topic, partition, q)
-	if err != nil {
-		return nil, status, err
-	}
-	var records []Record
-	for i := range got.runs {
-		if records, err = got.runs[i].records(records); err != nil {
-			return nil, status, err
-		}
-	}
-	return records, status, nil
+// Fetched holds whole batches of a partition, so there can be more records than were requested.
+type Fetched struct {
+	// Status says where to continue. Visit may change it.
+	Status protocol.FetchStatus
+
+	api       *API
+	client    *auth.Client
+	topic     string
+	partition int32
+	request   protocol.FetchRequest
+	got       *answer
 }
 
-// Scan is like Fetch for those who look at many records and keep few. It passes on all records of the batches, also those before
-// the offset that was asked for, until visit returns false. A record is only valid during the call; its bytes stay valid.
-func (a *API) Scan(ctx context.Context, c *auth.Client, topic string, partition int32, q protocol.FetchRequest,
-	visit func(*record.Record) bool) (protocol.FetchStatus, error) {
-	got, status, err := a.fetch(ctx, c, topic, partition, q)
-	if err != nil {
-		return status, err
-	}
-	for i := range got.runs {
-		if more, err := got.runs[i].visit(visit); err != nil || !more {
-			return status, err
-		}
-	}
-	return status, nil
+// Fetch reads from the leader of a partition, on any node. It never waits for memory, and does not use the request's reservation, so a
+// request may have many at a time. The result is not nil, also after an error, and must be released.
+func (a *API) Fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q protocol.FetchRequest) (*Fetched, error) {
+	q.Format = protocol.FormatBatches
+	f := &Fetched{api: a, client: c, topic: topic, partition: partition, request: q}
+	return f, f.fetch(ctx, 0)
 }
 
-func (a *API) fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q protocol.FetchRequest) (answer,
-	protocol.FetchStatus, error) {
-	var got answer
-	var status protocol.FetchStatus
+// Status returns the offsets of a partition, and the offset for a start. It needs only Describe on the topic.
+func (a *API) Status(ctx context.Context, c *auth.Client, topic string, partition int32, at protocol.Start) (protocol.FetchStatus, error) {
+	f, err := a.Fetch(ctx, c, topic, partition, protocol.FetchRequest{Start: at, MaxRecords: -1})
+	f.Release()
+	return f.Status, err
+}
+
+// Release returns the memory of the batches.
+func (f *Fetched) Release() {
+	f.got.runs = nil
+	f.got.memory.Release()
+}
+
+// First returns the base timestamp of the first batch, or false if there is none.
+func (f *Fetched) First() (timestamp int64, found bool) {
+	for i := range f.got.runs {
+		if f.got.runs[i].size > 0 {
+			return f.got.runs[i].time, true
+		}
+	}
+	if f.got.starved() {
+		return f.got.dropped.time, true
+	}
+	return 0, false
+}
+
+// Visit passes on the records from an offset on, as Records does, and waits for the memory that they need. If there was none for the
+// batches, it fetches them again. It calls check before it passes on records of a fetch, and returns its error.
+func (f *Fetched) Visit(ctx context.Context, from int64, check func() error, visit func(*Record) bool) error {
+	credit := 0
+	defer func() { giveBack(ctx, credit) }()
+	for f.got.starved() {
+		more, err := f.got.awaitCredit(ctx)
+		if err != nil {
+			return err
+		}
+		credit += more
+		offset := f.Status.Offset
+		f.request.Start, f.request.WaitMillis = protocol.Start{Offset: &offset}, 0
+		if err := f.fetch(ctx, credit); err != nil {
+			return err
+		}
+	}
+	if err := check(); err != nil {
+		return err
+	}
+	_, err := f.visit(ctx, from, math.MaxInt, visit)
+	return err
+}
+
+// Peek is like Visit, but stops at a batch that expands to more than limit bytes, is corrupt, or would have to be fetched again. It
+// reports whether visit has got all records.
+func (f *Fetched) Peek(ctx context.Context, from int64, limit int, visit func(*Record) bool) bool {
+	all, _ := f.visit(ctx, from, limit, visit) // Visit returns the error
+	return all && !f.got.starved()
+}
+
+func (f *Fetched) visit(ctx context.Context, from int64, limit int, visit func(*Record) bool) (all bool, err error) {
+	for i := range f.got.runs {
+		if more, err := f.got.runs[i].visit(ctx, from, limit, visit); !more {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// fetch sends the request. credit is how many bytes of the response the request's own reservation covers.
+func (f *Fetched) fetch(ctx context.Context, credit int) error {
+	a, c, q := f.api, f.client, &f.request
+	f.got = &answer{memory: a.o.Memory.For(c.Principal), credit: credit}
 	op := msg.ReadOperation
 	if q.MaxRecords < 0 {
 		op = msg.DescribeOperation
 	}
-	if !a.o.Authority.Allows(c, op, msg.TopicACLResource, topic) {
-		return got, status, msg.Errorf(kerr.TopicAuthorizationFailed, "reading %s: %s may not do this", topic, c.Principal)
+	if !a.o.Authority.Allows(c, op, msg.TopicACLResource, f.topic) {
+		return msg.Errorf(kerr.TopicAuthorizationFailed, "reading %s: %s may not do this", f.topic, c.Principal)
 	}
 	if pause := a.o.Quotas.Pause(c, quota.Consumed); pause > 0 {
-		return got, status, &Throttled{Quota: "consumer_byte_rate", Pause: pause}
+		return &Throttled{Quota: "consumer_byte_rate", Pause: pause}
 	}
-	q.Format = protocol.FormatBatches
-	text, err := json.Marshal(&q)
+	text, err := json.Marshal(q)
 	if err != nil {
-		return got, status, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
 	defer cancel()
-	if err := a.exchange(ctx, got.receive, func(reply string) {
-		a.o.Fetch(&wire.Message{Subject: []byte(protocol.FetchSubject(topic, partition)), Reply: []byte(reply + "0"), Payload: text})
+	if err := a.exchange(ctx, f.got.receive, func(reply string) {
+		a.o.Fetch(&wire.Message{Subject: []byte(protocol.FetchSubject(f.topic, f.partition)), Reply: []byte(reply + "0"), Payload: text})
 	}); err != nil {
-		return got, status, err
+		return err
 	}
-	a.o.Quotas.Charge(c, quota.Consumed, float64(got.size))
-	if err := got.decode(&status); err != nil {
-		return got, status, err
+	a.o.Quotas.Charge(c, quota.Consumed, float64(f.got.size))
+	f.Status = protocol.FetchStatus{}
+	if err := f.got.decode(&f.Status); err != nil {
+		return err
 	}
-	if status.Error != nil {
-		return got, status, status.Error
+	if f.Status.Error != nil {
+		return f.Status.Error
 	}
-	return got, status, nil
+	if f.got.dropped != nil {
+		f.Status.Next = max(f.got.dropped.offset, f.Status.Offset)
+	}
+	return nil
 }

@@ -10,12 +10,12 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
@@ -40,13 +40,16 @@ type Options struct {
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
-	Clock     clock.Clock
-	Log       zerolog.Logger
+	// Memory is the budget for batches that were fetched. Nil has no limit.
+	Memory *budget.Budget
+	Clock  clock.Clock
+	Log    zerolog.Logger
 	// Random is the source for a unique inbox subject.
 	Random io.Reader
 }
 
-// maxPublishing bounds the records that are not acknowledged yet, for all clients together, in bytes.
+// maxPublishing bounds the records that are not acknowledged yet, in bytes. One principal gets half of it, and one request
+// at a time may exceed it. The others wait.
 const maxPublishing = 16 << 20
 
 // API sends requests. It is safe for concurrent use.
@@ -57,7 +60,7 @@ type API struct {
 
 	lastCall   atomic.Int64
 	calls      sync.Map // number → *call
-	publishing *semaphore.Weighted
+	publishing *budget.Budget
 	producers  producers
 	// lastKeyless counts the requests with records that have no key.
 	lastKeyless atomic.Uint32
@@ -76,7 +79,7 @@ func Open(o Options) (*API, error) {
 	}
 	a := &API{
 		o: o, inbox: fmt.Sprintf("%shttp-%d-%s.", consume.RelayInbox, o.Node, hex.EncodeToString(random[:])),
-		publishing: semaphore.NewWeighted(maxPublishing), closing: make(chan struct{}),
+		publishing: budget.New(maxPublishing), closing: make(chan struct{}),
 	}
 	var err error
 	a.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-http", o.Node), Lost: a.connectionLost,

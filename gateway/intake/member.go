@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -59,57 +61,96 @@ func (m *Member) caller(c *auth.Client) *consume.Caller {
 	return &consume.Caller{Client: c, Inbox: m.api.inbox + m.id + "."}
 }
 
-// Pull returns the next records. q describes the member and what it wants; this method fills in the rest. received is called with
-// them, and reports whether the client has got them: otherwise, the next Pull returns them again. An answer without records
-// is not an error.
-func (m *Member) Pull(c *auth.Client, q protocol.PullRequest, received func([]Record) bool) error {
-	q.Member, q.Format = m.id, protocol.FormatBatches
+// maxPulledBytes bounds what the batches of one Pull expand to. Beyond it, the next deliveries are left for the next Pull.
+const maxPulledBytes = 64 << 20
+
+// repeatWaitMillis is how long a Pull that holds memory waits for deliveries to be repeated.
+const repeatWaitMillis = 1000
+
+// Pull passes the next records to send, which reports whether the client has got them all: otherwise, the next Pull returns them
+// again. q describes the member and what it wants; this method fills in the rest. A response without records is not an error.
+func (m *Member) Pull(ctx context.Context, c *auth.Client, q protocol.PullRequest, send func(Records) bool) error {
 	m.mu.Lock()
 	failed := m.failed
-	q.After, m.failed = m.after, nil
+	m.failed = nil
 	m.mu.Unlock()
 	if failed != nil {
 		return failed
 	}
+	credit := 0
+	defer func() { giveBack(ctx, credit) }()
+	for {
+		got := &answer{memory: m.api.o.Memory.For(c.Principal), credit: credit}
+		status, err := m.request(c, q, got)
+		if err == nil && (!got.starved() || status.Error != nil) {
+			defer got.memory.Release()
+			return m.deliver(ctx, got.runs, &status, send)
+		}
+		if got.memory.Release(); err != nil {
+			return err
+		}
+		more, err := got.awaitCredit(ctx)
+		if err != nil {
+			return err
+		}
+		credit += more
+		q.WaitMillis = min(q.WaitMillis, repeatWaitMillis)
+	}
+}
+
+// request sends a pull request, and collects the response.
+func (m *Member) request(c *auth.Client, q protocol.PullRequest, got *answer) (status protocol.Status, err error) {
+	m.mu.Lock()
+	q.Member, q.Format, q.After = m.id, protocol.FormatBatches, m.after
+	m.mu.Unlock()
 	// The request goes on when the client does not: only its answer says which deliveries there were.
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
 	defer cancel()
 	text, err := json.Marshal(&q)
 	if err != nil {
-		return err
+		return status, err
 	}
-	var got answer
 	if err := m.api.exchange(ctx, got.receive, func(reply string) {
 		m.api.o.Group(m.caller(c), &wire.Message{Subject: []byte(protocol.GroupSubject(m.group, protocol.VerbPull)),
 			Reply: []byte(reply + "0"), Payload: text})
 	}); err != nil {
-		return err
+		return status, err
 	}
-	var status protocol.Status
 	if err := got.decode(&status); err != nil {
-		return err
+		return status, err
 	}
 	if status.Member == "" && status.Error != nil { // the request was refused, and changed nothing
-		return status.Error
+		return status, status.Error
 	}
+	m.keep(&status, status.Delivery-int64(status.Messages))
+	return status, nil
+}
+
+// deliver passes the records of a response to send, and remembers which deliveries the client has received.
+func (m *Member) deliver(ctx context.Context, runs []run, status *protocol.Status, send func(Records) bool) error {
 	after := status.Delivery - int64(status.Messages)
-	m.keep(&status, after)
-	var records []Record
-	for i := range got.runs {
-		r := &got.runs[i]
-		if r.delivery != after+1 {
-			break // one was lost, and is repeated
+	for i := range runs {
+		if runs[i].delivery != after+int64(i)+1 {
+			runs = runs[:i] // one was lost, and is repeated
+			break
 		}
-		if records, err = r.records(records); err != nil {
-			return err
-		}
-		after = r.delivery
 	}
-	if status.Error != nil && len(records) == 0 {
+	if status.Error != nil && !slices.ContainsFunc(runs, func(r run) bool { return r.size > 0 }) {
 		return status.Error
 	}
-	if received(records) {
-		m.keep(&status, after)
+	if send(func(visit func(*Record) bool) error {
+		for i, size := 0, 0; i < len(runs) && size < maxPulledBytes; i++ {
+			if more, err := runs[i].visit(ctx, runs[i].offset, math.MaxInt, func(r *Record) bool {
+				size += recordOverhead + len(r.Key) + len(r.Value)
+				return visit(r)
+			}); !more {
+				return err
+			}
+			after = runs[i].delivery
+		}
+		return nil
+	}) {
+		m.keep(status, after)
 	}
 	if status.Error != nil {
 		m.mu.Lock()

@@ -63,12 +63,12 @@ func (a *API) Publish(ctx context.Context, c *auth.Client, topic string, records
 	if pause := a.o.Quotas.Reserve(c, quota.Produced, float64(size)); pause > 0 {
 		return nil, &Throttled{Quota: "producer_byte_rate", Pause: pause}
 	}
-	held := int64(min(size, maxPublishing))
-	if err := a.publishing.Acquire(ctx, held); err != nil {
+	held := a.publishing.For(c.Principal)
+	if !held.Grow(ctx.Done(), size) {
 		return nil, msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"publishing to %s: the node has too many records that are not acknowledged yet; nothing was appended, try again", topic)
 	}
-	defer a.publishing.Release(held)
+	defer held.Release()
 	if t, exists := a.o.Image().Topic(topic); exists && records[0].ID == "" {
 		return a.publishBatches(ctx, t, records), nil
 	}
@@ -86,11 +86,19 @@ func (a *API) Publish(ctx context.Context, c *auth.Client, topic string, records
 	}
 }
 
+// CheckPublish returns an error if a client lacks Write on a topic.
+func (a *API) CheckPublish(c *auth.Client, topic string) error {
+	if a.o.Authority.Allows(c, msg.WriteOperation, msg.TopicACLResource, topic) {
+		return nil
+	}
+	return msg.Errorf(kerr.TopicAuthorizationFailed, "publishing to %s: %s may not do this", topic, c.Principal)
+}
+
 // Prepare returns an error if the client may not publish to a topic. It creates a missing one, if auto.create.topics.enable
 // allows it.
 func (a *API) Prepare(ctx context.Context, c *auth.Client, topic string) error {
-	if !a.o.Authority.Allows(c, msg.WriteOperation, msg.TopicACLResource, topic) {
-		return msg.Errorf(kerr.TopicAuthorizationFailed, "publishing to %s: %s may not do this", topic, c.Principal)
+	if err := a.CheckPublish(c, topic); err != nil {
+		return err
 	}
 	if !msg.ValidTopicName(topic) || msg.InternalTopic(topic) {
 		return msg.Errorf(kerr.InvalidTopicException, "publishing to %.300q: no topic that clients write to can have this name", topic)

@@ -45,6 +45,9 @@ func listQuotas(q *request) (any, error) {
 }
 
 func changeQuotas(q *request) (any, error) {
+	if err := q.require(msg.AlterConfigsOperation, msg.ClusterACLResource, msg.ClusterACLName); err != nil {
+		return nil, err
+	}
 	var change Quota
 	if err := q.decode(&change); err != nil {
 		return nil, err

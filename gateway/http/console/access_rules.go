@@ -71,6 +71,9 @@ func reasonOf(s *string) string {
 
 // changeRules adds rules, then removes others, so that nothing is refused in between.
 func changeRules(q *request) (any, error) {
+	if err := q.require(msg.AlterOperation, msg.ClusterACLResource, msg.ClusterACLName); err != nil {
+		return nil, err
+	}
 	var change RuleChange
 	if err := q.decode(&change); err != nil {
 		return nil, err
@@ -162,6 +165,9 @@ type RuleEffect struct {
 
 // previewRules changes nothing.
 func previewRules(q *request) (any, error) {
+	if err := q.require(msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName); err != nil {
+		return nil, err
+	}
 	var change RuleChange
 	if err := q.decode(&change); err != nil {
 		return nil, err

@@ -56,6 +56,9 @@ type Troubled struct {
 }
 
 func showCluster(q *request) (any, error) {
+	if err := q.reserveForAllPartitions(); err != nil {
+		return nil, err
+	}
 	cl, err := q.kafka()
 	if err != nil {
 		return nil, err

@@ -9,7 +9,9 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console/search"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
@@ -32,14 +34,17 @@ type Options struct {
 	Administers func(*http.Request) error
 	// Serde decodes keys and values by their schemas. It is nil if there is no schema registry.
 	Serde *serde.Serde
-	Clock clock.Clock
-	Log   zerolog.Logger
+	// Memory is the budget to which the reservations of requests belong. Nil has no limit.
+	Memory *budget.Budget
+	Clock  clock.Clock
+	Log    zerolog.Logger
 }
 
 // Console serves the pages and their API.
 type Console struct {
 	o      Options
 	routes *http.ServeMux
+	guard  *guard.Guard
 	// searches is what the searches of all users share.
 	searches *search.Limits
 }
@@ -49,7 +54,7 @@ const Root = "/console/"
 
 // New returns a Console.
 func New(o Options) *Console {
-	c := &Console{o: o, routes: http.NewServeMux(), searches: search.NewLimits()}
+	c := &Console{o: o, routes: http.NewServeMux(), guard: guard.New(o.Authority, o.Memory, o.Clock), searches: search.NewLimits(o.Memory)}
 	for _, r := range routes() {
 		c.routes.HandleFunc(r.method()+" "+Root+"api/"+r.path(), c.handle(r))
 	}

@@ -1,20 +1,21 @@
 package console
 
 import (
-	"encoding/base64"
-	"encoding/csv"
+	"cmp"
 	"encoding/json"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupe/troupe/gateway/http/console/search"
+	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
+	"github.com/troupe/troupe/gateway/http/registry/serde"
 )
 
 const (
-	// maxDownload is the limit of the messages in one file, and defaultDownload what it is without a parameter.
-	maxDownload     = 1_000_000
+	// maxDownload is the limit of the messages in one file.
+	maxDownload = 1_000_000
+	// defaultDownload is their number without a parameter.
 	defaultDownload = 10_000
 	// downloadTime limits how long a file is written.
 	downloadTime = 30 * time.Minute
@@ -28,30 +29,29 @@ func download(q *request) (any, error) {
 		return nil, err
 	}
 	o.Time = downloadTime
-	f := file{q: q, control: http.NewResponseController(q.writer)}
+	f := &file{q: q, w: jsonstream.New(q.call)}
+	defer f.w.Release()
+	q.call.Stream(writeTimeout)
 	switch format := q.URL.Query().Get("format"); format {
 	case "", "json":
 		q.attach(q.PathValue("topic")+".jsonl", "application/x-ndjson")
-		lines := json.NewEncoder(q.writer)
-		lines.SetEscapeHTML(false)
-		f.write = func(m *Message) error { return lines.Encode(newSaved(m)) }
+		f.write = writeLine
 	case "csv":
 		q.attach(q.PathValue("topic")+".csv", "text/csv; charset=utf-8")
-		table := csv.NewWriter(q.writer)
-		f.begin = func() error { return writeRow(table, "partition", "offset", "time", "key", "value", "headers") }
-		f.write = func(m *Message) error { return writeRow(table, row(m)...) }
+		f.w.Raw("partition,offset,time,key,value,headers\n")
+		f.write = writeRow
 	default:
 		return nil, fail(http.StatusUnprocessableEntity, "format=%.20s is neither json nor csv", format)
 	}
-	result, err := q.console.searches.Run(q.Context(), o, &f)
-	if !f.begun && err != nil {
+	result, err := q.console.searches.Run(q.Context(), o, f)
+	if !f.w.Begun() && !f.flushed && err != nil {
 		for _, name := range []string{"Content-Type", "Content-Disposition"} {
-			q.writer.Header().Del(name)
+			q.call.Header().Del(name)
 		}
 		return nil, searchError(err)
 	}
 	if err == nil {
-		err = f.extend() // nothing may have been found
+		err = f.w.Flush()
 	}
 	if err != nil || result.Late || len(result.Failed) > 0 {
 		panic(http.ErrAbortHandler)
@@ -61,117 +61,103 @@ func download(q *request) (any, error) {
 
 // file writes what a search finds. It is its Sink.
 type file struct {
-	q       *request
-	control *http.ResponseController
-	begin   func() error // or nil
-	write   func(*Message) error
-	begun   bool
+	q     *request
+	w     *jsonstream.Writer
+	write func(w *jsonstream.Writer, h *search.Hit, key, value part)
+	// flushed is set once the response has begun.
+	flushed bool
 }
 
 // Found implements search.Sink.
 func (f *file) Found(h *search.Hit) error {
-	if err := f.extend(); err != nil {
+	defer guard.Mark(f.q.Context())()
+	key, err := f.q.newPart(h.Key)
+	if err != nil {
 		return err
 	}
-	return f.write(f.q.newMessage(h, maxSaved))
+	value, err := f.q.newPart(h.Value)
+	if err != nil {
+		return err
+	}
+	f.write(f.w, h, key, value)
+	return cmp.Or(f.w.Err(), f.q.Context().Err())
 }
-
-// maxSaved is the limit of a text that a schema has made.
-const maxSaved = 64 << 20
 
 // Progress implements search.Sink.
 func (f *file) Progress(*search.Progress) error {
-	if err := f.extend(); err != nil {
-		return err
-	}
-	return f.control.Flush()
+	f.flushed = true
+	return cmp.Or(f.w.Flush(), f.q.call.FlushError())
 }
 
-// extend gives the browser time for the next bytes, and begins the file if it has not begun.
-func (f *file) extend() error {
-	_ = f.control.SetWriteDeadline(f.q.console.o.Clock.Now().Add(writeTimeout)) // fails only where there is no deadline
-	if f.begun || f.begin == nil {
-		f.begun = true
-		return nil
-	}
-	f.begun = true
-	return f.begin()
+// part is a key, a value or the value of a header. Its bytes are nil for null.
+type part struct {
+	bytes []byte
+	text  bool
 }
 
-// saved is a line of a file. Values that are JSON are JSON in it, others text. Bytes that are no text are in base64, in members of
-// their own.
-type saved struct {
-	Partition   int32               `json:"partition"`
-	Offset      int64               `json:"offset"`
-	Time        time.Time           `json:"time"`
-	Key         any                 `json:"key,omitempty"`
-	KeyBase64   []byte              `json:"key_base64,omitempty"`
-	Value       any                 `json:"value"`
-	ValueBase64 []byte              `json:"value_base64,omitempty"`
-	Headers     []map[string]string `json:"headers,omitempty"`
-}
+func plainPart(b []byte) part { return part{b, isText(b)} }
 
-func newSaved(m *Message) *saved {
-	s := &saved{Partition: m.Partition, Offset: m.Offset, Time: timeOf(m)}
-	s.Key, s.KeyBase64 = savedData(m.Key)
-	s.Value, s.ValueBase64 = savedData(m.Value)
-	for _, h := range m.Headers {
-		s.Headers = append(s.Headers, map[string]string{h.Name: textOf(h.Value)})
-	}
-	return s
-}
-
-// timeOf returns a message's time. Producers may send any number, and JSON has only the years 0 to 9999.
-func timeOf(m *Message) time.Time {
-	first, end := time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)
-	return time.UnixMilli(min(max(m.Time, first.UnixMilli()), end.UnixMilli()-1)).UTC()
-}
-
-func savedData(d *Data) (value any, bytes []byte) {
-	switch {
-	case d == nil:
-		return nil, nil
-	case d.Text == "" && len(d.Bytes) > 0:
-		return nil, d.Bytes
-	case strings.HasPrefix(d.Text, "{") || strings.HasPrefix(d.Text, "["):
-		if json.Valid([]byte(d.Text)) {
-			return json.RawMessage(d.Text), nil
+// newPart returns a key or value: as JSON if its schema can read it.
+func (q *request) newPart(b []byte) (part, error) {
+	if _, named := serde.SchemaID(b); named {
+		release := guard.Mark(q.Context())
+		text, _, ok := q.decodeValue(q.Context(), b)
+		if release(); ok {
+			return part{text, true}, guard.Reserve(q.Context(), len(text))
 		}
 	}
-	return d.Text, nil
+	return plainPart(b), nil
 }
 
-// textOf returns data as text: bytes that are none in base64, and null as nothing.
-func textOf(d *Data) string {
-	switch {
-	case d == nil:
-		return ""
-	case d.Text == "" && len(d.Bytes) > 0:
-		return base64.StdEncoding.EncodeToString(d.Bytes)
+// writeLine writes a message as a line of JSON. Keys and values that are objects or arrays are JSON in it, others text. Bytes that are no
+// text are in base64, in members of their own.
+func writeLine(w *jsonstream.Writer, h *search.Hit, key, value part) {
+	w.Raw(`{"partition":`)
+	w.Int(int64(h.Partition))
+	w.Raw(`,"offset":`)
+	w.Int(h.Offset)
+	w.Raw(`,"time":"` + timeOf(h) + `"`)
+	if key.bytes != nil {
+		writeMember(w, "key", key)
 	}
-	return d.Text
-}
-
-// row returns a message as the cells of a table.
-func row(m *Message) []string {
-	var headers []string
-	for _, h := range m.Headers {
-		headers = append(headers, h.Name+": "+textOf(h.Value))
+	if value.bytes == nil || !value.text {
+		w.Raw(`,"value":null`)
 	}
-	return []string{strconv.Itoa(int(m.Partition)), strconv.FormatInt(m.Offset, 10), timeOf(m).Format(time.RFC3339Nano),
-		cell(textOf(m.Key)), cell(textOf(m.Value)), cell(strings.Join(headers, "\n"))}
-}
-
-func writeRow(to *csv.Writer, cells ...string) error {
-	_ = to.Write(cells) // Error has its error
-	to.Flush()
-	return to.Error()
-}
-
-// cell returns a text that a spreadsheet shows as it is, and never takes for a formula.
-func cell(text string) string {
-	if text != "" && strings.IndexByte("=+-@\t\r\n", text[0]) >= 0 {
-		return "'" + text
+	if value.bytes != nil {
+		writeMember(w, "value", value)
 	}
-	return text
+	separator := `,"headers":[{`
+	for _, header := range h.Headers {
+		w.Raw(separator)
+		separator = "},{"
+		w.String(header.Key)
+		if w.Raw(":"); isText(header.Value) {
+			w.Text(header.Value)
+		} else {
+			w.Base64(header.Value)
+		}
+	}
+	if len(h.Headers) > 0 {
+		w.Raw("}]")
+	}
+	w.Raw("}\n")
+}
+
+func writeMember(w *jsonstream.Writer, name string, p part) {
+	if !p.text {
+		w.Raw(`,"` + name + `_base64":`)
+		w.Base64(p.bytes)
+		return
+	}
+	if w.Raw(`,"` + name + `":`); len(p.bytes) > 0 && (p.bytes[0] == '{' || p.bytes[0] == '[') && json.Valid(p.bytes) {
+		w.Compact(p.bytes)
+	} else {
+		w.Text(p.bytes)
+	}
+}
+
+// timeOf returns a message's time. Producers may send any number, and RFC 3339 has only the years 0 to 9999.
+func timeOf(h *search.Hit) string {
+	first, end := time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)
+	return time.UnixMilli(min(max(h.Timestamp, first.UnixMilli()), end.UnixMilli()-1)).UTC().Format(time.RFC3339Nano)
 }

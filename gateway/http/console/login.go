@@ -1,6 +1,8 @@
 package console
 
-import "net/http"
+import (
+	"net/http"
+)
 
 // LoginPath is where people log in.
 const LoginPath = Root + "login"

@@ -5,8 +5,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe/troupe/gateway/http/console/search"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
+	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -19,6 +21,8 @@ type Message struct {
 	Key       *Data    `json:"key"`
 	Value     *Data    `json:"value"`
 	Headers   []Header `json:"headers"`
+	// MoreHeaders is the number of headers that are left out.
+	MoreHeaders int `json:"more_headers,omitempty"`
 	// Size is that of all parts together, in bytes.
 	Size int `json:"size"`
 }
@@ -42,14 +46,25 @@ type Data struct {
 	Unreadable string      `json:"unreadable,omitempty"`
 }
 
-// newMessage returns a message with at most limit bytes of the text that schemas make.
-func (q *request) newMessage(h *search.Hit, limit int) *Message {
+// messageCopies is the memory for a message as JSON, in which a byte can take six, as a multiple of its size.
+const messageCopies = 20
+
+// newMessage returns a message with at most limit bytes of the text that schemas make. It reserves the memory for sending it.
+func (q *request) newMessage(h *search.Hit, limit int) (*Message, error) {
+	release := guard.Mark(q.Context())
 	m := &Message{Partition: h.Partition, Offset: h.Offset, Time: h.Timestamp, Size: h.Size, Headers: make([]Header, len(h.Headers)),
-		Key: q.newData(h.Key, h.KeySize, limit), Value: q.newData(h.Value, h.ValueSize, limit)}
+		MoreHeaders: h.MoreHeaders, Key: q.newData(h.Key, h.KeySize, limit), Value: q.newData(h.Value, h.ValueSize, limit)}
+	release()
 	for i, f := range h.Headers {
 		m.Headers[i] = Header{f.Key, plainData(f.Value, len(f.Value))}
 	}
-	return m
+	size := search.Held(&h.Record, 0)
+	for _, d := range []*Data{m.Key, m.Value} {
+		if d != nil && d.Type != "" {
+			size += len(d.Text)
+		}
+	}
+	return m, guard.Reserve(q.Context(), messageCopies*size)
 }
 
 func (q *request) newData(b []byte, size, limit int) *Data {
@@ -118,11 +133,11 @@ func isText(b []byte) bool {
 }
 
 // decodeValue is the search.Decode for the client's rights.
-func (q *request) decodeValue(value []byte) (json []byte, unions, ok bool) {
+func (q *request) decodeValue(ctx context.Context, value []byte) (json []byte, unions, ok bool) {
 	if q.console.o.Serde == nil {
 		return nil, false, false
 	}
-	d, err := q.console.o.Serde.Decode(q.Context(), q.client, value)
+	d, err := q.console.o.Serde.Decode(ctx, q.client, value)
 	return d.JSON, d.Type == schema.Avro, err == nil
 }
 
@@ -130,6 +145,11 @@ func (q *request) decodeValue(value []byte) (json []byte, unions, ok bool) {
 func (q *request) fetcher(topic string) search.Fetch {
 	records := q.console.o.Records()
 	return func(ctx context.Context, p int32, ask protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus, error) {
-		return records.Scan(ctx, q.client, topic, p, ask, visit)
+		f, err := records.Fetch(ctx, q.client, topic, p, ask)
+		defer f.Release()
+		if err == nil {
+			err = f.Visit(ctx, 0, func() error { return q.call.CheckRead(topic) }, func(r *intake.Record) bool { return visit(&r.Record) })
+		}
+		return f.Status, err
 	}
 }

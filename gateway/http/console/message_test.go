@@ -1,11 +1,16 @@
 package console
 
 import (
+	"encoding/csv"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/gateway/http/console/search"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
 )
 
 func TestSpreadsheetsTakeNoCellForAFormula(t *testing.T) {
@@ -13,8 +18,41 @@ func TestSpreadsheetsTakeNoCellForAFormula(t *testing.T) {
 		"": "", "plain": "plain", "=1+1": "'=1+1", "+1": "'+1", "-1": "'-1", "@SUM(A1)": "'@SUM(A1)", "\t=1": "'\t=1", "\r=1": "'\r=1",
 		"a=1": "a=1",
 	} {
-		if got := cell(text); got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
+		row, err := csv.NewReader(strings.NewReader(saved(writeRow, record.Record{Value: []byte(text)}))).Read()
+		if err != nil || row[4] != want {
+			t.Errorf("%q: got the row %q and error %v, want the value %q", text, row, err, want)
+		}
+	}
+}
+
+// saved returns a record as a download has it.
+func saved(write func(*jsonstream.Writer, *search.Hit, part, part), r record.Record) string {
+	var text strings.Builder
+	w := jsonstream.New(&text)
+	defer w.Release()
+	write(w, &search.Hit{Record: r}, plainPart(r.Key), plainPart(r.Value))
+	_ = w.Flush() // a Builder has no errors
+	return text.String()
+}
+
+func TestDownloadsKeepTheirFormats(t *testing.T) {
+	const line, row = `{"partition":0,"offset":0,"time":"1970-01-01T00:00:00Z",`, "0,0,1970-01-01T00:00:00Z,"
+	for _, c := range []struct {
+		record.Record
+		line, row string
+	}{
+		{record.Record{}, `"value":null}`, ",,"},
+		{record.Record{Key: []byte{}, Value: []byte(" <a>")}, `"key":"","value":" <a>"}`, `," <a>",`},
+		{record.Record{Key: []byte("7"), Value: []byte(`{"a": 1}`)}, `"key":"7","value":{"a":1}}`, `7,"{""a"": 1}",`},
+		{record.Record{Key: []byte{0}, Value: []byte{0xf8}}, `"key_base64":"AA==","value":null,"value_base64":"+A=="}`, `AA==,'+A==,`},
+		{record.Record{Headers: []record.Header{{Key: "a"}, {Key: "b", Value: []byte{1}}}},
+			`"value":null,"headers":[{"a":""},{"b":"AQ=="}]}`, ",,\"a: \nb: AQ==\""},
+	} {
+		if got, want := saved(writeLine, c.Record), line+c.line+"\n"; got != want {
+			t.Errorf("got the line %s, want %s", got, want)
+		}
+		if got, want := saved(writeRow, c.Record), row+c.row+"\n"; got != want {
+			t.Errorf("got the row %q, want %q", got, want)
 		}
 	}
 }

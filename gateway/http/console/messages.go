@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/console/search"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -30,9 +30,10 @@ var messageRoutes = []route{
 const (
 	// maxPartitions is how many partitions a search reads.
 	maxPartitions = 500
-	// defaultMessages and maxMessages limit the messages in one answer.
+	// defaultMessages is the number of messages in one response, unless the request says otherwise.
 	defaultMessages = 50
-	maxMessages     = 1000
+	// maxMessages is the limit of the messages in one response.
+	maxMessages = 1000
 	// searchTime is how long one request searches.
 	searchTime = time.Minute
 	// previewBytes is how much a list has of each key, value and header.
@@ -50,8 +51,8 @@ const (
 //	limit       how many messages to find, otherwise as many as given here
 func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 	name, given := q.PathValue("topic"), q.URL.Query()
-	if !q.console.o.Authority.Allows(q.client, msg.ReadOperation, msg.TopicACLResource, name) {
-		return nil, msg.Errorf(kerr.TopicAuthorizationFailed, "reading %s: %s may not do this", name, q.client.Principal)
+	if err := q.call.RequireRead(name); err != nil {
+		return nil, err
 	}
 	t, exists := q.console.o.Admin().Image().Topic(name)
 	switch {
@@ -60,7 +61,7 @@ func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 	case t.Internal:
 		return nil, fail(http.StatusUnprocessableEntity, "%s is an internal topic. The console does not show its messages.", name)
 	}
-	o := &search.Options{Clock: q.console.o.Clock, Time: searchTime, Client: q.client.Principal.String() + " " + q.client.Address.String()}
+	o := &search.Options{Clock: q.console.o.Clock, Time: searchTime, Client: *q.client}
 	var err error
 	if o.Filter, err = search.Parse(given["find"], q.decodeValue); err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
@@ -161,11 +162,12 @@ func listMessages(q *request) (any, error) {
 		return nil, err
 	}
 	o.Keep = previewBytes
-	s := &lines{q: q, control: http.NewResponseController(q.writer)}
+	q.call.Stream(writeTimeout)
+	s := &lines{q: q}
 	result, err := q.console.searches.Run(q.Context(), o, s)
 	if err != nil {
 		if s.begun {
-			_ = s.write("error", errorOf(err, q.client)) // fails if the browser is gone
+			_ = s.write("error", errorOf(q.call.Cause(err), q.client)) // fails if the browser is gone
 			return streamed{}, nil
 		}
 		return nil, searchError(err)
@@ -191,14 +193,18 @@ func searchError(err error) error {
 
 // lines sends the lines of a search. It is its Sink.
 type lines struct {
-	q       *request
-	control *http.ResponseController
-	begun   bool
+	q     *request
+	begun bool
 }
 
 // Found implements search.Sink.
 func (l *lines) Found(h *search.Hit) error {
-	return l.write("message", l.q.newMessage(h, previewBytes))
+	defer guard.Mark(l.q.Context())()
+	m, err := l.q.newMessage(h, previewBytes)
+	if err != nil {
+		return err
+	}
+	return l.write("message", m)
 }
 
 // Progress implements search.Sink.
@@ -206,19 +212,18 @@ func (l *lines) Progress(p *search.Progress) error {
 	if err := l.write("progress", p); err != nil {
 		return err
 	}
-	return l.control.Flush()
+	return l.q.call.FlushError()
 }
 
 func (l *lines) write(name string, v any) error {
 	if !l.begun {
 		l.begun = true
-		h := l.q.writer.Header()
+		h := l.q.call.Header()
 		h.Set("Content-Type", "application/x-ndjson")
 		h.Set("Cache-Control", "no-store")
 		h.Set("X-Accel-Buffering", "no") // a proxy must not hold lines back
 	}
-	_ = l.control.SetWriteDeadline(l.q.console.o.Clock.Now().Add(writeTimeout)) // fails only where there is no deadline
-	e := json.NewEncoder(l.q.writer)
+	e := json.NewEncoder(l.q.call)
 	e.SetEscapeHTML(false)
 	return e.Encode(map[string]any{name: v})
 }
@@ -228,52 +233,54 @@ const detailBytes = 1 << 20
 
 // showMessage answers with one message, with more of its value than a list has.
 func showMessage(q *request) (any, error) {
-	h, err := q.one(detailBytes)
-	if err != nil {
-		return nil, err
-	}
-	return q.newMessage(h, detailBytes), nil
+	return q.one(detailBytes, func(h *search.Hit) error {
+		defer guard.Mark(q.Context())()
+		m, err := q.newMessage(h, detailBytes)
+		if err == nil {
+			reply(q.call, http.StatusOK, m)
+		}
+		return err
+	})
 }
 
 // saveValue answers with the bytes of a value, to be saved as a file.
 func saveValue(q *request) (any, error) {
-	h, err := q.one(0)
-	if err != nil {
-		return nil, err
-	}
-	q.attach(fmt.Sprintf("%s-%d-%d", q.PathValue("topic"), h.Partition, h.Offset), "application/octet-stream")
-	_, _ = q.writer.Write(h.Value) // fails only if the browser is gone
-	return streamed{}, nil
+	return q.one(0, func(h *search.Hit) error {
+		q.attach(fmt.Sprintf("%s-%d-%d", q.PathValue("topic"), h.Partition, h.Offset), "application/octet-stream")
+		q.call.Header().Set("Content-Length", strconv.Itoa(len(h.Value)))
+		_, _ = q.call.Write(h.Value) // fails only if the browser is gone
+		return nil
+	})
 }
 
 // attach makes the answer a file to save. The name of a topic needs no quoting.
 func (q *request) attach(name, kind string) {
-	limitAnswer(q.writer)
-	h := q.writer.Header()
+	limitAnswer(q.call)
+	h := q.call.Header()
 	h.Set("Content-Type", kind)
 	h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	h.Set("Cache-Control", "no-store")
 }
 
-// one returns the message that the path names, with as many bytes of its parts as keep says.
-func (q *request) one(keep int) (*search.Hit, error) {
+// one passes the message that the path names to respond, with as many bytes of its parts as keep says.
+func (q *request) one(keep int, respond func(*search.Hit) error) (any, error) {
+	if err := q.call.RequireRead(q.PathValue("topic")); err != nil {
+		return nil, err
+	}
 	partition, err := strconv.ParseInt(q.PathValue("partition"), 10, 32)
 	offset, err2 := strconv.ParseInt(q.PathValue("offset"), 10, 64)
 	if err != nil || err2 != nil || partition < 0 || offset < 0 {
 		return nil, fail(http.StatusNotFound, "Partition %.20s and offset %.20s are not both numbers.", q.PathValue("partition"),
 			q.PathValue("offset"))
 	}
-	ask := protocol.FetchRequest{Start: protocol.Start{Offset: &offset}, MaxBytes: 1, MaxRecords: 1, Isolation: protocol.IsolationCommitted}
-	var found *search.Hit
-	_, err = q.console.o.Records().Scan(q.Context(), q.client, q.PathValue("topic"), int32(partition), ask, func(r *record.Record) bool {
-		if r.Offset == offset {
-			found = search.NewHit(int32(partition), r, keep)
-		}
-		return r.Offset < offset
+	var failed error = fail(http.StatusNotFound, "Partition %d has no message at offset %d. It may have been deleted or compacted.",
+		partition, offset)
+	_, err = q.fetcher(q.PathValue("topic")).One(q.Context(), int32(partition), offset, func(r *record.Record) {
+		h := search.NewHit(int32(partition), r, keep)
+		failed = respond(&h)
 	})
-	if err == nil && found == nil || errors.Is(err, kerr.OffsetOutOfRange) {
-		return nil, fail(http.StatusNotFound, "Partition %d has no message at offset %d. It may have been deleted or compacted.",
-			partition, offset)
+	if err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil, err
 	}
-	return found, err
+	return streamed{}, failed
 }

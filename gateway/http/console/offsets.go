@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // target says to where the offsets of a group are to be reset.
@@ -159,6 +161,9 @@ type NewOffset struct {
 
 // commitOffsets sets exactly the offsets that the client has seen in a preview.
 func commitOffsets(q *request) (any, error) {
+	if err := q.require(msg.ReadOperation, msg.GroupACLResource, q.PathValue("group")); err != nil {
+		return nil, err
+	}
 	var body struct {
 		Offsets []NewOffset `json:"offsets"`
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/wal/record"
@@ -37,6 +38,9 @@ type published struct {
 }
 
 func publish(q *request) (any, error) {
+	if err := q.require(msg.WriteOperation, msg.TopicACLResource, q.PathValue("topic")); err != nil {
+		return nil, err
+	}
 	var m outgoing
 	if err := q.decode(&m); err != nil {
 		return nil, err

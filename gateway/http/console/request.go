@@ -1,10 +1,12 @@
 package console
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -16,11 +18,23 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
-// maxBodyBytes is the limit of a request's body.
-const maxBodyBytes = 4 << 20
+// maxBodyValues is the limit of the array elements and object members in a body.
+const maxBodyValues = 100_000
+
+// bodyCost is the memory for a body, and for the Kafka request that it becomes: requests within the process reserve none themselves.
+var bodyCost = guard.Cost{PerByte: 24, PerValue: 1000, Depth: math.MaxInt, MaxValues: maxBodyValues}
+
+const (
+	// kafkaBytes is the memory for a Kafka client and its connections.
+	kafkaBytes = 512 << 10
+	// topicBytes and partitionBytes are the memory for what Kafka's responses and the page say about a topic and a partition.
+	topicBytes     = 20 << 10
+	partitionBytes = 4 << 10
+)
 
 func (r route) method() string { method, _, _ := strings.Cut(r.pattern, " "); return method }
 func (r route) path() string   { _, path, _ := strings.Cut(r.pattern, " "); return path }
@@ -29,15 +43,18 @@ func (r route) path() string   { _, path, _ := strings.Cut(r.pattern, " "); retu
 type request struct {
 	*http.Request
 	console *Console
-	writer  http.ResponseWriter
+	call    *guard.Call
 	client  *auth.Client
 	// connected is the client over Kafka's protocol, once the handler has asked for it.
 	connected *kgo.Client
 }
 
 func (c *Console) handle(r route) http.HandlerFunc {
-	return func(w http.ResponseWriter, hq *http.Request) {
-		q := &request{Request: hq, console: c, writer: w, client: c.o.Client(hq)}
+	return func(plain http.ResponseWriter, hq *http.Request) {
+		client := c.o.Client(hq)
+		w := c.guard.Begin(plain, hq, client)
+		defer w.End()
+		q := &request{Request: w.Request, console: c, call: w, client: client}
 		defer q.close()
 		if hq.ContentLength != 0 && q.client.Principal == auth.Anonymous && !c.o.Authority.AdmitsAnonymous(q.client) {
 			replyError(w, fail(http.StatusUnauthorized, "this request needs authentication")) // before its body is decoded
@@ -48,12 +65,12 @@ func (c *Console) handle(r route) http.HandlerFunc {
 			return
 		}
 		if hq.ContentLength == 0 { // all of the request is there, so the time for sending it must not end the answer
-			_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // fails only where there is no deadline
+			w.AllowWaiting()
 		}
 		v, err := r.answer(q)
 		switch {
 		case err != nil:
-			replyError(w, errorOf(err, q.client))
+			replyError(w, errorOf(w.Cause(err), q.client))
 		case v == streamed{}:
 		case v == nil:
 			w.WriteHeader(http.StatusNoContent)
@@ -69,7 +86,10 @@ type streamed struct{}
 // kafka returns a client that acts for the one who sent the request.
 func (q *request) kafka() (*kgo.Client, error) {
 	if q.connected == nil {
-		var err error
+		err := guard.Reserve(q.Context(), kafkaBytes)
+		if err != nil {
+			return nil, err
+		}
 		if q.connected, err = q.console.o.Kafka().Client(q.client); err != nil {
 			return nil, err
 		}
@@ -92,19 +112,41 @@ func (q *request) close() {
 	}
 }
 
-// decode reads the JSON body into v. A member that v does not have is a mistake.
-func (q *request) decode(v any) error {
-	from := json.NewDecoder(http.MaxBytesReader(q.writer, q.Body, maxBodyBytes))
-	from.DisallowUnknownFields()
-	err := from.Decode(v)
-	if err == nil {
-		_ = http.NewResponseController(q.writer).SetReadDeadline(time.Time{}) // fails only where there is no deadline
+// reserveForAllPartitions reserves the memory for responses that describe every partition of the cluster.
+func (q *request) reserveForAllPartitions() error {
+	image := q.console.o.Admin().Image()
+	return guard.Reserve(q.Context(), topicBytes*len(image.Topics())+partitionBytes*image.Partitions())
+}
+
+// require returns an error if the client lacks a permission, before a body is read or a name is looked up.
+func (q *request) require(op msg.ACLOperation, t msg.ACLResource, name string) error {
+	if q.call.Allows(op, t, name) {
 		return nil
 	}
-	if large := new(http.MaxBytesError); errors.As(err, &large) {
-		return fail(http.StatusRequestEntityTooLarge, "the request has more than %d bytes", large.Limit)
+	code := kerr.TopicAuthorizationFailed
+	switch t {
+	case msg.ClusterACLResource:
+		return lacks(op)
+	case msg.GroupACLResource:
+		code = kerr.GroupAuthorizationFailed
 	}
-	if errors.Is(err, io.EOF) {
+	return msg.Errorf(code, "not authorized: this needs %s on the %s %s", auth.OperationName(op), auth.ResourceName(t), name)
+}
+
+// decode reads the JSON body into v. A member that v does not have is a mistake.
+func (q *request) decode(v any) error {
+	text, err := q.call.ReadJSON(bodyCost)
+	if err == nil {
+		from := json.NewDecoder(bytes.NewReader(text))
+		from.DisallowUnknownFields()
+		err = from.Decode(v)
+	}
+	switch large := new(guard.TooLarge); {
+	case err == nil || errors.Is(err, kerr.RequestTimedOut):
+		return err
+	case errors.As(err, &large):
+		return fail(http.StatusRequestEntityTooLarge, "%v", err)
+	case errors.Is(err, io.EOF):
 		err = errors.New("it is empty")
 	}
 	return fail(http.StatusBadRequest, "the request can't be read as JSON: %v", err)
@@ -144,6 +186,8 @@ func errorOf(err error, from *auth.Client) *Error {
 		if answer.status = http.StatusForbidden; from.Principal == auth.Anonymous {
 			answer.status = http.StatusUnauthorized
 		}
+	case kerr.SaslAuthenticationFailed:
+		answer.status = http.StatusUnauthorized
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.GroupIDNotFound, kerr.ResourceNotFound, kerr.TransactionalIDNotFound:
 		answer.status = http.StatusNotFound
 	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.ReassignmentInProgress:

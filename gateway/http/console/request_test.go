@@ -13,8 +13,10 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // connection records the deadlines of an answer.
@@ -29,10 +31,11 @@ func (c *connection) SetWriteDeadline(t time.Time) error { c.write = append(c.wr
 // The server closes a connection that sends no request for some seconds. That must not end answers which take longer, and a browser
 // that reads nothing must not keep them in memory.
 func TestAnswersHaveTimeLimitsOfTheirOwn(t *testing.T) {
-	c := &Console{o: Options{
+	c := New(Options{
+		Clock: clock.System(),
 		Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Records: func() *intake.API { return &intake.API{} },
 		Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.Anonymous} },
-	}}
+	})
 	for name, answer := range map[string]func(*request) (any, error){
 		"a value":  func(*request) (any, error) { return "a value", nil },
 		"an error": func(*request) (any, error) { return nil, fail(http.StatusNotFound, "nothing") },
@@ -62,10 +65,11 @@ func TestBodyIsNotDecodedBeforeAuthentication(t *testing.T) {
 	}
 	authority.Apply(image)
 	for principal, want := range map[auth.Principal]int{auth.Anonymous: http.StatusUnauthorized, auth.User("ann"): http.StatusNoContent} {
-		c := &Console{o: Options{
+		c := New(Options{
+			Clock: clock.System(),
 			Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Records: func() *intake.API { return &intake.API{} },
 			Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: principal} }, Authority: authority,
-		}}
+		})
 		w, body := httptest.NewRecorder(), strings.NewReader("{}")
 		decode := func(q *request) (any, error) { return nil, q.decode(&struct{}{}) }
 		c.handle(route{answer: decode})(w, httptest.NewRequest("POST", "/", body))
@@ -80,8 +84,7 @@ func TestChangesOfNothingAreRefused(t *testing.T) {
 	for name, change := range map[string]func(*request) (any, error){
 		"settings": changeSettings, "rules": changeRules, "offsets": commitOffsets,
 	} {
-		q := &request{Request: httptest.NewRequest("POST", "/console/api/", strings.NewReader("{}")), writer: httptest.NewRecorder()}
-		if _, err := change(q); !errors.Is(err, errNoChange) {
+		if _, err := change(posted(t, nil, "{}")); !errors.Is(err, errNoChange) {
 			t.Errorf("%s: got error %v, want %v", name, err, errNoChange)
 		}
 	}
@@ -89,9 +92,43 @@ func TestChangesOfNothingAreRefused(t *testing.T) {
 
 func TestMessagesOfAnyTimeCanBeSaved(t *testing.T) {
 	for _, at := range []int64{math.MinInt64, -1, 0, math.MaxInt64} {
-		m := &Message{Time: at}
-		if _, err := json.Marshal(newSaved(m)); err != nil {
+		var line struct{ Time time.Time }
+		if err := json.Unmarshal([]byte(saved(writeLine, record.Record{Timestamp: at})), &line); err != nil {
 			t.Errorf("a message of time %d: %v", at, err)
 		}
+	}
+}
+
+// posted returns a request of ann with a body.
+func posted(t *testing.T, authority *auth.Authority, body string) *request {
+	ann := &auth.Client{Principal: auth.User("ann")}
+	q := httptest.NewRequest("POST", "/console/api/", strings.NewReader(body))
+	call := guard.New(authority, nil, clock.System()).Begin(httptest.NewRecorder(), q, ann)
+	t.Cleanup(call.End)
+	return &request{Request: call.Request, call: call, client: ann}
+}
+
+func TestPermissionsAreCheckedBeforeTheBody(t *testing.T) {
+	image := metadata.Empty()
+	authority, err := auth.New(auth.Options{Image: func() *metadata.Image { return image }, Clock: clock.System(), Guarded: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, change := range map[string]func(*request) (any, error){
+		"settings": changeSettings, "rules": changeRules, "preview": previewRules, "offsets": commitOffsets, "quotas": changeQuotas,
+		"partitions": addPartitions, "publish": publish, "groups of a topic": listTopicGroups,
+	} {
+		q := posted(t, authority, "no JSON")
+		if _, err := change(q); errorOf(err, q.client).status != http.StatusForbidden {
+			t.Errorf("%s: got error %v, want status 403", name, err)
+		}
+	}
+}
+
+func TestBodyWithTooManyValuesIsNotDecoded(t *testing.T) {
+	var change RuleChange
+	q := posted(t, nil, `{"add":[`+strings.Repeat("{},", maxBodyValues)+"{}]}")
+	if err := q.decode(&change); err == nil || errorOf(err, q.client).status != http.StatusRequestEntityTooLarge || change.Add != nil {
+		t.Errorf("got %d rules and error %v, want none and status 413", len(change.Add), err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // TopicGroup is a consumer group that reads a topic.
@@ -30,6 +32,9 @@ type GroupPosition struct {
 // listTopicGroups answers with the groups that have committed offsets in a topic, or have members that read it.
 func listTopicGroups(q *request) (any, error) {
 	topic := q.PathValue("topic")
+	if err := q.require(msg.DescribeOperation, msg.TopicACLResource, topic); err != nil {
+		return nil, err
+	}
 	admin, err := q.admin()
 	if err != nil {
 		return nil, err

@@ -101,6 +101,9 @@ func sameUnit(a, b string) bool {
 // changeSettings sets configs of a topic. Those with null get the value that topics have without one of their own.
 func changeSettings(q *request) (any, error) {
 	name := q.PathValue("topic")
+	if err := q.require(msg.AlterConfigsOperation, msg.TopicACLResource, name); err != nil {
+		return nil, err
+	}
 	var to map[string]*string
 	if err := q.decode(&to); err != nil {
 		return nil, err

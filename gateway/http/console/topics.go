@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 var topicRoutes = []route{
@@ -60,6 +62,9 @@ type TopicDetails struct {
 
 // listTopics answers with all topics that the client may describe.
 func listTopics(q *request) (any, error) {
+	if err := q.reserveForAllPartitions(); err != nil {
+		return nil, err
+	}
 	all, err := q.describeTopics()
 	if err != nil {
 		return nil, err
@@ -253,6 +258,9 @@ func deleteTopic(q *request) (any, error) {
 // addPartitions sets how many partitions a topic has. There can't be fewer than before.
 func addPartitions(q *request) (any, error) {
 	name := q.PathValue("topic")
+	if err := q.require(msg.AlterOperation, msg.TopicACLResource, name); err != nil {
+		return nil, err
+	}
 	var to struct {
 		Partitions int `json:"partitions"`
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -22,8 +23,11 @@ func getAssignments(q *request) (any, error) {
 	}
 	defer done()
 	all := Places{Partitions: append([]Place{}, c.assigned...)}
-	if c.member != nil {
-		for _, t := range c.member.Assignment() {
+	if m := c.member.Load(); m != nil {
+		for _, t := range m.Assignment() {
+			if !q.api.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, t.Topic) {
+				continue
+			}
 			for _, n := range t.Partitions {
 				all.Partitions = append(all.Partitions, Place{t.Topic, n})
 			}
@@ -52,7 +56,9 @@ func assign(q *request) (any, error) {
 		return nil, err
 	}
 	next := slices.Repeat([]int64{-1}, len(given.Partitions))
+	size := 0
 	for i, at := range given.Partitions {
+		size += nameBytes + len(at.Topic)
 		if slices.Contains(given.Partitions[:i], at) {
 			return nil, fail(http.StatusUnprocessableEntity, "partition %d of %s is there twice", at.Partition, at.Topic)
 		}
@@ -60,7 +66,10 @@ func assign(q *request) (any, error) {
 			next[i] = o.Offset
 		}
 	}
-	c.assigned, c.next = given.Partitions, next
+	if err := c.keep(size); err != nil {
+		return nil, err
+	}
+	c.assigned, c.next = slices.Clone(given.Partitions), next
 	return nil, nil
 }
 
@@ -97,8 +106,8 @@ func (q *request) seek(given any, positions func() []protocol.SeekPosition) (any
 	}
 	defer done()
 	to := positions()
-	if c.member != nil {
-		return nil, firstError(c.member.Seek(q.Context(), q.client, to))
+	if m := c.member.Load(); m != nil {
+		return nil, firstError(m.Seek(q.Context(), q.client, to))
 	}
 	for _, p := range to {
 		if err := c.move(q, &p); err != nil {
@@ -118,7 +127,7 @@ func (c *consumer) move(q *request, to *protocol.SeekPosition) error {
 		c.next[i] = *to.Offset
 		return nil
 	}
-	_, s, err := q.records.Fetch(q.Context(), q.client, to.Topic, to.Partition, protocol.FetchRequest{Start: to.Start, MaxRecords: -1})
+	s, err := q.records.Status(q.Context(), q.client, to.Topic, to.Partition, to.Start)
 	if err == nil {
 		c.next[i] = s.Offset
 	}

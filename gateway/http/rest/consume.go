@@ -49,13 +49,16 @@ type Created struct {
 const maxNameBytes = 1000
 
 func createConsumer(q *request) (any, error) {
+	if err := q.records.CheckMember(q.client, q.PathValue("group")); err != nil {
+		return nil, err
+	}
 	var given newConsumer
 	if err := q.decode(&given); err != nil {
 		return nil, err
 	}
-	c := &consumer{id: consumerName{q.PathValue("group"), given.Name}, client: q.client, format: cmp.Or(given.Format, formatBinary),
-		reset: cmp.Or(given.Reset, protocol.FromLatest), records: q.records, busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(),
-		read: map[Place]int64{}}
+	c := &consumer{id: consumerName{strings.Clone(q.PathValue("group")), given.Name}, client: q.client,
+		format: cmp.Or(given.Format, formatBinary), reset: cmp.Or(given.Reset, protocol.FromLatest), records: q.records,
+		busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(), read: map[Place]int64{}}
 	if len(given.Name) > maxNameBytes {
 		return nil, fail(codeBadConfig, "the consumer's name has %d bytes, and may have %d", len(given.Name), maxNameBytes)
 	}
@@ -74,9 +77,6 @@ func createConsumer(q *request) (any, error) {
 	var err error
 	if c.autoCommit, err = strconv.ParseBool(strings.ToLower(commit)); err != nil {
 		return nil, fail(codeBadConfig, "auto.commit.enable is %.40q: it is true or false", commit)
-	}
-	if err := q.records.CheckMember(q.client, c.id.group); err != nil {
-		return nil, err
 	}
 	if err := q.api.consumers.add(c); err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func deleteConsumer(q *request) (any, error) {
 	return nil, c.close(q.Context())
 }
 
-// maxSubscriptionBytes limits what a consumer keeps in memory between its requests.
+// maxSubscriptionBytes is the limit of the topic names or the pattern of a subscription.
 const maxSubscriptionBytes = 64 << 10
 
 // Subscription is what a consumer reads as a member of its group.
@@ -134,7 +134,14 @@ func subscribe(q *request) (any, error) {
 		return nil, fail(http.StatusUnprocessableEntity, "the subscription has more than %d bytes: use a topic_pattern",
 			maxSubscriptionBytes)
 	}
-	c.topics, c.pattern = given.Topics, given.Pattern
+	size := len(given.Pattern)
+	for _, topic := range given.Topics {
+		size += nameBytes + len(topic)
+	}
+	if err := c.keep(size); err != nil {
+		return nil, err
+	}
+	c.topics, c.pattern = slices.Clone(given.Topics), given.Pattern // decoding may have left a much larger array
 	return nil, nil
 }
 
@@ -159,7 +166,8 @@ type ReadRecord struct {
 const (
 	// defaultTimeout is how long a consumer waits for records, in milliseconds.
 	defaultTimeout = 1000
-	maxTimeout     = protocol.MaxWaitMillis
+	// maxTimeout is the longest time that it waits, in milliseconds.
+	maxTimeout = protocol.MaxWaitMillis
 )
 
 func readRecords(q *request) (any, error) {

@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -25,17 +29,20 @@ type consumer struct {
 	reset      string
 	autoCommit bool
 	records    *intake.API
+	// slot is the consumer's part of maxConsumers, and kept its part of maxKeptBytes.
+	slot, kept budget.Reservation
+	// member is nil before the first request for the records of a subscription, and after access was withdrawn. permitted returns an
+	// error if the client of the last such request has lost access.
+	member    atomic.Pointer[intake.Member]
+	permitted atomic.Pointer[func(*intake.Member) error]
 
 	// busy is held by the consumer's request. It guards the fields below.
 	busy   chan struct{}
 	closed bool
 	used   time.Time
-	// topics or pattern are the subscription. member is nil before the first request for its records.
+	// topics or pattern are the subscription.
 	topics  []string
 	pattern string
-	member  *intake.Member
-	// current is member, for a node that stops while the consumer has a request.
-	current atomic.Pointer[intake.Member]
 	// answering is set while the client receives records.
 	answering atomic.Bool
 	// assigned are the partitions that the client has assigned, with the offsets of their next records. read are those whose
@@ -53,13 +60,27 @@ const joinTimeout = 3 * time.Second
 
 // pull answers with the next records as a member of the group.
 func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) (err error) {
-	if c.member == nil {
-		if c.member, err = c.records.NewMember(c.id.group); err != nil {
+	m := c.member.Load()
+	if m == nil {
+		if m, err = c.records.NewMember(c.id.group); err != nil {
 			return err
 		}
-		c.current.Store(c.member)
 	}
-	if len(c.member.Assignment()) == 0 {
+	access, subscribed := q.call.Access, c.topics
+	permitted := func(m *intake.Member) error {
+		topics := slices.Clone(subscribed)
+		for _, t := range m.Assignment() {
+			topics = append(topics, t.Topic)
+		}
+		return c.checkAccess(access, topics)
+	}
+	c.permitted.Store(&permitted)
+	c.member.Store(m)
+	if err := c.checkAccess(access, subscribed); err != nil {
+		return err
+	}
+	_ = q.call.Require(func() error { return permitted(m) }) // a pattern may match topics without Read, which the group reports
+	if len(m.Assignment()) == 0 {
 		wait = max(wait, joinTimeout)
 	}
 	ask := protocol.PullRequest{
@@ -67,14 +88,34 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) (err error
 		Batch:      protocol.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
 	}
 	var failed error
-	err = c.member.Pull(q.client, ask, func(all []intake.Record) bool {
+	err = m.Pull(q.Context(), q.client, ask, func(records intake.Records) bool {
 		c.answering.Store(true)
 		defer c.answering.Store(false)
-		var received bool
-		received, failed = q.deliver(c.format, all)
-		return received
+		failed = q.deliver(c.format, records)
+		return failed == nil
 	})
+	if c.member.Load() != m { // the request may have joined the group again after the member had left
+		c.leave(m)
+	}
 	return cmp.Or(err, failed)
+}
+
+// checkAccess returns an error if a client may not read topics as a member of the consumer's group.
+func (c *consumer) checkAccess(a guard.Access, topics []string) error {
+	if err := a.CheckRead(topics...); err != nil {
+		return err
+	}
+	if !a.Allows(msg.ReadOperation, msg.GroupACLResource, c.id.group) {
+		return msg.Errorf(kerr.GroupAuthorizationFailed, "reading as group %s: %s may not do this", c.id.group, c.client.Principal)
+	}
+	return nil
+}
+
+// leave gives up the partitions of a member, and ends its request for records.
+func (c *consumer) leave(m *intake.Member) {
+	ctx, cancel := context.WithTimeout(context.Background(), touchInterval)
+	defer cancel()
+	_ = m.Leave(ctx, c.client) // without Read on the group, the member has been removed already
 }
 
 // fetch answers with the next records of the assigned partitions.
@@ -84,20 +125,50 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 			return err
 		}
 	}
+	var topics []string
+	for _, at := range c.assigned {
+		topics = append(topics, at.Topic)
+	}
+	if err := q.call.RequireRead(topics...); err != nil {
+		return err
+	}
+	slots := q.api.polling.For(q.client.Principal)
+	if !slots.Grow(q.Context().Done(), len(c.assigned)) {
+		return q.Context().Err()
+	}
+	defer slots.Release()
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset},
 		isolation: protocol.IsolationUncommitted}
+	defer r.close()
 	records, err := r.collect(wait, protocol.MaxBatch, maxBytes)
 	if err != nil {
 		return err
 	}
-	received, err := q.deliver(c.format, records)
-	if !received {
+	read := map[Place]int64{}
+	if err := q.deliver(c.format, func(visit func(*intake.Record) bool) error {
+		return records(func(one *intake.Record) bool {
+			read[Place{one.Topic, one.Partition}] = one.Offset + 1
+			return visit(one)
+		})
+	}); err != nil {
 		return err
 	}
 	c.next = r.next
-	for i := range records {
-		c.read[Place{records[i].Topic, records[i].Partition}] = records[i].Offset + 1
+	maps.Copy(c.read, read)
+	return nil
+}
+
+// nameBytes is the memory for a topic of a subscription or for an assigned partition, without the name.
+const nameBytes = 32
+
+// keep makes room for a subscription or for assigned partitions of that size, in place of the present ones.
+func (c *consumer) keep(size int) error {
+	size += len(c.id.group) + len(c.id.name)
+	if more := size - c.kept.Held(); more > 0 && !c.kept.TryGrow(more) {
+		return fail(codeRetriable, "the consumers of %s keep as many names at this node as they may, at most %d bytes: delete consumers, "+
+			"or use a topic_pattern", c.client.Principal, maxKeptBytes)
 	}
+	c.kept.Shrink(size)
 	return nil
 }
 
@@ -121,9 +192,9 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []protocol.Position) error {
 	var answer protocol.OffsetsAnswer
 	var err error
-	switch {
-	case c.member != nil:
-		answer, err = c.member.Commit(ctx, from, offsets)
+	switch m := c.member.Load(); {
+	case m != nil:
+		answer, err = m.Commit(ctx, from, offsets)
 	case len(offsets) == 0:
 		return c.commitRead(ctx, from)
 	default:
@@ -167,20 +238,23 @@ func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]
 // unsubscribe ends the subscription, and gives up the partitions.
 func (c *consumer) unsubscribe(ctx context.Context) error {
 	var err error
-	if c.member != nil {
+	if m := c.member.Load(); m != nil {
 		if c.autoCommit {
 			err = c.commit(ctx, c.client, nil)
 		}
-		err = errors.Join(err, c.member.Leave(ctx, c.client))
+		err = errors.Join(err, m.Leave(ctx, c.client))
 	} else if c.autoCommit {
 		err = c.commitRead(ctx, c.client)
 	}
-	c.current.Store(nil)
-	c.topics, c.pattern, c.member, c.assigned, c.next, c.read = nil, "", nil, nil, nil, map[Place]int64{}
-	return err
+	c.member.Store(nil)
+	c.permitted.Store(nil)
+	c.topics, c.pattern, c.assigned, c.next, c.read = nil, "", nil, nil, map[Place]int64{}
+	return cmp.Or(err, c.keep(0))
 }
 
 func (c *consumer) close(ctx context.Context) error {
 	c.closed = true
+	defer c.slot.Release()
+	defer c.kept.Release()
 	return c.unsubscribe(ctx)
 }

@@ -3,15 +3,24 @@ package rest
 import (
 	"context"
 	"crypto/rand"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/intake"
 )
 
 const (
-	// maxConsumers is the limit of the consumers on a node.
+	// maxConsumers is the limit of one principal's consumers on a node. All principals share twice as many.
 	maxConsumers = 5000
+	// maxKeptBytes is the limit of the names that these keep between requests: their own, and those of their groups and topics. All
+	// principals share twice as much.
+	maxKeptBytes = 32 << 20
+	// maxPolling limits the assigned partitions that the consumers of one principal read at a time. All principals share twice as many.
+	// Further requests wait.
+	maxPolling = 10_000
 	// touchInterval is the interval at which consumers without requests stay in their groups. They give up partitions that
 	// others are to have within two of them.
 	touchInterval = 5 * time.Second
@@ -21,6 +30,8 @@ const (
 
 // consumers are those of a node. Each belongs to the user who created it, and only that one can use it.
 type consumers struct {
+	slots, memory *budget.Budget
+
 	mu     sync.Mutex
 	byName map[consumerName]*consumer
 	closed bool
@@ -35,15 +46,21 @@ func (all *consumers) add(c *consumer) error {
 	if c.id.name == "" {
 		c.id.name = "consumer-" + rand.Text()
 	}
+	c.slot, c.kept = all.slots.For(c.client.Principal), all.memory.For(c.client.Principal)
 	switch {
 	case all.closed:
 		return fail(codeRetriable, "the node is stopping: create the consumer at another one")
 	case all.byName[c.id] != nil:
 		return fail(codeExists, "group %s has a consumer %s at this node already", c.id.group, c.id.name)
-	case len(all.byName) >= maxConsumers:
-		return fail(codeRetriable, "the node has %d consumers, as many as it may: try another node, or later", len(all.byName))
+	case !c.slot.TryGrow(1):
+		return fail(codeRetriable, "%s has as many consumers at this node as it may, at most %d: delete some, or use another node",
+			c.client.Principal, maxConsumers)
 	case all.byName == nil:
 		all.byName = map[consumerName]*consumer{}
+	}
+	if err := c.keep(0); err != nil {
+		c.slot.Release()
+		return err
 	}
 	all.byName[c.id] = c
 	return nil
@@ -60,17 +77,41 @@ func (all *consumers) remove(c *consumer) bool {
 	return true
 }
 
-// use finds the consumer that the path names, and waits until its other request has ended. The caller calls done at the end.
-func (q *request) use() (c *consumer, done func(), err error) {
-	id := consumerName{q.PathValue("group"), q.PathValue("consumer")}
+// excludeDenied makes the consumers whose clients have lost access give up their partitions. They keep their subscriptions, so a client
+// that has only changed its password joins again with its next request.
+func (all *consumers) excludeDenied() {
+	all.mu.Lock()
+	list := slices.Collect(maps.Values(all.byName))
+	all.mu.Unlock()
+	for _, c := range list {
+		m, permitted := c.member.Load(), c.permitted.Load()
+		if m != nil && permitted != nil && (*permitted)(m) != nil && c.member.CompareAndSwap(m, nil) {
+			go c.leave(m)
+		}
+	}
+}
+
+// find returns the consumer that the path names.
+func (q *request) find() (*consumer, error) {
 	all := &q.api.consumers
 	all.mu.Lock()
-	c = all.byName[id]
-	all.mu.Unlock()
-	missing := fail(codeNoConsumer, "group %s has no consumer %s at this node: it was deleted, had no request for %v, or is "+
-		"at another node", id.group, id.name, idleTimeout)
+	defer all.mu.Unlock()
+	c := all.byName[consumerName{q.PathValue("group"), q.PathValue("consumer")}]
 	if c == nil || c.client.Principal != q.client.Principal {
-		return nil, nil, missing
+		return nil, q.noConsumer()
+	}
+	return c, nil
+}
+
+func (q *request) noConsumer() error {
+	return fail(codeNoConsumer, "group %s has no consumer %s at this node: it was deleted, had no request for %v, or is at another node",
+		q.PathValue("group"), q.PathValue("consumer"), idleTimeout)
+}
+
+// use finds the consumer that the path names, and waits until its other request has ended. The caller calls done at the end.
+func (q *request) use() (c *consumer, done func(), err error) {
+	if c, err = q.find(); err != nil {
+		return nil, nil, err
 	}
 	select {
 	case c.busy <- struct{}{}:
@@ -79,7 +120,7 @@ func (q *request) use() (c *consumer, done func(), err error) {
 	}
 	if c.closed {
 		<-c.busy
-		return nil, nil, missing
+		return nil, nil, q.noConsumer()
 	}
 	return c, func() {
 		c.used = q.api.o.Clock.Now()
@@ -87,8 +128,12 @@ func (q *request) use() (c *consumer, done func(), err error) {
 	}, nil
 }
 
-// useWith reads the body into v first, so that a client that is slow to send it does not hold up the consumer's other requests.
+// useWith is use for a request with a body, which it decodes into v. It receives the body first, so that a client that is slow to send
+// it does not hold up the consumer's other requests.
 func (q *request) useWith(v any) (c *consumer, done func(), err error) {
+	if _, err := q.find(); err != nil {
+		return nil, nil, err
+	}
 	if err := q.decode(v); err != nil {
 		return nil, nil, err
 	}
@@ -101,7 +146,7 @@ func (a *API) watch(c *consumer) {
 		select {
 		case c.busy <- struct{}{}:
 		default: // it has a request, which keeps it in its group until the client receives the records
-			if m := c.current.Load(); m != nil && c.answering.Load() {
+			if m := c.member.Load(); m != nil && c.answering.Load() {
 				a.touch(c, m)
 			}
 			a.watch(c)
@@ -120,8 +165,8 @@ func (a *API) watch(c *consumer) {
 			}
 			return
 		}
-		if c.member != nil {
-			a.touch(c, c.member)
+		if m := c.member.Load(); m != nil {
+			a.touch(c, m)
 		}
 		a.watch(c)
 	})
@@ -149,7 +194,7 @@ func (all *consumers) closeAll(ctx context.Context) {
 				_ = c.close(ctx) // if it fails, the group removes the member later
 				<-c.busy
 			default: // a request waits for records, and ends when the member leaves
-				if m := c.current.Load(); m != nil {
+				if m := c.member.Load(); m != nil {
 					_ = m.Leave(ctx, c.client)
 				}
 			}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -42,5 +43,39 @@ func TestConsumersWithoutRequestsAreRemoved(t *testing.T) {
 	}
 	if err := use("gone"); err == nil {
 		t.Errorf("a consumer is still there %v after its last request", idleTimeout)
+	}
+}
+
+func TestOneUserLeavesConsumersForOthers(t *testing.T) {
+	a := New(Options{Clock: clock.System(), Log: zerolog.Nop()})
+	add := func(user string) (*consumer, error) {
+		c := &consumer{id: consumerName{group: "g"}, client: &auth.Client{Principal: auth.User(user)}}
+		return c, a.consumers.add(c)
+	}
+	var anns []*consumer
+	for c, err := add("ann"); err == nil; c, err = add("ann") {
+		anns = append(anns, c)
+	}
+	if len(anns) != maxConsumers {
+		t.Errorf("got %d consumers of ann, want %d", len(anns), maxConsumers)
+	}
+	subscribed := 0
+	for subscribed < len(anns) && anns[subscribed].keep(maxSubscriptionBytes) == nil {
+		subscribed++
+	}
+	if most := maxKeptBytes / maxSubscriptionBytes; subscribed > most || subscribed < most*9/10 {
+		t.Errorf("got %d of the largest subscriptions, want about %d", subscribed, most)
+	}
+	bob, err := add("bob")
+	if err = cmp.Or(err, bob.keep(maxSubscriptionBytes)); err != nil {
+		t.Errorf("a consumer of bob: got error %v, want none", err)
+	}
+	for _, c := range append(anns, bob) {
+		if err := c.close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if slots, bytes := a.consumers.slots.InUse(), a.consumers.memory.InUse(); slots != 0 || bytes != 0 {
+		t.Errorf("without consumers: got %d slots and %d bytes in use, want none", slots, bytes)
 	}
 }

@@ -1,12 +1,12 @@
 package rest
 
 import (
-	"encoding/base64"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"net/http"
-	"strconv"
 
+	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
@@ -15,84 +15,76 @@ import (
 // maxShown bounds what the schemas of the records make of them in one answer, in bytes. The values after it are in base64.
 const maxShown = 32 << 20
 
-// deliver answers with records. It reports whether the client has received them, as far as the node can know: otherwise, its next
-// request gets them again. After an error nothing was sent.
-func (q *request) deliver(format string, records []intake.Record) (received bool, err error) {
-	if q.Context().Err() != nil {
-		return false, nil // nobody reads the answer
+// deliver responds with records, a ReadRecord each. Without an error the client has received them, as far as the node can know.
+// Otherwise its next request gets them again.
+func (q *request) deliver(format string, records intake.Records) error {
+	if err := q.Context().Err(); err != nil {
+		return err // nobody reads the response
 	}
-	text, err := q.appendRecords(make([]byte, 0, 200*len(records)), format, records)
-	if err != nil {
-		return false, err
-	}
-	prepareReply(q.writer, q.answerType)
-	q.writer.Header().Set("Content-Length", strconv.Itoa(len(text)))
-	_, written := q.writer.Write(text)
-	flushed := http.NewResponseController(q.writer).Flush()
-	// The context says nothing any more: a client may end its connection as soon as it has the answer.
-	return errors.Join(written, flushed) == nil, nil
+	return q.replyWith(func(w *jsonstream.Writer) error {
+		var failed error
+		left, separator, checked := maxShown, "", ""
+		w.Raw("[")
+		err := records(func(r *intake.Record) bool {
+			if r.Topic != checked {
+				if checked, failed = r.Topic, q.call.CheckRead(r.Topic); failed != nil {
+					return false
+				}
+			}
+			w.Raw(separator)
+			separator, failed = ",", q.writeRecord(w, format, r, &left)
+			return failed == nil
+		})
+		w.Raw("]\n")
+		return cmp.Or(err, failed)
+	})
 }
 
-// appendRecords appends records as JSON, a ReadRecord each. It does without encoding/json, which would read each value twice more.
-func (q *request) appendRecords(to []byte, format string, records []intake.Record) (_ []byte, err error) {
-	left := maxShown
-	to = append(to, '[')
-	for i := range records {
-		r := &records[i]
-		if i > 0 {
-			to = append(to, ',')
-		}
-		to = appendText(append(to, `{"topic":`...), r.Topic)
-		if to, err = q.appendShown(append(to, `,"key":`...), format, r.Key, &left); err != nil {
-			return nil, err
-		}
-		if to, err = q.appendShown(append(to, `,"value":`...), format, r.Value, &left); err != nil {
-			return nil, err
-		}
-		to = strconv.AppendInt(append(to, `,"partition":`...), int64(r.Partition), 10)
-		to = strconv.AppendInt(append(to, `,"offset":`...), r.Offset, 10)
-		to = append(to, '}')
+func (q *request) writeRecord(w *jsonstream.Writer, format string, r *intake.Record, left *int) error {
+	w.Raw(`{"topic":`)
+	w.String(r.Topic)
+	w.Raw(`,"key":`)
+	if err := q.writeShown(w, format, r.Key, left); err != nil {
+		return err
 	}
-	return append(to, "]\n"...), nil
+	w.Raw(`,"value":`)
+	if err := q.writeShown(w, format, r.Value, left); err != nil {
+		return err
+	}
+	w.Raw(`,"partition":`)
+	w.Int(int64(r.Partition))
+	w.Raw(`,"offset":`)
+	w.Int(r.Offset)
+	w.Raw("}")
+	return w.Err()
 }
 
-// appendShown appends a key or value for a consumer of a format. One that has no schema is shown as in the format json, and one that can't
+// writeShown writes a key or value for a consumer of a format. One that has no schema is shown as in the format json, and one that can't
 // be read with its schema in base64, so that such a record does not keep a consumer from the ones behind it.
-func (q *request) appendShown(to []byte, format string, stored []byte, left *int) ([]byte, error) {
+func (q *request) writeShown(w *jsonstream.Writer, format string, stored []byte, left *int) error {
 	if schemaFormats[format] == "" || stored == nil {
-		return appendShow(to, format, stored), nil
+		writeStored(w, format, stored)
+		return nil
 	}
 	if *left > 0 {
+		defer guard.Mark(q.Context())()
 		decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, stored)
 		*left -= len(decoded.JSON)
-		if e := new(registry.Error); errors.As(err, &e) && e.Status() >= http.StatusInternalServerError {
-			return nil, schemaError(err)
-		}
-		switch {
+		switch e := new(registry.Error); {
+		case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:
+			return schemaError(err)
 		case errors.Is(err, serde.ErrNoSchema):
-			return appendShow(to, formatJSON, stored), nil
+			writeStored(w, formatJSON, stored)
+			return nil
 		case err == nil:
-			return append(to, decoded.JSON...), nil
+			if err = guard.Reserve(q.Context(), len(decoded.JSON)); err == nil {
+				w.RawBytes(decoded.JSON)
+			}
+			return err
+		case q.Context().Err() != nil:
+			return err
 		}
 	}
-	return appendText(to, base64.StdEncoding.EncodeToString(stored)), nil
-}
-
-// appendShow appends what show returns.
-func appendShow(to []byte, format string, stored []byte) []byte {
-	switch v := show(format, stored).(type) {
-	case json.RawMessage:
-		return append(to, v...)
-	case string:
-		return appendText(to, v)
-	}
-	return append(to, "null"...)
-}
-
-func appendText(to []byte, text string) []byte {
-	quoted, err := json.Marshal(text)
-	if err != nil {
-		return append(to, `""`...) // not for a string
-	}
-	return append(to, quoted...)
+	w.Base64(stored)
+	return nil
 }

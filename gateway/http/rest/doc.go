@@ -2,13 +2,15 @@
 // of any node. REST.md is the manual.
 //
 // A client has the rights and quotas that it has in the other protocols. Errors are JSON with a code and a sentence. The package
-// must not decide anything about topics, partitions or groups: it passes requests on (gateway/intake). A body, and all bodies in
-// memory together, have limits. A client that reads slowly, or has disappeared, must not delay others.
+// must not decide anything about topics, partitions or groups: it passes requests on (gateway/intake). Bodies and records count in the
+// node's memory budget, and requests end when access is withdrawn (gateway/http/guard). Records are written as they are decoded, so no
+// response is in memory as a whole. A client that reads slowly, or has disappeared, must not delay others.
 //
 //	rest.go, request.go, reply.go   routes, bodies, content types and errors
 //	metadata.go, produce.go         the REST Proxy v2: topics, and publishing
 //	consumers.go, consumer.go       its consumers, which live on one node; consume.go, offsets.go and assign.go have their requests
 //	events.go, reader.go, stream.go plain JSON, and Server-Sent Events
+//	take.go, deliver.go             choose the records of a response, and write those of a consumer
 //
 // # Rights
 //

@@ -1,13 +1,16 @@
 package rest
 
 import (
-	"encoding/base64"
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
-	"unicode/utf8"
 
+	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -22,12 +25,13 @@ var eventRoutes = []route{
 }
 
 const (
-	// defaultEvents and maxEvents limit the events in one answer.
+	// defaultEvents is the number of events in one response, unless the request says otherwise.
 	defaultEvents = 100
-	maxEvents     = 1000
+	// maxEvents is the limit of the events in one response.
+	maxEvents = 1000
 	// maxWait is the longest time to wait for an event.
 	maxWait = 60 * time.Second
-	// maxFollowing limits the partitions that are read for all clients, counted once for each client.
+	// maxFollowing limits the partitions that the requests of one principal read at a time. All principals share twice as many.
 	maxFollowing = 10_000
 )
 
@@ -60,11 +64,13 @@ func publishEvent(q *request) (any, error) {
 	if format, err := q.format(typeJSON); err != nil || format != "" && format != formatJSON {
 		return nil, fail(http.StatusUnsupportedMediaType, "an event is JSON: send it with the type %s", typeJSON)
 	}
-	text, release, err := q.body()
+	if err := q.records.CheckPublish(q.client, q.PathValue("topic")); err != nil {
+		return nil, err
+	}
+	text, err := q.body(guard.Cost{PerByte: produceCost.PerByte})
 	if err != nil {
 		return nil, err
 	}
-	defer release()
 	value, err := store(formatJSON, text)
 	if err != nil || len(text) == 0 {
 		return nil, fail(http.StatusUnprocessableEntity, "the body is not JSON; nothing was published")
@@ -96,11 +102,13 @@ func readEvents(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	size := int64(len(r.places))
-	defer q.api.following.Add(-size)
-	if q.api.following.Add(size) > maxFollowing {
-		return nil, fail(codeRetriable, "the node reads as many partitions for others as it may: try another node, or later")
+	slots := q.api.following.For(q.client.Principal)
+	if !slots.TryGrow(len(r.places)) {
+		return nil, fail(codeRetriable, "the requests of %s read as many partitions at this node as they may, at most %d: close "+
+			"streams, or use another node", q.client.Principal, maxFollowing)
 	}
+	defer slots.Release()
+	defer r.close()
 	if q.answerType == typeStream {
 		return streamed{}, r.stream()
 	}
@@ -116,11 +124,18 @@ func readEvents(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := Events{Events: make([]Event, len(records)), After: r.position()}
-	for i := range records {
-		out.Events[i] = newEvent(&records[i])
-	}
-	return out, nil
+	return streamed{}, q.replyWith(func(w *jsonstream.Writer) error {
+		separator := ""
+		w.Raw(`{"events":[`)
+		err := records(func(one *intake.Record) bool {
+			w.Raw(separator)
+			separator = ","
+			writeEvent(w, one)
+			return w.Err() == nil
+		})
+		w.Raw(`],"after":"` + r.position() + "\"}\n")
+		return err
+	})
 }
 
 // number returns a parameter, which is from 0 to limit.
@@ -142,25 +157,50 @@ func timeOf(millis int64) time.Time {
 	return time.UnixMilli(min(max(millis, first.UnixMilli()), end.UnixMilli()-1)).UTC()
 }
 
-func newEvent(r *intake.Record) Event {
-	e := Event{Partition: r.Partition, Offset: r.Offset, Time: timeOf(r.Timestamp), Value: show(formatJSON, r.Value)}
-	if r.Key != nil {
-		key := text(r.Key)
-		e.Key = &key
+// writeEvent writes a record as an Event, in one line.
+func writeEvent(w *jsonstream.Writer, r *intake.Record) {
+	w.Raw(`{"partition":`)
+	w.Int(int64(r.Partition))
+	w.Raw(`,"offset":`)
+	w.Int(r.Offset)
+	w.Raw(`,"time":"`)
+	w.RawBytes(timeOf(r.Timestamp).AppendFormat(w.AvailableBuffer(), time.RFC3339Nano))
+	if w.Raw(`","key":`); r.Key == nil {
+		w.Raw("null")
+	} else {
+		writeText(w, r.Key)
 	}
-	for _, h := range r.Headers {
-		if e.Headers == nil {
-			e.Headers = map[string]string{}
-		}
-		e.Headers[h.Key] = text(h.Value)
+	switch w.Raw(`,"value":`); {
+	case r.Value == nil:
+		w.Raw("null")
+	case json.Valid(r.Value):
+		w.Compact(r.Value)
+	default:
+		writeText(w, r.Value)
 	}
-	return e
+	if len(r.Headers) > 0 {
+		w.Raw(`,"headers":`)
+		writeHeaders(w, r.Headers)
+	}
+	w.Raw("}")
 }
 
-// text returns bytes as text or, if they are none, in base64.
-func text(b []byte) string {
-	if utf8.Valid(b) {
-		return string(b)
+// writeHeaders writes headers as an object, sorted by key. Of those with the same key, the last one counts.
+func writeHeaders(w *jsonstream.Writer, headers []record.Header) {
+	order := make([]int32, len(headers)) // a tenth of what the headers take
+	for i := range order {
+		order[i] = int32(i)
 	}
-	return base64.StdEncoding.EncodeToString(b)
+	slices.SortFunc(order, func(a, b int32) int {
+		return cmp.Or(strings.Compare(headers[a].Key, headers[b].Key), cmp.Compare(b, a))
+	})
+	separator := "{"
+	for _, i := range slices.CompactFunc(order, func(a, b int32) bool { return headers[a].Key == headers[b].Key }) {
+		w.Raw(separator)
+		separator = ","
+		w.String(headers[i].Key)
+		w.Raw(":")
+		writeText(w, headers[i].Value)
+	}
+	w.Raw("}")
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	kinds "github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
@@ -67,16 +68,26 @@ func store(format string, given json.RawMessage) ([]byte, error) {
 	return append([]byte{}, raw...), nil
 }
 
-// show returns a key or value for an answer. What is not JSON is shown as text and, if it is no text either, in base64, so that
-// such a record does not keep a consumer from the ones behind it.
-func show(format string, stored []byte) any {
+// writeStored writes a key or value. What is not JSON is written as text and, if it is no text either, in base64, so that such a
+// record does not keep a consumer from the ones behind it.
+func writeStored(w *jsonstream.Writer, format string, stored []byte) {
 	switch {
 	case stored == nil:
-		return nil
-	case format == formatJSON && json.Valid(stored):
-		return json.RawMessage(stored)
-	case format == formatJSON && utf8.Valid(stored):
-		return string(stored)
+		w.Raw("null")
+	case format != formatJSON:
+		w.Base64(stored)
+	case json.Valid(stored):
+		w.RawBytes(stored)
+	default:
+		writeText(w, stored)
 	}
-	return base64.StdEncoding.EncodeToString(stored)
+}
+
+// writeText writes bytes as text or, if they are none, in base64.
+func writeText(w *jsonstream.Writer, b []byte) {
+	if utf8.Valid(b) {
+		w.Text(b)
+	} else {
+		w.Base64(b)
+	}
 }

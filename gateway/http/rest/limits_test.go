@@ -18,6 +18,8 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -84,8 +86,31 @@ func TestRequestsWithTooManyRecordsAreRefused(t *testing.T) {
 // A producer may have sent microseconds instead of milliseconds, and nobody could read past its records.
 func TestEventsWithImpossibleTimesAreShown(t *testing.T) {
 	for _, millis := range []int64{math.MinInt64, -1, 1_700_000_000_000_000, math.MaxInt64} {
-		if _, err := json.Marshal(newEvent(&intake.Record{Record: record.Record{Timestamp: millis}})); err != nil {
+		if err := json.Unmarshal([]byte(eventOf(record.Record{Timestamp: millis})), &Event{}); err != nil {
 			t.Errorf("at %d ms: %v", millis, err)
+		}
+	}
+}
+
+func eventOf(r record.Record) string {
+	var text strings.Builder
+	w := jsonstream.New(&text)
+	defer w.Release()
+	writeEvent(w, &intake.Record{Record: r})
+	_ = w.Flush() // a Builder has no errors
+	return text.String()
+}
+
+func TestEventsKeepTheirFormat(t *testing.T) {
+	headers := []record.Header{{Key: "b", Value: []byte("first")}, {Key: "a"}, {Key: "b", Value: []byte{0xff}}}
+	for want, r := range map[string]record.Record{
+		`"key":null,"value":null}`:                             {},
+		`"key":"","value":{"a":"b c"}}`:                        {Key: []byte{}, Value: []byte("{\n\"a\": \"b c\"}")},
+		`"key":"/w==","value":"no JSON"}`:                      {Key: []byte{0xff}, Value: []byte("no JSON")},
+		`"key":null,"value":"","headers":{"a":"","b":"/w=="}}`: {Value: []byte{}, Headers: headers},
+	} {
+		if got, want := eventOf(r), `{"partition":0,"offset":0,"time":"1970-01-01T00:00:00Z",`+want; got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }
@@ -147,23 +172,33 @@ func (e ending) Write(b []byte) (int, error) {
 }
 
 func TestRecordsThatCouldNotBeSentAreNotReceived(t *testing.T) {
-	q := &request{Request: httptest.NewRequest("GET", "/", nil), answerType: typeJSON}
-	records := []intake.Record{{Topic: "t", Partition: 1, Record: record.Record{Offset: 7, Key: []byte("k<"), Value: []byte(`{"a": 1}`)}}}
+	one := intake.Record{Topic: "t", Partition: 1, Record: record.Record{Offset: 7, Key: []byte("k<"), Value: []byte(`{"a": 1}`)}}
+	deliver := func(ctx context.Context, w http.ResponseWriter) error {
+		call := guard.New(nil, nil, clock.System()).Begin(w, httptest.NewRequestWithContext(ctx, "GET", "/", nil), &auth.Client{})
+		defer call.End()
+		q := &request{Request: call.Request, call: call, answerType: typeJSON}
+		return q.deliver(formatJSON, func(visit func(*intake.Record) bool) error { visit(&one); return nil })
+	}
 	w := httptest.NewRecorder()
-	q.writer = w
-	const want = `[{"topic":"t","key":"k\u003c","value":{"a": 1},"partition":1,"offset":7}]`
-	if received, err := q.deliver(formatJSON, records); !received || err != nil || strings.TrimSpace(w.Body.String()) != want {
-		t.Errorf("got %v, %v and %s, want %s", received, err, w.Body, want)
+	const want = `[{"topic":"t","key":"k<","value":{"a": 1},"partition":1,"offset":7}]`
+	if err := deliver(t.Context(), w); err != nil || strings.TrimSpace(w.Body.String()) != want {
+		t.Errorf("got %s and error %v, want %s", w.Body, err, want)
 	}
 	ended, end := context.WithCancel(t.Context())
-	q.writer = ending{httptest.NewRecorder(), end}
-	q.Request = q.WithContext(ended)
-	if received, _ := q.deliver(formatJSON, records); !received {
+	if deliver(ended, ending{httptest.NewRecorder(), end}) != nil {
 		t.Error("records count as lost though the client has ended the connection only after it had them")
 	}
-	q.Request = q.WithContext(t.Context())
-	q.writer = broken{httptest.NewRecorder()}
-	if received, _ := q.deliver(formatJSON, records); received {
+	if deliver(t.Context(), broken{httptest.NewRecorder()}) == nil {
 		t.Error("records count as received though their connection has ended")
+	}
+}
+
+// A member that is there twice is decoded twice.
+func TestRecordsOfARepeatedMemberCount(t *testing.T) {
+	s, _ := serve(t, time.Minute)
+	body := `{"records":[` + strings.Repeat("{},", produceCost.MaxValues) + `{}],"records":[]}`
+	w := httptest.NewRecorder()
+	if s.Config.Handler.ServeHTTP(w, httptest.NewRequest("POST", "/topics/t", strings.NewReader(body))); w.Code != 413 {
+		t.Errorf("got %d %s, want 413", w.Code, w.Body)
 	}
 }

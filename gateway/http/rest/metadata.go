@@ -150,8 +150,7 @@ func getOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("topic")
-	_, s, err := q.records.Fetch(q.Context(), q.client, name, n,
-		protocol.FetchRequest{Start: protocol.Start{From: protocol.FromEarliest}, MaxRecords: -1})
+	s, err := q.records.Status(q.Context(), q.client, name, n, protocol.Start{From: protocol.FromEarliest})
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		if _, err := q.describe(); err == nil {
 			return nil, noPartition(name, n)

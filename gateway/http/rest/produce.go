@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -70,16 +70,18 @@ func (q *request) produce(partition int32) (any, error) {
 	if err := q.api.checkFormat(format); err != nil {
 		return nil, err
 	}
-	text, release, err := q.body()
+	topic := q.PathValue("topic")
+	if err := q.records.CheckPublish(q.client, topic); err != nil {
+		return nil, err
+	}
+	text, err := q.body(produceCost)
 	if err != nil {
 		return nil, err
 	}
-	defer release()
 	body, err := decodeProduce(text)
 	if err != nil {
 		return nil, err
 	}
-	topic := q.PathValue("topic")
 	key := encoder{q: q, format: format, subject: topic + "-key", schema: body.KeySchema, id: body.KeySchemaID, missing: codeNoKeySchema}
 	value := encoder{q: q, format: format, subject: topic + "-value", schema: body.ValueSchema, id: body.ValueSchemaID,
 		missing: codeNoSchema}
@@ -110,29 +112,17 @@ func (q *request) produce(partition int32) (any, error) {
 // maxRecords is the limit of the records in a request, as each takes much more memory than an empty one has in the body.
 const maxRecords = 50_000
 
-// checkCount refuses bodies with too many records. It counts them only if there are commas enough.
-func checkCount(text []byte) error {
-	var body struct {
-		Records []struct{} `json:"records"`
-	}
-	if bytes.Count(text, []byte(",")) < maxRecords {
-		return nil
-	}
-	_ = json.Unmarshal(text, &body) // decodeRecords says what is wrong
-	if len(body.Records) > maxRecords {
-		return fail(http.StatusRequestEntityTooLarge, "the body has %d records, and may have %d: send them in several requests",
-			len(body.Records), maxRecords)
-	}
-	return nil
-}
+// produceCost is the memory for records, from the body to the response. The limit leaves room for the other members of the body.
+var produceCost = guard.Cost{PerByte: 10, PerValue: 1500, Depth: 2, MaxValues: 2 * maxRecords}
 
 func decodeProduce(text []byte) (*produceRequest, error) {
-	if err := checkCount(text); err != nil {
-		return nil, err
-	}
 	var body produceRequest
 	if err := unmarshal(text, &body); err != nil {
 		return nil, err
+	}
+	if len(body.Records) > maxRecords {
+		return nil, fail(http.StatusRequestEntityTooLarge, "the body has %d records, and may have %d: send them in several requests",
+			len(body.Records), maxRecords)
 	}
 	if len(body.Records) == 0 {
 		return nil, fail(codeBadRecord, `the body has no records: it is {"records": [{"value": …}]}`)
@@ -165,8 +155,8 @@ func (body *produceRequest) encode(keys, values *encoder, partition int32) ([]in
 
 // badRecord returns the error for a key or value that can't be stored. One about the whole request stays as it is.
 func badRecord(err error, part string, index int) error {
-	if e := new(Error); errors.As(err, &e) && e.Code != codeBadRecord {
-		return e
+	if e := new(Error); errors.As(err, &e) && e.Code != codeBadRecord || errors.Is(err, kerr.RequestTimedOut) {
+		return err
 	}
 	return fail(codeBadRecord, "the %s of record %d: %v; nothing was published", part, index, err)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +28,7 @@ const (
 	retryInterval = 200 * time.Millisecond
 )
 
-// reader reads partitions.
+// reader reads partitions. It fetches on a goroutine for each, and decodes on that of the request. It must be closed.
 type reader struct {
 	q         *request
 	places    []Place
@@ -35,23 +36,32 @@ type reader struct {
 	// start is where to begin in the partitions that have no position yet, which is -1 in next.
 	start protocol.Start
 	next  []int64
-	// wait is how long a fetch waits for records. If it is 0, each partition is read once.
-	wait time.Duration
 	// patient means that the reader goes on after errors that may pass.
 	patient bool
+
+	// results has room for one result of each partition, which is fetched again only after that was received.
+	results  chan *fetched
+	fetching sync.WaitGroup
+	// ctx ends the fetches, and stop ends ctx.
+	ctx  context.Context
+	stop context.CancelFunc
+	// pending are the results that were received and have batches.
+	pending []*fetched
 }
 
 // fetched is what one fetch has returned.
 type fetched struct {
-	index   int // of the partition in the reader
-	records []intake.Record
-	next    int64
-	err     error
+	*intake.Fetched
+	index int // of the partition in the reader
+	err   error
 }
 
 // newReader returns a reader for what the request's parameters and the header Last-Event-ID select.
 func newReader(q *request) (*reader, error) {
 	if err := q.dropBody(); err != nil {
+		return nil, err
+	}
+	if err := q.call.RequireRead(q.PathValue("topic")); err != nil {
 		return nil, err
 	}
 	given := q.URL.Query()
@@ -140,153 +150,146 @@ func (r *reader) position() string {
 	return b.String()
 }
 
-// follow reads all partitions until ctx ends. The first result of each comes at once, the others when there are records. While
-// the channel is not read, nothing more is fetched.
-func (r *reader) follow(ctx context.Context) <-chan fetched {
-	to := make(chan fetched)
-	for i := range r.places {
-		go r.followOne(ctx, i, r.next[i], to)
-	}
-	return to
+// follow fetches from a partition, and sends one result: at once if wait is 0, and otherwise when there are records.
+func (r *reader) follow(index int, wait time.Duration) {
+	next := r.next[index]
+	r.fetching.Go(func() {
+		for r.ctx.Err() == nil {
+			began := r.q.api.o.Clock.Now()
+			f := r.fetch(index, next, wait)
+			_, found := f.First()
+			if f.err == nil && (found || wait == 0) || f.err != nil && !(r.patient && r.passes(f.err)) {
+				r.results <- f
+				return
+			}
+			if f.Release(); f.err != nil {
+				continue
+			}
+			if f.Status.Next == next && r.q.api.o.Clock.Now().Sub(began) < wait/2 {
+				r.pause(retryInterval) // the leader has too many waiting fetches, and responds at once
+			}
+			next = f.Status.Next
+		}
+	})
 }
 
-func (r *reader) followOne(ctx context.Context, index int, next int64, to chan<- fetched) {
-	for first := true; ctx.Err() == nil; {
-		wait := r.wait
-		if first {
-			wait = 0
-		}
-		f := r.fetch(ctx, index, next, wait)
-		if f.err != nil && r.patient && r.passes(ctx, f.err) {
-			continue
-		}
-		if next = f.next; !first && len(f.records) == 0 && f.err == nil {
-			continue
-		}
-		first = false
-		select {
-		case to <- f:
-		case <-ctx.Done():
-		}
-		if f.err != nil || r.wait == 0 {
-			return
-		}
+// release releases the results that were received.
+func (r *reader) release() {
+	for _, f := range r.pending {
+		f.Release()
 	}
+	r.pending = nil
+}
+
+// close ends the fetches, and releases all results.
+func (r *reader) close() {
+	if r.stop == nil {
+		return
+	}
+	r.stop()
+	r.fetching.Wait()
+	for len(r.results) > 0 {
+		(<-r.results).Release()
+	}
+	r.release()
 }
 
 // passes waits after an error that may pass. It returns false for any other.
-func (r *reader) passes(ctx context.Context, err error) bool {
+func (r *reader) passes(err error) bool {
 	pause := retryInterval
 	if t := new(intake.Throttled); errors.As(err, &t) {
 		pause = min(max(t.Pause, pause), time.Second)
 	} else if !protocol.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return false
 	}
+	return r.pause(pause)
+}
+
+// pause waits for a while. It returns false if the node stops.
+func (r *reader) pause(d time.Duration) bool {
 	passed := make(chan struct{})
-	timer := r.q.api.o.Clock.AfterFunc(pause, func() { close(passed) })
+	timer := r.q.api.o.Clock.AfterFunc(d, func() { close(passed) })
 	defer timer.Stop()
 	select {
 	case <-passed:
 	case <-r.q.records.Closing():
 		return false
-	case <-ctx.Done():
+	case <-r.ctx.Done():
 	}
 	return true
 }
 
 // fetch reads a partition from an offset on or, if it is negative, from the reader's start. If the log does not have the offset any
 // more, it goes on with the oldest record.
-func (r *reader) fetch(ctx context.Context, index int, next int64, wait time.Duration) fetched {
+func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	ask := protocol.FetchRequest{Start: r.start, MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
 		Isolation: r.isolation}
 	if next >= 0 {
 		ask.Start = protocol.Start{Offset: &next}
 	}
 	at := r.places[index]
-	records, status, err := r.q.records.Fetch(ctx, r.q.client, at.Topic, at.Partition, ask)
+	got, err := r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	if errors.Is(err, kerr.OffsetOutOfRange) && r.start.From != protocol.FromNone {
+		got.Release()
 		ask.Start = protocol.Start{From: protocol.FromEarliest}
-		records, status, err = r.q.records.Fetch(ctx, r.q.client, at.Topic, at.Partition, ask)
+		got, err = r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	}
-	if err != nil {
-		return fetched{index: index, next: next, err: err}
-	}
-	return fetched{index: index, records: records, next: status.Next}
+	return &fetched{got, index, err}
 }
 
-// collect returns the next records, the oldest first, and moves the reader behind them. If there are none, it waits for the first.
-func (r *reader) collect(wait time.Duration, limit, maxBytes int) ([]intake.Record, error) {
-	ctx, cancel := context.WithCancel(r.q.Context())
-	defer cancel()
-	r.wait = min(wait, fetchWait)
-	from := r.follow(ctx)
-	all, err := r.gather(from)
-	if err != nil {
+// receive moves the reader to the beginning of a result, and keeps the result if it has batches. It returns the result's error.
+func (r *reader) receive(f *fetched) error {
+	if _, found := f.First(); found && f.err == nil {
+		r.next[f.index], r.pending = f.Status.Offset, append(r.pending, f)
+		return nil
+	}
+	if f.Release(); f.err == nil {
+		r.next[f.index] = f.Status.Next
+	}
+	return f.err
+}
+
+// gather receives what each partition has now.
+func (r *reader) gather() error {
+	r.ctx, r.stop = context.WithCancel(r.q.Context())
+	r.results = make(chan *fetched, len(r.places))
+	for i := range r.places {
+		r.follow(i, 0)
+	}
+	for range r.places {
+		select {
+		case f := <-r.results:
+			if err := r.receive(f); err != nil {
+				return err
+			}
+		case <-r.ctx.Done():
+			return r.ctx.Err()
+		}
+	}
+	return nil
+}
+
+// collect returns the next records, as take does. If there are none, it waits for the first.
+func (r *reader) collect(wait time.Duration, limit, maxBytes int) (intake.Records, error) {
+	if err := r.gather(); err != nil {
 		return nil, err
 	}
-	late := make(chan struct{})
-	timer := r.q.api.o.Clock.AfterFunc(wait, func() { close(late) })
-	defer timer.Stop()
-	for wait > 0 && !slices.ContainsFunc(all, func(f fetched) bool { return len(f.records) > 0 }) {
+	defer r.stop()
+	if wait > 0 && len(r.pending) == 0 {
+		for i := range r.places {
+			r.follow(i, min(wait, fetchWait))
+		}
+		late := make(chan struct{})
+		defer r.q.api.o.Clock.AfterFunc(wait, func() { close(late) }).Stop()
 		select {
-		case f := <-from:
-			if f.err != nil {
-				return nil, f.err
+		case f := <-r.results:
+			if err := r.receive(f); err != nil {
+				return nil, err
 			}
-			all[f.index] = f
 		case <-late:
-			return r.take(all, limit, maxBytes), nil
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		case <-r.ctx.Done():
+			return nil, r.ctx.Err()
 		}
 	}
-	return r.take(all, limit, maxBytes), nil
-}
-
-// gather returns the first result of each partition.
-func (r *reader) gather(from <-chan fetched) ([]fetched, error) {
-	all := make([]fetched, len(r.places))
-	for seen := map[int]bool{}; len(seen) < len(all); {
-		select {
-		case f := <-from:
-			if f.err != nil {
-				return nil, f.err
-			}
-			// A partition that is faster than the others may have sent its second result.
-			f.records = append(all[f.index].records, f.records...)
-			all[f.index], seen[f.index] = f, true
-		case <-r.q.Context().Done():
-			return nil, r.q.Context().Err()
-		}
-	}
-	return all, nil
-}
-
-// take takes records in the order of their times, as far as the order within the partitions allows it, and moves the reader behind
-// them. It takes no more once it has maxBytes.
-func (r *reader) take(all []fetched, limit, maxBytes int) (taken []intake.Record) {
-	for i := range all {
-		if r.next[i] = all[i].next; len(all[i].records) > 0 {
-			r.next[i] = all[i].records[0].Offset
-		}
-	}
-	for size := 0; len(taken) < limit && size < maxBytes; {
-		oldest := -1
-		for i := range all {
-			if len(all[i].records) > 0 && (oldest < 0 || all[i].records[0].Timestamp < all[oldest].records[0].Timestamp) {
-				oldest = i
-			}
-		}
-		if oldest < 0 {
-			break
-		}
-		f := &all[oldest]
-		taken = append(taken, f.records[0])
-		size += len(f.records[0].Key) + len(f.records[0].Value)
-		r.next[oldest] = f.records[0].Offset + 1
-		if f.records = f.records[1:]; len(f.records) == 0 {
-			r.next[oldest] = f.next
-		}
-	}
-	return taken
+	return r.take(limit, maxBytes), nil
 }

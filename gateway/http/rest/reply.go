@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -76,6 +78,8 @@ func errorOf(err error, from *auth.Client) *Error {
 		if code = codeForbidden; from.Principal == auth.Anonymous {
 			code = codeNoLogin
 		}
+	case kerr.SaslAuthenticationFailed:
+		code = codeNoLogin
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID:
 		code = codeNoTopic
 	case kerr.InvalidTopicException, kerr.InvalidRequest, kerr.InvalidGroupID:
@@ -116,4 +120,21 @@ func reply(w http.ResponseWriter, kind string, status int, v any) {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	_ = e.Encode(v) // fails only if the client is gone
+}
+
+// replyWith sends the JSON that write writes, which need not fit into memory. After an error, nothing was sent unless q.begun is set.
+func (q *request) replyWith(write func(*jsonstream.Writer) error) error {
+	prepareReply(q.call, q.answerType)
+	w := jsonstream.New(q.call)
+	defer w.Release()
+	err := write(w)
+	if q.begun = w.Begun(); err != nil {
+		return err
+	}
+	if !q.begun {
+		q.call.Header().Set("Content-Length", strconv.Itoa(w.Buffered()))
+	}
+	q.begun = true
+	// The context says nothing any more: a client may end its connection as soon as it has the response.
+	return cmp.Or(w.Flush(), q.call.FlushError())
 }

@@ -4,24 +4,24 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"io"
+	"math"
 	"mime"
 	"net/http"
 	"strconv"
 	"strings"
-	"sync/atomic"
-	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 )
 
-const (
-	// maxBodyBytes is the limit of a request's body.
-	maxBodyBytes = 4 << 20
-	// maxBodiesBytes is the limit of all bodies that are being received or processed.
-	maxBodiesBytes = 64 << 20
-)
+// maxBodyValues is the limit of the array elements and object members in a body without records.
+const maxBodyValues = 500_000
+
+// plainCost is the memory for a body without records: its values, and the request to the group that they become.
+var plainCost = guard.Cost{PerByte: 16, PerValue: 400, Depth: math.MaxInt, MaxValues: maxBodyValues}
 
 // The content types of the REST Proxy v2. Bodies with records name their format.
 const (
@@ -37,65 +37,32 @@ var typesV2 = []string{typeV2, typeJSON}
 type request struct {
 	*http.Request
 	api     *API
-	writer  http.ResponseWriter
+	call    *guard.Call
 	client  *auth.Client
 	records *intake.API
 	// answerType is the content type that the client accepts.
 	answerType string
+	// begun is set once a part of the response has been sent.
+	begun bool
 }
 
-// bodies counts the bytes of bodies in memory.
-type bodies struct{ held atomic.Int64 }
-
-// countedBody counts a body while it is received.
-type countedBody struct {
-	io.Reader
-	of   *bodies
-	held int64
-}
-
-var errTooMuch = fail(codeRetriable, "the node has too many requests in memory: nothing was done, try again")
-
-func (c *countedBody) Read(p []byte) (int, error) {
-	n, err := c.Reader.Read(p)
-	c.held += int64(n)
-	if c.of.held.Add(int64(n)) > maxBodiesBytes {
-		return n, errTooMuch
-	}
-	return n, err
-}
-
-// body returns the whole body. The caller calls release when it has no use for it any more.
-func (q *request) body() (text []byte, release func(), err error) {
-	c := &countedBody{Reader: http.MaxBytesReader(q.writer, q.Body, maxBodyBytes), of: &q.api.bodies}
-	release = func() { c.of.held.Add(-c.held) }
-	if text, err = io.ReadAll(c); err == nil {
-		q.allowWaiting()
-		return text, release, nil
-	}
-	release()
-	if large := new(http.MaxBytesError); errors.As(err, &large) {
-		return nil, nil, fail(http.StatusRequestEntityTooLarge, "the body has more than %d bytes: send the records in several requests",
-			large.Limit)
-	}
-	if e := new(Error); errors.As(err, &e) {
-		return nil, nil, e
-	}
-	return nil, nil, fail(http.StatusBadRequest, "the body did not arrive: %v", err)
+// body returns the whole body, and reserves the memory for decoding it.
+func (q *request) body(cost guard.Cost) ([]byte, error) {
+	text, err := q.call.ReadJSON(cost)
+	return text, bodyError(err)
 }
 
 // dropBody ignores the body of a request that needs none. Until it is there, its client has no time without limit.
-func (q *request) dropBody() error {
-	_, release, err := q.body()
-	if err == nil {
-		release()
-	}
-	return err
-}
+func (q *request) dropBody() error { return bodyError(q.call.DiscardBody()) }
 
-// allowWaiting lets the request take longer than its client may take to send it.
-func (q *request) allowWaiting() {
-	_ = http.NewResponseController(q.writer).SetReadDeadline(time.Time{}) // fails only where there is no deadline
+func bodyError(err error) error {
+	switch large := new(guard.TooLarge); {
+	case err == nil || errors.Is(err, kerr.RequestTimedOut):
+		return err
+	case errors.As(err, &large):
+		return fail(http.StatusRequestEntityTooLarge, "%v", err)
+	}
+	return fail(http.StatusBadRequest, "%v", err)
 }
 
 // decode reads the request's JSON into v. An empty body leaves v as it is. Members that it does not know are ignored.
@@ -103,11 +70,10 @@ func (q *request) decode(v any) error {
 	if _, err := q.format(typesV2...); err != nil {
 		return err
 	}
-	text, release, err := q.body()
+	text, err := q.body(plainCost)
 	if err != nil {
 		return err
 	}
-	defer release()
 	return unmarshal(text, v)
 }
 

@@ -4,12 +4,13 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
 )
@@ -22,6 +23,10 @@ type Options struct {
 	Schemas *serde.Serde
 	// Client returns who sent a request.
 	Client func(*http.Request) *auth.Client
+	// Authority decides what clients may do. Nil allows everything.
+	Authority *auth.Authority
+	// Memory is the budget to which the reservations of requests belong. Nil has no limit.
+	Memory *budget.Budget
 	Clock  clock.Clock
 	Log    zerolog.Logger
 }
@@ -30,11 +35,12 @@ type Options struct {
 type API struct {
 	o      Options
 	routes *http.ServeMux
-	bodies bodies
+	guard  *guard.Guard
 	// consumers are those that clients have created at this node.
 	consumers consumers
-	// following counts the partitions that are read for clients of events.
-	following atomic.Int64
+	// following has a slot for each partition that a request for events reads, and polling for each that a consumer with assigned
+	// partitions reads.
+	following, polling *budget.Budget
 }
 
 // Roots are the first parts of the paths that an API serves.
@@ -42,7 +48,12 @@ var Roots = []string{"brokers", "topics", "events", "consumers", "openapi.json"}
 
 // New returns an API.
 func New(o Options) *API {
-	a := &API{o: o, routes: http.NewServeMux()}
+	a := &API{
+		o: o, routes: http.NewServeMux(), guard: guard.New(o.Authority, o.Memory, o.Clock),
+		consumers: consumers{slots: budget.New(2 * maxConsumers), memory: budget.New(2 * maxKeptBytes)},
+		following: budget.New(2 * maxFollowing), polling: budget.New(2 * maxPolling),
+	}
+	o.Authority.OnChange(func() { o.Clock.AfterFunc(0, a.consumers.excludeDenied) })
 	for _, r := range a.table() {
 		a.routes.HandleFunc(r.pattern, a.handle(r))
 	}
@@ -59,14 +70,17 @@ func (a *API) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 }
 
 func (a *API) handle(r route) http.HandlerFunc {
-	return func(w http.ResponseWriter, hq *http.Request) {
-		q := &request{Request: hq, api: a, writer: w, client: a.o.Client(hq), records: a.o.Records()}
+	return func(plain http.ResponseWriter, hq *http.Request) {
+		client := a.o.Client(hq)
+		w := a.guard.Begin(plain, hq, client)
+		defer w.End()
+		q := &request{Request: w.Request, api: a, call: w, client: client, records: a.o.Records()}
 		if q.records == nil {
 			replyError(w, fail(codeRetriable, "the node is starting: try again"))
 			return
 		}
 		if hq.ContentLength == 0 {
-			q.allowWaiting() // all of the request is there
+			w.AllowWaiting() // all of the request is there
 		}
 		var err error
 		if q.answerType, err = negotiate(hq.Header.Values("Accept"), r.answers); err != nil {
@@ -75,8 +89,10 @@ func (a *API) handle(r route) http.HandlerFunc {
 		}
 		v, err := r.answer(q)
 		switch {
+		case err != nil && q.begun:
+			panic(http.ErrAbortHandler) // so that the client does not take the response for complete
 		case err != nil:
-			replyError(w, errorOf(err, q.client))
+			replyError(w, errorOf(w.Cause(err), q.client))
 		case v == streamed{}:
 		case v == nil:
 			w.WriteHeader(http.StatusNoContent)

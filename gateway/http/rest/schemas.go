@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 )
@@ -19,7 +20,16 @@ type encoder struct {
 	missing         int // the code if there is neither
 	// used is the id that the values have, nil if none needed it.
 	used *int
+	// encoded is the size of what the schema has made so far.
+	encoded int
 }
+
+// maxEncodedBytes is the limit of what a schema makes of the values of one request, and likewise of its keys. Defaults can make a value
+// much larger than its JSON.
+const maxEncodedBytes = 32 << 20
+
+// encodedCopies is how often such a value is in memory: by itself, in its batch, and on its way to the leader.
+const encodedCopies = 3
 
 // encode returns the bytes of a key or value. Null, and one that is missing, is Kafka's null in each format.
 func (e *encoder) encode(given json.RawMessage) ([]byte, error) {
@@ -33,11 +43,20 @@ func (e *encoder) encode(given json.RawMessage) ([]byte, error) {
 		}
 		e.used = &id
 	}
+	release := guard.Mark(e.q.Context())
 	data, err := e.q.api.o.Schemas.Encode(e.q.Context(), e.q.client, *e.used, given)
+	release()
 	if mismatch := new(serde.Mismatch); errors.As(err, &mismatch) {
 		return nil, fail(codeBadRecord, "%v", err)
 	}
-	return data, schemaError(err)
+	if err != nil {
+		return nil, schemaError(err)
+	}
+	if e.encoded += len(data); e.encoded > maxEncodedBytes {
+		return nil, fail(http.StatusRequestEntityTooLarge, "with their schema the records have more than %d bytes: send them in several "+
+			"requests; nothing was published", maxEncodedBytes)
+	}
+	return data, guard.Reserve(e.q.Context(), encodedCopies*len(data))
 }
 
 // find returns the id of the request's schema.

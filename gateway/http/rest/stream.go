@@ -1,11 +1,17 @@
 package rest
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"math"
 	"net/http"
 	"time"
 
+	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
 )
 
@@ -18,91 +24,87 @@ const (
 
 // stream sends events until the client goes: Server-Sent Events, whose ids are positions to resume from.
 func (r *reader) stream() error {
-	r.wait = fetchWait
-	ctx, from := r.q.Context(), r.follow(r.q.Context())
-	all, err := r.gather(from)
-	if err != nil {
+	if err := r.gather(); err != nil {
 		return err
 	}
-	s := &events{r: r, control: http.NewResponseController(r.q.writer)}
-	r.take(all, 0, 0)
-	if !s.begin() {
-		return nil
-	}
-	for next := r.take(all, 1, 1); len(next) > 0; next = r.take(all, 1, 1) {
-		if !s.send(&next[0]) {
-			return nil
-		}
-	}
-	for {
-		silent := make(chan struct{})
-		timer := r.q.api.o.Clock.AfterFunc(pingInterval, func() { close(silent) })
-		open := true
-		select {
-		case f := <-from:
-			if f.err != nil {
-				s.fail(errorOf(f.err, r.q.client))
-				open = false
-				break
-			}
-			open = s.sendFetched(&f)
-		case <-silent:
-			open = s.write(": the stream is open\n\n")
-		case <-r.q.records.Closing():
-			open = false
-		case <-ctx.Done():
-			open = false
-		}
-		if timer.Stop(); !open {
-			return nil
-		}
-	}
-}
-
-// events writes a stream. Its methods return false if the client has gone.
-type events struct {
-	r       *reader
-	control *http.ResponseController
-}
-
-func (s *events) begin() bool {
-	h := s.r.q.writer.Header()
+	h := r.q.call.Header()
 	h.Set("Content-Type", typeStream)
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no") // a proxy must not hold events back
-	s.r.q.writer.WriteHeader(http.StatusOK)
-	return s.write("id: " + s.r.position() + "\n\n") // from where to resume if there is no event
-}
-
-func (s *events) write(text string) bool {
-	_ = s.control.SetWriteDeadline(s.r.q.api.o.Clock.Now().Add(writeTimeout)) // without a deadline, a slow client only holds itself up
-	_, err := s.r.q.writer.Write([]byte(text))
-	return err == nil && s.control.Flush() == nil
-}
-
-// sendFetched sends the records of one partition, and moves the reader behind each.
-func (s *events) sendFetched(f *fetched) bool {
-	for i := range f.records {
-		if s.r.next[f.index] = f.records[i].Offset + 1; i == len(f.records)-1 {
-			s.r.next[f.index] = f.next
-		}
-		if !s.send(&f.records[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// send sends a record. The reader must be behind it.
-func (s *events) send(record *intake.Record) bool {
-	text, err := json.Marshal(newEvent(record))
-	return err == nil && s.write(fmt.Sprintf("id: %s\ndata: %s\n\n", s.r.position(), text))
-}
-
-// fail sends the reason why the stream ends.
-func (s *events) fail(e *Error) {
-	text, err := json.Marshal(e)
+	r.q.call.Stream(writeTimeout)
+	r.q.call.WriteHeader(http.StatusOK)
+	err := r.write("id: " + r.position() + "\n\n") // from where to resume if there is no event
 	if err == nil {
-		s.write(fmt.Sprintf("event: failure\ndata: %s\n\n", text))
+		err = r.sendPending()
 	}
+	if err == nil {
+		for i := range r.places {
+			r.follow(i, fetchWait)
+		}
+	}
+	for err == nil {
+		err = r.sendNext()
+	}
+	if err = r.q.call.Cause(err); !errors.Is(err, errStreamEnded) && !errors.Is(err, context.Canceled) {
+		if text, invalid := json.Marshal(errorOf(err, r.q.client)); invalid == nil {
+			_ = r.write(fmt.Sprintf("event: failure\ndata: %s\n\n", text)) // fails if the client has gone
+		}
+	}
+	return nil
+}
+
+// errStreamEnded ends a stream without a last event: the client has gone, or the node stops.
+var errStreamEnded = errors.New("the stream has ended")
+
+// sendNext waits for the next records, and sends them or a ping.
+func (r *reader) sendNext() error {
+	if len(r.results) == 0 {
+		r.q.call.Idle()
+	}
+	silent := make(chan struct{})
+	defer r.q.api.o.Clock.AfterFunc(pingInterval, func() { close(silent) }).Stop()
+	select {
+	case f := <-r.results:
+		if err := r.receive(f); err != nil {
+			return cmp.Or(r.ctx.Err(), err)
+		}
+		if err := r.sendPending(); err != nil {
+			return err
+		}
+		r.follow(f.index, fetchWait)
+		return nil
+	case <-silent:
+		return r.write(": the stream is open\n\n")
+	case <-r.q.records.Closing():
+		return errStreamEnded
+	case <-r.ctx.Done():
+		return r.ctx.Err()
+	}
+}
+
+// sendPending sends pending records, and releases their memory. What it does not send is fetched again.
+func (r *reader) sendPending() error {
+	w := jsonstream.New(r.q.call)
+	defer w.Release()
+	err := r.take(math.MaxInt, math.MaxInt)(func(one *intake.Record) bool {
+		w.Raw("id: " + r.position() + "\ndata: ")
+		writeEvent(w, one)
+		w.Raw("\n\n")
+		return w.Err() == nil
+	})
+	r.release()
+	if w.Flush() != nil || r.q.call.FlushError() != nil {
+		return errStreamEnded
+	}
+	if err != nil && !r.passes(err) {
+		return err
+	}
+	return nil
+}
+
+func (r *reader) write(text string) error {
+	if _, err := io.WriteString(r.q.call, text); err != nil || r.q.call.FlushError() != nil {
+		return errStreamEnded
+	}
+	return nil
 }

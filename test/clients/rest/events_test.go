@@ -93,6 +93,9 @@ func (c caller) stream(path, lastID string) *stream {
 	if lastID != "" {
 		q.Header.Set("Last-Event-ID", lastID)
 	}
+	if c.user != "" {
+		q.SetBasicAuth(c.user, c.password)
+	}
 	r, err := c.http.Do(q)
 	if err != nil {
 		c.Fatal(err)

@@ -71,7 +71,9 @@ func (c caller) send(method, path, body string, headers ...string) answer {
 		c.Fatal(err)
 	}
 	a := answer{r.StatusCode, r.Header, string(bytes.TrimSpace(text))}
-	c.checkDescribed(method, path, a)
+	if !strings.HasPrefix(path, "/console/") {
+		c.checkDescribed(method, path, a)
+	}
 	return a
 }
 

@@ -5,7 +5,8 @@
 // little waiting. It can end at any moment, and returns positions from which another search goes on without missing or
 // repeating a record.
 //
-// Many searches share a Limits, which bounds the memory and the processors that all of them use together.
+// Many searches share a Limits, which gives each principal a share of the searches and of the processors. What a search keeps, and what
+// its batches expand to, counts in the node's memory budget. A record that is too large to keep is read again when it is passed on.
 //
 //	filter.go   conditions, and how people write them
 //	text.go     searches text in any case

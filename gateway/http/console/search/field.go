@@ -2,11 +2,13 @@ package search
 
 import (
 	"bytes"
+	"context"
 	"strconv"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -33,25 +35,26 @@ func newField(c *comparison) *field {
 	return f
 }
 
-func (f *field) holds(filter *Filter, r *record.Record) bool {
+func (f *field) holds(ctx context.Context, filter *Filter, r *record.Record) (bool, error) {
 	value, unions := r.Value, false
 	if len(value) > 0 && value[0] == 0 && filter.decode != nil {
+		defer guard.Mark(ctx)()
 		var ok bool
-		if value, unions, ok = filter.decode(value); !ok {
-			return false
+		if value, unions, ok = filter.decode(ctx, value); !ok {
+			return false, nil
 		}
 	}
 	value = bytes.TrimLeft(value, " \t\r\n")
 	if len(value) == 0 || value[0] != '{' && value[0] != '[' {
-		return false
+		return false, nil
 	}
 	// JSON can write any character in another way, but needs a backslash for it.
 	if (!bytes.Contains(value, f.member) || !bytes.Contains(value, f.literal)) && bytes.IndexByte(value, '\\') < 0 {
-		return false
+		return false, nil
 	}
 	w := walker{field: f, unions: unions}
-	w.walk(gjson.ParseBytes(value), f.name, 0)
-	return w.seen.decide(f.op)
+	err := comparing(ctx, r, len(value), func() { w.walk(gjson.ParseBytes(value), f.name, 0) })
+	return err == nil && w.seen.decide(f.op), err
 }
 
 // walker looks for a field in a value.

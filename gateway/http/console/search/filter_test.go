@@ -1,8 +1,12 @@
 package search
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/wal/record"
 )
@@ -34,7 +38,7 @@ func TestConditions(t *testing.T) {
 			t.Errorf("%s: %v", condition, err)
 			continue
 		}
-		if got := f.Selects(r); got != want {
+		if got := selects(t, f, r); got != want {
 			t.Errorf("%s: got %v, want %v", condition, got, want)
 		}
 	}
@@ -52,14 +56,14 @@ func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
 }
 
 func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
-	decode := func([]byte) ([]byte, bool, bool) {
+	decode := func(context.Context, []byte) ([]byte, bool, bool) {
 		return []byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), true, true
 	}
 	f, err := Parse([]string{"field:customer.city = Oslo"}, decode)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !f.Selects(&record.Record{Value: []byte{0, 0, 0, 0, 1, 9}}) {
+	if !selects(t, f, &record.Record{Value: []byte{0, 0, 0, 0, 1, 9}}) {
 		t.Error("got false, want true")
 	}
 }
@@ -71,10 +75,10 @@ func TestDeepValuesAreSearchedQuickly(t *testing.T) {
 		t.Fatal(err)
 	}
 	deep := strings.Repeat(`[{"a":`, 100_000) + "2" + strings.Repeat("}]", 100_000)
-	if f.Selects(&record.Record{Value: []byte(deep)}) {
+	if selects(t, f, &record.Record{Value: []byte(deep)}) {
 		t.Error("got true, want false")
 	}
-	f.Selects(&record.Record{Value: []byte(deep[:300_000])})
+	selects(t, f, &record.Record{Value: []byte(deep[:300_000])})
 }
 
 func FuzzTextInAnyCase(f *testing.F) {
@@ -100,5 +104,25 @@ func BenchmarkText(b *testing.B) {
 	b.SetBytes(int64(len(value)))
 	for b.Loop() {
 		t.in(value)
+	}
+}
+
+func selects(t *testing.T, f *Filter, r *record.Record) bool {
+	t.Helper()
+	selected, err := f.Selects(t.Context(), r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return selected
+}
+
+func TestHugeHeaderIsAnErrorAndNotACopy(t *testing.T) {
+	f, err := Parse([]string{"header:h = 1"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &record.Record{Headers: []record.Header{{Key: "h", Value: make([]byte, maxComparedBytes+1)}}}
+	if _, err := f.Selects(t.Context(), r); !errors.Is(err, kerr.MessageTooLarge) {
+		t.Errorf("got error %v, want %v", err, kerr.MessageTooLarge)
 	}
 }

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -50,7 +52,11 @@ type lane struct {
 	more chan struct{}
 }
 
+// run searches with a reservation of its own, which is empty whenever the lane waits for the search.
 func (l *lane) run(ctx context.Context) {
+	reserved := l.limits.memory.For(l.Client.Principal)
+	defer reserved.Release()
+	ctx = budget.NewContext(ctx, &reserved)
 	if err := l.scan(ctx); err != nil && ctx.Err() == nil {
 		l.send(ctx, &chunk{next: -1, done: true, err: err})
 	}
@@ -107,12 +113,11 @@ func (l *lane) backwards(ctx context.Context) error {
 		step = min(step, int64(l.Limit))
 	}
 	for to > from {
-		w := &window{filter: l.Filter, from: max(from, to-step), to: to, limit: l.Limit, newest: true, keep: l.Keep, room: l.room}
+		w := l.newWindow(max(from, to-step), to)
 		start := w.from
 		w.from = from // batches are read as a whole, so records before the window count, too
 		for at := start; at < to; {
-			status, err := l.fetch(ctx, &protocol.FetchRequest{Start: protocol.Start{Offset: &at}}, w.add)
-			w.release(l.partition)
+			status, err := l.fill(ctx, w, at)
 			if errors.Is(err, kerr.OffsetOutOfRange) && status.LogStart > at { // old records were deleted meanwhile
 				at, from = status.LogStart, max(from, status.LogStart)
 				continue
@@ -140,6 +145,18 @@ func (l *lane) backwards(ctx context.Context) error {
 		step = l.nextStep(step, w)
 	}
 	return nil
+}
+
+func (l *lane) newWindow(from, to int64) *window {
+	return &window{filter: l.Filter, partition: l.partition, from: from, to: to, limit: l.Limit, newest: l.Newest,
+		keep: l.Keep, room: l.room}
+}
+
+// fill adds the records of one fetch to a window.
+func (l *lane) fill(ctx context.Context, w *window, at int64) (protocol.FetchStatus, error) {
+	add := func(r *record.Record) bool { return w.add(ctx, r) }
+	status, err := l.fetch(ctx, &protocol.FetchRequest{Start: protocol.Start{Offset: &at}}, add)
+	return status, cmp.Or(err, w.err)
 }
 
 // nextStep returns how many offsets the next window has, so that it takes about windowBytes, or what there is room for.
@@ -180,9 +197,8 @@ func (l *lane) forwards(ctx context.Context) error {
 		return nil
 	}
 	for at < end {
-		w := &window{filter: l.Filter, from: at, to: end, limit: l.Limit, keep: l.Keep, room: l.room}
-		status, err := l.fetch(ctx, &protocol.FetchRequest{Start: protocol.Start{Offset: &at}}, w.add)
-		w.release(l.partition)
+		w := l.newWindow(at, end)
+		status, err := l.fill(ctx, w, at)
 		if errors.Is(err, kerr.OffsetOutOfRange) && status.LogStart > at {
 			at = status.LogStart
 			continue
@@ -205,21 +221,26 @@ func (l *lane) forwards(ctx context.Context) error {
 	return nil
 }
 
-// fetch reads from the partition when it is the lane's turn. It waits while the client has used up its quota, and a while for a leader.
+// fetch reads from the partition when it is the lane's turn.
 func (l *lane) fetch(ctx context.Context, q *protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus, error) {
 	q.Isolation = protocol.IsolationCommitted
 	if q.MaxRecords == 0 {
 		q.MaxBytes, q.MaxRecords = l.fetchSize(), math.MaxInt32 // only the size counts
 	}
-	for try := 1; ; try++ {
-		done, err := l.limits.turn(ctx, l.reading)
+	return l.retry(ctx, func() (protocol.FetchStatus, error) {
+		done, err := l.limits.turn(ctx, l.Client.Principal, l.reading)
 		if err != nil {
 			return protocol.FetchStatus{}, err
 		}
-		status, err := func() (protocol.FetchStatus, error) {
-			defer done()
-			return l.Fetch(ctx, l.partition, *q, visit)
-		}()
+		defer done()
+		return l.Fetch(ctx, l.partition, *q, visit)
+	})
+}
+
+// retry repeats a fetch while the client has used up its quota, and for a while if there is no leader.
+func (s *search) retry(ctx context.Context, fetch func() (protocol.FetchStatus, error)) (protocol.FetchStatus, error) {
+	for try := 1; ; try++ {
+		status, err := fetch()
 		pause := retryPause
 		if t := new(intake.Throttled); errors.As(err, &t) {
 			pause, try = min(max(t.Pause, retryPause), time.Second), 0
@@ -227,7 +248,7 @@ func (l *lane) fetch(ctx context.Context, q *protocol.FetchRequest, visit func(*
 			return status, err
 		}
 		passed := make(chan struct{})
-		timer := l.Clock.AfterFunc(pause, func() { close(passed) })
+		timer := s.Clock.AfterFunc(pause, func() { close(passed) })
 		select {
 		case <-passed:
 		case <-ctx.Done():

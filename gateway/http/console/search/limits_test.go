@@ -1,14 +1,17 @@
 package search
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"net/netip"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"weak"
 
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -40,7 +43,7 @@ func TestSearchKeepsOnlyTheBeginningsOfLargeRecords(t *testing.T) {
 		return s, nil
 	}
 	f := &found{}
-	if _, err := NewLimits().Run(t.Context(), o, f); err != nil || len(f.times) != records {
+	if _, err := NewLimits(nil).Run(t.Context(), o, f); err != nil || len(f.times) != records {
 		t.Fatalf("got %d records and error %v, want %d", len(f.times), err, records)
 	}
 	if most > 3 {
@@ -56,7 +59,7 @@ func TestPanicEndsThePartitionAndNotTheNode(t *testing.T) {
 		}
 		panic("a decoder is broken")
 	}
-	limits := NewLimits()
+	limits := NewLimits(nil)
 	for range 2 * maxReading { // each gives back what it holds of the limits
 		r, err := limits.Run(t.Context(), o, &found{})
 		if err != nil || r.Failed[0] == nil || !strings.Contains(r.Failed[0].Error(), "a decoder is broken") {
@@ -66,25 +69,78 @@ func TestPanicEndsThePartitionAndNotTheNode(t *testing.T) {
 }
 
 func TestClientLeavesSearchesForOthers(t *testing.T) {
-	logs := topic{&partition{end: 10, batches: [][]record.Record{{{Offset: 9, Value: bytes.Repeat([]byte("x"), 10)}}}}}
-	limits := NewLimits()
-	for range maxOwnSearches {
-		if !limits.begin("ann") {
-			t.Fatalf("ann may not run %d searches", maxOwnSearches)
+	limits := NewLimits(nil)
+	from := func(user string, host int) auth.Client {
+		return auth.Client{Principal: auth.User(user), Address: netip.AddrFrom4([4]byte{127, 0, 0, byte(host)})}
+	}
+	var ends []func()
+	for host := range 10 {
+		for n := 0; ; n++ {
+			end, ok := limits.begin(from("ann", host))
+			if !ok {
+				if host == 0 && n != maxOwnSearches {
+					t.Errorf("got %d searches from one address, want %d", n, maxOwnSearches)
+				}
+				break
+			}
+			ends = append(ends, end)
 		}
 	}
-	o := logs.options()
-	o.Client = "ann"
-	if _, err := limits.Run(t.Context(), o, &found{}); !errors.Is(err, ErrBusy) {
+	if len(ends) != maxSearches {
+		t.Errorf("got %d searches of ann, want %d", len(ends), maxSearches)
+	}
+	o := (topic{&partition{end: 10, batches: [][]record.Record{{{Offset: 9}}}}}).options()
+	run := func(c auth.Client) error {
+		o := *o
+		o.Client = c
+		_, err := limits.Run(t.Context(), &o, &found{})
+		return err
+	}
+	if err := run(from("ann", 0)); !errors.Is(err, ErrBusy) {
 		t.Errorf("another search of ann: got error %v, want %v", err, ErrBusy)
 	}
-	o.Client = "bob"
-	if _, err := limits.Run(t.Context(), o, &found{}); err != nil {
+	if err := run(from("bob", 0)); err != nil {
 		t.Errorf("a search of bob: got error %v, want none", err)
 	}
-	limits.end("ann")
-	o.Client = "ann"
-	if _, err := limits.Run(t.Context(), o, &found{}); err != nil {
+	ends[0]()
+	if err := run(from("ann", 0)); err != nil {
 		t.Errorf("ann after a search has ended: got error %v, want none", err)
+	}
+}
+
+// sizes is a Sink that keeps the sizes of values.
+type sizes []int
+
+func (s *sizes) Found(h *Hit) error     { *s = append(*s, len(h.Value)); return nil }
+func (*sizes) Progress(*Progress) error { return nil }
+
+func TestSearchWithoutMemoryFindsWholeRecords(t *testing.T) {
+	memory := budget.New(8 * scarceHeld)
+	want := sizes{10, 100 * scarceHeld, 20, 2 * scarceHeld}
+	log := &partition{end: int64(len(want))}
+	for i, size := range want {
+		log.batches = append(log.batches, []record.Record{{Offset: int64(i), Timestamp: int64(1 + i), Value: make([]byte, size)}})
+	}
+	o := (topic{log}).options()
+	o.Newest, o.Keep, o.Start = false, 0, protocol.Start{From: protocol.FromEarliest}
+	var got sizes
+	if _, err := NewLimits(memory).Run(t.Context(), o, &got); err != nil || !slices.Equal(got, want) || memory.InUse() != 0 {
+		t.Errorf("got values of %v bytes, error %v and %d bytes in use; want %v, none and 0", got, err, memory.InUse(), want)
+	}
+}
+
+func TestWindowKeepsNoRecordLargerThanItsRoom(t *testing.T) {
+	w := &window{to: 1, limit: 10, room: minHeld}
+	w.add(t.Context(), &record.Record{Headers: make([]record.Header, 10_000)})
+	if len(w.kept) != 1 || !w.kept[0].deferred || w.held != hitBytes {
+		t.Errorf("got %d records in %d bytes, want a deferred one in %d", len(w.kept), w.held, hitBytes)
+	}
+}
+
+func TestPreviewCutsHeaders(t *testing.T) {
+	r := &record.Record{Headers: slices.Repeat([]record.Header{{Key: "long name"}}, maxShownHeaders+7)}
+	if h := NewHit(0, r, 4); len(h.Headers) != maxShownHeaders || h.MoreHeaders != 7 || h.Headers[0].Key != "long" {
+		t.Errorf("got %d headers like %q and %d more, want %d like long and 7", len(h.Headers), h.Headers[0].Key, h.MoreHeaders,
+			maxShownHeaders)
 	}
 }

@@ -1,14 +1,18 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -33,12 +37,23 @@ type Options struct {
 	Fetch Fetch
 	Clock clock.Clock
 	// Client identifies who searches.
-	Client string
+	Client auth.Client
 }
 
-// Fetch reads a partition, and passes the records of whole batches to visit until that returns false.
+// Fetch reads a partition, and passes the records of whole batches to visit until that returns false. It uses the reservation of ctx.
 type Fetch func(ctx context.Context, partition int32, q protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus,
 	error)
+
+// One calls found with the record at an offset, if there is one.
+func (f Fetch) One(ctx context.Context, partition int32, offset int64, found func(*record.Record)) (protocol.FetchStatus, error) {
+	q := protocol.FetchRequest{Start: protocol.Start{Offset: &offset}, MaxBytes: 1, MaxRecords: 1, Isolation: protocol.IsolationCommitted}
+	return f(ctx, partition, q, func(r *record.Record) bool {
+		if r.Offset == offset {
+			found(r)
+		}
+		return r.Offset < offset
+	})
+}
 
 // Progress says how far a search has come.
 type Progress struct {
@@ -64,14 +79,15 @@ type Result struct {
 	Failed map[int32]error `json:"-"`
 }
 
-// Sink receives what a search finds. An error ends the search.
+// Sink receives what a search finds. An error ends the search. A Hit is only valid during the call.
 type Sink interface {
 	Found(*Hit) error
 	Progress(*Progress) error
 }
 
 // ErrBusy is returned when too many searches are running.
-var ErrBusy = errors.New("this node runs as many searches as it may, for you or in all: wait until one has ended, or use another node")
+var ErrBusy = fmt.Errorf("you run as many searches at this node as you may, at most %d from one address and %d in all: wait until one "+
+	"has ended, or use another node", maxOwnSearches, maxSearches)
 
 // progressInterval is how often a search reports its progress.
 const progressInterval = 250 * time.Millisecond
@@ -109,14 +125,17 @@ type progress struct {
 
 // Run searches until the limit is reached, everything is searched, or ctx ends.
 func (l *Limits) Run(ctx context.Context, o *Options, to Sink) (*Result, error) {
-	if !l.begin(o.Client) {
+	end, ok := l.begin(o.Client)
+	if !ok {
 		return nil, ErrBusy
 	}
-	defer l.end(o.Client)
+	defer end()
+	kept := l.memory.For(o.Client.Principal)
+	defer kept.Release()
 	searching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &search{Options: o, limits: l, reading: semaphore.NewWeighted(maxLanes), chunks: make(chan *chunk),
-		lanes: make([]progress, len(o.Partitions)), room: min(max(heldBytes/max(len(o.Partitions), 1), minHeld), maxHeld)}
+		lanes: make([]progress, len(o.Partitions)), room: reserveRoom(&kept, len(o.Partitions))}
 	result := &Result{Failed: map[int32]error{}}
 	for i, p := range o.Partitions {
 		s.done.Ends = append(s.done.Ends, -1)
@@ -156,10 +175,11 @@ func (s *search) merge(ctx context.Context, late <-chan struct{}, to Sink, r *Re
 			return nil // everything is searched
 		}
 		if next != nil && (sure || s.waited > s.patience()) {
-			if err := to.Found(&next.hits[0]); err != nil {
+			if err := s.pass(ctx, &next.hits[0], to); err != nil {
 				return err
 			}
 			if next.hits = next.hits[1:]; len(next.hits) == 0 {
+				next.hits = nil // and the array with them
 				next.lane.more <- struct{}{}
 			}
 			found++
@@ -185,6 +205,23 @@ func (s *search) merge(ctx context.Context, late <-chan struct{}, to Sink, r *Re
 		}
 	}
 	return nil
+}
+
+// pass passes on a record. One that was too large to keep is read again, and left out if it has been deleted since.
+func (s *search) pass(ctx context.Context, h *Hit, to Sink) (failed error) {
+	if !h.deferred {
+		return to.Found(h)
+	}
+	_, err := s.retry(ctx, func() (protocol.FetchStatus, error) {
+		return s.Fetch.One(ctx, h.Partition, h.Offset, func(r *record.Record) {
+			whole := NewHit(h.Partition, r, s.Keep)
+			failed = to.Found(&whole)
+		})
+	})
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil
+	}
+	return cmp.Or(failed, err)
 }
 
 func (s *search) patience() int {

@@ -120,7 +120,7 @@ func (t topic) options() *Options {
 // all searches again and again from where the last search ended.
 func all(t *testing.T, o *Options) []int64 {
 	t.Helper()
-	f, limits := &found{}, NewLimits()
+	f, limits := &found{}, NewLimits(nil)
 	var total, searched int64
 	for range 10_000 {
 		r, err := limits.Run(t.Context(), o, f)
@@ -176,7 +176,7 @@ func TestFilterFindsAllThatFit(t *testing.T) {
 	for _, p := range logs {
 		for _, b := range p.batches {
 			for _, r := range b {
-				if filter.Selects(&r) {
+				if selects(t, filter, &r) {
 					want = append(want, r.Timestamp)
 				}
 			}
@@ -217,7 +217,7 @@ func TestSlowPartitionDoesNotHoldBackWhatWasFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := &found{}
-	if _, err := NewLimits().Run(t.Context(), o, f); err != nil || len(f.times) != 1 {
+	if _, err := NewLimits(nil).Run(t.Context(), o, f); err != nil || len(f.times) != 1 {
 		t.Errorf("got %d records and error %v while a partition does not answer, want 1", len(f.times), err)
 	}
 }
@@ -228,7 +228,7 @@ func TestSearchEndsWithItsClient(t *testing.T) {
 	o := logs.options()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := NewLimits().Run(ctx, o, &found{}); err == nil {
+	if _, err := NewLimits(nil).Run(ctx, o, &found{}); err == nil {
 		t.Error("got no error, want that of the context")
 	}
 }

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"strings"
 
@@ -14,6 +15,11 @@ type Hit struct {
 	record.Record
 	// Size is that of the key, the value and the headers together, in bytes.
 	Size, KeySize, ValueSize int
+	// MoreHeaders is the number of headers that were left out.
+	MoreHeaders int
+
+	// deferred means that the record was too large to keep, and is read again when it is passed on. It has only its offset and time.
+	deferred bool
 }
 
 const (
@@ -22,11 +28,21 @@ const (
 	heldBytes = 32 << 20
 	minHeld   = 64 << 10
 	maxHeld   = 2 << 20
+	// scarceHeld is the share of a partition while the client has no memory left. It is not reserved.
+	scarceHeld = 1 << 10
+	// hitBytes and headerBytes are the memory for a Hit and for each of its headers, without their contents.
+	hitBytes    = 200
+	headerBytes = 50
+	// maxShownHeaders is the limit of the headers of a record that is cut.
+	maxShownHeaders = 1000
+	// maxShownHeaderBytes is the size of such headers after which no further one is kept.
+	maxShownHeaderBytes = 1 << 20
 )
 
 // window keeps the records in a range of offsets that a filter selects.
 type window struct {
-	filter *Filter
+	filter    *Filter
+	partition int32
 	// from and to are the range. Records before and after it are ignored.
 	from, to int64
 	// limit is how many records are kept: the last ones with newest, else the first ones.
@@ -35,9 +51,8 @@ type window struct {
 	// keep is how many bytes of a key or value are kept, 0 for all.
 	keep int
 
-	// kept has the records that were found. The last ones, whose number is fresh, still share memory with their batches.
-	kept  []Hit
-	fresh int
+	// kept has the records that were found. They share no memory with their batches.
+	kept []Hit
 	// held is what the records take, and room its limit.
 	held, room int
 	// first and last are the outermost offsets that were seen, and at the time of the record that the search reached.
@@ -46,10 +61,12 @@ type window struct {
 	seen, bytes int
 	// full is set if the search has to go on at the last record that was kept, as there was no room for others.
 	full bool
+	// err is why the filter could not look at a record.
+	err error
 }
 
 // add looks at a record, and returns false if the window needs no more.
-func (w *window) add(r *record.Record) bool {
+func (w *window) add(ctx context.Context, r *record.Record) bool {
 	if r.Offset < w.from {
 		return true
 	}
@@ -64,41 +81,52 @@ func (w *window) add(r *record.Record) bool {
 		w.at = r.Timestamp
 	}
 	w.bytes += len(r.Key) + len(r.Value) + 8
-	if !w.filter.Selects(r) {
-		return true
+	var selected bool
+	if selected, w.err = w.filter.Selects(ctx, r); !selected {
+		return w.err == nil
 	}
-	w.kept = append(w.kept, Hit{Record: *r})
-	w.fresh++
-	w.held += w.heldBy(r)
+	if Held(r, w.keep) > w.room {
+		place := record.Record{Offset: r.Offset, Timestamp: r.Timestamp}
+		w.kept = append(w.kept, Hit{Partition: w.partition, Record: place, deferred: true})
+	} else {
+		w.kept = append(w.kept, NewHit(w.partition, r, w.keep).clone())
+	}
+	w.held += Held(&w.kept[len(w.kept)-1].Record, 0)
 	if !w.newest {
 		w.full = len(w.kept) == w.limit || w.held > w.room
 		return !w.full
 	}
 	for len(w.kept) > w.limit || w.held > w.room && len(w.kept) > 1 {
-		w.held -= w.heldBy(&w.kept[0].Record)
+		w.held -= Held(&w.kept[0].Record, 0)
 		w.kept[0] = Hit{}
 		w.kept = w.kept[1:]
-		w.fresh = min(w.fresh, len(w.kept))
 		w.full = true
 	}
 	return true
 }
 
-// release copies what is kept of the records that were added, so that their batches can be forgotten. A window may take many fetches.
-func (w *window) release(partition int32) {
-	for ; w.fresh > 0; w.fresh-- {
-		one := &w.kept[len(w.kept)-w.fresh]
-		*one = *NewHit(partition, &one.Record, w.keep)
-	}
-}
-
-// heldBy returns what a record takes while it is kept.
-func (w *window) heldBy(r *record.Record) int {
-	size := 200 + cut(len(r.Key), w.keep) + cut(len(r.Value), w.keep)
-	for i := range r.Headers {
-		size += 50 + len(r.Headers[i].Key) + cut(len(r.Headers[i].Value), w.keep)
+// Held returns the memory that a record takes with at most keep bytes of each part, or all for 0.
+func Held(r *record.Record, keep int) int {
+	size := hitBytes + cut(len(r.Key), keep) + cut(len(r.Value), keep)
+	for _, h := range shownHeaders(r, keep) {
+		size += headerBytes + cut(len(h.Key), keep) + cut(len(h.Value), keep)
 	}
 	return size
+}
+
+// shownHeaders returns the headers that are kept.
+func shownHeaders(r *record.Record, keep int) []record.Header {
+	if keep == 0 {
+		return r.Headers
+	}
+	size := 0
+	for i, h := range r.Headers {
+		if i == maxShownHeaders || size >= maxShownHeaderBytes {
+			return r.Headers[:i]
+		}
+		size += cut(len(h.Key), keep) + cut(len(h.Value), keep)
+	}
+	return r.Headers
 }
 
 // hits returns what was kept, in the order of the search.
@@ -109,14 +137,27 @@ func (w *window) hits() []Hit {
 	return w.kept
 }
 
-// NewHit copies a record, so that it no longer shares memory with its batch. keep is how many bytes of each part are copied, 0 for all.
-func NewHit(partition int32, r *record.Record, keep int) *Hit {
-	h := &Hit{Partition: partition, Record: *r, KeySize: len(r.Key), ValueSize: len(r.Value), Size: len(r.Key) + len(r.Value)}
-	h.Key, h.Value = bytes.Clone(r.Key[:cut(len(r.Key), keep)]), bytes.Clone(r.Value[:cut(len(r.Value), keep)])
-	h.Headers = make([]record.Header, len(r.Headers))
-	for i, f := range r.Headers {
+// NewHit returns a record with at most keep bytes of each part, or all for 0. It shares memory with the record.
+func NewHit(partition int32, r *record.Record, keep int) Hit {
+	h := Hit{Partition: partition, Record: *r, KeySize: len(r.Key), ValueSize: len(r.Value), Size: len(r.Key) + len(r.Value)}
+	for _, f := range r.Headers {
 		h.Size += len(f.Key) + len(f.Value)
-		h.Headers[i] = record.Header{Key: strings.Clone(f.Key), Value: bytes.Clone(f.Value[:cut(len(f.Value), keep)])}
+	}
+	if keep > 0 {
+		h.Key, h.Value, h.Headers = r.Key[:cut(len(r.Key), keep)], r.Value[:cut(len(r.Value), keep)], slices.Clone(shownHeaders(r, keep))
+		for i, f := range h.Headers {
+			h.Headers[i] = record.Header{Key: f.Key[:cut(len(f.Key), keep)], Value: f.Value[:cut(len(f.Value), keep)]}
+		}
+		h.MoreHeaders = len(r.Headers) - len(h.Headers)
+	}
+	return h
+}
+
+// clone returns a copy that shares no memory with a batch.
+func (h Hit) clone() Hit {
+	h.Key, h.Value, h.Headers = bytes.Clone(h.Key), bytes.Clone(h.Value), slices.Clone(h.Headers)
+	for i, f := range h.Headers {
+		h.Headers[i] = record.Header{Key: strings.Clone(f.Key), Value: bytes.Clone(f.Value)}
 	}
 	return h
 }

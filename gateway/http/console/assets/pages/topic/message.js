@@ -68,6 +68,7 @@ export class Message {
         <dt>Size</dt><dd>${bytes(d.size)}</dd>
         ${d.headers.length ? html`<dt>Headers</dt><dd><table class="headers"><tbody>
           ${d.headers.map((h) => html`<tr><td class="mono">${h.name}</td><td class="mono">${header(h.value)}</td></tr>`)}
+          ${d.more_headers ? html`<tr><td class="quiet" colspan="2">and ${d.more_headers} more, which a download has</td></tr>` : nothing}
         </tbody></table></dd>` : nothing}
       </dl>
       ${this.part('key', 'Key')}

@@ -1,0 +1,87 @@
+package console
+
+import (
+	"bytes"
+	"encoding/base64"
+	"iter"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/troupe/troupe/gateway/http/console/search"
+	"github.com/troupe/troupe/gateway/http/jsonstream"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// writeRow writes a message as a row of CSV. encoding/csv would need copies of the cells, which can have 256 MiB.
+func writeRow(w *jsonstream.Writer, h *search.Hit, key, value part) {
+	w.Int(int64(h.Partition))
+	w.Raw(",")
+	w.Int(h.Offset)
+	w.Raw("," + timeOf(h))
+	for _, cell := range []iter.Seq[part]{slices.Values([]part{key}), slices.Values([]part{value}), headerParts(h.Headers)} {
+		w.Raw(",")
+		writeCell(w, cell)
+	}
+	w.Raw("\n")
+}
+
+// namePiece is how many bytes of a header's name are copied at a time.
+const namePiece = 4 << 10
+
+// headerParts returns a line for each header, with its name and its value.
+func headerParts(headers []record.Header) iter.Seq[part] {
+	newline, colon := part{[]byte("\n"), true}, part{[]byte(": "), true}
+	return func(yield func(part) bool) {
+		for i, h := range headers {
+			if i > 0 && !yield(newline) {
+				return
+			}
+			for at := 0; at < len(h.Key); at += namePiece {
+				if !yield(part{[]byte(h.Key[at:min(at+namePiece, len(h.Key))]), true}) {
+					return
+				}
+			}
+			if !yield(colon) || !yield(plainPart(h.Value)) {
+				return
+			}
+		}
+	}
+}
+
+// writeCell writes a cell that a spreadsheet shows as it is, and never takes for a formula. Parts that are no text are in base64.
+func writeCell(w *jsonstream.Writer, parts iter.Seq[part]) {
+	var first []byte
+	quote := ""
+	for p := range parts {
+		if len(first) == 0 {
+			if first = p.bytes; !p.text {
+				first = base64.StdEncoding.AppendEncode(nil, p.bytes[:1])
+			}
+		}
+		if p.text && bytes.ContainsAny(p.bytes, "\",\r\n") {
+			quote = `"`
+			break
+		}
+	}
+	begin, _ := utf8.DecodeRune(first)
+	if unicode.IsSpace(begin) {
+		quote = `"`
+	}
+	if w.Raw(quote); strings.ContainsRune("=+-@\t\r\n", begin) {
+		w.Raw("'")
+	}
+	for p := range parts {
+		if !p.text {
+			w.RawBase64(p.bytes)
+			continue
+		}
+		for piece := range bytes.SplitAfterSeq(p.bytes, []byte(`"`)) {
+			if w.RawBytes(piece); bytes.HasSuffix(piece, []byte(`"`)) {
+				w.Raw(`"`)
+			}
+		}
+	}
+	w.Raw(quote)
+}

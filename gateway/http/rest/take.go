@@ -1,0 +1,129 @@
+package rest
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/wal/record"
+)
+
+const (
+	// mergeBytes bounds the records that are copied to merge partitions, and what a batch may expand to meanwhile. A record or
+	// a batch that needs more is sent from its partition alone, without a copy.
+	mergeBytes = 16 << 20
+	// recordBytes and headerBytes are the memory for the copy of a record and of a header, without their contents.
+	recordBytes = 256
+	headerBytes = 64
+)
+
+// allowance is what a response still has room for. The last record may exceed its bytes.
+type allowance struct{ records, bytes int }
+
+func (a *allowance) open() bool { return a.records > 0 && a.bytes > 0 }
+
+func (a *allowance) spend(r *intake.Record) {
+	a.records, a.bytes = a.records-1, a.bytes-len(r.Key)-len(r.Value)
+}
+
+// take returns the pending records in the order of their times, as far as the order within the partitions and their size allow it.
+// The reader is behind each record when that is visited.
+func (r *reader) take(limit, maxBytes int) intake.Records {
+	return func(visit func(*intake.Record) bool) error {
+		left := allowance{limit, maxBytes}
+		if len(r.pending) == 1 {
+			return r.takeFrom(r.pending[0], left, visit)
+		}
+		defer guard.Mark(r.q.Context())()
+		queues := make([]*queue, len(r.pending))
+		for i, f := range r.pending {
+			queues[i] = r.copyFrom(f, left, mergeBytes/len(queues))
+		}
+		for _, q := range queues {
+			if err := r.check(q.fetched); err != nil {
+				return err
+			}
+		}
+		for len(queues) > 0 && left.open() {
+			q := slices.MinFunc(queues, func(a, b *queue) int { return cmp.Or(cmp.Compare(a.time(), b.time()), a.index-b.index) })
+			if len(q.records) == 0 {
+				if left.records < limit {
+					return nil // the next response begins with it
+				}
+				return r.takeFrom(q.fetched, left, visit)
+			}
+			one := &q.records[0]
+			r.next[q.index], q.records = one.Offset+1, q.records[1:]
+			if len(q.records) == 0 {
+				if queues = slices.DeleteFunc(queues, func(other *queue) bool { return other == q }); q.complete {
+					r.next[q.index] = q.Status.Next
+				}
+			}
+			if left.spend(one); !visit(one) {
+				return nil
+			}
+		}
+		return nil
+	}
+}
+
+// check returns an error if the client has lost access to the topic of a result.
+func (r *reader) check(f *fetched) error { return r.q.call.CheckRead(r.places[f.index].Topic) }
+
+// takeFrom visits records of one partition as they are decoded.
+func (r *reader) takeFrom(f *fetched, left allowance, visit func(*intake.Record) bool) error {
+	more := true
+	err := f.Visit(r.q.Context(), r.next[f.index], func() error { return r.check(f) }, func(one *intake.Record) bool {
+		r.next[f.index] = one.Offset + 1
+		left.spend(one)
+		more = visit(one) && left.open()
+		return more
+	})
+	if err == nil && more {
+		r.next[f.index] = f.Status.Next
+	}
+	return err
+}
+
+// queue has copies of the first records of a result. It has none if not even the first one could be copied.
+type queue struct {
+	*fetched
+	records []intake.Record
+	// complete means that these are all records.
+	complete bool
+}
+
+// time returns that of the next record, as far as it is known.
+func (q *queue) time() int64 {
+	if len(q.records) > 0 {
+		return q.records[0].Timestamp
+	}
+	first, _ := q.First()
+	return first
+}
+
+// copyFrom copies as many records as a response may need, within room bytes.
+func (r *reader) copyFrom(f *fetched, left allowance, room int) *queue {
+	ctx, q := r.q.Context(), &queue{fetched: f}
+	q.complete = f.Peek(ctx, r.next[f.index], mergeBytes, func(one *intake.Record) bool {
+		size := recordBytes + len(one.Key) + len(one.Value)
+		for _, h := range one.Headers {
+			size += headerBytes + len(h.Key) + len(h.Value)
+		}
+		if room -= size; room < 0 || !left.open() || guard.Reserve(ctx, size) != nil {
+			return false
+		}
+		kept := *one
+		kept.Key, kept.Value, kept.Headers = bytes.Clone(one.Key), bytes.Clone(one.Value), slices.Clone(one.Headers)
+		for i, h := range kept.Headers {
+			kept.Headers[i] = record.Header{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+		}
+		left.spend(one)
+		q.records = append(q.records, kept)
+		return true
+	})
+	return q
+}

@@ -1,0 +1,111 @@
+package intake
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/nats/consume"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/wire"
+	"github.com/troupe/troupe/wal/record"
+)
+
+var ann = &auth.Client{Principal: auth.User("ann")}
+
+// withLog returns an API with 1 MiB of memory, whose fetches and pulls get records of these sizes, a run each.
+func withLog(t *testing.T, sizes ...int) (*API, context.Context) {
+	a := &API{o: Options{Memory: budget.New(1 << 20), Random: strings.NewReader(strings.Repeat("x", 16))}}
+	respond := func(m *wire.Message, from int, status any) {
+		for i := from; i < len(sizes); i++ {
+			h := wire.AppendField(wire.AppendHeader(nil), protocol.OffsetHeader, strconv.Itoa(i))
+			h = wire.EndHeader(wire.AppendField(h, protocol.DeliveryHeader, strconv.Itoa(i+1)))
+			b := record.BuildTimed([]record.Record{{Value: make([]byte, sizes[i])}})
+			binary.BigEndian.PutUint64(b, uint64(i)) // the base offset
+			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: b})
+		}
+		text, _ := json.Marshal(status)
+		h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
+		a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: text})
+	}
+	a.o.Fetch = func(m *wire.Message) {
+		var q protocol.FetchRequest
+		_ = json.Unmarshal(m.Payload, &q)
+		respond(m, int(*q.Offset), protocol.FetchStatus{Offset: *q.Offset, Next: int64(len(sizes))})
+	}
+	a.o.Group = func(_ *consume.Caller, m *wire.Message) {
+		var q protocol.PullRequest
+		_ = json.Unmarshal(m.Payload, &q)
+		from := 0
+		if q.After != nil {
+			from = int(*q.After)
+		}
+		respond(m, from, protocol.Status{Member: "m", Delivery: int64(len(sizes)), Messages: len(sizes) - from})
+	}
+	reserved := a.o.Memory.For(ann.Principal)
+	return a, budget.NewContext(t.Context(), &reserved)
+}
+
+// A principal's share is 512 KiB. So the second record does not fit behind the first, and the third not at all.
+func TestBatchesWithoutMemoryAreRequestedAgain(t *testing.T) {
+	want := []int{300 << 10, 301 << 10, 900 << 10, 7}
+	for name, read := range map[string]func(context.Context, *API, *Member, int64, func(*Record) bool) (next int64, err error){
+		"fetch": func(ctx context.Context, a *API, _ *Member, from int64, visit func(*Record) bool) (int64, error) {
+			f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: &from}})
+			defer f.Release()
+			if err == nil {
+				err = f.Visit(ctx, from, func() error { return nil }, visit)
+			}
+			return f.Status.Next, err
+		},
+		"pull": func(ctx context.Context, _ *API, m *Member, _ int64, visit func(*Record) bool) (int64, error) {
+			err := m.Pull(ctx, ann, protocol.PullRequest{}, func(records Records) bool { return records(visit) == nil })
+			return *m.after, err
+		},
+	} {
+		a, ctx := withLog(t, want...)
+		m, err := a.NewMember("g")
+		var got []int
+		for next, tries := int64(0), 0; err == nil && int(next) < len(want) && tries < len(want); tries++ {
+			next, err = read(ctx, a, m, next, func(r *Record) bool {
+				if got = append(got, len(r.Value)); a.o.Memory.InUse() < len(r.Value) {
+					t.Errorf("%s: got %d bytes reserved, want at least the record's %d", name, a.o.Memory.InUse(), len(r.Value))
+				}
+				return true
+			})
+		}
+		if err != nil || !slices.Equal(got, want) || a.o.Memory.InUse() != 0 {
+			t.Errorf("%s: got %v, error %v and %d bytes in use; want %v, none and 0", name, got, err, a.o.Memory.InUse(), want)
+		}
+	}
+}
+
+func TestLargeBatchWaitsForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, ctx := withLog(t, 900<<10)
+		other := a.o.Memory.For(auth.User("bob"))
+		other.Grow(nil, 2<<20)
+		f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: new(int64)}})
+		defer f.Release()
+		if _, found := f.First(); err != nil || !found {
+			t.Fatalf("got error %v and a batch: %v, want one", err, found)
+		}
+		visited := make(chan bool, 1)
+		go func() {
+			_ = f.Visit(ctx, 0, func() error { return nil }, func(*Record) bool { visited <- true; return true })
+		}()
+		if synctest.Wait(); a.o.Memory.Waiting() != 1 {
+			t.Errorf("got %d waiting requests, want 1", a.o.Memory.Waiting())
+		}
+		other.Release()
+		<-visited
+		synctest.Wait()
+	})
+}

@@ -1,0 +1,75 @@
+package console
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/troupe/troupe/test/cluster"
+)
+
+// Eve may describe a classic group and a transactional id, but not the topic that they use.
+func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
+	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
+	send := func(user, method, path, body string) string {
+		q, err := http.NewRequest(method, "https://"+c.Node(1).HTTP+"/console/api/"+path, strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		q.SetBasicAuth(user, "secret")
+		a, err := browser.Do(q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Body.Close()
+		text, err := io.ReadAll(a.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	const describe = `,"pattern":3,"name":"g","principal":"User:eve","host":"*","operation":8,"permission":3}`
+	if got := send("ops", "POST", "access/rules", `{"add":[{"resource":3`+describe+`,{"resource":5`+describe+`]}`) +
+		send("ops", "POST", "topics", `{"name":"hidden"}`); got != "" {
+		t.Fatalf("got %s, want two ACLs and a topic", got)
+	}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), kgo.ConsumerGroup("g"),
+		kgo.SASL(plain.Auth{User: "ops", Pass: "secret"}.AsMechanism()), kgo.ConsumeTopics("hidden"), kgo.TransactionalID("g"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "hidden"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if err := cl.PollRecords(t.Context(), 1).Err(); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"groups/g", "groups/g/why", "transactions", "transactions/g"} {
+		if got := send("ops", "GET", path, ""); !strings.Contains(got, "hidden") {
+			t.Errorf("%s as ops: got %s, want the topic", path, got)
+		}
+	}
+	for _, path := range []string{
+		"cluster", "topics", "groups", "groups/g", "groups/g/why", "groups/g/offsets?to=start", "transactions", "transactions/g", "schemas",
+		"access", "access/refused", "access/rules", "access/users", "access/quotas", "access/tokens",
+	} {
+		if got := send("eve", "GET", path, ""); strings.Contains(got, "hidden") {
+			t.Errorf("%s as eve: got %s, want nothing of the topic", path, got)
+		}
+	}
+	existing, missing := send("eve", "GET", "topics/hidden/groups", ""), send("eve", "GET", "topics/missing/groups", "")
+	if strings.ReplaceAll(existing, "hidden", "missing") != missing {
+		t.Errorf("got the groups %s, want the same as for a missing topic: %s", existing, missing)
+	}
+}

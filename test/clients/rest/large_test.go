@@ -1,0 +1,55 @@
+package rest
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/http/rest"
+	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
+)
+
+// The large record compresses well, and is too large to be copied for merging the partitions.
+func TestLargeRecordIsReadBetweenSmallOnes(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1))
+	create(t, connect(t, c), "t", 2)
+	h := call(t, c.Node(1))
+	producer, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerBatchCompression(kgo.GzipCompression()),
+		kgo.ProducerBatchMaxBytes(32<<20), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	want := []int{1, 2, 17 << 20, 3, 4}
+	for i, size := range want {
+		r := &kgo.Record{Topic: "t", Partition: int32(i % 2), Value: []byte(strings.Repeat("x", size))}
+		if err := producer.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	slices.Sort(want)
+	var events, consumed []int
+	for after := ""; len(events) < len(want); {
+		got := decode[rest.Events](t, h.want(http.StatusOK, `"offset"`, "GET", "/events/t?after="+after, ""))
+		for _, e := range got.Events {
+			events = append(events, len(e.Value.(string)))
+		}
+		after = got.After
+	}
+	for _, value := range h.consumer("g", "t").read(len(want)) {
+		consumed = append(consumed, len(value))
+	}
+	if slices.Sort(events); !slices.Equal(events, want) || !slices.Equal(consumed, want) {
+		t.Errorf("got events of %v bytes and consumed %v, want %v", events, consumed, want)
+	}
+	file := h.want(http.StatusOK, "", "GET", "/console/api/topics/t/download", "").body
+	if lines := strings.Count(file, "\n") + 1; lines != len(want) || len(file) < 17<<20 {
+		t.Errorf("got a download of %d lines and %d bytes, want %d whole records", lines, len(file), len(want))
+	}
+}
