@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -481,8 +482,11 @@ func TestFileFrameRoundTrip(t *testing.T) {
 func FuzzFileFrame(f *testing.F) {
 	f.Add((&fileFrame{kind: pieceData, id: clusterPartition, count: 0}).encode())
 	f.Fuzz(func(t *testing.T, p []byte) {
-		_, _ = decodeFileFrame(p)
-		_, _ = decodeSnapshot(p)
+		// The lists of a manifest grow by appending.
+		fuzzing.CheckMemory(t, 12*len(p)+2<<10, func() {
+			_, _ = decodeFileFrame(p)
+			_, _ = decodeSnapshot(p)
+		})
 	})
 }
 

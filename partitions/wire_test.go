@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -206,6 +207,8 @@ func FuzzDecodeBulk(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, row, frames []byte) {
 		payload := sealed(row, frames)
+		// An entry of 4 bytes is decoded to about 130, and an id of one byte is appended to a list. Frames are not copied.
+		fuzzing.CheckMemory(t, 56*len(row)+2<<10, func() { _, _ = decodeBulk(payload) })
 		r, err := decodeBulk(payload)
 		if err != nil {
 			return
@@ -224,6 +227,8 @@ func FuzzDecodeUrgent(f *testing.F) {
 	}
 	f.Add(all)
 	f.Fuzz(func(t *testing.T, payload []byte) {
+		// A message of about 25 bytes is decoded to about 400.
+		fuzzing.CheckMemory(t, 24*len(payload)+2<<10, func() { _ = decodeUrgent(payload, func(*received) {}) })
 		var again []byte
 		err := decodeUrgent(payload, func(r *received) { again = appendMessage(again, r.id, &r.message) })
 		if !bytes.HasPrefix(payload, again) || err == nil && len(again) != len(payload) {

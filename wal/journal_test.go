@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 func testJournal(t testing.TB, dir string, d Disk) (*journal, error) {
@@ -231,10 +233,18 @@ func FuzzJournal(f *testing.F) {
 	f.Add(whole[:len(whole)-3])
 	f.Fuzz(func(t *testing.T, text []byte) {
 		dir := scratch(t)
-		if err := os.WriteFile(filepath.Join(dir, journalFile), text, 0o640); err != nil {
-			t.Fatal(err)
-		}
-		j, err := testJournal(t, dir, noSyncDisk{})
+		var j *journal
+		var err error
+		// A record of about 15 bytes can add a log to two maps.
+		fuzzing.CheckMemory(t, 48*len(text)+16<<10, func() {
+			if j != nil {
+				j.close()
+			}
+			if err := os.WriteFile(filepath.Join(dir, journalFile), text, 0o640); err != nil {
+				t.Fatal(err)
+			}
+			j, err = testJournal(t, dir, noSyncDisk{})
+		})
 		if err != nil {
 			return
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -282,6 +283,8 @@ func FuzzLogManifest(f *testing.F) {
 		if len(p) > 4 {
 			binary.BigEndian.PutUint32(p, crc32.Checksum(p[4:], castagnoli))
 		}
+		// Each file gets a segment with its path.
+		fuzzing.CheckMemory(t, 16*len(p)+2<<10, func() { _, _ = parseLogManifest("", p) })
 		m, err := parseLogManifest("", p)
 		if err != nil {
 			return

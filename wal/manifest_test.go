@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 func testManifest() Manifest {
@@ -106,6 +108,8 @@ func FuzzParseManifest(f *testing.F) {
 		if len(p) > 4 {
 			binary.BigEndian.PutUint32(p, crc32.Checksum(p[4:], castagnoli))
 		}
+		// The lists grow by appending.
+		fuzzing.CheckMemory(t, 12*len(p)+2<<10, func() { _, _ = ParseManifest(p) })
 		m, err := ParseManifest(p)
 		if err != nil {
 			return

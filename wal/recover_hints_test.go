@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 // Entries that recovery finds beyond the recovery point are durable before Open returns.
@@ -223,6 +225,13 @@ func FuzzScan(f *testing.F) {
 	f.Add(append(bytes.Clone(seed), 0, 0, 0))
 	f.Add([]byte{0x28, 'T', 'F', 1, 1})
 	f.Fuzz(func(t *testing.T, text []byte) {
+		// The window holds no more than the file has, whatever length an entry claims.
+		fuzzing.CheckMemory(t, 4*len(text)+2<<10, func() {
+			sc := newScanner(memoryDisk{text: text}, nil, 0, int64(len(text)))
+			for err := error(nil); err == nil; {
+				_, _, err = sc.next()
+			}
+		})
 		sc := newScanner(memoryDisk{text: text}, nil, 0, int64(len(text)))
 		for at := 0; ; {
 			e, _, err := sc.next()

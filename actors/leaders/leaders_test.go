@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 func at(topic byte, p int32) msg.TopicPartition {
@@ -87,6 +88,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte{1})
 	f.Add([]byte{2, 0})
 	f.Fuzz(func(t *testing.T, frame []byte) {
+		// An announcement of 30 bytes appends about twice as many to a list.
+		fuzzing.CheckMemory(t, 16*len(frame)+1<<10, func() { _, _ = Decode(frame) })
 		all, err := Decode(frame)
 		if err != nil || len(all) == 0 {
 			return

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 func encoded(k Kind, pieces ...[]byte) []byte {
@@ -93,6 +95,8 @@ func FuzzReadFrame(f *testing.F) {
 	f.Add(encoded(Files, []byte("abc")))
 	f.Add([]byte{0, 0, 0, 1, 9})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		// A body is allocated by the length that it claims, rounded up, once that is within the limit.
+		fuzzing.CheckMemory(t, 2<<16+8<<10, func() { _, _, _ = decoded(b, 1<<16) })
 		k, p, err := decoded(b, 1<<16)
 		if err != nil {
 			return
@@ -109,6 +113,8 @@ func FuzzReadGreeting(f *testing.F) {
 	f.Add(appendGreeting(nil, refusal, greeting{Refused: "no", Soon: true}))
 	f.Add(appendNote(nil, hello, []byte("{")))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		// A body is allocated by the length that it claims, once that is within the limit.
+		fuzzing.CheckMemory(t, 16*len(b)+maxGreeting+4<<10, func() { _, _, _ = readGreeting(bytes.NewReader(b), hello, welcome) })
 		_, g, err := readGreeting(bytes.NewReader(b), hello, welcome)
 		if err == nil && (g.Node < 0 || g.Lane >= lanes) {
 			t.Errorf("%q was taken as %+v", b, g)

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 // testCluster holds some nodes with their relays, and links that deliver frames after a millisecond.
@@ -137,7 +138,7 @@ func FuzzTake(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		w := newTestCluster(1, 2, 3)
 		w.link(1, 3)
-		w.relays[1].handleRelayed(3, frame)
+		fuzzing.CheckMemory(t, 2*len(frame)+4<<10, func() { w.relays[1].handleRelayed(3, frame) })
 		if len(w.received) > 0 {
 			t.Errorf("%x was heard as %q from a node without a route", frame, w.received)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 func TestFramesRoundTrip(t *testing.T) {
@@ -58,6 +59,13 @@ func FuzzFrame(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
+		// Two bytes of JSON can append a struct of up to 250 bytes to a list, whose growth allocates five times its size.
+		limit := 768*len(data) + 8<<10
+		fuzzing.CheckMemory(t, limit, func() {
+			if fr, err := decodeFrame(data); err == nil {
+				_, _, _ = messenger.codecs.decodeRequest(fr)
+			}
+		})
 		fr, err := decodeFrame(data)
 		if err != nil {
 			return
@@ -71,13 +79,15 @@ func FuzzFrame(f *testing.F) {
 			}
 		}
 		var o outcome
-		for i, p := range messenger.codecs.byName {
-			w := pendingRequest{codec: p, request: p.newRequest()}
-			w.request.Slot().Done = o.done
-			if err := w.setAnswer(fr.body); err != nil && err.Error() == "" {
-				t.Errorf("%s: an error without a text", i)
+		fuzzing.CheckMemory(t, len(messenger.codecs.byName)*limit, func() {
+			for i, p := range messenger.codecs.byName {
+				w := pendingRequest{codec: p, request: p.newRequest()}
+				w.request.Slot().Done = o.done
+				if err := w.setAnswer(fr.body); err != nil && err.Error() == "" {
+					t.Errorf("%s: an error without a text", i)
+				}
 			}
-		}
+		})
 		messenger.receive(2, data)
 	})
 }

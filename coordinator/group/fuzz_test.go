@@ -1,11 +1,13 @@
 package group
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -33,12 +35,19 @@ func FuzzReplay(f *testing.F) {
 		if gone {
 			value = nil
 		}
-		c := newCore(&countingRandom{})
-		if err := c.replay(record.Record{Key: key, Value: value}); err != nil {
-			return
+		// A name of one byte gets an entry in maps and lists. A member's pattern is compiled.
+		limit := 256*(len(key)+len(value)) + 32<<10
+		if bytes.HasPrefix(key, []byte{0, memberKey}) {
+			limit += maxPatternMemory
 		}
-		c.finishLoading(startTime)
-		c.Tick(startTime.Add(time.Hour))
+		fuzzing.CheckMemory(t, limit, func() {
+			c := newCore(&countingRandom{})
+			if err := c.replay(record.Record{Key: key, Value: value}); err != nil {
+				return
+			}
+			c.finishLoading(startTime)
+			c.Tick(startTime.Add(time.Hour))
+		})
 	})
 }
 
@@ -48,6 +57,11 @@ func FuzzSubscription(f *testing.F) {
 	f.Add(encodeAssignment(1, []ownedTopic{{"t", []int32{0, 1}}}))
 	f.Add([]byte{0, 3, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 7, 0, 1, 'r'})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		// An empty name of 2 bytes appends 16 to a list, and a topic without partitions, of 6 bytes, appends 40.
+		fuzzing.CheckMemory(t, 96*len(b)+1<<10, func() {
+			_, _ = parseSubscription(b)
+			_, _ = parseAssignment(b)
+		})
 		if s, err := parseSubscription(b); err == nil && len(s.topics)*2 > len(b) {
 			t.Fatalf("%d topics out of %d bytes", len(s.topics), len(b))
 		}
@@ -67,6 +81,7 @@ func FuzzPattern(f *testing.F) {
 		f.Add(p, "topic")
 	}
 	f.Fuzz(func(t *testing.T, pattern, topic string) {
+		fuzzing.CheckMemory(t, maxPatternMemory, func() { _, _ = compile(pattern) })
 		p, err := compile(pattern)
 		if err != nil {
 			return

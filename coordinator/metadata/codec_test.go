@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -132,6 +133,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add("TopicDeleted", []byte(`{"v":1,"data":null}`))
 	f.Add("NodeRegistered", []byte(`{"v":1,"data":{"listeners":{}}}`))
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
+		// Two bytes of JSON can append a struct of up to 250 bytes to a list, whose growth allocates five times its size.
+		fuzzing.CheckMemory(t, 768*len(value)+32*len(key)+8<<10, func() { _, _ = Decode(record.Record{Key: []byte(key), Value: value}) })
 		change, err := Decode(record.Record{Key: []byte(key), Value: value})
 		if err != nil {
 			return

@@ -12,6 +12,8 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 // prependLength returns a frame with these bytes.
@@ -157,6 +159,7 @@ func FuzzFrames(f *testing.F) {
 	env.controllerErr = kerr.PolicyViolation // createTopic uses f, which is not allowed inside a fuzz target
 	s, addr := env.startServer(func(o *Options) { o.Log = zerolog.Nop() })
 	f.Fuzz(func(t *testing.T, body []byte) {
+		checkDecodingMemory(t, body)
 		socket, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Skip("out of ports")
@@ -200,5 +203,24 @@ func TestBytesAfterBodyAreIgnored(t *testing.T) {
 		if resp := decodeReply[*kmsg.MetadataResponse](t, req, body); *resp.ClusterID != "test-cluster" {
 			t.Errorf("v%d: %+v", version, resp)
 		}
+	}
+}
+
+// checkDecodingMemory checks that decoding the request of a frame takes no more memory than the server reserves for it.
+func checkDecodingMemory(t *testing.T, frame []byte) {
+	const clientIDAt, errorText = 10, 4 << 10
+	if len(frame) < clientIDAt {
+		return
+	}
+	key, version := binary.BigEndian.Uint16(frame), int16(binary.BigEndian.Uint16(frame[2:]))
+	bodyAt := clientIDAt + max(0, int(int16(binary.BigEndian.Uint16(frame[clientIDAt-2:]))))
+	if int(key) >= len(apis) || apis[key] == nil || version < apis[key].min || version > apis[key].max || bodyAt > len(frame) {
+		return
+	}
+	var reserved int
+	var err error
+	fuzzing.CheckMemory(t, errorText, func() { reserved, err = apis[key].measure(version, frame[bodyAt:]) })
+	if err == nil {
+		fuzzing.CheckMemory(t, reserved+len(frame)+errorText, func() { _, _ = apis[key].decode(version, frame[bodyAt:]) })
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 const retention = 500 * time.Millisecond
@@ -22,14 +24,18 @@ func FuzzCompaction(f *testing.F) {
 		f.Add(input)
 	}
 	f.Fuzz(func(t *testing.T, input []byte) {
-		n := startNode(t)
-		h := newHistory(n.log, input[:min(len(input), 700)])
-		for len(h.choices) > 0 {
-			if err := h.step(n); err != nil {
-				t.Fatal(err)
+		input = input[:min(len(input), 700)]
+		// The input is a script, in which one byte can start a pass or reopen the log.
+		fuzzing.CheckMemory(t, 512<<10*len(input)+16<<20, func() {
+			n := startNode(t)
+			h := newHistory(n.log, input)
+			for len(h.choices) > 0 {
+				if err := h.step(n); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		h.compactEverything(n)
+			h.compactEverything(n)
+		})
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -206,6 +207,8 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add(p[:len(p)-1])
 	f.Add([]byte{2})
 	f.Fuzz(func(t *testing.T, p []byte) {
+		// A member of the raft configuration can take one byte, and is appended to lists.
+		fuzzing.CheckMemory(t, 64*len(p)+4<<10, func() { _, _ = decodeState(p) })
 		s, err := decodeState(p)
 		if err != nil {
 			return

@@ -1,9 +1,12 @@
 package lint
 
 import (
+	"go/ast"
+	"go/types"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -31,4 +34,36 @@ func TestFuzzingFailsOnlyForAnInput(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFuzzTargetsCheckMemory(t *testing.T) {
+	for _, s := range sources(t) {
+		if !s.isTest {
+			continue
+		}
+		functions := map[string]*ast.FuncDecl{}
+		for _, decl := range s.file.Decls {
+			if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil {
+				functions[f.Name.Name] = f
+			}
+		}
+		for name, f := range functions {
+			if strings.HasPrefix(name, "Fuzz") && !checksMemory(f, functions) {
+				t.Errorf("%s: %s does not bound its memory: call fuzzing.CheckMemory in it, or in a function of its file", s.at(f), name)
+			}
+		}
+	}
+}
+
+// checksMemory reports whether a function calls fuzzing.CheckMemory, directly or from one of the helpers.
+func checksMemory(f *ast.FuncDecl, helpers map[string]*ast.FuncDecl) bool {
+	for n := range ast.Preorder(f) {
+		if call, ok := n.(*ast.CallExpr); ok {
+			name := types.ExprString(call.Fun)
+			if name == "fuzzing.CheckMemory" || helpers[name] != nil && checksMemory(helpers[name], nil) {
+				return true
+			}
+		}
+	}
+	return false
 }

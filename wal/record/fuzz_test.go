@@ -3,12 +3,15 @@ package record
 import (
 	"bytes"
 	"errors"
+	"io"
 	"math"
 	"math/rand"
 	"reflect"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 // seeds returns the initial inputs of the fuzz tests.
@@ -19,6 +22,18 @@ func seeds(t testing.TB) []Batch {
 		all = append(all, mustRecompress(t, sample(), c, -1), mustRecompress(t, manyRecords(50, 100), c, -1))
 	}
 	return all
+}
+
+func reserveNothing(int) error { return errors.New("no memory") }
+
+// decompressedSize returns how many bytes the records of a batch expand to, before their first error.
+func decompressedSize(b Batch) int {
+	from, err := newUnpacker(b.Compression(), b.payload())
+	if err != nil {
+		return len(b)
+	}
+	size, _ := io.CopyN(io.Discard, from, MaxDecompressed)
+	return len(b) + int(size)
 }
 
 // FuzzValidate checks that no input causes a panic, that errors have a Kafka error code, and that franz-go reads
@@ -38,6 +53,8 @@ func FuzzValidate(f *testing.F) {
 			b.putInt32(lengthAt, int32(len(p)-lengthEnd))
 			b.putCRC()
 		}
+		// Only an error allocates: nothing is decompressed or copied.
+		fuzzing.CheckMemory(t, 2<<10, func() { _, _ = Validate(p) })
 		b, err := Validate(p)
 		if err != nil {
 			var k *kerr.Error
@@ -96,6 +113,7 @@ func FuzzWalk(f *testing.F) {
 		if count <= 0 || int(count) > len(p)+1 {
 			return
 		}
+		fuzzing.CheckMemory(t, 256, func() { walk(p, count) })
 		deltas, misnumbered, index, flaw := walk(p, count)
 		slowDeltas, slowMisnumbered, slowIndex, ok := slowWalk(p, count)
 		if ok != (flaw == "") || !ok && index != slowIndex || ok && (deltas != slowDeltas || misnumbered != slowMisnumbered) {
@@ -111,6 +129,8 @@ func FuzzNext(f *testing.F) {
 		f.Add([]byte(append(b, sample()...)))
 	}
 	f.Fuzz(func(t *testing.T, p []byte) {
+		// Only an error allocates.
+		fuzzing.CheckMemory(t, 2<<10, func() { _, _, _ = Next(p) })
 		b, rest, err := Next(p)
 		if err != nil {
 			if b != nil || len(rest) != len(p) {
@@ -132,6 +152,13 @@ func FuzzRecords(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, codec uint8, count int32, payload []byte) {
 		b := withPayload(batchOf(count), Compression(codec&codecBits), payload)
+		// What a batch has not reserved is a buffer, a decoder, and a window that has doubled up to the size of a record.
+		fuzzing.CheckMemory(t, 2*len(payload)+6*unreservedMemory, func() {
+			for range b.RecordsWithin(reserveNothing) {
+				break
+			}
+		})
+		fuzzing.CheckMemory(t, 2*len(payload)+6*unreservedMemory, func() { _, _ = new(Checker).Check(b, reserveNothing) })
 		var err error
 		records := 0
 		for _, err = range b.Records() {
@@ -169,6 +196,10 @@ func FuzzFilter(f *testing.F) {
 			return
 		}
 		stays := func(offset int64) bool { return kept>>((offset-b.BaseOffset())&63)&1 == 1 }
+		// The window and the copy of the records that stay grow by doubling.
+		fuzzing.CheckMemory(t, 2*b.DecoderMemory()+10*decompressedSize(b)+2<<20, func() {
+			_ = new(Filter).Select(b, func(e Entry) bool { return stays(e.Offset) })
+		})
 		var want []Record
 		valid := true
 		for r, err := range b.Records() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -97,6 +98,7 @@ func FuzzBeat(f *testing.F) {
 	f.Add(Encode([]msg.NodeID{1, 2, 1 << 30}))
 	f.Add([]byte{1, 2, 3})
 	f.Fuzz(func(t *testing.T, data []byte) {
+		fuzzing.CheckMemory(t, 2*len(data)+256, func() { Decode(data) })
 		hears, ok := Decode(data)
 		if ok && !slices.Equal(Encode(hears), data) {
 			t.Errorf("%x reads as %v", data, hears)

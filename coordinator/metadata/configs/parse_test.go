@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 const (
@@ -162,6 +163,8 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, at uint16, value string) {
 		k := keys[int(at)%len(keys)]
+		// A comma adds an element to a list, and errors quote the value.
+		fuzzing.CheckMemory(t, 128*len(value)+8<<10, func() { _, _ = k.parse(value) })
 		p, err := k.parse(value)
 		if err != nil {
 			if !strings.Contains(err.Error(), k.Name) {

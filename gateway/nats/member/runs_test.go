@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -109,6 +110,11 @@ func FuzzRuns(f *testing.F) {
 	f.Add(batchesOf("5x3t 8x1m 9x3"), int64(9), 1)
 	f.Add(batchesOf("5x3")[:70], int64(5), 1000)
 	f.Fuzz(func(t *testing.T, bytes []byte, from int64, room int) {
+		// Runs point into what was read. The targets of wal/record bound what the records of a batch take.
+		fuzzing.CheckMemory(t, 2*len(bytes)+2<<10, func() {
+			for range Runs(&msg.ReadResult{Chunks: [][]byte{bytes}}, from, room) {
+			}
+		})
 		at := from
 		for r, err := range Runs(&msg.ReadResult{Chunks: [][]byte{bytes},
 			Aborted: []msg.AbortedTransaction{{ProducerID: 7, FirstOffset: 5}}}, from, room) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 func TestSubjects(t *testing.T) {
@@ -53,6 +54,13 @@ func FuzzTokens(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
+		// A byte of a name can take three in a token, which is built by appending.
+		fuzzing.CheckMemory(t, 48*len(s)+1<<10, func() {
+			Topic(s)
+			Group(s)
+			GroupToken(s)
+			Parse("troupe." + s)
+		})
 		if msg.ValidTopicName(s) {
 			if back, ok := Topic(TopicToken(s)); !ok || back != s {
 				t.Errorf("topic %q is written %q and read %q", s, TopicToken(s), back)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/bus"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 const patience = 10 * time.Second
@@ -288,11 +289,16 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("MSG a 1 2\r\nhi\r\n"))
 	f.Fuzz(func(t *testing.T, p []byte) {
 		var m Message
-		_, _, n, err := parse(p, &m)
+		var n int
+		var err error
+		// Only an error allocates: it quotes the input.
+		fuzzing.CheckMemory(t, 16*len(p)+1<<10, func() {
+			_, _, n, err = parse(p, &m)
+			for range Fields(p) { // must end
+			}
+		})
 		if n > len(p) || err != nil && n != 0 {
 			t.Errorf("%d of %d bytes are used, %v", n, len(p), err)
-		}
-		for range Fields(p) { // must end
 		}
 	})
 }

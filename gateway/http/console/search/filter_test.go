@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -91,6 +92,8 @@ func FuzzTextInAnyCase(f *testing.F) {
 				t.Skip()
 			}
 		}
+		// The text is copied in each case, and the record not at all.
+		fuzzing.CheckMemory(t, 8*len(text)+len(in)*2+1<<10, func() { newText(text).in([]byte(in)) })
 		want := strings.Contains(strings.ToLower(in), strings.ToLower(text))
 		if got := newText(text).in([]byte(in)); got != want {
 			t.Errorf("%q in %q: got %v, want %v", text, in, got, want)
