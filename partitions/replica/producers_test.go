@@ -206,6 +206,8 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add(p)
 	f.Add(p[:len(p)-1])
 	f.Add([]byte{2})
+	packedVoters := slices.Repeat([]byte{0x0a, 1, 1}, 1000)
+	f.Add(append(binary.BigEndian.AppendUint32(append([]byte{2}, make([]byte, 24)...), uint32(len(packedVoters))), packedVoters...))
 	f.Fuzz(func(t *testing.T, p []byte) {
 		// A member of the raft configuration can take one byte, and is appended to lists.
 		fuzzing.CheckMemory(t, 64*len(p)+4<<10, func() { _, _ = decodeState(p) })

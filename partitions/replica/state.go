@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -124,7 +125,7 @@ func decodeState(p []byte) (*savedState, error) {
 		return nil, fmt.Errorf("reading the partition's saved state: %d is not a version", version)
 	}
 	s := &savedState{index: d.u64(), term: d.u64(), logStart: int64(d.u64()), members: membership{conf: &raftpb.ConfState{}}}
-	if err := proto.Unmarshal(d.take(int(d.u32())), s.members.conf); err != nil {
+	if err := decodeConfState(d.take(int(d.u32())), s.members.conf); err != nil {
 		return nil, fmt.Errorf("reading the partition's saved state: its raft configuration: %w", err)
 	}
 	if version > 1 {
@@ -152,6 +153,22 @@ func decodeState(p []byte) (*savedState, error) {
 		return nil, errors.New("reading the partition's saved state: it is too short, too long, or its log start is negative")
 	}
 	return s, nil
+}
+
+// decodeConfState accepts only varint fields, which is all that raft writes. For packed lists, the decoder would copy all
+// members so far again for each one.
+func decodeConfState(p []byte, conf *raftpb.ConfState) error {
+	for rest := p; len(rest) > 0; {
+		number, kind, size := protowire.ConsumeField(rest)
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		if kind != protowire.VarintType {
+			return fmt.Errorf("invalid field %d: got wire type %d, want a varint", number, kind)
+		}
+		rest = rest[size:]
+	}
+	return proto.Unmarshal(p, conf)
 }
 
 // decoder takes integers from the front of rest. When there are too few bytes, rest becomes nil, and all further
