@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
@@ -126,7 +127,11 @@ func (f *Fetched) fetch(ctx context.Context, credit int) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
 	defer cancel()
 	if err := a.exchange(ctx, f.got.receive, func(reply string) {
-		a.o.Fetch(&wire.Message{Subject: []byte(protocol.FetchSubject(f.topic, f.partition)), Reply: []byte(reply + "0"), Payload: text})
+		m := &wire.Message{Subject: []byte(protocol.FetchSubject(f.topic, f.partition)), Reply: []byte(reply + "0"), Payload: text}
+		if op == msg.ReadOperation { // the leader ends the waits of a named client that may not read
+			m.Header = consume.FetchHeader(c)
+		}
+		a.o.Fetch(m)
 	}); err != nil {
 		return err
 	}
