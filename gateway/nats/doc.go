@@ -119,16 +119,10 @@
 //
 // # Limits
 //
-// What a node has only so much of is shared among principals: one alone gets the stated amount, and there is always room for
-// another. Without authentication all clients are one principal. Beyond a limit the response is THROTTLING_QUOTA_EXCEEDED, which
-// names the limit; try again. Also:
-//
-//   - A JSON request lists at most 65,536 objects and names. A large one is rejected, with the same error, while the node's memory
-//     for requests is in use. A response that exceeds 1 MiB is replaced by MESSAGE_TOO_LARGE.
-//   - Records of a batch that expands to more than 24 MiB wait for that memory, so a fetch or pull can take longer than wait_ms.
-//   - When --nats-connections clients are connected, the principal with the most loses its newest connection to one with fewer.
-//   - When subscriptions and unread messages of all clients exceed 192 MiB, the principal with the most loses its largest
-//     connections. A subject that is subscribed to has at most 128 tokens.
+// docs/limits.md has the limits, and each principal's share of them. Beyond most, the response is THROTTLING_QUOTA_EXCEEDED, which
+// names the limit; try again. Records of a batch that expands to more than 24 MiB wait for the node's memory budget, so a fetch or pull
+// can take longer than wait_ms. When the server holds too much for its clients, the principal with the most loses its largest
+// connections.
 //
 // # Quotas
 //
