@@ -35,7 +35,7 @@ var worst = []string{
 	"kafka_Produce/permitted/million_headers",
 	"kafka_Produce/permitted/zstd_value",
 	"kafka_ListTransactions/denied/pattern",
-	"nats_troupe_admin_describe-topics/permitted/existing",
+	"nats_troupe_admin_describe-topics/denied/existing",
 	"http_GET_events_topic/permitted/stored_million_headers",
 	"http_POST_console_api_access_rules_preview/anonymous/add",
 }
