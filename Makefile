@@ -17,13 +17,13 @@ RACE_LONG = ./cmd/memory ./cmd/node ./cmd/troupe ./test/clients/browser ./test/c
 NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/nats/member ./gateway/nats/protocol \
-	./partitions/compaction ./partitions/replica ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
+	./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
-	./test/upgrade
+	./test/guards ./test/upgrade
 # The simulator runs on one goroutine, except in the tests that have real clients.
 SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce)$$
 
-.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults grow upgrade clean
+.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults guards grow upgrade clean
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -84,6 +84,9 @@ loss: ## the long rounds of killing and power loss
 faults: ## ten minutes of kills, pauses, cuts and restarts under producers, and ten under transactions, all checked
 	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestNothingAcknowledgedIsLost ./test/cluster
 	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestTransactionsHoldUnderFaults ./test/transactions
+
+guards: ## every API, subject and route with its most expensive inputs, AT_ONCE (30) at a time, against a node with 1 GiB; takes hours
+	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=$(or $(AT_ONCE),30) $(GO) test -v -count=1 -timeout 0 ./test/guards
 
 grow: ## a fourth node joins three that hold 5 GiB and are written to; needs 25 GiB of room
 	TROUPE_LONG=1 TROUPE_GROW_MIB=5120 $(GO) test -v -count=1 -timeout 30m -run TestAFourthNodeTakesItsShare ./test/cluster

@@ -183,7 +183,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	}
 	admitted, err := s.login(c, from)
 	if err != nil {
-		s.admission.log(s.o.Log).Warn().Err(err).Stringer("address", from).Str("client", c.GetOpts().Name).
+		s.admission.log(s.o.Log).Warn().Err(err).Stringer("address", from).Str("client", fmt.Sprintf("%.200s", c.GetOpts().Name)).
 			Msg("a NATS client could not log in")
 		s.delayRejection()
 		return false

@@ -12,10 +12,10 @@
 //     rejected, the flood is repeated within 20% of the largest size that is decoded, and of the largest that succeeds.
 //
 // The long set has the trials of all inputs with permissions, one of each entry without, and the floods in the list `worst`.
-// TROUPE_GUARDS_SOAK=1 runs all trials, and floods each entry with its specific inputs and with the generic one that allocated
-// most in its trial. Subtests are named entry/credentials/input/trial or flood:
+// TROUPE_GUARDS_SOAK=30 runs all trials, and floods each entry with its specific inputs and with the generic one that allocated
+// most in its trial, that many at once. Subtests are named entry/credentials/input/trial or flood:
 //
-//	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=1 go test ./test/guards -v -run 'Inputs/^kafka_Produce$/^permitted/gzip'
+//	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=30 go test ./test/guards -v -run 'Inputs/^kafka_Produce$/^permitted/gzip'
 //
 // Resident memory is read from Linux's /proc. A node that reaches 1.5 GiB is killed.
 package guards

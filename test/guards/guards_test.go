@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -14,8 +15,11 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
+// soakAtOnce is the number of concurrent requests of a flood in a soak test, or 0.
+var soakAtOnce, _ = strconv.Atoi(os.Getenv("TROUPE_GUARDS_SOAK"))
+
 // atOnce is the number of concurrent requests of a flood.
-const atOnce = 30
+var atOnce = cmp.Or(soakAtOnce, 30)
 
 // scale is a fraction of an input's full size.
 type scale float64
@@ -141,7 +145,7 @@ func checkWorstExist(t *testing.T, entries []entry) {
 }
 
 func testEntry(t *testing.T, shared *node, e entry, c credentials) {
-	soak, _ := strconv.ParseBool(os.Getenv("TROUPE_GUARDS_SOAK"))
+	soak := soakAtOnce > 0
 	var costliest input
 	most := -1.0
 	for i, in := range e.inputs {

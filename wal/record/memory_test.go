@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/klauspost/compress/snappy"
 )
 
 func TestRecordsWithinReserveWhatTheyAllocate(t *testing.T) {
@@ -26,6 +28,15 @@ func TestRecordsWithinReserveWhatTheyAllocate(t *testing.T) {
 				t.Errorf("%s, %s: reserved %d and allocated %d; want at most %d and %d", name, c, reserved, taken, 2*size, most)
 			}
 		}
+	}
+}
+
+func TestARawSnappyBlockIsDecompressedOnce(t *testing.T) {
+	const size = 8 << 20
+	plain := Build([]Record{{Value: make([]byte, size)}}, testTime)
+	b := withPayload(plain, Snappy, snappy.Encode(nil, plain.payload()))
+	if taken := allocated(func() { allRecords(t, b) }); taken > size*3/2 {
+		t.Errorf("got %d bytes allocated, want about %d", taken, size)
 	}
 }
 

@@ -57,6 +57,13 @@ func (b Batch) open(retain bool, reserve Reserve) (*payload, error) {
 			return nil, err
 		}
 	}
+	if c == Snappy && isOneSnappyBlock(src) { // a window would be a second copy of it
+		r := newSnappyReader(src)
+		if err := r.next(); err != nil {
+			return nil, unpackError(c, err)
+		}
+		return &payload{buf: r.block, retain: retain, reserve: reserve, decoder: decoder}, nil
+	}
 	from, err := newUnpacker(c, src)
 	if err != nil {
 		return nil, err

@@ -72,6 +72,12 @@ func largestSnappyBlock(src []byte) (largest int) {
 	return largest
 }
 
+func isOneSnappyBlock(src []byte) bool {
+	r := newSnappyReader(src)
+	block, err := r.nextBlock()
+	return err == nil && len(block) > 0 && len(r.src) == 0
+}
+
 func (r *snappyReader) Read(p []byte) (int, error) {
 	for len(r.unread) == 0 {
 		if len(r.src) == 0 {
