@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/troupe/troupe/wal/record"
 )
@@ -207,7 +208,11 @@ func (q *query) add(f Frame) error {
 		}
 	}
 	if from < to {
-		q.buf.chunks = append(q.buf.chunks, p[from:to])
+		chunk := p[from:to]
+		if len(f) > len(q.buf.mem) && len(chunk) < len(f)/2 {
+			chunk = slices.Clone(chunk) // callers count what they get, so it must not keep a much larger frame in memory
+		}
+		q.buf.chunks = append(q.buf.chunks, chunk)
 		q.addBytes(to - from)
 	}
 	return nil

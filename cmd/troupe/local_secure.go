@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/troupe/troupe/actors/certificates"
 )
 
 // A secure local cluster has its certificates, its first user and the properties for clients below its data directory. They
@@ -41,7 +43,7 @@ func (l *local) makeIdentities() error {
 	if err := authority.makeAuthority(); err != nil {
 		return fmt.Errorf("making an authority: %w", err)
 	}
-	nodes := certificate{shell: quiet, dir: l.tlsDir(), days: authorityDays, overwrite: true}
+	nodes := certificate{shell: quiet, dir: l.tlsDir(), uri: certificates.NodeRole, days: authorityDays, overwrite: true}
 	if err := nodes.makeNode(); err != nil {
 		return fmt.Errorf("making the certificate of the nodes: %w", err)
 	}

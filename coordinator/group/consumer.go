@@ -75,9 +75,8 @@ type consumerMember struct {
 	pattern          *string
 	assignor         string // "" if it has no preference
 	rebalanceTimeout time.Duration
-	// principal is that of a member with a pattern, or "" if it is not known. visible caches the matches that it may describe.
+	// principal is that of a member with a pattern, or "" if it is not known.
 	principal string
-	visible   visibleMatches
 
 	// epoch is the member's epoch, or leaveStaticEpoch for a static member that has left temporarily. previous is the
 	// epoch before that.

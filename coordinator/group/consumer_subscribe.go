@@ -34,7 +34,7 @@ func (c *core) subscribe(g *group, m *consumerMember, q *msg.HeartbeatConsumer, 
 		m.principal = q.Principal
 	}
 	if m.principal != before.principal || m.principal != "" && m.clientHost != before.clientHost {
-		m.visible, g.consumer.seen = visibleMatches{}, nil
+		g.consumer.seen = nil
 	}
 	if q.Assignor != nil {
 		m.assignor = *q.Assignor

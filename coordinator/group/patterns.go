@@ -40,11 +40,11 @@ type patterns struct {
 	describable func(principal, host string) func(topic string) bool
 }
 
-// visibleMatches are the matches of a pattern that a member may describe.
-type visibleMatches struct {
-	of    []string // the matches from which names were selected
-	names []string
-}
+// viewer is what decides which topics a member may describe.
+type viewer struct{ principal, host string }
+
+// maxViewers bounds the viewers for which a pattern remembers its matches.
+const maxViewers = 10_000
 
 // accessChanged notifies a coordinator that principals may describe other topics than before.
 type accessChanged struct{}
@@ -56,6 +56,10 @@ type pattern struct {
 	re        *clientpattern.Pattern
 	matches   []string
 	unmatched []string // names to be matched; shared, so it may only be resliced
+	// visible has the part of visibleOf that each viewer may describe, and distinct each such part once.
+	visible   map[viewer][]string
+	distinct  [][]string
+	visibleOf []string
 }
 
 // compile compiles a pattern, which has to match the whole name of a topic.
@@ -188,7 +192,7 @@ func (c *core) topicsOf(m *consumerMember) (names []string, more bool) {
 		return m.topics, false
 	}
 	more = !p.match(&c.patterns.budget)
-	matches := c.visibleTo(m, p.matches)
+	matches := c.visibleTo(m, p)
 	if len(m.topics) == 0 {
 		return matches, more
 	}
@@ -197,12 +201,27 @@ func (c *core) topicsOf(m *consumerMember) (names []string, more bool) {
 	return slices.Compact(names), more
 }
 
-// visibleTo is describableBy for the matches of the member's pattern, with a cache.
-func (c *core) visibleTo(m *consumerMember, matches []string) []string {
-	if !sameBacking(m.visible.of, matches) {
-		m.visible = visibleMatches{matches, c.describableBy(m, matches)}
+// visibleTo is describableBy for the matches of the member's pattern. Members with the same result share it, which keeps their
+// subscriptions cheap to compare.
+func (c *core) visibleTo(m *consumerMember, p *pattern) []string {
+	if m.principal == "" {
+		return p.matches
 	}
-	return m.visible.names
+	if p.visible == nil || !sameBacking(p.visibleOf, p.matches) || len(p.visible) >= maxViewers {
+		p.visible, p.distinct, p.visibleOf = map[viewer][]string{}, nil, p.matches
+	}
+	who := viewer{m.principal, m.clientHost}
+	names, known := p.visible[who]
+	if !known {
+		names = c.describableBy(m, p.matches)
+		if i := slices.IndexFunc(p.distinct, func(other []string) bool { return slices.Equal(other, names) }); i >= 0 {
+			names = p.distinct[i]
+		} else {
+			p.distinct = append(p.distinct, names)
+		}
+		p.visible[who] = names
+	}
+	return names
 }
 
 // describableBy returns the topics that a member may describe. Kafka filters a group's matches once, for the member whose heartbeat
@@ -221,13 +240,16 @@ func (c *core) describableBy(m *consumerMember, topics []string) []string {
 
 // forgetAccess makes each group with patterns check its topics at the next heartbeat.
 func (c *core) forgetAccess() {
+	for _, p := range c.patterns.known {
+		p.visible = nil
+	}
 	for _, g := range c.groups {
 		if g.consumer == nil {
 			continue
 		}
 		for _, m := range g.consumer.members.list {
 			if m.principal != "" {
-				m.visible, g.consumer.seen = visibleMatches{}, nil
+				g.consumer.seen = nil
 			}
 		}
 	}

@@ -101,7 +101,7 @@ func (k *consumer) replaySubscription(id string, read *consumerMember) {
 	m.instance, m.rack, m.clientID, m.clientHost = read.instance, read.rack, read.clientID, read.clientHost
 	m.topics, m.rebalanceTimeout, m.assignor, m.classic = k.shareTopics(sortedNames(read.topics)), read.rebalanceTimeout, read.assignor,
 		read.classic
-	m.pattern, m.principal, m.visible = read.pattern, read.principal, visibleMatches{}
+	m.pattern, m.principal = read.pattern, read.principal
 }
 
 // replayTombstone applies a tombstone for one of a member's records.

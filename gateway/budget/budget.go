@@ -3,6 +3,7 @@ package budget
 import (
 	"slices"
 	"sync"
+	"unique"
 
 	"github.com/troupe/troupe/gateway/auth"
 )
@@ -14,17 +15,20 @@ type Budget struct {
 	mu   sync.Mutex
 	free int
 	// held is what each principal holds, without the overdraft.
-	held map[auth.Principal]int
+	held map[holder]int
 	// overdraft is the reservation that counts in neither free nor held, or nil.
 	overdraft *Reservation
 	// lines hold the reservations that wait. The first line has the next turn at the overdraft.
 	lines []*line
 }
 
+// holder is a principal in one word, since each request has several reservations.
+type holder = unique.Handle[auth.Principal]
+
 // line holds waiting reservations of one principal, oldest first. Large and small ones have a line each, so that small
 // ones pass.
 type line struct {
-	principal auth.Principal
+	principal holder
 	large     bool
 	waiting   []*Reservation
 }
@@ -34,12 +38,15 @@ const largeDivisor = 16
 
 // New returns a budget of that size. One principal can hold half of it.
 func New(size int) *Budget {
-	return &Budget{size: size, free: size, held: map[auth.Principal]int{}}
+	return &Budget{size: size, free: size, held: map[holder]int{}}
 }
 
 // For returns an empty reservation of a principal. It must not be copied once it is used.
 func (b *Budget) For(principal auth.Principal) Reservation {
-	return Reservation{budget: b, principal: principal}
+	if b == nil {
+		return Reservation{}
+	}
+	return Reservation{budget: b, principal: unique.Make(principal)}
 }
 
 // InUse returns the sum of all reservations.
@@ -66,10 +73,10 @@ func (b *Budget) Waiting() (n int) {
 }
 
 // room returns how much more a principal may hold.
-func (b *Budget) room(principal auth.Principal) int { return max(0, (b.free-b.held[principal])/2) }
+func (b *Budget) room(principal holder) int { return max(0, (b.free-b.held[principal])/2) }
 
 // charge counts n more, or less if it is negative, towards the share of a principal.
-func (b *Budget) charge(principal auth.Principal, n int) {
+func (b *Budget) charge(principal holder, n int) {
 	b.free -= n
 	if held := b.held[principal] + n; held == 0 {
 		delete(b.held, principal)
@@ -86,7 +93,7 @@ func (b *Budget) add(r *Reservation, n int) {
 }
 
 // lineFor returns the line in which a principal waits for n more, or nil.
-func (b *Budget) lineFor(principal auth.Principal, n int) *line {
+func (b *Budget) lineFor(principal holder, n int) *line {
 	for _, l := range b.lines {
 		if l.principal == principal && l.large == b.isLarge(n) {
 			return l
@@ -118,16 +125,16 @@ func (b *Budget) enqueue(r *Reservation, n int, granted func()) {
 		l = &line{principal: r.principal, large: b.isLarge(n)}
 		b.lines = append(b.lines, l)
 	}
-	r.wanted, r.granted = n, granted
+	r.wait = &wait{n, granted}
 	l.waiting = append(l.waiting, r)
 }
 
 // dequeue ends the wait of a reservation, and reports whether it waited.
 func (b *Budget) dequeue(r *Reservation) bool {
-	if r.granted == nil {
+	if r.wait == nil {
 		return false
 	}
-	l := b.lineFor(r.principal, r.wanted)
+	l := b.lineFor(r.principal, r.wait.wanted)
 	if l.waiting[0] == r {
 		l.waiting[0], l.waiting = nil, l.waiting[1:]
 	} else {
@@ -136,7 +143,7 @@ func (b *Budget) dequeue(r *Reservation) bool {
 	if len(l.waiting) == 0 {
 		b.lines = slices.DeleteFunc(b.lines, func(other *line) bool { return other == l })
 	}
-	r.granted = nil
+	r.wait = nil
 	return true
 }
 
@@ -144,9 +151,10 @@ func (b *Budget) dequeue(r *Reservation) bool {
 func (b *Budget) grantAndUnlock() {
 	var notify []func()
 	for r := b.next(); r != nil; r = b.next() {
-		notify = append(notify, r.granted)
+		w := r.wait
+		notify = append(notify, w.granted)
 		b.dequeue(r)
-		b.add(r, r.wanted)
+		b.add(r, w.wanted)
 	}
 	b.mu.Unlock()
 	for _, granted := range notify {
@@ -161,7 +169,7 @@ func (b *Budget) next() *Reservation {
 		b.charge(r.principal, r.held)
 	}
 	for _, l := range b.lines {
-		if r := l.waiting[0]; r.wanted <= b.room(r.principal) {
+		if r := l.waiting[0]; r.wait.wanted <= b.room(r.principal) {
 			return r
 		}
 	}

@@ -2,20 +2,23 @@ package budget
 
 import (
 	"context"
-
-	"github.com/troupe/troupe/gateway/auth"
 )
 
 // Reservation is the part of a budget that one request, consumer or stream holds. It can grow again after Release. Its methods
 // are safe for concurrent use, but only one call at a time may wait. The zero Reservation has no limit.
 type Reservation struct {
 	budget    *Budget
-	principal auth.Principal
+	principal holder
 
 	// Guarded by budget.mu.
-	held    int
+	held int
+	wait *wait // nil unless the reservation waits
+}
+
+// wait is what a reservation waits for.
+type wait struct {
 	wanted  int
-	granted func() // nil unless the reservation waits for wanted more
+	granted func()
 }
 
 // Grow reserves n more, and waits for that if necessary. It returns false, and reserves nothing, if done is closed first.

@@ -104,9 +104,9 @@ type fetch struct {
 	timedOut bool // the max wait is over
 	starved  bool // the budget was used up when some partition was read
 	answered bool
-	// largeFrames is the size of the frames that were read beyond the fetch budget (01_fetch_memory.go).
-	largeFrames int
-	waiter      *fetchWaiter
+	// large is nil unless the fetch has many partitions or has read large frames (01_fetch_memory.go).
+	large  *largeFetch
+	waiter *fetchWaiter
 }
 
 func (s *Server) fetch(c *conn.Call, req *kmsg.FetchRequest) {
@@ -206,7 +206,7 @@ func (f *fetch) step() {
 		return
 	}
 	a.Done()
-	f.releaseLargeFrames()
+	f.releaseForWait()
 	for i := range f.parts {
 		f.parts[i].read = msg.ReadResult{}
 	}
@@ -222,7 +222,11 @@ func (f *fetch) readAll(a *fetchAnswer) (final bool) {
 	f.starved = false
 	f.terms = sessionTerms{image.Offset(), rights, f.call.Client(), f.isolation, f.allowFollowers, f.rack}
 	if f.session != nil {
-		f.parts = f.session.unsettledParts(f, f.parts[:0])
+		f.parts = f.parts[:0]
+		if f.reserveParts(f.session.size()) {
+			f.parts = f.session.unsettledParts(f, f.parts)
+			f.reserveParts(len(f.parts))
+		}
 	}
 	a.parts = f.parts
 	var topic *metadata.Topic
@@ -385,6 +389,7 @@ func (f *fetch) expire() {
 		f.answered = true
 		f.deadline.Stop()
 		f.stopWaiting()
+		f.large.release()
 		f.call.Drop()
 		return
 	}
@@ -398,6 +403,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 		f.deadline.Stop()
 	}
 	f.stopWaiting()
+	a.large = f.large
 	switch {
 	case f.session != nil:
 		f.omitUnchanged(a)

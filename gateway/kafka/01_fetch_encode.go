@@ -44,6 +44,7 @@ type fetchAnswer struct {
 	nodes     []fetchNode
 	bytes     int // of records
 	memory    budget.Reservation
+	large     *largeFetch // of the fetch that this finally answers
 	throttle  int32
 }
 
@@ -61,6 +62,7 @@ func (a *fetchAnswer) Done() {
 		}
 	}
 	a.memory.Release()
+	a.large.release()
 }
 
 // SetThrottle implements kmsg.SetThrottleResponse.

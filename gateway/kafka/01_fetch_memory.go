@@ -1,9 +1,12 @@
 package kafka
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 const (
@@ -16,6 +19,11 @@ const (
 	maxReservedRead = 256 << 10
 	// enoughLargeFrames is the size of large frames from which on a fetch reads no further one.
 	enoughLargeFrames = 16 << 20
+	// fewParts is the number of partitions up to which a fetch reserves nothing for them.
+	fewParts = 64
+	// maxWaitingFetchBytes bounds the partitions of a principal's waiting fetches. Further ones wait for at most maxCrowdedWait.
+	maxWaitingFetchBytes = 64 << 20
+	maxCrowdedWait       = 100 * time.Millisecond
 )
 
 // readRecords reads from a view, with memory from the node's budget. If that is used up, it sets starved and returns
@@ -53,16 +61,64 @@ func (f *fetch) readRecords(p *fetchPart, view msg.View, a *fetchAnswer) *kerr.E
 
 func (s *Server) reservedForNewRecords() int { return s.Limits.FetchBytes / 4 }
 
-// ReserveFrame implements msg.FrameMemory.
-func (f *fetch) ReserveFrame(bytes int) bool {
-	if f.largeFrames >= enoughLargeFrames {
-		return false
-	}
-	f.largeFrames += bytes
-	return f.call.Reserve(f.largeFrames)
+// largeFetch is the memory that a fetch needs beside its records.
+type largeFetch struct {
+	// frames and parts are what the call has reserved for large frames, and for the partitions of a session.
+	frames, parts int
+	// waiting is for the partitions of a fetch that has waited.
+	waiting budget.Reservation
 }
 
-func (f *fetch) releaseLargeFrames() {
-	f.largeFrames = 0
-	f.call.Reserve(0)
+func (l *largeFetch) release() {
+	if l != nil {
+		l.waiting.Release()
+	}
+}
+
+func (f *fetch) makeLarge() *largeFetch {
+	if f.large == nil {
+		f.large = &largeFetch{waiting: f.server.waitingFetches.For(f.call.Client().Principal)}
+	}
+	return f.large
+}
+
+// ReserveFrame implements msg.FrameMemory.
+func (f *fetch) ReserveFrame(bytes int) bool {
+	l := f.makeLarge()
+	if l.frames >= enoughLargeFrames {
+		return false
+	}
+	l.frames += bytes
+	return f.call.Reserve(l.frames + l.parts)
+}
+
+// reserveParts reserves the memory for that many partitions of a session, which a request of a few bytes makes the node read.
+func (f *fetch) reserveParts(n int) bool {
+	if n <= fewParts && f.large == nil {
+		return true
+	}
+	l := f.makeLarge()
+	l.parts = n * elementMemory
+	return f.call.Reserve(l.frames + l.parts)
+}
+
+// releaseForWait moves the fetch from the budget for requests to that for waiting fetches, as the producers that it waits for need
+// the former. If there is no room, it shortens the wait instead.
+func (f *fetch) releaseForWait() {
+	if len(f.parts) <= fewParts && f.large == nil {
+		return
+	}
+	l := f.makeLarge()
+	l.frames = 0
+	if more := len(f.parts)*elementMemory - l.waiting.Held(); more <= 0 || l.waiting.TryGrow(more) {
+		l.parts = 0
+		f.call.ReleaseFrame(0)
+	} else if f.maxWait > maxCrowdedWait {
+		f.maxWait = maxCrowdedWait
+		if f.deadline != nil {
+			f.deadline.Stop()
+			f.deadline = nil
+		}
+	}
+	f.call.Reserve(l.parts)
 }

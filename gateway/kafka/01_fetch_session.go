@@ -79,6 +79,12 @@ func newSession(usesTopicIDs bool, now time.Time) *session {
 	return s
 }
 
+func (s *session) size() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.parts)
+}
+
 // setRequest adds a partition at the end, or updates what is requested of it.
 func (s *session) setRequest(key sessionKey, request partitionRequest) *sessionPart {
 	p := s.parts[key]

@@ -16,7 +16,11 @@ import (
 // v1: a rebalance timeout, for which v0 uses the session timeout; v4: the client must rejoin with a member id that it
 // is given (KIP-394); v5: static members (KIP-345); v6: flexible; v7: the protocol type in the answer; v8: a reason
 // (KIP-800); v9: the answer can tell the leader to skip the assignment (KIP-814).
-func init() { register(0, 9, (*Server).joinGroup).maxElements = maxJoinProtocols }
+func init() {
+	a := register(0, 9, (*Server).joinGroup)
+	a.maxElements = maxJoinProtocols
+	setAnswerSize(a, func(*Server, *kmsg.JoinGroupRequest) int { return 0 }) // the leader's is reserved when it is encoded
+}
 
 // maxJoinProtocols bounds the protocols of a member. Its request waits for the rebalance without a reservation.
 const maxJoinProtocols = 1000

@@ -21,13 +21,14 @@ import (
 // Server serves Kafka clients. Create it with New, add listeners with Serve, and stop it with Shutdown.
 type Server struct {
 	Options
-	connections   *conn.Server
-	requestBudget *budget.Budget
-	fetchBudget   *budget.Budget
-	configs       *validate.Configs
-	sessions      *sessionCache
-	producerIDs   producerIDs
-	admin         *admin.Client
+	connections    *conn.Server
+	requestBudget  *budget.Budget
+	fetchBudget    *budget.Budget
+	waitingFetches *budget.Budget
+	configs        *validate.Configs
+	sessions       *sessionCache
+	producerIDs    producerIDs
+	admin          *admin.Client
 	// rightsVersion counts the changes of clients' rights.
 	rightsVersion atomic.Uint64
 
@@ -54,6 +55,7 @@ func New(o Options) *Server {
 	s.rawLogin = s.newRawLogin()
 	s.requestBudget = budget.New(2 * s.Limits.BytesInFlight)
 	s.fetchBudget = budget.New(2 * s.Limits.FetchBytes)
+	s.waitingFetches = budget.New(2 * maxWaitingFetchBytes)
 	s.configs = validate.NewConfigs(o.Node, o.Static)
 	s.sessions = newSessionCache(s.Limits.FetchSessions, o.Random)
 	s.admin = admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: o.Clock,

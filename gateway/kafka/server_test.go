@@ -40,7 +40,7 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 		if n := s.requestBudget.InUse(); n != 0 {
 			t.Errorf("%d bytes of the budget for requests were not returned", n)
 		}
-		if n := s.fetchBudget.InUse(); n != 0 {
+		if n := s.fetchBudget.InUse() + s.waitingFetches.InUse(); n != 0 {
 			t.Errorf("%d bytes of the budget for fetches were not returned", n)
 		}
 		if n := s.Expansion.InUse(); n != 0 {

@@ -25,7 +25,7 @@ func (q *Request) check(b record.Batch) (record.Contents, *Refusal) {
 	defer checkers.Put(k)
 	found, err := k.Check(b, q.reserveScratch)
 	if err != nil {
-		q.countUnknown(b)
+		q.decompressed += b.MaxUncompressedSize() // it is not known where the check ended
 		return found, RefuseError(err)
 	}
 	q.decompressed += found.Size

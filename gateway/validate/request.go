@@ -79,6 +79,3 @@ func (q *Request) checkDecompressed() *Refusal {
 		"the request's earlier batches decompress to more than %d MiB, or are invalid: send fewer in one request",
 		maxDecompressedBytes>>20))
 }
-
-// countUnknown counts a batch that was decompressed without learning its size, by the most that it can have.
-func (q *Request) countUnknown(b record.Batch) { q.decompressed += b.MaxUncompressedSize() }

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"crypto/rand"
 	"math"
 	"slices"
 	"strings"
@@ -71,6 +72,20 @@ func TestARequestDecompressesOnlySoMuch(t *testing.T) {
 	}
 	_, bad := q.Admit(b, topicWith(record.Producer), requestTime)
 	wantRefusal(t, bad, kerr.MessageTooLarge, "more than 2048 MiB")
+}
+
+func TestTrustedBatchesCountWithTheirRealSize(t *testing.T) {
+	config, value := topicWith(record.Producer), make([]byte, 16<<10)
+	config.TrustCompressed, config.Compact = true, true
+	rand.Read(value)
+	b, err := record.Build([]record.Record{{Key: []byte("k"), Value: value}}, requestTime).Recompress(record.Zstd, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var q Request
+	if _, bad := q.Admit(b, config, requestTime); bad != nil || q.decompressed/len(value) != 1 {
+		t.Errorf("got %+v with %d bytes counted, want about %d", bad, q.decompressed, len(value))
+	}
 }
 
 func TestARequestNamesOnlySoManyInvalidRecords(t *testing.T) {

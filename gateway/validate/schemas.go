@@ -36,9 +36,6 @@ func (q *Request) checkSchemas(b record.Batch, topic string, config *msg.TopicCo
 	if bad := q.checkDecompressed(); bad != nil {
 		return bad, false
 	}
-	if config.TrustCompressed {
-		q.countUnknown(b)
-	}
 	check := schemaCheck{known: known, topic: topic}
 	index := int32(-1)
 	for r, err := range b.RecordsWithin(q.reserveScratch) {

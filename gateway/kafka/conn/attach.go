@@ -7,7 +7,7 @@ import (
 )
 
 // Attach serves a connection from inside this process, whose client has logged in elsewhere. It counts as a connection, but is
-// never refused because of the limits on their number. Its caller reserves what the requests expand to. After Shutdown the
+// never refused because of the limits on their number. Its caller reserves the memory for the requests. After Shutdown the
 // connection is closed.
 func (s *Server) Attach(socket net.Conn, listener Listener, client auth.Session) {
 	c := newConnection(s, socket, listener)

@@ -11,7 +11,9 @@ import (
 // Call is one client request and its answer. It must be answered exactly once, by Reply, Drop or Hangup, which may be
 // called from any goroutine or actor step: encoding and writing happen elsewhere. Further answers are ignored.
 type Call struct {
-	Version int16
+	Version       int16
+	raw           bool // neither the request nor its answer has a header
+	correlationID int32
 	// Request is the decoded request. Its byte slices alias the frame, and are valid until the call is answered.
 	Request  kmsg.Request
 	ClientID string
@@ -19,19 +21,17 @@ type Call struct {
 	// nodes advertise for it.
 	Listener string
 
-	api           *API
-	conn          *Connection
-	amend         func(kmsg.Response)
-	correlationID int32
-	raw           bool // neither the request nor its answer has a header
-	startTime     time.Time
-	frame         *Frame // nil if it was released before the answer
-	size          int    // of the frame
+	api       *API
+	conn      *Connection
+	amend     func(kmsg.Response)
+	startTime time.Time
+	frame     *Frame // nil if it was released before the answer
 	// memory is the sum of reservedAhead and reservedByHandler (memory.go).
 	memory                           budget.Reservation
 	reservedAhead, reservedByHandler int
 	// pause is for how long the client must pause after this call.
 	pause time.Duration
+	size  int32 // of the frame
 
 	// Guarded by conn.mu.
 	started   bool // the next request may be read

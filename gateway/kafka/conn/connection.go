@@ -49,8 +49,8 @@ type Connection struct {
 	bufferFill stall
 	// largeWrite measures how long it takes to send an answer that holds much memory.
 	largeWrite stall
-	// expansion is Options.Expansion, or nil for a connection that reserves nothing.
-	expansion *budget.Budget
+	// requests and expansion are those of Options, or nil for a connection that reserves nothing.
+	requests, expansion *budget.Budget
 	// hasShare is set once the connection counts for its principal (shares.go). Only the connection's goroutine uses it.
 	hasShare bool
 
@@ -183,7 +183,7 @@ func (c *Connection) decodeCall(f *Frame) (*Call, error) {
 	}
 	call := &Call{
 		Version: h.version, ClientID: h.clientID, Listener: c.listener.Name,
-		conn: c, correlationID: h.correlationID, startTime: c.server.Clock.Now(), frame: f, size: len(f.buf.b),
+		conn: c, correlationID: h.correlationID, startTime: c.server.Clock.Now(), frame: f, size: int32(len(f.buf.b)),
 	}
 	if call.api = c.server.APIs.find(h.key, h.version); call.api == nil {
 		return nil, frameErrorf("unsupported API %d, version %d, from client %q", h.key, h.version, h.clientID)

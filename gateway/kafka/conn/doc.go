@@ -13,6 +13,7 @@
 //	memory.go      reserves what a request expands to
 //	call.go        takes the handler's answer, from any goroutine
 //	reply.go       encodes and writes answers in the order of the requests
+//	               (response_size.go reserves the memory for large ones)
 //	sendfile.go    sends records in large answers from the page cache to the socket
 //
 // conversation.go drives a connection without sockets and goroutines, for simulations.

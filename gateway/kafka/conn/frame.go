@@ -73,7 +73,7 @@ func (c *Connection) readFrame() (*Frame, error) {
 		return nil, err
 	}
 	// The frame is charged as its bytes arrive: one that was only announced holds at most maxInitialBuffer.
-	f := &Frame{memory: c.server.Requests.For(c.client.Load().Principal)}
+	f := &Frame{memory: c.requests.For(c.client.Load().Principal)}
 	if !f.memory.Grow(c.done, min(max(size, reuse.MinSize), maxInitialBuffer)) {
 		return nil, io.EOF
 	}

@@ -1,6 +1,7 @@
 package conn
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -47,6 +48,22 @@ func TestAHandlerThatWaitsForMemoryLetsEarlierAnswersPass(t *testing.T) {
 	c.send(produceKey)
 	c.receive()
 	c.receive()
+}
+
+func TestAResponseThatRepeatsTooMuchIsNotEncoded(t *testing.T) {
+	resp, topics := kmsg.NewPtrConsumerGroupDescribeResponse(), []string{strings.Repeat("t", 1<<20)}
+	resp.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, 1)
+	for range 300 {
+		resp.Groups[0].Members = append(resp.Groups[0].Members, kmsg.ConsumerGroupDescribeResponseGroupMember{SubscribedTopics: topics})
+	}
+	call := &Call{api: &API{AnswerSize: func(kmsg.Request) int { return 0 }}, answer: response{resp}, conn: new(Connection)}
+	if err := new(Outgoing).reserveEncoded(call); err == nil || !strings.Contains(err.Error(), "256 MiB") {
+		t.Errorf("got %v, want an error that names the limit", err)
+	}
+	resp.Groups[0].Members = resp.Groups[0].Members[:2]
+	if err := new(Outgoing).reserveEncoded(call); err != nil || call.reservedAhead < len(resp.AppendTo(nil)) {
+		t.Errorf("got %v with %d bytes reserved, want the %d encoded ones", err, call.reservedAhead, len(resp.AppendTo(nil)))
+	}
 }
 
 func TestOnePrincipalLeavesConnectionsForOthers(t *testing.T) {

@@ -20,7 +20,7 @@ type Meter interface {
 func (c *Call) Throttle(pause time.Duration) { c.pause = max(c.pause, pause) }
 
 // Size is the size of the request's frame in bytes.
-func (c *Call) Size() int { return c.size }
+func (c *Call) Size() int { return int(c.size) }
 
 func (s *Server) metered() bool { return s.Meter != nil && s.Meter.Active() }
 

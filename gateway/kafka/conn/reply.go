@@ -152,6 +152,9 @@ func (o *Outgoing) encode() error {
 			o.appendReply(call)
 			return io.EOF
 		default:
+			if err := o.reserveEncoded(call); err != nil {
+				return err
+			}
 			o.appendReply(call)
 		}
 	}

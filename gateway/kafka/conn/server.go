@@ -142,7 +142,7 @@ func (s *Server) isDraining() bool {
 func (s *Server) admit(socket net.Conn, listener Listener) {
 	ip := remoteIP(socket)
 	c := newConnection(s, socket, listener)
-	c.expansion = s.Expansion
+	c.requests, c.expansion = s.Requests, s.Expansion
 	maxConnections, maxPerIP := s.MaxConnections()
 	s.mu.Lock()
 	full := len(s.connections) >= maxConnections && !s.Logins.makeRoom() || s.perIP[ip] >= maxPerIP
