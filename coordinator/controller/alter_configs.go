@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // alterConfigs decides AlterConfigs and IncrementalAlterConfigs (KIP-339). Each resource succeeds or fails on its own,
@@ -48,6 +49,7 @@ func (r *round) alterResource(a *msg.AlteredResource, validateOnly bool) error {
 	if err != nil {
 		return err
 	}
+	keepUnnamed(a, before, after)
 	changed := maps.Clone(after)
 	maps.DeleteFunc(changed, func(key, value string) bool { old, ok := before[key]; return ok && old == value })
 	if err := r.checkOverrides(a.Type, a.Name, changed, after); err != nil {
@@ -60,6 +62,17 @@ func (r *round) alterResource(a *msg.AlteredResource, validateOnly bool) error {
 		r.broker = nil
 	}
 	return r.write(configChanges(a, before, changed, after), validateOnly)
+}
+
+// keepUnnamed keeps what is a broker config here and not in Kafka, where replacing the configs does not affect it either. Otherwise
+// a tool that sets one default would turn off the ACLs.
+func keepUnnamed(a *msg.AlteredResource, before, after map[string]string) {
+	for _, key := range []string{authorizerMode, configs.TransactionVersion} {
+		named := slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool { return op.Name == key })
+		if value, set := before[key]; set && !named {
+			after[key] = value
+		}
+	}
 }
 
 // configChanges returns the records that turn the overrides before into those after, sorted by key.

@@ -77,6 +77,7 @@ func (a *Authority) Apply(image *metadata.Image) {
 	a.policy.Store(next)
 	if old != nil && old.mode != next.mode {
 		a.refused.clear()
+		a.o.Log.Info().Str("from", string(old.mode)).Str("to", string(next.mode)).Msg("authorizer.mode has changed")
 	}
 	a.reportChange()
 	a.awaitExpiry()

@@ -78,6 +78,8 @@ func errorOf(err error, from *auth.Client) *Error {
 		if code = codeForbidden; from.Principal == auth.Anonymous {
 			code = codeNoLogin
 		}
+	case kerr.PolicyViolation:
+		code = http.StatusUnprocessableEntity
 	case kerr.SaslAuthenticationFailed:
 		code = codeNoLogin
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID:
