@@ -105,9 +105,9 @@ func TestRequestsBeyondALimitAreRejectedBeforeTheyAreDecoded(t *testing.T) {
 	longName := kmsg.DeleteRecordsRequestTopic{Topic: strings.Repeat("t", 32_000),
 		Partitions: make([]kmsg.DeleteRecordsRequestTopicPartition, 2000)}
 	for want, req := range map[string]kmsg.Request{
-		"at most 500000":        &kmsg.DescribeGroupsRequest{Version: 5, Groups: make([]string, maxElements+1)},
-		"at most 1000":          &kmsg.JoinGroupRequest{Version: 5, Protocols: make([]kmsg.JoinGroupRequestProtocol, maxJoinProtocols+1)},
-		"10000 tagged fields":   &kmsg.MetadataRequest{Version: 9, Topics: tagged},
+		"at most 500000":       &kmsg.DescribeGroupsRequest{Version: 5, Groups: make([]string, maxElements+1)},
+		"at most 1000":         &kmsg.JoinGroupRequest{Version: 5, Protocols: make([]kmsg.JoinGroupRequestProtocol, maxJoinProtocols+1)},
+		"10000 tagged fields":  &kmsg.MetadataRequest{Version: 9, Topics: tagged},
 		"32 MiB when repeated": &kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{longName}},
 	} {
 		if _, err := measureRequest(req); err == nil || !strings.Contains(err.Error(), want) {

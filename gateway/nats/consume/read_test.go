@@ -21,7 +21,9 @@ func (largeFrameView) Read(req msg.ReadRequest) (msg.ReadResult, error) {
 
 func TestLargeFramesBeyondTheBudgetAreReadOneAtATime(t *testing.T) {
 	c := &Consumers{o: Options{Expansion: budget.New(64 << 20)}}
-	read := func() (msg.ReadResult, error) { return c.read(auth.User("ann"), largeFrameView{}, 0, 1000, msg.ReadCommitted) }
+	read := func() (msg.ReadResult, error) {
+		return c.read(auth.User("ann"), largeFrameView{}, 0, 1000, msg.ReadCommitted)
+	}
 	first, err := read()
 	if _, second := read(); err != nil || second != errNoMemory {
 		t.Fatalf("got %v and %v, want no error and %v", err, second, errNoMemory)
