@@ -58,7 +58,7 @@ func (a *API) NewMember(group string) (*Member, error) {
 
 // caller identifies the member's client. Requests that come from different addresses belong to the same member.
 func (m *Member) caller(c *auth.Client) *consume.Caller {
-	return &consume.Caller{Client: c, Inbox: m.api.inbox + m.id + "."}
+	return &consume.Caller{Client: c, Inbox: m.api.inbox + m.id + ".", Reserved: true}
 }
 
 // maxPulledBytes bounds what the batches of one Pull expand to. Beyond it, the next deliveries are left for the next Pull.

@@ -21,9 +21,9 @@ func (a *API) Administer(ctx context.Context, c *auth.Client, verb string, quest
 }
 
 // AskGroup sends a request that is not from a member to a consumer group, with a verb of protocol.GroupSubject. The answer can
-// have an error of its own.
+// have an error of its own. The caller reserves the memory for a large question.
 func (a *API) AskGroup(ctx context.Context, c *auth.Client, group, verb string, question, answer any) error {
-	from := &consume.Caller{Client: c, Inbox: a.inbox}
+	from := &consume.Caller{Client: c, Inbox: a.inbox, Reserved: true}
 	return a.ask(ctx, protocol.GroupSubject(group, verb), question, answer, func(m *wire.Message) { a.o.Group(from, m) })
 }
 

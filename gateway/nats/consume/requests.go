@@ -79,7 +79,9 @@ func (c *Consumers) admit(q *undecodedRequest, m *wire.Message) (err error) {
 			"%s of group %s: %s has used its share of the requests that node %d queues, at most %d MiB: try again", q.verb, q.at.Group,
 			q.from.principal(), c.o.Node, maxQueuedBytes>>20)
 	}
-	q.large, err = payload.Reserve(&q.memory, m.Payload)
+	if q.from == nil || !q.from.Reserved {
+		q.large, err = payload.Reserve(&q.memory, m.Payload)
+	}
 	return err
 }
 

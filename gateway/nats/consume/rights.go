@@ -18,6 +18,8 @@ type Caller struct {
 	Inbox string
 	// Revoked reports whether the client is gone and its credentials are no longer valid. It may be nil.
 	Revoked func() bool
+	// Reserved means that the caller is in this process, and has reserved the memory for its requests.
+	Reserved bool
 }
 
 // subject returns the subject on which to publish what the client receives on the given one.
