@@ -83,6 +83,8 @@ func (a *administration) routes() []route {
 		{pattern: "POST /admin/metadata/recover-unsafe", needs: []need{alterCluster}, recovers: true,
 			answer: http.HandlerFunc(a.recoverQuorum)},
 		{pattern: "POST /admin/logs/verify", needs: []need{alterCluster}, answer: http.HandlerFunc(a.verify)},
+		{pattern: "POST /admin/topics/{topic}/fork", note: "Read on topic and Create on the new one; for a restore, the latter",
+			answer: http.HandlerFunc(a.serveFork)},
 	}
 	for _, r := range []struct {
 		pattern string
@@ -97,7 +99,6 @@ func (a *administration) routes() []route {
 		{"POST /admin/balance", alterCluster, "", balance},
 		{"GET /admin/partitions/{topic}/{number}", describe(msg.TopicACLResource, "topic"), "", describePartition},
 		{"POST /admin/partitions/{topic}/{number}/recover-unsafe", alterCluster, "", recoverUnsafe},
-		{"POST /admin/topics/{topic}/fork", need{}, "Read on topic and Create on the new one; for a restore, the latter", a.fork},
 		{"GET /admin/groups/{group}/why", describe(msg.GroupACLResource, "group"), "and on its topics", a.explainGroup},
 		{"GET /admin/transactions/{id}/why", describe(msg.TransactionalIDACLResource, "id"), "to see its topics, on them, too",
 			a.explainTransaction},

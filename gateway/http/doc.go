@@ -27,6 +27,7 @@
 //	/debug/pprof/                                            Alter on cluster
 //	POST /admin/metadata/recover-unsafe                      Alter on cluster
 //	POST /admin/logs/verify                                  Alter on cluster
+//	POST /admin/topics/{topic}/fork                          Read on topic and Create on the new one; for a restore, the latter
 //	GET /admin/nodes                                         Describe on cluster
 //	POST /admin/nodes/{id}/drain                             Alter on cluster
 //	POST /admin/nodes/{id}/undrain                           Alter on cluster
@@ -34,7 +35,6 @@
 //	POST /admin/balance                                      Alter on cluster
 //	GET /admin/partitions/{topic}/{number}                   Describe on topic
 //	POST /admin/partitions/{topic}/{number}/recover-unsafe   Alter on cluster
-//	POST /admin/topics/{topic}/fork                          Read on topic and Create on the new one; for a restore, the latter
 //	GET /admin/groups/{group}/why                            Describe on group (and on its topics)
 //	GET /admin/transactions/{id}/why                         Describe on transactional id (to see its topics, on them, too)
 //	POST /admin/transactions/{id}/abort                      Write on transactional id

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/admin"
+	"github.com/troupe/troupe/gateway/http/guard"
 )
 
 // Fork is the body of POST /admin/topics/TOPIC/fork.
@@ -48,33 +48,30 @@ const maxForkBody = 1 << 20
 // forkExpansion bounds the bytes that are allocated to decode a byte of the body.
 const forkExpansion = 32
 
-// readFork decodes the body of a request. It reserves the bytes before they arrive, and what they expand to afterwards, so that a
-// slow client holds little.
-func readFork(q *http.Request) (f Fork, err error) {
-	size := int64(maxForkBody)
-	if q.ContentLength >= 0 {
-		size = min(size, q.ContentLength)
-	}
-	if !reserve(q, 2*int(size)) {
-		return f, q.Context().Err()
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(nil, q.Body, maxForkBody))
+// readFork decodes the body of a request. It reserves what the bytes expand to after they have arrived, so that a slow client holds
+// little.
+func readFork(w http.ResponseWriter, q *http.Request) (f Fork, err error) {
+	body, err := guard.ReadBody(w, q, maxForkBody, func(n int) error { return guard.Reserve(q.Context(), n) })
 	if err != nil {
 		return f, err
 	}
-	if !reserve(q, forkExpansion*len(body)) {
-		return f, q.Context().Err()
+	if err := guard.Reserve(q.Context(), forkExpansion*len(body)); err != nil {
+		return f, err
 	}
 	err = json.NewDecoder(bytes.NewReader(body)).Decode(&f)
 	return f, err
 }
 
-func (a *administration) fork(c *admin.Client, q *http.Request) (any, error) {
+func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {
+	a.started(func(c *admin.Client, q *http.Request) (any, error) { return a.fork(c, w, q) })(w, q)
+}
+
+func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Request) (any, error) {
 	source := q.PathValue("topic")
 	if a.access.isStranger(q) {
 		return nil, &missingRight{"READ on TOPIC " + source + " and CREATE on the new one", kerr.TopicAuthorizationFailed}
 	}
-	f, err := readFork(q)
+	f, err := readFork(w, q)
 	if err != nil {
 		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON of at most %d bytes: %v",
 			source, maxForkBody, err)

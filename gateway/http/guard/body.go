@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/gateway/budget"
 )
 
 const (
@@ -43,21 +42,21 @@ func (e *TooLarge) Error() string {
 
 // ReadJSON returns the body, and reserves the memory for decoding it. Afterwards the request may last any time.
 func (c *Call) ReadJSON(cost Cost) ([]byte, error) {
-	text, err := c.readBody()
+	ctx := c.Request.Context()
+	text, err := ReadBody(c.ResponseWriter, c.Request, maxBodyBytes, func(n int) error { return Reserve(ctx, n) })
 	if err != nil {
-		return nil, bodyError(err)
+		return nil, err
 	}
-	c.AllowWaiting()
 	values := countValues(text, cost.Depth)
 	if values > cost.MaxValues {
 		return nil, &TooLarge{cost.MaxValues, "array elements and object members"}
 	}
-	return text, Reserve(c.Request.Context(), cost.PerByte*len(text)+cost.PerValue*values)
+	return text, Reserve(ctx, cost.PerByte*len(text)+cost.PerValue*values)
 }
 
 // DiscardBody receives the body of a request that needs none. Afterwards the request may last any time.
 func (c *Call) DiscardBody() error {
-	if _, err := io.Copy(io.Discard, c.body()); err != nil {
+	if _, err := io.Copy(io.Discard, http.MaxBytesReader(c.ResponseWriter, c.Request.Body, maxBodyBytes)); err != nil {
 		return bodyError(err)
 	}
 	c.AllowWaiting()
@@ -65,52 +64,59 @@ func (c *Call) DiscardBody() error {
 }
 
 // AllowWaiting lets the request take longer than its client may take to send it.
-func (c *Call) AllowWaiting() { c.setReadDeadline(time.Time{}) }
+func (c *Call) AllowWaiting() { setReadDeadline(c.ResponseWriter, time.Time{}) }
 
-func (c *Call) setReadDeadline(t time.Time) {
-	_ = http.NewResponseController(c.ResponseWriter).SetReadDeadline(t) // fails only where there is no connection
+// BeforeBody calls wait, which may take any time, and returns its error. The time for sending the body begins afterwards.
+func (c *Call) BeforeBody(wait func() error) error {
+	return withoutDeadline(c.ResponseWriter, maxBodyTime, wait)
 }
 
-func (c *Call) body() io.Reader {
-	return http.MaxBytesReader(c.ResponseWriter, c.Request.Body, maxBodyBytes)
+// withoutDeadline calls wait without a read deadline, and then gives the client the time that is left.
+func withoutDeadline(w http.ResponseWriter, left time.Duration, wait func() error) error {
+	setReadDeadline(w, time.Time{})
+	err := wait()
+	setReadDeadline(w, clock.System().Now().Add(left))
+	return err
+}
+
+func setReadDeadline(w http.ResponseWriter, t time.Time) {
+	_ = http.NewResponseController(w).SetReadDeadline(t) // fails only where there is no connection
 }
 
 func bodyError(err error) error {
 	if large := new(http.MaxBytesError); errors.As(err, &large) {
-		return &TooLarge{maxBodyBytes, "bytes"}
+		return &TooLarge{int(large.Limit), "bytes"}
 	}
 	return fmt.Errorf("the body did not arrive: %w", err)
 }
 
-func (c *Call) readBody() (text []byte, err error) {
-	ctx, from, now := c.Request.Context(), c.body(), clock.System().Now
-	deadline := now().Add(maxBodyTime)
-	most := maxBodyBytes + 1 // with room to read the end
-	if n := c.Request.ContentLength; n >= 0 && n < maxBodyBytes {
+// ReadBody returns the body of a request, or *TooLarge if it has more than limit bytes. It calls reserve, which may wait, before its
+// buffer grows by n bytes, and returns that error as it is. After an error it also returns what has arrived. Otherwise the request may
+// last any time.
+func ReadBody(w http.ResponseWriter, q *http.Request, limit int, reserve func(n int) error) (text []byte, err error) {
+	from, now, left := http.MaxBytesReader(w, q.Body, int64(limit)), clock.System().Now, maxBodyTime
+	most := limit + 1 // with room to read the end
+	if n := q.ContentLength; n >= 0 && n < int64(limit) {
 		most = int(n) + 1
 	}
 	for err == nil {
 		if len(text) == cap(text) {
 			more := max(1, min(max(len(text), firstBodyBytes), most-len(text)))
-			if !budget.FromContext(ctx).TryGrow(more) {
-				left := deadline.Sub(now())
-				c.AllowWaiting()
-				err = Reserve(ctx, more)
-				deadline = now().Add(left)
-				if c.setReadDeadline(deadline); err != nil {
-					return nil, err
-				}
+			if err := withoutDeadline(w, left, func() error { return reserve(more) }); err != nil {
+				return text, err
 			}
 			text = append(make([]byte, 0, len(text)+more), text...)
 		}
 		var n int
+		began := now()
 		n, err = from.Read(text[len(text):cap(text)])
-		text = text[:len(text)+n]
+		text, left = text[:len(text)+n], left-now().Sub(began)
 	}
-	if err == io.EOF {
-		return text, nil
+	if err != io.EOF {
+		return text, bodyError(err)
 	}
-	return nil, err
+	setReadDeadline(w, time.Time{}) // or it would cancel the request's context
+	return text, nil
 }
 
 // countValues returns the number of array elements and object members in the first levels of a JSON text. An empty array or object
@@ -129,7 +135,7 @@ func countValues(text []byte, levels int) (n int) {
 			depth++
 			fallthrough
 		case ',':
-			if depth <= levels {
+			if depth > 0 && depth <= levels {
 				n++
 			}
 		case ']', '}':

@@ -9,11 +9,10 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 
-	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -23,8 +22,6 @@ const (
 	maxBodyBytes = 1 << 20
 	// maxSubjectBytes is the limit of a subject's name.
 	maxSubjectBytes = 1000
-	// maxBodyTime is how long a client has for sending a body, from when there is memory for it.
-	maxBodyTime = 10 * time.Second
 )
 
 // request is a request with what its handler needs.
@@ -96,31 +93,20 @@ func (q *request) flag(name string) bool {
 
 // body reads the request's JSON into v. Members that it does not know are ignored, as newer clients send more.
 func (q *request) body(v any) error {
-	size := maxBodyBytes + 1
-	if q.ContentLength >= 0 {
-		size = int(min(q.ContentLength, maxBodyBytes+1))
-	}
-	if err := q.memory.Charge(size); err != nil {
+	text, err := guard.ReadBody(q.writer, q.Request, maxBodyBytes, q.memory.Charge)
+	q.received = len(text)
+	switch {
+	case errors.As(err, new(*guard.TooLarge)):
+		return fail(http.StatusRequestEntityTooLarge, "the request has more than %d bytes, the limit of a schema", maxBodyBytes)
+	case errors.As(err, new(*Error)), errors.Is(err, schema.ErrTooExpensive):
 		return err
-	}
-	// The server's deadline may have passed while the request waited. This fails only where there is no connection.
-	_ = http.NewResponseController(q.writer).SetReadDeadline(clock.System().Now().Add(maxBodyTime))
-	text := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
-	_, err := text.ReadFrom(http.MaxBytesReader(q.writer, q.Body, maxBodyBytes))
-	if err == nil { // or it would cancel the request's context
-		_ = http.NewResponseController(q.writer).SetReadDeadline(time.Time{})
-	}
-	q.received = text.Len()
-	if large := new(http.MaxBytesError); errors.As(err, &large) {
-		return fail(http.StatusRequestEntityTooLarge, "the request has more than %d bytes, the limit of a schema", large.Limit)
-	}
-	if err == nil {
+	case err == nil:
 		// This lasts: it covers v, and the record that is made of it.
-		shape := schema.ShapeOf(text.Bytes())
+		shape := schema.ShapeOf(text)
 		if err := q.memory.Charge(8*shape.Bytes + 120*shape.Values); err != nil {
 			return err
 		}
-		err = json.NewDecoder(text).Decode(v)
+		err = json.NewDecoder(bytes.NewReader(text)).Decode(v)
 	}
 	if err != nil {
 		return fail(http.StatusBadRequest, "the body is not the JSON object that it should be: %v", err)

@@ -77,8 +77,4 @@ func TestConversionsUseTheReservationOfTheRequest(t *testing.T) {
 		t.Errorf("without room in the budget: got %v, want that it has waited", err)
 	}
 	other.Release()
-	own.Grow(nil, maxEncoded+1)
-	if _, err := s.Encode(ctx, nil, 1, []byte(`""`)); err == nil || !strings.Contains(err.Error(), "fewer at a time") {
-		t.Errorf("after too many values: got %v, want that they are too many", err)
-	}
 }

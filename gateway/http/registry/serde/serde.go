@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -19,8 +18,6 @@ const (
 	headBytes = 5
 	// maxJSON is the limit of a value as JSON, in bytes.
 	maxJSON = 8 << 20
-	// maxEncoded bounds what a request has reserved when it encodes another value. Defaults can make values much larger than their JSON.
-	maxEncoded = 256 << 20
 )
 
 // ErrNoSchema is returned for bytes that name no schema.
@@ -77,11 +74,9 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, data []byte) (Decode
 }
 
 // Encode returns the bytes of a key or value that a client has sent as JSON. The errors of values that do not fit are of type *Mismatch.
-// The result stays in the reservation of the request.
+// The result stays in the reservation of the request. Defaults can make it much larger than the JSON, so a caller that encodes many
+// values has to limit their sum.
 func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage) ([]byte, error) {
-	if budget.FromContext(ctx).Held() > maxEncoded {
-		return nil, &Mismatch{id, fmt.Errorf("the request's values take more than %d MiB: send fewer at a time", maxEncoded>>20)}
-	}
 	m, kept := registry.NewMemory(ctx), 0
 	defer func() { m.ShrinkTo(kept) }()
 	_, codec, err := s.codec(ctx, c, m, id, msg.ReadOperation, msg.WriteOperation)
