@@ -70,10 +70,15 @@ func (a Access) CheckRead(topics ...string) error {
 	return nil
 }
 
+// Shows reports whether the client has a permission, and logs nothing.
+func (a Access) Shows(op msg.ACLOperation, t msg.ACLResource, name string) bool {
+	return a.authority.Shows(a.client, op, t, name)
+}
+
 // Allows reports whether the client has a permission. It is for checks that repeat those of the request itself, so it logs only what is
 // really denied, and nothing in the mode record.
 func (a Access) Allows(op msg.ACLOperation, t msg.ACLResource, name string) bool {
-	return a.authority.Shows(a.client, op, t, name) || a.authority.Allows(a.client, op, t, name)
+	return a.Shows(op, t, name) || a.authority.Allows(a.client, op, t, name)
 }
 
 // Call is a request in progress. It is the http.ResponseWriter of the request.

@@ -23,7 +23,7 @@ func getAssignments(q *request) (any, error) {
 	}
 	defer done()
 	all := Places{Partitions: append([]Place{}, c.assigned...)}
-	if m := c.member.Load(); m != nil {
+	if m := c.member(); m != nil {
 		for _, t := range m.Assignment() {
 			if !q.api.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, t.Topic) {
 				continue
@@ -106,7 +106,7 @@ func (q *request) seek(given any, positions func() []protocol.SeekPosition) (any
 	}
 	defer done()
 	to := positions()
-	if m := c.member.Load(); m != nil {
+	if m := c.member(); m != nil {
 		return nil, firstError(m.Seek(q.Context(), q.client, to))
 	}
 	for _, p := range to {

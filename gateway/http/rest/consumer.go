@@ -11,10 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -31,10 +29,8 @@ type consumer struct {
 	records    *intake.API
 	// slot is the consumer's part of maxConsumers, and kept its part of maxKeptBytes.
 	slot, kept budget.Reservation
-	// member is nil before the first request for the records of a subscription, and after access was withdrawn. permitted returns an
-	// error if the client of the last such request has lost access.
-	member    atomic.Pointer[intake.Member]
-	permitted atomic.Pointer[func(*intake.Member) error]
+	// joined is the last membership of the subscription, or nil. Only the holder of busy changes it.
+	joined atomic.Pointer[membership]
 
 	// busy is held by the consumer's request. It guards the fields below.
 	busy   chan struct{}
@@ -43,8 +39,8 @@ type consumer struct {
 	// topics or pattern are the subscription.
 	topics  []string
 	pattern string
-	// answering is set while the client receives records.
-	answering atomic.Bool
+	// transferring is set while the client receives records or sends a body.
+	transferring atomic.Bool
 	// assigned are the partitions that the client has assigned, with the offsets of their next records. read are those whose
 	// offsets were not committed since they were read.
 	assigned []Place
@@ -59,27 +55,11 @@ func (c *consumer) subscribed() bool { return len(c.topics) > 0 || c.pattern != 
 const joinTimeout = 3 * time.Second
 
 // pull answers with the next records as a member of the group.
-func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) (err error) {
-	m := c.member.Load()
-	if m == nil {
-		if m, err = c.records.NewMember(c.id.group); err != nil {
-			return err
-		}
-	}
-	access, subscribed := q.call.Access, c.topics
-	permitted := func(m *intake.Member) error {
-		topics := slices.Clone(subscribed)
-		for _, t := range m.Assignment() {
-			topics = append(topics, t.Topic)
-		}
-		return c.checkAccess(access, topics)
-	}
-	c.permitted.Store(&permitted)
-	c.member.Store(m)
-	if err := c.checkAccess(access, subscribed); err != nil {
+func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
+	m, err := c.join(q)
+	if err != nil {
 		return err
 	}
-	_ = q.call.Require(func() error { return permitted(m) }) // a pattern may match topics without Read, which the group reports
 	if len(m.Assignment()) == 0 {
 		wait = max(wait, joinTimeout)
 	}
@@ -89,33 +69,16 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) (err error
 	}
 	var failed error
 	err = m.Pull(q.Context(), q.client, ask, func(records intake.Records) bool {
-		c.answering.Store(true)
-		defer c.answering.Store(false)
+		c.transferring.Store(true)
+		defer c.transferring.Store(false)
+		m.noteReadable()
 		failed = q.deliver(c.format, records)
 		return failed == nil
 	})
-	if c.member.Load() != m { // the request may have joined the group again after the member had left
+	if m.noteReadable(); m.excluded.Load() { // the request may have joined the group again after the member had left
 		c.leave(m)
 	}
 	return cmp.Or(err, failed)
-}
-
-// checkAccess returns an error if a client may not read topics as a member of the consumer's group.
-func (c *consumer) checkAccess(a guard.Access, topics []string) error {
-	if err := a.CheckRead(topics...); err != nil {
-		return err
-	}
-	if !a.Allows(msg.ReadOperation, msg.GroupACLResource, c.id.group) {
-		return msg.Errorf(kerr.GroupAuthorizationFailed, "reading as group %s: %s may not do this", c.id.group, c.client.Principal)
-	}
-	return nil
-}
-
-// leave gives up the partitions of a member, and ends its request for records.
-func (c *consumer) leave(m *intake.Member) {
-	ctx, cancel := context.WithTimeout(context.Background(), touchInterval)
-	defer cancel()
-	_ = m.Leave(ctx, c.client) // without Read on the group, the member has been removed already
 }
 
 // fetch answers with the next records of the assigned partitions.
@@ -192,9 +155,12 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []protocol.Position) error {
 	var answer protocol.OffsetsAnswer
 	var err error
-	switch m := c.member.Load(); {
-	case m != nil:
+	switch m := c.joined.Load(); {
+	case m != nil && !m.excluded.Load():
 		answer, err = m.Commit(ctx, from, offsets)
+	case m != nil && len(offsets) == 0:
+		return fail(codeIllegal, "the consumer has left group %s, as its credentials or permissions were withdrawn; nothing was "+
+			"committed: request records to join again", c.id.group)
 	case len(offsets) == 0:
 		return c.commitRead(ctx, from)
 	default:
@@ -238,7 +204,7 @@ func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]
 // unsubscribe ends the subscription, and gives up the partitions.
 func (c *consumer) unsubscribe(ctx context.Context) error {
 	var err error
-	if m := c.member.Load(); m != nil {
+	if m := c.member(); m != nil {
 		if c.autoCommit {
 			err = c.commit(ctx, c.client, nil)
 		}
@@ -246,8 +212,7 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 	} else if c.autoCommit {
 		err = c.commitRead(ctx, c.client)
 	}
-	c.member.Store(nil)
-	c.permitted.Store(nil)
+	c.joined.Store(nil)
 	c.topics, c.pattern, c.assigned, c.next, c.read = nil, "", nil, nil, map[Place]int64{}
 	return cmp.Or(err, c.keep(0))
 }

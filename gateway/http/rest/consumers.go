@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 const (
@@ -84,8 +83,7 @@ func (all *consumers) excludeDenied() {
 	list := slices.Collect(maps.Values(all.byName))
 	all.mu.Unlock()
 	for _, c := range list {
-		m, permitted := c.member.Load(), c.permitted.Load()
-		if m != nil && permitted != nil && (*permitted)(m) != nil && c.member.CompareAndSwap(m, nil) {
+		if m := c.member(); m != nil && c.checkMembership(m) != nil && m.excluded.CompareAndSwap(false, true) {
 			go c.leave(m)
 		}
 	}
@@ -128,16 +126,19 @@ func (q *request) use() (c *consumer, done func(), err error) {
 	}, nil
 }
 
-// useWith is use for a request with a body, which it decodes into v. It receives the body first, so that a client that is slow to send
-// it does not hold up the consumer's other requests.
+// useWith is use for a request with a body, which it decodes into v. It holds no memory while it waits for the consumer, whose other
+// request may need that.
 func (q *request) useWith(v any) (c *consumer, done func(), err error) {
-	if _, err := q.find(); err != nil {
+	if err := q.call.BeforeBody(func() error { c, done, err = q.use(); return err }); err != nil {
 		return nil, nil, err
 	}
+	c.transferring.Store(true)
+	defer c.transferring.Store(false)
 	if err := q.decode(v); err != nil {
+		done()
 		return nil, nil, err
 	}
-	return q.use()
+	return c, done, nil
 }
 
 // watch keeps a consumer in its group, and removes it when its client has disappeared.
@@ -145,8 +146,8 @@ func (a *API) watch(c *consumer) {
 	a.o.Clock.AfterFunc(touchInterval, func() {
 		select {
 		case c.busy <- struct{}{}:
-		default: // it has a request, which keeps it in its group until the client receives the records
-			if m := c.member.Load(); m != nil && c.answering.Load() {
+		default: // it has a request, which keeps it in its group while it waits for records
+			if m := c.member(); m != nil && c.transferring.Load() {
 				a.touch(c, m)
 			}
 			a.watch(c)
@@ -165,7 +166,7 @@ func (a *API) watch(c *consumer) {
 			}
 			return
 		}
-		if m := c.member.Load(); m != nil {
+		if m := c.member(); m != nil {
 			a.touch(c, m)
 		}
 		a.watch(c)
@@ -173,10 +174,11 @@ func (a *API) watch(c *consumer) {
 }
 
 // touch keeps a consumer in its group.
-func (*API) touch(c *consumer, m *intake.Member) {
+func (*API) touch(c *consumer, m *membership) {
 	ctx, cancel := context.WithTimeout(context.Background(), touchInterval)
 	defer cancel()
 	_ = m.Touch(ctx, c.client) // if it fails, the next request has the reason
+	m.noteReadable()
 }
 
 // closeAll lets all consumers leave their groups.
@@ -194,7 +196,7 @@ func (all *consumers) closeAll(ctx context.Context) {
 				_ = c.close(ctx) // if it fails, the group removes the member later
 				<-c.busy
 			default: // a request waits for records, and ends when the member leaves
-				if m := c.member.Load(); m != nil {
+				if m := c.member(); m != nil {
 					_ = m.Leave(ctx, c.client)
 				}
 			}

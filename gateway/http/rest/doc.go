@@ -9,6 +9,7 @@
 //	rest.go, request.go, reply.go   routes, bodies, content types and errors
 //	metadata.go, produce.go         the REST Proxy v2: topics, and publishing
 //	consumers.go, consumer.go       its consumers, which live on one node; consume.go, offsets.go and assign.go have their requests
+//	membership.go                   a consumer's place in its group, which ends when its client loses access
 //	events.go, reader.go, stream.go plain JSON, and Server-Sent Events
 //	take.go, deliver.go             choose the records of a response, and write those of a consumer
 //

@@ -66,3 +66,40 @@ func TestRecordPublishedAfterRemovalIsNotDelivered(t *testing.T) {
 		t.Errorf("got the event %s, want the failure 40101", got)
 	}
 }
+
+// One change takes Read from a consumer, and nothing from another one, whose pattern matches a topic that it could never read.
+func TestOnlyConsumerThatLostAPermissionLeavesAndCannotCommit(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
+	ops, ann := as(t, c, "ops", "secret"), as(t, c, "ann", "secret")
+	ops.publish("t", 1, "1")
+	ops.publish("described", 1, "1")
+	readT := readRule("ann", "2", "t")
+	describe := strings.Replace(readRule("ann", "2", "described"), `"operation":3`, `"operation":8`, 1)
+	ops.want(http.StatusNoContent, "", "POST", "/console/api/access/rules",
+		`{"add":[`+strings.Join([]string{readT, describe, readRule("ann", "3", "loses"), readRule("ann", "3", "keeps")}, ",")+`]}`)
+	hung, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	join := func(group, pattern string) (path string) {
+		path = "/consumers/" + group + "/instances/c"
+		ann.want(http.StatusOK, "", "POST", "/consumers/"+group, `{"name":"c","auto.offset.reset":"earliest"}`)
+		ann.want(http.StatusNoContent, "", "POST", path+"/subscription", `{"topic_pattern":"`+pattern+`"}`)
+		for hung.Err() == nil && !strings.Contains(ann.send("GET", path+"/assignments", "").body, `"`+pattern+`"`) {
+			ann.send("GET", path+"/records?timeout=100", "")
+		}
+		return path
+	}
+	keeps, loses := join("keeps", "described"), join("loses", "t")
+
+	ops.want(http.StatusNoContent, "", "POST", "/console/api/access/rules", `{"remove":[`+readT+`]}`)
+	for a := (answer{}); !strings.Contains(a.body, "40903"); a = ann.send("POST", loses+"/offsets", "") {
+		if hung.Err() != nil {
+			t.Fatalf("a commit after the loss of Read: got %q, want the error 40903", a.body)
+		}
+	}
+	ops.want(http.StatusNoContent, "", "POST", "/console/api/access/rules", `{"add":[`+readT+`]}`)
+	ann.want(http.StatusOK, `"described"`, "GET", keeps+"/assignments", "")
+	ann.want(http.StatusConflict, "40903", "POST", loses+"/offsets", "")
+	ann.want(http.StatusOK, "", "GET", loses+"/records", "")
+	ann.want(http.StatusNoContent, "", "POST", loses+"/offsets", "")
+}

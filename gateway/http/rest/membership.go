@@ -1,0 +1,105 @@
+package rest
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/intake"
+)
+
+// membership is a consumer's member of its group, with the permissions that it depends on.
+type membership struct {
+	*intake.Member
+	// excluded is set when the client has lost access. It is final: the next permitted request for records gets a new membership.
+	excluded atomic.Bool
+
+	mu sync.Mutex
+	// access and subscribed are those of the last permitted request for records.
+	access     guard.Access
+	subscribed []string
+	// readable are the assigned topics on which the client has had Read. A pattern may match others, which the group reports.
+	readable map[string]bool
+}
+
+// renew makes the membership depend on the access of a request for records.
+func (m *membership) renew(access guard.Access, subscribed []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.access, m.subscribed = access, subscribed
+}
+
+// noteReadable updates readable. Call it when the assignment or the permissions may have changed.
+func (m *membership) noteReadable() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	readable := map[string]bool{}
+	for _, t := range m.Assignment() {
+		if m.readable[t.Topic] || m.access.Shows(msg.ReadOperation, msg.TopicACLResource, t.Topic) {
+			readable[t.Topic] = true
+		}
+	}
+	m.readable = readable
+}
+
+// checkMembership returns an error if the client has lost a permission or its credentials.
+func (c *consumer) checkMembership(m *membership) error {
+	m.noteReadable()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for topic := range m.readable {
+		if err := m.access.CheckRead(topic); err != nil {
+			return err
+		}
+	}
+	return c.checkAccess(m.access, m.subscribed)
+}
+
+// checkAccess returns an error if a client may not read topics as a member of the consumer's group.
+func (c *consumer) checkAccess(a guard.Access, topics []string) error {
+	if err := a.CheckRead(topics...); err != nil {
+		return err
+	}
+	if !a.Allows(msg.ReadOperation, msg.GroupACLResource, c.id.group) {
+		return msg.Errorf(kerr.GroupAuthorizationFailed, "reading as group %s: %s may not do this", c.id.group, c.client.Principal)
+	}
+	return nil
+}
+
+// member returns the consumer's membership. It is nil before the first request for the records of a subscription, and after access
+// was withdrawn.
+func (c *consumer) member() *membership {
+	if m := c.joined.Load(); m != nil && !m.excluded.Load() {
+		return m
+	}
+	return nil
+}
+
+// join returns the membership for a request for records, which ends if its client loses access.
+func (c *consumer) join(q *request) (*membership, error) {
+	if err := c.checkAccess(q.call.Access, c.topics); err != nil {
+		return nil, err
+	}
+	m := c.member()
+	if m == nil {
+		member, err := c.records.NewMember(c.id.group)
+		if err != nil {
+			return nil, err
+		}
+		m = &membership{Member: member}
+	}
+	m.renew(q.call.Access, c.topics)
+	c.joined.Store(m)
+	return m, q.call.Require(func() error { return c.checkMembership(m) })
+}
+
+// leave gives up the partitions of a member, and ends its request for records.
+func (c *consumer) leave(m *membership) {
+	ctx, cancel := context.WithTimeout(context.Background(), touchInterval)
+	defer cancel()
+	_ = m.Leave(ctx, c.client) // without Read on the group, the member has been removed already
+}
