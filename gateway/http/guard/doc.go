@@ -12,5 +12,6 @@
 //
 //	guard.go    calls, and what ends them
 //	body.go     reads a body, and reserves what decoding it takes
+//	record.go   copies a record out of its batch
 //	write.go    writes a response
 package guard

@@ -14,7 +14,9 @@ const bufferBytes = 64 << 10
 // Writer is a buffered writer. After an error it writes nothing more, and Err and Flush return that error.
 type Writer struct {
 	*bufio.Writer
-	to destination
+	// EscapeHTML makes String, Text and Compact escape what json.Marshal escapes for HTML.
+	EscapeHTML bool
+	to         destination
 }
 
 // destination records what has become of the writes.
@@ -35,7 +37,7 @@ var writers = sync.Pool{New: func() any { return &Writer{Writer: bufio.NewWriter
 // New returns a Writer. Release it when nothing is left to write for now: idle streams need no buffer.
 func New(to io.Writer) *Writer {
 	w := writers.Get().(*Writer)
-	w.to = destination{Writer: to}
+	w.to, w.EscapeHTML = destination{Writer: to}, false
 	w.Reset(&w.to)
 	return w
 }
@@ -81,7 +83,7 @@ func (w *Writer) Base64(b []byte) {
 	w.Raw(`"`)
 }
 
-// String writes a string as encoding/json does without its escapes for HTML. Invalid UTF-8 becomes U+FFFD.
+// String writes a string as encoding/json does. Invalid UTF-8 becomes U+FFFD.
 func (w *Writer) String(s string) { quote(w, s, w.Raw) }
 
 // Text is String for bytes.
@@ -97,13 +99,18 @@ var escapes = func() (all [utf8.RuneSelf]string) {
 	return all
 }()
 
+// htmlEscapes has the escape sequences for HTML.
+var htmlEscapes = [256]string{'<': `\u003c`, '>': `\u003e`, '&': `\u0026`}
+
 func quote[T string | []byte](w *Writer, s T, raw func(T)) {
 	w.Raw(`"`)
 	written := 0
 	for i := 0; i < len(s); {
 		escape, size := "", 1
 		if c := s[i]; c < utf8.RuneSelf {
-			escape = escapes[c]
+			if escape = escapes[c]; escape == "" && w.EscapeHTML {
+				escape = htmlEscapes[c]
+			}
 		} else {
 			var r rune
 			switch r, size = utf8.DecodeRuneInString(string(s[i:min(i+utf8.UTFMax, len(s))])); {
@@ -140,6 +147,15 @@ func (w *Writer) Compact(valid []byte) {
 		case c <= ' ' && !quoted:
 			w.RawBytes(valid[written:i])
 			written = i + 1
+		case !w.EscapeHTML:
+		case htmlEscapes[c] != "":
+			w.RawBytes(valid[written:i])
+			w.Raw(htmlEscapes[c])
+			written = i + 1
+		case c == 0xe2 && valid[i+1] == 0x80 && valid[i+2]&^1 == 0xa8: // U+2028 and U+2029; a closing quote ends the comparison in time
+			w.RawBytes(valid[written:i])
+			w.Raw([]string{`\u2028`, `\u2029`}[valid[i+2]&1])
+			written = i + 3
 		}
 	}
 	w.RawBytes(valid[written:])

@@ -46,6 +46,24 @@ func TestWriterAgreesWithEncodingJSON(t *testing.T) {
 	}
 }
 
+func TestEscapesForHTMLAgreeWithMarshal(t *testing.T) {
+	for _, s := range []string{"<a>&\\<", "\u2028å\u2029\u2027", "\xe2", "\xe2\x80"} {
+		document := []byte(` [ "` + strings.ReplaceAll(s, `\`, `\\`) + `"]`)
+		want, err := json.Marshal([]any{s, json.RawMessage(document)})
+		got := written(func(w *Writer) {
+			w.EscapeHTML = true
+			w.Raw("[")
+			w.String(s)
+			w.Raw(",")
+			w.Compact(document)
+			w.Raw("]")
+		})
+		if err != nil || got != string(want) {
+			t.Errorf("%q: got %s, want %s (error %v)", s, got, want, err)
+		}
+	}
+}
+
 func TestLargeValuesAreNotCopied(t *testing.T) {
 	value := bytes.Repeat([]byte("\x00å"), 2*bufferBytes)
 	w := New(io.Discard)

@@ -24,6 +24,7 @@ func (q *request) deliver(format string, records intake.Records) error {
 	return q.replyWith(func(w *jsonstream.Writer) error {
 		var failed error
 		left, separator, checked := maxShown, "", ""
+		w.EscapeHTML = true
 		w.Raw("[")
 		err := records(func(r *intake.Record) bool {
 			if r.Topic != checked {

@@ -12,12 +12,14 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
@@ -180,7 +182,7 @@ func TestRecordsThatCouldNotBeSentAreNotReceived(t *testing.T) {
 		return q.deliver(formatJSON, func(visit func(*intake.Record) bool) error { visit(&one); return nil })
 	}
 	w := httptest.NewRecorder()
-	const want = `[{"topic":"t","key":"k<","value":{"a": 1},"partition":1,"offset":7}]`
+	const want = `[{"topic":"t","key":"k\u003c","value":{"a": 1},"partition":1,"offset":7}]`
 	if err := deliver(t.Context(), w); err != nil || strings.TrimSpace(w.Body.String()) != want {
 		t.Errorf("got %s and error %v, want %s", w.Body, err, want)
 	}
@@ -201,4 +203,34 @@ func TestRecordsOfARepeatedMemberCount(t *testing.T) {
 	if s.Config.Handler.ServeHTTP(w, httptest.NewRequest("POST", "/topics/t", strings.NewReader(body))); w.Code != 413 {
 		t.Errorf("got %d %s, want 413", w.Code, w.Body)
 	}
+}
+
+func TestEventThatIsPlainTextIsUnprocessable(t *testing.T) {
+	s, _ := serve(t, time.Minute)
+	for _, body := range []string{"hello, world", ":-], [a, b]"} {
+		w := httptest.NewRecorder()
+		if s.Config.Handler.ServeHTTP(w, httptest.NewRequest("POST", "/events/t", strings.NewReader(body))); w.Code != 422 {
+			t.Errorf("%s: got %d %s, want 422", body, w.Code, w.Body)
+		}
+	}
+}
+
+// The consumer's other request may wait for that memory.
+func TestRequestHoldsNoMemoryWhileItWaitsForItsConsumer(t *testing.T) {
+	s, c := serve(t, time.Minute)
+	synctest.Test(t, func(t *testing.T) {
+		c.busy = make(chan struct{}, 1)
+		c.busy <- struct{}{}
+		reserved := budget.New(1 << 10).For(c.client.Principal)
+		w := &deadlines{ResponseRecorder: httptest.NewRecorder(), read: time.Now()}
+		go s.Config.Handler.ServeHTTP(w, httptest.NewRequestWithContext(budget.NewContext(t.Context(), &reserved), "POST",
+			"/consumers/g/instances/c/subscription", strings.NewReader(`{"topics":["t"]}`)))
+		if synctest.Wait(); reserved.Held() != 0 || !w.read.IsZero() {
+			t.Errorf("while it waits: got %d bytes reserved and the read deadline %v, want none", reserved.Held(), w.read)
+		}
+		<-c.busy
+		if synctest.Wait(); w.Code != http.StatusNoContent {
+			t.Errorf("afterwards: got %d %s, want 204", w.Code, w.Body)
+		}
+	})
 }

@@ -86,6 +86,7 @@ func (r *reader) sendNext() error {
 func (r *reader) sendPending() error {
 	w := jsonstream.New(r.q.call)
 	defer w.Release()
+	w.EscapeHTML = true
 	err := r.take(math.MaxInt, math.MaxInt)(func(one *intake.Record) bool {
 		w.Raw("id: " + r.position() + "\ndata: ")
 		writeEvent(w, one)

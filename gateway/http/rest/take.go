@@ -1,14 +1,11 @@
 package rest
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/wal/record"
 )
 
 const (
@@ -75,9 +72,14 @@ func (r *reader) check(f *fetched) error { return r.q.call.CheckRead(r.places[f.
 
 // takeFrom visits records of one partition as they are decoded.
 func (r *reader) takeFrom(f *fetched, left allowance, visit func(*intake.Record) bool) error {
-	more := true
+	more, last := true, int64(-1)
+	if r.patient {
+		last = r.lastOffset(f)
+	}
 	err := f.Visit(r.q.Context(), r.next[f.index], func() error { return r.check(f) }, func(one *intake.Record) bool {
-		r.next[f.index] = one.Offset + 1
+		if r.next[f.index] = one.Offset + 1; one.Offset == last {
+			r.next[f.index] = f.Status.Next
+		}
 		left.spend(one)
 		more = visit(one) && left.open()
 		return more
@@ -86,6 +88,19 @@ func (r *reader) takeFrom(f *fetched, left allowance, visit func(*intake.Record)
 		r.next[f.index] = f.Status.Next
 	}
 	return err
+}
+
+// lastOffset returns the offset of the last record of a result, or -1 if that is behind more than mergeBytes. In a stream, the id of
+// this record is behind the transaction markers and aborted records that follow it.
+func (r *reader) lastOffset(f *fetched) int64 {
+	last, room := int64(-1), mergeBytes
+	if !f.Peek(r.q.Context(), r.next[f.index], mergeBytes, func(one *intake.Record) bool {
+		last, room = one.Offset, room-recordBytes-len(one.Key)-len(one.Value)
+		return room >= 0
+	}) {
+		return -1
+	}
+	return last
 }
 
 // queue has copies of the first records of a result. It has none if not even the first one could be copied.
@@ -117,10 +132,7 @@ func (r *reader) copyFrom(f *fetched, left allowance, room int) *queue {
 			return false
 		}
 		kept := *one
-		kept.Key, kept.Value, kept.Headers = bytes.Clone(one.Key), bytes.Clone(one.Value), slices.Clone(one.Headers)
-		for i, h := range kept.Headers {
-			kept.Headers[i] = record.Header{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
-		}
+		kept.Record = guard.Detach(one.Record)
 		left.spend(one)
 		q.records = append(q.records, kept)
 		return true

@@ -1,11 +1,10 @@
 package search
 
 import (
-	"bytes"
 	"context"
 	"slices"
-	"strings"
 
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -89,7 +88,9 @@ func (w *window) add(ctx context.Context, r *record.Record) bool {
 		place := record.Record{Offset: r.Offset, Timestamp: r.Timestamp}
 		w.kept = append(w.kept, Hit{Partition: w.partition, Record: place, deferred: true})
 	} else {
-		w.kept = append(w.kept, NewHit(w.partition, r, w.keep).clone())
+		hit := NewHit(w.partition, r, w.keep)
+		hit.Record = guard.Detach(hit.Record)
+		w.kept = append(w.kept, hit)
 	}
 	w.held += Held(&w.kept[len(w.kept)-1].Record, 0)
 	if !w.newest {
@@ -149,15 +150,6 @@ func NewHit(partition int32, r *record.Record, keep int) Hit {
 			h.Headers[i] = record.Header{Key: f.Key[:cut(len(f.Key), keep)], Value: f.Value[:cut(len(f.Value), keep)]}
 		}
 		h.MoreHeaders = len(r.Headers) - len(h.Headers)
-	}
-	return h
-}
-
-// clone returns a copy that shares no memory with a batch.
-func (h Hit) clone() Hit {
-	h.Key, h.Value, h.Headers = bytes.Clone(h.Key), bytes.Clone(h.Value), slices.Clone(h.Headers)
-	for i, f := range h.Headers {
-		h.Headers[i] = record.Header{Key: strings.Clone(f.Key), Value: bytes.Clone(f.Value)}
 	}
 	return h
 }
