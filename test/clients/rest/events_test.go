@@ -3,12 +3,15 @@ package rest
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
 )
@@ -198,4 +201,29 @@ func TestRequestsForEventsSayWhatIsWrong(t *testing.T) {
 	h.want(422, "not JSON", "POST", "/events/t", "{", "Content-Type", "application/json")
 	h.want(415, "application/json", "POST", "/events/t", "1", "Content-Type", "text/plain")
 	h.want(404, "40401", "GET", "/events/missing", "", "Accept", "text/event-stream")
+}
+
+func TestStreamEscapesHTMLAndItsLastIDIsBehindTheMarker(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1))
+	create(t, connect(t, c), "t", 1)
+	k, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := errors.Join(k.BeginTransaction(), k.ProduceSync(ctx, kgo.StringRecord("<"), kgo.StringRecord(`["&"]`)).FirstErr(),
+		k.EndTransaction(ctx, kgo.TryCommit)); err != nil {
+		t.Fatal(err)
+	}
+	web := call(t, c.Node(1))
+	web.want(http.StatusOK, `"value":"<"`, "GET", "/events/t?wait=60", "") // returns once the marker is written
+	s := web.stream("/events/t?from=earliest", "")
+	for _, want := range [][2]string{{`"value":"\u003c"}`, "1"}, {`"value":["\u0026"]}`, "3"}} {
+		if got := s.next(); !strings.HasSuffix(got, want[0]) || s.lastID != want[1] {
+			t.Errorf("got %s with the id %s, want %s with %s", got, s.lastID, want[0], want[1])
+		}
+	}
 }
