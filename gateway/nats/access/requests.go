@@ -2,12 +2,12 @@ package access
 
 import (
 	"bytes"
-	"encoding/json"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -60,7 +60,10 @@ func (acc *account) receive(m *wire.Message) {
 		if acc.throttled(m) {
 			return
 		}
-		m.Header = acc.fetchHeader
+		if err := consume.SetFetchHeader(m, acc.fetchHeader); err != nil {
+			acc.refuse(m, g, err)
+			return
+		}
 	}
 	if !receivable(m.Reply) {
 		m.Reply = nil
@@ -191,10 +194,9 @@ func (acc *account) sendError(subject []byte, kind string, err error) {
 		return
 	}
 	failure := protocol.ErrorOf(err)
-	body, _ := json.Marshal(protocol.Failure{Error: failure}) // it has nothing that could fail
 	header := wire.AppendHeader(nil)
 	if kind != "" {
 		header = wire.AppendField(header, protocol.StatusHeader, kind)
 	}
-	conn.Publish(subject, wire.EndHeader(wire.AppendField(header, protocol.ErrorName, failure.Name)), body)
+	conn.Publish(subject, wire.EndHeader(wire.AppendField(header, protocol.ErrorName, failure.Name)), failure.Payload())
 }

@@ -1,6 +1,8 @@
 package consume
 
 import (
+	"encoding/json"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -25,6 +27,23 @@ func (c *Consumers) ReceiveFetch(m *wire.Message) {
 	default:
 		c.conn.PublishReply([]byte(subject), m.Reply, m.Header, m.Payload)
 	}
+}
+
+// SetFetchHeader replaces the header of a client's fetch by a FetchHeader. If the message would become too large to be passed on, it
+// encodes the payload again, without padding and unknown fields.
+func SetFetchHeader(m *wire.Message, header []byte) error {
+	if m.Header = header; len(header)+len(m.Payload) <= protocol.MaxPayload {
+		return nil
+	}
+	var q protocol.FetchRequest
+	if err := readFetch(m.Payload, &q); err != nil {
+		return err
+	}
+	m.Payload, _ = json.Marshal(q) // it has nothing that could fail
+	if len(header)+len(m.Payload) > protocol.MaxPayload {
+		return msg.Errorf(kerr.InvalidRequest, "fetching: from %.40q: it is earliest or latest", q.From)
+	}
+	return nil
 }
 
 // leaderOf finds the leader for a fetch subject: a reader on this node, or the leader's subject on another one.

@@ -60,6 +60,14 @@ type Failure struct {
 	Error *Error `json:"error"`
 }
 
+// Payload returns the Failure with this error. A message that quotes much of a request is cut, so that the response can be sent.
+func (e *Error) Payload() []byte {
+	short := *e
+	short.Message = e.Message[:min(len(e.Message), MaxPayload/16)] // JSON takes up to six bytes for one
+	text, _ := json.Marshal(Failure{Error: &short})                // it has nothing that could fail
+	return text
+}
+
 // ParseError decodes the payload of an answer with the header ErrorName. If that fails, it returns an
 // UNKNOWN_SERVER_ERROR with the given name.
 func ParseError(name string, payload []byte) *Error {

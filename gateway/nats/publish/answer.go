@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"encoding/json"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -77,12 +76,8 @@ func (api *API) refuseTo(reply []byte, err error) {
 	}
 	api.stats.refused.Add(1)
 	failure := protocol.ErrorOf(err)
-	body, bad := json.Marshal(protocol.Failure{Error: failure})
-	if bad != nil {
-		body = nil
-	}
 	header := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name))
-	api.conn.Publish(reply, header, body)
+	api.conn.Publish(reply, header, failure.Payload())
 }
 
 // countLost counts messages without a reply subject that were not appended. The log entries are rate-limited.

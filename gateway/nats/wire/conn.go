@@ -42,6 +42,7 @@ type Options struct {
 // Conn is a connection that is replaced when it breaks. It is safe for concurrent use.
 type Conn struct {
 	o       Options
+	sampled zerolog.Logger
 	pending atomic.Int64
 	done    sync.WaitGroup
 	subs    sync.Map // sid → *Subscription
@@ -61,6 +62,7 @@ type Conn struct {
 // Open connects to the server.
 func Open(o Options) (*Conn, error) {
 	c := &Conn{o: o, wake: make(chan struct{}, 1), out: queue{small: o.Small}}
+	c.sampled = o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second})
 	conn, err := c.dial()
 	if err != nil {
 		return nil, fmt.Errorf("connecting to the node's NATS server: %w", err)
