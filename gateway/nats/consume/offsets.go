@@ -101,7 +101,7 @@ func (c *Consumers) leaveFor(group string, q *protocol.LeaveRequest, from *reque
 // lookupTimeout is the time limit for a leader's answer to a lookup.
 const lookupTimeout = 5 * time.Second
 
-// lookup is a request for an offset to a leader on another node.
+// lookup is a request for an offset to a partition's reader, on this node or another one.
 type lookup struct {
 	once sync.Once
 	done func(offset int64, err error)
@@ -124,7 +124,9 @@ func (c *Consumers) findOffset(header []byte, at member.Place, start *protocol.S
 		done(0, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %d of %s", at.Partition, at.Topic))
 		return
 	}
-	if p, view := c.ledPartition(msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}); p != nil && start.Time == nil {
+	id := msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}
+	p, view := c.ledPartition(id)
+	if p != nil && start.Time == nil {
 		offset, _, err := offsetOf(view, start, msg.ReadUncommitted)
 		done(offset, err)
 		return
@@ -144,7 +146,13 @@ func (c *Consumers) findOffset(header []byte, at member.Place, start *protocol.S
 		l.finish(0, msg.Errorf(kerr.RequestTimedOut, "the leader of partition %d of %s did not answer in time", at.Partition, at.Topic))
 	})
 	q := &protocol.FetchRequest{TopicID: topic.ID, Start: *start, MaxRecords: -1, Format: protocol.FormatBatches}
-	c.fetchElsewhere(at, q, header, 0, token)
+	if p == nil {
+		c.fetchElsewhere(at, q, header, 0, token)
+	} else if r := c.localReader(id); r != nil { // the connection does not receive its own messages
+		r.enqueue(&fetchRequest{FetchRequest: *q, lookup: l, from: clientOf(header), bytes: len(header)})
+	} else {
+		l.finish(0, errLeaderMoves)
+	}
 }
 
 // seekFor moves a group without members, by committing the positions. Of several for one partition, the last one counts.

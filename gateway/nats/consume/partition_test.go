@@ -116,3 +116,9 @@ func (v fakeView) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 	}
 	return r, nil
 }
+
+// OffsetForTime finds every time at the last record.
+func (v fakeView) OffsetForTime(int64, msg.Isolation) (found msg.TimedOffset, err error) {
+	found.Offset = int64(len(v.log)) - 1
+	return found, nil
+}

@@ -46,11 +46,13 @@ type reader struct {
 	hasClients atomic.Bool
 }
 
-// fetchRequest is a fetch that arrived over NATS.
+// fetchRequest is a fetch that arrived over NATS, or a lookup of this node.
 type fetchRequest struct {
 	protocol.FetchRequest
 	reply string
 	conn  *wire.Conn
+	// lookup, if it is set, gets the status instead of reply.
+	lookup *lookup
 	// until is when to answer even without records. It is zero until the fetch is first handled.
 	until time.Time
 	// seen is the high watermark at which there was nothing to read, and seenStable the last stable offset.
@@ -95,6 +97,10 @@ func (q *fetchRequest) end(s *protocol.FetchStatus) {
 	if q.waits {
 		q.slot.Release()
 		q.nodeSlot.Release()
+	}
+	if q.lookup != nil {
+		q.lookup.receiveAnswer(&remoteAnswer{status: s})
+		return
 	}
 	sendStatus(q.conn, q.reply, protocol.StatusEnd, s, s.Error)
 }
@@ -227,7 +233,7 @@ const fetchOverhead = 64
 
 // receiveFetch receives a fetch, on the connection's reading goroutine.
 func (r *reader) receiveFetch(m *wire.Message) {
-	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, from: clientOf(m.Header)}
+	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
 	if !isReplySubject(q.reply) {
 		return
 	}
@@ -235,8 +241,13 @@ func (r *reader) receiveFetch(m *wire.Message) {
 		q.fail(err)
 		return
 	}
+	r.enqueue(q)
+}
+
+// enqueue passes a fetch to the actor, or rejects it.
+func (r *reader) enqueue(q *fetchRequest) {
 	of := q.principal()
-	q.bytes = len(m.Header) + len(m.Reply) + len(q.From) + fetchOverhead
+	q.bytes += len(q.From) + fetchOverhead
 	q.queued, q.slot, q.nodeSlot = r.queued.For(of), r.slots.For(of), r.c.waiting.For(of)
 	if !q.queued.TryGrow(q.bytes) {
 		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,

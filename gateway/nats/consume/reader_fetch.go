@@ -23,11 +23,11 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 		q.Refuse(msg.ErrStopped)
 		return
 	}
-	if r.c.conn.Pending() > maxPending {
+	if r.c.conn.Pending() > maxPending && q.lookup == nil {
 		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, "node %d has as much to send as it may: try again", r.c.o.Node))
 		return
 	}
-	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
+	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 && q.lookup == nil {
 		q.fail(QuotaError(pause))
 		return
 	}
