@@ -84,6 +84,7 @@ type API struct {
 	// maxQueued is how many bytes may be queued for one account at the moment.
 	maxQueued atomic.Int64
 
+	// mu must not be held during calls of server, which calls leave with the lock of a client.
 	mu       sync.Mutex
 	closed   bool
 	timer    clock.Timer

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"maps"
 	"strings"
 	"sync/atomic"
 
@@ -41,7 +42,7 @@ func (a *API) checkTails() (accounts int) {
 	if changes == t.changes && image == t.image && generation == t.generation {
 		return a.Stats().Accounts
 	}
-	wanted, accounts, err := a.tailSubscribers(image)
+	wanted, accounts, err := a.tailSubscribers(image, a.server.Subscriptions)
 	if err != nil {
 		a.sampled.Warn().Err(err).Msg("new tails of NATS clients are not served at the moment")
 		return accounts
@@ -59,10 +60,12 @@ func (a *API) checkTails() (accounts int) {
 	return accounts
 }
 
-// tailSubscribers returns the accounts that subscribe to each topic's tail.
-func (a *API) tailSubscribers(image *metadata.Image) (wanted map[string]map[*account]bool, accounts int, err error) {
+// tailSubscribers returns the accounts that subscribe to each topic's tail. list is bus.LoginServer.Subscriptions.
+func (a *API) tailSubscribers(image *metadata.Image, list func(func(account, subject string)) error) (
+	wanted map[string]map[*account]bool, accounts int, err error) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	byName := maps.Clone(a.byName) // names stay valid, as only this goroutine frees them; newer accounts cause another check
+	a.mu.Unlock()
 	wanted = map[string]map[*account]bool{}
 	add := func(acc *account, topic string, may bool) {
 		if wanted[topic] == nil {
@@ -71,8 +74,8 @@ func (a *API) tailSubscribers(image *metadata.Image) (wanted map[string]map[*acc
 		wanted[topic][acc] = may
 	}
 	wildcards, idle := map[*account]bool{}, budget.New(2*maxIdleTails)
-	err = a.server.Subscriptions(func(name, subject string) {
-		acc, token := a.byName[name], strings.TrimPrefix(subject, tailPrefix)
+	err = list(func(name, subject string) {
+		acc, token := byName[name], strings.TrimPrefix(subject, tailPrefix)
 		if acc == nil || token == subject {
 			return
 		}
@@ -97,7 +100,7 @@ func (a *API) tailSubscribers(image *metadata.Image) (wanted map[string]map[*acc
 			}
 		}
 	})
-	return wanted, len(a.accounts), err
+	return wanted, len(byName), err
 }
 
 var tailPrefix = strings.TrimSuffix(protocol.TailSubject("t"), "t")

@@ -1,0 +1,24 @@
+package access
+
+import (
+	"testing"
+
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// The server lists the subscriptions of a client with its lock, and holds that lock while the client leaves.
+func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
+	acc := annsAccount(t)
+	wanted, _, err := acc.api.tailSubscribers(metadata.Empty(), func(f func(account, subject string)) error {
+		if !acc.api.mu.TryLock() {
+			t.Fatal("got the lock that leave needs held, want it free")
+		}
+		acc.api.mu.Unlock()
+		f(acc.name, protocol.TailSubject("t"))
+		return nil
+	})
+	if err != nil || !wanted["t"][acc] {
+		t.Errorf("got %v, %v, want ann's tail of t", wanted, err)
+	}
+}
