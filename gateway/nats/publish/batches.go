@@ -41,14 +41,15 @@ func (a *appender) acceptBatches(p *parsedMessage) error {
 }
 
 // maxValidationWait is how long a message waits for the validation of its partition's earlier ones. Then it is rejected with a
-// retriable error. A few MiB of batches can take minutes, during which they would hold the room that all publishers share.
+// retriable error. A few MiB of batches can take minutes, during which they would hold the room that all publishers share. A
+// message without a reply subject waits without a limit, as its publisher would not learn of the error.
 const maxValidationWait = 5 * time.Second
 
 // validate validates the batches of a message in the background. Other messages get their turn after each batch.
 func (a *appender) validate(q *pendingAppend, batches []byte, config *msg.TopicConfig, now time.Time) error {
 	a.validations <- struct{}{}
 	defer func() { <-a.validations }()
-	if a.api.o.Clock.Now().Sub(now) > maxValidationWait {
+	if len(q.answers) > 0 && a.api.o.Clock.Now().Sub(now) > maxValidationWait {
 		return msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"publishing to partition %d of %s: its compressed batches have waited over %v to be validated; nothing was appended, try again",
 			a.id.Partition, a.topic, maxValidationWait)
@@ -60,8 +61,8 @@ func (a *appender) validate(q *pendingAppend, batches []byte, config *msg.TopicC
 		defer func() { q.memory.validates = false; <-a.api.validations }()
 		return request.Admit(b, config, now)
 	})
-	if err == nil {
-		err = a.awaitSchemas(q, config, request)
+	if err == nil && a.api.o.Schemas != nil {
+		err = a.awaitSchemas(q, config, request, yieldingSchemas{a.api.o.Schemas, a.validations})
 	}
 	if q.memory.timedOut {
 		return errNoMemory

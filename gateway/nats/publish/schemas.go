@@ -20,7 +20,7 @@ func (a *appender) checkSchemas(q *pendingAppend) *validate.Refusal {
 		if unsure {
 			q.validating = true
 			config := a.config
-			a.api.background.Go(func() { a.validated(q, a.awaitSchemas(q, config, new(validate.Request))) })
+			a.api.background.Go(func() { a.validated(q, a.awaitSchemas(q, config, new(validate.Request), a.api.o.Schemas)) })
 			return nil
 		}
 		if bad != nil {
@@ -30,11 +30,24 @@ func (a *appender) checkSchemas(q *pendingAppend) *validate.Refusal {
 	return nil
 }
 
-func (a *appender) awaitSchemas(q *pendingAppend, config *msg.TopicConfig, request *validate.Request) error {
+func (a *appender) awaitSchemas(q *pendingAppend, config *msg.TopicConfig, request *validate.Request, known validate.Schemas) error {
 	for _, b := range q.Batches {
-		if bad := request.AwaitSchemas(b, a.topic, config, a.api.o.Schemas); bad != nil {
+		if bad := request.AwaitSchemas(b, a.topic, config, known); bad != nil {
 			return refusalError(a, bad)
 		}
 	}
 	return nil
+}
+
+// yieldingSchemas gives up its user's slot while the schema registry is read, so that a slow registry delays no other validation.
+type yieldingSchemas struct {
+	validate.Schemas
+	slots chan struct{}
+}
+
+// Refresh implements validate.Schemas.
+func (s yieldingSchemas) Refresh() error {
+	<-s.slots
+	defer func() { s.slots <- struct{}{} }()
+	return s.Schemas.Refresh()
 }
