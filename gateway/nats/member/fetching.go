@@ -127,6 +127,7 @@ func (m *Member) forgetFetch(p *partition) {
 		m.fetchingFrom = nil
 	}
 	if m.decodingFrom == p {
+		m.extendHeldPull()
 		m.decodingFrom = nil
 	}
 }

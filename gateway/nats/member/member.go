@@ -201,6 +201,7 @@ func (m *Member) Tick(now time.Time) {
 	if m.phase == left {
 		return
 	}
+	m.extendHeldPull()
 	if !now.Before(m.lastRequest.Add(m.sessionTimeout())) {
 		m.endDemand()
 		m.leave(false, "")
