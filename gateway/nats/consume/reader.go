@@ -40,6 +40,8 @@ type reader struct {
 	tail      tail
 	lastCheck tailCheck
 	step      step
+	// tailRetries means that the timer of retryTail is set.
+	tailRetries bool
 	// queued and slots are the budgets for maxQueuedFetchBytes and maxWaiting.
 	queued, slots *budget.Budget
 	// hasClients means that an authenticated client has fetched.
@@ -287,6 +289,7 @@ func readFetch(payload []byte, q *protocol.FetchRequest) error {
 func (r *reader) reset() actors.Actor {
 	r.out, r.tailOut = sender{conn: r.c.conn}, sender{conn: r.c.tails}
 	r.waiting, r.alarm, r.timer, r.tail = nil, nil, nil, tail{on: r.tail.on, atEnd: true}
+	r.tailRetries = false
 	return r
 }
 
@@ -308,6 +311,8 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 		r.recheck()
 	case tailDecoded:
 		r.tailDecoded(c, m)
+	case tailRetry:
+		r.tailRetries = false
 	case moreToRead:
 		if r.alarm == m.alarm {
 			r.alarm = nil

@@ -154,11 +154,24 @@ func (r *reader) sendTails(c *actors.Context) {
 	}
 	if r.c.tails.Pending() > maxPending {
 		r.tail.more = true
-		c.After(time.Millisecond, moreToRead{})
+		r.retryTail(c, time.Millisecond)
 		return
 	}
 	if r.tail.more = r.sendTail(c, view); r.tail.more && r.tail.large == nil {
 		_ = r.ref.Post(moreToRead{}) // an actor's own mailbox accepts this while the actor runs
+	}
+}
+
+// tailRetry ends the delay of retryTail.
+type tailRetry struct{}
+
+func (tailRetry) Bytes() int { return 0 }
+
+// retryTail makes the reader try again after a delay. Every other message does that, too, and must not add a timer.
+func (r *reader) retryTail(c *actors.Context, delay time.Duration) {
+	if !r.tailRetries {
+		r.tailRetries = true
+		c.After(delay, tailRetry{})
 	}
 }
 
@@ -174,7 +187,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	}
 	read, err := r.c.read(tailsPrincipal, view, r.tail.next, tailBytes, msg.ReadCommitted)
 	if err == errNoMemory {
-		c.After(largeRetryDelay, moreToRead{})
+		r.retryTail(c, largeRetryDelay)
 		return false
 	}
 	if err != nil {
@@ -216,7 +229,7 @@ func (r *reader) sendLargeTail(c *actors.Context, b record.Batch) (started bool)
 		_ = r.ref.Post(tailDecoded{l, next, err}) // an error means that the reader has stopped
 	})
 	if r.tail.large == nil {
-		c.After(largeRetryDelay, moreToRead{})
+		r.retryTail(c, largeRetryDelay)
 	}
 	return r.tail.large != nil
 }
