@@ -13,7 +13,8 @@ import (
 
 const (
 	// maxBufferedBytes limits what a server holds for all its clients: their subscriptions, and the messages that they have not read.
-	// Beyond it, the principal with the most loses its largest connections. The server's own limits are per connection.
+	// Beyond it, the principal with the most loses its largest connections. The server's own limits are per connection. A node with
+	// more than 1 GiB of memory gets more: see bufferLimit.
 	maxBufferedBytes = 192 << 20
 	// tokenBytes is roughly the memory for one token of a subscription's subject.
 	tokenBytes = 300
@@ -23,8 +24,14 @@ const (
 	itemsPerCheck     = 10_000
 )
 
-// buffers enforces maxBufferedBytes. It reacts within a check or a few, since the server has no hook to ask beforehand.
+// bufferLimit returns maxBufferedBytes for each GiB of the node's memory, and at least once.
+func bufferLimit(memory int64) int {
+	return int(max(maxBufferedBytes, (memory>>20)*(maxBufferedBytes>>10)))
+}
+
+// buffers enforces bufferLimit. It reacts within a check or a few, since the server has no hook to ask beforehand.
 type buffers struct {
+	limit int
 	// principalOf returns whose account that is. If it is nil, all clients are one principal.
 	principalOf func(account string) string
 	// allocated is what the process had allocated at the last measurement.
@@ -51,8 +58,8 @@ func (b *buffers) check(s *server.Server, log zerolog.Logger) {
 		log.Warn().Err(err).Msg("the NATS server does not report what it holds for clients")
 	}
 	b.allocated, b.checksToSkip = now, items/itemsPerCheck
-	for _, c := range excess(all, maxBufferedBytes) {
-		log.Warn().Str("principal", c.principal).Int("bytes", c.bytes).Int("limit", maxBufferedBytes).
+	for _, c := range excess(all, b.limit) {
+		log.Warn().Str("principal", c.principal).Int("bytes", c.bytes).Int("limit", b.limit).
 			Msg("a NATS client is disconnected: the subscriptions and unread messages of all clients exceed the limit")
 		_ = s.DisconnectClientByID(c.id) // an error means that it has gone
 	}

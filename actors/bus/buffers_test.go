@@ -61,3 +61,11 @@ func TestPrincipalThatBuffersMostIsDisconnectedFirst(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestBufferLimitGrowsWithTheNodesMemory(t *testing.T) {
+	for memory, want := range map[int64]int{0: 192 << 20, 256 << 20: 192 << 20, 1 << 30: 192 << 20, 8 << 30: 1536 << 20} {
+		if got := bufferLimit(memory); got != want {
+			t.Errorf("with %d bytes of memory: got %d, want %d", memory, got, want)
+		}
+	}
+}

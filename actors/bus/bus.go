@@ -78,6 +78,7 @@ func open(o Options) (*Bus, error) {
 	}
 	if o.Clients != "" {
 		b.slow.server, b.slow.clock, b.slow.log = b.server, b.clock, o.Log
+		b.slow.buffers.limit = bufferLimit(o.Memory)
 		b.slow.check()
 	}
 	return b, nil

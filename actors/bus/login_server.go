@@ -50,6 +50,8 @@ type LoginOptions struct {
 	Principal func(account string) string
 	// Connections is the maximum number of clients that are logged in; 0 means 10 000.
 	Connections int
+	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
+	Memory int64
 	// Accepts reports whether an address may open another connection. If nil, it may.
 	Accepts func(netip.Addr) bool
 	Clock   clock.Clock
@@ -92,7 +94,7 @@ func StartLoginServer(o LoginOptions) (*LoginServer, error) {
 		return nil, fmt.Errorf("starting the NATS server for clients that log in: %w", err)
 	}
 	s.slow.server, s.slow.clock, s.slow.log = s.server, s.clock, o.Log
-	s.slow.buffers.principalOf = s.principalOf
+	s.slow.buffers = buffers{limit: bufferLimit(o.Memory), principalOf: s.principalOf}
 	s.slow.check()
 	return s, nil
 }

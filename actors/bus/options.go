@@ -26,6 +26,8 @@ type Options struct {
 	Clients, WebSocket string
 	// Connections is the maximum number of connected clients; 0 means 10 000.
 	Connections int
+	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
+	Memory int64
 	// ClientTLS is the configuration for clients, nil for none. Clients by TCP may do without TLS, those by WebSocket may not.
 	ClientTLS *tls.Config
 	// Admits reports whether clients may connect at the moment. Nil means that they always may.

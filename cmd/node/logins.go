@@ -74,7 +74,7 @@ func (n *Node) serveLogins(context.Context) error {
 	logins, err := access.Open(access.Options{
 		Node: n.o.ID, Clients: n.o.NATS, WebSocket: n.o.NATSWebSocket, Origins: n.o.NATSOrigins, TLS: n.natsTLS(), Connections: connections,
 		Anonymous: mode == LoginOptional, Authority: n.authority, Quotas: n.quotas, Accepts: n.natsConnectionQuota(),
-		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load,
+		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
 		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive, Revoked: consumers.EndRevoked,
 		Published: func(done func()) { (*n.gateways.published.Load())(done) }, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,

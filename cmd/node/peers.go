@@ -229,7 +229,7 @@ func (n *Node) openBus(context.Context) error {
 	}
 	o := bus.Options{
 		Node: n.o.ID, Cluster: id.Cluster, Secret: id.Secret, Connections: connections, Routes: n.o.Routes,
-		RoutesAdvertise: routesAdvertise, Clock: n.o.Clock, Log: n.log,
+		RoutesAdvertise: routesAdvertise, Memory: n.o.Memory, Clock: n.o.Clock, Log: n.log,
 	}
 	if n.o.natsLogin() == LoginOff { // otherwise serveLogins opens the listeners for clients
 		o.Clients, o.WebSocket, o.ClientTLS, o.Admits = n.o.NATS, n.o.NATSWebSocket, n.natsTLS(), n.admitsAnonymous

@@ -34,6 +34,8 @@ type Options struct {
 	TLS *tls.Config
 	// Connections is the maximum number of clients that are logged in; 0 means 10 000.
 	Connections int
+	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
+	Memory int64
 	// Anonymous lets clients in that send no credentials, as auth.Anonymous, and by TCP also those without TLS.
 	Anonymous bool
 	Authority *auth.Authority
@@ -128,7 +130,7 @@ func Open(o Options) (*API, error) {
 	a.server, err = bus.StartLoginServer(bus.LoginOptions{
 		Node: o.Node, Clients: o.Clients, WebSocket: o.WebSocket, Origins: o.Origins, TLS: o.TLS,
 		AllowPlain: o.Anonymous, Login: a.login, Principal: a.principalOf, Accepts: o.Accepts, Connections: o.Connections,
-		Clock: o.Clock, Log: o.Log,
+		Memory: o.Memory, Clock: o.Clock, Log: o.Log,
 	})
 	if err != nil {
 		a.relay.Close()
