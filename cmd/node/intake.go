@@ -17,7 +17,7 @@ func (n *Node) openIntake(context.Context) error {
 	a, err := intake.Open(intake.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load,
 		Directory: n.actors.host, ProducerID: n.gateways.kafka.Load().TakeProducerID,
-		Group: consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
+		Group: consumers.ReceiveRequest, Fetch: consumers.ReceiveFetchWithin, Admin: operators.Receive,
 		Authority: n.authority, Quotas: n.quotas, Clock: n.o.Clock, Log: n.log, Random: n.o.Random, Memory: n.expansion,
 	})
 	if err != nil {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -18,6 +20,9 @@ import (
 
 // answerTimeout is how much longer than a client wants to wait for records the answer may take.
 const answerTimeout = 10 * time.Second
+
+// A fetch for which the leader has no memory is repeated after frameRetryDelay, for up to frameTimeout.
+const frameRetryDelay, frameTimeout = 100 * time.Millisecond, time.Minute
 
 // Fetched holds whole batches of a partition, so there can be more records than were requested.
 type Fetched struct {
@@ -32,8 +37,8 @@ type Fetched struct {
 	got       *answer
 }
 
-// Fetch reads from the leader of a partition, on any node. It never waits for memory, and does not use the request's reservation, so a
-// request may have many at a time. The result is not nil, also after an error, and must be released.
+// Fetch reads from the leader of a partition, on any node. It does not use the request's reservation, so a request may have many at a
+// time. The result is not nil, also after an error, and must be released.
 func (a *API) Fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q protocol.FetchRequest) (*Fetched, error) {
 	q.Format = protocol.FormatBatches
 	f := &Fetched{api: a, client: c, topic: topic, partition: partition, request: q}
@@ -106,8 +111,54 @@ func (f *Fetched) visit(ctx context.Context, from int64, limit int, visit func(*
 	return true, nil
 }
 
-// fetch sends the request. credit is how many bytes of the response the request's own reservation covers.
+// fetch sends the request, and repeats it while the leader has no memory for a large frame. credit is how many bytes of the response
+// the request's own reservation covers.
 func (f *Fetched) fetch(ctx context.Context, credit int) error {
+	for waited := time.Duration(0); ; waited += frameRetryDelay {
+		err := f.fetchOnce(ctx, credit)
+		if failure := protocol.ErrorOf(err); failure == nil || failure.Message != consume.NoMemory || waited >= frameTimeout {
+			return err
+		}
+		f.Release()
+		offset := f.Status.Offset
+		f.request.Start, f.request.WaitMillis = protocol.Start{Offset: &offset}, 0
+		elapsed := make(chan struct{})
+		f.api.o.Clock.AfterFunc(frameRetryDelay, func() { close(elapsed) })
+		select {
+		case <-elapsed:
+		case <-ctx.Done():
+			return errNoMemory
+		case <-f.api.closing:
+			return errStopping
+		}
+	}
+}
+
+// frameLoan implements msg.FrameMemory with the reservation of a request, until end is called.
+type frameLoan struct {
+	mu   sync.Mutex
+	from *budget.Reservation // nil after end
+	held int
+}
+
+func (l *frameLoan) ReserveFrame(bytes int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.from == nil || !l.from.GrowAtOnce(bytes) {
+		return false
+	}
+	l.held += bytes
+	return true
+}
+
+func (l *frameLoan) end() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.from.Correct(-l.held)
+	l.from = nil
+}
+
+func (f *Fetched) fetchOnce(ctx context.Context, credit int) error {
 	a, c, q := f.api, f.client, &f.request
 	f.got = &answer{memory: a.o.Memory.For(c.Principal), credit: credit}
 	op := msg.ReadOperation
@@ -126,12 +177,18 @@ func (f *Fetched) fetch(ctx context.Context, credit int) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
 	defer cancel()
+	var lent msg.FrameMemory
+	if credit > 0 { // the request may have the overdraft, which the leader would wait for in vain
+		loan := &frameLoan{from: budget.FromContext(ctx)}
+		defer loan.end()
+		lent = loan
+	}
 	if err := a.exchange(ctx, f.got.receive, func(reply string) {
 		m := &wire.Message{Subject: []byte(protocol.FetchSubject(f.topic, f.partition)), Reply: []byte(reply + "0"), Payload: text}
 		if op == msg.ReadOperation { // the leader ends the waits of a named client that may not read
 			m.Header = consume.FetchHeader(c)
 		}
-		a.o.Fetch(m)
+		a.o.Fetch(m, lent)
 	}); err != nil {
 		return err
 	}

@@ -10,6 +10,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
@@ -35,7 +39,7 @@ func withLog(t *testing.T, sizes ...int) (*API, context.Context) {
 		h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
 		a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: text})
 	}
-	a.o.Fetch = func(m *wire.Message) {
+	a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
 		var q protocol.FetchRequest
 		_ = json.Unmarshal(m.Payload, &q)
 		respond(m, int(*q.Offset), protocol.FetchStatus{Offset: *q.Offset, Next: int64(len(sizes))})
@@ -107,5 +111,35 @@ func TestLargeBatchWaitsForMemory(t *testing.T) {
 		other.Release()
 		<-visited
 		synctest.Wait()
+	})
+}
+
+// The batch exceeds the share, so the request has the overdraft when it fetches again.
+func TestFetchWaitsForTheMemoryOfALargeFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, ctx := withLog(t, 900<<10)
+		serve, other := a.o.Fetch, a.o.Memory.For(auth.User("bob"))
+		other.Grow(nil, 2<<20)
+		a.o.Clock = clock.System()
+		a.o.Fetch = func(m *wire.Message, lent msg.FrameMemory) {
+			frame := a.o.Memory.For(ann.Principal)
+			defer frame.Release()
+			if lent != nil && lent.ReserveFrame(5<<20) || lent == nil && frame.GrowAtOnce(5<<20) {
+				serve(m, nil)
+				return
+			}
+			other.Release()
+			h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
+			failure := protocol.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.NoMemory))
+			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: failure.Payload()})
+		}
+		f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: new(int64)}})
+		records := 0
+		if err == nil {
+			err = f.Visit(ctx, 0, func() error { return nil }, func(*Record) bool { records++; return true })
+		}
+		if f.Release(); err != nil || records != 1 || a.o.Memory.InUse() != 0 {
+			t.Errorf("got %d records, error %v and %d bytes in use; want 1, none and 0", records, err, a.o.Memory.InUse())
+		}
 	})
 }

@@ -35,7 +35,7 @@ type Options struct {
 	ProducerID func(func(int64, error))
 	// Group, Fetch and Admin handle requests. They neither block nor keep the message.
 	Group func(*consume.Caller, *wire.Message)
-	Fetch func(*wire.Message)
+	Fetch func(*wire.Message, msg.FrameMemory)
 	Admin func(*auth.Client, *wire.Message)
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority

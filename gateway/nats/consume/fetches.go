@@ -12,7 +12,11 @@ import (
 
 // ReceiveFetch handles a fetch on FetchSubject, and passes it to the partition's leader. It does not block, and does not keep
 // the message. The caller has checked the client's rights, and has set FetchHeader if the client is authenticated.
-func (c *Consumers) ReceiveFetch(m *wire.Message) {
+func (c *Consumers) ReceiveFetch(m *wire.Message) { c.ReceiveFetchWithin(m, nil) }
+
+// ReceiveFetchWithin is ReceiveFetch for a request that holds a part of this node's budget, and may have its overdraft. If the leader is
+// on this node and lent is not nil, that provides the memory for a large frame. The caller releases it after the response.
+func (c *Consumers) ReceiveFetchWithin(m *wire.Message, lent msg.FrameMemory) {
 	reply := string(m.Reply)
 	if !isReplySubject(reply) {
 		return
@@ -23,7 +27,7 @@ func (c *Consumers) ReceiveFetch(m *wire.Message) {
 		s := protocol.FetchStatus{Error: protocol.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &s, s.Error)
 	case r != nil:
-		r.receiveFetch(m)
+		r.receiveFetch(m, lent)
 	default:
 		c.conn.PublishReply([]byte(subject), m.Reply, m.Header, m.Payload)
 	}

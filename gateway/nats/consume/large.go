@@ -33,7 +33,10 @@ const (
 	largeRetryDelay = 100 * time.Millisecond
 )
 
-var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded, "the node's memory for large records is in use (--memory): try again")
+// NoMemory is the message of the error with which a leader rejects a fetch for lack of memory. Exceeded quotas have the same code.
+const NoMemory = "the node's memory for large records is in use (--memory): try again"
+
+var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded, NoMemory)
 
 // step is the memory with which an actor decodes one read. It never waits.
 type step struct {

@@ -7,9 +7,10 @@ import (
 )
 
 // read reads at least one batch for a principal. It fails with errNoMemory if that is in a large frame, for which the budget
-// has no room now.
-func (c *Consumers) read(of auth.Principal, view msg.View, offset int64, maxBytes int, isolation msg.Isolation) (msg.ReadResult, error) {
-	frame := &frameMemory{reserved: c.o.Expansion.For(of)}
+// has no room now. If lent is not nil, the memory for that frame comes from there.
+func (c *Consumers) read(of auth.Principal, lent msg.FrameMemory, view msg.View, offset int64, maxBytes int, isolation msg.Isolation) (
+	msg.ReadResult, error) {
+	frame := &frameMemory{reserved: c.o.Expansion.For(of), lent: lent}
 	read, err := view.Read(msg.ReadRequest{Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, Isolation: isolation, Memory: frame})
 	if !frame.asked {
 		return read, err
@@ -33,10 +34,15 @@ func (c *Consumers) read(of auth.Principal, view msg.View, offset int64, maxByte
 // frameMemory implements msg.FrameMemory for actors, which can't wait.
 type frameMemory struct {
 	reserved      budget.Reservation
+	lent          msg.FrameMemory
 	asked, denied bool
 }
 
 func (m *frameMemory) ReserveFrame(bytes int) bool {
-	m.asked, m.denied = true, !m.reserved.GrowAtOnce(bytes)
+	if m.asked = true; m.lent != nil {
+		m.denied = !m.lent.ReserveFrame(bytes)
+	} else {
+		m.denied = !m.reserved.GrowAtOnce(bytes)
+	}
 	return !m.denied
 }

@@ -55,6 +55,8 @@ type fetchRequest struct {
 	conn  *wire.Conn
 	// lookup, if it is set, gets the status instead of reply.
 	lookup *lookup
+	// lent is the argument of ReceiveFetchWithin.
+	lent msg.FrameMemory
 	// until is when to answer even without records. It is zero until the fetch is first handled.
 	until time.Time
 	// seen is the high watermark at which there was nothing to read, and seenStable the last stable offset.
@@ -163,7 +165,7 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 // receiveLeaderFetch receives a fetch for a partition that this node leads, or has led a moment ago.
 func (c *Consumers) receiveLeaderFetch(id msg.TopicPartition, m *wire.Message) {
 	if r := c.localReader(id); r != nil {
-		r.receiveFetch(m)
+		r.receiveFetch(m, nil)
 	} else if isReplySubject(string(m.Reply)) {
 		(&fetchRequest{reply: string(m.Reply), conn: c.conn}).Refuse(msg.ErrStopped)
 	}
@@ -234,8 +236,8 @@ func (c *Consumers) stopReader(id msg.TopicPartition) {
 const fetchOverhead = 64
 
 // receiveFetch receives a fetch, on the connection's reading goroutine.
-func (r *reader) receiveFetch(m *wire.Message) {
-	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
+func (r *reader) receiveFetch(m *wire.Message, lent msg.FrameMemory) {
+	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, lent: lent, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
 	if !isReplySubject(q.reply) {
 		return
 	}

@@ -70,7 +70,7 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 		room = protocol.DefaultMaxBytes
 	}
 	room = min(room, protocol.MaxWindowBytes)
-	read, err := r.c.read(q.principal(), view, s.Offset, room, isolation)
+	read, err := r.c.read(q.principal(), q.lent, view, s.Offset, room, isolation)
 	if err != nil {
 		return false, err
 	}

@@ -185,7 +185,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	if r.tail.next >= state.LastStable {
 		return false
 	}
-	read, err := r.c.read(tailsPrincipal, view, r.tail.next, tailBytes, msg.ReadCommitted)
+	read, err := r.c.read(tailsPrincipal, nil, view, r.tail.next, tailBytes, msg.ReadCommitted)
 	if err == errNoMemory {
 		r.retryTail(c, largeRetryDelay)
 		return false
