@@ -67,11 +67,13 @@ type API struct {
 	o        Options
 	conn     *wire.Conn
 	inFlight *budget.Budget
+	// turns lets few requests at a time describe topics. Principals take turns at it.
+	turns *budget.Budget
 }
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*API, error) {
-	api := &API{o: o, inFlight: budget.New(2 * maxInFlight)}
+	api := &API{o: o, inFlight: budget.New(2 * maxInFlight), turns: budget.New(2)}
 	var err error
 	api.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-operators", o.Node), Clock: o.Clock,
 		Log: o.Log})
@@ -96,6 +98,7 @@ type request struct {
 	once  sync.Once
 	// slot and memory are held until the response is sent.
 	slot, memory budget.Reservation
+	turn         budget.Reservation
 }
 
 // verbs maps each verb to its handler.
@@ -120,7 +123,7 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 	if from != nil {
 		principal = from.Principal
 	}
-	r.slot, r.memory = api.inFlight.For(principal), api.o.Expansion.For(principal)
+	r.slot, r.memory, r.turn = api.inFlight.For(principal), api.o.Expansion.For(principal), api.turns.For(principal)
 	answer := verbs[r.verb]
 	switch {
 	case answer == nil:
@@ -130,8 +133,7 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 			"%s: %s has used its share of the requests in flight on this node, at most %d; nothing was done, try again", r.verb, principal,
 			maxInFlight))
 	case api.conn.Pending() > maxPending:
-		r.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, "%s: %d MiB of responses are queued on this node; nothing was done, try again",
-			r.verb, maxPending>>20))
+		r.fail(r.tooMuchQueued())
 	default:
 		r.start(answer)
 	}
@@ -142,11 +144,30 @@ func (r *request) start(handle func(*request)) {
 	switch large, err := payload.Reserve(&r.memory, r.body); {
 	case err != nil:
 		r.fail(err)
+	case r.verb == protocol.ListTopics || r.verb == protocol.DescribeTopics:
+		go r.handleInTurn(handle)
 	case large:
 		go handle(r)
 	default:
 		handle(r)
 	}
+}
+
+// handleInTurn handles a request that can take long although it is small. On the reading goroutine, a few dozen of them would make
+// the server close the connection.
+func (r *request) handleInTurn(handle func(*request)) {
+	r.turn.Grow(nil, 1)
+	defer r.turn.Release()
+	if r.api.conn.Pending() > maxPending {
+		r.fail(r.tooMuchQueued())
+		return
+	}
+	handle(r)
+}
+
+func (r *request) tooMuchQueued() error {
+	return msg.Errorf(kerr.ThrottlingQuotaExceeded, "%s: %d MiB of responses are queued on this node; nothing was done, try again", r.verb,
+		maxPending>>20)
 }
 
 // read decodes the request into to. If that fails, it answers with an error and returns false.
