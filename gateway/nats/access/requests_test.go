@@ -21,7 +21,8 @@ func annsAccount(t *testing.T) *account {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, ann := &API{o: Options{Authority: authority, Image: metadata.Empty, Clock: clock.System()}}, &auth.Client{Principal: auth.User("ann")}
+	a := &API{o: Options{Authority: authority, Image: metadata.Empty, Clock: clock.System()}}
+	ann := &auth.Client{Principal: auth.User("ann")}
 	acc := &account{api: a, client: ann, caller: &consume.Caller{Client: ann}, fetchHeader: consume.FetchHeader(ann), name: "1",
 		opened: make(chan struct{}), grants: map[string]*grant{}}
 	close(acc.opened)

@@ -39,7 +39,7 @@ type peer struct {
 // forward forwards a message to the node that leads its partition.
 func (api *API) forward(to msg.NodeID, subject string, m *wire.Message) error {
 	if !wire.Fits([]byte(subject), m.Reply, m.Header, m.Payload) {
-		return msg.Errorf(kerr.InvalidRequest, "publishing: the reply subject is too long to be passed on to node %d; use a shorter one", to)
+		return msg.Errorf(kerr.InvalidRequest, "publishing: the reply subject is too long to pass on to node %d; use a shorter one", to)
 	}
 	p := api.peer(to)
 	if p.over() {
