@@ -78,8 +78,8 @@ func (b bomb) batch(size scale) []byte {
 	return builtBombs[key]
 }
 
-// largeBatches is the config with which a topic takes every bomb. Snappy compresses to no less than 12 MiB.
-const largeBatches = "max.message.bytes=16777216"
+// largeBatches is the config with which a topic takes every bomb. Millions of records compress to tens of MiB.
+const largeBatches = "max.message.bytes=104857600"
 
 // store returns a topic that has the batch.
 func (b bomb) store(t *testing.T, n *node, size scale) string {
