@@ -78,7 +78,7 @@ func newNode(o Options) (*Node, error) {
 	n := &Node{
 		o: o, log: o.Log.With().Int32("node", o.ID).Logger(), registry: prometheus.NewRegistry(),
 		started: newStartGauge(), startup: newStartup(), lifetime: newLifetime(), quotas: quota.New(o.Clock, o.Static),
-		expansion: budget.New(expansionFor(o.Memory)),
+		expansion: budget.NewMemory(expansionFor(o.Memory)),
 	}
 	n.image.Store(metadata.Empty())
 	n.schemas = registry.NewStore(&storage.Log{Admin: n.gateways.admin.Load, Node: configs.Node{ID: o.ID, Static: n.static()}}, n.log)

@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"runtime"
 	"slices"
 	"sync"
 	"unique"
@@ -11,6 +12,8 @@ import (
 // Budget is an amount, of bytes or slots, that principals share. A nil Budget has no limit.
 type Budget struct {
 	size int
+	// collect frees what is no longer used, or is nil.
+	collect func()
 
 	mu   sync.Mutex
 	free int
@@ -18,6 +21,9 @@ type Budget struct {
 	held map[holder]int
 	// overdraft is the reservation that counts in neither free nor held, or nil.
 	overdraft *Reservation
+	// peak is the most that the overdraft has held. collecting is set while the next one waits for collect.
+	peak       int
+	collecting bool
 	// lines hold the reservations that wait. The first line has the next turn at the overdraft.
 	lines []*line
 }
@@ -39,6 +45,14 @@ const largeDivisor = 16
 // New returns a budget of that size. One principal can hold half of it.
 func New(size int) *Budget {
 	return &Budget{size: size, free: size, held: map[holder]int{}}
+}
+
+// NewMemory is New for memory that the garbage collector frees. It collects between two large overdrafts that follow each other
+// at once. The collector does not hold up a single large allocation, so their garbage would pile up beyond any memory limit.
+func NewMemory(size int) *Budget {
+	b := New(size)
+	b.collect = runtime.GC
+	return b
 }
 
 // For returns an empty reservation of a principal. It must not be copied once it is used.
@@ -89,6 +103,8 @@ func (b *Budget) charge(principal holder, n int) {
 func (b *Budget) add(r *Reservation, n int) {
 	if r.held += n; r != b.overdraft {
 		b.charge(r.principal, n)
+	} else {
+		b.peak = max(b.peak, r.held)
 	}
 }
 
@@ -116,8 +132,25 @@ func (b *Budget) tryAdd(r *Reservation, n int) bool {
 // beginOverdraft takes a reservation out of its principal's share.
 func (b *Budget) beginOverdraft(r *Reservation) {
 	b.charge(r.principal, -r.held)
-	b.overdraft = r
+	b.overdraft, b.peak = r, r.held
 }
+
+// endOverdraft returns the overdraft to its principal's share.
+func (b *Budget) endOverdraft() {
+	b.charge(b.overdraft.principal, b.overdraft.held)
+	b.overdraft = nil
+	if b.collecting = b.collect != nil && b.peak > b.size/2 && len(b.lines) > 0; b.collecting {
+		go func() {
+			b.collect()
+			b.mu.Lock()
+			b.collecting = false
+			b.grantAndUnlock()
+		}()
+	}
+}
+
+// mayOverdraw reports whether an overdraft can begin.
+func (b *Budget) mayOverdraw() bool { return b.overdraft == nil && !b.collecting }
 
 func (b *Budget) enqueue(r *Reservation, n int, granted func()) {
 	l := b.lineFor(r.principal, n)
@@ -165,15 +198,14 @@ func (b *Budget) grantAndUnlock() {
 // next returns a waiting reservation that can grow, or nil.
 func (b *Budget) next() *Reservation {
 	if r := b.overdraft; r != nil && r.held <= b.room(r.principal) {
-		b.overdraft = nil
-		b.charge(r.principal, r.held)
+		b.endOverdraft()
 	}
 	for _, l := range b.lines {
 		if r := l.waiting[0]; r.wait.wanted <= b.room(r.principal) {
 			return r
 		}
 	}
-	if b.overdraft != nil || len(b.lines) == 0 {
+	if !b.mayOverdraw() || len(b.lines) == 0 {
 		return nil
 	}
 	first := b.lines[0]

@@ -76,6 +76,20 @@ func TestAnOverdraftEndsWhenItFitsTheShare(t *testing.T) {
 	}
 }
 
+func TestTheGarbageOfALargeOverdraftIsCollectedBeforeTheNext(t *testing.T) {
+	b, collected, granted := New(100), make(chan struct{}), make(chan struct{})
+	b.collect = func() { <-collected }
+	first := reserve(b, "ann")
+	first.GrowAtOnce(5000)
+	reserve(b, "bob").GrowThen(5000, func() { close(granted) })
+	first.Release()
+	if reserve(b, "cat").GrowAtOnce(5000) || b.InUse() != 0 || !reserve(b, "cat").TryGrow(1) {
+		t.Errorf("got %d in use during the collection, want only what fits a share", b.InUse())
+	}
+	close(collected)
+	<-granted
+}
+
 func TestAWaitThatIsGivenUpReservesNothing(t *testing.T) {
 	b := New(100)
 	first, second, third := reserve(b, "ann"), reserve(b, "ann"), reserve(b, "ann")

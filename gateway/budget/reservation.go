@@ -55,7 +55,7 @@ func (r *Reservation) GrowThen(n int, granted func()) bool {
 	defer b.mu.Unlock()
 	switch {
 	case b.tryAdd(r, n):
-	case b.overdraft == nil: // then nobody waits
+	case b.mayOverdraw(): // then nobody waits
 		b.beginOverdraft(r)
 		b.add(r, n)
 	default:
