@@ -25,7 +25,7 @@ func (n *Node) serveConsumers(context.Context) error {
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
 		OffsetsTopic: n.gateways.kafka.Load().EnsureOffsetsTopic, Tell: n.publishMembers, Log: n.log, Random: n.o.Random,
-		Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion,
+		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion,
 	})
 	if err != nil {
 		return err
@@ -45,6 +45,12 @@ func (n *Node) describable(principal, host string) func(topic string) bool {
 	client := &auth.Client{Principal: who, Address: address.Unmap().WithZone("")}
 	return func(topic string) bool {
 		return err == nil && n.authority.Shows(client, msg.DescribeOperation, msg.TopicACLResource, topic)
+	}
+}
+
+func (n *Node) syncRelay() {
+	if logins := n.gateways.logins.Load(); logins != nil {
+		logins.SyncRelay()
 	}
 }
 

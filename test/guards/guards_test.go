@@ -238,7 +238,7 @@ func sendAll(t *testing.T, n *node, in input, c credentials, size scale, count i
 		t.Fatalf("%s: the node has exited", what)
 	case got[hung] > 0:
 		t.Fatalf("%s: want an end within %s", what, requestDeadline)
-	case c == permitted && (got[denied] > 0 || got[dropped] == count):
+	case c == permitted && (got[denied] > 0 || got[dropped] == count && size <= trialSize): // NATS drops slow readers
 		t.Fatalf("%s: want the input to get past authorization", what)
 	}
 	t.Log(what)

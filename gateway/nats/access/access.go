@@ -220,3 +220,6 @@ func (a *API) Stats() Stats {
 	defer a.mu.Unlock()
 	return Stats{Clients: len(a.logins), Accounts: len(a.accounts), Refused: a.stats.refused.Load(), Dropped: a.stats.dropped.Load()}
 }
+
+// SyncRelay waits until the responses that the node's server has queued for authenticated clients were read from it.
+func (a *API) SyncRelay() { a.relay.Sync() }

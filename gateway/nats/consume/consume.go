@@ -29,6 +29,8 @@ type Options struct {
 	// Dial connects to the node's own NATS server. Token authenticates the connection as one of the node itself.
 	Dial  func() (net.Conn, error)
 	Token string
+	// SyncRelay waits until the connection that serves authenticated clients has read what is queued for it. It may be nil.
+	SyncRelay func()
 	// HasSubscribers reports whether any client or node in the cluster subscribes to a subject.
 	HasSubscribers func(subject string) bool
 	// Image returns the cluster metadata as this node knows it. Directory finds local partitions, and the leaders of

@@ -118,7 +118,7 @@ func (l *largeRead) send(out *sender, from int64, limit int, o outgoing, subject
 	if err := l.reserve(stepBytes); err != nil {
 		return 0, from, err
 	}
-	out.paced = true
+	out.pace = l.c.pace
 	return out.sendBatch(l.batch, l.reserve, func(*record.Record) error { return context.Cause(l.ctx) }, from, limit, o, subject)
 }
 

@@ -32,8 +32,20 @@ type sender struct {
 	sent int
 	// record is the one that sendBatch is sending.
 	record record.Record
-	// paced makes send wait while much is queued, so that other clients' messages pass between the parts of a large record.
-	paced bool
+	// pace, if set, is called after each paceBytes, and waits until they have arrived. So other clients' messages pass between the
+	// parts of a large record, and the server does not close a shared connection as a slow consumer.
+	pace    func(*wire.Conn)
+	unpaced int
+}
+
+const paceBytes = 1 << 20
+
+// pace waits until the server has read what was sent on a connection, and this node's relay what the server has passed on to it.
+func (c *Consumers) pace(conn *wire.Conn) {
+	conn.Sync()
+	if c.o.SyncRelay != nil {
+		c.o.SyncRelay()
+	}
 }
 
 // keptHeaderBytes is the largest header buffer that a sender keeps.
@@ -60,8 +72,9 @@ func (s *sender) send(subject string, o *outgoing) {
 		} else {
 			h = nil
 		}
-		if s.paced && s.conn.Pending() > maxPending/4 {
-			s.conn.Sync()
+		if s.unpaced += len(h) + n; s.pace != nil && s.unpaced > paceBytes {
+			s.pace(s.conn)
+			s.unpaced = len(h) + n
 		}
 		s.conn.PublishReply([]byte(subject), s.reply, h, payload[:n])
 		s.sent += len(h) + n

@@ -157,9 +157,9 @@ func (s *session) deliverLarge(now time.Time, d largeDecoded) {
 	} else {
 		s.member.Decoded(now, d.token, d.Decoded)
 	}
-	s.out.paced = true
+	s.out.pace = s.c.pace
 	s.executeEffects(now)
-	s.out.paced = false
+	s.out.pace = nil
 	if s.largeToken == d.token {
 		s.endLarge()
 	}
