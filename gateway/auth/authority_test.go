@@ -137,6 +137,10 @@ func TestChangesOfRulesAreReported(t *testing.T) {
 func TestRefusalsAreLoggedOnceAsData(t *testing.T) {
 	test := newPolicyTest(t, nil)
 	test.setMode(On)
+	if text := test.log.String(); !strings.Contains(text, "authorizer.mode has changed") {
+		t.Errorf("logged %q, want the change of the mode", text)
+	}
+	test.log.Reset()
 	forged := "x\",\"level\":\"info\"}\n{\"message\":\"forged"
 	test.reads(forged)
 	test.reads(forged)

@@ -1,7 +1,7 @@
 package budget
 
 import (
-	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"unique"
@@ -51,7 +51,7 @@ func New(size int) *Budget {
 // at once. The collector does not hold up a single large allocation, so their garbage would pile up beyond any memory limit.
 func NewMemory(size int) *Budget {
 	b := New(size)
-	b.collect = runtime.GC
+	b.collect = debug.FreeOSMemory
 	return b
 }
 
