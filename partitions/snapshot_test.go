@@ -266,23 +266,30 @@ func checkThrottledTransfer(t *testing.T, served, asked int64) {
 	rate := max(served, asked)
 	c, lost := clusterWithLaggingMember(t, served)
 	c.rate = asked
-	began := time.Now()
+	leader := c.leader()
+	epoch, sources, began := c.state(leader).Epoch, map[msg.NodeID]bool{}, time.Now()
 	c.up(lost)
 	seen, byLeader, shown := map[int64]bool{}, map[string]bool{}, map[string]bool{}
 	c.eventually("the transfer", func() bool {
 		for _, tr := range c.nodes[lost].host.FileTransfers() {
-			if tr.ID != clusterPartition || tr.From != c.leader() || tr.Received > tr.Bytes || tr.Waits {
+			if tr.ID != clusterPartition || tr.From == lost || tr.Received > tr.Bytes || tr.Waits {
 				t.Errorf("a transfer that can't be: %+v", tr)
 			}
-			seen[tr.Received] = true
+			seen[tr.Received], sources[tr.From] = true, true
 		}
 		byLeader[c.replicationState(c.leader(), lost)], shown[c.replicationState(lost, lost)] = true, true
 		return c.state(lost).LogStart > 0
 	})
+	moved := c.tamperWith(nil)
 	took := time.Since(began)
 	c.awaitSame(lost)
-	moved := c.tamperWith(nil)
-	if least := time.Duration(moved-rate) * time.Second / time.Duration(rate); took < least {
+	burst := rate
+	if c.state(c.leader()).Epoch != epoch { // on a busy machine; the other node that serves has a burst of its own
+		burst += served
+	} else if len(sources) > 0 && (len(sources) > 1 || !sources[leader]) {
+		t.Errorf("got transfers from %v, want one from the leader %d", sources, leader)
+	}
+	if least := time.Duration(moved-burst) * time.Second / time.Duration(rate); took < least {
 		t.Errorf("%d bytes came within %v", moved, took)
 	}
 	if asked > 0 && len(seen) < 5 {
