@@ -111,17 +111,18 @@ func (f *Fetched) visit(ctx context.Context, from int64, limit int, visit func(*
 	return true, nil
 }
 
-// fetch sends the request, and repeats it while the leader has no memory for a large frame. credit is how many bytes of the response
+// fetch sends the request, and repeats it while the leader has no memory for the records. credit is how many bytes of the response
 // the request's own reservation covers.
 func (f *Fetched) fetch(ctx context.Context, credit int) error {
 	for waited := time.Duration(0); ; waited += frameRetryDelay {
 		err := f.fetchOnce(ctx, credit)
-		if failure := protocol.ErrorOf(err); failure == nil || failure.Message != consume.NoMemory || waited >= frameTimeout {
+		failure := protocol.ErrorOf(err)
+		if failure == nil || failure.Message != consume.NoMemory && failure.Message != consume.QueueFull || waited >= frameTimeout {
 			return err
 		}
-		f.Release()
-		offset := f.Status.Offset
-		f.request.Start, f.request.WaitMillis = protocol.Start{Offset: &offset}, 0
+		if f.Release(); failure.Message == consume.NoMemory {
+			f.request.Start, f.request.WaitMillis = protocol.Start{Offset: new(f.Status.Offset)}, 0
+		}
 		elapsed := make(chan struct{})
 		f.api.o.Clock.AfterFunc(frameRetryDelay, func() { close(elapsed) })
 		select {

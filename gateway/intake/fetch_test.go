@@ -143,3 +143,22 @@ func TestFetchWaitsForTheMemoryOfALargeFrame(t *testing.T) {
 		}
 	})
 }
+
+func TestFetchWaitsWhileTheLeadersQueueIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, ctx := withLog(t, 100)
+		serve := a.o.Fetch
+		a.o.Clock = clock.System()
+		a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
+			a.o.Fetch = serve
+			h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
+			failure := protocol.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.QueueFull))
+			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: failure.Payload()})
+		}
+		f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: new(int64)}})
+		defer f.Release()
+		if _, found := f.First(); err != nil || !found {
+			t.Errorf("got error %v and found %v, want the batch", err, found)
+		}
+	})
+}

@@ -36,6 +36,9 @@ const (
 // NoMemory is the message of the error with which a leader rejects a fetch for lack of memory. Exceeded quotas have the same code.
 const NoMemory = "the node's memory for large records is in use (--memory): try again"
 
+// QueueFull is the same while maxPending is exceeded. Such a response has no offsets.
+const QueueFull = "the leader has more than 8 MiB of records queued for sending: try again"
+
 var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded, NoMemory)
 
 // step is the memory with which an actor decodes one read. It never waits.

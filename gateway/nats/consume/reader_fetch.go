@@ -24,7 +24,7 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 		return
 	}
 	if r.c.conn.Pending() > maxPending && q.lookup == nil {
-		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, "node %d has as much to send as it may: try again", r.c.o.Node))
+		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, QueueFull))
 		return
 	}
 	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 && q.lookup == nil {
