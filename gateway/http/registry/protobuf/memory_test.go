@@ -2,11 +2,11 @@ package protobuf
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/http/registry/schema/schematest"
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
@@ -39,23 +39,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// repeat joins n copies of a text, in which @ becomes the number of the copy and ^ that of the next one, which is 0 after the last.
-func repeat(n int, text, separator string) string {
-	all := make([]string, n)
-	for i := range all {
-		all[i] = strings.NewReplacer("@", fmt.Sprint(i), "^", fmt.Sprint((i+1)%n)).Replace(text)
-	}
-	return strings.Join(all, separator)
-}
-
-// nearlyFull returns a meter with room for 8 MiB, so that a test reaches the limit quickly.
-func nearlyFull() *schema.Meter {
-	m := new(schema.Meter)
-	for m.Charge(1<<20) == nil {
-	}
-	m.Release(8 << 20)
-	return m
-}
+var repeat, nearlyFull = schematest.Repeat, schematest.NearlyFull
 
 func TestWhatExpandsIsChargedFirst(t *testing.T) {
 	cycle := func(n int) schema.Schema {
