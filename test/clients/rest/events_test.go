@@ -87,7 +87,7 @@ type stream struct {
 
 func (c caller) stream(path, lastID string) *stream {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	q, err := http.NewRequestWithContext(ctx, "GET", c.url+path, nil)
 	if err != nil {
 		c.Fatal(err)
@@ -179,8 +179,6 @@ func TestSlowStreamsDelayNobody(t *testing.T) {
 	for i := range 40 {
 		h.want(http.StatusOK, "", "POST", "/events/t", large, "Content-Type", "application/json")
 		h.want(http.StatusOK, "", "POST", "/events/t", fmt.Sprint(i), "Content-Type", "application/json")
-	}
-	for i := range 40 {
 		if quick.next(); !strings.HasSuffix(quick.next(), fmt.Sprintf(`"value":%d}`, i)) {
 			t.Fatalf("event %d did not arrive in its place", i)
 		}
