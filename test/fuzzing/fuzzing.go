@@ -15,14 +15,18 @@ import (
 // attempts is how often a call must exceed its limit before the test fails.
 const attempts = 8
 
-// CheckMemory runs call, and fails the test if it allocates more than limit bytes on the heap, garbage included.
+// pooledBytes is added to each limit, for what the standard library takes from its pools whatever the input: regexp takes 37 KB.
+const pooledBytes = 64 << 10
+
+// CheckMemory runs call, and fails the test if it allocates more than limit plus pooledBytes bytes on the heap, garbage included.
 //
 // Go counts allocations only for the whole process. Other goroutines and one-time initialization can only add to the
 // count, so a call that exceeds the limit is run again, and the lowest count decides. The call must therefore be
 // repeatable. Each repetition begins with empty sync.Pools, so that a pool can't hide what the first run has put
-// there: the limit must cover what the call takes from pools.
+// there: the limit must cover what the call takes from larger pools.
 func CheckMemory(t testing.TB, limit int, call func()) {
 	t.Helper()
+	limit += pooledBytes
 	least := allocatedBy(call)
 	for attempt := 1; least > limit && attempt < attempts; attempt++ {
 		runtime.GC()

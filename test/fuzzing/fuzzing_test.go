@@ -17,8 +17,8 @@ var kept []byte
 
 func TestOnlyRepeatableAllocationsCount(t *testing.T) {
 	const limit = 64 << 10
-	exceed := func() { kept = make([]byte, 2*limit) }
-	pool := sync.Pool{New: func() any { return new([2 * limit]byte) }}
+	exceed := func() { kept = make([]byte, 3*limit) }
+	pool := sync.Pool{New: func() any { return new([3 * limit]byte) }}
 	for _, tt := range []struct {
 		name  string
 		call  func()
