@@ -167,6 +167,8 @@ func (n *cleaner) answered(p *cleaningPlan) {
 		n.logs[p.id] = true
 		if len(n.running) < n.Threads && n.startPass(p) {
 			n.running[p.id] = true
+		} else if partition, here := n.host.partitions.Load(p.id); here {
+			partition.(*hosted).cleaning.Store(false)
 		}
 	}
 	n.due = nil

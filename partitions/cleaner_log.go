@@ -103,6 +103,7 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	}, c.Now())
 	p := &cleaningPlan{plan: plan}
 	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.MaxCompactionLag < math.MaxInt64
+	r.cleaning.Store(plan.Due()) // the plan is for this open log; the cleaner or its pass resets it
 	if plan.Due() {
 		p.log, p.reader = log, log.Reader().(frameReader)
 		p.options = compaction.Options{Now: c.Now(), Aborted: p.reader.Aborted(0, plan.To), Producers: r.producerEnds()}

@@ -65,7 +65,6 @@ func (n *cleaner) startPass(p *cleaningPlan) bool {
 func (s *cleaningPass) Started(c *actors.Context) error {
 	if p, here := s.host.partitions.Load(s.id); here {
 		s.partition = p.(*hosted)
-		s.partition.cleaning.Store(true)
 	}
 	s.options.MapBytes = s.mapBytes
 	s.pass = compaction.NewPass(s.plan, s.options)
