@@ -47,8 +47,8 @@ func New(size int) *Budget {
 	return &Budget{size: size, free: size, held: map[holder]int{}}
 }
 
-// NewMemory is New for memory that the garbage collector frees. It collects between two large overdrafts that follow each other
-// at once. The collector does not hold up a single large allocation, so their garbage would pile up beyond any memory limit.
+// NewMemory is New for memory that the garbage collector frees. After a large overdraft it returns that memory to the kernel, before
+// the next one begins. The collector does not hold up a single large allocation, so their garbage would pile up beyond any limit.
 func NewMemory(size int) *Budget {
 	b := New(size)
 	b.collect = debug.FreeOSMemory
@@ -139,7 +139,7 @@ func (b *Budget) beginOverdraft(r *Reservation) {
 func (b *Budget) endOverdraft() {
 	b.charge(b.overdraft.principal, b.overdraft.held)
 	b.overdraft = nil
-	if b.collecting = b.collect != nil && b.peak > b.size/2 && len(b.lines) > 0; b.collecting {
+	if b.collecting = b.collect != nil && b.peak > b.size/2; b.collecting {
 		go func() {
 			b.collect()
 			b.mu.Lock()
