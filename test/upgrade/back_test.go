@@ -47,6 +47,7 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 	defer producers.Wait()
 	defer stop()
 	progress(t, "before the upgrade", work, read)
+	known := knowsTransactions(t, bootstrap)
 
 	restart := func(what string, change func(*process.Node)) {
 		for i, n := range nodes {
@@ -68,7 +69,7 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 		}
 	})
 	restart("upgraded again", func(n *process.Node) { current(n); process.OnlyEnv(held)(n) })
-	if got := transactions.committed.Load(); got > 0 {
+	if got := transactions.committed.Load(); got > 0 && !known {
 		t.Errorf("%d transactions were committed, want none as long as the cluster can go back", got)
 	}
 	restart("for good", process.OnlyEnv())

@@ -60,12 +60,15 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	defer stop()
 
 	progress(t, "before the upgrade", work, handled)
+	known := knowsTransactions(t, bootstrap)
 	for i, n := range nodes {
-		if got := transactions.committed.Load(); got > 0 {
+		if got := transactions.committed.Load(); got > 0 && !known {
 			t.Errorf("%d transactions were committed while only %d of %d nodes knew them", got, i, len(nodes))
 		}
 		for _, other := range nodes {
-			refusesTransactions(t, other)
+			if !known {
+				refusesTransactions(t, other)
+			}
 		}
 		if err := n.Stop(); err != nil {
 			t.Error(err)
