@@ -162,12 +162,21 @@ func (l *ledger) written(f *os.File, info os.FileInfo) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if used := len(bytes.TrimRight(p[:n], "\x00")); used > 0 {
+		if used := lengthWithoutZeros(p[:n]); used > 0 {
 			return min(from+int64(used)+zerosAtEnd, info.Size()), nil
 		}
 		end = from
 	}
 	return 0, nil
+}
+
+// lengthWithoutZeros returns the length of p without the zeros at its end. Trimming them one by one took a tenth of a run's time.
+func lengthWithoutZeros(p []byte) int {
+	var zeros [256]byte
+	for bytes.HasSuffix(p, zeros[:]) {
+		p = p[:len(p)-len(zeros)]
+	}
+	return len(bytes.TrimRight(p, "\x00"))
 }
 
 // Truncate implements wal.Disk.
