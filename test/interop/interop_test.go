@@ -2,7 +2,10 @@ package interop
 
 import (
 	"context"
+	"crypto/rand"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -24,9 +27,22 @@ func shell(t *testing.T, input string, name string, args ...string) string {
 	return out.String()
 }
 
-// java runs one of Kafka's own programs.
+// java runs one of Kafka's own programs. Its first run leaves an archive of its classes beside the jars, which halves the time of
+// later ones. Java ignores an archive that another version has written.
 func java(t *testing.T, jars, input, class string, args ...string) string {
 	t.Helper()
 	cmd := kafka.Command(t.Context(), jars, class, args...)
-	return shell(t, input, cmd.Path, cmd.Args[1:]...)
+	run := func(flag string) string {
+		return shell(t, input, cmd.Path, append([]string{flag, "-Xlog:disable"}, cmd.Args[1:]...)...)
+	}
+	archive := filepath.Join(filepath.Dir(jars), class+".jsa")
+	if _, err := os.Stat(archive); err == nil {
+		return run("-XX:SharedArchiveFile=" + archive)
+	}
+	unfinished := archive + "." + rand.Text()
+	out := run("-XX:ArchiveClassesAtExit=" + unfinished)
+	if err := os.Rename(unfinished, archive); err != nil {
+		t.Logf("the classes of %s are not archived: %v", class, err)
+	}
+	return out
 }
