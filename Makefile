@@ -3,8 +3,8 @@
 GO ?= go
 # TESTFLAGS are passed to `go test`, as in `make test-long TESTFLAGS=-v`.
 GO_TEST = $(GO) test $(TESTFLAGS)
-# Long tests mostly wait, so more packages run at the same time than two processors would allow.
-LONG_FLAGS = -p 3 -timeout 30m
+# Long tests mostly wait, so more packages run at the same time than two processors would allow. `make lint` runs vet.
+LONG_FLAGS = -p 3 -timeout 30m -vet=off
 SIM_TAGS = -tags invariants,synctests
 
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
@@ -20,6 +20,8 @@ NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./cmd/releasetest ./cmd/t
 	./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
 	./test/guards ./test/upgrade
+# A test of the default set that only type-checks the source.
+READS_SOURCE = ^TestReleasedJSONFieldsStay$$
 # The simulator runs on one goroutine, except in the tests that have real clients.
 SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce)$$
 
@@ -43,7 +45,7 @@ test-long: ## the long tests, then `make race`; those that lack Java, Python, No
 	@$(MAKE) --no-print-directory race
 
 race: ## the race detector, on all code that has goroutines; needs a C compiler
-	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) -race $(RACE_LONG)
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) -race $(RACE_LONG) -skip '$(READS_SOURCE)'
 	$(GO_TEST) $(LONG_FLAGS) -race $(filter-out $(RACE_LONG) $(NO_GOROUTINES) $(BLACK_BOX) ./test/sim,$(TESTED))
 	$(GO_TEST) $(LONG_FLAGS) -race ./test/sim -run '$(SIM_GUESTS)'
 
@@ -63,7 +65,7 @@ lint-js: ## ESLint; needs `npm install -g eslint@10 @eslint/js@10 globals@17`
 vulns: ## known vulnerabilities in the code that the binary uses, from vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/troupe
 
-fuzz: ## every fuzz target for FUZZ_TIME each
+fuzz: ## every fuzz target for FUZZ_TIME each, one per processor at a time
 	test/lint/fuzz.sh $(FUZZ_TIME)
 
 interop: ## real clients against a real node; needs kcat, Java 17 and Maven for their parts
