@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/input"
 )
 
 // These requests have no counterpart in Kafka's protocol. Any node accepts them:
@@ -115,9 +116,26 @@ func (a *administration) routes() []route {
 		all = append(all, one)
 	}
 	for i := range all {
-		all[i].administers = true
+		all[i].administers, all[i].answer = true, checkQuery(adminParameters[all[i].pattern], all[i].answer)
 	}
 	return all
+}
+
+// adminParameters are the parameters that routes take in their queries.
+var adminParameters = map[string][]string{
+	"POST /admin/logs/verify":                                {"rate"},
+	"POST /admin/partitions/{topic}/{number}/recover-unsafe": {"node"},
+}
+
+// checkQuery rejects a request whose known parameters are ambiguous, and warns of others.
+func checkQuery(known []string, answer http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if err := input.CheckQuery(w.Header(), q.URL, known...); err != nil {
+			reply(w, http.StatusBadRequest, Failure{Error: err.Error()})
+			return
+		}
+		answer.ServeHTTP(w, q)
+	})
 }
 
 // guard rejects requests of other machines while rights are not enforced, unless they are permitted.

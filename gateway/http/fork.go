@@ -1,8 +1,6 @@
 package http
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"net/http"
 
@@ -11,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
 )
 
 // Fork is the body of POST /admin/topics/TOPIC/fork.
@@ -58,7 +57,7 @@ func readFork(w http.ResponseWriter, q *http.Request) (f Fork, err error) {
 	if err := guard.Reserve(q.Context(), forkExpansion*len(body)); err != nil {
 		return f, err
 	}
-	err = json.NewDecoder(bytes.NewReader(body)).Decode(&f)
+	err = input.DecodeStrictly(body, &f) // any member may have been meant to restrict the copy
 	return f, err
 }
 

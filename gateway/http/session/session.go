@@ -3,6 +3,7 @@ package session
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/input"
 )
 
 // Options configure Sessions.
@@ -112,7 +114,11 @@ func (s *Sessions) sessionOf(client *auth.Client, found auth.Session) Session {
 const maxBodyBytes = 16 << 10
 
 func decode(w http.ResponseWriter, q *http.Request, v any) bool {
-	if err := json.NewDecoder(http.MaxBytesReader(w, q.Body, maxBodyBytes)).Decode(v); err != nil {
+	body, err := io.ReadAll(http.MaxBytesReader(w, q.Body, maxBodyBytes))
+	if err == nil {
+		err = input.Decode(w.Header(), body, v)
+	}
+	if err != nil {
 		reply(w, http.StatusBadRequest, failure{Message: "the request can't be read as JSON of at most 16 KiB: " + err.Error()})
 		return false
 	}

@@ -1,0 +1,11 @@
+// Package input reads the JSON bodies and the query parameters of HTTP requests, so that no part of one is lost or converted without
+// notice.
+//
+// A name that a request does not take is an error where ignoring it would give a wrong result, as for a misspelling. Otherwise the
+// response gets a Warning header, because clients of earlier releases and of other servers send such names.
+//
+//	text.go    the encoding of a body
+//	decode.go  decodes a body, and checks its members
+//	query.go   checks the parameters of a URL
+//	names.go   misspellings and warnings
+package input
