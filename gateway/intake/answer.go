@@ -24,6 +24,15 @@ type Record struct {
 	Partition int32
 }
 
+// Size returns the bytes of the key, the value and the headers.
+func (r *Record) Size() int {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += 1 + len(h.Key) + len(h.Value) // an empty one counts, too
+	}
+	return size
+}
+
 // Records passes records to visit until that returns false. A record is only valid during the call, and must be copied to be kept.
 type Records func(visit func(*Record) bool) error
 

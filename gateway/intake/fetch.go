@@ -142,6 +142,16 @@ type frameLoan struct {
 	held int
 }
 
+// lend lends the reservation of a request that has credit, until end is called. Such a request may have the overdraft, which the leader
+// would wait for in vain.
+func lend(ctx context.Context, credit int) (lent msg.FrameMemory, end func()) {
+	if credit == 0 {
+		return nil, func() {}
+	}
+	loan := &frameLoan{from: budget.FromContext(ctx)}
+	return loan, loan.end
+}
+
 func (l *frameLoan) ReserveFrame(bytes int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -178,12 +188,8 @@ func (f *Fetched) fetchOnce(ctx context.Context, credit int) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
 	defer cancel()
-	var lent msg.FrameMemory
-	if credit > 0 { // the request may have the overdraft, which the leader would wait for in vain
-		loan := &frameLoan{from: budget.FromContext(ctx)}
-		defer loan.end()
-		lent = loan
-	}
+	lent, end := lend(ctx, credit)
+	defer end()
 	if err := a.exchange(ctx, f.got.receive, func(reply string) {
 		m := &wire.Message{Subject: []byte(protocol.FetchSubject(f.topic, f.partition)), Reply: []byte(reply + "0"), Payload: text}
 		if op == msg.ReadOperation { // the leader ends the waits of a named client that may not read

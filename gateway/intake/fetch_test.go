@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -35,9 +36,7 @@ func withLog(t *testing.T, sizes ...int) (*API, context.Context) {
 			binary.BigEndian.PutUint64(b, uint64(i)) // the base offset
 			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: b})
 		}
-		text, _ := json.Marshal(status)
-		h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
-		a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: text})
+		respondWith(a, m, status)
 	}
 	a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
 		var q protocol.FetchRequest
@@ -161,4 +160,56 @@ func TestFetchWaitsWhileTheLeadersQueueIsFull(t *testing.T) {
 			t.Errorf("got error %v and found %v, want the batch", err, found)
 		}
 	})
+}
+
+// The batch exceeds the share, so the request has the overdraft when it pulls again, and the session gets no memory of its own.
+func TestPullLendsItsMemoryForALargeFrame(t *testing.T) {
+	a, ctx := withLog(t, 900<<10)
+	serve := a.o.Group
+	a.o.Group = func(from *consume.Caller, m *wire.Message) {
+		frame := a.o.Memory.For(ann.Principal)
+		defer frame.Release()
+		if from.Lent != nil && from.Lent.ReserveFrame(5<<20) || from.Lent == nil && frame.GrowAtOnce(5<<20) {
+			serve(from, m)
+			return
+		}
+		respondWith(a, m, protocol.Status{Member: "m"})
+	}
+	m, _ := a.NewMember("g") // withLog has an id for it
+	if got, err := pullOffsets(ctx, m, true); err != nil || len(got) != 1 || a.o.Memory.InUse() != 0 {
+		t.Errorf("got offsets %v, error %v and %d bytes in use; want one, none and 0", got, err, a.o.Memory.InUse())
+	}
+}
+
+func TestSeekDoesNotAcknowledgeWhatTheClientHasNotReceived(t *testing.T) {
+	a, ctx := withLog(t, 1, 2)
+	serve := a.o.Group
+	a.o.Group = func(from *consume.Caller, m *wire.Message) {
+		if string(m.Subject) == protocol.GroupSubject("g", protocol.VerbSeek) {
+			respondWith(a, m, protocol.OffsetsAnswer{Delivery: 2})
+			return
+		}
+		serve(from, m)
+	}
+	m, _ := a.NewMember("g") // withLog has an id for it
+	_, lost := pullOffsets(ctx, m, false)
+	_, sought := m.Seek(ctx, ann, []protocol.SeekPosition{{Topic: "another"}})
+	if got, err := pullOffsets(ctx, m, true); cmp.Or(lost, sought, err) != nil || !slices.Equal(got, []int64{0, 1}) {
+		t.Errorf("got offsets %v and error %v, want 0 and 1 again", got, cmp.Or(lost, sought, err))
+	}
+}
+
+// pullOffsets returns the offsets of a pull, whose client has received them or not.
+func pullOffsets(ctx context.Context, m *Member, received bool) (all []int64, err error) {
+	err = m.Pull(ctx, ann, protocol.PullRequest{}, func(records Records) bool {
+		return records(func(r *Record) bool { all = append(all, r.Offset); return true }) == nil && received
+	})
+	return all, err
+}
+
+// respondWith ends the response to a request with a status.
+func respondWith(a *API, m *wire.Message, status any) {
+	text, _ := json.Marshal(status)
+	h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
+	a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: text})
 }

@@ -81,7 +81,11 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q protocol.PullReques
 	defer func() { giveBack(ctx, credit) }()
 	for {
 		got := &answer{memory: m.api.o.Memory.For(c.Principal), credit: credit}
-		status, err := m.request(c, q, got)
+		from := m.caller(c)
+		var end func()
+		from.Lent, end = lend(ctx, credit)
+		status, err := m.request(from, q, got)
+		end()
 		if err == nil && (!got.starved() || status.Error != nil) {
 			defer got.memory.Release()
 			return m.deliver(ctx, got.runs, &status, send)
@@ -99,7 +103,7 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q protocol.PullReques
 }
 
 // request sends a pull request, and collects the response.
-func (m *Member) request(c *auth.Client, q protocol.PullRequest, got *answer) (status protocol.Status, err error) {
+func (m *Member) request(from *consume.Caller, q protocol.PullRequest, got *answer) (status protocol.Status, err error) {
 	m.mu.Lock()
 	q.Member, q.Format, q.After = m.id, protocol.FormatBatches, m.after
 	m.mu.Unlock()
@@ -111,7 +115,7 @@ func (m *Member) request(c *auth.Client, q protocol.PullRequest, got *answer) (s
 		return status, err
 	}
 	if err := m.api.exchange(ctx, got.receive, func(reply string) {
-		m.api.o.Group(m.caller(c), &wire.Message{Subject: []byte(protocol.GroupSubject(m.group, protocol.VerbPull)),
+		m.api.o.Group(from, &wire.Message{Subject: []byte(protocol.GroupSubject(m.group, protocol.VerbPull)),
 			Reply: []byte(reply + "0"), Payload: text})
 	}); err != nil {
 		return status, err
@@ -141,7 +145,7 @@ func (m *Member) deliver(ctx context.Context, runs []run, status *protocol.Statu
 	if send(func(visit func(*Record) bool) error {
 		for i, size := 0, 0; i < len(runs) && size < maxPulledBytes; i++ {
 			if more, err := runs[i].visit(ctx, runs[i].offset, math.MaxInt, func(r *Record) bool {
-				size += recordOverhead + len(r.Key) + len(r.Value)
+				size += recordOverhead + r.Size()
 				return visit(r)
 			}); !more {
 				return err
@@ -202,15 +206,11 @@ func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []protocol.
 	return answer, err
 }
 
-// Seek changes where the member continues. It commits nothing.
+// Seek changes where the member continues. It commits nothing, and acknowledges nothing: what the client has not received of
+// other partitions is still repeated.
 func (m *Member) Seek(ctx context.Context, c *auth.Client, to []protocol.SeekPosition) (protocol.OffsetsAnswer, error) {
 	var answer protocol.OffsetsAnswer
 	err := m.ask(ctx, c, protocol.VerbSeek, &protocol.SeekRequest{Member: m.id, Positions: to}, &answer)
-	if err == nil && answer.Delivery > 0 {
-		m.mu.Lock()
-		m.after = &answer.Delivery
-		m.mu.Unlock()
-	}
 	return answer, err
 }
 

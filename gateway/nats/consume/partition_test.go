@@ -18,6 +18,7 @@ type fakePartition struct {
 	log     []record.Batch
 	waiting []msg.Waiter
 	broken  bool       // reads panic
+	frame   int        // the memory that a read reserves
 	moved   bool       // another node leads it
 	leader  msg.NodeID // the new leader, if moved
 }
@@ -27,6 +28,7 @@ type fakeView struct {
 	msg.View
 	log    []record.Batch
 	broken bool
+	frame  int
 	moved  bool
 }
 
@@ -46,7 +48,7 @@ func (s *fakePartition) Leadership(id msg.TopicPartition) (msg.Leadership, bool)
 func (s *fakePartition) View() msg.View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fakeView{log: s.log, broken: s.broken, moved: s.moved}
+	return fakeView{log: s.log, broken: s.broken, frame: s.frame, moved: s.moved}
 }
 
 // Post handles msg.Wait.
@@ -111,6 +113,10 @@ func (v fakeView) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 		panic("the partition is broken")
 	}
 	r := msg.ReadResult{Release: func() {}}
+	if v.frame > 0 && !q.Memory.ReserveFrame(v.frame) {
+		return r, nil
+	}
+	r.Bytes = v.frame
 	for at := q.Offset; at < int64(len(v.log)); at = v.log[at].LastOffset() + 1 {
 		r.Chunks = append(r.Chunks, v.log[at])
 	}

@@ -6,6 +6,9 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/wire"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // largeFrameView is a partition whose records are in a frame of 100 MiB.
@@ -39,5 +42,26 @@ func TestLargeFrameIsReadWithLentMemoryWhileItsLenderHasTheOverdraft(t *testing.
 	lent.reserved.Grow(nil, 100<<20)
 	if read, err := c.read(auth.User("ann"), lent, largeFrameView{}, 0, 1000, msg.ReadCommitted); err != nil || read.Bytes == 0 {
 		t.Errorf("got %d bytes and %v, want the records", read.Bytes, err)
+	}
+}
+
+func TestPullReadsALargeFrameWithTheMemoryOfItsCaller(t *testing.T) {
+	w := newTestNode(t, 1)
+	w.assigned = []msg.AssignedTopic{{Topic: testTopic, Name: "t", Partitions: []int32{0}}}
+	w.partition.mu.Lock()
+	w.partition.frame = 100 << 20
+	w.partition.mu.Unlock()
+	w.partition.append(record.BuildTimed([]record.Record{{Value: []byte("a")}}))
+	defer w.exhaustMemory()()
+	sub, err := w.conn.SubscribeSync("_INBOX.x")
+	if err != nil || w.conn.Flush() != nil {
+		t.Fatalf("subscribing: got %v and %v, want no error", err, w.conn.LastError())
+	}
+	w.api.ReceiveRequest(&Caller{Client: &auth.Client{Principal: auth.Anonymous}, Lent: &frameMemory{}}, &wire.Message{
+		Subject: []byte(protocol.GroupSubject("g", protocol.VerbPull)), Reply: []byte(sub.Subject),
+		Payload: []byte(`{"member":"m","topics":["t"],"reset":"earliest","wait_ms":30000}`),
+	})
+	if m := w.next(sub); string(m.Data) != "a" {
+		t.Errorf("got %q, want the record", m.Data)
 	}
 }

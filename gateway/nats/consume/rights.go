@@ -20,6 +20,8 @@ type Caller struct {
 	Revoked func() bool
 	// Reserved means that the caller is in this process, and has reserved the memory for its requests.
 	Reserved bool
+	// Lent is the memory for the large frames that a pull reads on this node, or nil for the principal's share.
+	Lent msg.FrameMemory
 }
 
 // subject returns the subject on which to publish what the client receives on the given one.

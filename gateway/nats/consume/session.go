@@ -28,6 +28,8 @@ type session struct {
 	from *Caller
 	// latest is the caller of the last request: the same principal, perhaps with other credentials.
 	latest *Caller
+	// lent is Caller.Lent of the last pull.
+	lent msg.FrameMemory
 	// fetchHeader names the client in fetches from other nodes.
 	fetchHeader []byte
 	// slot counts the member, and kept what it keeps of large requests, which is keptBytes.
@@ -203,6 +205,9 @@ func (s *session) request(now time.Time, q *request) {
 		err = withBody(at, q.payload, func(p *protocol.PullRequest) error {
 			if err := s.c.checkTopics(q.from, p.Topics); err != nil {
 				return err
+			}
+			if q.from != nil {
+				s.lent = q.from.Lent
 			}
 			return s.requireReply(q, func() { s.member.Pull(now, p, q.reply) })
 		})

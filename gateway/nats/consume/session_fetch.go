@@ -101,7 +101,7 @@ func (s *session) fetchHere(now time.Time, f *member.Fetch, p msg.Partition, vie
 
 // readHere reads records, and publishes what the member delivers of them before it releases the memory.
 func (s *session) readHere(now time.Time, f *member.Fetch, view msg.View, offset int64) error {
-	read, err := s.c.read(s.from.principal(), nil, view, offset, f.MaxBytes, f.Isolation)
+	read, err := s.c.read(s.from.principal(), s.lent, view, offset, f.MaxBytes, f.Isolation)
 	if err == errNoMemory {
 		return member.Throttled(largeRetryDelay)
 	}
