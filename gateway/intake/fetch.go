@@ -46,8 +46,9 @@ func (a *API) Fetch(ctx context.Context, c *auth.Client, topic string, partition
 }
 
 // Status returns the offsets of a partition, and the offset for a start. It needs only Describe on the topic.
-func (a *API) Status(ctx context.Context, c *auth.Client, topic string, partition int32, at protocol.Start) (protocol.FetchStatus, error) {
-	f, err := a.Fetch(ctx, c, topic, partition, protocol.FetchRequest{Start: at, MaxRecords: -1})
+func (a *API) Status(ctx context.Context, c *auth.Client, topic string, partition int32, at protocol.Start, isolation string,
+) (protocol.FetchStatus, error) {
+	f, err := a.Fetch(ctx, c, topic, partition, protocol.FetchRequest{Start: at, MaxRecords: -1, Isolation: isolation})
 	f.Release()
 	return f.Status, err
 }

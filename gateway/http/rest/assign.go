@@ -3,6 +3,7 @@ package rest
 import (
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -11,7 +12,7 @@ import (
 var assignRoutes = []route{
 	{"GET " + instance + "/assignments", readGroup, typesV2, nil, Places{}, getAssignments},
 	{"POST " + instance + "/assignments", "Describe on group and on its topics", typesV2, Places{}, nil, assign},
-	{"POST " + instance + "/positions", readBoth, typesV2, CommittedOffsets{}, nil, seekToOffsets},
+	{"POST " + instance + "/positions", readBoth, typesV2, positions{}, nil, seekToOffsets},
 	{"POST " + instance + "/positions/beginning", readBoth, typesV2, Places{}, nil, seekToBeginning},
 	{"POST " + instance + "/positions/end", readBoth, typesV2, Places{}, nil, seekToEnd},
 }
@@ -22,18 +23,10 @@ func getAssignments(q *request) (any, error) {
 		return nil, err
 	}
 	defer done()
-	all := Places{Partitions: append([]Place{}, c.assigned...)}
-	if m := c.member(); m != nil {
-		for _, t := range m.Assignment() {
-			if !q.api.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, t.Topic) {
-				continue
-			}
-			for _, n := range t.Partitions {
-				all.Partitions = append(all.Partitions, Place{t.Topic, n})
-			}
-		}
+	hidden := func(at Place) bool {
+		return c.subscribed() && !q.api.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, at.Topic)
 	}
-	return all, nil
+	return Places{Partitions: slices.DeleteFunc(c.partitions(), hidden)}, nil
 }
 
 // assign makes the consumer read partitions that it does not share. It begins at the group's committed offsets.
@@ -69,19 +62,34 @@ func assign(q *request) (any, error) {
 	if err := c.keep(size); err != nil {
 		return nil, err
 	}
-	c.assigned, c.next = slices.Clone(given.Partitions), next
+	c.assigned, c.next, c.moved = slices.Clone(given.Partitions), next, nil
 	return nil, nil
 }
 
+// positions is the body of the request that moves a consumer: to the next record to read, or to the first one from a time on.
+type positions struct {
+	Offsets    []CommittedOffset `json:"offsets" input:"main"`
+	Timestamps []struct {
+		Place
+		Timestamp time.Time `json:"timestamp" input:"required"`
+	} `json:"timestamps" input:"main"`
+}
+
 func seekToOffsets(q *request) (any, error) {
-	var given CommittedOffsets
-	return q.seek(&given, func() (all []protocol.SeekPosition) {
+	var given positions
+	return q.seek(&given, func(*consumer) (all []protocol.SeekPosition) {
 		for _, o := range given.Offsets {
-			offset := o.Offset
-			all = append(all, protocol.SeekPosition{Topic: o.Topic, Partition: o.Partition, Start: protocol.Start{Offset: &offset}})
+			all = append(all, o.seek(protocol.Start{Offset: new(o.Offset)}))
+		}
+		for _, t := range given.Timestamps {
+			all = append(all, t.seek(protocol.Start{Time: new(t.Timestamp.UnixMilli())}))
 		}
 		return all
 	})
+}
+
+func (at Place) seek(to protocol.Start) protocol.SeekPosition {
+	return protocol.SeekPosition{Topic: at.Topic, Partition: at.Partition, Start: to}
 }
 
 func seekToBeginning(q *request) (any, error) { return q.seekTo(protocol.FromEarliest) }
@@ -90,46 +98,77 @@ func seekToEnd(q *request) (any, error) { return q.seekTo(protocol.FromLatest) }
 
 func (q *request) seekTo(from string) (any, error) {
 	var given Places
-	return q.seek(&given, func() (all []protocol.SeekPosition) {
+	return q.seek(&given, func(c *consumer) (all []protocol.SeekPosition) {
+		if given.Partitions != nil && len(given.Partitions) == 0 { // as for Kafka's consumer
+			given.Partitions = c.partitions()
+		}
 		for _, at := range given.Partitions {
-			all = append(all, protocol.SeekPosition{Topic: at.Topic, Partition: at.Partition, Start: protocol.Start{From: from}})
+			all = append(all, at.seek(protocol.Start{From: from}))
 		}
 		return all
 	})
 }
 
 // seek decodes the body into given, and moves the consumer to the positions that it has.
-func (q *request) seek(given any, positions func() []protocol.SeekPosition) (any, error) {
+func (q *request) seek(given any, positions func(*consumer) []protocol.SeekPosition) (any, error) {
 	c, done, err := q.useWith(given)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	to := positions()
-	if m := c.member(); m != nil {
-		return nil, firstError(m.Seek(q.Context(), q.client, to))
+	to := positions(c)
+	if len(to) == 0 {
+		q.warn("moved nothing, as the body names no partitions")
+		return nil, nil
 	}
 	for _, p := range to {
-		if err := c.move(q, &p); err != nil {
-			return nil, err
+		if p.Offset != nil && *p.Offset < 0 {
+			return nil, fail(http.StatusUnprocessableEntity, "invalid offset for partition %d of %s: got %d, want 0 or more; for the "+
+				"first or the next record, use positions/beginning or positions/end", p.Partition, p.Topic, *p.Offset)
 		}
 	}
-	return nil, nil
+	if m := c.member(); m != nil {
+		answer, err := m.Seek(q.Context(), q.client, to)
+		for _, o := range answer.Offsets {
+			if o.Error == nil && o.Offset >= 0 {
+				c.noteMove(Place{o.Topic, o.Partition}, o.Offset)
+			}
+		}
+		return nil, firstError(answer, err)
+	}
+	return nil, c.moveAssigned(q, to)
 }
 
-// move changes the position in a partition that the client has assigned.
-func (c *consumer) move(q *request, to *protocol.SeekPosition) error {
-	i := slices.Index(c.assigned, Place{to.Topic, to.Partition})
-	if i < 0 {
-		return fail(codeIllegal, "the consumer does not have partition %d of %s", to.Partition, to.Topic)
+// moveAssigned changes positions in partitions that the client has assigned: all of them, or none.
+func (c *consumer) moveAssigned(q *request, to []protocol.SeekPosition) error {
+	offsets := map[int]int64{}
+	for _, p := range to {
+		i := slices.Index(c.assigned, Place{p.Topic, p.Partition})
+		if i < 0 {
+			return fail(codeIllegal, "the consumer does not have partition %d of %s", p.Partition, p.Topic)
+		}
+		if p.Offset != nil {
+			offsets[i] = *p.Offset
+			continue
+		}
+		s, err := q.records.Status(q.Context(), q.client, p.Topic, p.Partition, p.Start, c.isolation)
+		if err != nil {
+			return err
+		}
+		offsets[i] = s.Offset
 	}
-	if to.Offset != nil {
-		c.next[i] = *to.Offset
-		return nil
+	for i, offset := range offsets {
+		c.next[i] = offset
+		c.noteMove(c.assigned[i], offset)
 	}
-	s, err := q.records.Status(q.Context(), q.client, to.Topic, to.Partition, to.Start)
-	if err == nil {
-		c.next[i] = s.Offset
+	return nil
+}
+
+// noteMove remembers a position that the client has set. What it has read there before is no longer to be committed.
+func (c *consumer) noteMove(at Place, offset int64) {
+	if c.moved == nil {
+		c.moved = map[Place]int64{}
 	}
-	return err
+	c.moved[at] = offset
+	delete(c.read, at)
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -33,10 +34,42 @@ var consumeRoutes = []route{
 // newConsumer is the body of the request that creates a consumer. Values may come as text.
 type newConsumer struct {
 	Name        string `json:"name"`
+	ID          string `json:"id"` // the REST Proxy's former word for the name
 	Format      string `json:"format"`
 	Reset       string `json:"auto.offset.reset"`
+	Isolation   string `json:"isolation.level"`
 	AutoCommit  any    `json:"auto.commit.enable"`
 	AutoCommit2 any    `json:"enable.auto.commit"` // another bridge calls it this
+}
+
+// configure gives a consumer its settings.
+func (given *newConsumer) configure(c *consumer) error {
+	c.id.name, c.format = cmp.Or(given.Name, given.ID), cmp.Or(strings.ToLower(given.Format), formatBinary)
+	c.reset, c.isolation = cmp.Or(given.Reset, protocol.FromLatest), cmp.Or(strings.ToLower(given.Isolation), protocol.IsolationUncommitted)
+	switch {
+	case len(c.id.name) > maxNameBytes:
+		return fmt.Errorf("the consumer's name has %d bytes, and may have %d", len(c.id.name), maxNameBytes)
+	case !slices.Contains([]string{protocol.FromEarliest, protocol.FromLatest, protocol.FromNone}, c.reset):
+		return fmt.Errorf("invalid auto.offset.reset: got %.40q, want earliest, latest or none", c.reset)
+	case c.isolation != protocol.IsolationUncommitted && c.isolation != protocol.IsolationCommitted:
+		return fmt.Errorf("invalid isolation.level: got %.40q, want read_uncommitted or read_committed", given.Isolation)
+	}
+	var settings []bool
+	for _, v := range []any{given.AutoCommit, given.AutoCommit2} {
+		if v == nil {
+			continue
+		}
+		enabled, err := strconv.ParseBool(strings.ToLower(fmt.Sprint(v)))
+		if err != nil {
+			return fmt.Errorf("invalid auto.commit.enable: got %.40q, want true or false", fmt.Sprint(v))
+		}
+		settings = append(settings, enabled)
+	}
+	if len(slices.Compact(slices.Clone(settings))) > 1 {
+		return errors.New("auto.commit.enable and enable.auto.commit are the same setting, and differ: send one of them")
+	}
+	c.autoCommit = !slices.Contains(settings, false)
+	return nil
 }
 
 // Created is the answer to the request that creates a consumer. All others of the consumer begin with BaseURI.
@@ -56,27 +89,16 @@ func createConsumer(q *request) (any, error) {
 	if err := q.decode(&given); err != nil {
 		return nil, err
 	}
-	c := &consumer{id: consumerName{strings.Clone(q.PathValue("group")), given.Name}, client: q.client,
-		format: cmp.Or(given.Format, formatBinary), reset: cmp.Or(given.Reset, protocol.FromLatest), records: q.records,
+	c := &consumer{id: consumerName{group: strings.Clone(q.PathValue("group"))}, client: q.client, records: q.records,
 		busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(), read: map[Place]int64{}}
-	if len(given.Name) > maxNameBytes {
-		return nil, fail(codeBadConfig, "the consumer's name has %d bytes, and may have %d", len(given.Name), maxNameBytes)
+	if err := given.configure(c); err != nil {
+		return nil, fail(codeBadConfig, "%v", err)
 	}
 	if err := q.api.checkFormat(c.format); err != nil {
 		return nil, fail(codeBadConfig, "%v", err)
 	}
-	if !slices.Contains([]string{protocol.FromEarliest, protocol.FromLatest, protocol.FromNone}, c.reset) {
-		return nil, fail(codeBadConfig, "auto.offset.reset is %.40q: it is earliest, latest or none", c.reset)
-	}
-	commit := "true"
-	for _, v := range []any{given.AutoCommit, given.AutoCommit2} {
-		if v != nil {
-			commit = fmt.Sprint(v)
-		}
-	}
-	var err error
-	if c.autoCommit, err = strconv.ParseBool(strings.ToLower(commit)); err != nil {
-		return nil, fail(codeBadConfig, "auto.commit.enable is %.40q: it is true or false", commit)
+	if given.ID != "" && given.ID != c.id.name {
+		q.warn("ignored id, as the body has a name too")
 	}
 	if err := q.api.consumers.add(c); err != nil {
 		return nil, err
@@ -105,8 +127,8 @@ const maxSubscriptionBytes = 64 << 10
 
 // Subscription is what a consumer reads as a member of its group.
 type Subscription struct {
-	Topics  []string `json:"topics"`
-	Pattern string   `json:"topic_pattern,omitempty"`
+	Topics  []string `json:"topics" input:"main"`
+	Pattern string   `json:"topic_pattern,omitempty" input:"main"`
 }
 
 func getSubscription(q *request) (any, error) {
@@ -154,13 +176,17 @@ func unsubscribe(q *request) (any, error) {
 	return nil, c.unsubscribe(q.Context())
 }
 
-// ReadRecord is a record that a consumer has read.
+// ReadRecord is a record that a consumer has read. The encodings are present where they are not that of its format.
 type ReadRecord struct {
-	Topic     string `json:"topic"`
-	Key       any    `json:"key"`
-	Value     any    `json:"value"`
-	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"`
+	Topic         string   `json:"topic"`
+	Key           any      `json:"key"`
+	KeyEncoding   string   `json:"key_encoding,omitempty"`
+	Value         any      `json:"value"`
+	ValueEncoding string   `json:"value_encoding,omitempty"`
+	Partition     int32    `json:"partition"`
+	Offset        int64    `json:"offset"`
+	Timestamp     int64    `json:"timestamp,omitempty"`
+	Headers       []Header `json:"headers,omitempty"`
 }
 
 const (
@@ -182,11 +208,11 @@ func readRecords(q *request) (any, error) {
 	if !acceptsFormat(q.Header.Values("Accept"), c.format) {
 		return nil, fail(codeWrongFormat, "the consumer reads records as %s: accept %s", c.format, typeOf(c.format))
 	}
-	timeout, err := q.number("timeout", defaultTimeout, maxTimeout)
+	timeout, err := q.proxyNumber("timeout", defaultTimeout, maxTimeout)
 	if err != nil {
 		return nil, err
 	}
-	size, err := q.number("max_bytes", protocol.DefaultMaxBytes, protocol.MaxWindowBytes)
+	size, err := q.proxyNumber("max_bytes", protocol.DefaultMaxBytes, protocol.MaxWindowBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -200,6 +226,14 @@ func readRecords(q *request) (any, error) {
 		err = fail(codeIllegal, "the consumer has neither a subscription nor assigned partitions")
 	}
 	return streamed{}, err
+}
+
+// proxyNumber is number for the parameters of the REST Proxy, where -1 stands for the default.
+func (q *request) proxyNumber(name string, otherwise, limit int) (int, error) {
+	if q.URL.Query().Get(name) == "-1" {
+		return otherwise, nil
+	}
+	return q.number(name, otherwise, limit)
 }
 
 // acceptsFormat reports whether a client that reads records accepts them in a format. Types that name none mean any.

@@ -25,6 +25,7 @@ type consumer struct {
 	format string
 	// reset says where to begin if nothing is committed: protocol.FromEarliest, FromLatest or FromNone.
 	reset      string
+	isolation  string
 	autoCommit bool
 	records    *intake.API
 	// slot is the consumer's part of maxConsumers, and kept its part of maxKeptBytes.
@@ -46,6 +47,8 @@ type consumer struct {
 	assigned []Place
 	next     []int64
 	read     map[Place]int64
+	// moved are the positions that the client has set, and from which it has neither read nor committed since.
+	moved map[Place]int64
 }
 
 // subscribed reports whether the consumer is to read as a member of its group.
@@ -64,15 +67,16 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 		wait = max(wait, joinTimeout)
 	}
 	ask := protocol.PullRequest{
-		Membership: protocol.Membership{Topics: c.topics, Pattern: c.pattern, Client: c.id.name, Reset: c.reset, AutoCommit: c.autoCommit},
-		Batch:      protocol.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
+		Membership: protocol.Membership{Topics: c.topics, Pattern: c.pattern, Client: c.id.name, Reset: c.reset, AutoCommit: c.autoCommit,
+			Isolation: c.isolation},
+		Batch: protocol.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
 	}
 	var failed error
 	err = m.Pull(q.Context(), q.client, ask, func(records intake.Records) bool {
 		c.transferring.Store(true)
 		defer c.transferring.Store(false)
 		m.noteReadable()
-		failed = q.deliver(c.format, records)
+		_, failed = c.deliver(q, records)
 		return failed == nil
 	})
 	if m.noteReadable(); m.excluded.Load() { // the request may have joined the group again after the member had left
@@ -101,12 +105,23 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	}
 	defer slots.Release()
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset},
-		isolation: protocol.IsolationUncommitted}
+		isolation: c.isolation}
 	defer r.close()
 	records, err := r.collect(wait, protocol.MaxBatch, maxBytes)
 	if err != nil {
 		return err
 	}
+	read, err := c.deliver(q, records)
+	if err != nil {
+		return err
+	}
+	c.next = r.next
+	maps.Copy(c.read, read)
+	return nil
+}
+
+// deliver responds with records, and returns the offsets behind them.
+func (c *consumer) deliver(q *request, records intake.Records) (map[Place]int64, error) {
 	read := map[Place]int64{}
 	if err := q.deliver(c.format, func(visit func(*intake.Record) bool) error {
 		return records(func(one *intake.Record) bool {
@@ -114,11 +129,25 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 			return visit(one)
 		})
 	}); err != nil {
-		return err
+		return nil, err
 	}
-	c.next = r.next
-	maps.Copy(c.read, read)
-	return nil
+	for at := range read {
+		delete(c.moved, at)
+	}
+	return read, nil
+}
+
+// partitions returns those that the client or the group has assigned.
+func (c *consumer) partitions() []Place {
+	all := append([]Place{}, c.assigned...)
+	if m := c.member(); m != nil {
+		for _, t := range m.Assignment() {
+			for _, n := range t.Partitions {
+				all = append(all, Place{t.Topic, n})
+			}
+		}
+	}
+	return all
 }
 
 // nameBytes is the memory for a topic of a subscription or for an assigned partition, without the name.
@@ -213,7 +242,7 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 		err = c.commitRead(ctx, c.client)
 	}
 	c.joined.Store(nil)
-	c.topics, c.pattern, c.assigned, c.next, c.read = nil, "", nil, nil, map[Place]int64{}
+	c.topics, c.pattern, c.assigned, c.next, c.read, c.moved = nil, "", nil, nil, map[Place]int64{}, nil
 	return cmp.Or(err, c.keep(0))
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"unicode/utf8"
 
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
@@ -41,51 +42,60 @@ func (q *request) deliver(format string, records intake.Records) error {
 	})
 }
 
+// writeRecord writes a ReadRecord.
 func (q *request) writeRecord(w *jsonstream.Writer, format string, r *intake.Record, left *int) error {
 	w.Raw(`{"topic":`)
 	w.String(r.Topic)
-	w.Raw(`,"key":`)
-	if err := q.writeShown(w, format, r.Key, left); err != nil {
+	if err := q.writeShown(w, "key", format, r.Key, left); err != nil {
 		return err
 	}
-	w.Raw(`,"value":`)
-	if err := q.writeShown(w, format, r.Value, left); err != nil {
+	if err := q.writeShown(w, "value", format, r.Value, left); err != nil {
 		return err
 	}
 	w.Raw(`,"partition":`)
 	w.Int(int64(r.Partition))
 	w.Raw(`,"offset":`)
 	w.Int(r.Offset)
+	if r.Timestamp != 0 {
+		w.Raw(`,"timestamp":`)
+		w.Int(r.Timestamp)
+	}
+	if len(r.Headers) > 0 {
+		w.Raw(`,"headers":`)
+		w.Headers(r.Headers)
+	}
 	w.Raw("}")
 	return w.Err()
 }
 
-// writeShown writes a key or value for a consumer of a format. One that has no schema is shown as in the format json, and one that can't
-// be read with its schema in base64, so that such a record does not keep a consumer from the ones behind it.
-func (q *request) writeShown(w *jsonstream.Writer, format string, stored []byte, left *int) error {
-	if schemaFormats[format] == "" || stored == nil {
-		writeStored(w, format, stored)
-		return nil
-	}
-	if *left > 0 {
+// writeShown writes a key or value for a consumer of a format.
+func (q *request) writeShown(w *jsonstream.Writer, name, format string, stored []byte, left *int) (err error) {
+	s := shown{stored, asBase64}
+	switch {
+	case format == formatJSON:
+		s = showJSON(stored)
+	case format != formatBinary && stored != nil && *left > 0:
 		defer guard.Mark(q.Context())()
-		decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, stored)
-		*left -= len(decoded.JSON)
-		switch e := new(registry.Error); {
-		case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:
-			return schemaError(err)
-		case errors.Is(err, serde.ErrNoSchema):
-			writeStored(w, formatJSON, stored)
-			return nil
-		case err == nil:
-			if err = guard.Reserve(q.Context(), len(decoded.JSON)); err == nil {
-				w.RawBytes(decoded.JSON)
-			}
-			return err
-		case q.Context().Err() != nil:
+		if s, err = q.showWithSchema(stored, left); err != nil {
 			return err
 		}
 	}
-	w.Base64(stored)
+	s.write(w, name, usualEncoding(format), w.RawBytes)
 	return nil
+}
+
+// showWithSchema shows a key or value that has no schema as the format json does, and in base64 one that can't be read with its schema,
+// so that such a record does not keep a consumer from the ones behind it.
+func (q *request) showWithSchema(stored []byte, left *int) (shown, error) {
+	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, stored)
+	*left -= len(decoded.JSON)
+	switch e := new(registry.Error); {
+	case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:
+		return shown{}, schemaError(err)
+	case errors.Is(err, serde.ErrNoSchema):
+		return showJSON(stored), nil
+	case err == nil && utf8.Valid(decoded.JSON):
+		return shown{decoded.JSON, asSchema}, guard.Reserve(q.Context(), len(decoded.JSON))
+	}
+	return shown{stored, asBase64}, q.Context().Err()
 }

@@ -7,6 +7,7 @@
 // response is in memory as a whole. A client that reads slowly, or has disappeared, must not delay others.
 //
 //	rest.go, request.go, reply.go   routes, bodies, content types and errors
+//	format.go, headers.go           how keys, values and headers stand in bodies
 //	metadata.go, produce.go         the REST Proxy v2: topics, and publishing
 //	consumers.go, consumer.go       its consumers, which live on one node; consume.go, offsets.go and assign.go have their requests
 //	membership.go                   a consumer's place in its group, which ends when its client loses access

@@ -1,15 +1,13 @@
 package rest
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -42,15 +40,19 @@ type Stored struct {
 	Time      time.Time `json:"time"`
 }
 
-// Event is a record for the web. A value that is not JSON is shown as text and, if it is no text, in base64. Keys and headers are
-// text, or in base64.
+// Event is a record for the web. Its key is text and its value JSON, unless their encodings say otherwise. Timestamp and HeaderList are
+// present where Time and Headers can't hold what the record has.
 type Event struct {
-	Partition int32             `json:"partition"`
-	Offset    int64             `json:"offset"`
-	Time      time.Time         `json:"time"`
-	Key       *string           `json:"key"`
-	Value     any               `json:"value"`
-	Headers   map[string]string `json:"headers,omitempty"`
+	Partition     int32             `json:"partition"`
+	Offset        int64             `json:"offset"`
+	Time          time.Time         `json:"time"`
+	Timestamp     int64             `json:"timestamp,omitempty"`
+	Key           *string           `json:"key"`
+	KeyEncoding   string            `json:"key_encoding,omitempty"`
+	Value         any               `json:"value"`
+	ValueEncoding string            `json:"value_encoding,omitempty"`
+	Headers       map[string]string `json:"headers,omitempty"`
+	HeaderList    []Header          `json:"header_list,omitempty"`
 }
 
 // Events is the answer to a request that reads events. After is the position behind the last one, for the next request.
@@ -71,9 +73,9 @@ func publishEvent(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	value, err := store(formatJSON, text)
-	if err != nil || len(text) == 0 {
-		return nil, fail(http.StatusUnprocessableEntity, "the body is not JSON; nothing was published")
+	value, err := eventValue(text)
+	if err != nil {
+		return nil, fail(http.StatusUnprocessableEntity, "the body is not JSON: %v; nothing was published", err)
 	}
 	one := intake.Outgoing{Record: record.Record{Value: value}, Partition: intake.AnyPartition}
 	given := q.URL.Query()
@@ -96,6 +98,15 @@ func publishEvent(q *request) (any, error) {
 	return Stored{Partition: all[0].Partition, Offset: all[0].Offset, Time: timeOf(all[0].Timestamp)}, all[0].Err
 }
 
+// eventValue returns the value for the body of an event. Null is Kafka's.
+func eventValue(body []byte) ([]byte, error) {
+	text, err := input.Text(body)
+	if err != nil || isNull(text) {
+		return nil, err
+	}
+	return store(asJSON, text)
+}
+
 // readEvents answers with events, or with a stream of them if the client accepts one.
 func readEvents(q *request) (any, error) {
 	r, err := newReader(q)
@@ -110,11 +121,17 @@ func readEvents(q *request) (any, error) {
 	defer slots.Release()
 	defer r.close()
 	if q.answerType == typeStream {
+		if given := q.URL.Query(); given.Has("limit") || given.Has("wait") {
+			q.warn("ignored limit and wait, which have no effect on a stream")
+		}
 		return streamed{}, r.stream()
 	}
 	limit, err := q.number("limit", defaultEvents, maxEvents)
 	if err != nil {
 		return nil, err
+	}
+	if limit == 0 {
+		q.warn("raised limit from 0 to 1")
 	}
 	wait, err := q.number("wait", 0, int(maxWait.Seconds()))
 	if err != nil {
@@ -148,6 +165,9 @@ func (q *request) number(name string, otherwise, limit int) (int, error) {
 	if err != nil || n < 0 {
 		return 0, fail(http.StatusUnprocessableEntity, "%s=%.40s is not a number from 0 to %d", name, text, limit)
 	}
+	if n > limit {
+		q.warn("reduced %s from %d to its limit, %d", name, n, limit)
+	}
 	return min(n, limit), nil
 }
 
@@ -164,43 +184,21 @@ func writeEvent(w *jsonstream.Writer, r *intake.Record) {
 	w.Raw(`,"offset":`)
 	w.Int(r.Offset)
 	w.Raw(`,"time":"`)
-	w.RawBytes(timeOf(r.Timestamp).AppendFormat(w.AvailableBuffer(), time.RFC3339Nano))
-	if w.Raw(`","key":`); r.Key == nil {
-		w.Raw("null")
-	} else {
-		writeText(w, r.Key)
+	at := timeOf(r.Timestamp)
+	w.RawBytes(at.AppendFormat(w.AvailableBuffer(), time.RFC3339Nano))
+	if w.Raw(`"`); at.UnixMilli() != r.Timestamp {
+		w.Raw(`,"timestamp":`)
+		w.Int(r.Timestamp)
 	}
-	switch w.Raw(`,"value":`); {
-	case r.Value == nil:
-		w.Raw("null")
-	case json.Valid(r.Value):
-		w.Compact(r.Value)
-	default:
-		writeText(w, r.Value)
-	}
+	showText(r.Key).write(w, "key", asText, w.Compact)
+	showJSON(r.Value).write(w, "value", asJSON, w.Compact)
 	if len(r.Headers) > 0 {
 		w.Raw(`,"headers":`)
-		writeHeaders(w, r.Headers)
+		writeHeaderObject(w, r.Headers)
 	}
-	w.Raw("}")
-}
-
-// writeHeaders writes headers as an object, sorted by key. Of those with the same key, the last one counts.
-func writeHeaders(w *jsonstream.Writer, headers []record.Header) {
-	order := make([]int32, len(headers)) // a tenth of what the headers take
-	for i := range order {
-		order[i] = int32(i)
-	}
-	slices.SortFunc(order, func(a, b int32) int {
-		return cmp.Or(strings.Compare(headers[a].Key, headers[b].Key), cmp.Compare(b, a))
-	})
-	separator := "{"
-	for _, i := range slices.CompactFunc(order, func(a, b int32) bool { return headers[a].Key == headers[b].Key }) {
-		w.Raw(separator)
-		separator = ","
-		w.String(headers[i].Key)
-		w.Raw(":")
-		writeText(w, headers[i].Value)
+	if !fitsObject(r.Headers) {
+		w.Raw(`,"header_list":`)
+		w.Headers(r.Headers)
 	}
 	w.Raw("}")
 }

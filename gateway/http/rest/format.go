@@ -2,12 +2,13 @@ package rest
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	kinds "github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -45,49 +46,88 @@ func typesOfFormats() []string {
 // typeOf returns the content type of bodies with records in a format.
 func typeOf(format string) string { return typePrefix + format + typeSuffix }
 
-// store returns the bytes of a key or value. Null, and one that is missing, is Kafka's null.
-func store(format string, given json.RawMessage) ([]byte, error) {
-	if len(given) == 0 || string(given) == "null" {
-		return nil, nil
+// The encodings say how a key or value stands in a body. Each format has its usual one; key_encoding and value_encoding name another.
+const (
+	asJSON   = "json"
+	asText   = "text"
+	asBase64 = "base64"
+	asSchema = "schema" // the JSON of its schema
+)
+
+// usualEncoding returns the encoding of a format.
+func usualEncoding(format string) string {
+	switch format {
+	case formatBinary:
+		return asBase64
+	case formatJSON:
+		return asJSON
 	}
-	if format == formatJSON {
+	return asSchema
+}
+
+// isNull reports whether a member is null or absent.
+func isNull(given []byte) bool { return len(given) == 0 || string(bytes.TrimSpace(given)) == "null" }
+
+// store returns the bytes of a key or value that needs no schema.
+func store(encoding string, given json.RawMessage) ([]byte, error) {
+	if encoding == asJSON {
 		var to bytes.Buffer
 		if err := json.Compact(&to, given); err != nil {
 			return nil, err
 		}
 		return to.Bytes(), nil
 	}
+	if given[0] != '"' {
+		return nil, fmt.Errorf("got %.40s, want a string in %s", given, encoding)
+	}
 	var text string
-	if err := json.Unmarshal(given, &text); err != nil {
-		return nil, fail(codeBadRecord, "%.40s is no text in base64", given)
+	if err := input.DecodeStrictly(given, &text); err != nil {
+		return nil, err
 	}
-	raw, err := base64.StdEncoding.DecodeString(text)
-	if err != nil {
-		return nil, fail(codeBadRecord, "%.40q is not in base64", text)
-	}
-	return append([]byte{}, raw...), nil
+	return decodeString(text, encoding)
 }
 
-// writeStored writes a key or value. What is not JSON is written as text and, if it is no text either, in base64, so that such a
-// record does not keep a consumer from the ones behind it.
-func writeStored(w *jsonstream.Writer, format string, stored []byte) {
+// shown is a key or value as a response has it. Its bytes are nil for null.
+type shown struct {
+	bytes    []byte
+	encoding string
+}
+
+// showJSON shows what is not JSON as showText does, so that such a record does not keep a consumer from the ones behind it.
+func showJSON(stored []byte) shown {
+	s := showText(stored)
+	if s.encoding == asText && json.Valid(stored) {
+		s.encoding = asJSON
+	}
+	return s
+}
+
+// showText shows bytes as text or, if they are not UTF-8, in base64.
+func showText(stored []byte) shown {
+	if utf8.Valid(stored) {
+		return shown{stored, asText}
+	}
+	return shown{stored, asBase64}
+}
+
+// write writes a further member. It adds the encoding if that is not the usual one, or if a null of JSON would pass for Kafka's.
+func (s shown) write(w *jsonstream.Writer, name, usual string, writeJSON func([]byte)) {
+	w.Raw(`,"` + name + `":`)
+	tell := s.encoding != usual
 	switch {
-	case stored == nil:
+	case s.bytes == nil:
 		w.Raw("null")
-	case format != formatJSON:
-		w.Base64(stored)
-	case json.Valid(stored):
-		w.RawBytes(stored)
+		return
+	case s.encoding == asText:
+		w.Text(s.bytes)
+	case s.encoding == asBase64:
+		w.Base64(s.bytes)
 	default:
-		writeText(w, stored)
+		writeJSON(s.bytes)
+		tell = tell || isNull(s.bytes)
 	}
-}
-
-// writeText writes bytes as text or, if they are none, in base64.
-func writeText(w *jsonstream.Writer, b []byte) {
-	if utf8.Valid(b) {
-		w.Text(b)
-	} else {
-		w.Base64(b)
+	if tell {
+		w.Raw(`,"` + name + `_encoding":`)
+		w.String(s.encoding)
 	}
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,7 +18,7 @@ const (
 
 // identify gives the records of a request with an id of its own ids, too: the same as NATS clients would send for them.
 func (q *request) identify(records []intake.Outgoing) error {
-	id := q.Header.Get(idempotencyKey)
+	id := strings.Join(slices.Compact(slices.Clone(q.Header.Values(idempotencyKey))), ", ") // two ids are invalid
 	if id == "" {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -76,10 +77,10 @@ func TestRequestsThatHaveArrivedMayWait(t *testing.T) {
 
 func TestRequestsWithTooManyRecordsAreRefused(t *testing.T) {
 	body := func(n int) []byte { return []byte(`{"records":[` + strings.Repeat("{},", n-1) + `{}]}`) }
-	if all, err := decodeProduce(body(maxRecords)); err != nil || len(all.Records) != maxRecords {
+	if all, err := decodeProduce(http.Header{}, body(maxRecords)); err != nil || len(all.Records) != maxRecords {
 		t.Errorf("got %v, want %d records", err, maxRecords)
 	}
-	_, err := decodeProduce(body(maxRecords + 1))
+	_, err := decodeProduce(http.Header{}, body(maxRecords+1))
 	if e := new(Error); !errors.As(err, &e) || e.Code != http.StatusRequestEntityTooLarge {
 		t.Errorf("got %v, want that there are too many records", err)
 	}
@@ -88,8 +89,10 @@ func TestRequestsWithTooManyRecordsAreRefused(t *testing.T) {
 // A producer may have sent microseconds instead of milliseconds, and nobody could read past its records.
 func TestEventsWithImpossibleTimesAreShown(t *testing.T) {
 	for _, millis := range []int64{math.MinInt64, -1, 1_700_000_000_000_000, math.MaxInt64} {
-		if err := json.Unmarshal([]byte(eventOf(record.Record{Timestamp: millis})), &Event{}); err != nil {
-			t.Errorf("at %d ms: %v", millis, err)
+		var e Event
+		err := json.Unmarshal([]byte(eventOf(record.Record{Timestamp: millis})), &e)
+		if got := cmp.Or(e.Timestamp, e.Time.UnixMilli()); err != nil || got != millis {
+			t.Errorf("got %d ms and error %v, want %d", got, err, millis)
 		}
 	}
 }
@@ -107,9 +110,15 @@ func TestEventsKeepTheirFormat(t *testing.T) {
 	headers := []record.Header{{Key: "b", Value: []byte("first")}, {Key: "a"}, {Key: "b", Value: []byte{0xff}}}
 	for want, r := range map[string]record.Record{
 		`"key":null,"value":null}`:                             {},
+		`"key":null,"value":null,"value_encoding":"json"}`:     {Value: []byte("null")},
 		`"key":"","value":{"a":"b c"}}`:                        {Key: []byte{}, Value: []byte("{\n\"a\": \"b c\"}")},
-		`"key":"/w==","value":"no JSON"}`:                      {Key: []byte{0xff}, Value: []byte("no JSON")},
-		`"key":null,"value":"","headers":{"a":"","b":"/w=="}}`: {Value: []byte{}, Headers: headers},
+		`"key":null,"value":"Iv8i","value_encoding":"base64"}`: {Value: []byte("\"\xff\"")},
+		`"key":null,"value":null,"headers":{"b":"first"}}`:     {Headers: headers[:1]},
+
+		`"key":"/w==","key_encoding":"base64","value":"no JSON","value_encoding":"text"}`: {Key: []byte{0xff}, Value: []byte("no JSON")},
+
+		`"key":null,"value":null,"headers":{"a":"","b":"/w=="},"header_list":[{"key":"b","value":"Zmlyc3Q="},{"key":"a","value":null},` +
+			`{"key":"b","value":"/w=="}]}`: {Headers: headers},
 	} {
 		if got, want := eventOf(r), `{"partition":0,"offset":0,"time":"1970-01-01T00:00:00Z",`+want; got != want {
 			t.Errorf("got %s, want %s", got, want)
@@ -182,7 +191,7 @@ func TestRecordsThatCouldNotBeSentAreNotReceived(t *testing.T) {
 		return q.deliver(formatJSON, func(visit func(*intake.Record) bool) error { visit(&one); return nil })
 	}
 	w := httptest.NewRecorder()
-	const want = `[{"topic":"t","key":"k\u003c","value":{"a": 1},"partition":1,"offset":7}]`
+	const want = `[{"topic":"t","key":"k\u003c","key_encoding":"text","value":{"a": 1},"partition":1,"offset":7}]`
 	if err := deliver(t.Context(), w); err != nil || strings.TrimSpace(w.Body.String()) != want {
 		t.Errorf("got %s and error %v, want %s", w.Body, err, want)
 	}

@@ -150,7 +150,7 @@ func getOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("topic")
-	s, err := q.records.Status(q.Context(), q.client, name, n, protocol.Start{From: protocol.FromEarliest})
+	s, err := q.records.Status(q.Context(), q.client, name, n, protocol.Start{From: protocol.FromEarliest}, protocol.IsolationUncommitted)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		if _, err := q.describe(); err == nil {
 			return nil, noPartition(name, n)

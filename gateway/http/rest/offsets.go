@@ -1,31 +1,34 @@
 package rest
 
 import (
+	"math"
+	"net/http"
+
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // Place is a partition in a body.
 type Place struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
+	Topic     string `json:"topic" input:"required"`
+	Partition int32  `json:"partition" input:"required"`
 }
 
 // Places are partitions in a body.
 type Places struct {
-	Partitions []Place `json:"partitions"`
+	Partitions []Place `json:"partitions" input:"main"`
 }
 
 // CommittedOffset is the offset of a record. In a request that commits it is the last one that was read, and in the answer that
 // returns what is committed, the next one to read.
 type CommittedOffset struct {
 	Place
-	Offset   int64  `json:"offset"`
+	Offset   int64  `json:"offset" input:"required"`
 	Metadata string `json:"metadata"`
 }
 
 // CommittedOffsets are offsets in a body.
 type CommittedOffsets struct {
-	Offsets []CommittedOffset `json:"offsets"`
+	Offsets []CommittedOffset `json:"offsets" input:"main"`
 }
 
 func commitOffsets(q *request) (any, error) {
@@ -35,11 +38,48 @@ func commitOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	defer done()
+	if given.Offsets == nil {
+		if err := c.commitGiven(q, c.movedPositions()); err != nil {
+			return nil, err
+		}
+		return nil, c.commit(q.Context(), q.client, nil)
+	}
 	var all []protocol.Position
-	for _, o := range given.Offsets {
+	for i, o := range given.Offsets {
+		if o.Offset < -1 || o.Offset == math.MaxInt64 {
+			return nil, fail(http.StatusUnprocessableEntity, "invalid offsets[%d].offset: got %d, want that of the last record that was "+
+				"read; nothing was committed", i, o.Offset)
+		}
 		all = append(all, protocol.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset + 1, Metadata: o.Metadata})
 	}
-	return nil, c.commit(q.Context(), q.client, all)
+	if len(all) == 0 {
+		q.warn("committed nothing, as offsets is empty: send no body to commit all that was read")
+	}
+	return nil, c.commitGiven(q, all)
+}
+
+// commitGiven commits these offsets, and no others.
+func (c *consumer) commitGiven(q *request, offsets []protocol.Position) error {
+	if len(offsets) == 0 {
+		return nil
+	}
+	if err := c.commit(q.Context(), q.client, offsets); err != nil {
+		return err
+	}
+	for _, o := range offsets {
+		delete(c.moved, Place{o.Topic, o.Partition})
+	}
+	return nil
+}
+
+// movedPositions returns the positions that the client has set in partitions that the consumer still has.
+func (c *consumer) movedPositions() (all []protocol.Position) {
+	for _, at := range c.partitions() {
+		if offset, ok := c.moved[at]; ok {
+			all = append(all, protocol.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
+		}
+	}
+	return all
 }
 
 func getCommitted(q *request) (any, error) {
@@ -49,6 +89,9 @@ func getCommitted(q *request) (any, error) {
 		return nil, err
 	}
 	defer done()
+	if given.Partitions == nil {
+		q.warn("the body names no partitions, so the response has no offsets")
+	}
 	committed, err := c.committed(q.Context(), q.client)
 	if err != nil {
 		return nil, err

@@ -107,6 +107,8 @@ func schemaOf(t reflect.Type) schema {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		return schema{"type": "string", "format": "date-time"}
+	case t == reflect.TypeFor[headerList]():
+		return schemaOf(reflect.TypeFor[[]Header]())
 	case t == reflect.TypeFor[json.RawMessage](), t.Kind() == reflect.Interface:
 		return schema{}
 	}
@@ -131,11 +133,19 @@ func schemaOf(t reflect.Type) schema {
 
 func objectOf(t reflect.Type) schema {
 	properties := map[string]schema{}
+	var required []string
 	for _, f := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if f.IsExported() && !f.Anonymous && name != "" {
 			properties[name] = schemaOf(f.Type)
 		}
+		if f.Tag.Get("input") == "required" {
+			required = append(required, name)
+		}
 	}
-	return schema{"type": "object", "properties": properties}
+	s := schema{"type": "object", "properties": properties}
+	if required != nil {
+		s["required"] = required
+	}
+	return s
 }

@@ -38,3 +38,13 @@ var parameters = map[string][]parameter{
 		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber},
 	},
 }
+
+// queryNames returns the names of the parameters in the query of a route.
+func queryNames(pattern string) (names []string) {
+	for _, p := range parameters[pattern] {
+		if p.In == "query" {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/wal/record"
 )
 
 var produceRoutes = []route{
@@ -21,16 +20,24 @@ var produceRoutes = []route{
 
 // produceRequest is the body of the requests that publish records.
 type produceRequest struct {
-	Records []struct {
-		Key       json.RawMessage `json:"key"`
-		Value     json.RawMessage `json:"value"`
-		Partition *int32          `json:"partition"`
-	} `json:"records"`
+	Records []newRecord `json:"records" input:"main"`
 	// These are only for the formats with schemas: the schema's text, or its id in the registry.
 	KeySchema     string `json:"key_schema"`
 	KeySchemaID   *int   `json:"key_schema_id"`
 	ValueSchema   string `json:"value_schema"`
 	ValueSchemaID *int   `json:"value_schema_id"`
+}
+
+// newRecord is a record to publish.
+type newRecord struct {
+	Key           json.RawMessage `json:"key"`
+	KeyEncoding   string          `json:"key_encoding"`
+	Value         json.RawMessage `json:"value" input:"main"`
+	ValueEncoding string          `json:"value_encoding"`
+	Headers       headerList      `json:"headers"`
+	Partition     *int32          `json:"partition"`
+	// Timestamp is in milliseconds since 1970.
+	Timestamp *int64 `json:"timestamp"`
 }
 
 // Produced is the answer to the requests that publish records. It has one offset for each, in their order.
@@ -58,7 +65,7 @@ func produceToPartition(q *request) (any, error) {
 	return q.produce(n)
 }
 
-// produce publishes the records of the body. A partition overrides those that the records name.
+// produce publishes the records of the body. partition is that of the path, or intake.AnyPartition.
 func (q *request) produce(partition int32) (any, error) {
 	format, err := q.format(typesV2...)
 	if err != nil {
@@ -66,6 +73,8 @@ func (q *request) produce(partition int32) (any, error) {
 	}
 	if format == "" {
 		format = formatBinary
+		q.warn("the Content-Type names no format, so keys and values are read as base64: send %s or %s", typeOf(formatBinary),
+			typeOf(formatJSON))
 	}
 	if err := q.api.checkFormat(format); err != nil {
 		return nil, err
@@ -78,21 +87,25 @@ func (q *request) produce(partition int32) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := decodeProduce(text)
+	body, err := decodeProduce(q.call.Header(), text)
 	if err != nil {
 		return nil, err
 	}
 	key := encoder{q: q, format: format, subject: topic + "-key", schema: body.KeySchema, id: body.KeySchemaID, missing: codeNoKeySchema}
 	value := encoder{q: q, format: format, subject: topic + "-value", schema: body.ValueSchema, id: body.ValueSchemaID,
 		missing: codeNoSchema}
+	key.warnOfUnused("key_schema")
+	value.warnOfUnused("value_schema")
 	if schemaFormats[format] != "" {
 		if err := q.records.Prepare(q.Context(), q.client, topic); err != nil { // before a schema is registered for it
 			return nil, err
 		}
 	}
-	records, err := body.encode(&key, &value, partition)
-	if err != nil {
-		return nil, err
+	records := make([]intake.Outgoing, len(body.Records))
+	for i := range records {
+		if part, err := q.encodeRecord(&records[i], &body.Records[i], &key, &value, partition); err != nil {
+			return nil, badRecord(err, part, i)
+		}
 	}
 	if err := q.identify(records); err != nil {
 		return nil, err
@@ -115,9 +128,9 @@ const maxRecords = 50_000
 // produceCost is the memory for records, from the body to the response. The limit leaves room for the other members of the body.
 var produceCost = guard.Cost{PerByte: 10, PerValue: 1500, Depth: 2, MaxValues: 2 * maxRecords}
 
-func decodeProduce(text []byte) (*produceRequest, error) {
+func decodeProduce(response http.Header, text []byte) (*produceRequest, error) {
 	var body produceRequest
-	if err := unmarshal(text, &body); err != nil {
+	if err := unmarshal(response, text, &body); err != nil {
 		return nil, err
 	}
 	if len(body.Records) > maxRecords {
@@ -130,30 +143,35 @@ func decodeProduce(text []byte) (*produceRequest, error) {
 	return &body, nil
 }
 
-// encode returns the records of a body. A partition overrides those that they name.
-func (body *produceRequest) encode(keys, values *encoder, partition int32) ([]intake.Outgoing, error) {
-	all := make([]intake.Outgoing, len(body.Records))
-	for i, given := range body.Records {
-		key, err := keys.encode(given.Key)
-		if err != nil {
-			return nil, badRecord(err, "key", i)
-		}
-		value, err := values.encode(given.Value)
-		if err != nil {
-			return nil, badRecord(err, "value", i)
-		}
-		all[i] = intake.Outgoing{Record: record.Record{Key: key, Value: value}, Partition: partition}
-		if partition == intake.AnyPartition && given.Partition != nil {
-			if all[i].Partition = *given.Partition; *given.Partition < 0 {
-				return nil, fail(codeBadRecord, "the partition of record %d is %d: partitions begin at 0; nothing was published", i,
-					*given.Partition)
-			}
+// encodeRecord converts a record of the body. With an error, it returns the part of the record that is invalid.
+func (q *request) encodeRecord(to *intake.Outgoing, given *newRecord, keys, values *encoder, partition int32) (part string, err error) {
+	if to.Key, err = keys.encode(given.Key, given.KeyEncoding); err != nil {
+		return "key", err
+	}
+	if to.Value, err = values.encode(given.Value, given.ValueEncoding); err != nil {
+		return "value", err
+	}
+	if to.Headers, err = q.decodeHeaders(given.Headers); err != nil {
+		return "headers", err
+	}
+	if given.Timestamp != nil {
+		if to.Timestamp = *given.Timestamp; to.Timestamp < 1 {
+			return "timestamp", fmt.Errorf("got %d, want milliseconds since 1970, at least 1", to.Timestamp)
 		}
 	}
-	return all, nil
+	switch to.Partition = partition; {
+	case given.Partition == nil:
+	case *given.Partition < 0:
+		return "partition", fmt.Errorf("got %d, and partitions begin at 0", *given.Partition)
+	case partition != intake.AnyPartition && partition != *given.Partition:
+		return "partition", fmt.Errorf("got %d, and the path names partition %d", *given.Partition, partition)
+	default:
+		to.Partition = *given.Partition
+	}
+	return "", nil
 }
 
-// badRecord returns the error for a key or value that can't be stored. One about the whole request stays as it is.
+// badRecord returns the error for a part of a record that can't be stored. One about the whole request stays as it is.
 func badRecord(err error, part string, index int) error {
 	if e := new(Error); errors.As(err, &e) && e.Code != codeBadRecord || errors.Is(err, kerr.RequestTimedOut) {
 		return err

@@ -54,6 +54,8 @@ type fetched struct {
 	*intake.Fetched
 	index int // of the partition in the reader
 	err   error
+	// missed is the offset that the log does not have, if the fetch has begun at the oldest record instead.
+	missed *int64
 }
 
 // newReader returns a reader for what the request's parameters and the header Last-Event-ID select.
@@ -109,7 +111,7 @@ func (r *reader) startFrom(from string) error {
 	at, err := time.Parse(time.RFC3339, from)
 	if err != nil {
 		return fail(http.StatusUnprocessableEntity, "from=%.40s is neither earliest or latest, nor a time such as "+
-			"2026-01-31T12:00:00Z", from)
+			"2026-01-31T12:00:00Z; write + as %%2B", from)
 	}
 	millis := at.UnixMilli()
 	r.start.Time = &millis
@@ -229,16 +231,22 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	}
 	at := r.places[index]
 	got, err := r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
+	var missed *int64
 	if errors.Is(err, kerr.OffsetOutOfRange) && r.start.From != protocol.FromNone {
+		missed = ask.Offset
 		got.Release()
 		ask.Start = protocol.Start{From: protocol.FromEarliest}
 		got, err = r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	}
-	return &fetched{got, index, err}
+	return &fetched{got, index, err, missed}
 }
 
 // receive moves the reader to the beginning of a result, and keeps the result if it has batches. It returns the result's error.
 func (r *reader) receive(f *fetched) error {
+	if at := r.places[f.index]; f.missed != nil && f.err == nil {
+		r.q.warn("partition %d of %s has no offset %d: continued with its oldest record, at %d", at.Partition, at.Topic, *f.missed,
+			f.Status.Offset)
+	}
 	if _, found := f.First(); found && f.err == nil {
 		r.next[f.index], r.pending = f.Status.Offset, append(r.pending, f)
 		return nil

@@ -1,8 +1,6 @@
 package rest
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"math"
 	"mime"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/intake"
 )
 
@@ -65,7 +64,7 @@ func bodyError(err error) error {
 	return fail(http.StatusBadRequest, "%v", err)
 }
 
-// decode reads the request's JSON into v. An empty body leaves v as it is. Members that it does not know are ignored.
+// decode reads the request's JSON into v, as input.Decode does. An empty body leaves v as it is.
 func (q *request) decode(v any) error {
 	if _, err := q.format(typesV2...); err != nil {
 		return err
@@ -74,18 +73,18 @@ func (q *request) decode(v any) error {
 	if err != nil {
 		return err
 	}
-	return unmarshal(text, v)
+	return unmarshal(q.call.Header(), text, v)
 }
 
-func unmarshal(text []byte, v any) error {
-	if len(bytes.TrimSpace(text)) == 0 {
-		return nil
-	}
-	if err := json.Unmarshal(text, v); err != nil {
-		return fail(http.StatusUnprocessableEntity, "the body is not the JSON that this request takes: %v", err)
+func unmarshal(response http.Header, text []byte, v any) error {
+	if err := input.Decode(response, text, v); err != nil && !errors.Is(err, input.ErrEmpty) {
+		return fail(http.StatusUnprocessableEntity, "invalid body: %v", err)
 	}
 	return nil
 }
+
+// warn adds a warning to the response, about a part of the request that does not have the effect that its client expects.
+func (q *request) warn(format string, args ...any) { input.Warn(q.call.Header(), format, args...) }
 
 // format returns the format of records that the body's content type names, "" if it is one of the plain types.
 func (q *request) format(plain ...string) (string, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
 )
@@ -70,6 +71,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 }
 
 func (a *API) handle(r route) http.HandlerFunc {
+	known := queryNames(r.pattern)
 	return func(plain http.ResponseWriter, hq *http.Request) {
 		client := a.o.Client(hq)
 		w := a.guard.Begin(plain, hq, client)
@@ -86,6 +88,13 @@ func (a *API) handle(r route) http.HandlerFunc {
 		if q.answerType, err = negotiate(hq.Header.Values("Accept"), r.answers); err != nil {
 			replyError(w, errorOf(err, q.client))
 			return
+		}
+		if err := input.CheckQuery(w.Header(), hq.URL, known...); err != nil {
+			replyError(w, fail(http.StatusUnprocessableEntity, "%v", err))
+			return
+		}
+		if r.body == nil && hq.ContentLength > int64(len("{}")) {
+			q.warn("ignored the body: this request takes none")
 		}
 		v, err := r.answer(q)
 		switch {

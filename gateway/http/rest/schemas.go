@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/troupe/troupe/gateway/http/guard"
@@ -31,11 +33,33 @@ const maxEncodedBytes = 32 << 20
 // encodedCopies is how often such a value is in memory: by itself, in its batch, and on its way to the leader.
 const encodedCopies = 3
 
-// encode returns the bytes of a key or value. Null, and one that is missing, is Kafka's null in each format.
-func (e *encoder) encode(given json.RawMessage) ([]byte, error) {
-	if schemaFormats[e.format] == "" || len(given) == 0 || string(given) == "null" {
-		return store(e.format, given)
+// encode returns the bytes of a key or value. encoding is "" for that of the format. Null, and one that is missing, is Kafka's null,
+// unless the encoding says that it is one of JSON.
+func (e *encoder) encode(given json.RawMessage, encoding string) ([]byte, error) {
+	if len(given) == 0 || isNull(given) && encoding != asJSON && encoding != asSchema {
+		return nil, nil
 	}
+	usual := usualEncoding(e.format)
+	switch encoding = cmp.Or(encoding, usual); {
+	case encoding == asJSON || encoding == asText || encoding == asBase64:
+		return store(encoding, given)
+	case encoding != usual:
+		return nil, fmt.Errorf("invalid encoding: got %.40q, want json, text, base64 or, in a format with schemas, schema", encoding)
+	}
+	return e.encodeWithSchema(given)
+}
+
+// warnOfUnused adds a warning if the request has a schema that has no effect. name is that of its member.
+func (e *encoder) warnOfUnused(name string) {
+	switch {
+	case schemaFormats[e.format] == "" && (e.schema != "" || e.id != nil):
+		e.q.warn("ignored %s and %[1]s_id: the Content-Type says that the records are %s, which has no schemas", name, e.format)
+	case e.schema != "" && e.id != nil:
+		e.q.warn("ignored %s, as the body has %[1]s_id too", name)
+	}
+}
+
+func (e *encoder) encodeWithSchema(given json.RawMessage) ([]byte, error) {
 	if e.used == nil {
 		id, err := e.find()
 		if err != nil {

@@ -23,7 +23,7 @@ type allowance struct{ records, bytes int }
 func (a *allowance) open() bool { return a.records > 0 && a.bytes > 0 }
 
 func (a *allowance) spend(r *intake.Record) {
-	a.records, a.bytes = a.records-1, a.bytes-len(r.Key)-len(r.Value)
+	a.records, a.bytes = a.records-1, a.bytes-r.Size()
 }
 
 // take returns the pending records in the order of their times, as far as the order within the partitions and their size allow it.

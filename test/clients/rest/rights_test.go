@@ -20,7 +20,7 @@ var bodies = map[string]string{
 	"/consumers/{group}": `{"name":"x","format":"json"}`, "/subscription": `{"topics":["hidden"]}`,
 	"/assignments": `{"partitions":[{"topic":"hidden","partition":0}]}`, "/positions/beginning": `{"partitions":[{"topic":"hidden","partition":0}]}`,
 	"/positions/end": `{"partitions":[{"topic":"hidden","partition":0}]}`, "/positions": `{"offsets":[{"topic":"hidden","partition":0,"offset":0}]}`,
-	"/offsets": `{"offsets":[{"topic":"hidden","partition":0,"offset":0}]}`,
+	"/offsets": `{"offsets":[{"topic":"hidden","partition":0,"offset":0}],"partitions":[{"topic":"hidden","partition":0}]}`,
 }
 
 func bodyFor(path string) string {
