@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
+	"github.com/troupe/troupe/wal/record"
 )
 
 const (
@@ -52,6 +55,9 @@ func download(q *request) (any, error) {
 	}
 	if err == nil {
 		err = f.w.Flush()
+	}
+	if e := q.undecoded.Load(); e != nil && !o.Filter.All() && e.Status() >= http.StatusInternalServerError {
+		err = e // records may be missing
 	}
 	if err != nil || result.Late || len(result.Failed) > 0 {
 		panic(http.ErrAbortHandler)
@@ -140,7 +146,16 @@ func writeLine(w *jsonstream.Writer, h *search.Hit, key, value part) {
 	if len(h.Headers) > 0 {
 		w.Raw("}]")
 	}
+	if slices.ContainsFunc(h.Headers, isAmbiguous) {
+		w.Raw(`,"header_list":`)
+		w.Headers(h.Headers)
+	}
 	w.Raw("}\n")
+}
+
+// isAmbiguous reports whether a header can't be told from another one when it is written as text.
+func isAmbiguous(h record.Header) bool {
+	return h.Value == nil || !isText(h.Value) || !utf8.ValidString(h.Key)
 }
 
 func writeMember(w *jsonstream.Writer, name string, p part) {

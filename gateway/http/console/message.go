@@ -2,10 +2,13 @@ package console
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"unicode/utf8"
 
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
@@ -138,7 +141,21 @@ func (q *request) decodeValue(ctx context.Context, value []byte) (json []byte, u
 		return nil, false, false
 	}
 	d, err := q.console.o.Serde.Decode(ctx, q.client, value)
-	return d.JSON, d.Type == schema.Avro, err == nil
+	// Any bytes can begin like a value with a schema, so an id that is not registered means nothing.
+	if e, ok := errors.AsType[*registry.Error](err); ok && e.Status() != http.StatusNotFound && ctx.Err() == nil {
+		q.undecoded.CompareAndSwap(nil, e)
+	}
+	return d.JSON, d.Type == schema.Avro, err == nil && utf8.Valid(d.JSON)
+}
+
+// hasKeySchema reports whether the keys of a topic may have a schema, so that their bytes are not what people search for.
+func (q *request) hasKeySchema(topic string) bool {
+	if q.console.o.Schemas == nil {
+		return false
+	}
+	defer guard.Mark(q.Context())()
+	s, err := q.console.o.Schemas.Subject(q.Context(), q.client, topic+"-key")
+	return err != nil || len(s.Versions) > 0
 }
 
 // fetcher returns what reads the partitions of a topic for a search.

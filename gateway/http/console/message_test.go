@@ -46,7 +46,8 @@ func TestDownloadsKeepTheirFormats(t *testing.T) {
 		{record.Record{Key: []byte("7"), Value: []byte(`{"a": 1}`)}, `"key":"7","value":{"a":1}}`, `7,"{""a"": 1}",`},
 		{record.Record{Key: []byte{0}, Value: []byte{0xf8}}, `"key_base64":"AA==","value":null,"value_base64":"+A=="}`, `AA==,'+A==,`},
 		{record.Record{Headers: []record.Header{{Key: "a"}, {Key: "b", Value: []byte{1}}}},
-			`"value":null,"headers":[{"a":""},{"b":"AQ=="}]}`, ",,\"a: \nb: AQ==\""},
+			`"value":null,"headers":[{"a":""},{"b":"AQ=="}],"header_list":[{"key":"a","value":null},{"key":"b","value":"AQ=="}]}`,
+			",,\"a: \nb: AQ==\""},
 	} {
 		if got, want := saved(writeLine, c.Record), line+c.line+"\n"; got != want {
 			t.Errorf("got the line %s, want %s", got, want)

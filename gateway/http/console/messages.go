@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -45,13 +46,17 @@ const (
 // newSearch returns the search that the URL's parameters describe:
 //
 //	from        newest, which is the default, oldest, offset:N, or time:T in milliseconds since 1970
-//	partition   only this one
-//	find        a condition of search.Parse, any number of times. With a key, only its partition is searched
+//	partition   only this one, or all
+//	find        a condition of search.Parse, any number of times. By default, a key without a schema is searched in its partition
 //	at, since   positions from an earlier answer: where to go on, and what is older than wanted
 //	limit       how many messages to find, otherwise as many as given here
 func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
-	name, given := q.PathValue("topic"), q.URL.Query()
+	name := q.PathValue("topic")
 	if err := q.call.RequireRead(name); err != nil {
+		return nil, err
+	}
+	given, err := q.query("from", "partition", "find...", "at", "since", "limit", "format")
+	if err != nil {
 		return nil, err
 	}
 	t, exists := q.console.o.Admin().Image().Topic(name)
@@ -62,12 +67,18 @@ func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 		return nil, fail(http.StatusUnprocessableEntity, "%s is an internal topic. The console does not show its messages.", name)
 	}
 	o := &search.Options{Clock: q.console.o.Clock, Time: searchTime, Client: *q.client}
-	var err error
 	if o.Filter, err = search.Parse(given["find"], q.decodeValue); err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
 	}
+	if _, byKey := keyOf(given); byKey && !given.Has("partition") && q.hasKeySchema(name) {
+		given.Set("partition", "all")
+	}
 	if o.Partitions, err = partitionsFor(given, len(t.Partitions)); err != nil {
 		return nil, err
+	}
+	if !given.Has("partition") && len(o.Partitions) < len(t.Partitions) {
+		input.Warn(q.call.Header(), "searched only partition %d, which Kafka's Java producer chooses for the key: add partition=all for "+
+			"other producers", o.Partitions[0])
 	}
 	if o.Positions, err = positions(given.Get("at")); err == nil {
 		o.Since, err = positions(given.Get("since"))
@@ -101,23 +112,31 @@ func startFrom(o *search.Options, from string) error {
 	return nil
 }
 
+// keyOf returns the key that is searched for.
+func keyOf(given url.Values) (key string, found bool) {
+	for _, condition := range given["find"] {
+		if key, found := strings.CutPrefix(condition, "key:"); found {
+			return key, true
+		}
+	}
+	return "", false
+}
+
 // partitionsFor returns the partitions to search: the chosen one, that of a key, or all.
 func partitionsFor(given url.Values, count int) ([]int32, error) {
-	if given.Has("partition") {
+	if given.Has("partition") && given.Get("partition") != "all" {
 		n, err := strconv.ParseInt(given.Get("partition"), 10, 32)
 		if err != nil || n < 0 || int(n) >= count {
 			return nil, fail(http.StatusNotFound, "The topic has no partition %.20s, only 0 to %d.", given.Get("partition"), count-1)
 		}
 		return []int32{int32(n)}, nil
 	}
-	for _, condition := range given["find"] {
-		if key, found := strings.CutPrefix(condition, "key:"); found {
-			return []int32{protocol.PartitionOf([]byte(key), count)}, nil
-		}
+	if key, found := keyOf(given); found && !given.Has("partition") {
+		return []int32{protocol.PartitionOf([]byte(key), count)}, nil
 	}
 	if count > maxPartitions {
 		return nil, fail(http.StatusUnprocessableEntity,
-			"The topic has %d partitions, and %d can be read at once: choose one of them, or a key.", count, maxPartitions)
+			"The topic has %d partitions, and %d can be read at once: choose one of them, or a key without a schema.", count, maxPartitions)
 	}
 	all := make([]int32, count)
 	for i := range all {
@@ -176,7 +195,12 @@ func listMessages(q *request) (any, error) {
 		*search.Result
 		Partitions []int32          `json:"partitions"`
 		Failed     map[int32]string `json:"failed,omitempty"`
-	}{result, o.Partitions, map[int32]string{}}
+		// Undecoded is why the conditions could not be applied to some records with a schema.
+		Undecoded string `json:"undecoded,omitempty"`
+	}{Result: result, Partitions: o.Partitions, Failed: map[int32]string{}}
+	if e := q.undecoded.Load(); e != nil {
+		end.Undecoded = e.Message
+	}
 	for p, err := range result.Failed {
 		end.Failed[p] = errorOf(err, q.client).Message
 	}

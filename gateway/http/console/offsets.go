@@ -26,13 +26,15 @@ type target struct {
 
 // targetOf reads a target from the parameters of a request: to, at, topic and partition.
 func targetOf(q *request) (*target, error) {
-	given, t := q.URL.Query(), &target{partition: -1}
-	t.to, t.topic = given.Get("to"), given.Get("topic")
+	given, err := q.query("to", "at", "topic", "partition")
+	if err != nil {
+		return nil, err
+	}
+	t := &target{to: given.Get("to"), topic: given.Get("topic"), partition: -1}
 	if !slices.Contains([]string{"start", "end", "time", "offset"}, t.to) {
 		return nil, fail(http.StatusUnprocessableEntity, "offsets can be reset to the start, the end, a time or an offset, not to %q", t.to)
 	}
 	if t.to == "time" || t.to == "offset" {
-		var err error
 		if t.at, err = strconv.ParseInt(given.Get("at"), 10, 64); err != nil {
 			return nil, fail(http.StatusUnprocessableEntity, "%q is not a number for the %s", given.Get("at"), t.to)
 		}
@@ -154,9 +156,9 @@ func (t *target) plan(q *request, admin *kadm.Client, wanted kadm.TopicsSet, com
 
 // NewOffset is an offset to commit.
 type NewOffset struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"`
+	Topic     string `json:"topic" input:"required"`
+	Partition int32  `json:"partition" input:"required"`
+	Offset    int64  `json:"offset" input:"required"`
 }
 
 // commitOffsets sets exactly the offsets that the client has seen in a preview.

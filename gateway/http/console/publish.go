@@ -73,7 +73,9 @@ func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
 	switch {
 	case d == nil:
 		return nil, nil
-	case d.Schema == 0 && d.Bytes != nil:
+	case d.Bytes != nil && (d.Text != "" || d.Schema != 0):
+		return nil, fail(http.StatusUnprocessableEntity, "The %s has bytes, and a text or a schema too: send one of them.", what)
+	case d.Bytes != nil:
 		return d.Bytes, nil
 	case d.Schema == 0:
 		return []byte(d.Text), nil

@@ -1,14 +1,14 @@
 package console
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net/http"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,6 +19,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
+	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -47,6 +49,8 @@ type request struct {
 	client  *auth.Client
 	// connected is the client over Kafka's protocol, once the handler has asked for it.
 	connected *kgo.Client
+	// undecoded is why a search could not use the schema of a record, the first time that this happened.
+	undecoded atomic.Pointer[registry.Error]
 }
 
 func (c *Console) handle(r route) http.HandlerFunc {
@@ -137,19 +141,23 @@ func (q *request) require(op msg.ACLOperation, t msg.ACLResource, name string) e
 func (q *request) decode(v any) error {
 	text, err := q.call.ReadJSON(bodyCost)
 	if err == nil {
-		from := json.NewDecoder(bytes.NewReader(text))
-		from.DisallowUnknownFields()
-		err = from.Decode(v)
+		err = input.DecodeStrictly(text, v)
 	}
 	switch large := new(guard.TooLarge); {
 	case err == nil || errors.Is(err, kerr.RequestTimedOut):
 		return err
 	case errors.As(err, &large):
 		return fail(http.StatusRequestEntityTooLarge, "%v", err)
-	case errors.Is(err, io.EOF):
-		err = errors.New("it is empty")
 	}
 	return fail(http.StatusBadRequest, "the request can't be read as JSON: %v", err)
+}
+
+// query returns the parameters of a request that takes the known ones, as input.CheckQuery names them.
+func (q *request) query(known ...string) (url.Values, error) {
+	if err := input.CheckQuery(q.call.Header(), q.URL, known...); err != nil {
+		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
+	}
+	return q.URL.Query(), nil
 }
 
 // Error is the answer to a request that failed.

@@ -3,7 +3,7 @@ package search
 import (
 	"errors"
 	"fmt"
-	"strconv"
+	"regexp"
 	"strings"
 )
 
@@ -11,12 +11,11 @@ import (
 type comparison struct {
 	name string
 	op   operator
-	// with is what to compare with. It is a number, too, if numeric is set, and whole if it is one that an int64 holds.
-	with           string
-	number         float64
-	integer        int64
-	numeric, whole bool
-	contains       *text
+	// with is what to compare with. It is a number, too, if numeric is set.
+	with     string
+	number   decimal
+	numeric  bool
+	contains *text
 }
 
 type operator string
@@ -35,10 +34,25 @@ const (
 // operators lists those that begin with another one first.
 var operators = []operator{"==", unequal, lessOrEqual, greaterOrEqual, equal, less, greater, containing}
 
+var (
+	// namePart is what stands before the operator. A name in quotes may contain the signs of operators.
+	namePart = regexp.MustCompile(`^(?:"[^"]*"|\['[^']*'\]|[^=!<>~])*`)
+	// foreignOperator, foreignName and conjunction find what other query languages have, and would never match here.
+	foreignOperator = regexp.MustCompile(`^(?:<>|=>|=~|~=|===|!==|=<[\s\d])`)
+	foreignName     = regexp.MustCompile(`(?i)^[^"']*(?::\s|\s(?:contains|like|in|is)\s)|["']\s*:`)
+	conjunction     = regexp.MustCompile(`(?i)(?:\sand\s|\sor\s|&&|\|\|).*[=<>~]`)
+	// quoted is a value that is in quotes as a whole.
+	quoted = regexp.MustCompile(`^(?:"[^"]*"|'[^']*')$`)
+)
+
 // parseComparison parses "NAME", or "NAME OPERATOR VALUE". A value in quotes is text, never a number.
 func parseComparison(text string) (*comparison, error) {
 	c := &comparison{name: strings.TrimSpace(text)}
-	if at := strings.IndexAny(text, "=!<>~"); at >= 0 {
+	at := len(namePart.FindString(text))
+	if foreignOperator.MatchString(text[at:]) || at == len(text) && foreignName.MatchString(c.name) {
+		return nil, fmt.Errorf("invalid condition %.80q: write NAME = VALUE, with one of = != < <= > >= and ~ for contains", text)
+	}
+	if at < len(text) {
 		for _, op := range operators {
 			if rest, found := strings.CutPrefix(text[at:], string(op)); found {
 				c.name, c.op, c.with = strings.TrimSpace(text[:at]), op, strings.TrimSpace(rest)
@@ -55,12 +69,14 @@ func parseComparison(text string) (*comparison, error) {
 	if c.name == "" {
 		return nil, errors.New("a condition needs a name, such as customer.city = Oslo")
 	}
+	if !quoted.MatchString(c.with) && conjunction.MatchString(c.with) {
+		return nil, fmt.Errorf("invalid condition %.80q: it has one comparison. Add a condition for each further one, or put a text in "+
+			"quotes", text)
+	}
 	if n := len(c.with); n >= 2 && (c.with[0] == '"' || c.with[0] == '\'') && c.with[n-1] == c.with[0] {
 		c.with = c.with[1 : n-1]
-	} else if number, err := strconv.ParseFloat(c.with, 64); err == nil {
-		c.number, c.numeric = number, true
-		c.integer, err = strconv.ParseInt(c.with, 10, 64)
-		c.whole = err == nil
+	} else {
+		c.number, c.numeric = parseDecimal(c.with)
 	}
 	if c.op == containing {
 		c.contains = newText(c.with)
@@ -85,15 +101,14 @@ func (c *comparison) fits(value string, k kind) bool {
 	case containing:
 		return c.contains.in([]byte(value))
 	}
-	order := strings.Compare(value, c.with)
+	order, ordered := strings.Compare(value, c.with), k == isText && !c.numeric
 	if c.numeric && k != isOther {
-		if exact, err := strconv.ParseInt(value, 10, 64); err == nil && c.whole {
-			order = compare(exact, c.integer)
-		} else if number, err := strconv.ParseFloat(value, 64); err == nil {
-			order = compare(number, c.number)
-		} else if c.op != equal && c.op != unequal {
-			return false // a text is neither above nor below a number
+		if number, ok := parseDecimal(value); ok {
+			order, ordered = number.compare(c.number), true
 		}
+	}
+	if !ordered && c.op != equal && c.op != unequal {
+		return false // only two numbers, or two texts, have an order
 	}
 	switch c.op {
 	case less:
@@ -106,16 +121,6 @@ func (c *comparison) fits(value string, k kind) bool {
 		return order >= 0
 	}
 	return order == 0
-}
-
-func compare[T int64 | float64](a, b T) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // seen is what a record has under a name, of which there can be several.

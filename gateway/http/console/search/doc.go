@@ -10,7 +10,7 @@
 //
 //	filter.go   conditions, and how people write them
 //	text.go     searches text in any case
-//	field.go    looks at fields of JSON
+//	field.go    looks at fields of JSON, by their paths (path.go); compare.go and number.go compare them
 //	window.go   reads a part of a partition, and keeps what the filter selects
 //	lane.go     searches one partition
 //	search.go   merges the partitions

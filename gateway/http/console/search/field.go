@@ -12,49 +12,93 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// maxNested limits how many arrays and unions are entered on the way to a field.
+// maxNested limits how many arrays, wildcards and unions are entered on the way to a field.
 const maxNested = 8
 
 // field holds for records whose value is JSON with a field that fits. Of an array, one element has to.
 type field struct {
 	comparison
-	// member is the last part of the name in quotes, and literal a text that the value must contain, or nil. They spare parsing
-	// most values.
-	member, literal []byte
+	// path is the name with only dots in it. The name itself is tried too, as members may have brackets in theirs.
+	path string
+	// members are the last parts of both with a quote, and literal a text that the value must contain. Each may be nil. They spare
+	// parsing most values.
+	members [2][]byte
+	literal []byte
 }
 
-func newField(c *comparison) *field {
-	f := &field{comparison: *c}
-	last := c.name[strings.LastIndexByte(c.name, '.')+1:]
-	if _, err := strconv.Atoi(last); err != nil {
-		f.member = []byte(last + `"`)
+func newField(c *comparison) (*field, error) {
+	path, err := parsePath(c.name)
+	if err != nil {
+		return nil, err
 	}
+	f := &field{comparison: *c, path: path, members: [2][]byte{lastMember(path), lastMember(c.name)}}
 	if c.op == equal && !c.numeric {
 		f.literal = []byte(c.with)
 	}
-	return f
+	return f, nil
+}
+
+func lastMember(path string) []byte {
+	last := path[strings.LastIndexByte(path, '.')+1:]
+	if _, err := strconv.Atoi(last); err == nil || last == wildcard {
+		return nil
+	}
+	return []byte(last + `"`)
+}
+
+// mayHold reports whether a value has to be parsed. JSON can write any character in another way, but needs a backslash for it.
+func (f *field) mayHold(value []byte) bool {
+	named := bytes.Contains(value, f.members[0]) || f.name != f.path && bytes.Contains(value, f.members[1])
+	return named && bytes.Contains(value, f.literal) || bytes.IndexByte(value, '\\') >= 0
 }
 
 func (f *field) holds(ctx context.Context, filter *Filter, r *record.Record) (bool, error) {
 	value, unions := r.Value, false
-	if len(value) > 0 && value[0] == 0 && filter.decode != nil {
+	if filter.hasSchema(value) {
 		defer guard.Mark(ctx)()
 		var ok bool
 		if value, unions, ok = filter.decode(ctx, value); !ok {
 			return false, nil
 		}
 	}
-	value = bytes.TrimLeft(value, " \t\r\n")
-	if len(value) == 0 || value[0] != '{' && value[0] != '[' {
-		return false, nil
-	}
-	// JSON can write any character in another way, but needs a backslash for it.
-	if (!bytes.Contains(value, f.member) || !bytes.Contains(value, f.literal)) && bytes.IndexByte(value, '\\') < 0 {
+	value = bytes.TrimLeft(bytes.TrimPrefix(value, []byte("\ufeff")), " \t\r\n")
+	if len(value) == 0 || value[0] != '{' && value[0] != '[' || !f.mayHold(value) {
 		return false, nil
 	}
 	w := walker{field: f, unions: unions}
-	err := comparing(ctx, r, len(value), func() { w.walk(gjson.ParseBytes(value), f.name, 0) })
+	err := comparing(ctx, r, len(value), func() {
+		parsed := gjson.ParseBytes(quoteNonFinite(value))
+		if w.walk(parsed, f.path, 0); !w.seen.any && f.name != f.path {
+			w.walk(parsed, f.name, 0)
+		}
+	})
 	return err == nil && w.seen.decide(f.op), err
+}
+
+// quoteNonFinite puts NaN and Infinity, which Python writes into JSON, in quotes. gjson would skip them, and take the name of the next
+// member for the value.
+func quoteNonFinite(value []byte) []byte {
+	if !bytes.Contains(value, []byte("NaN")) && !bytes.Contains(value, []byte("Infinity")) {
+		return value
+	}
+	out, inString := make([]byte, 0, len(value)*3/2+2), false
+	for i := 0; i < len(value); {
+		rest, n, quote := value[i:], 1, ""
+		switch {
+		case rest[0] == '"':
+			inString = !inString
+		case inString && rest[0] == '\\':
+			n = min(2, len(rest))
+		case !inString:
+			for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
+				if bytes.HasPrefix(rest, []byte(word)) {
+					n, quote = len(word), `"`
+				}
+			}
+		}
+		out, i = append(append(append(out, quote...), rest[:n]...), quote...), i+n
+	}
+	return out
 }
 
 // walker looks for a field in a value.
@@ -66,9 +110,15 @@ type walker struct {
 
 // walk looks at everything that path leads to. Names may contain dots.
 func (w *walker) walk(v gjson.Result, path string, nested int) {
+	first, behind, _ := strings.Cut(path, ".")
 	switch {
 	case path == "":
 		w.reach(v, nested)
+	case first == wildcard && v.Type == gjson.JSON && nested < maxNested:
+		v.ForEach(func(_, element gjson.Result) bool {
+			w.walk(element, behind, nested+1)
+			return !w.seen.fits
+		})
 	case v.IsObject():
 		only, members, found := gjson.Result{}, 0, false
 		v.ForEach(func(name, member gjson.Result) bool {
@@ -83,14 +133,13 @@ func (w *walker) walk(v gjson.Result, path string, nested int) {
 			w.walk(only, path, nested+1)
 		}
 	case v.IsArray() && nested < maxNested:
-		first, rest, _ := strings.Cut(path, ".")
 		index, err := strconv.Atoi(first)
 		at := 0
 		v.ForEach(func(_, element gjson.Result) bool {
 			if err != nil {
 				w.walk(element, path, nested+1)
 			} else if at == index {
-				w.walk(element, rest, nested+1)
+				w.walk(element, behind, nested+1)
 			}
 			at++
 			return !w.seen.fits && (err != nil || at <= index)
@@ -111,13 +160,17 @@ func (w *walker) reach(v gjson.Result, nested int) {
 			return !w.seen.fits
 		})
 	case v.IsObject() && w.unions && w.op != exists && nested < maxNested:
-		var only gjson.Result
-		members := 0
-		v.ForEach(func(_, member gjson.Result) bool { only, members = member, members+1; return members < 2 })
-		if members == 1 {
+		if only, ok := onlyMember(v); ok {
 			w.reach(only, nested+1)
 		}
 	default:
 		w.seen.add(w.fits(v.Raw, isOther))
 	}
+}
+
+// onlyMember returns the value of an object with one member, which is how Avro's JSON has a union.
+func onlyMember(v gjson.Result) (only gjson.Result, ok bool) {
+	members := 0
+	v.ForEach(func(_, member gjson.Result) bool { only, members = member, members+1; return members < 2 })
+	return only, v.IsObject() && members == 1
 }

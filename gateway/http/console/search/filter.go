@@ -3,9 +3,14 @@ package search
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 
+	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -42,7 +47,7 @@ type condition interface {
 // Parse returns the filter for conditions that people have written, each after its kind:
 //
 //	text:error                    the key or the value contains it, in any case
-//	key:4711                      the key is exactly this
+//	key:4711                      the key is exactly this, or what its schema makes of it
 //	field:customer.city = Oslo    a field of the value, which is JSON; or != < <= > >=, or ~ for contains, or only the name
 //	header:trace-id = 1f          the same for a header
 //
@@ -57,26 +62,45 @@ func Parse(conditions []string, decode Decode) (*Filter, error) {
 		if len(text) > maxCondition {
 			return nil, fmt.Errorf("the condition %.40q… has more than %d bytes", text, maxCondition)
 		}
-		switch kind {
-		case "text":
-			f.conditions = append(f.conditions, newText(text))
-		case "key":
-			f.conditions = append(f.conditions, key(text))
-		case "field", "header":
-			p, err := parseComparison(text)
-			if err != nil {
-				return nil, err
-			}
-			if kind == "field" {
-				f.conditions = append(f.conditions, newField(p))
-			} else {
-				f.conditions = append(f.conditions, &header{*p})
-			}
-		default:
-			return nil, fmt.Errorf("%.40q is no condition: one begins with text, key, field or header, and a colon", c)
+		one, err := parseCondition(kind, text)
+		if err != nil {
+			return nil, err
 		}
+		f.conditions = append(f.conditions, one)
 	}
 	return f, nil
+}
+
+func parseCondition(kind, text string) (condition, error) {
+	switch kind {
+	case "text":
+		return newContains(text), nil
+	case "key":
+		return newKey(text), nil
+	case "field", "header":
+		c, err := parseComparison(text)
+		if err != nil {
+			return nil, err
+		}
+		if kind == "field" {
+			return newField(c)
+		}
+		return &header{*c}, nil
+	}
+	return nil, fmt.Errorf("%.40q is no kind of condition: one begins with text, key, field or header, and a colon", kind)
+}
+
+// hasSchema reports whether a key or value begins as those with a schema do.
+func (f *Filter) hasSchema(b []byte) bool { return len(b) > 0 && b[0] == 0 && f.decode != nil }
+
+// decodedFits reports whether a key or value has a schema, and fits as JSON.
+func (f *Filter) decodedFits(ctx context.Context, b []byte, fits func(json []byte, unions bool) bool) bool {
+	if !f.hasSchema(b) {
+		return false
+	}
+	defer guard.Mark(ctx)()
+	decoded, unions, ok := f.decode(ctx, b)
+	return ok && fits(decoded, unions)
 }
 
 // Selects reports whether all conditions hold. A nil Filter selects everything. It uses the reservation of ctx.
@@ -111,16 +135,83 @@ func comparing(ctx context.Context, r *record.Record, size int, compare func()) 
 // All reports whether the filter selects every record.
 func (f *Filter) All() bool { return f == nil || len(f.conditions) == 0 }
 
-// key holds for records with this key.
-type key string
-
-func (k key) holds(_ context.Context, _ *Filter, r *record.Record) (bool, error) {
-	return r.Key != nil && string(r.Key) == string(k), nil
+// key holds for records with a key that is this text or, with its schema, this JSON. A string needs no quotes.
+type key struct {
+	text string
+	// compact is the text without white space if it is JSON, and otherwise nil.
+	compact []byte
 }
 
-// text holds for records with a text in their key or value.
-func (t *text) holds(_ context.Context, _ *Filter, r *record.Record) (bool, error) {
-	return t.in(r.Value) || t.in(r.Key), nil
+func newKey(text string) *key { return &key{text, compact([]byte(text))} }
+
+func compact(text []byte) []byte {
+	var b bytes.Buffer
+	if json.Compact(&b, text) != nil {
+		return nil
+	}
+	return b.Bytes()
+}
+
+func (k *key) holds(ctx context.Context, f *Filter, r *record.Record) (bool, error) {
+	return r.Key != nil && string(r.Key) == k.text || f.decodedFits(ctx, r.Key, k.fits), nil
+}
+
+func (k *key) fits(decoded []byte, unions bool) bool {
+	if len(decoded) > keyExpansion*maxCondition {
+		return false
+	}
+	v := gjson.ParseBytes(decoded)
+	if k.is(v) {
+		return true
+	}
+	only, ok := onlyMember(v)
+	return unions && ok && k.is(only)
+}
+
+// keyExpansion is how much longer than a condition the JSON of its key can be, with escapes and white space.
+const keyExpansion = 16
+
+func (k *key) is(v gjson.Result) bool {
+	if v.Type == gjson.String && v.Str == k.text {
+		return true
+	}
+	return k.compact != nil && bytes.Equal(compact([]byte(v.Raw)), k.compact)
+}
+
+// contains holds for records with a text in their key or value, or in what their schemas make of these. It has the forms of the text.
+type contains []*text
+
+func newContains(s string) contains {
+	forms := []string{s}
+	if escapeJSON(s) != s {
+		forms = append(forms, slices.Compact([]string{escapeJSON(strings.ToLower(s)), escapeJSON(s), escapeJSON(strings.ToUpper(s))})...)
+	}
+	var c contains
+	for _, form := range forms {
+		c = append(c, newText(form))
+	}
+	return c
+}
+
+// escapeJSON returns a text as the JSON encoders write it that keep to ASCII, such as Python's.
+func escapeJSON(s string) string {
+	var b strings.Builder
+	for _, unit := range utf16.Encode([]rune(s)) {
+		if unit < utf8.RuneSelf {
+			b.WriteByte(byte(unit))
+		} else {
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		}
+	}
+	return b.String()
+}
+
+func (c contains) holds(ctx context.Context, f *Filter, r *record.Record) (bool, error) {
+	return c.fits(r.Value, false) || c.fits(r.Key, false) || f.decodedFits(ctx, r.Value, c.fits) || f.decodedFits(ctx, r.Key, c.fits), nil
+}
+
+func (c contains) fits(b []byte, _ bool) bool {
+	return slices.ContainsFunc(c, func(t *text) bool { return t.in(b) })
 }
 
 // header holds for records with a header that fits.

@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"strings"
 	"testing"
@@ -46,7 +47,10 @@ func TestConditions(t *testing.T) {
 }
 
 func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
-	for _, c := range []string{"", "city = Oslo", "field:", "field: = 3", "field:a ! 3", "text:" + strings.Repeat("x", 2000)} {
+	for _, c := range []string{"", "city = Oslo", "field:", "field: = 3", "field:a ! 3", "text:" + strings.Repeat("x", 2000),
+		"field:$..id = 1", "field:items[?(@.n > 1)]", "field:items[-1] = 1", "field:items[0:2].sku", "field:items[0", "field:a. = 1",
+		"field:a <> 1", "field:a => 1", "field:a === 1", `field:"a": 1`, "header:trace-id: 1f", "field:a contains b",
+		"field:a = 1 AND b = 2", `field:a = "x" || b = "y"`} {
 		if _, err := Parse([]string{c}, nil); err == nil {
 			t.Errorf("%.40q: got no error", c)
 		}
@@ -54,6 +58,63 @@ func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
 	if _, err := Parse(make([]string, 100), nil); err == nil {
 		t.Error("100 conditions: got no error")
 	}
+}
+
+// checkConditions checks which conditions hold for a record. A part that begins with 0 has a schema, which makes the rest of it.
+func checkConditions(t *testing.T, r record.Record, conditions map[string]bool) {
+	t.Helper()
+	decode := func(_ context.Context, b []byte) ([]byte, bool, bool) {
+		text, err := hex.DecodeString(string(b[1:]))
+		return text, true, err == nil
+	}
+	for condition, want := range conditions {
+		if f, err := Parse([]string{condition}, decode); err != nil {
+			t.Errorf("%s: %v", condition, err)
+		} else if got := selects(t, f, &r); got != want {
+			t.Errorf("%s: got %v, want %v", condition, got, want)
+		}
+	}
+}
+
+func withSchema(json string) []byte { return hex.AppendEncode([]byte{0}, []byte(json)) }
+
+func TestNumbersAreComparedExactly(t *testing.T) {
+	checkConditions(t, record.Record{Value: []byte(`{"n": 7, "nan": "NaN", "bare": NaN, "id": "89490200001234567891", "zero": -0.0,
+		"big": 89490200001234567891, "small": -1.50e-3, "word": "inf", "top": "Infinity", "hex": "0x10", "no": null, "yes": true,
+		"day": "2026-03-01"}`)}, map[string]bool{
+		"field:n = NaN": false, "field:nan = 7": false, "field:nan >= 7": false, "field:nan = NaN": true, "field:nan != 7": true,
+		"field:bare = 7": false, "field:bare = NaN": true, "field:n < NaN": false,
+		"field:id = 89490200001234567891": true, "field:id = 89490200001234567892": false, "field:big = 89490200001234567892": false,
+		"field:big < 89490200001234567892": true, "field:big > 9e18": true, "field:n = 0.70e1": true, "field:n = +7.": true,
+		"field:n < 7.0000000000000000001": true, "field:n < 10": true, "field:n > -10": true, "field:zero = 0": true,
+		"field:small = -.0015": true, "field:small < -0.001": true, "field:small > -0.01": true, "field:small < 0": true,
+		"field:word > 1": false, "field:top > 1e999": true, "field:hex = 16": false, "field:n = 0x7p0": false,
+		"field:no > 10": false, "field:yes > 10": false, "field:day > 2026-02-28": true,
+	})
+}
+
+func TestPathsOfOtherToolsFindTheirFields(t *testing.T) {
+	checkConditions(t, record.Record{Value: []byte("\ufeff" + `{"orderId": 5, "items": [{"sku": "x1"}, {"sku": "x2"}], "tags": ["a", "b"],
+		"first name": "Ann", "a=b": 1, "$": {"id": 3}, "list[0]": 4, "note": "this and that = <b>"}`)}, map[string]bool{
+		"field:$.orderId = 5": true, "field:.orderId = 5": true, `field:"orderId" = 5`: true, "field:$['orderId']": true,
+		"field:$.orderId = 6": false, "field:items[0].sku = x1": true, "field:items[0].sku = x2": false, "field:$.items[*].sku = x2": true,
+		"field:.items[].sku = x2": true, "field:/items/1/sku = x2": true, "field:tags[1] = b": true, "field:tags[2]": false,
+		`field:["first name"] = Ann`: true, "field:first name = Ann": true, `field:["a=b"] = 1`: true, "field:*.id = 3": true,
+		"field:$.id = 3": true, "field:list[0] = 4": true, `field:note = "this and that = <b>"`: true, "field:note~<b>": true,
+	})
+}
+
+func TestKeysAndTextsAreFoundAsTheyAreShown(t *testing.T) {
+	for key, conditions := range map[string]map[string]bool{
+		`"ann"`:            {"key:ann": true, `key:"ann"`: true, "key:an": false, "text:ANN": true},
+		`{"string":"ann"}`: {"key:ann": true, `key:{"string": "ann"}`: true, "key:string": false},
+		`4711`:             {"key:4711": true, "key:471": false},
+		`{"a":1,"b":"c"}`:  {`key:{"a": 1, "b": "c"}`: true, "key:1": false},
+	} {
+		checkConditions(t, record.Record{Key: withSchema(key)}, conditions)
+	}
+	checkConditions(t, record.Record{Value: withSchema(`{"state":"PAID"}`)}, map[string]bool{"text:paid": true, "text:open": false})
+	checkConditions(t, record.Record{Value: []byte(`{"city":"K\u00f6ln"}`)}, map[string]bool{"text:KÖLN": true, "text:Käln": false})
 }
 
 func TestUnionsOfAvroStandForTheirValue(t *testing.T) {

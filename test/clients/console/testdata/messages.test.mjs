@@ -111,6 +111,8 @@ test('a key is searched in its partition only', async (t) => {
   await fill('keyed', 8, [['a', 'one'], ['a', 'two'], ['b', 'other']].map(([key, text]) => ({ key: { text: key }, value: { text } })));
   const page = await open(t, '/topics/keyed?find=key%3Aa');
   assert.deepEqual(await shown(page, 2), ['two', 'one']);
+  await page.getByRole('button', { name: 'Search all partitions' }).click();
+  await page.getByText('2 messages found among 3').waitFor();
 });
 
 test('a search that finds nothing says how much it has searched', async (t) => {

@@ -75,7 +75,7 @@ export class Message {
       ${this.part('value', 'Value')}
       <div class="bar">
         <button @click=${() => this.copyLink()}>Copy link</button>
-        ${[d.key, d.value].every(editable) ? html`<button @click=${() => this.actions.publish(d)}>Publish again…</button>` : nothing}
+        ${[d.key, d.value].every(editable) && editableHeaders(d) ? html`<button @click=${() => this.actions.publish(d)}>Publish again…</button>` : nothing}
       </div>
     </div>`;
   }
@@ -144,6 +144,10 @@ const header = (value) => (value === null ? html`<i class="quiet">null</i>` : va
 
 /** Whether a key or value is all there, as text. */
 const editable = (p) => !p || (!p.cut && (!p.bytes || p.text));
+
+/** Whether the headers are all there, and stay the same as lines of the form name: value. */
+const editableHeaders = (d) => !d.more_headers && d.headers.every(({ name, value }) => value && !value.bytes && !value.cut
+  && name && !name.includes(':') && [name, value.text ?? ''].every((text) => text === text.trim() && !/[\r\n]/.test(text)));
 
 const decode = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
 const bytesOf = (p) => (p.bytes ? decode(p.bytes) : new TextEncoder().encode(p.text ?? ''));

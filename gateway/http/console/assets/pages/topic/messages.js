@@ -302,9 +302,9 @@ export default class Messages extends TopicPage {
         ${this.from === 'offset' ? html`<input type="number" min="0" aria-label="Offset" .value=${this.start}
           @input=${(e) => { this.start = e.target.value; }}>` : nothing}
         <select name="partition" aria-label="Partition" @change=${choose}>
-          ${option('', 'All partitions', this.partition)}
+          ${option(this.partition === 'all' ? 'all' : '', 'All partitions', this.partition)}
           ${count ? Array.from({ length: count }, (_, i) => option(String(i), `Partition ${i}`, this.partition))
-            : this.partition ? option(this.partition, `Partition ${this.partition}`, this.partition) : nothing}
+            : this.partition && this.partition !== 'all' ? option(this.partition, `Partition ${this.partition}`, this.partition) : nothing}
         </select>
         ${this.from === 'newest' ? html`<button type="button" class=${this.live ? 'on' : ''} @click=${() => this.setLive(!this.live)}
           title=${this.live ? 'New messages appear on top' : 'Show new messages as they come'}>${this.live ? 'Pause' : 'Follow'}</button>` : nothing}
@@ -350,6 +350,11 @@ export default class Messages extends TopicPage {
     return html`
       ${failed.length ? html`<div class="notice warn">
         ${failed.length === 1 ? `Partition ${failed[0][0]}` : `${failed.length} partitions`} can't be read: ${failed[0][1]}</div>` : nothing}
+      ${this.result?.undecoded ? html`<div class="notice warn">
+        Messages may be missing, as their schema can't be used: ${this.result.undecoded}</div>` : nothing}
+      ${this.partition === '' && this.result?.partitions.length === 1 && this.topic?.partitions > 1 ? html`<div class="notice">
+        Only partition ${this.result.partitions[0]} was searched, which Kafka's Java producer chooses for this key. Other producers may choose another.
+        <button @click=${() => { this.partition = 'all'; this.submit(); }}>Search all partitions</button></div>` : nothing}
       ${this.skipped ? html`<div class="notice">New messages come faster than they can be shown, so some are left out.</div>` : nothing}
       ${this.filtered && !this.failure ? html`<div class="quiet" role="status">
         ${plural(this.list.all.length, 'message')} found among ${count(this.searched + searched)}${where}.</div>` : nothing}

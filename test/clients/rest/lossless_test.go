@@ -1,0 +1,177 @@
+package rest
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/cluster"
+)
+
+func TestNothingIsLostOrChangedWithoutNotice(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1))
+	k := connect(t, c)
+	for name, check := range map[string]func(caller, client.Client){
+		"whole records":    checkWholeRecords,
+		"invalid requests": checkInvalidRequests,
+		"warnings":         checkWarnings,
+		"commits":          checkCommits,
+		"keys with schema": checkKeySearch,
+		"isolation":        func(h caller, k client.Client) { checkIsolation(h, k, c.Bootstrap()) },
+	} {
+		t.Run(name, func(t *testing.T) { check(call(t, c.Node(1)), k) })
+	}
+}
+
+// reading creates the only consumer of a group, which reads partition 0 of a topic: with "assignments" or a "subscription".
+func (c caller) reading(group, topic, way, settings string) consumer {
+	c.Helper()
+	c.want(http.StatusOK, "", "POST", "/consumers/"+group, `{"id":"c","format":"JSON","auto.offset.reset":"earliest"`+settings+`}`)
+	path := "/consumers/" + group + "/instances/c"
+	c.want(http.StatusNoContent, "", "POST", path+"/"+way,
+		fmt.Sprintf(map[string]string{"assignments": `{"partitions":[{"topic":%q,"partition":0}]}`, "subscription": `{"topics":[%q]}`}[way], topic))
+	return consumer{c, path}
+}
+
+// What a consumer gets is what was published, and can be published again.
+func checkWholeRecords(h caller, k client.Client) {
+	const record = `"key":"ann","key_encoding":"text","value":"Iv8i","value_encoding":"base64","partition":0,%s"timestamp":1700000000000,` +
+		`"headers":[{"key":"b","value":"YWJj"},{"key":"a","value":null},{"key":"b","value":""},` +
+		`{"key":"/w==","key_encoding":"base64","value":"/w=="}]`
+	for i, headers := range [][]string{nil, {"Idempotency-Key", "x"}} { // these take different ways to the leader
+		topic := fmt.Sprint("whole", i)
+		create(h.T, k, topic, 1)
+		h.want(http.StatusOK, `"offset":0`, "POST", "/topics/"+topic, "\ufeff"+`{"records":[{`+fmt.Sprintf(record, "")+`}]}`,
+			append(headers, "Content-Type", typeJSON)...)
+		if m := read(h.T, k, topic)[0]; string(m.Key) != "ann" || string(m.Value) != "\"\xff\"" || len(m.Headers) != 4+i {
+			h.Errorf("a Kafka client got %+v, want the record", m)
+		}
+		h.want(http.StatusOK, `"value":"Iv8i","value_encoding":"base64"`, "GET", "/events/"+topic, "")
+	}
+	c := h.reading("whole", "whole0", "assignments", "")
+	c.want(http.StatusOK, `[{"topic":"whole0",`+fmt.Sprintf(record, `"offset":0,`)+`}]`, "GET", c.path+"/records?max_bytes=-1", "")
+}
+
+func checkInvalidRequests(h caller, k client.Client) {
+	create(h.T, k, "invalid", 2)
+	const topic, event = "/topics/invalid", "/events/invalid"
+	for _, c := range [][3]string{
+		{topic, `{"records":[{"value":1},{"key":"ann","data":1}]}`, "records[1].data: did you mean value?"},
+		{topic, `{"records":[{"value":1,"headers":{"a":"b"}}]}`, "the headers of record 0"},
+		{topic, `{"records":[{"value":1,"headers":[{"key":"a","value":"plain text"}]}]}`, "not in base64"},
+		{topic, `{"records":[{"value":1,"timestamp":0}]}`, "the timestamp of record 0"},
+		{topic, `{"records":[{"value":1,"value_encoding":"hex"}]}`, "invalid encoding"},
+		{topic + "/partitions/0", `{"records":[{"value":1,"partition":1}]}`, "the path names partition 0"},
+		{event, "\"K\xf6ln\"", "not UTF-8"},
+		{event + "?key=ann;7", "1", "semicolon"},
+		{"/consumers/g", `{"isolation.level":"committed"}`, "invalid isolation.level"},
+		{"/consumers/g", `{"auto_commit_enable":false}`, "did you mean auto.commit.enable?"},
+		{"/consumers/g", `{"auto.commit.enable":false,"enable.auto.commit":"true"}`, "differ"},
+	} {
+		h.want(http.StatusUnprocessableEntity, c[2], "POST", c[0], c[1], "Content-Type", typeJSON)
+	}
+	h.want(http.StatusOK, `"events":[]`, "GET", event, "")
+	r, err := http.Post(h.url+"/admin/topics/invalid/fork", "application/json", strings.NewReader(`{"topic":"copy","dry_run":true}`))
+	if err != nil {
+		h.Fatal(err)
+	}
+	if r.Body.Close(); r.StatusCode != http.StatusConflict {
+		h.Errorf("a fork with an unknown member: got %s, want 409", r.Status)
+	}
+	h.want(http.StatusUnprocessableEntity, "semicolon", "GET", "/console/api/topics/invalid/download?find=text:a;b", "")
+}
+
+func checkWarnings(h caller, _ client.Client) {
+	for _, c := range [][4]string{
+		{"POST", "/topics/warned", `{"records":[{"value":1,"note":2}]}`, "records[0].note"},
+		{"POST", "/topics/warned", `{"value_schema_id":1,"records":[{"value":1}]}`, "value_schema"},
+		{"POST", "/consumers/warned", `{"fetch.min.bytes":"1"}`, "fetch.min.bytes"},
+		{"GET", "/events/warned?_=1", "", "parameter _"},
+		{"GET", "/events/warned?limit=5000", "", "reduced limit"},
+		{"GET", "/events/warned?after=99", "", "no offset 99"},
+	} {
+		got := h.want(http.StatusOK, "", c[0], c[1], c[2], "Content-Type", typeJSON).header.Get("Warning")
+		if !strings.Contains(got, c[3]) {
+			h.Errorf("%s %s %s: got the warning %q, want one about %s", c[0], c[1], c[2], got, c[3])
+		}
+	}
+}
+
+func checkCommits(h caller, k client.Client) {
+	create(h.T, k, "commits", 1)
+	h.want(http.StatusOK, "", "POST", "/topics/commits", `{"records":[{"value":0,"timestamp":1700000000000},`+
+		`{"value":1,"timestamp":1700000001000},{"value":2,"timestamp":1700000002000}]}`, "Content-Type", typeJSON)
+	const at = `"topic":"commits","partition":0`
+	for _, way := range []string{"assignments", "subscription"} {
+		c := h.reading(way, "commits", way, `,"auto.commit.enable":"false"`)
+		post := func(route, body string) { h.Helper(); c.want(http.StatusNoContent, "", "POST", c.path+route, body) }
+		committed := func(want string) {
+			h.Helper()
+			c.want(http.StatusOK, want, "GET", c.path+"/offsets", `{"partitions":[{`+at+`}]}`)
+		}
+		c.read(3)
+		for _, body := range []string{
+			`{"partitions":[{` + at + `,"offset":1}]}`, `{"offsets":[{` + at + `}]}`, `{"offsets":[{"topic":"commits","offset":1}]}`,
+			`{"offsets":[{` + at + `,"offset":1},{` + at + `,"offset":-2}]}`,
+		} {
+			c.want(http.StatusUnprocessableEntity, "", "POST", c.path+"/offsets", body)
+		}
+		post("/offsets", `{"offsets":[]}`)
+		committed(`{"offsets":[]}`)
+		c.want(http.StatusUnprocessableEntity, "", "POST", c.path+"/positions", `{"offsets":[{`+at+`,"offset":-1}]}`)
+		post("/positions/beginning", `{"partitions":[]}`)
+		post("/offsets", "")
+		committed(`"offset":0`)
+		post("/positions", `{"timestamps":[{`+at+`,"timestamp":"2023-11-14T22:13:21Z"}]}`)
+		if got := c.read(2); !slices.Equal(got, []string{"1", "2"}) {
+			h.Errorf("%s, from a time: got %v, want 1 and 2", way, got)
+		}
+		post("/offsets", "{}")
+		committed(`"offset":3`)
+	}
+}
+
+func checkIsolation(h caller, k client.Client, bootstrap []string) {
+	create(h.T, k, "isolated", 1)
+	producer, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("isolated"))
+	if err != nil {
+		h.Fatal(err)
+	}
+	defer producer.Close()
+	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		if err = producer.BeginTransaction(); err == nil {
+			err = producer.ProduceSync(h.Context(), kgo.StringRecord(fmt.Sprint(outcome))).FirstErr()
+		}
+		if err == nil {
+			err = producer.EndTransaction(h.Context(), outcome)
+		}
+		if err != nil {
+			h.Fatal(err)
+		}
+	}
+	for _, way := range []string{"assignments", "subscription"} {
+		for settings, want := range map[string][]string{"": {"false", "true"}, `,"isolation.level":"read_committed"`: {"true"}} {
+			if got := h.reading(fmt.Sprint(way, len(want)), "isolated", way, settings).read(len(want)); !slices.Equal(got, want) {
+				h.Errorf("%s with the settings %q: got %v, want %v", way, settings, got, want)
+			}
+		}
+	}
+}
+
+// The bytes of a key with a schema choose another partition than its text.
+func checkKeySearch(h caller, k client.Client) {
+	create(h.T, k, "keyed", 4)
+	h.want(http.StatusOK, "", "POST", "/topics/keyed", `{"key_schema":"\"string\"","records":[{"key":"ann","partition":0},`+
+		`{"key":"ann","partition":1},{"key":"bob"}]}`, "Content-Type", typeOf("avro"))
+	file := h.want(http.StatusOK, "", "GET", "/console/api/topics/keyed/download?find="+url.QueryEscape("key:ann"), "").body
+	if got := strings.Count(file, `"offset"`); got != 2 {
+		h.Errorf("got %d records in %s, want 2", got, file)
+	}
+}
