@@ -23,20 +23,29 @@ func configOf(c *catalog.Catalog, subject string) catalog.Config {
 	var found catalog.Config
 	for _, scope := range catalog.Scopes(subject) {
 		set, _ := c.Config(scope)
-		if found.Level == "" {
-			found.Level = set.Level
-		}
-		if found.Normalize == nil {
-			found.Normalize = set.Normalize
-		}
+		found = found.Or(set)
 	}
-	if found.Level == "" {
-		found.Level = defaultLevel
-	}
-	return found
+	return found.Or(catalog.Config{Level: defaultLevel})
 }
 
-// comparedAt returns the versions that a new schema is compared with at a level, the newest first.
+// comparedWith returns the versions that a new schema is compared with, the newest first.
+func (w *work) comparedWith(v *catalog.Version, config catalog.Config, versions []*catalog.Version) ([]*catalog.Version, error) {
+	if config.Group != nil {
+		group, err := w.propertyOf(v, *config.Group)
+		if err != nil {
+			return nil, err
+		}
+		if versions, err = filter(versions, func(old *catalog.Version) (bool, error) {
+			other, err := w.propertyOf(old, *config.Group)
+			return other == group, err
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return comparedAt(config.Level, versions), nil
+}
+
+// comparedAt returns those of the versions that count at a level, the newest first.
 func comparedAt(level string, versions []*catalog.Version) []*catalog.Version {
 	if level == "NONE" || len(versions) == 0 {
 		return nil
@@ -51,8 +60,9 @@ func comparedAt(level string, versions []*catalog.Version) []*catalog.Version {
 
 // problemsWith parses a new schema, and returns what a level forbids about it for the first of the versions that it conflicts with.
 // It holds one of them in memory at a time.
-func (w *work) problemsWith(v *catalog.Version, used []schema.Dependency, level string, versions []*catalog.Version) ([]string, error) {
-	s, err := parseWith(v, used, w.memory)
+func (w *work) problemsWith(v *catalog.Version, used []schema.Dependency, h history, versions []*catalog.Version) ([]string, error) {
+	level := h.config.Level
+	s, err := parseWith(v, used, h.lenient(), w.memory)
 	if err != nil {
 		return nil, rejected(v, err)
 	}
@@ -105,7 +115,7 @@ func (w *work) compare(level string, v *catalog.Version, s schema.Schema, old *c
 // fits is the answer to a compatibility check.
 type fits struct {
 	Compatible bool     `json:"is_compatible"`
-	Messages   []string `json:"messages,omitempty"`
+	Messages   []string `json:"messages,omitzero"`
 }
 
 func refusal(subject string, found []string) *Error {
@@ -119,9 +129,16 @@ func (r *Registry) checkSubject(q *request) (any, error) {
 	})
 }
 
-// checkVersion compares a schema with one version.
+// checkVersion compares a schema with one version. The first schema of a subject is compatible with "latest".
 func (r *Registry) checkVersion(q *request) (any, error) {
 	return r.check(q, func(c *catalog.Catalog, subject string) ([]*catalog.Version, error) {
+		number, err := q.versionNumber()
+		switch empty := len(c.Versions(subject, false)) == 0; {
+		case err != nil, empty && number == catalog.Latest:
+			return nil, err
+		case empty:
+			return nil, fail(versionNotFound, "subject %q has no versions", subject)
+		}
 		v, err := q.version(c, subject, false)
 		return []*catalog.Version{v}, err
 	})
@@ -134,28 +151,36 @@ func (r *Registry) check(q *request, against func(*catalog.Catalog, string) ([]*
 	}
 	v, posted := q.posted(subject)
 	var (
-		level    string
+		h        history
 		versions []*catalog.Version
-		used     []schema.Dependency
+		used     *dependencies
 		found    []string
 	)
-	err = q.view(ofSubject(subject), func(c *catalog.Catalog) (err error) {
+	if err := q.view(ofSubject(subject), func(c *catalog.Catalog) (err error) {
 		if versions, err = against(c, subject); err != nil || posted != nil {
 			return cmp.Or(err, posted)
 		}
-		level = configOf(c, subject).Level
-		used, err = dependenciesOf(c, v)
+		h = historyOf(c, subject)
+		used, err = resolve(c, v)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	err = q.step(func() (err error) {
+		if v, err = q.inherit(v, h); err != nil {
+			return err
+		}
+		if versions, err = q.comparedWith(v, h.config, versions); err == nil {
+			found, err = q.problemsWith(v, used.all, h, versions)
+		}
 		return err
 	})
-	if err == nil {
-		err = q.step(func() (err error) {
-			found, err = q.problemsWith(v, used, level, comparedAt(level, versions))
-			return err
-		})
+	if used.conflict != nil && !h.lenient() {
+		found = append(found, used.conflict.Error())
 	}
 	answer := fits{Compatible: len(found) == 0}
 	if q.flag("verbose") {
-		answer.Messages = found
+		answer.Messages = append([]string{}, found...)
 	}
 	return answer, err
 }

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
@@ -19,15 +20,20 @@ func (r *Registry) getConfig(q *request) (any, error) {
 	var found catalog.Config
 	err := r.read(q, func(c *catalog.Catalog, subject string) error {
 		found, _ = c.Config(subject)
+		applied := configOf(c, subject)
 		if q.wantsDefault(subject) {
-			found = configOf(c, subject)
+			found = applied
 		}
-		if found == (catalog.Config{}) {
+		if found.Equal(catalog.Config{}) {
 			return noConfig(subject)
 		}
+		found.Level = applied.Level
 		return nil
 	})
-	return found, err
+	if err != nil {
+		return nil, err
+	}
+	return found, q.memory.Charge(8 * found.Size())
 }
 
 func noConfig(subject string) *Error {
@@ -36,8 +42,8 @@ func noConfig(subject string) *Error {
 
 // newConfig is the body and the answer of a change. Where it says compatibility, getConfig says compatibilityLevel.
 type newConfig struct {
-	Level     string `json:"compatibility,omitempty"`
-	Normalize *bool  `json:"normalize,omitempty"`
+	Level string `json:"compatibility,omitempty"`
+	catalog.Settings
 }
 
 func (r *Registry) setConfig(q *request) (any, error) {
@@ -49,28 +55,41 @@ func (r *Registry) setConfig(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(levels, b.Level) && (b.Level != "" || b.Normalize == nil) {
-		return nil, fail(invalidLevel, "the compatibility level %.40q is not valid: it is one of %v", b.Level, levels)
+	given := catalog.Config{Level: strings.ToUpper(b.Level), Settings: b.Settings}.WithoutNulls()
+	if err := checkConfig(given); err != nil {
+		return nil, err
 	}
-	return b, q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
+	return newConfig(given), q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
 		set, _ := c.Config(subject)
-		if b.Level != "" {
-			set.Level = b.Level
-		}
-		if b.Normalize != nil {
-			set.Normalize = b.Normalize
-		}
-		return c.SetConfig(subject, set), nil
+		return c.SetConfig(subject, given.Or(set)), nil
 	})
+}
+
+func checkConfig(c catalog.Config) error {
+	for _, part := range c.Contract() {
+		if part[0] != '{' {
+			return fail(unprocessableEntity, "invalid metadata or rule set: got %.40s, want an object", part)
+		}
+	}
+	switch {
+	case c.Alias != "":
+		return fail(unprocessableEntity, "aliases are not supported: let clients use the subject %.100q itself", c.Alias)
+	case c.Equal(catalog.Config{}):
+		return fail(invalidLevel, `the request sets nothing that this registry supports: send, for example, {"compatibility": "FULL"}`)
+	case c.Level != "" && !slices.Contains(levels, c.Level):
+		return fail(invalidLevel, "the compatibility level %.40q is not valid: it is one of %v", c.Level, levels)
+	}
+	return nil
 }
 
 func (r *Registry) removeConfig(q *request) (any, error) {
 	var was catalog.Config
 	err := r.alter(q, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
 		was, _ = c.Config(subject)
-		if was == (catalog.Config{}) && subject != "" {
+		if was.Equal(catalog.Config{}) && subject != "" {
 			return nil, noConfig(subject)
 		}
+		was.Level = configOf(c, subject).Level
 		return c.RemoveConfig(subject), nil
 	})
 	return was, err

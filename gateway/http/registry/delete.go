@@ -44,7 +44,8 @@ func (r *Registry) deleteSubject(q *request) (any, error) {
 func (r *Registry) deleteVersion(q *request) (any, error) {
 	number := 0
 	err := r.alter(q, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
-		v, err := q.version(c, subject, q.PathValue("version") != "latest" && q.PathValue("version") != "-1")
+		named, _ := q.versionNumber() // version returns its error
+		v, err := q.version(c, subject, named != catalog.Latest)
 		if err == nil {
 			err = checkWritable(c, subject)
 		}
@@ -71,11 +72,12 @@ func (r *Registry) deleteVersion(q *request) (any, error) {
 	return number, err
 }
 
-// checkUnused refuses to delete versions that others refer to. Soft-deleted ones still count before something goes for good.
+// checkUnused rejects the deletion of versions that others refer to. versions are one, or all of a subject. Soft-deleted users still
+// count before something goes for good.
 func (q *request) checkUnused(c *catalog.Catalog, versions []*catalog.Version, permanent bool) error {
 	for _, v := range versions {
 		for _, user := range c.Users(v.Subject, v.Version, permanent) {
-			if user.Subject != v.Subject {
+			if user.Subject != v.Subject || len(versions) == 1 && user != v {
 				return fail(referenceExists, "version %d of subject %q is used by %s", v.Version, v.Subject, q.nameFor(user))
 			}
 		}

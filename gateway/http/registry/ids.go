@@ -17,6 +17,7 @@ type identified struct {
 	Metadata   json.RawMessage    `json:"metadata,omitempty"`
 	RuleSet    json.RawMessage    `json:"ruleSet,omitempty"`
 	Schema     string             `json:"schema"`
+	MaxID      int                `json:"maxId,omitempty"`
 }
 
 // withID returns the versions that have the id of the path, soft-deleted ones included. The client may read at least one.
@@ -48,7 +49,14 @@ func (r *Registry) getSchema(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return identified{v.Type, v.References, v.Metadata, v.RuleSet, v.Schema}, nil
+	answer := identified{Type: v.Type, References: v.References, Metadata: v.Metadata, RuleSet: v.RuleSet, Schema: v.Schema}
+	if q.flag("fetchMaxId") {
+		err = r.store.view(q.ctx, func(c *catalog.Catalog) error {
+			answer.MaxID = max(c.LastID(), v.ID)
+			return nil
+		})
+	}
+	return answer, err
 }
 
 func (r *Registry) getSchemaText(q *request) (any, error) {
@@ -56,7 +64,15 @@ func (r *Registry) getSchemaText(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plainText(all[0].Schema), q.chargeResponse(all[0])
+	return q.formattedText(all[0])
+}
+
+func (q *request) formattedText(v *catalog.Version) (any, error) {
+	v, err := q.formatted(v)
+	if err != nil {
+		return nil, err
+	}
+	return plainText(v.Schema), nil
 }
 
 // used returns where an id is used, as far as the client may know.

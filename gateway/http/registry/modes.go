@@ -1,7 +1,9 @@
 package registry
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
@@ -13,23 +15,33 @@ const (
 	readWrite = "READWRITE"
 	readOnly  = "READONLY"
 	importing = "IMPORT"
+	// readOnlyOverride also applies to subjects with a mode of their own. Only other registries set it.
+	readOnlyOverride = "READONLY_OVERRIDE"
 )
 
 var modes = []string{readWrite, readOnly, importing}
 
 // modeOf returns the mode that applies to a subject.
 func modeOf(c *catalog.Catalog, subject string) string {
+	found := ""
 	for _, scope := range catalog.Scopes(subject) {
-		if m, ok := c.Mode(scope); ok {
-			return m
+		if m, _ := c.Mode(scope); found == "" || m == readOnlyOverride {
+			found = m
 		}
 	}
-	return readWrite
+	return cmp.Or(found, readWrite)
+}
+
+// isWritable is false for the modes that only other registries know, too.
+func isWritable(mode string) bool { return mode == readWrite || mode == importing }
+
+func notWritable(subject, mode string) error {
+	return fail(notPermitted, "subject %q is read-only: its mode is %s", subject, mode)
 }
 
 func checkWritable(c *catalog.Catalog, subject string) error {
-	if modeOf(c, subject) == readOnly {
-		return fail(notPermitted, "subject %q is read-only: its mode is READONLY", subject)
+	if mode := modeOf(c, subject); !isWritable(mode) {
+		return notWritable(subject, mode)
 	}
 	return nil
 }
@@ -66,7 +78,7 @@ func (r *Registry) setMode(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(modes, b.Mode) {
+	if b.Mode = strings.ToUpper(b.Mode); !slices.Contains(modes, b.Mode) {
 		return nil, fail(invalidMode, "the mode %.40q is not valid: it is one of %v", b.Mode, modes)
 	}
 	if b.Mode == importing {
@@ -95,6 +107,9 @@ func hasVersions(c *catalog.Catalog, scope string) bool {
 func (r *Registry) removeMode(q *request) (any, error) {
 	var was mode
 	err := r.alter(q, func(c *catalog.Catalog, subject string) (_ []record.Record, err error) {
+		if kind, _ := resourceOf(subject); q.flag("recursive") && kind == msg.ClusterACLResource {
+			return nil, fail(unprocessableEntity, "recursive=true is not supported: delete the mode of each subject")
+		}
 		own, ok := c.Mode(subject)
 		if was.Mode = own; !ok {
 			return nil, noMode(subject)

@@ -1,7 +1,10 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
@@ -15,15 +18,33 @@ type NewSchema struct {
 	References []schema.Reference `json:"references"`
 	Metadata   json.RawMessage    `json:"metadata"`
 	RuleSet    json.RawMessage    `json:"ruleSet"`
-	// ID and Version are only for subjects in IMPORT mode. 0 and -1 mean none.
+	// ID is only for subjects in IMPORT mode. In others, Version must be the next one. 0 and -1 mean none.
 	ID      int `json:"id"`
 	Version int `json:"version"`
 }
 
+// schemaBody is the body of a request with a schema.
+type schemaBody struct {
+	NewSchema
+	TagsToAdd     []json.RawMessage `json:"schemaTagsToAdd"`
+	TagsToRemove  []json.RawMessage `json:"schemaTagsToRemove"`
+	PropagateTags bool              `json:"propagateSchemaTags"`
+}
+
+func (q *request) schemaBody() (NewSchema, error) {
+	var b schemaBody
+	err := q.body(&b)
+	if err == nil && (len(b.TagsToAdd)+len(b.TagsToRemove) > 0 || b.PropagateTags) { // rules would miss the fields with these tags
+		err = fail(invalidSchema, "schemaTagsToAdd, schemaTagsToRemove and propagateSchemaTags are not supported: write the tags "+
+			"into the schema, or into its metadata")
+	}
+	return b.NewSchema, err
+}
+
 // posted reads the schema of a request for a subject.
 func (q *request) posted(subject string) (*catalog.Version, error) {
-	var b NewSchema
-	if err := q.body(&b); err != nil {
+	b, err := q.schemaBody()
+	if err != nil {
 		return nil, err
 	}
 	return q.prepare(subject, b)
@@ -31,6 +52,9 @@ func (q *request) posted(subject string) (*catalog.Version, error) {
 
 // prepare makes an identified version of a schema that a client has sent for a subject, without a number and an id.
 func (w *work) prepare(subject string, b NewSchema) (*catalog.Version, error) {
+	if strings.TrimSpace(b.Schema) == "" {
+		return nil, fail(invalidSchema, `the request has no schema: send it as a string, as in {"schema": "{\"type\": \"int\"}"}`)
+	}
 	if b.Type == schema.Avro {
 		b.Type = ""
 	}
@@ -45,12 +69,15 @@ func (w *work) prepare(subject string, b NewSchema) (*catalog.Version, error) {
 			return nil, err // what does not fit would tell what the other schema says
 		}
 	}
+	if err := w.pinReferences(v); err != nil {
+		return nil, err
+	}
 	err := w.step(func() (err error) {
 		v.Schema, err = l.Store(b.Schema, &w.memory.Meter)
 		return err
 	})
 	if err == nil {
-		err = w.step(func() error { return identify(v, false, w.memory) })
+		err = w.step(func() error { return w.registry.identify(v, catalog.Exactly, w.memory) })
 	}
 	return v, rejected(v, err)
 }
@@ -61,14 +88,50 @@ func (r *Registry) register(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := q.posted(subject)
+	b, err := q.schemaBody()
 	if err != nil {
 		return nil, err
 	}
-	id, err := q.add(v, q.flag("normalize"))
-	return struct {
-		ID int `json:"id"`
-	}{id}, err
+	g := &registration{work: q.work, normalize: q.flag("normalize")}
+	if g.amends, err = q.completeSchema(subject, &b); err != nil {
+		return nil, err
+	}
+	if g.posted, err = q.prepare(subject, b); err != nil {
+		return nil, err
+	}
+	v, err := g.run()
+	if err != nil {
+		return nil, err
+	}
+	if g.shadowed != "" {
+		q.warn("the reference %.100s is used in several versions, and resolves to the first one everywhere", g.shadowed)
+	}
+	if bytes.Equal(v.Metadata, g.posted.Metadata) && bytes.Equal(v.RuleSet, g.posted.RuleSet) {
+		return struct {
+			ID int `json:"id"`
+		}{v.ID}, nil
+	}
+	v, err = q.formatted(v) // a serializer executes the rules that it finds in this response
+	return versionOf(v), err
+}
+
+// completeSchema gives a request that has only metadata or rules the schema of the subject's last version, and returns that version.
+func (q *request) completeSchema(subject string, b *NewSchema) (last *catalog.Version, err error) {
+	if given := catalog.NewVersion(catalog.Version{Metadata: b.Metadata, RuleSet: b.RuleSet}); strings.TrimSpace(b.Schema) != "" ||
+		given.Metadata == nil && given.RuleSet == nil {
+		return nil, nil
+	}
+	if err := q.need(msg.ReadOperation, subject); err != nil {
+		return nil, err
+	}
+	if err := q.view(ofSubject(subject), func(c *catalog.Catalog) error {
+		last = historyOf(c, subject).last()
+		return nil
+	}); err != nil || last == nil {
+		return nil, err
+	}
+	b.Schema, b.Type, b.References = last.Schema, last.Type, slices.Clone(last.References)
+	return last, q.chargeResponse(last) // its record
 }
 
 // findSchema looks a schema up in a subject.
@@ -78,20 +141,25 @@ func (r *Registry) findSchema(q *request) (any, error) {
 		return nil, err
 	}
 	v, posted := q.posted(subject)
-	var versions []*catalog.Version
-	normalize := q.flag("normalize")
+	var (
+		versions []*catalog.Version
+		h        history
+		found    *catalog.Version
+	)
 	if err := q.view(ofSubject(subject), func(c *catalog.Catalog) error {
 		if versions = c.Versions(subject, q.flag("deleted")); len(versions) == 0 {
 			return noSubject(subject)
 		}
-		normalize = normalize || isNormalizing(configOf(c, subject))
+		h = historyOf(c, subject)
 		return posted
 	}); err != nil {
 		return nil, err
 	}
-	var found *catalog.Version
-	if err := q.step(func() (err error) {
-		found, err = q.find(versions, v, normalize)
+	if err := q.step(func() error {
+		inherited, err := q.inherit(v, h)
+		if err == nil {
+			found, _, err = q.lookUp(versions, q.flag("normalize") || isNormalizing(h.config), v, inherited)
+		}
 		return err
 	}); err != nil {
 		return nil, err
@@ -100,5 +168,39 @@ func (r *Registry) findSchema(q *request) (any, error) {
 		return nil, fail(schemaNotFound, "subject %q does not have this schema", subject)
 	}
 	found, err = q.formatted(found)
+	return versionOf(found), err
+}
+
+// findByMetadata returns the newest version that has the properties of the parameters key and value.
+func (r *Registry) findByMetadata(q *request) (any, error) {
+	keys, values := q.query["key"], q.query["value"]
+	var versions []*catalog.Version
+	if err := r.read(q, func(c *catalog.Catalog, subject string) error {
+		if len(keys) != len(values) {
+			return fail(unprocessableEntity, "invalid parameters: got %d keys and %d values, want a value for each", len(keys), len(values))
+		}
+		if versions = c.Versions(subject, q.flag("deleted")); len(versions) == 0 {
+			return noSubject(subject)
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	var found *catalog.Version
+	if err := q.step(func() (err error) {
+		found, err = newest(versions, func(v *catalog.Version) (bool, error) {
+			properties, err := q.propertiesOf(v)
+			return properties != nil && slices.EqualFunc(keys, values, func(key, value string) bool {
+				return properties[key] != nil && textOf(properties[key]) == value
+			}), err
+		})
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	if found == nil {
+		return nil, fail(schemaNotFound, "subject %q has no version with these properties in its metadata", versions[0].Subject)
+	}
+	found, err := q.formatted(found)
 	return versionOf(found), err
 }

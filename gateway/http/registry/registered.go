@@ -3,7 +3,6 @@ package registry
 import (
 	"context"
 	"crypto/sha256"
-	"slices"
 	"sync"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -64,16 +63,14 @@ func (r *Registry) Register(ctx context.Context, client *auth.Client, subject st
 	if err != nil {
 		return 0, err
 	}
-	id, err := w.add(v, false)
-	if err != nil {
+	if v, err = (&registration{work: w, posted: v}).run(); err != nil {
 		return 0, err
 	}
 	_ = r.store.latest(func(c *catalog.Catalog) error { // as above
-		all := c.Versions(subject, false)
-		if i := slices.IndexFunc(all, func(v *catalog.Version) bool { return v.ID == id }); i >= 0 {
-			r.registered.put(key, all[i])
+		if stored := c.Version(subject, v.Version); stored != nil && stored.ID == v.ID && !stored.Deleted {
+			r.registered.put(key, stored)
 		}
 		return nil
 	})
-	return id, nil
+	return v.ID, nil
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -20,60 +20,66 @@ const maxNumber = math.MaxInt32
 // record.
 type registration struct {
 	*work
-	v         *catalog.Version
+	posted    *catalog.Version
 	normalize bool
+	// amends is the version whose schema was taken because the request had none, or nil.
+	amends *catalog.Version
 
 	basis basis
-	// valid is set if the schema was parsed, and compatible has the versions that it was compared with. Both hold for the level and
-	// the references of basis.
+	// v is the posted schema with the contract that it inherits in basis.
+	v *catalog.Version
+	// valid is set if the schema was parsed, and compatible has the versions that it was compared with. Both hold for the
+	// configuration, the mode and the references of basis.
 	valid      bool
 	compatible map[*catalog.Version]bool
 	// result is the version that the subject has, or that was sent to the topic.
 	result *catalog.Version
+	// shadowed is dependencies.shadowed, if the schema was added.
+	shadowed string
 }
 
 // basis is the state that a registration depends on.
 type basis struct {
-	mode, level string
-	normalize   bool
-	versions    []*catalog.Version
-	used        []schema.Dependency
+	history
+	used *dependencies
 	// unresolved is why the references can't be resolved, and full why the subject can't have another version.
 	unresolved, full error
 }
 
 var errUnchecked = errors.New("the schema has not been checked against the current state")
 
-// add returns the id of a schema in its subject, which gets the schema if it does not have it.
-func (w *work) add(v *catalog.Version, normalize bool) (int, error) {
-	g := &registration{work: w, v: v, normalize: normalize}
+// run returns the version of the subject that has the schema, which is added if there is none.
+func (g *registration) run() (*catalog.Version, error) {
+	g.v = g.posted
+	charged := g.v.Size()
 	for {
-		err := w.registry.store.change(w.ctx, g.decide)
+		err := g.registry.store.change(g.ctx, g.decide)
 		if err == nil {
-			_ = w.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
+			_ = g.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
 				c.Adopt(g.result)
 				return nil
 			})
-			return g.result.ID, nil
+			return g.result, nil
 		}
 		if !errors.Is(err, errUnchecked) {
-			return 0, err
+			return nil, err
 		}
 		g.result = nil
-		if err := w.step(g.check); err != nil {
-			return 0, err
+		if err := g.step(g.check); err != nil || g.result != nil {
+			return g.result, err
 		}
-		if g.result != nil {
-			return g.result.ID, nil
+		if more := g.v.Size() - charged; more > 0 { // the record also has what was inherited
+			if err := g.memory.Charge(8 * more); err != nil {
+				return nil, err
+			}
+			charged += more
 		}
 	}
 }
 
 func (g *registration) basisIn(c *catalog.Catalog) basis {
-	subject, config := g.v.Subject, configOf(c, g.v.Subject)
-	b := basis{mode: modeOf(c, subject), level: config.Level, normalize: g.normalize || isNormalizing(config),
-		versions: c.Versions(subject, false), full: g.checkLimits(c)}
-	b.used, b.unresolved = dependenciesOf(c, g.v)
+	b := basis{history: historyOf(c, g.v.Subject), full: g.checkLimits(c)}
+	b.used, b.unresolved = resolve(c, g.v)
 	return b
 }
 
@@ -102,13 +108,14 @@ func (g *registration) decide(c *catalog.Catalog) ([]record.Record, error) {
 	}
 	was, now := g.basis, g.basisIn(c)
 	g.basis = now
-	if now.level != was.level || now.unresolved != nil || !slices.Equal(now.used, was.used) {
+	if !g.valid || !now.config.Equal(was.config) || now.mode != was.mode || now.unresolved != nil ||
+		!slices.Equal(now.used.all, was.used.all) {
 		g.valid, g.compatible = false, map[*catalog.Version]bool{}
 	}
-	if !g.valid || now.full != nil || now.mode != was.mode || now.normalize != was.normalize || !c.Indexed(g.v) ||
-		!slices.Equal(now.versions, was.versions) {
+	if !g.valid || now.full != nil || now.next != was.next || !c.Indexed(g.v) || !slices.Equal(now.versions, was.versions) {
 		return nil, errUnchecked
 	}
+	g.shadowed = now.used.shadowed
 	v := *g.v
 	g.result = &v
 	if now.mode == importing {
@@ -121,7 +128,7 @@ func (g *registration) decide(c *catalog.Catalog) ([]record.Record, error) {
 	if v.ID > maxNumber {
 		return nil, fail(internalError, "there is no id left: %d are used", v.ID-1)
 	}
-	v.Version = c.NextVersion(v.Subject)
+	v.Version = now.next
 	return c.Put(&v), nil
 }
 
@@ -130,13 +137,13 @@ func (g *registration) decideImport(c *catalog.Catalog, v *catalog.Version) ([]r
 	if max(v.ID, v.Version) > maxNumber {
 		return nil, fail(unprocessableEntity, "the id %d or the version %d is above %d, the highest number", v.ID, v.Version, maxNumber)
 	}
-	if others := c.ByID(catalog.ContextOf(v.Subject), v.ID); len(others) > 0 && !others[0].Same(v, false) {
+	if others := c.ByID(catalog.ContextOf(v.Subject), v.ID); len(others) > 0 && !others[0].Same(v, catalog.Exactly) {
 		return nil, fail(notPermitted, "the id %d belongs to another schema, of %s", v.ID, g.nameFor(others[0]))
 	}
 	if v.Version == 0 {
 		v.Version = c.NextVersion(v.Subject)
 	}
-	if known := c.Version(v.Subject, v.Version); known != nil && !known.Same(v, false) {
+	if known := c.Version(v.Subject, v.Version); known != nil && !known.Same(v, catalog.Exactly) {
 		return nil, fail(notPermitted, "version %d of subject %q is another schema", v.Version, v.Subject)
 	}
 	return c.Put(v), nil
@@ -144,23 +151,99 @@ func (g *registration) decideImport(c *catalog.Catalog, v *catalog.Version) ([]r
 
 // check sets result if the subject has the schema. Otherwise it returns why the basis does not allow it, or prepares decide.
 func (g *registration) check() error {
-	v, b := g.v, g.basis
-	known, err := g.find(b.versions, v, b.normalize)
-	if err != nil || known != nil && (v.ID == 0 || v.ID == known.ID) && (v.Version == 0 || v.Version == known.Version) {
-		g.result = known
+	found, exact, err := g.search()
+	if err != nil || found != nil && exact {
+		g.result = found
 		return err
 	}
-	if err := cmp.Or(g.checkMode(), b.full, b.unresolved); err != nil {
+	if found == nil {
+		return g.admit()
+	}
+	// The subject has the schema in another form. If this form has an id of its own, it keeps that, provided that it can be added.
+	if err := g.index(); err != nil {
+		return err
+	}
+	if id, known := g.knownID(); known && id != found.ID {
+		if err := g.admit(); err == nil || interrupted(err) {
+			return err
+		}
+	}
+	g.result = found
+	return nil
+}
+
+// search sets v, and returns the version of the subject that satisfies the request, or nil.
+func (g *registration) search() (found *catalog.Version, exact bool, err error) {
+	posted, b := g.posted, g.basis
+	normalize := g.normalize || isNormalizing(b.config)
+	if g.v = posted; b.mode == importing || posted.ID > 0 {
+		found, err = g.find(b.versions, posted, normalize)
+		if found != nil && (posted.ID > 0 && posted.ID != found.ID || posted.Version > 0 && posted.Version != found.Version) {
+			found = nil
+		}
+		return found, true, err
+	}
+	if g.v, err = g.inherit(posted, b.history); err != nil {
+		return nil, false, err
+	}
+	// A client that names the next version wants it, also for a schema that the subject has.
+	if named, err := g.propertyOf(posted, versionProperty); err != nil || posted.Version == b.next || named == strconv.Itoa(b.next) {
+		return nil, false, err
+	}
+	if len(b.config.Contract()) > 0 { // a version from before the configured rules does not have them
+		return g.lookUp(b.versions, normalize, g.v)
+	}
+	return g.lookUp(b.versions, normalize, posted, g.v)
+}
+
+// admit returns why the schema can't be added in the basis, or prepares decide.
+func (g *registration) admit() error {
+	b := g.basis
+	if err := cmp.Or(g.checkMode(), g.checkSubject(), b.full, b.unresolved); err != nil {
 		return err
 	}
 	var against []*catalog.Version
 	if b.mode != importing {
-		against = slices.DeleteFunc(comparedAt(b.level, b.versions), func(old *catalog.Version) bool { return g.compatible[old] })
+		all, err := g.comparedWith(g.v, b.config, b.versions)
+		if err != nil {
+			return err
+		}
+		against = slices.DeleteFunc(all, func(old *catalog.Version) bool { return g.compatible[old] })
 	}
 	if err := g.checkCompatible(against); err != nil {
 		return err
 	}
-	return g.index()
+	if err := g.index(); err != nil {
+		return err
+	}
+	if _, known := g.knownID(); !known && !b.lenient() {
+		return b.used.conflict
+	}
+	return nil
+}
+
+// knownID returns the id that the schema has in any subject of its context. It needs index.
+func (g *registration) knownID() (id int, known bool) {
+	_ = g.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
+		id, known = c.IDOf(g.v)
+		return nil
+	})
+	return id, known
+}
+
+// checkSubject returns an error if the subject is not in the state that the request assumes.
+func (g *registration) checkSubject() error {
+	switch v, b := g.v, g.basis; {
+	case b.mode == importing:
+	case v.Version > 0 && v.Version != b.next:
+		return fail(invalidSchema, "invalid version: got %d, want %d, the next one of subject %q, or none", v.Version, b.next, v.Subject)
+	case g.amends != nil && g.amends != b.last():
+		return fail(incompatible, "subject %q got another version while its metadata or rules were changed: try again", v.Subject)
+	case b.config.Alias != "" && len(b.versions) == 0:
+		return fail(notPermitted, "subject %q is configured as an alias of %q, and aliases are not supported: use that subject, or "+
+			"delete the configuration of this one", v.Subject, b.config.Alias)
+	}
+	return nil
 }
 
 // index identifies the versions that could have the same schema, and so its id.
@@ -171,7 +254,7 @@ func (g *registration) index() error {
 		return nil
 	})
 	for _, other := range unindexed {
-		if err := g.identifyStored(other, false); err != nil {
+		if err := g.identifyStored(other, catalog.Exactly); err != nil {
 			return err
 		}
 	}
@@ -183,8 +266,8 @@ func (g *registration) index() error {
 
 func (g *registration) checkMode() error {
 	switch mode := g.basis.mode; {
-	case mode == readOnly:
-		return fail(notPermitted, "subject %q is read-only: its mode is READONLY", g.v.Subject)
+	case !isWritable(mode):
+		return notWritable(g.v.Subject, mode)
 	case (g.v.ID > 0) != (mode == importing):
 		return fail(notPermitted, "a schema comes with an id if its subject is in mode IMPORT, and only then; the mode of %q is %s",
 			g.v.Subject, mode)
@@ -199,7 +282,7 @@ func (g *registration) checkCompatible(against []*catalog.Version) error {
 		return nil
 	}
 	defer g.memory.ReleaseTo(g.memory.Used())
-	found, err := g.problemsWith(g.v, g.basis.used, g.basis.level, against)
+	found, err := g.problemsWith(g.v, g.basis.used.all, g.basis.history, against)
 	if err != nil {
 		return err
 	}

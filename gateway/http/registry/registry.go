@@ -41,39 +41,44 @@ func New(o Options) *Registry {
 		o.Clock = clock.System()
 	}
 	r := &Registry{o: o, store: o.Store, routes: http.NewServeMux()}
-	for pattern, answer := range map[string]func(*request) (any, error){
-		"GET /subjects":                                             r.listSubjects,
-		"POST /subjects/{subject}":                                  r.findSchema,
-		"DELETE /subjects/{subject}":                                r.deleteSubject,
-		"GET /subjects/{subject}/versions":                          r.listVersions,
-		"POST /subjects/{subject}/versions":                         r.register,
-		"GET /subjects/{subject}/versions/{version}":                r.getVersion,
-		"DELETE /subjects/{subject}/versions/{version}":             r.deleteVersion,
-		"GET /subjects/{subject}/versions/{version}/schema":         r.getVersionText,
-		"GET /subjects/{subject}/versions/{version}/referencedby":   r.listUsers,
-		"GET /schemas":                                              r.listSchemas,
-		"GET /schemas/types":                                        r.listTypes,
-		"GET /schemas/ids/{id}":                                     r.getSchema,
-		"GET /schemas/ids/{id}/schema":                              r.getSchemaText,
-		"GET /schemas/ids/{id}/subjects":                            r.listSubjectsOfID,
-		"GET /schemas/ids/{id}/versions":                            r.listVersionsOfID,
-		"POST /compatibility/subjects/{subject}/versions":           r.checkSubject,
-		"POST /compatibility/subjects/{subject}/versions/{version}": r.checkVersion,
-		"GET /config":                                               r.getConfig,
-		"PUT /config":                                               r.setConfig,
-		"DELETE /config":                                            r.removeConfig,
-		"GET /config/{subject}":                                     r.getConfig,
-		"PUT /config/{subject}":                                     r.setConfig,
-		"DELETE /config/{subject}":                                  r.removeConfig,
-		"GET /mode":                                                 r.getMode,
-		"PUT /mode":                                                 r.setMode,
-		"DELETE /mode":                                              r.removeMode,
-		"GET /mode/{subject}":                                       r.getMode,
-		"PUT /mode/{subject}":                                       r.setMode,
-		"DELETE /mode/{subject}":                                    r.removeMode,
-		"GET /contexts":                                             r.listContexts,
+	for _, route := range []struct {
+		pattern    string
+		answer     func(*request) (any, error)
+		parameters string
+	}{
+		{"GET /subjects", r.listSubjects, "subjectPrefix deleted deletedOnly deleted_only offset limit"},
+		{"POST /subjects/{subject}", r.findSchema, "normalize deleted format"},
+		{"DELETE /subjects/{subject}", r.deleteSubject, "permanent"},
+		{"GET /subjects/{subject}/metadata", r.findByMetadata, "key value deleted format"},
+		{"GET /subjects/{subject}/versions", r.listVersions, "deleted deletedOnly deleted_only deletedAsNegative offset limit"},
+		{"POST /subjects/{subject}/versions", r.register, "normalize format"},
+		{"GET /subjects/{subject}/versions/{version}", r.getVersion, "deleted format referenceFormat"},
+		{"DELETE /subjects/{subject}/versions/{version}", r.deleteVersion, "permanent"},
+		{"GET /subjects/{subject}/versions/{version}/schema", r.getVersionText, "deleted format"},
+		{"GET /subjects/{subject}/versions/{version}/referencedby", r.listUsers, "deleted offset limit"},
+		{"GET /schemas", r.listSchemas, "subjectPrefix deleted latestOnly ruleType offset limit"},
+		{"GET /schemas/types", r.listTypes, ""},
+		{"GET /schemas/ids/{id}", r.getSchema, "subject format referenceFormat fetchMaxId"},
+		{"GET /schemas/ids/{id}/schema", r.getSchemaText, "subject format"},
+		{"GET /schemas/ids/{id}/subjects", r.listSubjectsOfID, "subject deleted offset limit"},
+		{"GET /schemas/ids/{id}/versions", r.listVersionsOfID, "subject deleted offset limit"},
+		{"POST /compatibility/subjects/{subject}/versions", r.checkSubject, "verbose normalize"},
+		{"POST /compatibility/subjects/{subject}/versions/{version}", r.checkVersion, "verbose normalize"},
+		{"GET /config", r.getConfig, "defaultToGlobal"},
+		{"PUT /config", r.setConfig, ""},
+		{"DELETE /config", r.removeConfig, ""},
+		{"GET /config/{subject}", r.getConfig, "defaultToGlobal"},
+		{"PUT /config/{subject}", r.setConfig, ""},
+		{"DELETE /config/{subject}", r.removeConfig, ""},
+		{"GET /mode", r.getMode, "defaultToGlobal"},
+		{"PUT /mode", r.setMode, "force"},
+		{"DELETE /mode", r.removeMode, "recursive"},
+		{"GET /mode/{subject}", r.getMode, "defaultToGlobal"},
+		{"PUT /mode/{subject}", r.setMode, "force"},
+		{"DELETE /mode/{subject}", r.removeMode, "recursive"},
+		{"GET /contexts", r.listContexts, "contextPrefix offset limit"},
 	} {
-		r.routes.HandleFunc(pattern, r.handle(answer))
+		r.routes.HandleFunc(route.pattern, r.handle(route.answer, strings.Fields(route.parameters)))
 	}
 	r.routes.HandleFunc("/contexts/{context}/", r.inContext)
 	return r
@@ -103,7 +108,7 @@ func withPath(q *http.Request, path string) *http.Request {
 	return other
 }
 
-func (r *Registry) handle(answer func(*request) (any, error)) http.HandlerFunc {
+func (r *Registry) handle(answer func(*request) (any, error), parameters []string) http.HandlerFunc {
 	return func(w http.ResponseWriter, from *http.Request) {
 		q := &request{Request: from, work: r.newWork(from.Context(), r.o.Client(from)), writer: w, context: contextOf(from)}
 		if err := q.throttle(); err != nil {
@@ -111,7 +116,7 @@ func (r *Registry) handle(answer func(*request) (any, error)) http.HandlerFunc {
 			return
 		}
 		defer q.chargeQuotas()
-		q.query = from.URL.Query()
+		q.readQuery(parameters)
 		v, err := answer(q)
 		if err == nil && q.reads != nil {
 			err = q.stillNeed(msg.ReadOperation, *q.reads)

@@ -85,13 +85,7 @@ func (q *request) authorized(op msg.ACLOperation) (string, error) {
 	return subject, q.need(op, subject)
 }
 
-// flag reports whether a parameter is set. Clients write true, True and 1.
-func (q *request) flag(name string) bool {
-	v, err := strconv.ParseBool(strings.ToLower(q.query.Get(name)))
-	return err == nil && v
-}
-
-// body reads the request's JSON into v. Members that it does not know are ignored, as newer clients send more.
+// body reads the request's JSON into v. A member that it does not know causes a warning, as newer clients send more.
 func (q *request) body(v any) error {
 	text, err := guard.ReadBody(q.writer, q.Request, maxBodyBytes, q.memory.Charge)
 	q.received = len(text)
@@ -106,7 +100,7 @@ func (q *request) body(v any) error {
 		if err := q.memory.Charge(8*shape.Bytes + 120*shape.Values); err != nil {
 			return err
 		}
-		err = json.NewDecoder(bytes.NewReader(text)).Decode(v)
+		err = q.decode(text, v)
 	}
 	if err != nil {
 		return fail(http.StatusBadRequest, "the body is not the JSON object that it should be: %v", err)
@@ -114,36 +108,49 @@ func (q *request) body(v any) error {
 	return nil
 }
 
-// page returns the part of a list that the parameters offset and limit select. A limit below 0 is none.
-func page[T any](q url.Values, all []T) []T {
-	if offset, err := strconv.Atoi(q.Get("offset")); err == nil && offset > 0 {
-		all = all[min(offset, len(all)):]
+func (q *request) decode(text []byte, v any) error {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	if unknown := d.Decode(v); unknown != nil {
+		if err := json.NewDecoder(bytes.NewReader(text)).Decode(v); err != nil {
+			return schema.WithPosition(string(text), err)
+		}
+		q.warn("ignored a member of the body, which has no effect here: %.100s", strings.TrimPrefix(unknown.Error(), "json: "))
 	}
-	if limit, err := strconv.Atoi(q.Get("limit")); err == nil && limit >= 0 {
-		all = all[:min(limit, len(all))]
+	if len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
+		q.warn("ignored what follows the JSON object in the body")
 	}
-	return append([]T{}, all...)
+	return nil
+}
+
+// versionNumber returns the version that the path names, which may be catalog.Latest.
+func (q *request) versionNumber() (int, error) {
+	text := strings.TrimSpace(q.PathValue("version"))
+	if strings.EqualFold(text, "latest") {
+		return catalog.Latest, nil
+	}
+	number, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || number < 1 && number != catalog.Latest {
+		return 0, fail(invalidVersion, `the version %.40q is not valid: it is a number from 1 on, or "latest"`, text)
+	}
+	return int(number), nil
 }
 
 // version returns the version of a subject that the path names: a number, "latest" or -1. It is nil if there is no such
 // version, and deleted ones count only if the request asks for them.
 func (q *request) version(c *catalog.Catalog, subject string, deleted bool) (*catalog.Version, error) {
-	text := q.PathValue("version")
-	number, err := strconv.ParseInt(text, 10, 32)
-	if text == "latest" {
-		number, err = -1, nil
-	}
-	if err != nil || number == 0 || number < -1 {
-		return nil, fail(invalidVersion, `the version %.40q is not valid: it is a number from 1 on, or "latest"`, text)
+	number, err := q.versionNumber()
+	if err != nil {
+		return nil, err
 	}
 	all := c.Versions(subject, deleted)
 	switch {
 	case len(all) == 0:
 		return nil, noSubject(subject)
-	case number == -1:
+	case number == catalog.Latest:
 		return all[len(all)-1], nil
 	}
-	v := c.Version(subject, int(number))
+	v := c.Version(subject, number)
 	if v == nil || v.Deleted && !deleted {
 		return v, fail(versionNotFound, "subject %q has no version %d", subject, number)
 	}

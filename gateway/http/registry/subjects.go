@@ -50,12 +50,13 @@ func (r *Registry) alter(q *request, decide func(c *catalog.Catalog, subject str
 
 // change is alter for a request that has been authorized.
 func (q *request) change(subject string, decide func(c *catalog.Catalog, subject string) ([]record.Record, error)) error {
-	versions := 0
+	versions, config := 0, 0
 	_ = q.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
-		versions = c.CountOf(subject)
+		set, _ := c.Config(subject)
+		versions, config = c.CountOf(subject), set.Size()
 		return nil
 	})
-	if err := q.memory.Charge(min(versions*4*(listItemBytes+len(subject)), listBytes)); err != nil { // a record for each
+	if err := q.memory.Charge(8*config + min(versions*4*(listItemBytes+len(subject)), listBytes)); err != nil { // a record for each
 		return err
 	}
 	return q.registry.store.change(q.ctx, func(c *catalog.Catalog) (records []record.Record, err error) {
@@ -92,9 +93,11 @@ func (q *request) listed(c *catalog.Catalog, deleted bool) [][]*catalog.Version 
 	return all
 }
 
+func (q *request) deletedOnly() bool { return q.flag("deletedOnly") || q.flag("deleted_only") }
+
 func (r *Registry) listSubjects(q *request) (any, error) {
 	names := []string{}
-	only := q.flag("deletedOnly") || q.flag("deleted_only")
+	only := q.deletedOnly()
 	err := q.view(ofAll, func(c *catalog.Catalog) error {
 		for _, versions := range q.listed(c, only || q.flag("deleted")) {
 			if subject := versions[0].Subject; !only || len(c.Versions(subject, false)) == 0 {
@@ -117,6 +120,12 @@ func (r *Registry) listSchemas(q *request) (any, error) {
 		}
 		return nil
 	})
+	if kind := q.query.Get("ruleType"); err == nil && kind != "" {
+		err = q.step(func() (err error) {
+			all, err = filter(all, func(v *catalog.Version) (bool, error) { return q.hasRule(v, kind) })
+			return err
+		})
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -134,18 +143,28 @@ func (r *Registry) listContexts(q *request) (any, error) {
 	})
 	var all []string
 	for name := range seen {
-		all = append(all, name)
+		if strings.HasPrefix(name, q.query.Get("contextPrefix")) {
+			all = append(all, name)
+		}
 	}
 	slices.Sort(all)
-	return all, err
+	return page(q.query, all), err
 }
 
 func (r *Registry) listVersions(q *request) (any, error) {
 	var numbers []int
 	err := r.read(q, func(c *catalog.Catalog, subject string) error {
-		numbers = numbersOf(c.Versions(subject, q.flag("deleted")))
-		if len(numbers) == 0 {
+		only, negative := q.deletedOnly(), q.flag("deletedAsNegative")
+		all := c.Versions(subject, only || negative || q.flag("deleted"))
+		if len(all) == 0 {
 			return noSubject(subject)
+		}
+		for _, v := range all {
+			if v.Deleted && negative {
+				numbers = append(numbers, -v.Version)
+			} else if v.Deleted || negative || !only {
+				numbers = append(numbers, v.Version)
+			}
 		}
 		return nil
 	})
@@ -182,14 +201,15 @@ func (r *Registry) getVersionText(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plainText(v.Schema), q.chargeResponse(v)
+	return q.formattedText(v)
 }
 
 // listUsers returns the ids of the schemas that refer to a version, in the subjects that the client may read.
 func (r *Registry) listUsers(q *request) (any, error) {
 	ids := []int{}
 	err := r.read(q, func(c *catalog.Catalog, subject string) error {
-		v, err := q.version(c, subject, q.flag("deleted"))
+		named, _ := q.versionNumber() // version returns its error
+		v, err := q.version(c, subject, named != catalog.Latest || q.flag("deleted"))
 		if err != nil {
 			return err
 		}
@@ -201,5 +221,5 @@ func (r *Registry) listUsers(q *request) (any, error) {
 		ids = slices.Compact(ids)
 		return nil
 	})
-	return ids, err
+	return page(q.query, ids), err
 }

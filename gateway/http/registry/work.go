@@ -79,77 +79,22 @@ func rejected(v *catalog.Version, err error) error {
 	return fail(invalidSchema, "the %s schema is not valid: %v", v.Language(), err)
 }
 
-// identify computes the identity of a version, unless that was done.
-func identify(v *catalog.Version, loose bool, m *Memory) error {
-	if v.Identified(loose) {
-		return nil
-	}
-	l, ok := languages[v.Language()]
-	if !ok {
-		return errUnknownType
-	}
-	defer m.ReleaseTo(m.Used())
-	text, err := l.Identity(v.Schema, loose, &m.Meter)
-	if err == nil {
-		v.Identify(loose, text)
-	}
-	return err
-}
-
-// identifyStored is identify for a stored version. One that can't be parsed is still served, and equals no valid one.
-func (w *work) identifyStored(v *catalog.Version, loose bool) error {
-	if v.Identified(loose) {
-		return nil
-	}
-	m := NewMemory(w.ctx) // the result is for all requests, so it must not depend on what this one has charged
-	defer m.ShrinkTo(0)
-	err := identify(v, loose, m)
-	w.memory.waited += m.waited
-	if err != nil && !interrupted(err) {
-		v.Identify(loose, "invalid\x00"+v.Schema)
-		return nil
-	}
-	return err
-}
-
-// find returns the newest version with the schema of v, or nil.
-func (w *work) find(versions []*catalog.Version, v *catalog.Version, normalize bool) (*catalog.Version, error) {
-	kinds := []bool{false}
-	if normalize {
-		if err := identify(v, true, w.memory); err != nil {
-			return nil, rejected(v, err)
-		}
-		kinds = append(kinds, true)
-	}
-	for i := len(versions) - 1; i >= 0; i-- {
-		for _, loose := range kinds {
-			if err := w.identifyStored(versions[i], loose); err != nil {
-				return nil, err
-			}
-			if versions[i].Same(v, loose) {
-				return versions[i], nil
-			}
-		}
-	}
-	return nil, nil
-}
-
-// parse checks a schema with everything that it refers to now.
+// parse reads a stored schema with everything that it refers to now.
 func (r *Registry) parse(v *catalog.Version, m *Memory) (schema.Schema, error) {
-	var all []schema.Dependency
-	if err := r.store.latest(func(c *catalog.Catalog) (err error) {
-		all, err = dependenciesOf(c, v)
-		return err
-	}); err != nil {
+	all, err := r.currentDependencies(v)
+	if err != nil {
 		return nil, err
 	}
-	return parseWith(v, all, m)
+	return parseWith(v, all, true, m)
 }
 
-func parseWith(v *catalog.Version, all []schema.Dependency, m *Memory) (schema.Schema, error) {
+func parseWith(v *catalog.Version, all []schema.Dependency, lenient bool, m *Memory) (schema.Schema, error) {
 	l, ok := languages[v.Language()]
 	if !ok {
 		return nil, errUnknownType
+	}
+	if stored, ok := l.(schema.Lenient); ok && lenient {
+		return stored.ParseStored(v.Schema, all, &m.Meter)
 	}
 	return l.Parse(v.Schema, all, &m.Meter)
 }

@@ -92,7 +92,7 @@ func (c *Catalog) apply(k itemKey, value []byte) error {
 			}
 		}
 	case configKey:
-		return set(c.configs, k.subject, value, func(v Config) Config { return v })
+		return set(c.configs, k.subject, value, Config.WithoutNulls)
 	case modeKey:
 		return set(c.modes, k.subject, value, func(v modeValue) string { return v.Mode })
 	case noopKey:
@@ -167,7 +167,7 @@ func (c *Catalog) drop(subject string, version int) {
 	}
 	c.byID.remove(contextID{ContextOf(subject), v.ID}, v)
 	c.unindexed.remove(familyOf(v), v)
-	if d := v.identities.exact.Load(); d != nil {
+	if d := v.identities[Exactly].Load(); d != nil {
 		c.byIdentity.remove(identityKey{ContextOf(subject), *d}, v)
 	}
 }

@@ -12,6 +12,9 @@ func (c *Catalog) NextID(context string) int {
 	return next
 }
 
+// LastID returns the id after which new ones continue.
+func (c *Catalog) LastID() int { return c.last }
+
 // maxCounted is the highest id that a schema can bring along and that new ones continue after. Some registries have ids at the end of the
 // range, after which there would be none left.
 const maxCounted = 1 << 30

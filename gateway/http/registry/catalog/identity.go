@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"slices"
 	"sync/atomic"
 
@@ -14,15 +15,23 @@ import (
 
 type digest [sha256.Size]byte
 
-// identities holds the digests of a version's identities, as far as they were computed.
-type identities struct{ exact, loose atomic.Pointer[digest] }
+// Likeness is a way in which two versions can be the same.
+type Likeness int
 
-func (i *identities) of(loose bool) *atomic.Pointer[digest] {
-	if loose {
-		return &i.loose
-	}
-	return &i.exact
-}
+// All of them cover the type of the schema, and all but ByMeaning its references.
+const (
+	// Exactly covers schema.Language.Identity, the metadata and the rules. Such versions share an id.
+	Exactly Likeness = iota
+	// WithoutContract leaves out the metadata and the rules, as the following ones do.
+	WithoutContract
+	// Normalized covers the loose identity.
+	Normalized
+	// ByMeaning covers schema.Meaningful.Meaning.
+	ByMeaning
+)
+
+// identities holds the digests of a version's identities, as far as they were computed.
+type identities [ByMeaning + 1]atomic.Pointer[digest]
 
 // NewVersion returns a version that can be identified.
 func NewVersion(v Version) *Version {
@@ -30,30 +39,54 @@ func NewVersion(v Version) *Version {
 	return &v
 }
 
-// Identified reports whether Identify was called.
-func (v *Version) Identified(loose bool) bool { return v.identities.of(loose).Load() != nil }
-
-// Identify stores the result of schema.Language.Identity. The identity also covers the type and the references, and unless it is loose,
-// the metadata and the rules. It is safe for concurrent use.
-func (v *Version) Identify(loose bool, text string) {
-	parts := []any{v.Language(), append([]schema.Reference{}, v.References...)}
-	if !loose {
-		parts = append(parts, v.Metadata, v.RuleSet)
-	}
-	d := digest(sha256.Sum256(append(encode(parts), text...)))
-	v.identities.of(loose).Store(&d)
+// WithContract returns a copy of a version that is identified exactly, with other metadata and rules. The copy is identified, too.
+func (v *Version) WithContract(metadata, rules json.RawMessage) *Version {
+	other := NewVersion(*v)
+	other.Metadata, other.RuleSet = metadata, rules
+	other.copyIdentities(v)
+	other.identifyContract(v.identities[WithoutContract].Load())
+	return other
 }
 
-// Same reports whether two versions are identified, and have the same schema.
-func (v *Version) Same(other *Version, loose bool) bool {
-	a, b := v.identities.of(loose).Load(), other.identities.of(loose).Load()
+func (v *Version) copyIdentities(from *Version) {
+	for by := ByMeaning; by >= Exactly; by-- {
+		if d := from.identities[by].Load(); d != nil {
+			v.identities[by].Store(d)
+		}
+	}
+}
+
+// Identified reports whether Identify was called.
+func (v *Version) Identified(by Likeness) bool { return v.identities[by].Load() != nil }
+
+// Identify stores the text that a language has computed for a likeness. Exactly and WithoutContract have the same text, so either sets
+// both. It is safe for concurrent use.
+func (v *Version) Identify(by Likeness, text string) {
+	parts := []any{v.Language()}
+	if by != ByMeaning {
+		parts = append(parts, append([]schema.Reference{}, v.References...))
+	}
+	d := digest(sha256.Sum256(append(encode(parts), text...)))
+	if v.identities[max(by, WithoutContract)].Store(&d); by <= WithoutContract {
+		v.identifyContract(&d)
+	}
+}
+
+func (v *Version) identifyContract(without *digest) {
+	d := digest(sha256.Sum256(append(encode([]any{v.Metadata, v.RuleSet}), without[:]...)))
+	v.identities[Exactly].Store(&d)
+}
+
+// Same reports whether two versions are identified, and are alike.
+func (v *Version) Same(other *Version, by Likeness) bool {
+	a, b := v.identities[by].Load(), other.identities[by].Load()
 	return a != nil && b != nil && *a == *b
 }
 
-// Adopt gives the stored copy of a version its identity, so that this node does not compute it again.
+// Adopt gives the stored copy of a version its identities, so that this node does not compute them again.
 func (c *Catalog) Adopt(v *Version) {
 	if stored := c.Version(v.Subject, v.Version); stored != nil && string(encode(stored)) == string(encode(v)) {
-		stored.identities.exact.Store(v.identities.exact.Load())
+		stored.copyIdentities(v)
 	}
 }
 
@@ -79,7 +112,7 @@ func (c *Catalog) Indexed(v *Version) bool { return len(c.unindexed[familyOf(v)]
 // Index makes versions that have been identified known to IDOf. It changes the catalog.
 func (c *Catalog) Index(versions []*Version) {
 	for _, v := range versions {
-		if d := v.identities.exact.Load(); d != nil && c.Version(v.Subject, v.Version) == v {
+		if d := v.identities[Exactly].Load(); d != nil && c.Version(v.Subject, v.Version) == v {
 			c.unindexed.remove(familyOf(v), v)
 			c.byIdentity.add(identityKey{ContextOf(v.Subject), *d}, v)
 		}
@@ -89,7 +122,7 @@ func (c *Catalog) Index(versions []*Version) {
 // IDOf returns the id that the schema of an identified version has in its context, if it has one. It has several only after an import;
 // then the highest is returned. Unindexed must be empty.
 func (c *Catalog) IDOf(v *Version) (int, bool) {
-	same := c.byIdentity.list(identityKey{ContextOf(v.Subject), *v.identities.exact.Load()})
+	same := c.byIdentity.list(identityKey{ContextOf(v.Subject), *v.identities[Exactly].Load()})
 	if len(same) == 0 {
 		return 0, false
 	}

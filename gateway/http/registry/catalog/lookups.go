@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
 // Subjects returns the names of all subjects, sorted, also of those whose versions are all soft-deleted.
@@ -30,6 +32,23 @@ func (c *Catalog) Versions(subject string, deleted bool) []*Version {
 
 // Version returns a version of a subject, also a soft-deleted one, or nil.
 func (c *Catalog) Version(subject string, version int) *Version { return c.subjects[subject][version] }
+
+// Latest stands for the last version of a subject that is not deleted.
+const Latest = -1
+
+// Referenced returns the version that a reference of v names, or nil.
+func (c *Catalog) Referenced(v *Version, r schema.Reference) (found *Version) {
+	k := usedBy(v, r)
+	if k.version != Latest {
+		return c.Version(k.subject, k.version)
+	}
+	for one := range c.live[k.subject] {
+		if found == nil || one.Version > found.Version {
+			found = one
+		}
+	}
+	return found
+}
 
 // ByID returns the versions with an id in a context, sorted by subject and version. They all have the same schema.
 func (c *Catalog) ByID(context string, id int) []*Version {
@@ -70,10 +89,13 @@ func (c *Catalog) Mode(subject string) (string, bool) {
 	return v, ok
 }
 
+// globalScope is where Confluent's registry keeps the settings for all contexts.
+const globalScope = ":.__GLOBAL:"
+
 // Scopes returns the names under which the configuration and the mode of a subject may be set, the most special first.
 func Scopes(subject string) []string {
 	if context := ContextOf(subject); context != DefaultContext {
-		return []string{subject, ":" + context + ":", ""}
+		return []string{subject, ":" + context + ":", "", globalScope}
 	}
-	return []string{subject, ""}
+	return []string{subject, "", globalScope}
 }

@@ -2,7 +2,9 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"reflect"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/wal/record"
@@ -111,9 +113,71 @@ type deletedSubject struct {
 // Config is what subjects are checked by.
 type Config struct {
 	Level string `json:"compatibilityLevel,omitempty"`
+	Settings
+}
+
+// Settings are the parts of a Config that have the same name in requests and responses.
+type Settings struct {
 	// Normalize registers schemas as if each request had normalize=true.
 	Normalize *bool `json:"normalize,omitempty"`
+	// ValidateNewSchemas is false if new schemas are read as leniently as stored ones.
+	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty"`
+	// Group names a property of the metadata. Only versions in which it has the same value are compared.
+	Group *string `json:"compatibilityGroup,omitempty"`
+	// Alias is the subject that this one stood for in the registry that has written the record.
+	Alias string `json:"alias,omitempty"`
+	// The metadata and the rules of a new version are merged over the defaults, and the overrides over them.
+	DefaultMetadata  json.RawMessage `json:"defaultMetadata,omitempty"`
+	OverrideMetadata json.RawMessage `json:"overrideMetadata,omitempty"`
+	DefaultRuleSet   json.RawMessage `json:"defaultRuleSet,omitempty"`
+	OverrideRuleSet  json.RawMessage `json:"overrideRuleSet,omitempty"`
 }
+
+func (c *Config) contract() []*json.RawMessage {
+	return []*json.RawMessage{&c.DefaultMetadata, &c.OverrideMetadata, &c.DefaultRuleSet, &c.OverrideRuleSet}
+}
+
+// Contract returns the default and overriding metadata and rule sets that are set.
+func (c Config) Contract() (all []json.RawMessage) {
+	for _, part := range c.contract() {
+		if *part != nil {
+			all = append(all, *part)
+		}
+	}
+	return all
+}
+
+// Size returns about the length of the configuration as JSON.
+func (c Config) Size() int {
+	n := 200 + len(c.Alias) + len(c.DefaultMetadata) + len(c.OverrideMetadata) + len(c.DefaultRuleSet) + len(c.OverrideRuleSet)
+	if c.Group != nil {
+		n += len(*c.Group)
+	}
+	return n
+}
+
+// WithoutNulls returns a configuration in which the members that were JSON's null are not set.
+func (c Config) WithoutNulls() Config {
+	for _, part := range c.contract() {
+		*part = given(*part)
+	}
+	return c
+}
+
+// Or returns a configuration in which what c does not set is taken from another.
+func (c Config) Or(other Config) Config {
+	c.Level, c.Alias, c.Group = cmp.Or(c.Level, other.Level), cmp.Or(c.Alias, other.Alias), cmp.Or(c.Group, other.Group)
+	c.Normalize, c.ValidateNewSchemas = cmp.Or(c.Normalize, other.Normalize), cmp.Or(c.ValidateNewSchemas, other.ValidateNewSchemas)
+	for i, part := range c.contract() {
+		if *part == nil {
+			*part = *other.contract()[i]
+		}
+	}
+	return c
+}
+
+// Equal reports whether two configurations set the same.
+func (c Config) Equal(other Config) bool { return reflect.DeepEqual(c, other) }
 
 type modeValue struct {
 	Mode string `json:"mode"`

@@ -1,0 +1,19 @@
+package schema
+
+// Lenient is implemented by languages whose Parse rejects schemas that other registries accept, or did in the past.
+type Lenient interface {
+	// ParseStored is Parse for a schema that is stored or imported. It accepts every schema whose values can be read.
+	ParseStored(text string, all []Dependency, m *Meter) (Schema, error)
+}
+
+// Meaningful is implemented by languages in which clients send one schema in forms whose identities differ. A lookup compares meanings
+// after it has found no equal identity.
+type Meaningful interface {
+	// Meaning returns a text that is equal for all forms of a schema. It reads the schema as ParseStored does.
+	Meaning(text string, all []Dependency, m *Meter) (string, error)
+}
+
+// Resolved is implemented by schemas that clients may want with their references written out, with format=resolved.
+type Resolved interface {
+	Resolved(m *Meter) (string, error)
+}
