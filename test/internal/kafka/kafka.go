@@ -50,12 +50,15 @@ log.segment.delete.delay.ms=0
 `
 
 // Jars returns a class path with the broker and its tools. Maven downloads them once into the user's cache directory.
-func Jars(ctx context.Context) (string, error) {
+func Jars(ctx context.Context) (string, error) { return download(ctx, "kafka-"+Version, pom) }
+
+// download returns a class path with the dependencies of a pom, which are kept in a directory of the cache.
+func download(ctx context.Context, name string, pom []byte) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	jars := filepath.Join(cache, "troupe-test", "kafka-"+Version)
+	jars := filepath.Join(cache, "troupe-test", name)
 	classPath := filepath.Join(jars, "*")
 	if _, err := os.Stat(filepath.Join(jars, "complete")); err == nil {
 		return classPath, nil
@@ -72,7 +75,7 @@ func Jars(ctx context.Context) (string, error) {
 	mvn := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", file, "dependency:copy-dependencies", "-DincludeScope=runtime",
 		"-DoutputDirectory="+jars)
 	if out, err := mvn.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("fetch Kafka's jars with Maven: %w\n%s", err, out)
+		return "", fmt.Errorf("fetch the jars of %s with Maven: %w\n%s", name, err, out)
 	}
 	return classPath, os.WriteFile(filepath.Join(jars, "complete"), nil, 0o600)
 }

@@ -1,129 +1,156 @@
-// Package avro checks Avro schemas for the schema registry.
+// Package avro checks Avro schemas for the schema registry, and converts their values.
 //
-// It must not resolve anything from outside. Schemas nest a limited number of levels, and a type is compared once with each
-// other type, however often it is used. The library has no limit on memory, so memory.go, defaults.go and pairs.go estimate its work
-// before it begins.
+// Avro's Java library decides which schemas are valid (parse.go, defaults.go) and compatible (compatible.go), since Confluent's registry
+// and serializers use it. test/interop compares the two. Values are decoded here, and encoded by a Go library, which gets a schema
+// without the parts that it would reject (write.go). That library has no limit on memory, so memory.go and defaults.go estimate its work
+// before it begins. The package must not resolve anything from outside.
 package avro
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"strings"
-	"sync"
-
-	"github.com/twmb/avro"
+	"slices"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
-// Language implements schema.Language.
+// Language implements schema.Language, schema.Lenient and schema.Meaningful.
 type Language struct{}
 
+// graph is a schema with its references.
+type graph struct {
+	root *node
+	// used are the schemas of the references, and records the records in all schemas.
+	used, records []*node
+	// inherited is how many of the records are from references.
+	inherited int
+	// shapes are those of the texts of used, and then of root.
+	shapes []schema.Shape
+}
+
+// read parses a schema. Its references are stored schemas, so they are always read leniently.
+func read(text string, all []schema.Dependency, lenient bool, m *schema.Meter) (*graph, error) {
+	g, p := &graph{used: make([]*node, len(all))}, &parser{lenient: true, types: map[string]*node{}}
+	parse := func(to **node, text string) error {
+		v, shape, err := decode(text, m)
+		if err != nil {
+			return err
+		}
+		g.shapes = append(g.shapes, shape)
+		if err := m.Charge(shape.Decoded() + namesCost(v)); err != nil { // nodes take less than the decoded text
+			return err
+		}
+		return p.parse(to, v, "")
+	}
+	for i, d := range all {
+		if err := parse(&g.used[i], d.Text); err != nil {
+			return nil, fmt.Errorf("the reference %.200q: %w", d.Name, err)
+		}
+	}
+	if err := p.finish(); err != nil {
+		return nil, fmt.Errorf("a reference: %w", err)
+	}
+	p.lenient, g.inherited = lenient, len(p.records)
+	if err := parse(&g.root, text); err != nil {
+		return nil, err
+	}
+	g.records = p.records
+	return g, p.finish()
+}
+
 type parsed struct {
-	*avro.Schema
-	root func() (*node, error)
+	*graph
+	// references and text are the schema for the library.
+	references []string
+	text       string
 	// defaults is the most that an empty record can stand for.
 	defaults amount
 }
 
-// names accepts the names that Java accepts, since most registered schemas come from there.
-var names = avro.WithLaxNames(avro.JavaNaming)
-
 // Parse implements schema.Language.
 func (Language) Parse(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
-	before := m.Used()
-	used, defaults, err := survey(text, all, m)
-	if err != nil {
-		return nil, err
-	}
-	var known avro.SchemaCache
-	var schemas []*avro.Schema
-	if len(used) > 0 {
-		s, err := known.Parse(bundle(used), names)
-		if err != nil {
-			return nil, fmt.Errorf("a reference: %w", err)
-		}
-		schemas = append(schemas, s)
-	}
-	s, err := known.Parse(text, names)
-	if err != nil {
-		return nil, err
-	}
-	m.Release((m.Used() - before - defaults.kept) * 2 / 5)
-	return parsed{s, sync.OnceValues(func() (*node, error) { return rootOf(s, schemas) }), defaults.most}, nil
+	return parseSchema(text, all, false, m)
 }
 
-// survey charges for parsing a schema. It returns the texts of its references, without those that repeat a schema.
-func survey(text string, all []schema.Dependency, m *schema.Meter) (used []string, d *defaults, err error) {
-	d = newDefaults()
-	seen, levels := map[string]bool{}, 0
-	for i, one := range append([]schema.Dependency{{Text: text}}, all...) {
-		v, err := decode(one.Text, m)
+// ParseStored implements schema.Lenient. It accepts any names, and defaults, aliases and orders that are invalid.
+func (Language) ParseStored(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
+	return parseSchema(text, all, true, m)
+}
+
+func parseSchema(text string, all []schema.Dependency, lenient bool, m *schema.Meter) (schema.Schema, error) {
+	before := m.Used()
+	g, err := read(text, all, lenient, m)
+	if err != nil {
+		return nil, err
+	}
+	d := &defaults{known: map[*part]filling{}}
+	if err := d.countAll(g.records[:g.inherited], true); err != nil {
+		return nil, err
+	}
+	if err := d.countAll(g.records[g.inherited:], lenient); err != nil {
+		return nil, err
+	}
+	s := &parsed{graph: g, defaults: d.most}
+	if err := s.writeForLibrary(libraryWriter(g.records, d), m); err != nil {
+		return nil, err
+	}
+	m.Release((m.Used() - before) / 3)
+	if err := m.Charge(d.kept); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// writeForLibrary sets references and text, and charges for what the library makes of them.
+func (s *parsed) writeForLibrary(w *writer, m *schema.Meter) error {
+	sizes := 0
+	for i, n := range append(slices.Clip(s.used), s.root) {
+		isReference, cost := i < len(s.used), parserCost(s.shapes[i])
+		if err := m.Charge(max(0, cost-s.shapes[i].Decoded())); err != nil { // read has charged the rest
+			return err
+		}
+		text, v, err := w.marshal(n, m)
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		sorted, _ := json.Marshal(v) // it was decoded from JSON
-		if seen[string(sorted)] {
-			continue
-		}
-		seen[string(sorted)] = true
 		copied, size, depth := copies(v)
-		cost := parserCost(one.Text) + namesCost(v) + copied
-		if i == 0 {
-			levels = depth
-		} else { // the parser inserts it into the schema, and parses that again
-			used, cost = append(used, one.Text), 2*cost+levels*size
+		if isReference { // the library inserts it into the schema, and parses that again
+			s.references, sizes, cost = append(s.references, text), sizes+size, cost+2*copied+namesCost(v)
+		} else {
+			s.text, cost = text, copied+depth*sizes
 		}
 		if err := m.Charge(cost); err != nil {
-			return nil, nil, err
+			return err
 		}
-		d.declare(plainType(v, ""))
 	}
-	if err := d.countAll(); err != nil {
-		return nil, nil, err
-	}
-	return used, d, m.Charge(d.kept)
+	return nil
 }
 
-// bundle returns one schema that defines the types of many. Parsed one by one, each would get a copy of all that it refers to.
-func bundle(texts []string) string {
-	var b strings.Builder
-	b.WriteString(`{"type":"record","name":"TroupeRegistryReferences__","fields":[{"name":"none","type":"null"}`)
-	for i, text := range texts {
-		fmt.Fprintf(&b, `,{"name":"reference%d","type":%s}`, i+1, text)
+// Problems implements schema.Schema. It returns the first problem.
+func (s *parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
+	c := comparison{meter: m, known: map[[2]*node]*problem{}, branches: map[*node]map[branchKey][]*node{}}
+	if p := c.reads(s.root, writer.(*parsed).root); p != nil && c.err == nil {
+		return []string{p.String()}, nil
 	}
-	return b.String() + "]}"
+	return nil, c.err
 }
 
-// Problems implements schema.Schema.
-func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
-	r, err := s.root()
+// Resolved implements schema.Resolved.
+func (g *graph) Resolved(m *schema.Meter) (string, error) {
+	for _, shape := range g.shapes {
+		if err := m.Charge(shape.Decoded()); err != nil {
+			return "", err
+		}
+	}
+	text, _, err := completeWriter().marshal(g.root, m)
+	return text, err
+}
+
+// Meaning implements schema.Meaningful. Classes that are generated from a schema carry it as Java prints it, with the types of its
+// references written out.
+func (Language) Meaning(text string, all []schema.Dependency, m *schema.Meter) (string, error) {
+	g, err := read(text, all, true, m)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	w, err := writer.(parsed).root()
-	if err != nil {
-		return nil, err
-	}
-	if err := (&pairs{m, map[[2]*node]bool{}}).visit(r, w, 0); err != nil {
-		return nil, err
-	}
-	if err = avro.CheckCompatibility(writer.(parsed).Schema, s.Schema); err == nil {
-		return nil, nil
-	}
-	if e := new(avro.CompatibilityError); errors.As(err, &e) {
-		return []string{describe(e)}, nil
-	}
-	return []string{err.Error()}, nil
-}
-
-func describe(e *avro.CompatibilityError) string {
-	switch {
-	case e.ReaderType == "":
-		return fmt.Sprintf("%.1000s: %s (written as %s)", e.Path, e.Detail, e.WriterType)
-	case e.WriterType == "":
-		return fmt.Sprintf("%.1000s: %s (read as %s)", e.Path, e.Detail, e.ReaderType)
-	}
-	return fmt.Sprintf("%.1000s: %s (written as %s, read as %s)", e.Path, e.Detail, e.WriterType, e.ReaderType)
+	return g.Resolved(m)
 }

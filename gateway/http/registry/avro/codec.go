@@ -1,8 +1,6 @@
 package avro
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -14,7 +12,9 @@ import (
 // codec implements schema.Codec. The JSON is that of Avro's own JSON encoding: a value of a union names its type, as in {"string": "x"},
 // bytes are text with a character for each, and logical types are what they are stored as.
 type codec struct {
+	// schema encodes values. It is nil if err is set.
 	schema   *avro.Schema
+	err      error
 	root     *node
 	defaults amount
 	// unions is set if arrays or maps hold unions, whose values take a map each.
@@ -23,26 +23,32 @@ type codec struct {
 	padding int
 }
 
-// Codec implements schema.Schema.
-func (s parsed) Codec() (schema.Codec, error) {
-	root, err := s.root()
-	if err != nil {
-		return nil, err
+// Codec implements schema.Schema. If the library rejects the schema, values can still be decoded.
+func (s *parsed) Codec() (schema.Codec, error) {
+	c := &codec{root: s.root, defaults: s.defaults}
+	c.survey(s.root, map[*node]bool{})
+	anyName := avro.WithLaxNames(func(string) error { return nil })
+	var known avro.SchemaCache
+	if len(s.references) > 0 {
+		_, c.err = known.Parse(bundle(s.references), anyName)
 	}
-	c := &codec{schema: s.Schema, root: root, defaults: s.defaults}
-	c.survey(root, map[*node]bool{})
+	if c.err == nil {
+		c.schema, c.err = known.Parse(s.text, anyName)
+	}
+	if c.err != nil {
+		c.err = fmt.Errorf("values of this schema can't be encoded: %.1000v", c.err)
+	}
 	return c, nil
 }
 
-// rootOf returns the graph of a schema's types. used defines those of its references.
-func rootOf(s *avro.Schema, used []*avro.Schema) (*node, error) {
-	g := graph{}
-	for _, u := range used {
-		g.declare(u.Root())
+// bundle returns one schema that defines the types of many. Parsed one by one, each would get a copy of all that it refers to.
+func bundle(texts []string) string {
+	var b strings.Builder
+	b.WriteString(`{"type":"record","name":"TroupeRegistryReferences__","fields":[{"name":"none","type":"null"}`)
+	for i, text := range texts {
+		fmt.Fprintf(&b, `,{"name":"reference%d","type":%s}`, i+1, text)
 	}
-	top := s.Root()
-	g.declare(top)
-	return g.node(top, "")
+	return b.String() + "]}"
 }
 
 // survey sets unions and padding.
@@ -51,15 +57,29 @@ func (c *codec) survey(n *node, seen map[*node]bool) {
 		return
 	}
 	seen[n] = true
-	c.unions, c.padding = c.unions || n.item != nil && n.item.kind == "union", max(c.padding, n.padding)
+	c.unions, c.padding = c.unions || n.item != nil && n.item.kind == "union", max(c.padding, paddingOf(n.attributes, n))
 	c.survey(n.item, seen)
 	for _, p := range n.parts {
+		if p.attributes["logicalType"] != nil {
+			c.padding = max(c.padding, paddingOf(p.attributes, p.annotated()))
+		}
 		c.survey(p.node, seen)
 	}
 }
 
+// paddingOf returns the bytes that a decimal has however small its number is.
+func paddingOf(attributes map[string]any, n *node) int {
+	if _, scale, valid := decimalOf(attributes, n); valid {
+		return min(max(n.size, scale/2), 1<<20)
+	}
+	return 0
+}
+
 // Encode implements schema.Codec. Fields that are missing get their defaults, and a union's value may come without its type.
 func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
+	if c.err != nil {
+		return nil, c.err
+	}
 	shape := schema.ShapeOf(text)
 	if shape.Objects*c.defaults.values > maxFilled {
 		return nil, fmt.Errorf("the value may leave out more than %d defaults: split it", maxFilled)
@@ -77,143 +97,4 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 		return nil, err
 	}
 	return c.schema.Encode(v)
-}
-
-// node is a type as Decode and pairs need it.
-type node struct {
-	name    string // as a union's value names it
-	aliases []string
-	kind    string
-	parts   []part // the fields of a record, the branches of a union
-	item    *node  // of an array or a map
-	symbols []string
-	size    int
-	padding int // the bytes that a decimal has however small its number is
-}
-
-// part is a field or a branch, with the JSON that stands before its value.
-type part struct {
-	label   string
-	name    string
-	aliases []string
-	*node
-}
-
-// graph has the named types, each with its definition until it is used.
-type graph map[string]*named
-
-type named struct {
-	definition *avro.SchemaNode
-	node       *node
-}
-
-func fullName(n *avro.SchemaNode) string {
-	if n.Namespace == "" || strings.Contains(n.Name, ".") {
-		return n.Name
-	}
-	return n.Namespace + "." + n.Name
-}
-
-// isNamed reports whether a node defines a type with a name.
-func isNamed(n *avro.SchemaNode) bool { return isNamedKind(n.Type) && n.Name != "" }
-
-func isNamedKind(kind string) bool {
-	return kind == "record" || kind == "error" || kind == "enum" || kind == "fixed"
-}
-
-// declare finds the definitions of the named types in a schema.
-func (g graph) declare(n *avro.SchemaNode) {
-	if isNamed(n) && g[fullName(n)] == nil {
-		g[fullName(n)] = &named{definition: n}
-	}
-	for i := range n.Fields {
-		g.declare(&n.Fields[i].Type)
-	}
-	for i := range n.Branches {
-		g.declare(&n.Branches[i])
-	}
-	for _, one := range []*avro.SchemaNode{n.Items, n.Values} {
-		if one != nil {
-			g.declare(one)
-		}
-	}
-}
-
-var errUnknownName = errors.New("the schema uses a type that it does not define")
-
-// find returns the full name of a type that a node defines or names. Names without a namespace are first looked for in the one
-// around them.
-func (g graph) find(n *avro.SchemaNode, space string) string {
-	if isNamed(n) {
-		return fullName(n)
-	}
-	if full := space + "." + n.Type; g[full] != nil && !isPrimitive(n.Type) && !strings.Contains(n.Type, ".") {
-		return full
-	}
-	return strings.TrimPrefix(n.Type, ".") // which names a type without a namespace
-}
-
-// node returns a type that is used in a namespace. Types that contain themselves make it a cycle.
-func (g graph) node(n *avro.SchemaNode, space string) (*node, error) {
-	name := g.find(n, space)
-	known := g[name]
-	if known == nil {
-		to := &node{name: name}
-		return to, g.fill(to, n, space)
-	}
-	if known.node == nil {
-		known.node = &node{name: name}
-		if err := g.fill(known.node, known.definition, namespaceOf(name)); err != nil {
-			return nil, err
-		}
-	}
-	return known.node, nil
-}
-
-func (g graph) fill(to *node, n *avro.SchemaNode, space string) (err error) {
-	to.kind, to.size, to.aliases = n.Type, n.Size, n.Aliases
-	if n.LogicalType == "decimal" {
-		to.padding = min(max(n.Size, n.Scale/2), 1<<20)
-	}
-	switch n.Type {
-	case "record", "error":
-		to.kind = "record"
-		for i := range n.Fields {
-			field, err := g.node(&n.Fields[i].Type, space)
-			if err != nil {
-				return err
-			}
-			to.parts = append(to.parts, part{quoted(n.Fields[i].Name) + ":", n.Fields[i].Name, n.Fields[i].Aliases, field})
-		}
-	case "union":
-		for i := range n.Branches {
-			branch, err := g.node(&n.Branches[i], space)
-			if err != nil {
-				return err
-			}
-			to.parts = append(to.parts, part{"{" + quoted(branch.name) + ":", branch.name, branch.aliases, branch})
-		}
-	case "array":
-		to.item, err = g.node(n.Items, space)
-	case "map":
-		to.item, err = g.node(n.Values, space)
-	case "enum":
-		for _, s := range n.Symbols {
-			to.symbols = append(to.symbols, quoted(s))
-		}
-	case "fixed":
-	default:
-		if !isPrimitive(n.Type) {
-			return fmt.Errorf("%w: %.100q", errUnknownName, n.Type)
-		}
-	}
-	return err
-}
-
-func quoted(s string) string {
-	text, err := json.Marshal(s)
-	if err != nil {
-		return `""` // not for a string
-	}
-	return string(text)
 }

@@ -123,7 +123,7 @@ func (d *decoding) union(n *node, depth int) error {
 		return err
 	}
 	branch := n.parts[i]
-	if branch.kind == "null" {
+	if branch.node.kind == "null" {
 		d.out = append(d.out, "null"...)
 		return nil
 	}

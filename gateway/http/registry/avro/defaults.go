@@ -1,12 +1,18 @@
 package avro
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
 )
 
 const (
 	// maxDefaults is how many values one empty record may stand for. Records whose defaults are empty records double that number with
-	// each level, and the parser writes all of them down.
+	// each level, and the library writes all of them down.
 	maxDefaults = 20_000
 	// maxFilled is how many values may be missing in a value that is encoded.
 	maxFilled = 2_000_000
@@ -27,32 +33,46 @@ func (a amount) plus(b amount) amount {
 	return amount{min(a.values+b.values, endless.values), min(a.bytes+b.bytes, endless.bytes)}
 }
 
-// defaults counts the values that records get when theirs are missing.
+// fit says how well a default fits its type.
+type fit int
+
+const (
+	invalid fit = iota
+	// tolerated is accepted by Java's parser, and can't be encoded: any text for an enum, for example.
+	tolerated
+	encodable
+)
+
+// filling is what a default stands for.
+type filling struct {
+	amount
+	fit fit
+}
+
+func (f filling) with(part filling) filling {
+	return filling{f.plus(part.amount), min(f.fit, part.fit)}
+}
+
+// defaults checks the defaults of fields, and counts the values that records get when theirs are missing.
 type defaults struct {
-	types map[string]map[string]any // by full name
-	known map[fieldKey]amount
+	known map[*part]filling
 	steps int
-	// most is the most that an empty record stands for, and kept the memory in which the parser keeps all defaults.
+	// most is the most that an empty record stands for, and kept the memory in which the library keeps all defaults.
 	most amount
 	kept int
 }
 
-func newDefaults() *defaults {
-	return &defaults{types: map[string]map[string]any{}, known: map[fieldKey]amount{}}
-}
-
-type fieldKey struct {
-	record string
-	index  int
-}
-
-// countAll sets most and kept for the types that were declared.
-func (d *defaults) countAll() error {
-	for name, t := range d.types {
+// countAll sets most and kept. Unless it is lenient, it rejects invalid defaults.
+func (d *defaults) countAll(records []*node, lenient bool) error {
+	for _, r := range records {
 		var n amount
-		for i := range fieldsOf(t) {
-			one, _ := d.missing(name, i)
-			n = n.plus(one)
+		for i := range r.parts {
+			f := &r.parts[i]
+			one := d.missing(f)
+			if value, given := f.attributes["default"]; given && one.fit == invalid && !lenient {
+				return place{r.name, f.name}.errorf("invalid default: got %s, want a value of the type %.200s", shown(value), f.node.name)
+			}
+			n = n.plus(one.amount)
 		}
 		if n.values > maxDefaults || d.steps > maxFilled {
 			return errDefaults
@@ -63,105 +83,126 @@ func (d *defaults) countAll() error {
 	return nil
 }
 
-func (d *defaults) declare(v any) {
-	switch v := v.(type) {
-	case []any:
-		for _, one := range v {
-			d.declare(one)
+// missing returns what a field gets if a value leaves it out. The library fills in null if a union begins with it.
+func (d *defaults) missing(f *part) filling {
+	value, given := f.attributes["default"]
+	if !given {
+		if f.node.kind == "union" && len(f.node.parts) > 0 && f.node.parts[0].node.kind == "null" {
+			return filling{fit: encodable}
 		}
-	case map[string]any:
-		if name, ok := v["name"].(string); ok && fieldsOf(v) != nil {
-			d.types[name] = v
-		}
-		for _, f := range fieldsOf(v) {
-			if f, ok := f.(map[string]any); ok {
-				d.declare(f["type"])
-			}
-		}
-		d.declare(v["items"])
-		d.declare(v["values"])
-		if _, named := v["type"].(string); !named {
-			d.declare(v["type"])
-		}
+		return filling{}
 	}
+	if known, ok := d.known[f]; ok {
+		return known
+	}
+	d.known[f] = filling{endless, encodable} // a default that contains itself has no end
+	d.known[f] = d.count(f.node, value)
+	return d.known[f]
 }
 
-func fieldsOf(t map[string]any) []any {
-	all, _ := t["fields"].([]any)
+func (d *defaults) count(n *node, value any) filling {
+	if d.steps++; d.steps > maxFilled {
+		return filling{endless, encodable}
+	}
+	all := filling{amount{1, valueBytes}, encodable}
+	list, isList := value.([]any)
+	object, isObject := value.(map[string]any)
+	switch {
+	case n.kind == "union":
+		return d.union(n, value)
+	case n.kind == "array" && isList:
+		for _, item := range list {
+			all = all.with(d.count(n.item, item))
+		}
+	case n.kind == "map" && isObject:
+		all.bytes += mapBytes
+		for key, item := range object {
+			all.bytes += 4 * len(key)
+			all = all.with(d.count(n.item, item))
+		}
+	case n.kind == "record" && isObject:
+		all.bytes += mapBytes
+		for i := 0; i < len(n.parts) && all.fit != invalid; i++ {
+			if item, given := object[n.parts[i].name]; given {
+				all = all.with(d.count(n.parts[i].node, item))
+			} else {
+				all, d.steps = all.with(d.missing(&n.parts[i])), d.steps+1
+			}
+		}
+	default:
+		text, _ := value.(string)
+		number, _ := value.(json.Number)
+		d.steps += (len(text) + len(number)) / 100
+		all.bytes, all.fit = all.bytes+4*len(text), scalarFit(n, value)
+	}
 	return all
 }
 
-// missing returns how many values a field's default is, and whether it has one.
-func (d *defaults) missing(record string, index int) (amount, bool) {
-	k := fieldKey{record, index}
-	f, _ := fieldsOf(d.types[record])[index].(map[string]any)
-	value, ok := f["default"]
-	if n, known := d.known[k]; known || !ok {
-		return n, ok
+// union returns what the first of the branches that fit best makes of a value.
+func (d *defaults) union(n *node, value any) (best filling) {
+	for i := 0; i < len(n.parts) && best.fit != encodable; i++ {
+		if one := d.count(n.parts[i].node, value); one.fit > best.fit {
+			best = one
+		}
 	}
-	d.known[k] = endless // a default that contains itself has no end
-	n, _ := d.count(f["type"], value)
-	d.known[k] = n
-	return n, true
+	if value != nil {
+		best.bytes += mapBytes
+	}
+	return best
 }
 
-// count returns how many values a default of a type is, and false if it is none of that type.
-func (d *defaults) count(t, value any) (amount, bool) {
-	if d.steps++; d.steps > maxFilled {
-		return endless, true
-	}
-	if name, ok := t.(string); ok && d.types[name] != nil {
-		return d.record(name, value)
-	}
-	if branches, ok := t.([]any); ok {
-		for _, branch := range branches {
-			if n, fits := d.count(branch, value); fits {
-				if value != nil {
-					n.bytes += mapBytes
-				}
-				return n, true
-			}
-		}
-		return amount{1, valueBytes}, true
-	}
-	o, _ := t.(map[string]any)
-	if name, ok := o["name"].(string); ok && d.types[name] != nil {
-		return d.record(name, value)
-	}
-	n := amount{1, valueBytes}
+func scalarFit(n *node, value any) fit {
+	ok := false
 	switch value := value.(type) {
+	case nil:
+		ok = n.kind == "null"
+	case bool:
+		ok = n.kind == "boolean"
+	case json.Number:
+		ok = n.kind == "float" || n.kind == "double" || n.kind == "int" && isWhole(value, 32) || n.kind == "long" && isWhole(value, 64)
 	case string:
-		n.bytes += 4 * len(value)
-	case []any:
-		for _, one := range value {
-			more, _ := d.count(o["items"], one)
-			n = n.plus(more)
-		}
-		return n, o["type"] == "array"
-	case map[string]any:
-		n.bytes += mapBytes
-		for key, one := range value {
-			more, _ := d.count(o["values"], one)
-			n = n.plus(more).plus(amount{bytes: 4 * len(key)})
-		}
-		return n, o["type"] == "map"
+		return textFit(n, value)
 	}
-	return n, true
+	if ok {
+		return encodable
+	}
+	return invalid
 }
 
-func (d *defaults) record(name string, value any) (amount, bool) {
-	given, ok := value.(map[string]any)
-	n := amount{1, valueBytes + mapBytes}
-	for i, f := range fieldsOf(d.types[name]) {
-		f, _ := f.(map[string]any)
-		field, _ := f["name"].(string)
-		if one, there := given[field]; there {
-			more, _ := d.count(f["type"], one)
-			n = n.plus(more)
-			continue
-		}
-		more, has := d.missing(name, i)
-		n, ok = n.plus(more), ok && has
+// isWhole reports whether a number is an integer of a size. Unlike in Java, it may be written as 1.0.
+func isWhole(number json.Number, bits int) bool {
+	if _, err := strconv.ParseInt(string(number), 10, bits); !strings.ContainsAny(string(number), ".eE") {
+		return err == nil
 	}
-	return n, ok
+	f, err := number.Float64()
+	return err == nil && f == math.Trunc(f) && -math.Ldexp(1, bits-1) <= f && f < math.Ldexp(1, bits-1)
+}
+
+func textFit(n *node, text string) fit {
+	ok := true
+	switch n.kind {
+	case "string":
+	case "enum":
+		ok = n.isSymbol[quoted(text)]
+	case "bytes", "fixed":
+		ok = !strings.ContainsFunc(text, func(r rune) bool { return r > 0xff }) && (n.kind == "bytes" || utf8.RuneCountInString(text) == n.size)
+	case "float", "double": // such as "NaN"
+		if ok = isFloat(text); !ok && !isFloat(javaFloat(text)) {
+			return invalid
+		}
+	default:
+		return invalid
+	}
+	if ok {
+		return encodable
+	}
+	return tolerated
+}
+
+// javaFloat removes what Java allows around a number, as in " 1.5f".
+func javaFloat(text string) string { return strings.TrimRight(strings.TrimSpace(text), "fFdD") }
+
+func isFloat(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil || errors.Is(err, strconv.ErrRange)
 }

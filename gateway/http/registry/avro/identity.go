@@ -9,27 +9,22 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
-// Store implements schema.Language. It removes the whitespace between the parts of the schema, and nothing else. The name
-// of a primitive type alone is accepted without quotes, as in Java.
+// Store implements schema.Language. It removes comments and the whitespace between the parts of the schema, and nothing else.
 func (Language) Store(text string, m *schema.Meter) (string, error) {
-	if err := m.Charge(schema.ShapeOf(text).Decoded()); err != nil {
+	text, err := asJSON(text, m)
+	if err != nil {
 		return "", err
 	}
-	if isPrimitive(strings.TrimSpace(text)) {
-		text = `"` + strings.TrimSpace(text) + `"`
-	}
 	var out bytes.Buffer
-	if err := json.Compact(&out, []byte(text)); err != nil {
-		return "", fmt.Errorf("an Avro schema is JSON: %w", err)
-	}
-	return out.String(), nil
+	err = json.Compact(&out, []byte(text))
+	return out.String(), err
 }
 
 // Identity implements schema.Language. The order of JSON's keys does not count, nor does it matter how a name is qualified,
 // or whether a type is written as "string" or as {"type": "string"}. Everything else counts: documentation, defaults, and
 // properties of one's own.
 func (Language) Identity(text string, _ bool, m *schema.Meter) (string, error) {
-	v, err := decode(text, m)
+	v, _, err := decode(text, m)
 	if err != nil {
 		return "", err
 	}
@@ -94,7 +89,9 @@ func plainObject(o map[string]any, space string) any {
 			space = own
 		}
 		if name, ok := o["name"].(string); ok {
-			name = qualified(name, space)
+			if !strings.HasPrefix(name, ".") {
+				name = fullName(name, space)
+			}
 			o["name"] = name
 			delete(o, "namespace")
 			space = namespaceOf(name)
@@ -122,19 +119,11 @@ func qualified(name, space string) string {
 	return space + "." + name
 }
 
-func isPrimitive(name string) bool {
-	switch name {
-	case "null", "boolean", "int", "long", "float", "double", "bytes", "string":
-		return true
-	}
-	return false
-}
-
 // Names implements schema.Language: it returns the full name of the record.
 func (Language) Names(text string, _ *schema.Meter) []string {
 	var o struct{ Name, Namespace string }
 	if json.Unmarshal([]byte(text), &o) != nil || o.Name == "" {
 		return nil
 	}
-	return []string{qualified(o.Name, o.Namespace)}
+	return []string{fullName(o.Name, o.Namespace)}
 }

@@ -1,26 +1,10 @@
 package avro
 
 import (
-	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
-
-// decode returns a schema as maps and slices.
-func decode(text string, m *schema.Meter) (any, error) {
-	if err := m.Charge(schema.ShapeOf(text).Decoded()); err != nil {
-		return nil, err
-	}
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
-	var v any
-	if err := d.Decode(&v); err != nil {
-		return nil, fmt.Errorf("an Avro schema is JSON: %w", err)
-	}
-	return v, nil
-}
 
 // namesCost estimates the memory for the full names in a schema.
 func namesCost(v any) int { return 6 * nameBytes(v, 0) }
@@ -45,13 +29,12 @@ func nameBytes(v any, space int) (n int) {
 	return n
 }
 
-// parserCost estimates the memory that the parser takes for a text, without its names and defaults.
-func parserCost(text string) int {
-	s := schema.ShapeOf(text)
+// parserCost estimates the memory that the library takes for a text, without its names and defaults.
+func parserCost(s schema.Shape) int {
 	return 16<<10 + 16*s.Bytes + 1200*s.Objects + 500*s.Strings + 100*s.Values
 }
 
-// copies estimates the parser's copies of a schema: it keeps one of each named type, with all that is defined in it. size is the memory
+// copies estimates the library's copies of a schema: it keeps one of each named type, with all that is defined in it. size is the memory
 // of one copy, and depth how many named types nest.
 func copies(v any) (all, size, depth int) {
 	add := func(part any) {

@@ -28,6 +28,9 @@ func FuzzParse(f *testing.F) {
 			func(m *schema.Meter) { _, _ = Language{}.Store(text, m) },
 			func(m *schema.Meter) { _, _ = Language{}.Identity(text, true, m) },
 			func(m *schema.Meter) {
+				_, _ = Language{}.Meaning(text, []schema.Dependency{{Name: "used", Text: used}}, m)
+			},
+			func(m *schema.Meter) {
 				if s, _ = (Language{}).Parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
 					_, _ = s.Codec()
 					_, _ = s.Problems(s, m)
