@@ -1,25 +1,20 @@
 package registry
 
 import (
-	"fmt"
 	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/troupe/troupe/gateway/http/input"
 )
 
-// listedWarnings is how many warnings a response has at most. Proxies reject responses with large headers.
-const listedWarnings = 5
-
 // warn adds a Warning header to the response. It is for input that has no effect, and that clients of other registries may send.
-func (q *request) warn(format string, args ...any) {
-	if h := q.writer.Header(); len(h["Warning"]) < listedWarnings {
-		h.Add("Warning", "299 - "+strconv.QuoteToASCII(fmt.Sprintf(format, args...)))
-	}
-}
+func (q *request) warn(format string, args ...any) { input.Warn(q.writer.Header(), format, args...) }
 
-// readQuery parses the parameters, and warns about those that are not among the route's.
+// readQuery parses the parameters, and warns about those that are not among the route's. Unlike input.CheckQuery, it rejects no
+// misspelling: Confluent's registry ignores them, so clients that have one work there.
 func (q *request) readQuery(known []string) {
 	var err error
 	if q.query, err = url.ParseQuery(q.URL.RawQuery); err != nil {

@@ -185,7 +185,8 @@ func textFit(n *node, text string) fit {
 	case "enum":
 		ok = n.isSymbol[quoted(text)]
 	case "bytes", "fixed":
-		ok = !strings.ContainsFunc(text, func(r rune) bool { return r > 0xff }) && (n.kind == "bytes" || utf8.RuneCountInString(text) == n.size)
+		isWide := func(r rune) bool { return r > 0xff }
+		ok = !strings.ContainsFunc(text, isWide) && (n.kind == "bytes" || utf8.RuneCountInString(text) == n.size)
 	case "float", "double": // such as "NaN"
 		if ok = isFloat(text); !ok && !isFloat(javaFloat(text)) {
 			return invalid

@@ -1,0 +1,148 @@
+package registry
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func recordOf(name string, fields ...string) string {
+	for i, f := range fields {
+		fields[i] = fmt.Sprintf(`{"name":"f%d","type":%s}`, i, f)
+	}
+	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[%s]}`, name, strings.Join(fields, ","))
+}
+
+// references returns the member of a body for references that are written as "name subject version".
+func references(all ...string) string {
+	for i, r := range all {
+		words := strings.Fields(r)
+		all[i] = fmt.Sprintf(`{"name":%q,"subject":%q,"version":%s}`, words[0], words[1], words[2])
+	}
+	return `,"references":[` + strings.Join(all, ",") + "]"
+}
+
+func TestAvroIsFoundWithItsReferencesWrittenOut(t *testing.T) {
+	n := serve(t, &memory{})
+	address := recordOf("Address", `"string"`)
+	n.want("POST", "/subjects/address/versions", bodyOf(address, ""), 200, `{"id":1}`)
+	n.want("POST", "/subjects/s/versions", bodyOf(recordOf("Parcel", `"Address"`), references("Address address -1")), 200, `{"id":2}`)
+	whole := bodyOf(recordOf("Parcel", address), "")
+	n.has("POST", "/subjects/s", whole, 200, `"id":2`, `"subject":"address","version":1`)
+	n.want("POST", "/subjects/s/versions", whole, 200, `{"id":2}`)
+	n.has("POST", "/subjects/s", bodyOf(recordOf("Parcel", recordOf("Address", `"bytes"`)), ""), 404, "40403")
+	_, resolved := n.ask("GET", "/schemas/ids/2/schema?format=resolved", "")
+	n.want("POST", "/subjects/t/versions", bodyOf(resolved, ""), 200, `{"id":3}`)
+	n.has("POST", "/subjects/t", whole, 200, `"id":3`)
+}
+
+func TestReferenceResolvesToTheSchemaThatItNames(t *testing.T) {
+	topic := &memory{}
+	n := serve(t, topic)
+	for _, r := range [][2]string{
+		{"a", bodyOf(recordOf("A", `"int"`), "")}, {"a", bodyOf(recordOf("A", `"long"`), "")}, {"other", bodyOf(recordOf("A"), "")},
+		{"b", bodyOf(recordOf("B", `"A"`), references("A a 1"))},
+	} {
+		n.has("POST", "/subjects/"+r[0]+"/versions", r[1], 200)
+	}
+	top := recordOf("Top", `"A"`, `"B"`)
+	n.has("POST", "/subjects/s/versions", bodyOf(top, references("B b 1", "A a 2")), 422, "would resolve to version 1")
+	n.has("POST", "/compatibility/subjects/s/versions", bodyOf(top, references("B b 1", "A a 2")), 200, "false")
+	n.has("POST", "/subjects/s/versions", bodyOf(top, references("A other 1", "B b 1")), 422, "two subjects")
+	got := send(t.Context(), directOn(topic), "POST", "/subjects/s/versions", bodyOf(top, references("A a 2", "B b 1")))
+	if wantResponse(t, got, 200, `{"id":5}`); !strings.Contains(got.Header().Get("Warning"), "several versions") {
+		t.Errorf("got the warning %q, want one about the versions of A", got.Header().Get("Warning"))
+	}
+	n.has("PUT", "/config/other", `{"compatibility":"NONE"}`, 200)
+	n.has("POST", "/subjects/other/versions", bodyOf(`["A"]`, references("A other 1")), 200)
+	n.has("DELETE", "/subjects/other/versions/1", "", 422, "42206")
+	n.want("DELETE", "/subjects/other", "", 200, "[1,2]")
+}
+
+func directOn(topic *memory) *Registry {
+	r := direct(Options{})
+	r.store.log = topic
+	return r
+}
+
+func TestStoredAndImportedSchemasAreReadLeniently(t *testing.T) {
+	const old = `{"type":"record","namespace":"shop-eu","name":"R","fields":[{"name":"f0","type":"string","default":null}]}`
+	text, _ := json.Marshal(old)
+	n := serve(t, topicWith([]string{`{"keytype":"SCHEMA","subject":"s","version":1}`, `{"id":7,"schema":` + string(text) + "}"}))
+	n.want("POST", "/subjects/s/versions", bodyOf(old, ""), 200, `{"id":7}`)
+	n.has("POST", "/subjects/s/versions", bodyOf(recordOf("R", `"int"`), ""), 409, "written as string")
+	n.want("POST", "/subjects/s/versions", bodyOf(recordOf("R", `["null","string"]`), ""), 200, `{"id":8}`)
+	n.has("POST", "/subjects/t/versions", bodyOf(old, ""), 422, "shop-eu")
+	n.has("PUT", "/config/t", `{"validateNewSchemas":false}`, 200)
+	n.want("POST", "/subjects/t/versions", bodyOf(old, ""), 200, `{"id":7}`)
+	n.has("PUT", "/mode/u", `{"mode":"import"}`, 200)
+	n.want("POST", "/subjects/u/versions", bodyOf(old, `,"id":7,"version":3`), 200, `{"id":7}`)
+}
+
+func TestSettingsOfAnotherRegistryApply(t *testing.T) {
+	n := serve(t, topicWith(
+		[]string{`{"keytype":"MODE","subject":":.frozen:"}`, `{"mode":"READONLY_OVERRIDE"}`},
+		[]string{`{"keytype":"MODE","subject":":.frozen:s"}`, `{"mode":"READWRITE"}`},
+		[]string{`{"keytype":"CONFIG","subject":":.__GLOBAL:"}`, `{"compatibilityLevel":"FULL","defaultRuleSet":null}`},
+		[]string{`{"keytype":"CONFIG","subject":"short"}`, `{"alias":"long"}`}))
+	n.has("POST", "/subjects/:.frozen:s/versions", avroSchema("R"), 422, "READONLY_OVERRIDE")
+	n.want("GET", "/config", "", 200, `{"compatibilityLevel":"FULL"}`)
+	n.has("POST", "/subjects/short/versions", avroSchema("R"), 422, "alias")
+	n.has("PUT", "/config/s", `{"compatibility":"FULL","alias":"long"}`, 422, "not supported")
+}
+
+func TestConfluentsRequestsAreAccepted(t *testing.T) {
+	n := serve(t, &memory{})
+	n.want("POST", "/compatibility/subjects/s/versions/latest?verbose=true", avroSchema("R"), 200, `{"is_compatible":true,"messages":[]}`)
+	n.has("POST", "/compatibility/subjects/s/versions/1", avroSchema("R"), 404, "40402")
+	n.want("POST", "/subjects/s/versions", avroSchema("R"), 200, `{"id":1}`)
+	n.want("POST", "/subjects/s/versions", avroSchema("R", "a"), 200, `{"id":2}`)
+	n.want("POST", "/subjects/:.c:a/versions", avroSchema("R"), 200, `{"id":3}`)
+	n.want("POST", "/subjects/:.c:b/versions", bodyOf(`["R"]`, references("R a 1")), 200, `{"id":4}`)
+	n.want("DELETE", "/subjects/s/versions/LATEST", "", 200, "2")
+	n.want("PUT", "/config/s", `{"compatibility":"full"}`, 200, `{"compatibility":"FULL"}`)
+	n.want("DELETE", "/config", "", 200, `{"compatibilityLevel":"BACKWARD"}`)
+	for path, want := range map[string]string{
+		"/subjects/s/versions?deletedOnly=true":                  "[2]",
+		"/subjects/s/versions?deletedAsNegative=true":            "[1,-2]",
+		"/subjects/s/versions/2/referencedby":                    "[]",
+		"/subjects/:.c:a/versions/1/referencedby?offset=1":       "[]",
+		"/subjects/:.c:b/versions/1?referenceFormat=qualified":   `"subject":":.c:a"`,
+		"/subjects/:.c:b/versions/Latest/schema?format=resolved": `"record"`,
+		"/schemas/ids/1?fetchMaxId=true":                         `"maxId":4`,
+		"/contexts?contextPrefix=.c":                             `[".c"]`,
+		"/contexts?limit=1":                                      `["."]`,
+	} {
+		n.has("GET", path, "", 200, want)
+	}
+}
+
+func TestInputWithoutEffectGetsAWarning(t *testing.T) {
+	r := direct(Options{})
+	for _, c := range []struct{ method, path, body, want string }{
+		{"POST", "/subjects/s/versions?normalize=False", avroSchema("R"), ""},
+		{"POST", "/subjects/s/versions", with(avroSchema("R"), `"refs":[]`), "refs"},
+		{"POST", "/subjects/s/versions", avroSchema("R") + "{}", "follows"},
+		{"POST", "/subjects/s/versions?force=true", avroSchema("R"), "force"},
+		{"PUT", "/config", `{"validateFields":true,"compatibility":"FULL"}`, "validateFields"},
+		{"GET", "/subjects?deleted=yes", "", "true or false"},
+		{"GET", "/subjects?limit=ten", "", "a number"},
+		{"GET", "/subjects?subjectPrefix=a&subjectPrefix=b", "", "but the first"},
+		{"GET", "/schemas/ids/1?format=serialized", "", "format"},
+	} {
+		got := send(t.Context(), r, c.method, c.path, c.body)
+		if warning := got.Header().Get("Warning"); got.Code != 200 || !strings.Contains(warning, c.want) || c.want == "" && warning != "" {
+			t.Errorf("%s %s: got %d with the warning %q, want 200 with %q", c.method, c.path, got.Code, warning, c.want)
+		}
+	}
+}
+
+func TestErrorsNameTheirCause(t *testing.T) {
+	n := serve(t, &memory{})
+	n.has("POST", "/subjects/s/versions", bodyOf("/* é\n */ {\"type\": ]", ""), 422, "line 2, column 14")
+	n.has("POST", "/subjects/s/versions", "{\n\"schema\" 1}", 400, "line 2, column 10")
+	n.has("POST", "/subjects/s/versions", recordOf("R"), 422, "has no schema")
+	n.has("POST", "/subjects/s/versions", `{"schemaType":"PROTOBUF"}`, 422, "has no schema")
+	n.has("POST", "/subjects/s/versions", bodyOf(recordOf("R", `"strng"`), ""), 422, `field \"f0\" of \"R\": unknown type \"strng\"`)
+}
