@@ -104,7 +104,8 @@ func TestVersionInARequestMustBeTheNextOne(t *testing.T) {
 func TestSchemaWithRecordsIsRejectedIfItsSubjectEncrypts(t *testing.T) {
 	r := direct(Options{})
 	wantResponse(t, send(t.Context(), r, "POST", "/subjects/s/versions", with(bodyOf("int", ""), encrypt)), 200, `{"id":1}`)
-	if id, err := r.Register(t.Context(), r.o.Client(nil), "s", NewSchema{Schema: "int"}); err == nil || !strings.Contains(err.Error(), "ENCRYPT") {
+	id, err := r.Register(t.Context(), r.o.Client(nil), "s", NewSchema{Schema: "int"})
+	if err == nil || !strings.Contains(err.Error(), "ENCRYPT") {
 		t.Errorf("got the id %d and %v, want an error about the rule", id, err)
 	}
 }

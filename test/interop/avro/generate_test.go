@@ -127,7 +127,9 @@ func (g *generator) branch(depth int) any {
 
 // attributes are values that changes set, valid and invalid. A decimal keeps its scale, which is where the registry differs.
 var attributes = map[string][]any{
-	"default": {nil, true, 1, 1 << 40, 1.5, json.Number("1.0"), "X", "W", "", "NaN", "1.5f", "€", []any{}, []any{1}, object{}, object{"f": 1}},
+	"default": {
+		nil, true, 1, 1 << 40, 1.5, json.Number("1.0"), "X", "W", "", "NaN", "1.5f", "€", []any{}, []any{1}, object{}, object{"f": 1},
+	},
 	"aliases": {
 		[]any{}, []any{"f"}, []any{"g", "h"}, []any{"old"}, []any{"A"}, []any{"B", "C"}, []any{"a.A", "b.c.B"}, []any{"x-y"}, "f", nil,
 	},
@@ -156,7 +158,7 @@ func (g *generator) change(root []any) {
 	}
 	visit = func(v any, set func(any)) {
 		changes = append(changes, func() {
-			set(pick(g, g.anyType(1), any(pick(g, primitives...)), any([]any{"null", v}), any(object{"type": v})))
+			set(pick[any](g, g.anyType(1), pick(g, primitives...), []any{"null", v}, object{"type": v}))
 		})
 		switch v := v.(type) {
 		case []any:

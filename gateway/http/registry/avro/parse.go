@@ -98,7 +98,9 @@ func (p *parser) object(to **node, o map[string]any, space string) error {
 }
 
 // contents has the attribute that a complex type can't do without.
-var contents = map[string]string{"array": "items", "map": "values", "record": "fields", "error": "fields", "enum": "symbols", "fixed": "size"}
+var contents = map[string]string{
+	"array": "items", "map": "values", "record": "fields", "error": "fields", "enum": "symbols", "fixed": "size",
+}
 
 // define parses a named type. If its name is known, it must repeat that type, and stands for it.
 func (p *parser) define(to **node, n *node, space string) (err error) {

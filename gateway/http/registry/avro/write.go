@@ -160,7 +160,8 @@ func libraryWriter(records []*node, d *defaults) *writer {
 		describe(o, nil, aliases[f])
 		return o
 	}
-	return &writer{defined: map[string]bool{}, ofField: ofField, ofType: func(n *node) map[string]any { return logicalType(n.attributes, n) }}
+	ofType := func(n *node) map[string]any { return logicalType(n.attributes, n) }
+	return &writer{defined: map[string]bool{}, ofType: ofType, ofField: ofField}
 }
 
 // annotated returns the type to which the library applies a logical type that stands beside the field's type.
