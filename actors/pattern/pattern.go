@@ -53,11 +53,16 @@ func (b *Budget) Compile(text string) (*Pattern, error) { return b.compile("", t
 // CompileWhole compiles a pattern that must match the whole text.
 func (b *Budget) CompileWhole(text string) (*Pattern, error) { return b.compile("^(?:", text, ")$") }
 
-func (b *Budget) compile(before, text, after string) (*Pattern, error) {
+// Parse returns the syntax tree of a pattern, for a caller that matches it itself.
+func (b *Budget) Parse(text string) (*syntax.Regexp, error) {
 	if err := b.charge(parseCost(text)); err != nil {
 		return nil, err
 	}
-	parsed, err := syntax.Parse(text, syntax.Perl) // alone, or "a)|(b" would be valid
+	return syntax.Parse(text, syntax.Perl)
+}
+
+func (b *Budget) compile(before, text, after string) (*Pattern, error) {
+	parsed, err := b.Parse(text) // alone, or "a)|(b" would be valid
 	if err != nil {
 		return nil, err
 	}

@@ -12,16 +12,10 @@ import (
 )
 
 // codec implements schema.Codec. The bytes of a value are its JSON.
-type codec struct {
-	root *jsonschema.Schema
-	// unsure means that the schema has patterns that only JavaScript knows, so nobody can say here that a value does not match.
-	unsure bool
-}
+type codec struct{ parsed }
 
 // Codec implements schema.Schema.
-func (p parsed) Codec() (schema.Codec, error) {
-	return &codec{p.root, hasUnknownPattern(p.root, map[*jsonschema.Schema]bool{})}, nil
-}
+func (p parsed) Codec() (schema.Codec, error) { return &codec{p}, nil }
 
 // Decode implements schema.Codec. The value is not checked, as its producer has done that.
 func (*codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
@@ -49,17 +43,36 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	if err := checkValue(v, 0); err != nil {
 		return nil, err
 	}
-	if !c.unsure {
-		if err := chargeVisits(c.root, v, m); err != nil {
+	if c.backtracks {
+		if err := m.Charge(backtrackingBytes(len(text))); err != nil {
 			return nil, err
 		}
-		if err := c.root.Validate(v); err != nil {
-			return nil, fmt.Errorf("the value does not fit its schema: %.300s", firstCause(err))
-		}
+	}
+	if err := c.validate(v, m); err != nil {
+		return nil, err
 	}
 	var to bytes.Buffer
 	err = json.Compact(&to, text)
 	return to.Bytes(), err
+}
+
+func (c *codec) validate(v any, m *schema.Meter) (err error) {
+	defer func() {
+		switch reason := recover().(type) {
+		case nil:
+		case undecided:
+			err = reason.error
+		default:
+			panic(reason)
+		}
+	}()
+	if err := chargeVisits(c.root, v, m); err != nil {
+		return err
+	}
+	if err := c.root.Validate(v); err != nil {
+		return fmt.Errorf("the value does not fit its schema: %.300s", firstCause(err))
+	}
+	return nil
 }
 
 // firstCause returns the first reason why a value does not fit its schema. There can be very many.
@@ -69,7 +82,7 @@ func firstCause(err error) error {
 		return err
 	}
 	for len(e.Causes) > 0 {
-		e = e.Causes[0]
+		e = relevantCauses(e)[0]
 	}
 	return e
 }

@@ -31,7 +31,6 @@ func TestValuesMustFitTheirSchema(t *testing.T) {
 		{order, `{"n":0}`, "", "minimum"},
 		{order, `{"n":1e400000000}`, "", "digits"},
 		{order, `{"n":1`, "", "not JSON"},
-		{`{"pattern":"^(?!a).*$"}`, `"b"`, `"b"`, ""}, // only JavaScript knows this pattern
 	} {
 		got, err := codecOf(t, c.schema).Encode([]byte(c.value), new(schema.Meter))
 		if string(got) != c.want || (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {

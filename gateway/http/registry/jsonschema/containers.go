@@ -1,9 +1,9 @@
 package jsonschema
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -46,9 +46,7 @@ func (c *comparison) compareObjects(r, w *jsonschema.Schema, path string) []stri
 	if c.steps += len(r.PatternProperties) * len(w.PatternProperties); c.steps > maxSteps {
 		return nil
 	}
-	for p, s := range r.PatternProperties {
-		found = append(found, c.fits(s, patterned(w, p.String()), at(path, "patternProperties"))...)
-	}
+	found = append(found, c.comparePatterns(r, w, path)...)
 	if rest := c.fits(others(r), others(w), at(path, "additionalProperties")); len(rest) > 0 {
 		found = append(found, path+": properties that the schema does not list were accepted")
 	}
@@ -58,36 +56,61 @@ func (c *comparison) compareObjects(r, w *jsonschema.Schema, path string) []stri
 	return found
 }
 
-// compareProperty compares what two schemas accept as the value of a property.
-func (c *comparison) compareProperty(r, w *jsonschema.Schema, path, name string) []string {
-	reads, writes := c.property(r, name), c.property(w, name)
-	switch found := c.fits(reads, writes, at(path, "properties/"+name)); {
-	case len(found) == 0:
-		return nil
-	case reads == none:
-		return []string{fmt.Sprintf("%s: the property %.200q was removed, and others are not accepted", path, name)}
-	case w.Properties[name] == nil && writes == anything:
-		return []string{fmt.Sprintf("%s: the property %.200q is new, and any value could have been there, as the object was open",
-			path, name)}
-	default:
-		return found
+// comparePatterns compares patternProperties. Whether different patterns match the same names is not known, so the names of a
+// pattern that was removed count as unlisted only if no pattern is new.
+func (c *comparison) comparePatterns(r, w *jsonschema.Schema, path string) []string {
+	var found []string
+	path, added := at(path, "patternProperties"), false
+	for p, s := range r.PatternProperties {
+		before := patterned(w, p)
+		added = added || before == nil
+		found = append(found, c.fits(s, cmp.Or(before, others(w)), path)...)
 	}
-}
-
-// property returns what a schema accepts as the value of a property.
-func (c *comparison) property(s *jsonschema.Schema, name string) *jsonschema.Schema {
-	if p := s.Properties[name]; p != nil {
-		return p
-	}
-	if c.steps += pairSteps*len(s.PatternProperties) + patternWork(s)*len(name)/(maxWork/maxSteps); c.steps > maxSteps {
-		return anything
-	}
-	for p, value := range s.PatternProperties {
-		if p.MatchString(name) {
-			return value
+	for p, s := range w.PatternProperties {
+		if !added && patterned(r, p) == nil && len(c.fits(others(r), s, path)) > 0 {
+			found = append(found, fmt.Sprintf("%s: the pattern %.60q was removed, and its properties are not accepted as others", path, p))
 		}
 	}
-	return others(s)
+	return found
+}
+
+// compareProperty compares what two schemas accept as the value of a property.
+func (c *comparison) compareProperty(r, w *jsonschema.Schema, path, name string) []string {
+	writes := c.property(w, name)
+	for _, read := range c.property(r, name) {
+		fits := func(write *jsonschema.Schema) []string { return c.fits(read, write, at(path, "properties/"+name)) }
+		switch {
+		case slices.ContainsFunc(writes, func(write *jsonschema.Schema) bool { return len(fits(write)) == 0 }):
+		case read == none:
+			return []string{fmt.Sprintf("%s: the property %.200q was removed, and others are not accepted", path, name)}
+		case w.Properties[name] == nil && writes[0] == anything:
+			return []string{fmt.Sprintf("%s: the property %.200q is new, and any value could have been there, as the object was open",
+				path, name)}
+		default:
+			return fits(writes[0])
+		}
+	}
+	return nil
+}
+
+// property returns the schemas that all apply to the value of a property. There is at least one.
+func (c *comparison) property(s *jsonschema.Schema, name string) []*jsonschema.Schema {
+	var all []*jsonschema.Schema
+	if p := s.Properties[name]; p != nil {
+		all = append(all, p)
+	}
+	for p, value := range s.PatternProperties {
+		if !c.charge(pairSteps, 0) {
+			break
+		}
+		if c.matches(p, name) {
+			all = append(all, value)
+		}
+	}
+	if all == nil {
+		return []*jsonschema.Schema{others(s)}
+	}
+	return all
 }
 
 // others returns what a schema accepts as the value of properties that it does not list.
@@ -109,14 +132,14 @@ func boolean(s *jsonschema.Schema) *jsonschema.Schema {
 	return s
 }
 
-// patterned returns what a schema accepts for the properties that match a pattern.
-func patterned(s *jsonschema.Schema, pattern string) *jsonschema.Schema {
+// patterned returns what a schema has under the same pattern, or nil.
+func patterned(s *jsonschema.Schema, pattern jsonschema.Regexp) *jsonschema.Schema {
 	for p, value := range s.PatternProperties {
-		if p.String() == pattern {
+		if p.String() == pattern.String() {
 			return value
 		}
 	}
-	return others(s)
+	return nil
 }
 
 // compareRequired finds properties that had not to be there. One with a default may be missing.
@@ -131,27 +154,40 @@ func (c *comparison) compareRequired(r, w *jsonschema.Schema, path string) []str
 			found = append(found, fmt.Sprintf("%s: the property %.200q is required, and was not", path, name))
 		}
 	}
-	for name, needed := range r.DependentRequired {
-		if c.steps += len(needed) * len(w.DependentRequired[name]); c.steps > maxSteps {
+	reads, readSchemas := dependencies(r)
+	writes, writeSchemas := dependencies(w)
+	for name, needed := range reads {
+		if c.steps += len(needed) * len(writes[name]); c.steps > maxSteps {
 			return nil
 		}
 		for _, n := range needed {
-			if !slices.Contains(w.DependentRequired[name], n) && !required[n] {
+			if !slices.Contains(writes[name], n) && !required[n] {
 				found = append(found, fmt.Sprintf("%s: the property %.200q is required beside %.200q, and was not", path, n, name))
 			}
 		}
 	}
-	for name, s := range r.DependentSchemas {
-		found = append(found, c.fits(s, or(w.DependentSchemas[name]), at(path, "dependentSchemas/"+name))...)
-	}
-	for name, needed := range r.Dependencies {
-		if s, ok := needed.(*jsonschema.Schema); ok {
-			found = append(found, c.fits(s, schemaOf(w.Dependencies[name]), at(path, "dependencies/"+name))...)
-		} else if !reflect.DeepEqual(needed, w.Dependencies[name]) {
-			found = append(found, fmt.Sprintf("%s: what is required beside the property %.200q has changed", path, name))
-		}
+	for name, s := range readSchemas {
+		found = append(found, c.fits(s, or(writeSchemas[name]), at(path, "dependencies/"+name))...)
 	}
 	return found
+}
+
+// dependencies returns the properties and the schemas that properties require, in the keywords of any draft.
+func dependencies(s *jsonschema.Schema) (map[string][]string, map[string]*jsonschema.Schema) {
+	if len(s.Dependencies) == 0 {
+		return s.DependentRequired, s.DependentSchemas
+	}
+	names, schemas := map[string][]string{}, map[string]*jsonschema.Schema{}
+	maps.Copy(names, s.DependentRequired)
+	maps.Copy(schemas, s.DependentSchemas)
+	for name, needed := range s.Dependencies {
+		if list, ok := needed.([]string); ok {
+			names[name] = slices.Concat(names[name], list)
+		} else {
+			schemas[name] = schemaOf(needed)
+		}
+	}
+	return names, schemas
 }
 
 func (c *comparison) compareArrays(r, w *jsonschema.Schema, path string) []string {
@@ -162,8 +198,8 @@ func (c *comparison) compareArrays(r, w *jsonschema.Schema, path string) []strin
 	if r.UniqueItems && !w.UniqueItems {
 		found = append(found, path+": arrays with equal items were accepted")
 	}
-	if r.Contains != nil && (w.Contains == nil || len(c.fits(r.Contains, w.Contains, path)) > 0) {
-		found = append(found, path+": arrays without an item that matches \"contains\" were accepted")
+	if r.Contains != nil {
+		found = append(found, c.compareContains(r, w, path)...)
 	}
 	reads, readsRest := items(r)
 	writes, writesRest := items(w)
@@ -180,16 +216,32 @@ func (c *comparison) compareArrays(r, w *jsonschema.Schema, path string) []strin
 	return append(found, c.fits(readsRest, writesRest, at(path, "items"))...)
 }
 
+// compareContains compares how many items must and may match "contains".
+func (c *comparison) compareContains(r, w *jsonschema.Schema, path string) []string {
+	one := 1
+	var fewest *int // of the writer's items that match the reader's schema
+	largest := w.MaxItems
+	if w.Contains != nil && len(c.fits(r.Contains, w.Contains, path)) == 0 {
+		fewest = cmp.Or(w.MinContains, &one)
+	}
+	if r.MaxContains != nil && w.MaxContains != nil && (largest == nil || *w.MaxContains < *largest) &&
+		len(c.fits(w.Contains, r.Contains, path)) == 0 {
+		largest = w.MaxContains
+	}
+	if fewest == nil && r.MinContains == nil {
+		return []string{path + ": arrays without an item that matches \"contains\" were accepted"}
+	}
+	return slices.Concat(least(cmp.Or(r.MinContains, &one), fewest, path, "minContains"), most(r.MaxContains, largest, path, "maxContains"))
+}
+
 // items returns what a schema accepts as the first items of an array, and as those after them.
 func items(s *jsonschema.Schema) (first []*jsonschema.Schema, rest *jsonschema.Schema) {
-	switch {
-	case s.PrefixItems != nil || s.Items2020 != nil:
-		return s.PrefixItems, or(s.Items2020)
-	case s.Items == nil && s.UnevaluatedItems != nil:
-		return nil, s.UnevaluatedItems
-	}
+	first, after := s.PrefixItems, s.Items
 	if list, ok := s.Items.([]*jsonschema.Schema); ok {
-		return list, schemaOf(s.AdditionalItems)
+		first, after = list, s.AdditionalItems
 	}
-	return nil, schemaOf(s.Items)
+	if after != nil {
+		return first, schemaOf(after)
+	}
+	return first, cmp.Or(s.Items2020, s.UnevaluatedItems, anything)
 }

@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,11 +24,16 @@ const (
 // Problems implements schema.Schema.
 func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
 	c := &comparison{known: map[pair][]string{}, split: map[*jsonschema.Schema][]*jsonschema.Schema{},
-		weights: map[*jsonschema.Schema]int{}, meter: m}
+		weights: map[*jsonschema.Schema]int{}, assumed: map[pair]bool{}, meter: m}
 	found := c.fits(s.root, writer.(parsed).root, "#")
+	for len(found) == 0 && c.refuted && c.charge(len(c.known), 0) {
+		c.refuted = false
+		maps.DeleteFunc(c.known, func(_ pair, problems []string) bool { return len(problems) == 0 })
+		found = c.fits(s.root, writer.(parsed).root, "#")
+	}
 	switch {
-	case c.err != nil:
-		return nil, c.err
+	case c.err != nil || c.unmatched != nil:
+		return nil, cmp.Or(c.err, c.unmatched)
 	case c.steps > maxSteps:
 		return []string{fmt.Sprintf("the schemas are too complex to be compared in %d steps", maxSteps)}, nil
 	}
@@ -37,12 +43,18 @@ func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error
 // comparison decides whether the values that a writer's schema accepts are accepted by a reader's schema. Both are graphs, as
 // references may lead back. So each pair is compared once, and a pair that leads to itself fits if nothing else is wrong.
 type comparison struct {
-	known   map[pair][]string
+	known map[pair][]string
+	// assumed has the pairs that are being compared, and whether they have led to themselves. refuted is set if such a pair did not
+	// fit after all: others may have been found to fit because of it, so those are compared again.
+	assumed map[pair]bool
+	refuted bool
 	split   map[*jsonschema.Schema][]*jsonschema.Schema
 	weights map[*jsonschema.Schema]int
 	steps   int
 	meter   *schema.Meter
 	err     error // of the meter
+	// unmatched is the error of a pattern that the result depends on.
+	unmatched error
 }
 
 type pair struct {
@@ -60,7 +72,7 @@ const (
 // ensured by another part of the writer's schema. If the types differ, the others are not compared.
 func (c *comparison) compare(aspect int, r, w *jsonschema.Schema, path string) []string {
 	return [aspectCount]func(r, w *jsonschema.Schema, path string) []string{
-		compareTypes, compareValues, compareStrings, compareNumbers, c.compareArrays, c.compareObjects, c.compareConditions,
+		compareTypes, compareValues, c.compareStrings, c.compareNumbers, c.compareArrays, c.compareObjects, c.compareConditions,
 	}[aspect](r, w, path)
 }
 
@@ -116,6 +128,9 @@ func (c *comparison) fits(r, w *jsonschema.Schema, path string) []string {
 				found = append(found, path+": none of the alternatives accepts all that was accepted before")
 			}
 		}
+		if len(r.OneOf) > 1 && len(w.AnyOf) > 1 && len(w.OneOf) == 0 && c.charge(len(r.OneOf), 0) && shareType(r.OneOf) {
+			found = append(found, path+": anyOf has become oneOf, which rejects values that match several alternatives")
+		}
 		for i := range aspectCount {
 			found = append(found, c.fitsIn(i, r, w, path)...)
 			if i == 0 && len(found) > 0 {
@@ -128,6 +143,10 @@ func (c *comparison) fits(r, w *jsonschema.Schema, path string) []string {
 
 // once returns the result of compare, which is called once for each pair.
 func (c *comparison) once(p pair, compare func() []string) []string {
+	if _, open := c.assumed[p]; open {
+		c.assumed[p] = true
+		return nil
+	}
 	if found, ok := c.known[p]; ok || p.reader == p.writer || accepts(p.writer, false) {
 		return found
 	}
@@ -136,8 +155,10 @@ func (c *comparison) once(p pair, compare func() []string) []string {
 	if !c.charge(pairSteps+weight, perPair+perLevel+perItem*weight) {
 		return nil
 	}
-	c.known[p] = nil
+	c.assumed[p] = false
 	found := compare()
+	c.refuted = c.refuted || c.assumed[p] && len(found) > 0
+	delete(c.assumed, p)
 	c.meter.Release(perLevel + perItem*weight)
 	found = slices.Clone(found[:min(len(found), maxProblems)])
 	for _, problem := range found {
@@ -174,6 +195,24 @@ func (c *comparison) fitsIn(aspect int, r, w *jsonschema.Schema, path string) []
 	})
 }
 
+// matches reports whether a string matches a pattern. One that can't be compiled matches nothing, so that its schema
+// can evolve. If a match is too long, the comparison has no result.
+func (c *comparison) matches(r jsonschema.Regexp, text string) bool {
+	p, bytes := r.(pattern), 0
+	if p.backtracking != nil {
+		bytes = backtrackingBytes(len(text))
+	}
+	if !c.charge(1+instructions(p)*(1+len(text))/(maxWork/maxSteps), bytes) {
+		return false
+	}
+	defer c.meter.Release(bytes)
+	matches, err := p.match(text)
+	if err != nil && p.err == nil {
+		c.unmatched = err
+	}
+	return matches
+}
+
 // fitsOne reports whether one of the reader's options accepts all values of the writer, or if the writer has alternatives,
 // one for each of them.
 func (c *comparison) fitsOne(options []*jsonschema.Schema, w *jsonschema.Schema, path string) bool {
@@ -193,6 +232,25 @@ func (c *comparison) fitsOne(options []*jsonschema.Schema, w *jsonschema.Schema,
 	return slices.ContainsFunc(parts(w), func(part *jsonschema.Schema) bool {
 		return part != w && c.fitsOne(options, part, path)
 	})
+}
+
+// shareType reports whether two of the schemas may accept values of the same type.
+func shareType(all []*jsonschema.Schema) bool {
+	taken := map[string]bool{}
+	for _, s := range all {
+		if s.Ref != nil && s.Types == nil {
+			s = s.Ref
+		}
+		types := typesOf(&jsonschema.Schema{Types: s.Types})
+		types["integer"] = types["integer"] || types["number"]
+		for name, accepted := range types {
+			if accepted && taken[name] {
+				return true
+			}
+			taken[name] = taken[name] || accepted
+		}
+	}
+	return false
 }
 
 // parts returns the schemas that a schema includes.

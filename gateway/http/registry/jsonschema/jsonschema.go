@@ -3,7 +3,8 @@
 // Problems (fits.go) decides whether every value that one schema accepts is accepted by another. It must not report values that
 // don't exist, so it follows the rules of both schemas as far as a comparison can, and says so where it can't. It must not fetch
 // anything: references lead to the schema itself, or to those that come with it. No pair of schemas is compared in more than
-// maxSteps steps. The library has no limits, so memory.go and visits.go estimate its work before it begins.
+// maxSteps steps. Patterns are matched by RE2 where it can, and else by backtrack.go. The library has no limits, so memory.go and
+// visits.go estimate its work before it begins.
 package jsonschema
 
 import (
@@ -11,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"regexp"
 	"strings"
 
@@ -22,33 +24,55 @@ import (
 // Language implements schema.Language.
 type Language struct{}
 
-type parsed struct{ root *jsonschema.Schema }
+type parsed struct {
+	root *jsonschema.Schema
+	// backtracks is set if one of its patterns does.
+	backtracks bool
+}
 
-// place is where a schema is that does not say so itself. The domain does not exist, and nothing is ever asked of it.
-const place = "http://registry.invalid/schema.json"
+// maxRepairs limits how often a schema is compiled again, after violations of the metaschema were removed from it or a reference.
+const maxRepairs = 8
 
 // Parse implements schema.Language. A schema without $schema is of draft 7, as in other registries.
 func (Language) Parse(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
-	docs := &documents{all: all, meter: m}
-	doc, err := docs.decode(text)
+	return compile(text, all, false, m)
+}
+
+// ParseStored implements schema.Lenient. Invalid keywords are left out, and an invalid pattern fails only the values that it applies to.
+func (Language) ParseStored(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
+	return compile(text, all, true, m)
+}
+
+func compile(text string, all []schema.Dependency, stored bool, m *schema.Meter) (schema.Schema, error) {
+	docs := &documents{references: newReferences(all), stored: stored, meter: m, byAddress: map[string]any{}}
+	doc, err := docs.load(place, text)
 	if err != nil {
 		return nil, err
 	}
-	c := jsonschema.NewCompiler()
-	c.DefaultDraft(jsonschema.Draft7)
-	c.UseLoader(docs)
-	patterns := newPatternCompiler(m)
-	c.UseRegexpEngine(patterns.compile)
-	if err := c.AddResource(place, doc); err != nil {
-		return nil, err
+	patterns := newPatternCompiler(m, stored)
+	for repairs := 0; ; repairs++ {
+		c := jsonschema.NewCompiler()
+		c.DefaultDraft(jsonschema.Draft7)
+		c.UseLoader(docs)
+		c.UseRegexpEngine(patterns.compile)
+		if err := c.AddResource(place, doc); err != nil {
+			return nil, err
+		}
+		root, err := c.Compile(place)
+		if err = cmp.Or(patterns.err, docs.err, err); err == nil {
+			s := parsed{root, patterns.backtracks}
+			*patterns = patternCompiler{}
+			m.Release(docs.temporary)
+			return s, nil
+		}
+		if repairs == maxRepairs || !docs.repair(err) {
+			return nil, shorten(err)
+		}
+		if err := m.Charge(docs.temporary / (repairs + 1)); err != nil {
+			return nil, err
+		}
+		docs.temporary += docs.temporary / (repairs + 1)
 	}
-	root, err := c.Compile(place)
-	if err := cmp.Or(patterns.err, docs.err, err); err != nil {
-		return nil, shorten(err)
-	}
-	*patterns = patternCompiler{}
-	m.Release(docs.temporary)
-	return parsed{root}, nil
 }
 
 // shorten keeps the first reason why a schema does not match the metaschema. There can be one for each of its values.
@@ -62,8 +86,10 @@ func shorten(err error) error {
 // documents decodes a schema and what it refers to, and charges for compiling them. The compiler loads a reference once for each
 // address that leads to it.
 type documents struct {
-	all   []schema.Dependency
-	meter *schema.Meter
+	references *references
+	stored     bool
+	byAddress  map[string]any
+	meter      *schema.Meter
 	// temporary is the part of the charges that the compiled schema does not keep.
 	temporary  int
 	subschemas int
@@ -77,7 +103,7 @@ func (d *documents) decode(text string) (any, error) {
 	}
 	doc, err := jsonschema.UnmarshalJSON(strings.NewReader(text))
 	if err != nil {
-		return nil, fmt.Errorf("a JSON Schema is JSON: %w", err)
+		return nil, notJSON(text, err)
 	}
 	if effort(doc, 0, 0) > maxEffort {
 		return nil, fmt.Errorf("the schema is too large: it may have %d objects, %d levels, lists of 7000 items, references of %d bytes",
@@ -136,17 +162,58 @@ func effort(v any, depth, path int) int {
 
 var drafts = regexp.MustCompile(`^https?://json-schema\.org/(draft-0[467]|draft/(2019-09|2020-12))/schema#?$`)
 
-// Load implements jsonschema.URLLoader. The name of a reference is what $ref says, relative or not.
-func (d *documents) Load(url string) (doc any, err error) {
-	for _, used := range d.all {
-		if url == used.Name || strings.HasSuffix(url, "/"+strings.TrimLeft(used.Name, "./")) {
-			if doc, err = d.decode(used.Text); err != nil {
-				d.err = fmt.Errorf("the reference %.200s: %w", used.Name, err) // the compiler does not wrap it
-			}
-			return doc, err
-		}
+// Load implements jsonschema.URLLoader.
+func (d *documents) Load(address string) (any, error) {
+	if doc, ok := d.byAddress[address]; ok {
+		return doc, nil
 	}
-	return nil, fmt.Errorf("$ref leads to %s: register that schema, and add it to the references, as nothing is fetched", url)
+	used, err := d.references.find(address, d.stored)
+	if err != nil {
+		d.err = err // the compiler does not wrap it
+		return nil, err
+	}
+	doc, err := d.load(address, used.Text)
+	if err != nil {
+		d.err = fmt.Errorf("the reference %.200s: %w", used.Name, err)
+	}
+	return doc, err
+}
+
+// load decodes the document with an address, and prepares it for the compiler.
+func (d *documents) load(address, text string) (any, error) {
+	doc, err := d.decode(text)
+	if err != nil {
+		return nil, err
+	}
+	base, err := url.Parse(address)
+	if root, ok := doc.(map[string]any); ok && err == nil {
+		if address == place {
+			if err := d.meter.Charge(len(d.references.byName) * addressBytes); err != nil {
+				return nil, err
+			}
+			d.references.addRoot(root, base)
+		}
+		walk(root, scope{base: base}, func(s map[string]any, base *url.URL) {
+			tidy(s)
+			d.references.add(s, base)
+		})
+		d.references.bridge(root)
+	}
+	d.byAddress[address] = doc
+	return doc, err
+}
+
+// addressBytes is the memory for the address of a reference.
+const addressBytes = 4 * maxReferenceBytes
+
+// repair reports whether an error of the compiler was about the metaschema, and its document could be repaired.
+func (d *documents) repair(err error) bool {
+	e := new(jsonschema.SchemaValidationError)
+	if !errors.As(err, &e) {
+		return false
+	}
+	address, pointer, _ := strings.Cut(e.URL, "#")
+	return pointer == "" && repair(d.byAddress[address], e.Err, d.stored)
 }
 
 // Store implements schema.Language. It removes the whitespace between the parts of the schema, and nothing else.
@@ -157,7 +224,7 @@ func (Language) Store(text string, m *schema.Meter) (string, error) {
 	var out strings.Builder
 	var raw json.RawMessage
 	if err := json.Unmarshal([]byte(text), &raw); err != nil {
-		return "", fmt.Errorf("a JSON Schema is JSON: %w", err)
+		return "", notJSON(text, err)
 	}
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
@@ -175,13 +242,17 @@ func (Language) Identity(text string, loose bool, m *schema.Meter) (string, erro
 	d.UseNumber()
 	var v any
 	if err := d.Decode(&v); err != nil {
-		return "", fmt.Errorf("a JSON Schema is JSON: %w", err)
+		return "", notJSON(text, err)
 	}
 	if loose {
 		sortSets(v, 0)
 	}
 	out, err := json.Marshal(v) // sorts the keys of objects
 	return string(out), err
+}
+
+func notJSON(text string, err error) error {
+	return fmt.Errorf("a JSON Schema is JSON: %w", schema.WithPosition(text, err))
 }
 
 // Names implements schema.Language: it returns the title.

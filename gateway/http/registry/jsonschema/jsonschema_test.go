@@ -26,10 +26,15 @@ func problems(t *testing.T, reader, writer schema.Schema) []string {
 	return found
 }
 
+func modern(keywords string) string {
+	return `{"$schema":"https://json-schema.org/draft/2020-12/schema",` + keywords + `}`
+}
+
 func TestReaderAcceptsWhatWriterAccepts(t *testing.T) {
 	closed := func(properties, more string) string {
 		return `{"type":"object","additionalProperties":false,"properties":{` + properties + `}` + more + `}`
 	}
+	rest := `"unevaluatedItems":{"type":"string"}`
 	a, ab := `"a":{"type":"integer"}`, `"a":{"type":"integer"},"b":{"type":"string"}`
 	for _, c := range []struct{ name, writer, reader, want string }{
 		{"integer to number", `{"type":"integer"}`, `{"type":"number"}`, ""},
@@ -55,6 +60,26 @@ func TestReaderAcceptsWhatWriterAccepts(t *testing.T) {
 		{"a definition narrowed", `{"type":"number"}`, `{"$ref":"#/definitions/x","definitions":{"x":{"type":"string"}}}`, "is now string"},
 		{"included schemas", `{"allOf":[{"type":"string"},{"maxLength":3}]}`, `{"type":"string","maxLength":3}`, ""},
 		{"a pattern that only JavaScript knows", `{"pattern":"^(?!x)"}`, `{"pattern":"^(?!x)"}`, ""},
+		{"more items must match", modern(`"contains":{},"minContains":1`), modern(`"contains":{},"minContains":3`), "minContains 3"},
+		{"fewer items must match", modern(`"contains":{},"minContains":3`), modern(`"contains":{}`), ""},
+		{"an item must match", modern(`"contains":{},"minContains":0`), modern(`"contains":{}`), "minContains 1"},
+		{"fewer items may match", modern(`"contains":{},"maxContains":3`), modern(`"contains":{},"maxContains":2`), "maxContains 2"},
+		{"more items may match", modern(`"contains":{},"maxContains":2`), modern(`"contains":{},"maxContains":3`), ""},
+		{"an item became unevaluated", modern(`"prefixItems":[{},{"type":"null"}],` + rest), modern(`"prefixItems":[{}],` + rest),
+			"#/items/1"},
+		{"an unevaluated item listed", modern(`"prefixItems":[{}],` + rest), modern(`"prefixItems":[{},{"type":"string"}],` + rest), ""},
+		{"listed strings too long", `{"enum":["a","abc"]}`, `{"type":"string","maxLength":2}`, "maxLength"},
+		{"listed strings that match", `{"enum":["a","abc"]}`, `{"type":"string","maxLength":3,"pattern":"^a"}`, ""},
+		{"listed strings that don't match", `{"enum":["a","b"]}`, `{"pattern":"^(?!b)"}`, "pattern"},
+		{"listed numbers too small", `{"enum":[1,5]}`, `{"minimum":2}`, "minimum"},
+		{"listed numbers within limits", `{"enum":[0,4]}`, `{"minimum":0,"exclusiveMaximum":5,"multipleOf":2}`, ""},
+		{"a minimum beside an exclusive one", `{"exclusiveMinimum":0}`, `{"exclusiveMinimum":0,"minimum":5}`, "minimum"},
+		{"a pattern of properties removed", closed("", `,"patternProperties":{"^x":{}}`), closed("", ""), `"^x" was removed`},
+		{"a pattern over a listed property", closed(a, ""), closed(a, `,"patternProperties":{"^a":{"type":"null"}}`), "properties/a"},
+		{"anyOf to oneOf", `{"anyOf":[{"type":"number"},{"type":"integer"}]}`, `{"oneOf":[{"type":"number"},{"type":"integer"}]}`, "oneOf"},
+		{"anyOf to oneOf of distinct types", `{"anyOf":[{"type":"null"},{"type":"array"}]}`, `{"oneOf":[{"type":"null"},{"type":"array"}]}`, ""},
+		{"fewer dependencies", `{"dependencies":{"a":["b","c"]}}`, `{"dependencies":{"a":["c"]}}`, ""},
+		{"more dependencies", `{"dependencies":{"a":["b"]}}`, modern(`"dependentRequired":{"a":["b","c"]}`), `"c" is required beside`},
 		{"nothing to anything", `false`, `{"type":"string"}`, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -86,6 +111,25 @@ func TestSchemaThatContainsItselfIsCompared(t *testing.T) {
 	}
 	if got := problems(t, parse(t, fmt.Sprintf(tree, "integer")), parse(t, fmt.Sprintf(tree, "number"))); len(got) == 0 {
 		t.Error("number to integer: got no problem")
+	}
+}
+
+// While the first alternative is compared, "list" seems to fit because "node" is assumed to. The second alternative hides that it doesn't.
+func TestChangeInCycleIsFoundBehindAlternatives(t *testing.T) {
+	const text = `{"properties":{"a":{"anyOf":[{"$ref":"#/definitions/node"}%s]},"b":{"$ref":"#/definitions/list"}},"definitions":{
+		"node":{"properties":{"list":{"$ref":"#/definitions/list"},"n":{"type":%q}}},"list":{"items":{"$ref":"#/definitions/node"}}}}`
+	writer := parse(t, strings.Replace(fmt.Sprintf(text, "", "number"), `{"anyOf":[{"$ref":"#/definitions/node"}]}`,
+		`{"$ref":"#/definitions/node"}`, 1))
+	if got := problems(t, parse(t, fmt.Sprintf(text, ",{}", "integer")), writer); len(got) == 0 {
+		t.Error("number to integer: got no problem, want one")
+	}
+}
+
+func TestSyntaxErrorsHaveAPosition(t *testing.T) {
+	for text, want := range map[string]string{"{\n \"ä\": 1,}": "line 2, column 9", `{"a":`: "line 1, column 5"} {
+		if _, err := (Language{}).Store(text, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q in it", text, err, want)
+		}
 	}
 }
 

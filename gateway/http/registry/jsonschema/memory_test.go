@@ -16,6 +16,7 @@ func FuzzParse(f *testing.F) {
 		`{"type":"object","properties":{"a":{"$ref":"used"},"b":{"$ref":"#"}},"required":["a"],"additionalProperties":false}`,
 		`{"$schema":"https://json-schema.org/draft/2020-12/schema","$id":"x","anyOf":[{"enum":[1,"a"]},{"prefixItems":[true]}]}`,
 		`{"patternProperties":{"^[\\p{L}\\p{N} ]{1,255}$":{"multipleOf":0.1,"maximum":1e6000}}}`,
+		`{"pattern":"^(?!a)(\\w|\\u00e4){1,2048}\\1$","examples":{},"required":["a","a"]}`,
 		strings.Repeat(`{"not":`, 50) + `{"properties":{` + repeat(50, `"@":1`, ",") + `}}` + strings.Repeat("}", 50),
 	} {
 		f.Add(text, `{"items":{"type":"string","pattern":"x{100}"}}`)
@@ -49,8 +50,8 @@ func TestWhatExpandsIsChargedFirst(t *testing.T) {
 		return parse(t, `{"$ref":"#/definitions/0","definitions":{`+repeat(n, `"@":{"type":"array","items":{"$ref":"#/definitions/^"}}`, ",")+`}}`)
 	}
 	for name, run := range map[string]func(*schema.Meter) (any, error){
-		"a reference that loads itself under ever new addresses": parsing(`{"$ref":"used"}`,
-			schema.Dependency{Name: "used", Text: `{"$ref":"again/used"}`}),
+		"a reference that loads itself under ever new addresses": parsing(`{"$ref":"again/used"}`,
+			schema.Dependency{Name: "again/used", Text: `{"$ref":"again/used"}`}),
 		"booleans below a long name": parsing(`{"properties":{"` + strings.Repeat("k", 20_000) + `":{"properties":{` +
 			repeat(500, `"@":true`, ",") + `}}}}`),
 		"patterns":   parsing(`{"pattern":"` + strings.Repeat("x{1000}", 100) + `"}`),

@@ -1,11 +1,13 @@
 package jsonschema
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/big"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
@@ -100,13 +102,30 @@ func compareValues(r, w *jsonschema.Schema, path string) []string {
 	return nil
 }
 
-func compareStrings(r, w *jsonschema.Schema, path string) []string {
-	if valuesOf(w) != nil || !typesOf(w)["string"] {
-		return nil // compareValues has seen them
+func (c *comparison) compareStrings(r, w *jsonschema.Schema, path string) []string {
+	if !typesOf(w)["string"] {
+		return nil
 	}
-	found := slices.Concat(least(r.MinLength, w.MinLength, path, "minLength"), most(r.MaxLength, w.MaxLength, path, "maxLength"))
-	if r.Pattern != nil && (w.Pattern == nil || w.Pattern.String() != r.Pattern.String()) {
+	samePattern := r.Pattern == nil || w.Pattern != nil && w.Pattern.String() == r.Pattern.String()
+	found := compareLengths(r, w.MinLength, w.MaxLength, path)
+	if !samePattern {
 		found = append(found, fmt.Sprintf("%s: the pattern %.60q is new", path, r.Pattern))
+	}
+	return unlessListed(found, w, func(v any) bool {
+		text, isString := v.(string)
+		length := utf8.RuneCountInString(text)
+		return !isString || len(compareLengths(r, &length, &length, path)) == 0 && (samePattern || c.matches(r.Pattern, text))
+	})
+}
+
+func compareLengths(r *jsonschema.Schema, shortest, longest *int, path string) []string {
+	return slices.Concat(least(r.MinLength, shortest, path, "minLength"), most(r.MaxLength, longest, path, "maxLength"))
+}
+
+// unlessListed returns what was found about a limit, unless the writer lists its values and each of them is within it.
+func unlessListed(found []string, w *jsonschema.Schema, allows func(any) bool) []string {
+	if len(found) > 0 && valuesOf(w) != nil && !slices.ContainsFunc(valuesOf(w), func(v any) bool { return !allows(v) }) {
+		return nil
 	}
 	return found
 }
@@ -126,15 +145,27 @@ func most(r, w *int, path, name string) []string {
 	return nil
 }
 
-func compareNumbers(r, w *jsonschema.Schema, path string) []string {
-	if types := typesOf(w); valuesOf(w) != nil || !types["number"] && !types["integer"] {
+func (c *comparison) compareNumbers(r, w *jsonschema.Schema, path string) []string {
+	if types := typesOf(w); !types["number"] && !types["integer"] {
 		return nil
 	}
+	return unlessListed(compareRanges(r, w, path), w, func(v any) bool {
+		text, isNumber := v.(json.Number)
+		if !isNumber || !c.charge(1+(numberBits(r)+4*int(digits(text)))/50, 0) {
+			return true
+		}
+		n, ok := new(big.Rat).SetString(text.String())
+		only := &jsonschema.Schema{Minimum: n, Maximum: n, MultipleOf: n}
+		return ok && len(compareRanges(r, only, path)) == 0
+	})
+}
+
+func compareRanges(r, w *jsonschema.Schema, path string) []string {
 	var found []string
-	if lower(r) != nil && !within(lower(r), r.ExclusiveMinimum != nil, lower(w), w.ExclusiveMinimum != nil, 1) {
+	if !within(lower(r), lower(w), 1) {
 		found = append(found, path+": numbers below the minimum were accepted")
 	}
-	if upper(r) != nil && !within(upper(r), r.ExclusiveMaximum != nil, upper(w), w.ExclusiveMaximum != nil, -1) {
+	if !within(upper(r), upper(w), -1) {
 		found = append(found, path+": numbers above the maximum were accepted")
 	}
 	if r.MultipleOf != nil && (w.MultipleOf == nil || !new(big.Rat).Quo(w.MultipleOf, r.MultipleOf).IsInt()) {
@@ -143,25 +174,27 @@ func compareNumbers(r, w *jsonschema.Schema, path string) []string {
 	return found
 }
 
-func lower(s *jsonschema.Schema) *big.Rat {
-	if s.ExclusiveMinimum != nil {
-		return s.ExclusiveMinimum
-	}
-	return s.Minimum
+// bound is a limit of numbers. It has no value if there is none.
+type bound struct {
+	value     *big.Rat
+	exclusive bool
 }
 
-func upper(s *jsonschema.Schema) *big.Rat {
-	if s.ExclusiveMaximum != nil {
-		return s.ExclusiveMaximum
+func lower(s *jsonschema.Schema) bound { return stricter(s.Minimum, s.ExclusiveMinimum, 1) }
+func upper(s *jsonschema.Schema) bound { return stricter(s.Maximum, s.ExclusiveMaximum, -1) }
+
+func stricter(inclusive, exclusive *big.Rat, sign int) bound {
+	if a, b := (bound{inclusive, false}), (bound{exclusive, true}); !within(a, b, sign) {
+		return a
 	}
-	return s.Maximum
+	return bound{exclusive, true}
 }
 
 // within reports whether the writer's limit is as strict as the reader's. sign is 1 for a lower and -1 for an upper limit.
-func within(r *big.Rat, rExcludes bool, w *big.Rat, wExcludes bool, sign int) bool {
-	if w == nil {
-		return false
+func within(r, w bound, sign int) bool {
+	if r.value == nil || w.value == nil {
+		return r.value == nil
 	}
-	order := w.Cmp(r) * sign
-	return order > 0 || order == 0 && (wExcludes || !rExcludes)
+	order := w.value.Cmp(r.value) * sign
+	return order > 0 || order == 0 && (w.exclusive || !r.exclusive)
 }

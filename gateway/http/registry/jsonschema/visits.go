@@ -26,35 +26,6 @@ var (
 	errTooMuchWork = fmt.Errorf("validating the value would take more than %d steps: use shorter strings or simpler patterns", maxWork)
 )
 
-// hasUnknownPattern reports whether a schema has a pattern that only JavaScript knows.
-func hasUnknownPattern(s *jsonschema.Schema, seen map[*jsonschema.Schema]bool) bool {
-	if s == nil || seen[s] {
-		return false
-	}
-	seen[s] = true
-	for p := range s.PatternProperties {
-		if isUnknown(p) {
-			return true
-		}
-	}
-	return isUnknown(s.Pattern) || slices.ContainsFunc(slices.Concat(applied(s), nested(s)), func(part *jsonschema.Schema) bool {
-		return hasUnknownPattern(part, seen)
-	})
-}
-
-// instructions returns the work of matching one byte with a pattern, which may be nil.
-func instructions(r jsonschema.Regexp) int {
-	if p, ok := r.(pattern); ok && p.compiled != nil {
-		return p.compiled.Instructions
-	}
-	return 0
-}
-
-func isUnknown(r jsonschema.Regexp) bool {
-	p, ok := r.(pattern)
-	return ok && p.compiled == nil
-}
-
 // applied returns the schemas that a schema applies to the value itself.
 func applied(s *jsonschema.Schema) []*jsonschema.Schema {
 	all := append(parts(s), s.Not, s.If, s.Then, s.Else)
@@ -66,26 +37,6 @@ func applied(s *jsonschema.Schema) []*jsonschema.Schema {
 		if d, ok := d.(*jsonschema.Schema); ok {
 			all = append(all, d)
 		}
-	}
-	return all
-}
-
-// nested returns the schemas that a schema applies to parts of the value.
-func nested(s *jsonschema.Schema) []*jsonschema.Schema {
-	all := append(slices.Clone(s.PrefixItems), s.Items2020, s.Contains, s.UnevaluatedItems, s.UnevaluatedProperties, s.PropertyNames)
-	for _, v := range []any{s.Items, s.AdditionalItems, s.AdditionalProperties} {
-		switch v := v.(type) {
-		case *jsonschema.Schema:
-			all = append(all, v)
-		case []*jsonschema.Schema:
-			all = append(all, v...)
-		}
-	}
-	for _, p := range s.Properties {
-		all = append(all, p)
-	}
-	for _, p := range s.PatternProperties {
-		all = append(all, p)
 	}
 	return all
 }
@@ -123,7 +74,7 @@ func ownUsage(s *jsonschema.Schema) usage {
 	if s.Format != nil && s.Format.Name == "regex" {
 		u.perByte += 5000
 	}
-	u.work += partWork * (len(s.Dependencies) + len(s.DependentRequired))
+	u.work += instructions(s.Pattern) + partWork*(len(s.Dependencies)+len(s.DependentRequired))
 	return u
 }
 
