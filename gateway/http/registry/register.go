@@ -47,11 +47,11 @@ func (q *request) posted(subject string) (*catalog.Version, error) {
 	if err != nil {
 		return nil, err
 	}
-	return q.prepare(subject, b)
+	return q.prepare(subject, b, q.flag("normalize"))
 }
 
 // prepare makes an identified version of a schema that a client has sent for a subject, without a number and an id.
-func (w *work) prepare(subject string, b NewSchema) (*catalog.Version, error) {
+func (w *work) prepare(subject string, b NewSchema, normalize bool) (*catalog.Version, error) {
 	if strings.TrimSpace(b.Schema) == "" {
 		return nil, fail(invalidSchema, `the request has no schema: send it as a string, as in {"schema": "{\"type\": \"int\"}"}`)
 	}
@@ -79,7 +79,10 @@ func (w *work) prepare(subject string, b NewSchema) (*catalog.Version, error) {
 	if err == nil {
 		err = w.step(func() error { return w.registry.identify(v, catalog.Exactly, w.memory) })
 	}
-	return v, rejected(v, err)
+	if err != nil {
+		return v, rejected(v, err)
+	}
+	return w.revise(v, b.Schema, normalize)
 }
 
 // register adds a schema to a subject, unless it has it already.
@@ -96,7 +99,7 @@ func (r *Registry) register(q *request) (any, error) {
 	if g.amends, err = q.completeSchema(subject, &b); err != nil {
 		return nil, err
 	}
-	if g.posted, err = q.prepare(subject, b); err != nil {
+	if g.posted, err = q.prepare(subject, b, g.normalize); err != nil {
 		return nil, err
 	}
 	v, err := g.run()

@@ -59,7 +59,7 @@ func (r *Registry) Register(ctx context.Context, client *auth.Client, subject st
 	if err := w.memory.Charge(8 * len(given.Schema)); err != nil { // its record
 		return 0, rejected(&catalog.Version{Type: given.Type}, err)
 	}
-	v, err := w.prepare(subject, given)
+	v, err := w.prepare(subject, given, false)
 	if err != nil {
 		return 0, err
 	}

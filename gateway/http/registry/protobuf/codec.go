@@ -3,7 +3,6 @@ package protobuf
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,8 +23,7 @@ const (
 	maxValueDepth = 200
 )
 
-// codec implements schema.Codec. The JSON is Protobuf's own. The bytes of a value begin with the way to its type: how many indexes
-// there are, and those of the message in the file, of the one in that, and so on. The first message is a single 0.
+// codec implements schema.Codec. The JSON is Protobuf's own. The bytes of a value begin with the indexes of its message.
 type codec struct {
 	file     protoreflect.FileDescriptor
 	resolver linker.Resolver // for google.protobuf.Any
@@ -35,11 +33,15 @@ type codec struct {
 
 // Codec implements schema.Schema.
 func (s parsed) Codec() (schema.Codec, error) {
-	if s.file.Messages().Len() == 0 {
+	var file protoreflect.FileDescriptor = s.file
+	if all := file.Imports(); file.Messages().Len() == 0 && all.Len() == 1 && all.Get(0).IsPublic {
+		file = all.Get(0).FileDescriptor // the schema stands for the file that it imports
+	}
+	if file.Messages().Len() == 0 {
 		return nil, errors.New("the schema has no message")
 	}
 	structs := imports(s.file, "google/protobuf/struct.proto", map[string]bool{})
-	return &codec{s.file, linker.ResolverFromFile(s.file), structs}, nil
+	return &codec{file, linker.ResolverFromFile(s.file), structs}, nil
 }
 
 // imports reports whether a file imports a path, directly or through others.
@@ -54,43 +56,14 @@ func imports(file protoreflect.FileDescriptor, path string, seen map[string]bool
 	return false
 }
 
-var (
-	errNoMessage  = errors.New("the value begins with indexes of a message that the schema does not have")
-	errLargeValue = fmt.Errorf("the value has more than %d bytes", maxValueBytes)
-)
-
-// message finds the type of a value, and returns the bytes that follow the indexes.
-func (c *codec) message(data []byte) (protoreflect.MessageDescriptor, []byte, error) {
-	next := func() int {
-		n, size := binary.Varint(data)
-		if size <= 0 || n < 0 || n > 1<<20 {
-			return -1
-		}
-		data = data[size:]
-		return int(n)
-	}
-	count, inner := next(), c.file.Messages()
-	if count < 0 || count > maxDepth {
-		return nil, nil, errNoMessage
-	}
-	found := inner.Get(0)
-	for range count {
-		i := next()
-		if i < 0 || i >= inner.Len() {
-			return nil, nil, errNoMessage
-		}
-		found = inner.Get(i)
-		inner = found.Messages()
-	}
-	return found, data, nil
-}
+var errLargeValue = fmt.Errorf("the value has more than %d bytes", maxValueBytes)
 
 // Decode implements schema.Codec. Fields that are not set are shown with their defaults, unless the schema tells the two apart.
 func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) ([]byte, error) {
 	if len(data) > maxValueBytes {
 		return nil, errLargeValue
 	}
-	kind, data, err := c.message(data)
+	kind, data, err := c.message(data, meter)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/parser"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	// These make google/type known.
@@ -31,12 +32,13 @@ import (
 // sources holds the schema and its references, by the names under which they are imported.
 type sources map[string]parser.Result
 
-// FindFileByPath implements protocompile.Resolver.
-func (s sources) FindFileByPath(path string) (protocompile.SearchResult, error) {
-	if file := s[path]; file != nil {
-		return protocompile.SearchResult{ParseResult: file}, nil
+// packages returns the packages of the files.
+func (s sources) packages() map[protoreflect.FullName]bool {
+	all := map[protoreflect.FullName]bool{}
+	for _, file := range s {
+		all[protoreflect.FullName(file.FileDescriptorProto().GetPackage())] = true
 	}
-	return protocompile.SearchResult{}, protoregistry.NotFound
+	return all
 }
 
 // maxPaths bounds the ways that lead from a file through public imports. The compiler follows each of them when it looks for a
@@ -88,16 +90,34 @@ var confluent = map[string]string{
 	"confluent/types/decimal.proto": `syntax = "proto3"; import public "confluent/type/decimal.proto";`,
 }
 
-// findKnown implements protocompile.Resolver for the files that are known without a reference. Those below google/protobuf are
-// known to the compiler.
-func findKnown(path string) (protocompile.SearchResult, error) {
-	if text, ok := confluent[path]; ok {
-		return protocompile.SearchResult{Source: strings.NewReader(text)}, nil
+// confluentNames has the files of their types and options.
+var confluentNames = map[string]string{
+	"confluent.file_meta": "confluent/meta.proto", "confluent.message_meta": "confluent/meta.proto",
+	"confluent.field_meta": "confluent/meta.proto", "confluent.enum_meta": "confluent/meta.proto",
+	"confluent.enum_value_meta": "confluent/meta.proto",
+	"confluent.type.Decimal":    "confluent/type/decimal.proto", "confluent.type.Variant": "confluent/type/variant.proto",
+}
+
+// google finds the files of Google that are known without a reference. The compiler has those below google/protobuf.
+var google = protocompile.WithStandardImports(protocompile.ResolverFunc(func(path string) (protocompile.SearchResult, error) {
+	if !strings.HasPrefix(path, "google/type/") {
+		return protocompile.SearchResult{}, protoregistry.NotFound
 	}
-	if strings.HasPrefix(path, "google/type/") {
-		if file, err := protoregistry.GlobalFiles.FindFileByPath(path); err == nil {
-			return protocompile.SearchResult{Desc: file}, nil
-		}
+	file, err := protoregistry.GlobalFiles.FindFileByPath(path)
+	return protocompile.SearchResult{Desc: file}, err
+}))
+
+// knownFile returns the path of the known file that declares a type or an option, or "", and the file's package.
+func knownFile(name protoreflect.FullName) (string, protoreflect.FullName) {
+	if path := confluentNames[string(name)]; path != "" || !strings.HasPrefix(string(name), "google.") {
+		return path, name.Parent()
 	}
-	return protocompile.SearchResult{}, protoregistry.NotFound
+	d, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	if err != nil {
+		return "", ""
+	}
+	if _, err := google.FindFileByPath(d.ParentFile().Path()); err != nil {
+		return "", ""
+	}
+	return d.ParentFile().Path(), d.ParentFile().Package()
 }

@@ -14,6 +14,7 @@ import (
 const (
 	compilerBytes = 128 << 10 // the compiler and the files that it knows
 	compiledBytes = 330       // a byte of a compiled file that is printed as text
+	optionBytes   = 2000      // a byte of its custom options, which can stand for a full name
 	textBytes     = 20        // a byte of a text
 	tokenBytes    = 600
 	mapBytes      = 2000 // the message that a map field declares

@@ -16,6 +16,7 @@ func FuzzParse(f *testing.F) {
 		`syntax = "proto3"; package p; import "used"; message M { map<string, U> a = 1; oneof o { M m = 2; } enum E { A = 0; } }`,
 		`import "confluent/meta.proto"; message M { optional int32 a = 1 [(confluent.field_meta) = { tags: ["a" "b"] }]; } // end`,
 		`message M { extensions ` + repeat(30, "1@", ",") + ` [` + repeat(30, "(a)=1", ",") + `]; } service S { rpc R(M) returns (M); }`,
+		`syntax = "proto3"; message M { repeated CountsEntry counts = 1 [(confluent.field_meta).doc = "", (x) = 1]; ` + countsEntry + ` message N {} }`,
 		"Cgp0aGUgc2NoZW1hIhEKAU0SDAoBYRgBIAEoBVIBYWIGcHJvdG8z",
 	} {
 		f.Add(text, `syntax = "proto3"; message U { repeated string s = 1; }`)
@@ -25,6 +26,12 @@ func FuzzParse(f *testing.F) {
 		for _, step := range []func(*schema.Meter){
 			func(m *schema.Meter) { _, _ = Language{}.Store(text, m) },
 			func(m *schema.Meter) { _, _ = Language{}.Identity(text, true, m) },
+			func(m *schema.Meter) {
+				_, _ = Language{}.Revise(text, []schema.Dependency{{Name: "used", Text: used}}, true, m)
+			},
+			func(m *schema.Meter) {
+				_, _ = Language{}.Meaning(text, []schema.Dependency{{Name: "used", Text: used}}, m)
+			},
 			func(m *schema.Meter) {
 				if s, _ = (Language{}).Parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
 					_, _ = s.Codec()

@@ -68,7 +68,7 @@ func join(scope, name string) string {
 	return scope + "." + name
 }
 
-// sortDeclarations puts the parts of a file into one order.
+// sortDeclarations puts the parts of a file into one order. Messages keep theirs, since records name them by position.
 func sortDeclarations(file *descriptorpb.FileDescriptorProto) {
 	slices.Sort(file.Dependency)
 	file.PublicDependency, file.WeakDependency = nil, nil // indexes into the list
@@ -77,7 +77,6 @@ func sortDeclarations(file *descriptorpb.FileDescriptorProto) {
 }
 
 func sortMessages(all []*descriptorpb.DescriptorProto) {
-	slices.SortFunc(all, func(a, b *descriptorpb.DescriptorProto) int { return strings.Compare(a.GetName(), b.GetName()) })
 	for _, m := range all {
 		oneofs := slices.Clone(m.OneofDecl)
 		slices.SortFunc(m.OneofDecl, func(a, b *descriptorpb.OneofDescriptorProto) int { return strings.Compare(a.GetName(), b.GetName()) })
@@ -87,9 +86,21 @@ func sortMessages(all []*descriptorpb.DescriptorProto) {
 			}
 		}
 		slices.SortFunc(m.Field, func(a, b *descriptorpb.FieldDescriptorProto) int { return cmp.Compare(a.GetNumber(), b.GetNumber()) })
+		sortEntriesLast(m)
 		sortMessages(m.NestedType)
 		sortEnums(m.EnumType)
 	}
+}
+
+// sortEntriesLast puts the entries of maps behind the other nested messages, so that the order of fields does not show in them.
+func sortEntriesLast(m *descriptorpb.DescriptorProto) {
+	entryName := func(d *descriptorpb.DescriptorProto) string {
+		if d.GetOptions().GetMapEntry() {
+			return d.GetName()
+		}
+		return ""
+	}
+	slices.SortStableFunc(m.NestedType, func(a, b *descriptorpb.DescriptorProto) int { return strings.Compare(entryName(a), entryName(b)) })
 }
 
 func sortEnums(all []*descriptorpb.EnumDescriptorProto) {
@@ -103,7 +114,7 @@ func sortEnums(all []*descriptorpb.EnumDescriptorProto) {
 
 // Names implements schema.Language: it returns the full names of all messages.
 func (Language) Names(text string, m *schema.Meter) []string {
-	result, err := parseFile(fileName, text, m)
+	result, err := parseFile(fileName, text, true, m)
 	if err != nil {
 		return nil
 	}

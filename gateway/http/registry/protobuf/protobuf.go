@@ -4,23 +4,24 @@
 // Imports lead to the schema's references, or to the files that every Protobuf client has (imports.go). Nothing is read from the
 // disk or fetched. Messages nest a limited number of levels, because full names grow with each. A message is compared once with
 // each other one, however often it is used.
+//
+// Files are accepted as Confluent's registry accepts them, which is more than protoc does (link.go, repairs.go). Records name their
+// message by its position (indexes.go), so nothing that is stored or compared may lose the order of messages.
 package protobuf
 
 import (
-	"context"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
-	"github.com/jhump/protoreflect/v2/protoprint"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
-	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
@@ -42,52 +43,53 @@ const (
 // Language implements schema.Language.
 type Language struct{}
 
-type parsed struct{ file linker.File }
+type parsed struct {
+	file linker.File
+	// opaque has the fields whose types are not known. They have the type bytes.
+	opaque map[protoreflect.FullName]string
+}
 
 // Parse implements schema.Language.
 func (Language) Parse(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
+	return compile(text, all, false, m)
+}
+
+// ParseStored implements schema.Lenient.
+func (Language) ParseStored(text string, all []schema.Dependency, m *schema.Meter) (schema.Schema, error) {
+	return compile(text, all, true, m)
+}
+
+func withSchema(text string, all []schema.Dependency) []schema.Dependency {
+	return append([]schema.Dependency{{Name: fileName, Text: text}}, all...)
+}
+
+func compile(text string, all []schema.Dependency, stored bool, m *schema.Meter) (schema.Schema, error) {
 	before := m.Used()
-	files := sources{}
-	for _, d := range append([]schema.Dependency{{Name: fileName, Text: text}}, all...) {
-		if files[d.Name] != nil {
-			continue
-		}
-		file, err := parseFile(d.Name, d.Text, m)
-		if err != nil {
-			return nil, err
-		}
-		files[d.Name] = file
-	}
-	if err := files.checkPaths(); err != nil {
+	c, err := newCompilation(withSchema(text, all), stored, m)
+	if err != nil {
 		return nil, err
 	}
-	if err := m.Charge(compilerBytes); err != nil {
-		return nil, err
-	}
-	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(
-		protocompile.CompositeResolver{files, protocompile.ResolverFunc(findKnown)})}
-	compiled, err := c.Compile(context.Background(), fileName)
+	file, err := c.link(fileName)
 	if err != nil {
 		return nil, err
 	}
 	m.Release((m.Used() - before) * 3 / 5)
-	return parsed{compiled[0]}, nil
+	return parsed{file, c.opaque}, nil
 }
 
-func parseFile(name, text string, m *schema.Meter) (parser.Result, error) {
+func parseFile(name, text string, stored bool, m *schema.Meter) (parser.Result, error) {
 	if err := checkText(text); err != nil {
 		return nil, err
 	}
 	if err := m.Charge(textCost(text)); err != nil {
 		return nil, err
 	}
-	handler := reporter.NewHandler(nil)
-	tree, err := parser.Parse(name, strings.NewReader(text), handler)
+	tree, err := parser.Parse(name, strings.NewReader(text), reporter.NewHandler(nil))
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(positioned(err), err)
 	}
-	result, err := parser.ResultFromAST(tree, true, handler)
-	if err != nil {
+	result, err := parser.ResultFromAST(tree, true, tolerant(stored))
+	if err := positioned(err); err != nil {
 		return nil, err
 	}
 	file := result.FileDescriptorProto()
@@ -186,58 +188,17 @@ func skipString(text string) string {
 func (s parsed) Serialized() (string, error) {
 	file := protodesc.ToFileDescriptorProto(s.file)
 	file.SourceCodeInfo = nil
+	eachOptions(file, func(options protoreflect.Message) { // clients reject options that are not declared
+		options.Clear(options.Descriptor().Fields().ByName("uninterpreted_option"))
+	})
 	out, err := proto.MarshalOptions{Deterministic: true}.Marshal(file)
 	return base64.StdEncoding.EncodeToString(out), err
 }
 
-// Store implements schema.Language. A compiled file is stored as text.
-func (Language) Store(text string, m *schema.Meter) (string, error) {
-	if err := m.Charge(2 * len(text)); err != nil {
-		return "", err
-	}
-	file := new(descriptorpb.FileDescriptorProto)
-	raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
-	if err != nil || len(raw) == 0 {
-		return text, nil
-	}
-	if err := m.Charge(compilerBytes + compiledBytes*len(raw)); err != nil {
-		return "", err
-	}
-	if proto.Unmarshal(raw, file) != nil {
-		return text, nil
-	}
-	if depthOf(file.MessageType) > maxDepth {
-		return "", fmt.Errorf("messages nest more than %d levels", maxDepth)
-	}
-	if err := checkNames(len(file.GetPackage()), file.MessageType); err != nil {
-		return "", err
-	}
-	if err := m.Charge(namesCost(file)); err != nil {
-		return "", err
-	}
-	if file.GetName() == "" {
-		file.Name = proto.String(fileName)
-	}
-	// What it imports is not known here.
-	compiled, err := protodesc.FileOptions{AllowUnresolvable: true}.New(file, new(protoregistry.Files))
-	if err != nil {
-		return "", fmt.Errorf("the compiled file is not valid: %w", err)
-	}
-	return (&protoprint.Printer{ForceFullyQualifiedNames: true}).PrintProtoToString(compiled)
-}
-
-func depthOf(messages []*descriptorpb.DescriptorProto) int {
-	deepest := 0
-	for _, m := range messages {
-		deepest = max(deepest, 1+depthOf(m.NestedType))
-	}
-	return deepest
-}
-
 // Identity implements schema.Language. Comments and the way in which names are qualified do not count. If loose is set, nor does
-// the order of declarations.
+// the order of declarations other than messages.
 func (Language) Identity(text string, loose bool, m *schema.Meter) (string, error) {
-	result, err := parseFile(fileName, text, m)
+	result, err := parseFile(fileName, text, true, m)
 	if err != nil {
 		return "", err
 	}

@@ -62,6 +62,15 @@ func TestReaderFindsFieldsByNumber(t *testing.T) {
 		{"a field removed from a oneof", message("oneof o { int32 a = 1; int32 b = 2; }"), message("oneof o { int32 a = 1; }"), "oneof o"},
 		{"an optional field removed", message("optional int32 a = 1;"), message(""), ""},
 		{"a message removed", message("") + "message Other {}", message(""), "Other was removed"},
+		{"a oneof removed", message("oneof o { int32 a = 1; int32 b = 2; }"), message(""), ""},
+		{"another package", "package a; message M {}", "package b; message M {}", `the package was "a" and is now "b"`},
+		{"another message with the same fields", message("A a = 1; message A {} message B {}"), message("B a = 1; message A {} message B {}"),
+			"the type was M.A and is now M.B"},
+		{"a map renamed", message("map<string, int32> a = 1;"), message("map<string, int32> b = 1;"), ""},
+		{"a map written out", message("map<string, int32> counts = 1;"), message("repeated CountsEntry counts = 1;" + countsEntry), ""},
+		{"a map to a list", message("map<string, int32> a = 1;"), message("repeated AEntry a = 1; message AEntry {}"), "was a map"},
+		{"a required field removed", `message M { required int32 a = 1; }`, `message M {}`, "M.a was removed"},
+		{"a required number optional", `message M { required int32 a = 1; }`, `message M { optional int32 a = 1; }`, "now optional"},
 		{"a required field added", `message M {}`, `message M { required int32 a = 1; }`, "M.a is required"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -13,7 +13,12 @@ import (
 func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
 	c := &comparison{meter: m, seen: map[[2]protoreflect.MessageDescriptor]bool{},
 		numbers: map[protoreflect.MessageDescriptor]map[protoreflect.FieldNumber]protoreflect.FieldDescriptor{}}
-	c.declared(s.file.Messages(), writer.(parsed).file.Messages())
+	w := writer.(parsed)
+	c.opaque = [2]map[protoreflect.FullName]string{s.opaque, w.opaque}
+	if s.file.Package() != w.file.Package() {
+		c.report("the package was %q and is now %q", w.file.Package(), s.file.Package())
+	}
+	c.declared(s.file.Messages(), w.file.Messages())
 	return c.found, c.err
 }
 
@@ -25,6 +30,8 @@ type comparison struct {
 	err   error // of the meter
 	seen  map[[2]protoreflect.MessageDescriptor]bool
 	found []string
+	// opaque has the fields of unknown types, of the reader and of the writer.
+	opaque [2]map[protoreflect.FullName]string
 	// numbers has the fields of messages, since finding one among many takes the compiler's descriptors long.
 	numbers map[protoreflect.MessageDescriptor]map[protoreflect.FieldNumber]protoreflect.FieldDescriptor
 }
@@ -81,11 +88,15 @@ func (c *comparison) messages(r, w protoreflect.MessageDescriptor) {
 	defer c.meter.Release(perLevel)
 	c.seen[[2]protoreflect.MessageDescriptor{r, w}] = true
 	reads, writes := c.byNumber(r), c.byNumber(w)
+	remaining := remainingOneofs(r, w, reads)
 	for i := range w.Fields().Len() {
 		written := w.Fields().Get(i)
-		if read := reads[written.Number()]; read != nil {
+		switch read, oneof := reads[written.Number()], oneofOf(written); {
+		case read != nil:
 			c.fields(read, written)
-		} else if oneof := oneofOf(written); oneof != nil {
+		case written.Cardinality() == protoreflect.Required:
+			c.report("the required field %s was removed", written.FullName())
+		case oneof != nil && remaining[oneof.Name()]:
 			c.report("%s: the field %d left the oneof %s, whose readers could not tell what is set", w.FullName(),
 				written.Number(), oneof.Name())
 		}
@@ -98,6 +109,21 @@ func (c *comparison) messages(r, w protoreflect.MessageDescriptor) {
 		}
 	}
 	c.oneofs(r, w)
+}
+
+// remainingOneofs returns the names of the writer's oneofs of which the reader has the name or a field.
+func remainingOneofs(r, w protoreflect.MessageDescriptor, reads map[protoreflect.FieldNumber]protoreflect.FieldDescriptor,
+) map[protoreflect.Name]bool {
+	all := map[protoreflect.Name]bool{}
+	for i := range r.Oneofs().Len() {
+		all[r.Oneofs().Get(i).Name()] = true
+	}
+	for i := range w.Fields().Len() {
+		if f := w.Fields().Get(i); oneofOf(f) != nil && reads[f.Number()] != nil {
+			all[oneofOf(f).Name()] = true
+		}
+	}
+	return all
 }
 
 // oneofs finds fields that could be set together, and now are in one oneof, which keeps only the last.
@@ -131,13 +157,29 @@ func oneofOf(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 func (c *comparison) fields(r, w protoreflect.FieldDescriptor) {
 	reads, writes := encodingOf(r), encodingOf(w)
 	switch {
-	case reads != writes:
+	case c.opaque[0][r.FullName()] != "" && !isScalar(w, c.opaque[1]), c.opaque[1][w.FullName()] != "" && !isScalar(r, c.opaque[0]):
+	case reads != writes || r.IsMap() != w.IsMap():
 		c.report("%s (field %d): the type was %s and is now %s", r.FullName(), r.Number(), typeOf(w), typeOf(r))
 	case r.Message() != nil && w.Message() != nil:
+		if !r.IsMap() && localName(r) != localName(w) {
+			c.report("%s (field %d): the type was %s and is now %s", r.FullName(), r.Number(), typeOf(w), typeOf(r))
+		}
 		c.messages(r.Message(), w.Message())
 	case r.IsList() != w.IsList() && reads != "bytes":
 		c.report("%s (field %d): it is repeated in one of the schemas, and not in the other", r.FullName(), r.Number())
+	case w.Cardinality() == protoreflect.Required && r.Cardinality() == protoreflect.Optional && reads != "bytes":
+		c.report("%s (field %d): it was required and is now optional", r.FullName(), r.Number())
 	}
+}
+
+// isScalar reports whether a field's type is not one with a name, which an unknown type could be.
+func isScalar(f protoreflect.FieldDescriptor, opaque map[protoreflect.FullName]string) bool {
+	return f.Message() == nil && f.Enum() == nil && opaque[f.FullName()] == ""
+}
+
+// localName returns the name of a field's message without its package, in which an imported message may differ.
+func localName(f protoreflect.FieldDescriptor) string {
+	return strings.TrimPrefix(string(f.Message().FullName()), string(f.Message().ParentFile().Package())+".")
 }
 
 // encodingOf returns the same name for types that can read each other's values.
@@ -160,6 +202,8 @@ func encodingOf(f protoreflect.FieldDescriptor) string {
 
 func typeOf(f protoreflect.FieldDescriptor) string {
 	switch {
+	case f.IsMap():
+		return "a map"
 	case f.Message() != nil:
 		return string(f.Message().FullName())
 	case f.Enum() != nil:

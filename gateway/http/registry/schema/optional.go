@@ -13,6 +13,13 @@ type Meaningful interface {
 	Meaning(text string, all []Dependency, m *Meter) (string, error)
 }
 
+// Reviser is implemented by languages for which the text of Store can lack something. That text can't change, as ids depend on it.
+type Reviser interface {
+	// Revise returns the text to store for the text that a client has sent, or "" if that of Store is right. normalize is the
+	// parameter of the request.
+	Revise(text string, all []Dependency, normalize bool, m *Meter) (string, error)
+}
+
 // Resolved is implemented by schemas that clients may want with their references written out, with format=resolved.
 type Resolved interface {
 	Resolved(m *Meter) (string, error)
