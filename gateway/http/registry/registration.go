@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -210,16 +211,17 @@ func (g *registration) admit() error {
 		}
 		against = slices.DeleteFunc(all, func(old *catalog.Version) bool { return g.compatible[old] })
 	}
-	if err := g.checkCompatible(against); err != nil {
-		return err
-	}
 	if err := g.index(); err != nil {
 		return err
 	}
-	if _, known := g.knownID(); !known && !b.lenient() {
-		return b.used.conflict
+	_, known := g.knownID()
+	if known && g.v.Language() == schema.JSON { // earlier releases gave ids to some that are invalid now
+		b.config.ValidateNewSchemas = new(false)
 	}
-	return nil
+	if err := g.checkCompatible(b.history, against); err != nil || known || b.lenient() {
+		return err
+	}
+	return b.used.conflict
 }
 
 // knownID returns the id that the schema has in any subject of its context. It needs index.
@@ -277,12 +279,12 @@ func (g *registration) checkMode() error {
 	return nil
 }
 
-func (g *registration) checkCompatible(against []*catalog.Version) error {
+func (g *registration) checkCompatible(h history, against []*catalog.Version) error {
 	if g.valid && len(against) == 0 {
 		return nil
 	}
 	defer g.memory.ReleaseTo(g.memory.Used())
-	found, err := g.problemsWith(g.v, g.basis.used.all, g.basis.history, against)
+	found, err := g.problemsWith(g.v, g.basis.used.all, h, against)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,18 @@ import (
 
 	"github.com/troupe/troupe/gateway/http/registry/protobuf"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/wal/record"
 )
+
+func TestStoredSchemaThatIsInvalidNowKeepsItsIDInOtherSubjects(t *testing.T) {
+	topic := &memory{id: 1}
+	topic.add(record.Record{Key: []byte(`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}`),
+		Value: []byte(`{"subject":"a","version":1,"id":7,"schemaType":"JSON","schema":"{\"pattern\":\"(a\"}"}`)})
+	n, kind := serve(t, topic), `,"schemaType":"JSON"`
+	n.want("POST", "/subjects/b/versions", bodyOf(`{"pattern":"(a"}`, kind), 200, `{"id":7}`)
+	n.want("POST", "/subjects/c/versions", bodyOf(`{"pattern":"(b"}`, kind), 422, `{"error_code":42201`)
+	n.want("POST", "/subjects/a/versions", bodyOf(`{}`, kind), 200, `{"id":8}`)
+}
 
 func TestCompiledProtobufKeepsItsOptionsOrItsEarlierID(t *testing.T) {
 	const kind = `,"schemaType":"PROTOBUF"`

@@ -95,7 +95,8 @@ func TestMapEntriesOfJavaMeanAMapWhereIndexesAgree(t *testing.T) {
 }
 
 func TestIndexesBesideMapsFindTheMessageOrFail(t *testing.T) {
-	const tags, a, b, c = "map<string, string> tags = 1;", "message A { int32 a = 1; }", "message B { string b = 1; }", "message C { int32 c = 1; }"
+	const tags = "map<string, string> tags = 1;"
+	const a, b, c = "message A { int32 a = 1; }", "message B { string b = 1; }", "message C { int32 c = 1; }"
 	const number, text = "\x08\x07", "\n\x01x"
 	for _, c := range []struct {
 		body        string

@@ -64,7 +64,7 @@ func TestReaderFindsFieldsByNumber(t *testing.T) {
 		{"a message removed", message("") + "message Other {}", message(""), "Other was removed"},
 		{"a oneof removed", message("oneof o { int32 a = 1; int32 b = 2; }"), message(""), ""},
 		{"another package", "package a; message M {}", "package b; message M {}", `the package was "a" and is now "b"`},
-		{"another message with the same fields", message("A a = 1; message A {} message B {}"), message("B a = 1; message A {} message B {}"),
+		{"another, equal message", message("A a = 1; message A {} message B {}"), message("B a = 1; message A {} message B {}"),
 			"the type was M.A and is now M.B"},
 		{"a map renamed", message("map<string, int32> a = 1;"), message("map<string, int32> b = 1;"), ""},
 		{"a map written out", message("map<string, int32> counts = 1;"), message("repeated CountsEntry counts = 1;" + countsEntry), ""},
