@@ -38,7 +38,7 @@ func (l *Log) CloseIdle(c *ClosedLog) error {
 	}
 	l.closed = true
 	l.closeOffers()
-	l.manifest.close()
+	l.closeManifest()
 	if len(l.tail.points) >= minFlushPoints { // else a scan is as fast as reading the index
 		sum := l.summary()
 		if err := l.sidecar.flush(l.tail.points, &sum); err != nil {

@@ -26,6 +26,7 @@ type Log struct {
 	// unlisted is the number of the first segment that is not known to be durable from the manifest.
 	unlisted uint64
 	manifest manifestWriter
+	replaced []replacedFile       // not deleted yet; belongs to the store's background
 	terms    []termStart          // shared like sealed: only appended to or replaced
 	aborted  []AbortedTransaction // in the order of their markers; shared like sealed
 	sidecar  sidecar
@@ -195,7 +196,7 @@ func (l *Log) Close() error {
 	}
 	l.closed = true
 	l.closeOffers()
-	l.manifest.close()
+	l.closeManifest()
 	if l.failed == nil && l.tail.end > 0 {
 		sum := l.summary()
 		if err := l.sidecar.flush(l.tail.points, &sum); err != nil {

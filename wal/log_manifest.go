@@ -214,11 +214,13 @@ type manifestWriter struct {
 	written uint64 // number of the manifest that was written last
 }
 
-// close prevents that the background writes a manifest after another owner has opened the log.
-func (w *manifestWriter) close() {
+// close prevents that the background writes a manifest after another owner has opened the log. It returns the number of the
+// last one that was written.
+func (w *manifestWriter) close() (written uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.written = closedManifest
+	written, w.written = w.written, closedManifest
+	return written
 }
 
 const closedManifest = math.MaxUint64

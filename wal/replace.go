@@ -315,28 +315,48 @@ func (l *Log) writeManifestLater() (number uint64) {
 }
 
 // deleteUnused deletes a replaced segment once the manifest with that number is written, and no reader and no offer
-// refers to the segment. Neither of them reports that, so the garbage collector does. If the log is closed before, or the
-// manifest could not be written, the next start deletes the segment.
+// refers to the segment. Neither of them reports that, so the garbage collector does. Closing the log deletes the segment in any
+// case. If the manifest could not be written, the next opening finds the segment in use, or deletes it.
 func (l *Log) deleteUnused(seg *segment, manifest uint64) {
 	seg.replaced.Store(true)
 	l.store.files.forget(seg)
 	l.store.indexes.forget(seg)
-	if l.store.opts.Driver != nil {
-		return // a simulation can't replay the garbage collector, so it leaves the segment to the next start
-	}
-	old := &segment{dir: seg.dir, number: seg.number, rewritten: seg.rewritten}
+	old := &segment{dir: seg.dir, number: seg.number, rewritten: seg.rewritten} // without a reference to seg
 	old.sum.Store(seg.sum.Load())
+	l.store.runInBackground(func() { l.replaced = append(l.replaced, replacedFile{old, manifest}) })
+	if l.store.opts.Driver != nil {
+		return // a simulation can't replay the garbage collector
+	}
 	runtime.AddCleanup(seg, func(old *segment) {
 		l.store.runInBackground(func() {
-			l.manifest.mu.Lock()
-			defer l.manifest.mu.Unlock()
-			if l.manifest.written == closedManifest || l.manifest.written < manifest {
-				return
-			}
-			if err := old.discard(l.store); err != nil {
-				l.store.log.Warn().Err(err).Str("log", l.name).
-					Msg("could not delete a replaced segment; it is tried again at the next start")
-			}
+			_ = l.manifest.whileOpen(func() error { l.discardReplaced(l.manifest.written, old); return nil })
 		})
 	}, old)
+}
+
+// replacedFile is a segment that is in no manifest from the one with this number on.
+type replacedFile struct {
+	seg      *segment
+	manifest uint64
+}
+
+// discardReplaced deletes a replaced segment, or all of them if only is nil, unless the manifest that was written last lists it. It runs
+// in the background.
+func (l *Log) discardReplaced(written uint64, only *segment) {
+	l.replaced = slices.DeleteFunc(l.replaced, func(f replacedFile) bool {
+		if f.manifest > written || only != nil && f.seg != only {
+			return false
+		}
+		if err := f.seg.discard(l.store); err != nil {
+			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not delete a replaced segment; it is tried again at the next start")
+		}
+		return true
+	})
+}
+
+// closeManifest leaves the log's files to the next owner, and deletes the replaced ones before that one begins. An idle log may not
+// be opened for months, and they hold what compaction was meant to erase. Earlier readers get ErrCutOff.
+func (l *Log) closeManifest() {
+	written := l.manifest.close()
+	l.store.runInBackground(func() { l.discardReplaced(written, nil) })
 }

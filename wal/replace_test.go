@@ -285,6 +285,31 @@ func TestReplacedSegmentsStayWhileTheyAreNeeded(t *testing.T) {
 	w.checkRecords(t, l, rng)
 }
 
+// A reader keeps the garbage collector from reporting the segments.
+func TestClosingDeletesReplacedSegments(t *testing.T) {
+	for name, closeLog := range map[string]func(*Log) error{
+		"stopped": (*Log).Close,
+		"idle":    func(l *Log) error { return l.CloseIdle(&ClosedLog{}) },
+	} {
+		rng := rand.New(rand.NewPCG(1, 74))
+		l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+		r := l.Reader()
+		if err := rewrite(t, l, w, 0, 2, anyOf(rng)); err != nil {
+			t.Fatal(err)
+		}
+		waitForBackground(l.store)
+		if err := closeLog(l); err != nil {
+			t.Fatal(err)
+		}
+		waitForBackground(l.store)
+		if got := segmentFiles(t, l.dir); got != 3 {
+			t.Errorf("%s: got %d segment files, want 3", name, got)
+		}
+		runtime.KeepAlive(r)
+		w.checkRecords(t, openLog(t, l.store, "p"), rng)
+	}
+}
+
 func TestReplacementOfDroppedSegmentsIsDiscarded(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 75))
 	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
