@@ -30,9 +30,11 @@ type AbortedTransaction struct {
 //	 8  8  index of the segment's first entry
 //	16     for each transaction: producer id 8, first offset 8, last offset 8, last stable offset 8
 //
-// All integers are big-endian. The log can't rebuild this file, because a marker doesn't say where its transaction
-// began. The owner can: after a start, it applies everything after its last saved state again. So the file is written
-// before a state that includes a new transaction, and at no other time.
+// All integers are big-endian. After a start, the owner applies everything after its last saved state again. So the file is
+// written before a state that includes a new transaction.
+//
+// Most segments have no such file. The empty file NAME.txn says that this one has, so that its loss is noticed. Recovery then rebuilds
+// it, as it does a corrupt one (aborted_rebuild.go). Earlier releases neither write nor read NAME.txn, and recovery adds it.
 const (
 	abortedHeader = 16
 	abortedSize   = 32
@@ -127,7 +129,18 @@ func (l *Log) unsavedAborted() unsavedAborted {
 }
 
 func (f abortedFile) write(d Disk) error {
-	return replaceFile(d, f.seg.abortedPath(), encodeAborted(f.seg.first, f.list), f.seg.dir)
+	if err := replaceFile(d, f.seg.abortedPath(), encodeAborted(f.seg.first, f.list), f.seg.dir); err != nil {
+		return err
+	}
+	return f.seg.markAborted()
+}
+
+// markAborted notes that the segment has a file of aborted transactions. That needs no sync: recovery notes it again.
+func (s *segment) markAborted() error { return os.WriteFile(s.path()+abortedMarkSuffix, nil, 0o640) }
+
+// removeAborted removes the file of aborted transactions of the segment at path, and its mark.
+func removeAborted(path string) error {
+	return errors.Join(ignoreMissing(os.Remove(path+abortedMarkSuffix)), ignoreMissing(os.Remove(path+abortedSuffix)))
 }
 
 func encodeAborted(first uint64, list []AbortedTransaction) []byte {
@@ -180,26 +193,26 @@ func parseAborted(b []byte) (list []AbortedTransaction, err error) {
 // recoverAborted reads the aborted transactions of all segments. If the end of the log was lost, those that ended there
 // are removed from the tail's file, durably, because their offsets will be used again.
 func (r *recovery) recoverAborted() error {
-	if len(r.files.aborted) == 0 {
+	names := r.files.withAborted()
+	if len(names) == 0 {
 		return nil
 	}
 	reader := r.Reader()
-	for _, name := range r.files.aborted {
+	for _, name := range names {
 		i := sort.Search(reader.spanCount(), func(i int) bool { return reader.span(i).seg.name() >= name })
 		if i == reader.spanCount() || reader.span(i).seg.name() != name {
 			if r.hasDamage {
 				continue // its segment may be restored
 			}
-			if err := ignoreMissing(os.Remove(filepath.Join(r.dir, name+abortedSuffix))); err != nil {
+			if err := removeAborted(filepath.Join(r.dir, name)); err != nil {
 				return err
 			}
 			continue
 		}
 		sp := reader.span(i)
-		list, err := readAborted(sp.seg)
+		list, err := r.loadAborted(reader, sp)
 		if err != nil {
-			r.addDamage(Damage{File: sp.seg.abortedPath(), FirstIndex: sp.seg.first, Reason: err.Error()})
-			continue
+			return err
 		}
 		n, _ := slices.BinarySearchFunc(list, sp.next, byLastOffset)
 		r.aborted = append(r.aborted, list[:n]...)

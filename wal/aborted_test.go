@@ -182,21 +182,6 @@ func TestAbortedTransactionsBeyondLostEndAreForgotten(t *testing.T) {
 	checkAborted(t, openLog(t, openStore(t, copyDir(t, dir)), "a-0"), list[:1])
 }
 
-func TestUnreadableAbortedTransactionsAreDamage(t *testing.T) {
-	dir := scratch(t)
-	s := openStore(t, dir)
-	l := openLog(t, s, "a-0")
-	addAborted(l, abortedLog(t, l, 1))
-	saveState(t, l, 2)
-	path := l.tail.seg.abortedPath()
-	s.Close()
-	rewriteFile(t, path, func(b []byte) []byte { return flipBit(b, 20) })
-	l = openLog(t, openStore(t, dir), "a-0")
-	if d := l.Damage(); len(d) != 1 || d[0].File != path {
-		t.Errorf("damage: %v; want %s", d, path)
-	}
-}
-
 func TestTransferIncludesAbortedTransactions(t *testing.T) {
 	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
 	l := openLog(t, from, "p")

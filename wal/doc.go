@@ -8,8 +8,9 @@
 //   - Data that may have been acknowledged is never cut off.
 //   - After a failed write or sync, the log never reports success for what may be lost.
 //
-// The package must not interpret records beyond the frame's header, except to look up timestamps (with the record
-// package). It must not decide what is committed, and readers must never wait for a writer.
+// The package must not interpret records beyond the frame's header, except to look up timestamps and to rebuild
+// the index of aborted transactions (with the record package). It must not decide what is committed, and readers must
+// never wait for a writer.
 //
 // Once raft has accepted a proposal, the partition's actor appends its frame here with one write (append.go) and asks
 // the syncer to make it durable (syncer.go). Readers fetch it with pread (read.go), or get its position in the file
@@ -52,6 +53,7 @@
 //	    00000000000000000001.index   its sparse index, which can be rebuilt (sidecar_format.go)
 //	    00000000000000000001-5d1c09ae  a segment from which records were removed; it has the same companions
 //	    00000000000000000001.aborted the aborted transactions whose markers it holds, if any (aborted.go)
+//	    00000000000000000001.txn     empty; says that there is such a file
 //	    00000000000000000900.state   the owner's state as of index 900 (state.go)
 //
 // This is format 2. Format 1 had no manifests, and is upgraded by the next start: from then on, earlier releases refuse
@@ -79,7 +81,8 @@
 // Sealed segments can be replaced by one that lacks some of their records (replace.go). It covers the same indexes and
 // offsets, with gaps, and its entries can't be read by their index. So three places may differ: the first file, the log
 // start, which is the offset of its first record, and FirstIndex, from which on entries can be read by their index. The
-// terms are known from the log start on. A replaced file is deleted once no reader and no transfer needs it.
+// terms are known from the log start on. A replaced file is deleted once no reader and no transfer needs it, or when
+// the log is closed.
 //
 // A log can begin with the files of another one (fork.go). These are shared by hard links, so a file that belonged to
 // another log once is never written to or cut.
@@ -121,6 +124,7 @@
 //     Nothing is cut or repaired. The log opens, its intact parts can be read, and appends are refused. Its owner sees
 //     Damage, stops voting, and fetches the log from another replica.
 //   - Data that the disk fails to read is damage, wherever it is.
+//   - A missing or corrupt index of aborted transactions is rebuilt from the log.
 //   - An unreadable state of the owner is damage if the log no longer reaches back to the previous state.
 //   - Valid entries beyond the recovery point are synced before Open returns, because raft treats what it finds as
 //     durable.

@@ -111,12 +111,12 @@ func (l *Log) deleteSegments(removed []span) {
 
 // discard is like remove, but leaves the segment's file to the store's deleter.
 func (s *segment) discard(store *Store) error {
-	return errors.Join(store.discard(s.path()), ignoreMissing(os.Remove(s.indexPath())), ignoreMissing(os.Remove(s.abortedPath())))
+	return errors.Join(store.discard(s.path()), ignoreMissing(os.Remove(s.indexPath())), removeAborted(s.path()))
 }
 
 // remove deletes the segment's file and those that belong to it.
 func (s *segment) remove() error {
-	return errors.Join(os.Remove(s.path()), ignoreMissing(os.Remove(s.indexPath())), ignoreMissing(os.Remove(s.abortedPath())))
+	return errors.Join(os.Remove(s.path()), ignoreMissing(os.Remove(s.indexPath())), removeAborted(s.path()))
 }
 
 func ignoreMissing(err error) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -24,12 +25,13 @@ const (
 	damagedDir    = "damaged"
 
 	// Files in the directory of a log.
-	manifestFileName = "manifest"
-	headFile         = "head" // only in format 1
-	indexSuffix      = ".index"
-	abortedSuffix    = ".aborted"
-	stateSuffix      = ".state"
-	tempSuffix       = ".tmp"
+	manifestFileName  = "manifest"
+	headFile          = "head" // only in format 1
+	indexSuffix       = ".index"
+	abortedSuffix     = ".aborted"
+	abortedMarkSuffix = ".txn"
+	stateSuffix       = ".state"
+	tempSuffix        = ".tmp"
 
 	// A file next to the directory of a log that is being received.
 	installSuffix = ".install"
@@ -70,6 +72,12 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("locking the data directory %s: %w", dir, err)
 	}
 	return f, nil
+}
+
+// IsDataDirectory reports whether a store was ever opened in dir.
+func IsDataDirectory(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, formatFile))
+	return err == nil
 }
 
 // checkFormat refuses a directory in another format, and writes the format file in a new one.
@@ -142,8 +150,16 @@ func checkLogName(name string) error {
 type logFiles struct {
 	segments, indexes, states []uint64
 	rewritten, aborted        []string // rewritten segments and their indexes; the segments of .aborted files
+	abortedMarks              []string // the segments of .txn files
 	hasManifest, hasHead      bool
 	rest                      []string // temporary files left by a crash
+}
+
+// withAborted returns the names of the segments that have a file of aborted transactions, or should have one, in order.
+func (f *logFiles) withAborted() []string {
+	names := slices.Concat(f.aborted, f.abortedMarks)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func listLog(dir string) (files logFiles, err error) {
@@ -159,6 +175,8 @@ func listLog(dir string) (files logFiles, err error) {
 			files.indexes = append(files.indexes, i)
 		} else if segment, ok := strings.CutSuffix(name, abortedSuffix); ok {
 			files.aborted = append(files.aborted, segment)
+		} else if segment, ok := strings.CutSuffix(name, abortedMarkSuffix); ok {
+			files.abortedMarks = append(files.abortedMarks, segment)
 		} else if i, ok := parseName(name, stateSuffix); ok {
 			files.states = append(files.states, i)
 		} else if strings.HasSuffix(name, tempSuffix) {

@@ -221,7 +221,7 @@ func (r *recovery) deleteReplaced() error {
 func (r *recovery) removeFrom(list []uint64) error {
 	for i := len(list) - 1; i >= 0; i-- {
 		path := segmentPath(r.dir, list[i])
-		err := errors.Join(ignoreMissing(os.Remove(path+indexSuffix)), ignoreMissing(os.Remove(path+abortedSuffix)), os.Remove(path))
+		err := errors.Join(ignoreMissing(os.Remove(path+indexSuffix)), removeAborted(path), os.Remove(path))
 		if err != nil {
 			return err
 		}

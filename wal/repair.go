@@ -117,8 +117,8 @@ func (r *Repairer) writeRepaired(name, to string) error {
 			return err
 		}
 	}
-	for _, segment := range s.found.aborted {
-		if err := s.link(segment + abortedSuffix); err != nil {
+	for _, segment := range s.found.withAborted() {
+		if err := errors.Join(s.link(segment+abortedSuffix), s.link(segment+abortedMarkSuffix)); err != nil {
 			return err
 		}
 	}
