@@ -54,6 +54,7 @@ type replicaActor struct {
 	// handling is true while a message is handled. Stopped finds it true after a panic; then the core can't be trusted.
 	handling bool
 	idleness idleness
+	hasIDs   atomic.Bool // compaction has found message ids in the log
 }
 
 var _ actors.Actor = (*replicaActor)(nil)
@@ -120,6 +121,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		ProducerExpiry: r.host.o.ProducerExpiry,
 		Census:         &r.host.census,
 		Logger:         c.Log(),
+		Expired:        r.reportExpired,
 	}, c.Now())
 	if err == nil && r.assigned != nil {
 		core.Assign(r.assigned, c.Now())

@@ -3,7 +3,7 @@ package partitions
 import (
 	"errors"
 	"iter"
-	"math"
+	"sync/atomic"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
@@ -47,6 +47,8 @@ type cleaningPlan struct {
 	reader  frameReader
 	plan    compaction.Plan
 	options compaction.Options
+	// hasIDs is the partition's replicaActor.hasIDs.
+	hasIDs *atomic.Bool
 }
 
 func (*cleaningPlan) Bytes() int { return 0 }
@@ -69,9 +71,10 @@ func (r *replicaActor) reportLogChange() {
 }
 
 // reportClosedLog is reportLogChange for an idle partition. The cleaner then opens it. A log of one file has nothing to
-// compact, as the last one never is. The caller holds mu.
+// compact, as the last one never is, unless max.compaction.lag.ms ends that file. The caller holds mu.
 func (h *hosted) reportClosedLog() {
-	if l := h.log; l != nil && h.spec.TopicConfig.Compact && l.Size > l.FirstSize {
+	l, config := h.log, h.spec.TopicConfig
+	if l != nil && config.Compact && (l.Size > l.FirstSize || l.End > l.Start && config.LimitsCompactionLag()) {
 		_ = h.host.o.System.Lookup(cleanerName).Post(logChanged{h.spec.ID}) // the cleaner stops with the node
 	}
 }
@@ -96,13 +99,14 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	}
 	index, stable := r.core.CompactBefore(c.Now())
 	segments := log.Segments()
-	bounds := compaction.Bounds{Compacted: log.Compacted(), Stable: stable, Index: min(index, log.LastReplaceable())}
+	bounds := compaction.Bounds{Compacted: log.Compacted(), Stable: stable, Index: min(index, log.LastReplaceable()),
+		HighWatermark: r.published.HighWatermark, HasIDs: r.hasIDs.Load()}
 	plan := compaction.NewPlan(segments, bounds, compaction.Config{
 		MinDirtyRatio: config.MinDirtyRatio, MinLag: config.MinCompactionLag, MaxLag: config.MaxCompactionLag,
-		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes,
+		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes, IDCount: config.MessageIDCount, IDTime: config.MessageIDTime,
 	}, c.Now())
-	p := &cleaningPlan{plan: plan}
-	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.MaxCompactionLag < math.MaxInt64
+	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs}
+	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.LimitsCompactionLag()
 	r.cleaning.Store(plan.Due()) // the plan is for this open log; the cleaner or its pass resets it
 	if plan.Due() {
 		p.log, p.reader = log, log.Reader().(frameReader)

@@ -111,6 +111,9 @@ func (s *cleaningPass) step(c *actors.Context) {
 		s.stop()
 		s.reader = nil // it would keep all replaced files on the disk until the pass ends
 		s.indexed, s.groups = true, s.pass.Groups()
+		if s.pass.FoundID() {
+			s.hasIDs.Store(true)
+		}
 		s.beginGroup(c)
 	default:
 		s.placeGroup(c)

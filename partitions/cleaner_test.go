@@ -1,8 +1,12 @@
 package partitions
 
 import (
+	"bytes"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -104,4 +108,63 @@ func TestCompactedLogKeepsLastValueOfEachKey(t *testing.T) {
 	n = startNode(t, dir)
 	defer n.stop()
 	check(recordsOf(t, n.lead(0).View()))
+}
+
+func mustAppend(t *testing.T, p msg.Partition, batches ...record.Batch) {
+	t.Helper()
+	for _, b := range batches {
+		if a := appendTo(p, b); a.Err != nil {
+			t.Fatal(a.Err)
+		}
+	}
+}
+
+// A new leader reads the ids from the log. The record's timestamp is old, and its batch is compressed.
+func TestCompactionKeepsRecordsWithIDsInTheWindow(t *testing.T) {
+	n := startNode(t, t.TempDir())
+	defer n.stop()
+	p, config := n.lead(0), compacted()
+	config.MessageIDCount, config.MessageIDTime, config.SegmentBytes = 4, time.Hour, 1
+	if err := p.Post(&msg.Configure{Config: config}); err != nil {
+		t.Fatal(err)
+	}
+	header := []record.Header{{Key: msg.MessageIDHeader, Value: []byte("first")}}
+	identified, err := record.Build([]record.Record{{Key: []byte("ann"), Value: []byte("1"), Headers: header}}, time.UnixMilli(1)).
+		Recompress(record.Gzip, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustAppend(t, p, keyed("bob", "1"), keyed("bob", "2"), identified, keyed("ann", "2"), keyed("x", "1"), keyed("x", "2"))
+	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1 << 20, Pause: time.Millisecond})
+	if err := p.Post(&msg.Configure{Config: config}); err != nil { // reports the log to the new cleaner
+		t.Fatal(err)
+	}
+	eventually(t, "the records before the window are compacted", func() bool { return recordsOf(t, p.View())[0] == "" })
+	eventually(t, "the pass has ended", func() bool { return !p.(*hosted).cleaning.Load() })
+	if got := recordsOf(t, p.View())[2]; got != "ann=1" {
+		t.Fatalf("the record with the id: got %q, want ann=1", got)
+	}
+	mustAppend(t, p, keyed("x", "3"), keyed("x", "4"), keyed("x", "5"), keyed("x", "6"))
+	eventually(t, "it is removed after it has left the window", func() bool { return recordsOf(t, p.View())[2] == "" })
+}
+
+// Nothing is written after the key is overwritten, and the partition may be closed at once.
+func TestIdlePartitionErasesOverwrittenValuesWithinMaxCompactionLag(t *testing.T) {
+	n := startIdlingNode(t, t.TempDir(), shortly)
+	defer n.stop()
+	p, config := n.lead(0), compacted()
+	mustAppend(t, p, keyed("ann", "personal data"), keyed("ann", ""))
+	n.awaitIdle(p)
+	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1 << 20, Pause: 10 * shortly})
+	config.MaxCompactionLag, config.SegmentTime = 100*time.Millisecond, 100*time.Millisecond
+	if err := p.Post(&msg.Configure{Config: config}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "no file has the value", func() bool {
+		files, _ := filepath.Glob(filepath.Join(n.dir, "partitions", "*", "*"))
+		return !slices.ContainsFunc(files, func(path string) bool {
+			content, _ := os.ReadFile(path)
+			return bytes.Contains(content, []byte("personal data"))
+		})
+	})
 }

@@ -346,6 +346,9 @@ func (n *node) expire(p msg.Partition, wanted func(*msg.State) bool) {
 		return s.LogStart == 3 && wanted(s)
 	}, func() { close(expired) })
 	await(n.t, expired, "the records to expire")
+	if s := n.host.Stats(); s.ExpiredByTime+s.ExpiredByOldTimestamps != 3 || s.ExpiredBytes == 0 {
+		n.t.Errorf("got the counters %+v, want 3 expired records and their bytes", s)
+	}
 }
 
 func TestIdlePartitionIsDeletedWithItsLog(t *testing.T) {

@@ -3,6 +3,8 @@ package partitions
 import (
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
 )
@@ -74,4 +76,27 @@ func (h *Host) afterUnlessClosing(d time.Duration, f func()) {
 	if !h.closing {
 		h.o.System.Clock().AfterFunc(d, f)
 	}
+}
+
+// reportExpired logs and counts the records that retention has deleted.
+func (r *replicaActor) reportExpired(e replica.Expiry) {
+	r.host.counters.expiredRecords[e.Cause].Add(uint64(e.To - e.From))
+	r.host.counters.expiredBytes.Add(uint64(e.Bytes))
+	config, level, text := r.spec.TopicConfig, zerolog.InfoLevel, "retention has deleted records"
+	if e.Cause == replica.ExpiredByOldTimestamps {
+		level = zerolog.WarnLevel
+		text += " that were written less than retention.ms ago, because their timestamps are older; check the producer's " +
+			"timestamps (milliseconds since 1970), raise retention.ms, or set message.timestamp.type=LogAppendTime"
+	}
+	line := r.host.o.Log.WithLevel(level).Str("topic", r.spec.Topic).Int32("partition", r.spec.ID.Partition).
+		Int64("first_offset", e.From).Int64("last_offset", e.To-1).Int64("bytes", e.Bytes)
+	if e.Cause == replica.ExpiredBySize {
+		line.Int64("retention.bytes", config.RetentionBytes)
+	} else {
+		line.Int64("retention.ms", config.RetentionTime.Milliseconds())
+	}
+	if e.Newest >= 0 {
+		line.Time("newest_timestamp", time.UnixMilli(e.Newest).UTC())
+	}
+	line.Msg(text)
 }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
 // Stats are a host's counters since its start.
@@ -15,12 +16,17 @@ type Stats struct {
 	// Cleanings counts the completed passes of the log cleaner, and CleaningFailures those that failed. CleanedBytes are
 	// the bytes of log that were rewritten, KeptBytes those that remained of them.
 	Cleanings, CleaningFailures, CleanedBytes, KeptBytes uint64
+	// ExpiredByTime, ExpiredBySize and ExpiredByOldTimestamps count the offsets that retention has deleted in partitions that are led
+	// here, by their replica.ExpiryCause. ExpiredBytes are the bytes of all of them.
+	ExpiredByTime, ExpiredBySize, ExpiredByOldTimestamps, ExpiredBytes uint64
 }
 
 // counters are the running values of Stats.
 type counters struct {
 	elections, taken, filesIn, filesOut                  atomic.Uint64
 	cleanings, cleaningFailures, cleanedBytes, keptBytes atomic.Uint64
+	expiredRecords                                       [replica.ExpiryCauses]atomic.Uint64
+	expiredBytes                                         atomic.Uint64
 }
 
 // Stats returns the counters. It is safe for concurrent use.
@@ -29,7 +35,9 @@ func (h *Host) Stats() Stats {
 	return Stats{
 		Elections: c.elections.Load(), Taken: c.taken.Load(), FileBytesIn: c.filesIn.Load(), FileBytesOut: c.filesOut.Load(),
 		Cleanings: c.cleanings.Load(), CleaningFailures: c.cleaningFailures.Load(), CleanedBytes: c.cleanedBytes.Load(),
-		KeptBytes: c.keptBytes.Load(),
+		KeptBytes: c.keptBytes.Load(), ExpiredBytes: c.expiredBytes.Load(),
+		ExpiredByTime: c.expiredRecords[replica.ExpiredByTime].Load(), ExpiredBySize: c.expiredRecords[replica.ExpiredBySize].Load(),
+		ExpiredByOldTimestamps: c.expiredRecords[replica.ExpiredByOldTimestamps].Load(),
 	}
 }
 

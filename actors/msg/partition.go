@@ -1,6 +1,7 @@
 package msg
 
 import (
+	"math"
 	"time"
 
 	"github.com/troupe/troupe/wal/record"
@@ -153,6 +154,9 @@ type Retain struct{ Now time.Time }
 
 func (*Retain) Bytes() int { return 0 }
 
+// MessageIDHeader is the header in which a record keeps the id of its message.
+const MessageIDHeader = "Nats-Msg-Id"
+
 // TopicConfig is the parsed part of a topic's configuration that its partitions and the sessions that write to it need.
 // Names and meanings are Kafka's. All partitions with the same configuration share it, so it must not be changed.
 type TopicConfig struct {
@@ -176,6 +180,7 @@ type TopicConfig struct {
 	MinCompactionLag   time.Duration // min.compaction.lag.ms
 	MaxCompactionLag   time.Duration // max.compaction.lag.ms, capped to MaxInt64
 	DeleteRetention    time.Duration // delete.retention.ms
+	AbsentReplicaWait  time.Duration // log.cleaner.absent.replica.wait.ms
 	WriteCaching       bool          // write.caching: answer from the page cache
 	TrustCompressed    bool          // not validate.compressed.records: store compressed batches without a look at their records
 	StoredBatches      bool          // accept.stored.batches: the topic takes the batches of a backup or an import
@@ -189,6 +194,11 @@ type TopicConfig struct {
 	MaxProducerIDs int
 	// KeySchema and ValueSchema are confluent.key.schema.validation, confluent.value.schema.validation, and how subjects are named.
 	KeySchema, ValueSchema SchemaRule
+}
+
+// LimitsCompactionLag reports whether the topic is compacted, and has a max.compaction.lag.ms.
+func (c *TopicConfig) LimitsCompactionLag() bool {
+	return c.Compact && c.MaxCompactionLag > 0 && c.MaxCompactionLag < math.MaxInt64
 }
 
 // SchemaRule says under which subject the schema registry must have the schemas of a topic's keys or values.

@@ -87,6 +87,17 @@ var partitionMetrics = metrics[partitionSums]{
 		func(s *partitionSums) float64 { return float64(s.CleanedBytes) }},
 	{newDesc("cleaner", "kept_bytes_total", "Bytes that remained of the log that the log cleaner has rewritten."), counter,
 		func(s *partitionSums) float64 { return float64(s.KeptBytes) }},
+	{newDesc("retention", "deleted_records_total", "Records that retention has deleted in partitions led by this node."), counter,
+		func(s *partitionSums) float64 {
+			return float64(s.ExpiredByTime + s.ExpiredBySize + s.ExpiredByOldTimestamps)
+		}},
+	{newDesc("retention", "deleted_by_size_records_total", "Those of the deleted records that exceeded retention.bytes only."), counter,
+		func(s *partitionSums) float64 { return float64(s.ExpiredBySize) }},
+	{newDesc("retention", "deleted_early_records_total",
+		"Those of the deleted records that were written less than retention.ms ago, but had older timestamps."), counter,
+		func(s *partitionSums) float64 { return float64(s.ExpiredByOldTimestamps) }},
+	{newDesc("retention", "deleted_bytes_total", "Bytes of log that retention has deleted in partitions led by this node."), counter,
+		func(s *partitionSums) float64 { return float64(s.ExpiredBytes) }},
 }
 
 // sumPartitions computes the totals from the views of this node's partitions and from the known leaders of all others.

@@ -51,6 +51,12 @@
 // number, and the last one of the log, since a consumer's position could not reach the end without it. If such a batch is a
 // marker, it stays whole.
 //
+// # Message ids
+//
+// A new leader reads the ids of recent messages from the log, to recognise retries. So no record in that window may be removed if it has
+// an id. Most logs have none, and are compacted without delay. A pass that finds one in the window ends without a change, and later plans
+// end before the window. If the log's owner forgets that, for example in a restart, the next pass finds it out again.
+//
 // # Differences from Kafka
 //
 //   - A marker is never emptied.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
@@ -34,6 +35,7 @@ type Pass struct {
 	keys    *KeyMap
 	end     int64 // the key map is complete up to this offset
 	full    bool
+	foundID bool
 	txns    *transactions
 	frame   wal.Frame // the last rewritten one
 }
@@ -43,8 +45,8 @@ func NewPass(p Plan, o Options) *Pass {
 	return &Pass{plan: p, options: o, keys: NewKeyMap(o.MapBytes, p.To-p.From), end: p.From, txns: newTransactions(o.Aborted)}
 }
 
-// Index adds the keys of a frame to the key map. The first frame is the one that contains Plan.From. Once the map is full,
-// the remaining frames are left to the next pass, and Index must not be called again.
+// Index adds the keys of a frame to the key map. The first frame is the one that contains Plan.From. Once the map is full, or
+// a message id is found, the remaining frames are left to the next pass, and Index must not be called again.
 func (p *Pass) Index(f wal.Frame) (full bool, err error) {
 	err = visitBatches(f, func(b record.Batch) error {
 		if p.full {
@@ -53,7 +55,7 @@ func (p *Pass) Index(f wal.Frame) (full bool, err error) {
 		if b.Control() {
 			p.txns.readMarker(b)
 		} else if !p.txns.readBatch(b) {
-			if err := p.filter.Select(b, p.indexRecord); err != nil {
+			if err := p.indexBatch(b); err != nil {
 				return err
 			}
 		}
@@ -65,6 +67,22 @@ func (p *Pass) Index(f wal.Frame) (full bool, err error) {
 	return p.full, err
 }
 
+var idHeader = []byte(msg.MessageIDHeader)
+
+func (p *Pass) indexBatch(b record.Batch) (err error) {
+	if p.plan.config.IDCount > 0 && b.LastOffset() >= p.plan.window {
+		if p.foundID, err = p.filter.MayContain(b, idHeader); err != nil || p.foundID {
+			p.full, p.end = true, p.plan.From
+			return err
+		}
+	}
+	return p.filter.Select(b, p.indexRecord)
+}
+
+// FoundID reports whether Index has found a message id in the window. The pass then changes nothing, and the next plans need
+// Bounds.HasIDs.
+func (p *Pass) FoundID() bool { return p.foundID }
+
 func (p *Pass) indexRecord(e record.Entry) bool {
 	if !p.full && e.Key != nil && e.Offset >= p.end && !p.keys.Put(e.Key, e.Offset) {
 		p.full, p.end = true, e.Offset
@@ -74,6 +92,9 @@ func (p *Pass) indexRecord(e record.Entry) bool {
 
 // Groups ends the indexing, and returns the segments to rewrite.
 func (p *Pass) Groups() []Group {
+	if p.foundID {
+		return nil
+	}
 	if !p.full {
 		p.end = p.plan.To
 	}

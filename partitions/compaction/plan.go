@@ -14,6 +14,8 @@ type Config struct {
 	MaxLag          time.Duration // max.compaction.lag.ms; 0: no limit
 	DeleteRetention time.Duration // delete.retention.ms
 	SegmentBytes    int64         // segment.bytes
+	IDCount         int64         // message.id.window.count
+	IDTime          time.Duration // message.id.window.ms
 }
 
 // Bounds says how far a log may be compacted.
@@ -24,6 +26,10 @@ type Bounds struct {
 	Stable int64
 	// Index is the last entry that may be replaced. It must be included in a saved state.
 	Index uint64
+	// HighWatermark is where the window of message ids ends.
+	HighWatermark int64
+	// HasIDs means that an earlier pass has found a message id in the window (Pass.FoundID).
+	HasIDs bool
 }
 
 // Group is a number of consecutive segments that one new segment replaces.
@@ -40,6 +46,7 @@ type Plan struct {
 	// DirtyRatio is the share of bytes between From and To in those before To.
 	DirtyRatio float64
 
+	window  int64 // the first offset that may be in the window of message ids
 	groups  []Group
 	overdue bool // a record has remained uncompacted for longer than MaxLag
 	config  Config
@@ -58,6 +65,9 @@ func NewPlan(segments []wal.Segment, b Bounds, c Config, now time.Time) Plan {
 	}
 	p.From = max(b.Compacted, segments[0].BaseOffset)
 	p.To = p.From
+	if p.window = windowStart(segments, b.HighWatermark, c, now); b.HasIDs {
+		b.Stable = min(b.Stable, p.window)
+	}
 	var clean, dirty int64
 	for i, s := range segments[:len(segments)-1] {
 		last := segments[i+1].FirstIndex - 1
@@ -81,6 +91,16 @@ func NewPlan(segments []wal.Segment, b Bounds, c Config, now time.Time) Plan {
 		p.assertWithin(b)
 	}
 	return p
+}
+
+// windowStart returns the first offset that may be in the window of message ids. A record has arrived before the next segment was
+// created. Its timestamp says nothing about that, as its producer may have chosen it.
+func windowStart(segments []wal.Segment, highWatermark int64, c Config, now time.Time) int64 {
+	i := 0
+	for i+1 < len(segments) && now.Sub(segments[i+1].Created) >= c.IDTime {
+		i++
+	}
+	return max(segments[i].BaseOffset, highWatermark-c.IDCount)
 }
 
 // addToGroup adds a segment to the last group, unless they would exceed the size of a segment together.

@@ -17,6 +17,7 @@ func TestPlanFollowsConfigAndBounds(t *testing.T) {
 			MaxTimestamp: written.Add(9 * time.Second).UnixMilli(), Created: written})
 	}
 	all, end := Bounds{Stable: 60, Index: 60}, time.UnixMilli(60_000)
+	withIDs := Bounds{Stable: 60, Index: 60, HighWatermark: 60, HasIDs: true}
 	for _, c := range []struct {
 		name   string
 		bounds Bounds
@@ -39,6 +40,9 @@ func TestPlanFollowsConfigAndBounds(t *testing.T) {
 		{"young records", all, Config{MinLag: 31 * time.Second}, "0-30 100% due, entries 1-10 11-20 21-30"},
 		{"young records that were compacted", Bounds{Compacted: 30, Stable: 60, Index: 60}, Config{MinLag: time.Minute},
 			"30-30 0%, entries 1-10 11-20 21-30"},
+		{"no ids in the window", all, Config{IDCount: 100, IDTime: time.Hour}, "0-50 100% due, entries 1-10 11-20 21-30 31-40 41-50"},
+		{"window of ids by time", withIDs, Config{IDCount: 100, IDTime: 31 * time.Second}, "0-20 100% due, entries 1-10 11-20"},
+		{"window of ids by count", withIDs, Config{IDCount: 25, IDTime: time.Hour}, "0-30 100% due, entries 1-10 11-20 21-30"},
 		{"nothing dirty", Bounds{Compacted: 50, Stable: 60, Index: 60}, Config{}, "50-50 0%, entries 1-10 11-20 21-30 31-40 41-50"},
 	} {
 		p := NewPlan(segments, c.bounds, c.config, end)

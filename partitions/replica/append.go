@@ -158,7 +158,7 @@ func (d *draft) propose() {
 		return
 	}
 	d.frame.Seal(wal.KindRecords, c.term, d.base, uint32(c.next-d.base), d.maxTimestamp)
-	d.proposal.frame = d.frame
+	d.proposal.frame, c.maintenance.proposedAt = d.frame, d.now
 	c.proposals.bytes += len(d.frame)
 	if err := c.proposeFrame(d.frame); err != nil {
 		d.withdraw(err)

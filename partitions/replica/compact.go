@@ -9,11 +9,11 @@ import (
 
 // Each replica compacts its own log. Compacted entries can't be sent to another member any more, which then needs the
 // log's files. So nobody compacts entries that a member lacks, unless that member has been away for longer than
-// absenceLimit. The leader knows which entries all others have, and announces that with its heartbeats, in the Index that
-// raft leaves unused there. Releases without compaction ignore it.
-
-// absenceLimit is how long compaction waits for a member that is away.
-const absenceLimit = time.Hour
+// TopicConfig.AbsentReplicaWait. The leader knows which entries all others have, and announces that with its heartbeats, in the
+// Index that raft leaves unused there. Releases without compaction ignore it.
+//
+// A new leader does not know since when a member is away. It goes by the age of its files instead, which outlasts elections and
+// restarts: a member that lacks a file which was sealed longer ago than the wait has had that long to fetch it.
 
 // CompactBefore returns what may be compacted now: the entries up to index, as far as all their offsets are below offset.
 // They are applied, included in a saved state, and not needed by another member, and no transaction is open in them. If
@@ -22,9 +22,7 @@ func (c *Core) CompactBefore(now time.Time) (index uint64, offset int64) {
 	if c.damage != nil {
 		return 0, 0
 	}
-	if c.role == msg.Leader || c.onlyMember {
-		c.updateShared(now)
-	}
+	c.announceShared(now)
 	index = min(c.applied, c.shared)
 	if stored := c.maintenance.storedIndex; stored < index {
 		if stored+1 < c.Log.Tail().FirstIndex {
@@ -35,17 +33,48 @@ func (c *Core) CompactBefore(now time.Time) (index uint64, offset int64) {
 	return index, c.lastStable()
 }
 
+// announceShared has a leader look up which entries may be compacted. If these have become more, it wakes a quiesced group, whose
+// members learn of it from heartbeats only.
+func (c *Core) announceShared(now time.Time) {
+	if c.role != msg.Leader && !c.onlyMember {
+		return
+	}
+	before := c.shared
+	if c.updateShared(now); c.quiesced && c.shared > before {
+		c.wake(now)
+	}
+}
+
 // updateShared looks up, at a leader, which entries all members have that count.
 func (c *Core) updateShared(now time.Time) {
-	index := c.commit
+	index, wait := c.commit, c.TopicConfig.AbsentReplicaWait
 	for i := range c.peers {
 		p := &c.peers[i]
-		here := c.quiesced && !p.down || now.Sub(later(p.heard, c.lease.base)) <= absenceLimit
-		if here {
+		switch silent := now.Sub(later(later(p.heard, p.lostAt), c.lease.base)); {
+		case c.quiesced && !p.down:
+			index = min(index, p.match)
+		case silent > wait: // it no longer counts
+		case p.heard.IsZero() && silent > electionTicks*c.TickInterval && c.TopicConfig.Compact:
+			index = min(index, c.sealedBefore(now.Add(-wait)))
+		default:
 			index = min(index, p.match)
 		}
 	}
 	c.shared = max(c.shared, index)
+}
+
+// sealedBefore returns the last entry of the files that were sealed before a time.
+func (c *Core) sealedBefore(t time.Time) (index uint64) {
+	for i, s := range c.Log.Segments() {
+		if i == 0 {
+			continue
+		}
+		if !s.Created.Before(t) {
+			break
+		}
+		index = s.FirstIndex - 1
+	}
+	return index
 }
 
 func later(a, b time.Time) time.Time {

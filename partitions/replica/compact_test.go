@@ -56,7 +56,7 @@ func TestNoMemberCompactsWhatAnotherOneLacks(t *testing.T) {
 			t.Errorf("while a member lacks entries from %d on, member %d may compact up to %d", all+1, id, got)
 		}
 	}
-	g.now = g.now.Add(absenceLimit + time.Second)
+	g.now = g.now.Add(g.config.AbsentReplicaWait + time.Second)
 	g.heartbeat()
 	g.heartbeat()
 	for _, id := range g.voters[:2] {
@@ -77,5 +77,55 @@ func TestOnlySavedEntriesAreCompacted(t *testing.T) {
 	g.members[1].core.Saved(1)
 	if got := g.compactBefore(1); got != 1 {
 		t.Errorf("with a saved state of entry 1, entries up to %d may be compacted", got)
+	}
+}
+
+// No leader lasts for as long as the wait.
+func TestWaitForAbsentMemberOutlastsLeaders(t *testing.T) {
+	g := newSavedGroup(t)
+	g.config.Compact, g.config.AbsentReplicaWait = true, 10*time.Minute
+	all := g.logs[1].LastIndex()
+	g.cut[3] = true
+	g.write(5)
+	sealed := g.logs[1].LastIndex()
+	for _, id := range g.voters[:2] {
+		g.logs[id].Now = func() time.Time { return g.now }
+		if err := g.logs[id].Roll(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	g.write(1)
+	for _, want := range []uint64{all, sealed} {
+		g.restart(1, g.membership(1))
+		g.now = g.now.Add(time.Minute)
+		g.elect(1)
+		g.now = g.now.Add(5 * time.Minute)
+		g.write(1)
+		g.heartbeat()
+		if got := g.compactBefore(2); got != want {
+			t.Errorf("the follower may compact up to entry %d, want %d", got, want)
+		}
+	}
+}
+
+// The group was quiesced for longer than the wait before the member left, and quiesces again without it.
+func TestQuiescedGroupWaitsForAbsentMemberAndThenCompacts(t *testing.T) {
+	g, away := newQuiescedGroup(t)
+	leader, follower, all := g.members[1].core, g.members[2].core, g.logs[1].LastIndex()
+	leader.TopicConfig.Compact = true
+	g.now = g.now.Add(2 * g.config.AbsentReplicaWait)
+	g.cut[3], away[3] = true, true
+	g.broken[3]++
+	leader.PeerDown(3, g.now)
+	g.append(1, -1, -1, 1)
+	g.run(2 * quiesceTime)
+	if leader.Ticking() || follower.shared != all {
+		t.Fatalf("leader ticks: %v, entries up to %d may be compacted; want a quiesced group and %d", leader.Ticking(), follower.shared, all)
+	}
+	g.now = g.now.Add(g.config.AbsentReplicaWait)
+	leader.Retain(g.now)
+	g.run(2 * quiesceTime)
+	if want := g.logs[1].LastIndex(); follower.shared != want {
+		t.Errorf("after the wait the follower may compact up to entry %d, want %d", follower.shared, want)
 	}
 }

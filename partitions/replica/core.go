@@ -38,6 +38,8 @@ type Config struct {
 	ProducerExpiry time.Duration
 	// Census counts the producers of all partitions of the node; nil means that there are no others.
 	Census *Census
+	// Expired is called at the leader when retention has deleted records. It may be nil.
+	Expired func(Expiry)
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }
@@ -174,6 +176,9 @@ func New(cfg Config, now time.Time) (*Core, error) {
 	}
 	if cfg.Census == nil {
 		cfg.Census = &Census{}
+	}
+	if cfg.Expired == nil {
+		cfg.Expired = func(Expiry) {}
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = new(zerolog.Nop())

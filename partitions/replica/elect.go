@@ -172,6 +172,9 @@ func (c *Core) linkedToAll() bool {
 func (c *Core) markPeerDown(node msg.NodeID, now time.Time) {
 	for i := range c.peers {
 		if p := &c.peers[i]; p.node == node {
+			if c.quiesced && !p.down {
+				p.lostAt = now
+			}
 			if !c.quiesced || !c.quiescesWithout(p) {
 				c.wake(now)
 			}

@@ -14,6 +14,7 @@ type logStartProposal struct {
 	index   uint64
 	start   int64
 	request *msg.DeleteRecords // nil if retention proposed it
+	expired []Expiry           // what retention deletes
 }
 
 // DeleteRecords handles a request to advance the log start.
@@ -34,21 +35,22 @@ func (c *Core) DeleteRecords(d *msg.DeleteRecords) {
 		c.answerDeleteRecords(d, c.logStart, nil)
 		return
 	default:
-		err = c.proposeLogStart(start, d)
+		err = c.proposeLogStart(logStartProposal{start: start, request: d})
 	}
 	if err != nil {
 		c.answerDeleteRecords(d, -1, err)
 	}
 }
 
-func (c *Core) proposeLogStart(start int64, d *msg.DeleteRecords) error {
-	f := binary.BigEndian.AppendUint64(wal.NewFrame(8), uint64(start))
+func (c *Core) proposeLogStart(p logStartProposal) error {
+	f := binary.BigEndian.AppendUint64(wal.NewFrame(8), uint64(p.start))
 	wal.Frame(f).Seal(wal.KindLogStart, c.term, c.next, 0, -1)
 	if err := c.proposeFrame(f); err != nil {
 		return msg.Errorf(kerr.NotLeaderForPartition, "deleting records of partition %s of %s: %v; look up its leader and try again", c.ID,
 			c.Topic, err)
 	}
-	c.logStartProposals = append(c.logStartProposals, logStartProposal{index: c.last, start: start, request: d})
+	p.index = c.last
+	c.logStartProposals = append(c.logStartProposals, p)
 	return nil
 }
 
@@ -56,6 +58,9 @@ func (c *Core) proposeLogStart(start int64, d *msg.DeleteRecords) error {
 func (c *Core) completeLogStarts(index uint64) {
 	for len(c.logStartProposals) > 0 && c.logStartProposals[0].index <= index {
 		c.answerDeleteRecords(c.logStartProposals[0].request, c.logStart, nil)
+		for _, e := range c.logStartProposals[0].expired {
+			c.Expired(e)
+		}
 		c.logStartProposals = c.logStartProposals[1:]
 	}
 }

@@ -22,6 +22,8 @@ type peer struct {
 	// heard is when the member last answered, caughtUp when it last had everything that was committed.
 	heard    time.Time
 	caughtUp time.Time
+	// lostAt is when the link to its node broke while the group was quiesced. Until then, pings stood in for its answers.
+	lostAt time.Time
 	// mark was the commit index at markAt. Once match has reached it, the member counts as caught up at markAt, as in
 	// Kafka: under load, a member never has everything that is committed at that moment.
 	mark   uint64

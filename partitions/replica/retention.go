@@ -22,6 +22,8 @@ type maintenance struct {
 	deletableBelow int64
 	// memberChange is the index of the membership change applied last, storedIndex that of the newest state on disk.
 	memberChange, storedIndex uint64
+	// proposedAt is when this replica last proposed records, in milliseconds.
+	proposedAt int64
 }
 
 func (u *maintenance) due() bool {
@@ -110,6 +112,9 @@ func (c *Core) Retain(now time.Time) {
 	}
 	c.producers.expire(now.UnixMilli())
 	c.registrations.expire(now)
+	if c.TopicConfig.Compact {
+		c.announceShared(now)
+	}
 	segments := c.Log.Segments()
 	if len(segments) == 0 {
 		return
@@ -132,38 +137,86 @@ func (c *Core) Retain(now time.Time) {
 	if !c.Leads() || !c.TopicConfig.Delete || len(c.logStartProposals) > 0 {
 		return
 	}
-	start, all := c.expiredUpTo(segments, now)
-	if start <= c.logStart {
+	expired, all := c.findExpired(segments, now)
+	if len(expired) == 0 {
 		return
 	}
 	u.roll = u.roll || all
-	if err := c.proposeLogStart(start, nil); err != nil {
+	if err := c.proposeLogStart(logStartProposal{start: expired[len(expired)-1].To, expired: expired}); err != nil {
 		c.Logger.Debug().Err(err).Msg("retention waits for a leader")
 	}
 }
 
-// expiredUpTo returns the offset up to which whole segments exceed retention.ms or retention.bytes. As in Kafka, it
+// ExpiryCause is why retention deletes records.
+type ExpiryCause uint8
+
+const (
+	// ExpiredByTime: the records are older than retention.ms.
+	ExpiredByTime ExpiryCause = iota
+	// ExpiredBySize: the log exceeds retention.bytes.
+	ExpiredBySize
+	// ExpiredByOldTimestamps: the records' timestamps are older than retention.ms, but they were written here more recently.
+	ExpiredByOldTimestamps
+	// ExpiryCauses is the number of causes.
+	ExpiryCauses
+)
+
+// Expiry describes consecutive records that retention deletes for one cause.
+type Expiry struct {
+	Cause ExpiryCause
+	// From is the offset of the first record, and To the one after the last.
+	From, To int64
+	Bytes    int64
+	// Newest is the greatest timestamp in milliseconds, or -1.
+	Newest int64
+}
+
+// findExpired returns the whole segments that exceed retention.ms or retention.bytes. As in Kafka, it
 // goes from the oldest segment up to the first one that does not. all reports whether the tail is among them.
-func (c *Core) expiredUpTo(segments []wal.Segment, now time.Time) (start int64, all bool) {
+func (c *Core) findExpired(segments []wal.Segment, now time.Time) (expired []Expiry, all bool) {
 	var size int64
 	for _, s := range segments {
 		if s.NextOffset > c.logStart {
 			size += s.Bytes
 		}
 	}
-	start = c.logStart
 	for i, s := range segments {
 		if s.NextOffset <= c.logStart {
 			continue
 		}
 		large := c.TopicConfig.RetentionBytes >= 0 && size-s.Bytes >= c.TopicConfig.RetentionBytes
-		if s.NextOffset > c.highWater || !large && !c.segmentExpired(segments[i:], now) {
+		old := c.segmentExpired(segments[i:], now)
+		if s.NextOffset > c.highWater || !large && !old {
 			break
 		}
-		size -= s.Bytes
-		start, all = s.NextOffset, i == len(segments)-1
+		cause := ExpiredBySize
+		if old {
+			cause = c.causeOfAge(s, now)
+		}
+		if n := len(expired); n == 0 || expired[n-1].Cause != cause {
+			expired = append(expired, Expiry{Cause: cause, From: max(s.BaseOffset, c.logStart), Newest: -1})
+		}
+		e := &expired[len(expired)-1]
+		e.To, e.Bytes, e.Newest = s.NextOffset, e.Bytes+s.Bytes, max(e.Newest, s.MaxTimestamp)
+		size, all = size-s.Bytes, i == len(segments)-1
 	}
-	return start, all
+	return expired, all
+}
+
+// usualDelay is how much older than its arrival a record's timestamp may be without being remarkable.
+const usualDelay = time.Minute
+
+// causeOfAge returns why a segment exceeds retention.ms. Its records were written after it was created, and the log's last ones when
+// they were proposed.
+func (c *Core) causeOfAge(s wal.Segment, now time.Time) ExpiryCause {
+	written := s.Created
+	if s.NextOffset == c.next {
+		written = later(written, time.UnixMilli(c.maintenance.proposedAt))
+	}
+	if s.MaxTimestamp >= 0 && written.Sub(time.UnixMilli(s.MaxTimestamp)) > usualDelay && !c.exceedsRetentionTime(written, now) {
+		return ExpiredByOldTimestamps
+	}
+	return ExpiredByTime
 }
 
 // segmentExpired reports whether the newest record of the first of these segments is older than retention.ms. Two rules

@@ -112,19 +112,20 @@ func (c *Cluster) endOf(id msg.TopicPartition) (end int64) {
 	return end
 }
 
-func (k *table) verifyReplica(n *node, v msg.View, end int64) {
-	last, found := map[string]int64{}, 0
+// verifyReplica returns how many records the replica has.
+func (k *table) verifyReplica(n *node, v msg.View, end int64) (found int) {
+	last := map[string]int64{}
 	for at := v.State().LogStart; at < end; {
 		res, err := v.Read(msg.ReadRequest{Offset: at, MaxBytes: readBytes, AtLeastOne: true})
 		if err != nil || res.Bytes == 0 {
 			k.cluster.violated("table", "node %d: reading %s at offset %d of %d: %d bytes, %v", n.id, k.id, at, end, res.Bytes, err)
-			return
+			return found
 		}
 		for rest := bytes.Join(res.Chunks, nil); len(rest) > 0; {
 			b, after, err := record.Next(rest)
 			if err != nil {
 				k.cluster.violated("table", "node %d: partition %s at offset %d: %v", n.id, k.id, at, err)
-				return
+				return found
 			}
 			for r := range b.Records() {
 				found++
@@ -149,6 +150,7 @@ func (k *table) verifyReplica(n *node, v msg.View, end int64) {
 	if found < acknowledged {
 		k.cluster.sometimes(tableCompacted)
 	}
+	return found
 }
 
 // verifyRecord checks that a record is the one that was acknowledged at its offset.

@@ -1,6 +1,9 @@
 package record
 
-import "io"
+import (
+	"bytes"
+	"io"
+)
 
 // Filter removes records from batches, as compaction does. It keeps its decoders, encoder and buffers for the next
 // batch. The zero value is ready to use. A Filter is not safe for concurrent use.
@@ -58,6 +61,19 @@ func (f *Filter) Select(b Batch, keep func(Entry) bool) error {
 		}
 	}
 	return p.end()
+}
+
+// MayContain reports whether text may occur in the records of b, which it decompresses. It is true for all batches whose records
+// exceed the Filter's buffer. Afterwards no record is selected.
+func (f *Filter) MayContain(b Batch, text []byte) (bool, error) {
+	f.SelectNone(b)
+	if b.Count() == 0 {
+		return false, nil
+	}
+	if _, err := f.open(); err != nil {
+		return false, err
+	}
+	return f.whole == nil || bytes.Contains(f.whole, text), nil
 }
 
 // SelectNone selects no record of b. It doesn't read them.

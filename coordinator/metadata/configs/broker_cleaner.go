@@ -3,6 +3,11 @@ package configs
 // cleanerKeys are the configs of log compaction.
 var cleanerKeys = []*Key{
 	{
+		Name: "log.cleaner.absent.replica.wait.ms", Type: Long, Default: is("3600000"), allowed: atLeast(1000),
+		Doc: "Not in Kafka: how long compaction leaves the records alone that an absent replica lacks. A replica that returns later " +
+			"needs a copy of the whole log.",
+	},
+	{
 		Name: "log.cleaner.backoff.ms", Type: Long, Default: is("15000"), allowed: atLeast(0),
 		Doc: "How long the cleaner pauses after it found nothing to clean.",
 	},

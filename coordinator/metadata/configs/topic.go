@@ -144,7 +144,8 @@ var topicKeys = []*Key{
 	{
 		Name: "message.id.window.ms", Type: Long, Default: is("120000"), allowed: atLeast(0),
 		Doc: "Not in Kafka: the time for which a message with a Nats-Msg-Id is recognised as a duplicate, as far as " +
-			"message.id.window.count allows. After a change of the leader, the time starts again.",
+			"message.id.window.count allows. After a change of the leader, the time starts again. Compaction waits " +
+			"for the window, and retention does not.",
 	},
 	{
 		Name: "message.timestamp.after.max.ms", Type: Long, Default: is("3600000"), allowed: atLeast(0),

@@ -40,6 +40,7 @@ func Topic(l Layers) msg.TopicConfig {
 		MinCompactionLag:   r.milliseconds("min.compaction.lag.ms"),
 		MaxCompactionLag:   r.milliseconds("max.compaction.lag.ms"),
 		DeleteRetention:    r.milliseconds("delete.retention.ms"),
+		AbsentReplicaWait:  toDuration(brokerNumber("log.cleaner.absent.replica.wait.ms", r.brokerLayers)),
 		WriteCaching:       r.read("write.caching").yes,
 		TrustCompressed:    !r.read("validate.compressed.records").yes,
 		StoredBatches:      r.read("accept.stored.batches").yes,

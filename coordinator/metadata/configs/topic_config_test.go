@@ -26,6 +26,7 @@ var untouched = msg.TopicConfig{
 	MinDirtyRatio:      0.5,
 	MaxCompactionLag:   math.MaxInt64,
 	DeleteRetention:    24 * time.Hour,
+	AbsentReplicaWait:  time.Hour,
 	MessageIDCount:     65536,
 	MessageIDTime:      2 * time.Minute,
 }
@@ -55,8 +56,9 @@ func TestTopicReadsEveryConfig(t *testing.T) {
 		TimestampBeforeMax: time.Millisecond, TimestampAfterMax: 2 * time.Millisecond, MaxMessageBytes: 3, MinInsyncReplicas: 2,
 		RetentionBytes: 6, RetentionTime: 5 * time.Minute, SegmentBytes: 1048576, SegmentTime: 7 * time.Millisecond,
 		MinDirtyRatio: 0.25, MinCompactionLag: 10 * time.Millisecond, MaxCompactionLag: 11 * time.Millisecond,
-		DeleteRetention: 12 * time.Millisecond,
-		WriteCaching:    true, TrustCompressed: true, MessageIDCount: 8, MessageIDTime: 9 * time.Millisecond,
+		DeleteRetention:   12 * time.Millisecond,
+		AbsentReplicaWait: time.Hour,
+		WriteCaching:      true, TrustCompressed: true, MessageIDCount: 8, MessageIDTime: 9 * time.Millisecond,
 		KeySchema: msg.SchemaOfTopic, ValueSchema: msg.SchemaOfRecord,
 	}
 	if got != want {

@@ -18,7 +18,7 @@ var Partition = msg.TopicPartition{Topic: msg.TopicID{1, 2, 3}, Partition: 0}
 
 // TopicConfig is a configuration without retention.
 func TopicConfig() *msg.TopicConfig {
-	return &msg.TopicConfig{Delete: true, MinInsyncReplicas: 1, RetentionBytes: -1, RetentionTime: -1}
+	return &msg.TopicConfig{Delete: true, MinInsyncReplicas: 1, RetentionBytes: -1, RetentionTime: -1, AbsentReplicaWait: time.Hour}
 }
 
 // Batch makes a batch of count records of a producer, with a wrong notion of its offset.
