@@ -105,7 +105,11 @@
 //   - A message id is looked up among the last message.id.window.count records of the partition that arrived within
 //     message.id.window.ms; both are topic configs. For a message without a key, the id also picks the partition,
 //     unless the subject names one. After a leader change, only the count limits the window until that time has passed
-//     again.
+//     again. Compaction waits for the window. Retention and DeleteRecords don't: after a leader change or a restart, the id
+//     of a deleted record is unknown.
+//   - Only single messages without a producer id are checked. Ids in other records count if these were in the log when its
+//     leader got the first such message. One in an aborted transaction never counts. While the transaction is open, the answer
+//     is CONCURRENT_TRANSACTIONS, which is retriable.
 //   - When too many messages are in flight, the answer is THROTTLING_QUOTA_EXCEEDED, and nothing was stored.
 //
 // # Errors

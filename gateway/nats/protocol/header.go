@@ -1,6 +1,10 @@
 package protocol
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // Headers of published messages and of their answers. Names are case-sensitive.
 const (
@@ -30,7 +34,7 @@ const (
 	Mark = "Troupe-Mark"
 	// MessageID deduplicates messages: one with the id of an earlier message in the topic's window is not stored again.
 	// This is NATS's own header, and it is kept as a header of the record.
-	MessageID = "Nats-Msg-Id"
+	MessageID = msg.MessageIDHeader
 
 	// ErrorName marks an error answer. It has the error's name; the payload has the Error as JSON.
 	ErrorName = "Troupe-Error"

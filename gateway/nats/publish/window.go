@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // A message with an id (protocol.MessageID) is not stored if a record with the same id is in the window: among the last
@@ -15,6 +16,13 @@ import (
 // header of the record, so the log itself has the state. When a leader receives the first message with an id in its
 // epoch, it reads the window from the log (window_read.go), and from then on keeps it in memory. The window thus
 // survives everything that the log survives: leader changes, restarts and snapshots. Messages without ids cost nothing.
+//
+// What changes the log:
+//
+//   - Compaction leaves the records of the window alone (package compaction), on every replica.
+//   - Retention and DeleteRecords don't wait. The id of a deleted record is known until the window is read again.
+//   - The id of a record in a transaction counts once that has committed. While it is open, a message with the same id is rejected
+//     with a retriable error: it is neither known to be a duplicate, nor known not to be one.
 //
 // Why this is correct: all messages with an id pass through one goroutine on the leader's node. Everything committed in
 // earlier epochs is below the high watermark that a new leader starts with. Everything appended with an id in the
@@ -42,7 +50,11 @@ type identified struct {
 }
 
 // place is the position of the record with an id.
-type place struct{ offset, timestamp int64 }
+type place struct {
+	offset, timestamp int64
+	// undecided means that the record's transaction was open when the window was read.
+	undecided bool
+}
 
 // seenID is an id in the order of arrival.
 type seenID struct {
@@ -79,18 +91,18 @@ type inFlightID struct {
 // acceptOnce appends a message unless its id is known or in flight.
 func (a *appender) acceptOnce(p *parsedMessage) error {
 	w := &a.window
-	state, err := a.leaderState()
+	view, err := a.leaderView()
 	if err != nil {
 		return err
 	}
 	id := idOf(p.id)
-	if done, err := a.handleKnown(p, state, id); done || err != nil {
+	if done, err := a.handleKnown(p, view, id); done || err != nil {
 		return err
 	}
 	// The append is not posted before the reading goroutine seals it, so it can't settle before it is registered here.
 	// The window must not be locked yet: collect may seal an earlier append, and if that is refused it settles
 	// immediately.
-	q := a.collect(p, -1, state.Epoch)
+	q := a.collect(p, -1, view.State().Epoch)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.inFlight[id] = inFlightID{q, len(q.ids)}
@@ -100,20 +112,26 @@ func (a *appender) acceptOnce(p *parsedMessage) error {
 
 // handleKnown handles a message whose id is known or in flight, and every message while the window is not valid. done
 // means that the caller has nothing more to do.
-func (a *appender) handleKnown(p *parsedMessage, state *msg.State, id messageID) (done bool, err error) {
-	w := &a.window
+func (a *appender) handleKnown(p *parsedMessage, view msg.View, id messageID) (done bool, err error) {
+	w, state := &a.window, view.State()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.readErr != nil {
 		return true, w.readErr
 	}
 	if !w.valid || w.epoch != state.Epoch {
-		return true, a.parkUntilRead(p, state)
+		return true, a.parkUntilRead(p, view)
 	}
 	w.forget(a.config, state.HighWatermark, a.api.now)
-	if at, ok := w.places[id]; ok {
+	switch at, known := w.places[id]; {
+	case known && !at.undecided:
 		a.api.answerDuplicate(p.message.Reply, a.id.Partition, at)
 		return true, nil
+	case known && at.offset >= state.LastStable:
+		return true, a.undecidedError(at)
+	case known: // the log has the outcome by now
+		w.valid = false
+		return true, a.parkUntilRead(p, view)
 	}
 	if f, ok := w.inFlight[id]; ok {
 		again := &f.pending.ids[f.index].duplicates
@@ -124,12 +142,21 @@ func (a *appender) handleKnown(p *parsedMessage, state *msg.State, id messageID)
 	return false, nil
 }
 
-// leaderState returns the partition's state if this node leads it, and otherwise an error.
-func (a *appender) leaderState() (*msg.State, error) {
+func (a *appender) undecidedError(at place) error {
+	e := protocol.ErrorOf(msg.Errorf(kerr.ConcurrentTransactions,
+		"publishing to partition %d of %s: the record at offset %d has the same id, and the outcome of its transaction is not known yet; "+
+			"nothing was appended, try again", a.id.Partition, a.topic, at.offset))
+	e.Retriable = true
+	return e
+}
+
+// leaderView returns the partition's view if this node leads it, and otherwise an error.
+func (a *appender) leaderView() (msg.View, error) {
 	to, hosted := a.api.o.Directory.Partition(a.id)
 	if hosted {
-		if s := to.View().State(); s.Role == msg.Leader && s.Leader == a.api.o.Node && !s.Expired(a.api.now) {
-			return s, nil
+		view := to.View()
+		if s := view.State(); s.Role == msg.Leader && s.Leader == a.api.o.Node && !s.Expired(a.api.now) {
+			return view, nil
 		}
 	}
 	return nil, msg.Errorf(kerr.NotLeaderForPartition,
@@ -157,8 +184,7 @@ func (w *window) settle(q *pendingAppend) {
 		if q.AppendTime >= 0 {
 			at.timestamp = q.AppendTime
 		}
-		w.places[m.id] = at
-		w.order = append(w.order, seenID{m.id, at.offset, now})
+		w.add(m.id, at, now)
 		for _, reply := range m.duplicates {
 			a.api.answerDuplicate(reply, a.id.Partition, at)
 		}
@@ -166,6 +192,11 @@ func (w *window) settle(q *pendingAppend) {
 	if q.Err != nil && kerrCode(q.Err) != kerr.NotEnoughReplicas.Code {
 		w.valid = false
 	}
+}
+
+func (w *window) add(id messageID, at place, now time.Time) {
+	w.places[id] = at
+	w.order = append(w.order, seenID{id, at.offset, now})
 }
 
 // forget removes the ids that have left the window by count or by time.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,17 +20,16 @@ const readBytes = 1 << 20
 
 // parkUntilRead keeps a message until the window has been read, and starts reading it. The caller holds the window's
 // mu.
-func (a *appender) parkUntilRead(p *parsedMessage, state *msg.State) error {
+func (a *appender) parkUntilRead(p *parsedMessage, view msg.View) error {
 	w := &a.window
-	if w.epoch == state.Epoch && len(w.inFlight) > 0 {
+	if w.epoch == view.State().Epoch && len(w.inFlight) > 0 {
 		return msg.Errorf(kerr.NotEnoughReplicasAfterAppend,
 			"publishing to partition %d of %s: what became of earlier messages with an id is not known yet; nothing was appended, "+
 				"try again", a.id.Partition, a.topic)
 	}
 	w.parked = append(w.parked, a.api.park(p.message, func(p *parsedMessage) { a.accept(p) }))
 	w.reading = true
-	to, _ := a.api.o.Directory.Partition(a.id)
-	view, config := to.View(), a.config
+	config := a.config
 	a.api.background.Go(func() {
 		read, err := readWindow(view, config, a.api.o.Clock.Now(), a.api.newMemory())
 		a.api.onReader(func() { a.installWindow(read, view.State().Epoch, err) })
@@ -75,7 +75,7 @@ func (a *appender) installWindow(read *window, epoch int32, err error) {
 // readWindow reads the ids of a partition's last records. It treats all of them as if they had arrived now: their time
 // of arrival is not known, because records may have timestamps of their own.
 func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory) (*window, error) {
-	w := &window{places: map[messageID]place{}}
+	r := newWindowReader(now, m)
 	s := view.State()
 	for at := max(s.LogStart, s.HighWatermark-config.MessageIDCount); at < s.HighWatermark; {
 		got, err := view.Read(msg.ReadRequest{Offset: at, MaxBytes: readBytes, AtLeastOne: true})
@@ -88,7 +88,7 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory
 				var b record.Batch
 				if b, rest, err = record.Next(rest); err == nil {
 					next = b.LastOffset() + 1
-					err = w.remember(b, at, now, m)
+					err = r.readBatch(b, at)
 				}
 			}
 		}
@@ -101,32 +101,53 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory
 		}
 		at = next
 	}
-	return w, nil
+	return r.finish(s.LastStable), nil
+}
+
+// windowReader builds a window from batches, in the order of the log.
+type windowReader struct {
+	window *window
+	now    time.Time
+	memory *memory
+	// open has the ids of the transactions whose markers have not been read, by producer.
+	open map[int64][]foundID
+}
+
+type foundID struct {
+	id messageID
+	at place
+}
+
+func newWindowReader(now time.Time, m *memory) *windowReader {
+	return &windowReader{window: &window{places: map[messageID]place{}}, now: now, memory: m, open: map[int64][]foundID{}}
 }
 
 var messageIDHeader = []byte(protocol.MessageID)
 
-// remember adds the ids of a batch's records from an offset on.
-func (w *window) remember(b record.Batch, from int64, now time.Time, m *memory) error {
-	if b.Control() || b.Compression() == record.None && !bytes.Contains(b, messageIDHeader) {
+// readBatch reads the ids of a batch's records from an offset on.
+func (w *windowReader) readBatch(b record.Batch, from int64) error {
+	if b.Control() {
+		return w.readMarker(b)
+	}
+	if b.Count() == 0 || b.Compression() == record.None && !bytes.Contains(b, messageIDHeader) {
 		return nil
 	}
-	defer m.release()
-	from, err := w.rememberRecords(b.RecordsWithin(m.grow), from, now)
+	defer w.memory.release()
+	from, err := w.readRecords(b, b.RecordsWithin(w.memory.grow), from)
 	if invalid := (*record.InvalidRecord)(nil); !errors.As(err, &invalid) {
 		return err
 	}
 	// An earlier release may have stored more headers than a Record can have.
-	if err := m.grow(b.DecoderMemory() + b.MaxUncompressedSize()); err != nil {
+	if err := w.memory.grow(b.DecoderMemory() + b.MaxUncompressedSize()); err != nil {
 		return err
 	}
-	_, err = w.rememberRecords(b.RecordsWithHeader(protocol.MessageID), from, now)
+	_, err = w.readRecords(b, b.RecordsWithHeader(protocol.MessageID), from)
 	return err
 }
 
-// rememberRecords returns the offset after the last record that it has added. Of a record's ids the last one counts, as when it is
+// readRecords returns the offset after the last record that it has read. Of a record's ids the last one counts, as when it is
 // published.
-func (w *window) rememberRecords(records iter.Seq2[record.Record, error], from int64, now time.Time) (next int64, err error) {
+func (w *windowReader) readRecords(b record.Batch, records iter.Seq2[record.Record, error], from int64) (next int64, err error) {
 	for r, err := range records {
 		if err != nil {
 			return from, err
@@ -136,13 +157,47 @@ func (w *window) rememberRecords(records iter.Seq2[record.Record, error], from i
 		}
 		from = r.Offset + 1
 		for _, h := range slices.Backward(r.Headers) {
-			if h.Key == protocol.MessageID && len(h.Value) > 0 {
-				id := idOf(h.Value)
-				w.places[id] = place{r.Offset, r.Timestamp}
-				w.order = append(w.order, seenID{id, r.Offset, now})
-				break
+			if h.Key != protocol.MessageID || len(h.Value) == 0 {
+				continue
 			}
+			if id, at := idOf(h.Value), (place{offset: r.Offset, timestamp: r.Timestamp}); b.Transactional() {
+				w.open[b.ProducerID()] = append(w.open[b.ProducerID()], foundID{id, at})
+			} else {
+				w.window.add(id, at, w.now)
+			}
+			break
 		}
 	}
 	return from, nil
+}
+
+// readMarker adds the ids of a transaction that has committed, and drops those of an aborted one.
+func (w *windowReader) readMarker(b record.Batch) error {
+	found := w.open[b.ProducerID()]
+	if len(found) == 0 {
+		return nil
+	}
+	delete(w.open, b.ProducerID())
+	marker, err := b.Marker()
+	if err != nil || !marker.Commit {
+		return err
+	}
+	for _, f := range found {
+		w.window.add(f.id, f.at, w.now)
+	}
+	return nil
+}
+
+// finish adds the ids of open transactions, unless another record has them, and returns the window. A transaction before the last
+// stable offset is not open: a repair has dropped its marker, and nothing proves that it has committed.
+func (w *windowReader) finish(lastStable int64) *window {
+	for _, producer := range slices.Sorted(maps.Keys(w.open)) {
+		for _, f := range w.open[producer] {
+			if _, known := w.window.places[f.id]; !known && f.at.offset >= lastStable {
+				f.at.undecided = true
+				w.window.add(f.id, f.at, w.now)
+			}
+		}
+	}
+	return w.window
 }

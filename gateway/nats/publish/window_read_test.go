@@ -16,8 +16,9 @@ func TestWindowKeepsOneIDForEachOfItsRecords(t *testing.T) {
 	id := func(text string) record.Header { return record.Header{Key: protocol.MessageID, Value: []byte(text)} }
 	b := record.Build([]record.Record{{Headers: []record.Header{id("old")}}, {Headers: []record.Header{id("first"), id("last")}}},
 		time.UnixMilli(1))
-	w := &window{places: map[messageID]place{}}
-	err := w.remember(b, 1, time.UnixMilli(1), new(API).newMemory())
+	r := newWindowReader(time.UnixMilli(1), new(API).newMemory())
+	err := r.readBatch(b, 1)
+	w := r.finish(0)
 	if err != nil || len(w.order) != 1 || w.order[0].id != idOf([]byte("last")) {
 		t.Errorf("got %v, %v, want only the last id of the second record", w.order, err)
 	}
@@ -34,7 +35,7 @@ func TestWaitForMemoryEnds(t *testing.T) {
 	overdraft := api.o.Expansion.For(auth.Anonymous)
 	overdraft.Grow(nil, 1<<30)
 	done := make(chan error)
-	go func() { done <- (&window{}).remember(b, 0, time.UnixMilli(1), api.newMemory()) }()
+	go func() { done <- newWindowReader(time.UnixMilli(1), api.newMemory()).readBatch(b, 0) }()
 	for {
 		select {
 		case err := <-done:

@@ -1,8 +1,11 @@
 package publishing
 
 import (
+	"errors"
 	"strconv"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -96,4 +99,67 @@ func TestIDsOutsideTheWindowAreStoredAgain(t *testing.T) {
 
 func passes(send func(topic, id string) protocol.Ack, topic string) bool {
 	return !send(topic, "a").Duplicate
+}
+
+// The leader reads the ids from the log when it gets the first message with one. Then two transactions have ended, and two are open.
+func TestIDInTransactionCountsOnceItIsCommitted(t *testing.T) {
+	t.Parallel()
+	h := newTestNode(t, "transaction.state.log.num.partitions=1")
+	h.topic("t", 1, nil)
+	end := map[string]func(commit bool){}
+	for _, id := range []string{"aborted", "committed", "aborted later", "committed later"} {
+		tx := h.initTransactions(id)
+		subject, payload, headers := inTransaction(tx, "t", id, 0)
+		h.publish(message(subject, payload, append(headers, protocol.MessageID, id)...))
+		end[id] = func(commit bool) {
+			if _, err := ask[protocol.Producer](h, protocol.EndTransaction, protocol.EndedTransaction{Transaction: tx, Commit: commit}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	send := func(id string) (protocol.Ack, error) {
+		return publish(h.nats, message("troupe.t", id+" again", protocol.MessageID, id))
+	}
+	expect := func(id string, duplicate bool) {
+		t.Helper()
+		if ack, err := send(id); err != nil || ack.Duplicate != duplicate {
+			t.Errorf("%s: got %+v, %v, want duplicate=%v", id, ack, err, duplicate)
+		}
+	}
+	end["aborted"](false)
+	end["committed"](true)
+	h.awaitCommitted("t", "committed")
+	expect("aborted", false)
+	expect("committed", true)
+	var failure *protocol.Error
+	if ack, err := send("aborted later"); !errors.As(err, &failure) || !failure.Retriable || failure.Name != "CONCURRENT_TRANSACTIONS" {
+		t.Errorf("an id in an open transaction: got %+v, %v, want a retriable CONCURRENT_TRANSACTIONS", ack, err)
+	}
+	end["aborted later"](false)
+	end["committed later"](true)
+	h.awaitCommitted("t", "committed", "committed later", "aborted again")
+	expect("committed later", true)
+	expect("aborted later", false)
+	expect("aborted", true)
+}
+
+// A retry is recognised after its record was deleted, until the next leader reads the ids from the log.
+func TestIDOfDeletedRecordCountsUntilRestart(t *testing.T) {
+	t.Parallel()
+	h := newTestNode(t)
+	h.topic("t", 1, nil)
+	send := func() protocol.Ack { return h.publish(message("troupe.t", "x", protocol.MessageID, "a")) }
+	send()
+	deleted, err := h.admin.DeleteRecords(t.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 1}}})
+	if err = errors.Join(err, deleted.Error()); err != nil {
+		t.Fatal(err)
+	}
+	if got := send(); !got.Duplicate {
+		t.Errorf("got %+v, want a duplicate", got)
+	}
+	h.stop()
+	h.start()
+	if got := send(); got.Duplicate || got.Offset != 1 {
+		t.Errorf("after a restart: got %+v, want a new record at offset 1", got)
+	}
 }
