@@ -28,7 +28,7 @@ type Files struct {
 
 // WithTexts returns files whose contents are given. Messages use the paths in f as their names.
 func (f Files) WithTexts(certificate, key, authorities string) Files {
-	f.texts = &contents{[]byte(certificate), []byte(key), []byte(authorities)}
+	f.texts = &contents{NormalizePEM([]byte(certificate)), NormalizePEM([]byte(key)), NormalizePEM([]byte(authorities))}
 	return f
 }
 
@@ -99,7 +99,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is a binary file, and PEM files are needed: convert a PKCS #12 store with `openssl pkcs12 -in %s "+
 			"-nodes -out store.pem`, and a DER certificate with `openssl x509 -inform der -in %s -out certificate.pem`", path, path, path)
 	}
-	return text, nil
+	return NormalizePEM(text), nil
 }
 
 // parse returns the certificates of the files, which must be valid at the time now.

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/magiconair/properties"
-
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -38,7 +36,7 @@ var (
 
 // readClientConfig reads a file of properties. Its errors never show a value, which may be a password.
 func readClientConfig(name string) (*clientConfig, error) {
-	text, err := readTextFile(name)
+	text, err := readAnyTextFile(name)
 	if err != nil {
 		return nil, err
 	}
@@ -50,14 +48,13 @@ func readClientConfig(name string) (*clientConfig, error) {
 }
 
 func parseClientConfig(text string) (*clientConfig, error) {
-	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-	p, err := loader.LoadBytes([]byte(text))
+	p, err := parseProperties(text)
 	if err != nil {
-		return nil, errors.New("this is no file of properties, with lines such as security.protocol=SASL_SSL")
+		return nil, err
 	}
 	get := func(names ...string) string {
 		for _, name := range names {
-			if value := unquoted(p.GetString(name, "")); value != "" {
+			if value := unquoted(p[name]); value != "" {
 				return value
 			}
 		}
@@ -67,7 +64,7 @@ func parseClientConfig(text string) (*clientConfig, error) {
 		bootstrap: get(bootstrapKeys...), mechanism: strings.ToUpper(get(mechanismKeys...)), user: get("sasl.username"),
 		password: get("sasl.password"), authorities: get(authorityKeys...), certificate: get(certificateKeys...), key: get(keyKeys...),
 	}
-	if check, set := p.Get("ssl.endpoint.identification.algorithm"); set {
+	if check, set := p["ssl.endpoint.identification.algorithm"]; set {
 		c.anyName = !strings.EqualFold(unquoted(check), "https")
 	}
 	login, err := c.readProtocol(get("security.protocol"))

@@ -23,6 +23,9 @@ func TestClientConfigsAsPeopleSaveThem(t *testing.T) {
 			strings.ReplaceAll(jaas, `"`, `\\"`) + "\"\n",
 		"continued lines": "bootstrap.servers=\\\n  a:9092\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n" +
 			"sasl.jaas.config=" + strings.ReplaceAll(jaas, " required ", " required \\\n    ") + "\n",
+		"Latin-1, comments and spaces in JAAS, a backslash at the end": "# f\xfcr Tests\nbootstrap.servers=a:9092\n" +
+			"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=" +
+			strings.ReplaceAll(jaas, `="`, ` = "`) + ` // new \`,
 		"librdkafka": "metadata.broker.list=a:9092\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanisms=SCRAM-SHA-512\nsasl.username=ann\n" +
 			"sasl.password=p; =#1\n",
 	} {

@@ -9,6 +9,8 @@ import (
 	"net"
 	"os"
 	"strings"
+
+	"github.com/troupe/troupe/actors/certificates"
 )
 
 // clientTLS returns the settings for TLS. Each argument is the name of a file in PEM format, or such a text itself.
@@ -51,13 +53,15 @@ const beginPEM = "-----BEGIN "
 
 // readPEM returns a text in PEM format, which is given itself or as the name of its file.
 func readPEM(text string) ([]byte, error) {
-	if strings.Contains(text, beginPEM) {
-		return []byte(text), nil
+	all, path := []byte(text), "KEY.pem"
+	if !strings.Contains(text, beginPEM) {
+		var err error
+		if all, err = os.ReadFile(text); err != nil {
+			return nil, err
+		}
+		path = text
 	}
-	all, err := os.ReadFile(text)
-	if err != nil {
-		return nil, err
-	}
+	all = certificates.NormalizePEM(all)
 	if !strings.Contains(string(all), beginPEM) {
 		return nil,
 			fmt.Errorf("%s is not in PEM format. If it is a key store of Java, convert it: `keytool -list -rfc -keystore %s > ca.pem` "+
@@ -72,7 +76,7 @@ func readPEM(text string) ([]byte, error) {
 		if block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "" {
 			return nil,
 				fmt.Errorf("the key in %s is encrypted: decrypt it with `openssl pkey -in %s -out FILE`, and protect that file by its "+
-					"mode", text, text)
+					"mode", nameOfPEM(text), path)
 		}
 	}
 }

@@ -12,6 +12,10 @@ func TestJAASOptionsAreReadAsJavaReadsThem(t *testing.T) {
 		"M required\n\tusername=ann\n\tpassword='a\"b' ;\n": {"username": "ann", "password": `a"b`},
 		`M required password="a\"b\\c" empty="";`:           {"password": `a"b\c`, "empty": ""},
 		`M required;`: {},
+		`M required username = "ann"password= 'x' ; // new`:            {"username": "ann", "password": "x"},
+		"/* a; \"b */ M/**/required// it's\nusername/**/=/**/ann;/**/": {"username": "ann"},
+		`M required password="//a/*b*/\t\101\q";`:                      {"password": "//a/*b*/\tAq"},
+		`M required a=1234 b=//x=# user_c/d@e=f g=;`:                   {"a": "1234", "b": "//x=#", "user_c/d@e": "f", "g": ""},
 	} {
 		got, err := ParseJAAS(text)
 		if err != nil || got.Class != "M" || !maps.Equal(got.Options, want) {
@@ -22,11 +26,12 @@ func TestJAASOptionsAreReadAsJavaReadsThem(t *testing.T) {
 
 func TestInvalidJAASIsRefusedWithoutItsSecrets(t *testing.T) {
 	for text, want := range map[string]string{
-		``:                                   "must end with a semicolon",
-		`M required password="hunter2"`:      "must end with a semicolon",
-		`M required password="hunter2;`:      "a quote is not closed",
-		`M required password hunter2;`:       "must be NAME=VALUE",
-		`username="ann" password="hunter2";`: "want CLASS required",
+		``:                                             "must end with a semicolon",
+		`M required password="hunter2"`:                "must end with a semicolon",
+		`M required password="hunter2;`:                "a quote is not closed",
+		`M required password hunter2;`:                 "must be NAME=VALUE",
+		`username="ann" password="hunter2";`:           "want CLASS required",
+		`M username="ann" password="hunter2";`:         "want CLASS required",
 		`M required password="hunter2"; N required a;`: "one login module",
 	} {
 		_, err := ParseJAAS(text)
