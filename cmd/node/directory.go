@@ -58,6 +58,21 @@ func (n *Node) identifyLocked() (bootstrap.Identity, error) {
 	return id, writeIdentity(n.o.Dir, id)
 }
 
+// checkNotOfKafka rejects a new data directory that is, or lies in, a log directory of Kafka. Kafka does not start with other
+// directories in it, and this node would look as if it had lost all topics. dir is absolute.
+func checkNotOfKafka(dir string) error {
+	if wal.IsDataDirectory(dir) {
+		return nil
+	}
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if _, err := os.Stat(filepath.Join(at, "meta.properties")); err == nil {
+			return fmt.Errorf("data directory %s: %s belongs to Kafka (it has meta.properties), whose files Troupe neither reads nor "+
+				"changes; give another directory with --data, and copy the topics with `troupe import`", dir, at)
+		}
+	}
+	return nil
+}
+
 // makeDirectory creates dir and its missing parents, and syncs each.
 func makeDirectory(dir string) error {
 	dir, err := filepath.Abs(dir)

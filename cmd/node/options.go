@@ -197,6 +197,9 @@ func (o Options) Check() error {
 		}
 		dirs[absolute(dir)] = true
 	}
+	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
+		errs = append(errs, checkNotOfKafka(dir))
+	}
 	if !utf8.ValidString(o.Rack) {
 		errs = append(errs, fmt.Errorf("rack %q is not valid UTF-8: write it in UTF-8", o.Rack))
 	}

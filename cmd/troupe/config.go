@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"strings"
 
@@ -34,6 +35,9 @@ func (s shell) config() *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := set.resolve(c.Flags(), s.lookup); err != nil {
 			return err
+		}
+		for _, note := range set.fileNotes {
+			fmt.Fprintf(c.ErrOrStderr(), "%s: %s\n", set.file, note)
 		}
 		if _, err := checkVariables(c.Flags(), s.variables); err != nil {
 			return err

@@ -58,6 +58,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	if err != nil {
 		return misuse{err}
 	}
+	for _, note := range set.fileNotes {
+		o.Log.Info().Str("file", set.file).Msg(note)
+	}
 	if len(strange) > 0 {
 		o.Log.Warn().Strs("variables", strange).Msg("ignoring environment variables that are not settings")
 	}

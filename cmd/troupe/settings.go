@@ -52,6 +52,8 @@ type settings struct {
 
 	// origins holds the source of each setting in force. The names of Kafka configs are prefixed with "set.".
 	origins map[string]origin
+	// fileNotes explain how the file was read.
+	fileNotes []string
 }
 
 // origin is the source of a setting's value.
@@ -74,7 +76,7 @@ const httpTLSUsage = "TLS on the HTTP listener: accept (also requests without it
 
 // declare adds a flag for each setting, with its default.
 func (s *settings) declare(f *pflag.FlagSet) {
-	f.StringVar(&s.file, "config", "", "YAML `file` with settings; its keys are the names of these flags")
+	f.StringVar(&s.file, "config", "", "YAML `file` with settings, whose keys are the names of these flags; or Kafka's server.properties")
 	f.Int32Var(&s.nodeID, "node-id", 1, "this node's id, Kafka's node.id")
 	f.StringArrayVar(&s.data, "data", []string{"./data"},
 		"data `directory`; repeat it, or separate several with commas, for more disks, as Kafka's log.dirs; the first one also has the "+
@@ -159,7 +161,7 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 	if err := s.take(f, "config", nil, lookup); err != nil {
 		return err
 	}
-	var file map[string][]string
+	var file settingsFile
 	if s.file != "" {
 		var err error
 		if file, err = readSettingsFile(s.file, settingNames(f)); err != nil {
@@ -170,11 +172,16 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 		if name == "config" || name == "set" {
 			continue
 		}
-		if err := s.take(f, name, file, lookup); err != nil {
+		if err := s.take(f, name, file.values, lookup); err != nil {
 			return err
 		}
 	}
-	if err := s.takeKafkaConfig(given, file["set"], lookup); err != nil {
+	if file.needsSeeds && len(s.seeds) == 0 {
+		return misusef("%s describes one of several Kafka nodes, and each would found a cluster of its own: give --seeds and --peer, or "+
+			"for a single node remove process.roles and controller.quorum.*", s.file)
+	}
+	s.fileNotes = file.notes
+	if err := s.takeKafkaConfig(given, file.values["set"], lookup); err != nil {
 		return err
 	}
 	if err := s.useSuperUsers(); err != nil {

@@ -19,13 +19,33 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
-// readSettingsFile reads a YAML file whose keys are names of settings. A list gives a setting several values. set is
-// a map of Kafka configs, and is returned as KEY=VALUE texts.
-func readSettingsFile(path string, names []string) (map[string][]string, error) {
+// settingsFile is the content of the file of --config.
+type settingsFile struct {
+	// values has the texts for each setting. Those of set are KEY=VALUE.
+	values map[string][]string
+	// notes explain how a file of Kafka was read.
+	notes []string
+	// needsSeeds means that it describes one of several Kafka nodes.
+	needsSeeds bool
+}
+
+// readSettingsFile reads a YAML file, or Kafka's server.properties.
+func readSettingsFile(path string, names []string) (file settingsFile, err error) {
 	text, err := readAnyTextFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("reading the settings: %w", err)
+		return file, fmt.Errorf("reading the settings: %w", err)
 	}
+	if !startsWithProperty.MatchString(text) {
+		file.values, err = parseYAMLSettings(path, text, names)
+	} else if file, err = parseServerProperties(text); err != nil {
+		err = fmt.Errorf("reading the settings from %s: %w", path, err)
+	}
+	return file, err
+}
+
+// parseYAMLSettings parses a map whose keys are names of settings. A list gives a setting several values. set is
+// a map of Kafka configs.
+func parseYAMLSettings(path, text string, names []string) (map[string][]string, error) {
 	file, err := parseYAML(text)
 	if err != nil {
 		// The error's own text quotes the lines around it, which can have passwords.
@@ -34,6 +54,9 @@ func readSettingsFile(path string, names []string) (map[string][]string, error) 
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == "config" })
 	all := map[string][]string{}
 	for _, name := range sortedKeys(file) {
+		if _, ofKafka := configs.Lookup(msg.BrokerResource, name); ofKafka && !slices.Contains(names, name) {
+			return nil, fmt.Errorf(`%s: %s is a Kafka config: put it below "set:", or write all lines as KEY=VALUE`, path, name)
+		}
 		if !slices.Contains(names, name) {
 			return nil, fmt.Errorf("%s: there is no setting %q; allowed are %s", path, name, strings.Join(names, ", "))
 		}

@@ -20,15 +20,9 @@ func (s *settings) useKafkaListeners() error {
 		if !ok {
 			continue
 		}
-		if key, ok := configs.Lookup(msg.BrokerResource, same.config); ok {
-			if err := key.Parse(text); err != nil {
-				return misuse{err}
-			}
-		}
-		var addresses []string
-		for address := range strings.SplitSeq(text, ",") {
-			name, address, _ := strings.Cut(strings.TrimSpace(address), "://")
-			addresses = append(addresses, name+"="+address)
+		addresses, err := listenerAddresses(same.config, text)
+		if err != nil {
+			return misuse{err}
 		}
 		if s.origins[same.setting] != fromDefault && !sameListeners(*same.values, addresses) {
 			return misusef("%s (from %s) contradicts the config %s=%s: remove one of them", same.setting, s.origins[same.setting],
@@ -38,6 +32,20 @@ func (s *settings) useKafkaListeners() error {
 		delete(s.kafkaConfig, same.config)
 	}
 	return nil
+}
+
+// listenerAddresses converts the value of listeners or advertised.listeners into texts NAME=HOST:PORT.
+func listenerAddresses(config, text string) (addresses []string, err error) {
+	if key, ok := configs.Lookup(msg.BrokerResource, config); ok {
+		if err := key.Parse(text); err != nil {
+			return nil, err
+		}
+	}
+	for address := range strings.SplitSeq(text, ",") {
+		name, address, _ := strings.Cut(strings.TrimSpace(address), "://")
+		addresses = append(addresses, name+"="+address)
+	}
+	return addresses, nil
 }
 
 func sameListeners(a, b []string) bool {

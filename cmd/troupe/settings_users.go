@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/troupe/troupe/cmd/node"
 )
@@ -13,7 +14,7 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 		return nil
 	}
 	return func() ([]node.User, error) {
-		text, err := readTextFile(s.users)
+		text, err := readAnyTextFile(s.users)
 		if err != nil {
 			return nil, err
 		}
@@ -32,6 +33,9 @@ func parseUsers(text string) ([]node.User, error) {
 	for n, line := range numberedLines(text) {
 		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
 			continue
+		}
+		if !utf8.ValidString(line) { // comments may be in any encoding
+			return nil, checkLines(text, n)
 		}
 		name, password, ok := strings.Cut(line, ":")
 		switch {

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestServerPropertiesBecomeSettings(t *testing.T) {
+	const file = "# f\xfcr Tests: a\n\nprocess.roles=broker,controller\nnode.id = 3 \nbroker.rack=a\nlog.dir=/x\nlog.dirs=/a,/b\n" +
+		"listeners=PLAINTEXT://:9092,\\\n  CONTROLLER://:9093\nadvertised.listeners=PLAINTEXT://a:9092,CONTROLLER://a:9093\n" +
+		"controller.listener.names=CONTROLLER\ncontroller.quorum.voters=3@a:9093\nnum.partitions=3\n"
+	s, err := resolved(t, []string{"--rack", "b"}, nil, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := s.node(io.Discard)
+	if err != nil || o.ID != 3 || o.Rack != "b" || o.Dir != "/a" || !slices.Equal(o.OtherDirs, []string{"/b"}) ||
+		o.Static["num.partitions"] != "3" || len(o.Kafka) != 1 || o.Kafka[0].Bind != ":9092" || o.Kafka[0].Advertise != "a:9092" {
+		t.Errorf("got %+v, %v, want node 3 in rack b with /a and /b, 3 partitions, and one listener", o, err)
+	}
+	if want := "log.dirs is read as --data"; !slices.Contains(s.fileNotes, want) {
+		t.Errorf("got the notes %q, want %q among them", s.fileNotes, want)
+	}
+}
+
+func TestServerPropertiesThatWouldMeanSomethingElseAreRejected(t *testing.T) {
+	for file, want := range map[string]string{
+		"process.roles=controller":                   "use the file of a broker",
+		"process.roles=broker":                       "give --seeds",
+		"controller.quorum.voters=1@a:9093,2@b:9093": "give --seeds",
+		"num.partitions: 3":                          `put it below "set:"`,
+	} {
+		if _, err := resolved(t, nil, nil, file); err == nil || !strings.Contains(err.Error(), want) || !isMisuse(err) {
+			t.Errorf("%s: got %v, want a misuse that says %q", file, err, want)
+		}
+	}
+}
+
+func TestDirectoryOfKafkaIsRejected(t *testing.T) {
+	kafka := t.TempDir()
+	if err := os.WriteFile(filepath.Join(kafka, "meta.properties"), []byte("node.id=1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, dirs := range []string{kafka, kafka + "/troupe", t.TempDir() + "," + kafka} {
+		s, err := resolved(t, nil, nil, "log.dirs="+dirs)
+		if err == nil {
+			_, err = s.node(io.Discard)
+		}
+		if err == nil || !strings.Contains(err.Error(), kafka+" belongs to Kafka") {
+			t.Errorf("%s: got %v, want an error that names Kafka's directory", dirs, err)
+		}
+	}
+}
