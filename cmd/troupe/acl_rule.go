@@ -96,7 +96,7 @@ func (r *resources) list() []resource {
 		names []string
 	}{
 		{msg.TopicACLResource, r.topics}, {msg.GroupACLResource, r.groups}, {msg.TransactionalIDACLResource, r.transactions},
-		{msg.DelegationTokenACLResource, r.tokens}, {msg.UserACLResource, r.owners},
+		{msg.DelegationTokenACLResource, r.tokens}, {msg.UserACLResource, rejoinNames(r.owners)},
 	} {
 		for _, name := range named.names {
 			all = append(all, resource{named.kind, name, pattern})

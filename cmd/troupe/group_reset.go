@@ -65,7 +65,8 @@ func (s shell) groupReset() *cobra.Command {
 		"the new position: `start, end, OFFSET, or TIME`; a time is 2006-01-02T15:04:05Z, or a duration ago such as 15m")
 	f.Int64Var(&q.by, "by", 0, "move forward by this many records, or back if negative")
 	f.StringVar(&q.file, "from-file", "",
-		"a `FILE` with lines TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET, as kafka-consumer-groups.sh --export writes them")
+		"a `FILE` with lines TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET, as kafka-consumer-groups.sh --export writes them; "+
+			"with a heading, it may have other columns, too")
 	f.BoolVar(&q.execute, "execute", false, "commit the new offsets, instead of only showing them")
 	c.MarkFlagsMutuallyExclusive("to", "by", "from-file")
 	c.MarkFlagsOneRequired("to", "by", "from-file")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 const offsetsFileWants = "want TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET"
@@ -16,29 +18,31 @@ const offsetsFileWants = "want TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,O
 // readOffsetsFile reads the offsets to which a group is to be reset. Lines have the form TOPIC,PARTITION,OFFSET, or
 // GROUP,TOPIC,PARTITION,OFFSET, of which only those of the group count. `kafka-consumer-groups.sh --reset-offsets
 // --export` writes the first form for a single group, and the second for several. Files that a spreadsheet has saved
-// may have a heading, empty rows and columns, and semicolons or tabs instead of commas.
+// may have empty rows and columns, and semicolons or tabs instead of commas. With a heading they may also have a title, and
+// further columns in any order.
 func readOffsetsFile(name, group string) ([]movedOffset, error) {
-	rows, err := readTable(name)
+	text, err := readAnyTextFile(name)
 	if err != nil {
 		return nil, err
 	}
-	if len(rows) > 0 && isOffsetsHeading(rows[0].fields) {
-		rows = rows[1:]
+	rows, err := offsetRows(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s, %w", name, err)
 	}
 	var moves []movedOffset
 	var others []string // other groups in the file
 	named := map[string]bool{}
 	for _, row := range rows {
-		if len(row.fields) == 4 {
-			if row.fields[0] != group {
-				others = append(others, row.fields[0])
-				continue
-			}
-			row.fields = row.fields[1:]
+		if !utf8.ValidString(strings.Join(row.fields, ",")) {
+			return nil, fmt.Errorf("%s, %w", name, checkLines(text, row.line))
 		}
-		m, err := row.offset()
+		m, of, err := row.offset()
 		if err != nil {
 			return nil, fmt.Errorf("%s, line %d: %w", name, row.line, err)
+		}
+		if of != "" && of != group {
+			others = append(others, of)
+			continue
 		}
 		partition := fmt.Sprint(m.Topic, ":", m.Partition)
 		if named[partition] {
@@ -69,17 +73,69 @@ type tableRow struct {
 	fields []string
 }
 
-// readTable reads rows whose fields are separated by commas, semicolons or tabs.
-func readTable(name string) ([]tableRow, error) {
-	text, err := readTextFile(name)
-	if err != nil {
-		return nil, err
+// offsetRows returns the rows with offsets. If there is a heading, they have only the columns that are needed, in the usual order.
+func offsetRows(text string) ([]tableRow, error) {
+	if line, rest, _ := strings.Cut(text, "\n"); len(line) == len("sep=;") && strings.HasPrefix(line, "sep=") { // for Excel
+		text = "\n" + rest
 	}
+	first := cmp.Or(anySeparator.FindString(quotedField.ReplaceAllString(text, "")), ",")
+	for _, separator := range first + ",;\t" { // a title may have another one
+		rows, _ := parseTable(text, separator) // the error is that of another separator, or is returned below
+		if i := slices.IndexFunc(rows, tableRow.isHeading); i >= 0 {
+			return selectColumns(rows[:i], rows[i], rows[i+1:])
+		}
+	}
+	return parseTable(text, rune(first[0]))
+}
+
+// columns returns the numbers of the fields that have one of these names, in any case and with any signs between words.
+func (r tableRow) columns(names ...string) (found []int) {
+	for i, field := range r.fields {
+		if slices.Contains(names, strings.NewReplacer(" ", "", "-", "", "_", "").Replace(strings.ToLower(field))) {
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+func (r tableRow) isHeading() bool { return r.columns("topic") != nil && r.columns("partition") != nil }
+
+// selectColumns reduces rows to the group, if there is one, the topic, the partition and the offset.
+func selectColumns(title []tableRow, heading tableRow, rows []tableRow) ([]tableRow, error) {
+	for _, row := range title {
+		if _, _, err := row.offset(); err == nil {
+			return nil, fmt.Errorf("line %d has an offset before the heading in line %d; move the heading up", row.line, heading.line)
+		}
+	}
+	offset := heading.columns("offset")
+	if offset == nil {
+		offset = heading.columns("newoffset", "currentoffset")
+	}
+	group := heading.columns("group", "groupid", "groupname", "consumergroup", "consumergroupid")
+	wanted := slices.Concat(group, heading.columns("topic"), heading.columns("partition"), offset)
+	if len(offset) != 1 || len(wanted) != 3+min(len(group), 1) {
+		return nil, fmt.Errorf("line %d: invalid heading %q: want the columns topic, partition and offset once each, and group at most once",
+			heading.line, strings.Join(heading.fields, ","))
+	}
+	for i, row := range rows {
+		if len(row.fields) > len(heading.fields) { // such as 1,234 without quotes
+			return nil, fmt.Errorf("line %d has %d fields, and the heading %d; name each column, and quote values with separators",
+				row.line, len(row.fields), len(heading.fields))
+		}
+		rows[i].fields = make([]string, len(wanted))
+		for j, column := range wanted {
+			if column < len(row.fields) {
+				rows[i].fields[j] = row.fields[column]
+			}
+		}
+	}
+	return rows, nil
+}
+
+// parseTable parses rows whose fields are separated by commas, semicolons or tabs.
+func parseTable(text string, separator rune) ([]tableRow, error) {
 	r := csv.NewReader(strings.NewReader(text))
-	r.FieldsPerRecord = -1
-	if separator := anySeparator.FindString(quotedField.ReplaceAllString(text, "")); separator != "" {
-		r.Comma = rune(separator[0])
-	}
+	r.FieldsPerRecord, r.Comma = -1, separator
 	r.TrimLeadingSpace = r.Comma != '\t' // with tabs it would remove empty fields
 	var rows []tableRow
 	for {
@@ -88,7 +144,7 @@ func readTable(name string) ([]tableRow, error) {
 			return rows, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, err
 		}
 		line, _ := r.FieldPos(0)
 		for i := range fields {
@@ -103,13 +159,21 @@ func readTable(name string) ([]tableRow, error) {
 	}
 }
 
-func isOffsetsHeading(fields []string) bool {
-	heading := strings.ToLower(strings.Join(fields, ","))
-	return heading == "topic,partition,offset" || heading == "group,topic,partition,offset"
+// offset parses a row. group is "" if the row names none.
+func (r tableRow) offset() (m movedOffset, group string, err error) {
+	if len(r.fields) == 4 {
+		if group, r.fields = r.fields[0], r.fields[1:]; group == "" {
+			return m, "", fmt.Errorf("the group is missing; %s", offsetsFileWants)
+		}
+	}
+	if m, err = r.offsetWithoutGroup(); err != nil && group != "" {
+		err = fmt.Errorf("%w (of four columns the first is the group, unless a heading says otherwise)", err)
+	}
+	return m, group, err
 }
 
-// offset parses TOPIC,PARTITION,OFFSET.
-func (r tableRow) offset() (movedOffset, error) {
+// offsetWithoutGroup parses TOPIC,PARTITION,OFFSET.
+func (r tableRow) offsetWithoutGroup() (movedOffset, error) {
 	if len(r.fields) != 3 {
 		return movedOffset{}, fmt.Errorf("%q has %s; %s", strings.Join(r.fields, ","), counted(int64(len(r.fields)), "field"),
 			offsetsFileWants)

@@ -23,15 +23,18 @@ func (s shell) quota() *cobra.Command {
 }
 
 const quotaEntities = "WHOM is user:NAME, client-id:ID, user:NAME,client-id:ID or ip:ADDRESS. The name * stands for all that have no " +
-	"limit of their own."
+	"limit of their own. A name with commas needs double quotes, unless it is that of a certificate: user:CN=ann,OU=billing."
 
 // limitedEntity parses what a quota applies to.
 func limitedEntity(text string) (kadm.ClientQuotaEntity, error) {
 	var entity kadm.ClientQuotaEntity
-	for _, part := range split(text, ",") {
+	for _, part := range rejoinNames(strings.Split(text, ",")) {
+		if part = strings.TrimSpace(part); part == "" {
+			continue
+		}
 		kind, name, _ := strings.Cut(part, ":")
-		if name == "" || !slices.Contains([]string{"user", "client-id", "ip"}, kind) {
-			return nil, misusef("%q: want user:NAME, client-id:ID or ip:ADDRESS", part)
+		if name == "" || openQuote.MatchString(part) || !slices.Contains([]string{"user", "client-id", "ip"}, kind) {
+			return nil, misusef("%q: want user:NAME, client-id:ID or ip:ADDRESS, with double quotes around a name that has commas", part)
 		}
 		one := kadm.ClientQuotaEntityComponent{Type: kind}
 		if name != "*" {

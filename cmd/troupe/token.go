@@ -54,7 +54,7 @@ func (s shell) tokenCreate() *cobra.Command {
 		if life == 0 {
 			request.MaxLifetime = -time.Millisecond // the cluster's limit
 		}
-		for _, text := range renewers {
+		for _, text := range rejoinNames(renewers) {
 			p, err := kadmPrincipal(text)
 			if err != nil {
 				return err

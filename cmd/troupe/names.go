@@ -1,0 +1,34 @@
+package main
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	// typedDN matches TYPE:NAME with a distinguished name, and attribute the beginning of a further part of one.
+	typedDN   = regexp.MustCompile(`^[^:=]+:[\w.]+=`)
+	attribute = regexp.MustCompile(`^\s*[\w.]+=`)
+	// openQuote matches TYPE:"NAME without the closing quote.
+	openQuote = regexp.MustCompile(`^[^:"]+:"[^"]*$`)
+)
+
+// rejoinNames returns the items TYPE:NAME of a list that was split at every comma. A comma is part of a name if that is in quotes, or
+// is a distinguished name as certificates have it: user:CN=ann,OU=billing.
+func rejoinNames(parts []string) (items []string) {
+	for _, part := range parts {
+		last := ""
+		if len(items) > 0 {
+			last = items[len(items)-1]
+		}
+		switch {
+		case openQuote.MatchString(last) && strings.HasSuffix(part, `"`):
+			items[len(items)-1] = strings.Replace(last, `"`, "", 1) + "," + strings.TrimSuffix(part, `"`)
+		case openQuote.MatchString(last), typedDN.MatchString(last) && (attribute.MatchString(part) || strings.HasSuffix(last, `\`)):
+			items[len(items)-1] += "," + part
+		default:
+			items = append(items, part)
+		}
+	}
+	return items
+}
