@@ -181,14 +181,22 @@ func (r tableRow) offsetWithoutGroup() (movedOffset, error) {
 	if r.fields[0] == "" {
 		return movedOffset{}, fmt.Errorf("the topic is missing; %s", offsetsFileWants)
 	}
-	partition, err := strconv.ParseInt(r.fields[1], 10, 32)
+	partition, err := strconv.ParseInt(withoutZeroFraction(r.fields[1]), 10, 32)
 	if err != nil || partition < 0 {
 		return movedOffset{}, fmt.Errorf("%q is not a partition of topic %s: want a whole number from 0", r.fields[1], r.fields[0])
 	}
-	offset, err := strconv.ParseInt(r.fields[2], 10, 64)
+	offset, err := strconv.ParseInt(withoutZeroFraction(r.fields[2]), 10, 64)
 	if err != nil || offset < 0 {
 		return movedOffset{}, fmt.Errorf("%q is not an offset in partition %d of topic %s: want a whole number from 0", r.fields[2],
 			partition, r.fields[0])
 	}
 	return movedOffset{Topic: r.fields[0], Partition: int32(partition), To: offset}, nil
+}
+
+// withoutZeroFraction turns 12.0 and 12.00 into 12. It leaves 12.000, which may be twelve thousand.
+func withoutZeroFraction(number string) string {
+	if whole, fraction, _ := strings.Cut(number, "."); fraction == "0" || fraction == "00" {
+		return whole
+	}
+	return number
 }

@@ -37,6 +37,7 @@ func TestOffsetsFilesAreReadAsToolsAndPeopleSaveThem(t *testing.T) {
 		"empty rows and columns":   ",,,\norders,0,12,,\n,,,\na-topic-with-a-rather-long-name,3,0,,\n",
 		"a title, other columns in another order, Latin-1": "Offsets, May\n\nNote;CURRENT-OFFSET;Partition;Topic;Lag\n" +
 			"f\xfcr Ann;12;0;orders;7\n;0;3;a-topic-with-a-rather-long-name\n",
+		"decimals":                   "orders,0.0,12.00\na-topic-with-a-rather-long-name,3,0\n",
 		"a line for Excel":           "sep=;\norders;0;12\na-topic-with-a-rather-long-name;3;0\n",
 		"a group with a comma in it": "\"a,b\";orders;0;5\nbilling;orders;0;12\nbilling;a-topic-with-a-rather-long-name;3;0\n",
 	} {
@@ -50,6 +51,7 @@ func TestBadOffsetsFilesAreRefusedByLineAndValue(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"a number as spreadsheets shorten it", "orders,0,12\norders,1,1.2E+06\n",
 			`line 2: "1.2E+06" is not an offset in partition 1 of topic orders`},
+		{"a point that may separate thousands", "orders,0,12.000\n", `"12.000" is not an offset`},
 		{"no partition", "orders,x,12\n", `line 1: "x" is not a partition of topic orders`},
 		{"a negative offset", "orders,0,-1\n", `"-1" is not an offset`},
 		{"too few fields", "\norders,0\n", `line 2: "orders,0" has 2 fields; want TOPIC,PARTITION,OFFSET`},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"regexp"
 	"strconv"
+	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -32,9 +33,28 @@ func parseProperties(text string) (map[string]string, error) {
 		return string(utf16.DecodeRune(rune(high), rune(low)))
 	})
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-	p, err := loader.LoadBytes([]byte(text + "\n\n")) // Java accepts a backslash at the end
+	p, err := loader.LoadBytes([]byte(joinContinuedLines(text)))
 	if err != nil {
 		return nil, errors.New(`invalid properties: want lines KEY=VALUE, with \\ for a backslash, as in C:\\users`)
 	}
 	return p.Map(), nil
+}
+
+// joinContinuedLines joins each line that ends with a backslash to the next one, and drops comments. The library does the first only
+// within values.
+func joinContinuedLines(text string) string {
+	var joined strings.Builder
+	continued := false
+	for _, line := range numberedLines(text) {
+		line = strings.TrimLeft(line, " \t\f")
+		if !continued && strings.IndexAny(line, "#!") == 0 {
+			continue
+		}
+		if continued = (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1; continued {
+			joined.WriteString(line[:len(line)-1])
+		} else {
+			joined.WriteString(line + "\n")
+		}
+	}
+	return joined.String()
 }
