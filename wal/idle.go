@@ -38,7 +38,9 @@ func (l *Log) CloseIdle(c *ClosedLog) error {
 	}
 	l.closed = true
 	l.closeOffers()
-	l.closeManifest()
+	// The log may not be opened for months. So the manifests that wait are still written, and the files that they replace are
+	// deleted. The next owner waits for that.
+	l.store.runInBackground(func() { l.discardReplaced(l.manifest.close(), nil) })
 	if len(l.tail.points) >= minFlushPoints { // else a scan is as fast as reading the index
 		sum := l.summary()
 		if err := l.sidecar.flush(l.tail.points, &sum); err != nil {

@@ -196,7 +196,8 @@ func (l *Log) Close() error {
 	}
 	l.closed = true
 	l.closeOffers()
-	l.closeManifest()
+	written := l.manifest.close()
+	l.store.runInBackground(func() { l.discardReplaced(written, nil) })
 	if l.failed == nil && l.tail.end > 0 {
 		sum := l.summary()
 		if err := l.sidecar.flush(l.tail.points, &sum); err != nil {

@@ -316,7 +316,7 @@ func (l *Log) writeManifestLater() (number uint64) {
 
 // deleteUnused deletes a replaced segment once the manifest with that number is written, and no reader and no offer
 // refers to the segment. Neither of them reports that, so the garbage collector does. Closing the log deletes the segment in any
-// case. If the manifest could not be written, the next opening finds the segment in use, or deletes it.
+// case, and earlier readers then get ErrCutOff. If the manifest was not written, the next opening finds the segment in use.
 func (l *Log) deleteUnused(seg *segment, manifest uint64) {
 	seg.replaced.Store(true)
 	l.store.files.forget(seg)
@@ -352,11 +352,4 @@ func (l *Log) discardReplaced(written uint64, only *segment) {
 		}
 		return true
 	})
-}
-
-// closeManifest leaves the log's files to the next owner, and deletes the replaced ones before that one begins. An idle log may not
-// be opened for months, and they hold what compaction was meant to erase. Earlier readers get ErrCutOff.
-func (l *Log) closeManifest() {
-	written := l.manifest.close()
-	l.store.runInBackground(func() { l.discardReplaced(written, nil) })
 }
