@@ -103,7 +103,8 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 		HighWatermark: r.published.HighWatermark, HasIDs: r.hasIDs.Load()}
 	plan := compaction.NewPlan(segments, bounds, compaction.Config{
 		MinDirtyRatio: config.MinDirtyRatio, MinLag: config.MinCompactionLag, MaxLag: config.MaxCompactionLag,
-		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes, IDCount: config.MessageIDCount, IDTime: config.MessageIDTime,
+		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes,
+		IDCount: config.MessageIDCount, IDTime: config.MessageIDTime, IDHeader: []byte(msg.MessageIDHeader),
 	}, c.Now())
 	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs}
 	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.LimitsCompactionLag()

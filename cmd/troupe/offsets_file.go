@@ -114,7 +114,7 @@ func selectColumns(title []tableRow, heading tableRow, rows []tableRow) ([]table
 	group := heading.columns("group", "groupid", "groupname", "consumergroup", "consumergroupid")
 	wanted := slices.Concat(group, heading.columns("topic"), heading.columns("partition"), offset)
 	if len(offset) != 1 || len(wanted) != 3+min(len(group), 1) {
-		return nil, fmt.Errorf("line %d: invalid heading %q: want the columns topic, partition and offset once each, and group at most once",
+		return nil, fmt.Errorf("line %d: invalid heading %q: want topic, partition and offset once each, and group at most once",
 			heading.line, strings.Join(heading.fields, ","))
 	}
 	for i, row := range rows {

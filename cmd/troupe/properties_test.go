@@ -42,7 +42,8 @@ func TestCertificateMayBeInTheProperties(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := clientTLS(c.authorities, c.certificate, c.key); err != nil || !got.RootCAs.Equal(want) || len(got.Certificates) != 1 {
+		got, err := clientTLS(c.authorities, c.certificate, c.key)
+		if err != nil || !got.RootCAs.Equal(want) || len(got.Certificates) != 1 {
 			t.Errorf("lines that end with %q: got %v, want the CA and a certificate", lineEnd, err)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
@@ -67,11 +66,9 @@ func (p *Pass) Index(f wal.Frame) (full bool, err error) {
 	return p.full, err
 }
 
-var idHeader = []byte(msg.MessageIDHeader)
-
 func (p *Pass) indexBatch(b record.Batch) (err error) {
 	if p.plan.config.IDCount > 0 && b.LastOffset() >= p.plan.window {
-		if p.foundID, err = p.filter.MayContain(b, idHeader); err != nil || p.foundID {
+		if p.foundID, err = p.filter.MayContain(b, p.plan.config.IDHeader); err != nil || p.foundID {
 			p.full, p.end = true, p.plan.From
 			return err
 		}

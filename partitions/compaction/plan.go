@@ -16,6 +16,7 @@ type Config struct {
 	SegmentBytes    int64         // segment.bytes
 	IDCount         int64         // message.id.window.count
 	IDTime          time.Duration // message.id.window.ms
+	IDHeader        []byte        // the name of the header with a message id
 }
 
 // Bounds says how far a log may be compacted.

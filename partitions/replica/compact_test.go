@@ -120,7 +120,7 @@ func TestQuiescedGroupWaitsForAbsentMemberAndThenCompacts(t *testing.T) {
 	g.append(1, -1, -1, 1)
 	g.run(2 * quiesceTime)
 	if leader.Ticking() || follower.shared != all {
-		t.Fatalf("leader ticks: %v, entries up to %d may be compacted; want a quiesced group and %d", leader.Ticking(), follower.shared, all)
+		t.Fatalf("got ticking=%v and compaction up to entry %d, want false and %d", leader.Ticking(), follower.shared, all)
 	}
 	g.now = g.now.Add(g.config.AbsentReplicaWait)
 	leader.Retain(g.now)

@@ -112,7 +112,8 @@ func TestIDInTransactionCountsOnceItIsCommitted(t *testing.T) {
 		subject, payload, headers := inTransaction(tx, "t", id, 0)
 		h.publish(message(subject, payload, append(headers, protocol.MessageID, id)...))
 		end[id] = func(commit bool) {
-			if _, err := ask[protocol.Producer](h, protocol.EndTransaction, protocol.EndedTransaction{Transaction: tx, Commit: commit}); err != nil {
+			ended := protocol.EndedTransaction{Transaction: tx, Commit: commit}
+			if _, err := ask[protocol.Producer](h, protocol.EndTransaction, ended); err != nil {
 				t.Fatal(err)
 			}
 		}
