@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,21 @@ func (n *Node) sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// endProcess ends the process for a reason that has been logged.
-func (n *Node) endProcess(err error) { n.lifetime.fatalOnce.Do(func() { n.o.Fatal(err) }) }
+// restartNeeded is a reason to end the process that a restart resolves.
+type restartNeeded struct{ error }
+
+// endProcess ends the process so that it is restarted, for a reason that has been logged.
+func (n *Node) endProcess(err error) {
+	n.lifetime.fatalOnce.Do(func() { n.o.Fatal(restartNeeded{err}) })
+}
+
+// exitCode returns the exit code for an error of Options.Fatal. Supervisors don't restart a node after ExitStorage.
+func exitCode(err error) int {
+	if errors.As(err, new(restartNeeded)) {
+		return 1
+	}
+	return ExitStorage
+}
 
 // fatal ends the process after a failed sync: data that was written may be lost, so no further request may be
 // acknowledged.

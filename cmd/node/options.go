@@ -116,8 +116,8 @@ type Options struct {
 	Disk        wal.Disk
 	// Boot identifies the boot of the machine. "" means the kernel's boot id.
 	Boot string
-	// Fatal is called once when a sync has failed. The process must then end before it answers any further request. By
-	// default it exits with ExitStorage.
+	// Fatal is called once when a sync has failed, or when the node needs a restart. The process must then end before it answers any
+	// further request. By default it exits with ExitStorage after a failed sync, and otherwise with 1.
 	Fatal func(error)
 }
 
@@ -176,7 +176,7 @@ func (o Options) withDefaults() Options {
 		o.Listen = net.Listen
 	}
 	if o.Fatal == nil {
-		o.Fatal = func(error) { os.Exit(ExitStorage) }
+		o.Fatal = func(err error) { os.Exit(exitCode(err)) }
 	}
 	return o
 }
