@@ -107,7 +107,10 @@ func imageConfig(p program, layer []byte) object {
 // layout returns the image as a tar file. manifest.json is what older versions of Docker read.
 func (i *image) layout(manifest object, p program) ([]byte, error) {
 	tag := imageTag(p.version)
-	manifest["annotations"] = object{"org.opencontainers.image.ref.name": tag}
+	// containerd, also as the store of Docker, takes the name from its own annotation, and does not expand a short one.
+	manifest["annotations"] = object{
+		"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": "docker.io/library/troupe:" + tag,
+	}
 	manifest["platform"] = object{"os": p.os, "architecture": p.arch}
 	index, err := json.Marshal(object{"schemaVersion": 2, "mediaType": indexType, "manifests": []object{manifest}})
 	if err != nil {

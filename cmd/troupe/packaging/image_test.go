@@ -17,6 +17,7 @@ func TestImageRunsTheProgramWithoutRootOrShell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.version = "1.2.0+more"
 	dir := t.TempDir()
 	name, err := writeImage(dir, p)
 	if err != nil {
@@ -24,8 +25,16 @@ func TestImageRunsTheProgramWithoutRootOrShell(t *testing.T) {
 	}
 	run(t, dir, "", "tar", "-xf", name)
 	blob := func(digest string) string { return filepath.Join(dir, "blobs", strings.ReplaceAll(digest, ":", "/")) }
-	var index struct{ Manifests []struct{ Digest string } }
+	var index struct {
+		Manifests []struct {
+			Digest      string
+			Annotations map[string]string
+		}
+	}
 	readJSON(t, filepath.Join(dir, "index.json"), &index)
+	if got, want := index.Manifests[0].Annotations["io.containerd.image.name"], "docker.io/library/troupe:1.2.0-more"; got != want {
+		t.Errorf("containerd names the image %q, want %q", got, want)
+	}
 	var manifest struct {
 		Config struct{ Digest string }
 		Layers []struct{ Digest string }
