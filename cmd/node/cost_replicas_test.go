@@ -61,11 +61,6 @@ func TestCostOfReplicationIsLimited(t *testing.T) {
 	}
 }
 
-func withPeers(o Options, seeds ...string) Options {
-	o.Peer, o.Seeds = "127.0.0.1:0", seeds
-	return o
-}
-
 // awaitLeader returns the leader of a topic's only partition once three replicas are in sync.
 func awaitLeader(t *testing.T, cl *kgo.Client, id kadm.TopicID) int32 {
 	t.Helper()

@@ -33,12 +33,15 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	if len(n.o.Seeds) == 0 {
 		n.log.Info().Str("data", n.o.Dir).Msg("no seeds are given: founding a cluster of this node")
-		return n.saveMembership(id.AsOnlyFounder())
+		return n.becomeFounder(id.AsOnlyFounder())
 	}
 	f := bootstrap.Search{Self: id, Seeds: n.seeds()}
 	for pause := minSeedPause; ; pause = min(2*pause, maxSeedPause) {
 		f.Answers = n.askSeeds(ctx)
 		v := f.Decide()
+		if v.Identity.IsMember() {
+			return n.becomeFounder(v.Identity)
+		}
 		if v.Join != "" {
 			v.Identity, v.Wait = n.join(ctx, v.Join)
 			f.FailedJoins++
@@ -51,6 +54,14 @@ func (n *Node) joinCluster(ctx context.Context) error {
 			return fmt.Errorf("looking for a cluster: %w; the last reason for waiting: %w", err, v.Wait)
 		}
 	}
+}
+
+// becomeFounder records that this node is a founder. Any founder may be the one that writes the first users, so each needs them.
+func (n *Node) becomeFounder(id bootstrap.Identity) error {
+	if err := n.member.usersErr; err != nil {
+		return fmt.Errorf("reading the first users of a new cluster: %w", err)
+	}
+	return n.saveMembership(id)
 }
 
 // saveMembership records the membership durably in the data directory.

@@ -14,8 +14,9 @@ type membership struct {
 	// incarnation identifies this start of the process. An image with this incarnation includes everything up to this
 	// start.
 	incarnation string
-	// users are the first users of a new cluster, if this node founds one.
-	users []User
+	// users are the first users of the cluster, and usersErr is why they could not be read.
+	users    []User
+	usersErr error
 	// leaseRenewed is when the controller last renewed this node's lease, nil before the first time.
 	leaseRenewed atomic.Pointer[time.Time]
 	// metadataReplicaLost means that this node's replica of the metadata log has forgotten what it acknowledged and

@@ -90,7 +90,7 @@ func newNode(o Options) (*Node, error) {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.bindListeners, n.serveHTTP, n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
-		n.enableLinks, n.awaitImage,
+		n.enableLinks, n.awaitImage, n.addFirstUsers,
 		n.serveKafka, n.servePublishers, n.serveConsumers, n.openIntake, n.serveLogins, n.awaitLeaders,
 	} {
 		if err := step(ctx); err != nil {

@@ -29,6 +29,11 @@ func options(t testing.TB, dir string) Options {
 	}
 }
 
+func withPeers(o Options, seeds ...string) Options {
+	o.Peer, o.Seeds = "127.0.0.1:0", seeds
+	return o
+}
+
 // start starts a node that is stopped, at the latest, with the test.
 func start(t testing.TB, o Options) *Node {
 	t.Helper()

@@ -79,8 +79,9 @@ type Options struct {
 	// HTTPTLS says whether HTTP clients have to use TLS.
 	HTTPTLS HTTPTLS
 
-	// Users reads the first users of a new cluster, at most MaxUsers; nil means none. All founders need the same. An error
-	// keeps a node from starting only if it belongs to no cluster yet.
+	// Users reads the first users of a new cluster, at most MaxUsers; nil means none. All founders need the same. They are also
+	// added to an existing cluster in which no client of this node could authenticate. An error keeps a node from starting if it
+	// needs the users, and, unless it is fs.ErrNotExist, if the node belongs to no cluster yet.
 	Users func() ([]User, error)
 
 	// Static holds the broker configs from flags, environment and file, by Kafka's names. Configs that other options

@@ -9,8 +9,9 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// Ready returns the reason if the node does not serve everything that it should, otherwise nil.
-func (n *Node) Ready() error {
+// Serves returns the reason if clients should not be sent to this node, otherwise nil. It does not depend on any partition: one
+// without a leader would make all of its nodes fail at once, although they serve the others.
+func (n *Node) Serves() error {
 	if n.lifetime.stopping.Load() {
 		return errors.New("the node is stopping")
 	}
@@ -26,6 +27,17 @@ func (n *Node) Ready() error {
 	if self, ok := n.image.Load().Node(n.o.ID); ok && self.Fenced {
 		return errors.New("the cluster does not hear from this node and has fenced it: clients are directed to other nodes")
 	}
+	if n.o.Users != nil && n.stage() < usersAdded {
+		return errors.New("the node is starting, and the cluster may have no users yet")
+	}
+	return nil
+}
+
+// Ready returns the reason if the node does not serve everything that it should, otherwise nil.
+func (n *Node) Ready() error {
+	if err := n.Serves(); err != nil {
+		return err
+	}
 	return n.healthAfterElections().err()
 }
 
@@ -35,8 +47,34 @@ func (n *Node) InSync() error {
 	if err := n.Ready(); err != nil {
 		return err
 	}
+	return n.checkReplicas(n.establishedPartitions())
+}
+
+// CaughtUp is InSync without the partitions that have found no leader since the start. These are unavailable whichever node is
+// stopped next, and may stay so for as long as another node is down.
+func (n *Node) CaughtUp() error {
+	if err := n.Serves(); err != nil {
+		return err
+	}
+	if n.stage() < leadersAwaited {
+		return errors.New("the node is starting, and waits for its partitions to have leaders")
+	}
+	return n.checkReplicas(slices.DeleteFunc(n.establishedPartitions(), n.isLeaderless))
+}
+
+// isLeaderless reports whether neither this node's replica of a partition nor the announcements name a leader that is alive.
+func (n *Node) isLeaderless(id msg.TopicPartition) bool {
+	if p, here := n.actors.host.Partition(id); here && p.View().State().Leader != msg.NoNode {
+		return false
+	}
+	l, _ := n.network.announcer.table.Get(id)
+	return !n.image.Load().Alive(l.Leader)
+}
+
+// checkReplicas returns an error if this node is not in the ISR of all these partitions.
+func (n *Node) checkReplicas(partitions []msg.TopicPartition) error {
 	image, behind, such := n.image.Load(), 0, ""
-	for _, id := range n.establishedPartitions() {
+	for _, id := range partitions {
 		t, known := image.TopicByID(id.Topic)
 		if !known {
 			continue // the metadata log, which a ready node has applied, or a deleted topic
@@ -47,6 +85,34 @@ func (n *Node) InSync() error {
 	}
 	if behind > 0 {
 		return fmt.Errorf("%d replicas on this node are not in sync yet, such as that of %s", behind, such)
+	}
+	return nil
+}
+
+// ClusterInSync returns the reason if restarting a node could make a partition wait for another one: a node is down, or a replica
+// anywhere is not in sync, as far as this node has heard. Unless nodeLimit is 0, more nodes than that are a reason, too.
+func (n *Node) ClusterInSync(nodeLimit int) error {
+	if err := n.Serves(); err != nil {
+		return err
+	}
+	image := n.image.Load()
+	if nodes := len(image.Nodes()); nodeLimit > 0 && nodes > nodeLimit {
+		return fmt.Errorf("the cluster has %d nodes, want at most %d: decommission the others first", nodes, nodeLimit)
+	}
+	for _, other := range image.Nodes() {
+		if other.Fenced || other.ID != n.o.ID && !n.network.announcer.reaches(other.ID) {
+			return fmt.Errorf("node %d is down", other.ID)
+		}
+	}
+	for _, t := range image.Topics() {
+		for i, p := range t.Partitions {
+			l, _ := n.network.announcer.table.Get(msg.TopicPartition{Topic: t.ID, Partition: int32(i)})
+			for _, r := range p.Replicas {
+				if len(p.Replicas) > 1 && !slices.Contains(l.InSync, r.Node) {
+					return fmt.Errorf("the replica of %s:%d on node %d is not in sync", t.Name, i, r.Node)
+				}
+			}
+		}
 	}
 	return nil
 }

@@ -28,7 +28,8 @@ func (n *Node) serveHTTP(context.Context) error {
 		return nil
 	}
 	n.gateways.http = http.New(http.Options{
-		Ready: n.Ready, InSync: n.InSync, Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
+		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync,
+		Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
 		RecoverMetadata: n.RecoverMetadata,
 		VerifyLogs:      n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
 		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, Quotas: n.quotas,

@@ -26,8 +26,14 @@ func newStartup() startup { return startup{upToDate: make(chan struct{}), failed
 // stage is a step of the start.
 type stage int32
 
-// actorsStarted means that the store, the actor system and the host of partitions exist.
-const actorsStarted stage = 1
+const (
+	// actorsStarted means that the store, the actor system and the host of partitions exist.
+	actorsStarted stage = iota + 1
+	// usersAdded means that the cluster has its first users, if it needs them.
+	usersAdded
+	// leadersAwaited means that the node's partitions had their time to elect leaders.
+	leadersAwaited
+)
 
 // stage returns the last stage that is complete.
 func (n *Node) stage() stage { return stage(n.startup.reachedStage.Load()) }
@@ -84,6 +90,7 @@ func (n *Node) awaitLeaders(ctx context.Context) error {
 	if err := n.health().err(); err != nil {
 		n.log.Error().Err(err).Msg("serving without some partitions")
 	}
+	n.startup.reachedStage.Store(int32(leadersAwaited))
 	return nil
 }
 

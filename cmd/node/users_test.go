@@ -3,10 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"net"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
@@ -33,5 +37,64 @@ func TestClusterIsFoundedWithItsFirstUsers(t *testing.T) {
 	o.Users = unreadable
 	if err := login(start(t, o)); err != nil {
 		t.Fatalf("after a restart without the file: %v", err)
+	}
+}
+
+func missingUsers() ([]User, error) { return nil, fs.ErrNotExist }
+
+// checkStartNeedsUsers checks that a node does not start without the file of first users.
+func checkStartNeedsUsers(t *testing.T, o Options) {
+	t.Helper()
+	o.Users = missingUsers
+	n, err := Start(t.Context(), o)
+	if err == nil {
+		stop(t, n)
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a start without the file of first users: got %v, want %v", err, fs.ErrNotExist)
+	}
+}
+
+func TestFoundersNeedTheFileOfFirstUsers(t *testing.T) {
+	o := options(t, t.TempDir())
+	checkStartNeedsUsers(t, o)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Peer, o.Seeds = l.Addr().String(), []string{l.Addr().String()}
+	l.Close()
+	checkStartNeedsUsers(t, o)
+}
+
+func TestFirstUsersAreAddedOnlyIfNobodyCouldAuthenticate(t *testing.T) {
+	o := options(t, t.TempDir())
+	usersAfterStart := func(name string) []string {
+		o.Users = func() ([]User, error) { return []User{{name, "secret"}}, nil }
+		n := start(t, o)
+		defer stop(t, n)
+		users := n.Image().Security().Users()
+		if len(users) == 0 {
+			return nil
+		}
+		user := scram.Auth{User: users[0], Pass: "secret"}
+		for _, m := range []sasl.Mechanism{user.AsSha256Mechanism(), user.AsSha512Mechanism()} {
+			if err := client(t, n, kgo.SASL(m)).Ping(t.Context()); err != nil {
+				t.Errorf("%s authenticates with %s: %v", users[0], m.Name(), err)
+			}
+		}
+		return users
+	}
+	stop(t, start(t, o))
+	o.Kafka = append(o.Kafka, Listener{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0"})
+	if got := usersAfterStart("ann"); got != nil {
+		t.Errorf("with a listener that is still open: got the users %v, want none", got)
+	}
+	o.Kafka = o.Kafka[1:]
+	checkStartNeedsUsers(t, o)
+	for _, name := range []string{"bob", "eve"} {
+		if got := usersAfterStart(name); !slices.Equal(got, []string{"bob"}) {
+			t.Errorf("with %s in the file: got the users %v, want bob", name, got)
+		}
 	}
 }

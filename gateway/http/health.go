@@ -3,23 +3,20 @@ package http
 import (
 	"fmt"
 	"net/http"
+	"net/url"
+	"strconv"
 )
 
 // health answers while the process lives. If it does not, the process should be restarted.
 func health(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
 
 // readiness reports whether the node serves clients. If it does not, clients should be sent to other nodes. A node with
-// limitations is ready, and lists them. Reasons and limitations are for clients that may describe the cluster. With
-// ?replicas=in-sync, the node is only ready once another one may be stopped as far as its replicas are concerned.
+// limitations is ready, and lists them. Reasons and limitations are for clients that may describe the cluster.
 func (a *access) readiness(o Options) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
-		ready := o.Ready
-		switch replicas := q.URL.Query().Get("replicas"); replicas {
-		case "":
-		case "in-sync":
-			ready = o.InSync
-		default:
-			http.Error(w, fmt.Sprintf("replicas=%q: want in-sync, or no such parameter", replicas), http.StatusBadRequest)
+		ready, err := o.condition(q.URL.Query())
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
 		err, details := ready(), a.sees(q)
@@ -38,4 +35,32 @@ func (a *access) readiness(o Options) http.HandlerFunc {
 			}
 		}
 	}
+}
+
+// condition returns what the parameters of /readyz select. They are parameters and not routes so that a probe also works with a node
+// of release 28375a93, which ignores all but replicas.
+func (o *Options) condition(query url.Values) (func() error, error) {
+	scope, replicas, nodeLimit := query.Get("scope"), query.Get("replicas"), 0
+	if replicas != "" && replicas != "in-sync" {
+		return nil, fmt.Errorf("replicas=%q: want in-sync, or no such parameter", replicas)
+	}
+	if query.Has("max-nodes") {
+		var err error
+		if nodeLimit, err = strconv.Atoi(query.Get("max-nodes")); err != nil || nodeLimit < 1 || scope != "cluster" {
+			return nil, fmt.Errorf("max-nodes=%q: want a number from 1, and scope=cluster", query.Get("max-nodes"))
+		}
+	}
+	switch {
+	case scope == "" && replicas == "":
+		return o.Ready, nil
+	case scope == "":
+		return o.InSync, nil
+	case scope == "node" && replicas == "":
+		return o.Serves, nil
+	case scope == "node":
+		return o.CaughtUp, nil
+	case scope == "cluster":
+		return func() error { return o.ClusterInSync(nodeLimit) }, nil
+	}
+	return nil, fmt.Errorf("scope=%q: want node, cluster, or no such parameter", scope)
 }

@@ -34,6 +34,11 @@ type Options struct {
 	// InSync returns the reason why the node should not count on others being stopped, or nil if it is ready and all its
 	// replicas are in sync.
 	InSync func() error
+	// Serves and CaughtUp are Ready and InSync about this node alone: partitions without a leader don't count.
+	Serves, CaughtUp func() error
+	// ClusterInSync returns the reason if a node is down, if a replica of any node is not in sync, or if the cluster has more nodes
+	// than a limit other than 0.
+	ClusterInSync func(nodeLimit int) error
 	// Limitations lists what operators should know of a ready node, a line each. Nil means nothing.
 	Limitations func() []string
 	// Metrics provides the metrics for /metrics.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -46,6 +47,8 @@ func serve(t *testing.T, o Options) (*Server, string) {
 
 func TestWhatThereIsToAskFor(t *testing.T) {
 	waiting := func() error { return errors.New("the metadata is not applied yet") }
+	fine := func() error { return nil }
+	limit := func(nodes int) error { return errors.New("at most " + strconv.Itoa(nodes)) }
 	for _, c := range []struct {
 		name   string
 		o      Options
@@ -60,6 +63,12 @@ func TestWhatThereIsToAskFor(t *testing.T) {
 		{"a node whose replicas are behind is ready for clients", Options{InSync: waiting}, "GET", "/readyz", 200, "ready\n"},
 		{"but not for another to be stopped", Options{InSync: waiting}, "GET", "/readyz?replicas=in-sync", 503, "not ready: the metadata"},
 		{"a condition that does not exist", Options{}, "GET", "/readyz?replicas=insync", 400, "want in-sync"},
+		{"the node alone", Options{Ready: waiting, Serves: fine}, "GET", "/readyz?scope=node", 200, "ready\n"},
+		{"its replicas alone", Options{Serves: fine, CaughtUp: waiting}, "GET", "/readyz?scope=node&replicas=in-sync", 503, "the metadata"},
+		{"the cluster", Options{ClusterInSync: limit}, "GET", "/readyz?scope=cluster&replicas=in-sync&max-nodes=3", 503, "at most 3"},
+		{"a scope that does not exist", Options{}, "GET", "/readyz?scope=pod", 400, "want node, cluster"},
+		{"a limit without effect", Options{}, "GET", "/readyz?max-nodes=3", 400, "and scope=cluster"},
+		{"an invalid limit", Options{}, "GET", "/readyz?scope=cluster&max-nodes=0", 400, "want a number from 1"},
 		{"metrics come from the node's registry", Options{}, "GET", "/metrics", 200, "troupe_records_total 7"},
 		{"profiles are closed", Options{}, "GET", "/debug/pprof/", 404, ""},
 		{"profiles are open when asked for", Options{Pprof: true}, "GET", "/debug/pprof/", 200, "goroutine"},

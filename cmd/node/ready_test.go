@@ -1,0 +1,64 @@
+package node
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/actors/leaders"
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// awaitReason waits until a check fails with a text, or passes if that is empty.
+func awaitReason(t *testing.T, what string, check func() error, want string) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		err := check()
+		if err == nil && want == "" || err != nil && want != "" && strings.Contains(err.Error(), want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: got %v, want %q", what, err, want)
+		}
+	}
+}
+
+func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {
+	o := withPeers(options(t, t.TempDir()))
+	o.LeaderTimeout = time.Millisecond
+	first := start(t, o)
+	joining := withPeers(options(t, t.TempDir()), first.PeerAddr())
+	joining.ID, joining.Users = 2, missingUsers // only founders need them
+	second := start(t, joining)
+	topic, err := kadm.NewClient(client(t, first)).CreateTopic(t.Context(), 1, 2, nil, "logs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster := func(nodeLimit int) func() error { return func() error { return first.ClusterInSync(nodeLimit) } }
+	awaitReason(t, "the cluster", cluster(2), "")
+	awaitReason(t, "the cluster, with a limit of one node", cluster(1), "decommission")
+
+	id := msg.TopicPartition{Topic: msg.TopicID(topic.ID)}
+	withoutFirst := func(check func() error) func() error {
+		return func() error {
+			l, _ := first.network.announcer.table.Get(id)
+			l.Leader, l.InSync = 2, []msg.NodeID{2}
+			first.network.announcer.table.Record(leaders.Announcement{Partition: id, Leadership: l})
+			return check()
+		}
+	}
+	awaitReason(t, "the cluster, with a replica out of sync", withoutFirst(cluster(0)), "logs:0 on node 1 is not in sync")
+	awaitReason(t, "the node of that replica", withoutFirst(first.CaughtUp), "not in sync yet")
+
+	stop(t, second)
+	awaitReason(t, "the cluster without a node", cluster(0), "node 2 is down")
+	stop(t, first)
+	first = start(t, o)
+	awaitReason(t, "Ready without a node", first.Ready, "have no leader")
+	if err := errors.Join(first.Serves(), first.CaughtUp()); err != nil {
+		t.Errorf("the remaining node alone: got %v, want it to serve and to have caught up", err)
+	}
+}
