@@ -25,7 +25,7 @@ READS_SOURCE = ^TestReleasedJSONFieldsStay$$
 # The simulator runs on one goroutine, except in the tests that have real clients.
 SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce)$$
 
-.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults guards grow upgrade clean
+.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults guards grow upgrade chart clean
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -96,6 +96,10 @@ grow: ## a fourth node joins three that hold 5 GiB and are written to; needs 25 
 upgrade: ## rolling upgrades under load from the binary FROM of an earlier release
 	$(if $(FROM),,$(error set FROM to the binary of an earlier release))
 	TROUPE_LONG=1 $(GO) test -v -count=1 -timeout 30m ./test/upgrade -upgrade.from "$(abspath $(FROM))"
+
+chart: ## the Helm chart under Kubernetes' controllers; needs helm, etcd, kube-apiserver, kube-controller-manager; FROM as for upgrade
+	$(GO_TEST) -v -count=1 -timeout 30m ./test/kubernetes -run TestRelease -chart.controllers \
+		-chart.from "$(abspath $(FROM))" -chart.port $(or $(PORT),0)
 
 clean:
 	rm -rf troupe data dist

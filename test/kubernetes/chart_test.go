@@ -15,13 +15,13 @@ external:
   enabled: true
   host: kafka-{index}.example.com
   annotations: {external-dns.alpha.kubernetes.io/hostname: "kafka-{index}.example.com"}
-http: {ingress: {host: troupe.example.com, className: nginx, tlsSecret: web, annotations: {a: b}}, annotations: {a: b}}
+http: {ingress: {host: troupe.example.com, className: nginx, tlsSecret: web, pinConsumers: true, annotations: {a: b}}, annotations: {a: b}}
 monitoring: {serviceMonitor: {enabled: true, loginSecret: metrics}, rules: {enabled: true}, dashboard: {enabled: true}}
 podLabels: {a: b}
 podAnnotations: {a: b}
 nodeSelector: {a: b}
 tolerations: [{key: a, operator: Exists}]
-affinity: {nodeAffinity: {}}
+affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: []}}
 priorityClassName: high
 image: {pullSecrets: [registry]}
 storage: {className: fast}
@@ -35,7 +35,7 @@ func TestAllOptionsMakeManifestsOfKubernetes(t *testing.T) {
 		kinds = append(kinds, m.Kind)
 	}
 	slices.Sort(kinds)
-	want := []string{"Certificate", "ConfigMap", "Ingress", "NetworkPolicy", "Notes", "PodDisruptionBudget", "PrometheusRule",
+	want := []string{"Certificate", "ConfigMap", "Ingress", "Job", "NetworkPolicy", "Notes", "PodDisruptionBudget", "PrometheusRule",
 		"Service", "ServiceMonitor", "StatefulSet"}
 	if got := slices.Compact(kinds); !slices.Equal(got, want) {
 		t.Errorf("got the kinds %v, want %v", got, want)
@@ -87,6 +87,8 @@ func TestMistakesInValuesAreNamed(t *testing.T) {
 		"tls: {peers: off}":                           "'/tls/peers'",
 		"http: {tls: require}":                        "require needs certificates",
 		"tls: {issuer: {uri: a}}":                     "'/tls/issuer/uri'",
+		"config: {a: 9223372036854775807}":            "config: a is too large for Helm",
+		"env: {A: -9007199254740993}":                 "env: A is too large for Helm",
 		"env: {TROUPE_SEEDS: a}":                      "TROUPE_SEEDS is set by the chart",
 		"http: {service: none, ingress: {host: a.b}}": "http.service is none",
 	} {
@@ -135,11 +137,69 @@ func TestIngressAndMonitorUseHTTPSWhereItIsRequired(t *testing.T) {
 	}
 }
 
-func TestCertificateHasOneNodeURI(t *testing.T) {
-	for value, want := range map[string]string{"": "troupe:node", "uri: null": "troupe:node", "uri: 'troupe://node'": "troupe://node"} {
-		got := render(t, "tls: {issuer: {name: a, "+value+"}}")["Certificate troupe"].Spec.URIs
-		if !slices.Equal(got, []string{want}) {
-			t.Errorf("with %q: got the URIs %q, want only %s", value, got, want)
+func TestCertificateHasOneNodeURIAndTheNamesThatItsCAPermits(t *testing.T) {
+	for value, want := range map[string]struct {
+		uri   string
+		short bool
+	}{
+		"":                             {"troupe:node", true},
+		"uri: null, shortNames: false": {"troupe:node", false},
+		"uri: 'troupe://node'":         {"troupe://node", false},
+	} {
+		got := render(t, "tls: {issuer: {name: a, "+value+"}}")["Certificate troupe"].Spec
+		if !slices.Equal(got.URIs, []string{want.uri}) {
+			t.Errorf("with %q: got the URIs %q, want only %s", value, got.URIs, want.uri)
 		}
+		for _, name := range []string{"troupe", "troupe.streams", "troupe-http", "troupe-http.streams"} {
+			if slices.Contains(got.DNSNames, name) != want.short {
+				t.Errorf("with %q: got the names %q, want %s among them: %v", value, got.DNSNames, name, want.short)
+			}
+		}
+	}
+}
+
+func TestIngressKeepsAConsumerWithItsNode(t *testing.T) {
+	all := render(t, everything)
+	ingress := all["Ingress troupe"]
+	if got := ingress.Metadata.Annotations["nginx.ingress.kubernetes.io/upstream-hash-by"]; got != "$remote_addr" {
+		t.Errorf("ingress-nginx chooses a pod by %q, want the client's address", got)
+	}
+	first := ingress.Spec.Rules[0].HTTP.Paths[0]
+	pods := string(all["Service "+first.Backend.Service.Name].Spec.Selector)
+	if first.Path != "/consumers" || !strings.Contains(pods, `pod-index":"0"`) {
+		t.Errorf("with pinConsumers, %s leads to the pods %s, want /consumers and the first pod", first.Path, pods)
+	}
+}
+
+func TestExactNumbersAreKept(t *testing.T) {
+	args := render(t, `config: {a: 9007199254740991, b: "9223372036854775807"}`)["StatefulSet troupe"].Spec.Template.Spec.Containers[0].Args
+	if got, want := args[len(args)-2:], []string{"--set=a=9007199254740991", "--set=b=9223372036854775807"}; !slices.Equal(got, want) {
+		t.Errorf("got the arguments %q, want %q", got, want)
+	}
+}
+
+func TestUpgradesAndRollbacksAreChecked(t *testing.T) {
+	// null stands for an upgrade with --reuse-values from a chart without the values.
+	all := render(t, "{upgradeCheck: null, minReadySeconds: null}")
+	set := all["StatefulSet troupe"].Spec
+	if set.MinReadySeconds != 15 {
+		t.Errorf("got minReadySeconds %d, want 15", set.MinReadySeconds)
+	}
+	for event, pods := range map[string]int{"upgrade": 3, "rollback": 1} {
+		job := all["Job troupe-"+event+"-check"]
+		if got := job.Metadata.Annotations["helm.sh/hook"]; got != "pre-"+event {
+			t.Fatalf("got the hook %q, want pre-%s", got, event)
+		}
+		got := strings.Join(job.Spec.Template.Spec.Containers[0].Args, " ")
+		if !strings.HasPrefix(got, "cluster check --wait=30s --max-nodes=3 ") || strings.Count(got, ":8080") != pods {
+			t.Errorf("%s: got the arguments %q, want a check of %d pods", event, got, pods)
+		}
+		const label = "app.kubernetes.io/name"
+		if got := job.Spec.Template.Metadata.Labels[label]; got == set.Template.Metadata.Labels[label] {
+			t.Errorf("%s: the pod has %s=%s, want another value than the services select", event, label, got)
+		}
+	}
+	if _, found := render(t, "upgradeCheck: {enabled: false}")["Job troupe-upgrade-check"]; found {
+		t.Error("got a check although it is disabled, want none")
 	}
 }

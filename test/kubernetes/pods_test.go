@@ -33,10 +33,12 @@ type pods struct {
 type pod struct {
 	name  string
 	index int
+	// template and binary are what the pod runs at its next start.
+	template template
+	binary   string
 	// at is the address of each port by its name. own replaces what each pod has of its own.
 	at  map[string]string
 	own *strings.Replacer
-	env []string
 	cmd *exec.Cmd
 	log *os.File
 	// exited is closed when the process has ended.
@@ -51,7 +53,8 @@ func newPods(t *testing.T, all map[string]manifest, secrets map[string]string) *
 	c := p.set.Spec.Template.Spec.Containers[0]
 	var names []string
 	for i := range p.set.Spec.Replicas {
-		n := &pod{name: fmt.Sprintf("%s-%d", p.set.Metadata.Name, i), index: i, at: map[string]string{}}
+		n := &pod{name: fmt.Sprintf("%s-%d", p.set.Metadata.Name, i), index: i, template: p.set.Spec.Template, binary: p.binary,
+			at: map[string]string{}}
 		var own []string
 		for j, address := range ports.Free(t, len(c.Ports)) {
 			port := c.Ports[j]
@@ -60,17 +63,12 @@ func newPods(t *testing.T, all map[string]manifest, secrets map[string]string) *
 			names = append(names, fmt.Sprintf("%s.%s.streams.svc:%d", n.name, p.set.Spec.ServiceName, port.ContainerPort), address)
 		}
 		dir := t.TempDir()
-		for _, m := range c.VolumeMounts {
-			own = append(own, m.MountPath, filepath.Join(dir, m.Name))
-		}
+		own = append(own, "/var/lib/troupe", filepath.Join(dir, "data"), "/etc/troupe", filepath.Join(dir, "etc"))
 		n.own = strings.NewReplacer(own...)
 		p.nodes = append(p.nodes, n)
 		t.Cleanup(func() { p.kill(n) })
 	}
 	p.local = strings.NewReplacer(names...)
-	for _, n := range p.nodes {
-		n.env = p.environment(n)
-	}
 	return p
 }
 
@@ -80,12 +78,15 @@ func (p *pods) translate(n *pod, text string) string { return n.own.Replace(p.lo
 // mount writes the files of a pod's volumes.
 func (p *pods) mount(n *pod) {
 	p.Helper()
-	for _, m := range p.set.Spec.Template.Spec.Containers[0].VolumeMounts {
+	if err := os.RemoveAll(n.own.Replace("/etc/troupe")); err != nil {
+		p.Fatal(err)
+	}
+	for _, m := range n.template.Spec.Containers[0].VolumeMounts {
 		dir := n.own.Replace(m.MountPath)
 		if err := os.MkdirAll(dir, 0o750); err != nil {
 			p.Fatal(err)
 		}
-		for _, v := range p.set.Spec.Template.Spec.Volumes {
+		for _, v := range n.template.Spec.Volumes {
 			if v.Name != m.Name {
 				continue
 			}
@@ -123,7 +124,7 @@ func (p *pods) environment(n *pod) []string {
 		"metadata.labels['topology.kubernetes.io/zone']":  fmt.Sprintf("zone-%d", n.index%3),
 	}
 	var all, known []string
-	for _, v := range p.set.Spec.Template.Spec.Containers[0].Env {
+	for _, v := range n.template.Spec.Containers[0].Env {
 		value := v.Value
 		if path := v.ValueFrom.FieldRef.FieldPath; path != "" {
 			var ok bool
@@ -146,14 +147,14 @@ func (p *pods) start(n *pod) {
 		if n.log, err = os.Create(filepath.Join(p.TempDir(), "log")); err != nil {
 			p.Fatal(err)
 		}
-		p.mount(n)
 	}
+	p.mount(n)
 	var args []string
-	for _, a := range p.set.Spec.Template.Spec.Containers[0].Args {
+	for _, a := range n.template.Spec.Containers[0].Args {
 		args = append(args, p.translate(n, a))
 	}
-	n.cmd, n.exited = exec.Command(p.binary, args...), make(chan struct{})
-	n.cmd.Env, n.cmd.Dir, n.cmd.Stderr = append(n.env, "TMPDIR=/nonexistent"), "/", n.log
+	n.cmd, n.exited = exec.Command(n.binary, args...), make(chan struct{})
+	n.cmd.Env, n.cmd.Dir, n.cmd.Stderr = append(p.environment(n), "TMPDIR=/nonexistent"), "/", n.log
 	if err := n.cmd.Start(); err != nil {
 		p.Fatal(err)
 	}

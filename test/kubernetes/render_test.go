@@ -70,6 +70,7 @@ type manifest struct {
 	Spec     struct {
 		// of a StatefulSet
 		Replicas            int
+		MinReadySeconds     int
 		PodManagementPolicy string
 		ServiceName         string
 		Template            template
@@ -78,18 +79,27 @@ type manifest struct {
 		Selector                 json.RawMessage
 		Ports                    []struct{ Port, TargetPort, NodePort, AppProtocol any }
 		// of a Certificate
-		URIs []string
+		URIs, DNSNames []string
+		// of an Ingress
+		Rules []struct {
+			HTTP struct {
+				Paths []struct {
+					Path    string
+					Backend struct{ Service struct{ Name string } }
+				}
+			}
+		}
 		// of a ServiceMonitor
 		Endpoints []struct{ Scheme string }
 	}
 }
 
 type metadata struct {
-	Name                string
+	Name, UID           string
 	Labels, Annotations map[string]string
 }
 
-// template is what a StatefulSet makes pods of.
+// template is what a StatefulSet or a Job makes pods of.
 type template struct {
 	Metadata metadata
 	Spec     struct {
@@ -100,8 +110,9 @@ type template struct {
 }
 
 type container struct {
-	Args []string
-	Env  []struct {
+	Image string
+	Args  []string
+	Env   []struct {
 		Name, Value string
 		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 	}

@@ -25,11 +25,7 @@ func startSecured(t *testing.T) *pods {
 	all := render(t, `{tls: {secret: certificates}, users: {secret: users}, http: {tls: require},
 		external: {enabled: true, host: "kafka-{index}.example.com"}}`)
 	p := newPods(t, all, map[string]string{"certificates": certificates, "users": users})
-	for _, command := range []string{"ca", "node"} {
-		if out, err := exec.Command(p.binary, "cert", command, "--dir", certificates).CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
+	makeCertificates(t, p.binary, certificates)
 	p.write(filepath.Join(users, "users.txt"), "admin:"+password+"\n")
 	for _, n := range p.nodes {
 		p.start(n)
@@ -40,16 +36,31 @@ func startSecured(t *testing.T) *pods {
 	return p
 }
 
+// makeCertificates writes a CA, and a certificate for this machine, into a directory.
+func makeCertificates(t *testing.T, binary, dir string) {
+	t.Helper()
+	for _, command := range []string{"ca", "node"} {
+		if out, err := exec.Command(binary, "cert", command, "--dir", dir).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+}
+
 // clientTLS returns the settings of a client that trusts the CA of a secured release.
 func clientTLS(t *testing.T, p *pods) *tls.Config {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(p.secrets["certificates"], "ca.pem"))
+	return &tls.Config{RootCAs: readCA(t, p.secrets["certificates"])}
+}
+
+func readCA(t *testing.T, dir string) *x509.CertPool {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM(text)
-	return &tls.Config{RootCAs: authorities}
+	return authorities
 }
 
 func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {

@@ -12,13 +12,14 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Kafka's broker configs for all nodes, such as `num.partitions: 12`
+# Kafka's broker configs for all nodes, such as `num.partitions: 12`. Put numbers of 16 digits and more in quotes.
 config: {}
 
 # Other settings of `troupe serve` as variables, such as `TROUPE_LOG_LEVEL: debug`
 env: {}
 
 storage:
+  # README.md describes how to enlarge it later.
   size: 20Gi
   # The cluster's default class if empty
   className: ""
@@ -48,11 +49,13 @@ tls:
     kind: Issuer
     # The URI that marks the certificate of a node. Under a CA with name constraints, use troupe://node.
     uri: troupe:node
+    # Whether the certificate also has the names `troupe` and `troupe.NAMESPACE`. By default it has, except with troupe://node.
+    # shortNames: true
   # Whether nodes have to use TLS between each other. `accept` is for the restart in which a running cluster gets certificates.
   peers: require
 
 users:
-  # A secret with the file users.txt: the first users of a new cluster, a line NAME:PASSWORD for each. Clients have to log in then.
+  # A secret with the file users.txt: the first users of the cluster, a line NAME:PASSWORD for each. Clients have to log in then.
   secret: ""
   # They may do everything, whatever the ACLs say.
   superUsers: [admin]
@@ -85,6 +88,8 @@ http:
     host: ""
     className: ""
     tlsSecret: ""
+    # Sends all consumers of the REST API to the first pod, for controllers that can't keep a client with one pod.
+    pinConsumers: false
     annotations: {}
 
 monitoring:
@@ -103,6 +108,15 @@ monitoring:
     enabled: false
     labels:
       grafana_dashboard: "1"
+
+# An upgrade or a rollback begins only if all nodes are up and all replicas in sync. Helm's --no-hooks skips the check once.
+upgradeCheck:
+  enabled: true
+  # How long it waits for that
+  waitSeconds: 30
+
+# How long an updated pod must be ready before the next one is restarted
+minReadySeconds: 15
 
 # Only pods of this release may connect to the ports that are for nodes.
 networkPolicy: true

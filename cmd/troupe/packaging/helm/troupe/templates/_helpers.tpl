@@ -14,6 +14,29 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: troupe-{{ .Chart.Version | replace "+" "_" | trunc 56 | trimSuffix "-" | trimSuffix "." }}
 {{- end }}
 
+{{- define "troupe.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{- /* What every pod needs to be scheduled, and to pull the image */}}
+{{- define "troupe.placement" -}}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- end }}
+
 {{- /* The domain of the pods' names */}}
 {{- define "troupe.domain" -}}
 {{ include "troupe.name" . }}-nodes.{{ .Release.Namespace }}.svc
@@ -73,6 +96,14 @@ helm.sh/chart: troupe-{{ .Chart.Version | replace "+" "_" | trunc 56 | trimSuffi
 {{- end }}
 {{- if and $v.http.ingress.host (eq $v.http.service "none") }}
 {{- fail "http.ingress: it needs the service, and http.service is none" }}
+{{- end }}
+{{- /* Helm reads the numbers of a file as floats, which are exact only below 2^53. */}}
+{{- range $section := list "config" "env" }}
+{{- range $key, $value := get $v $section | default dict }}
+{{- if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) }}
+{{- fail (printf "%s: %s is too large for Helm, which rounds it to %.0f; put the number in quotes, or use --set-string" $section $key $value) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- range $name, $_ := $v.env }}
 {{- if has $name (list "TROUPE_NODE_ID" "TROUPE_SEEDS" "TROUPE_KAFKA" "TROUPE_KAFKA_ADVERTISE" "TROUPE_PEER" "TROUPE_SET" "TROUPE_TLS" "TROUPE_CONFIG" "TROUPE_DATA" "TROUPE_HTTP" "TROUPE_HTTP_TLS") }}

@@ -1,5 +1,6 @@
 {{- if .Values.tls.issuer.name }}
 {{- $name := include "troupe.name" . }}
+{{- $uri := .Values.tls.issuer.uri | default "troupe:node" }}
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -11,12 +12,19 @@ spec:
     name: {{ .Values.tls.issuer.name }}
     kind: {{ .Values.tls.issuer.kind }}
   # It is what admits a node to the others.
-  uris: [{{ .Values.tls.issuer.uri | default "troupe:node" | quote }}]
+  uris: [{{ $uri | quote }}]
   usages: [digital signature, key encipherment, server auth, client auth]
   privateKey:
     rotationPolicy: Always
   dnsNames:
     - localhost
+    {{- /* One name outside of a CA's name constraints makes the whole certificate invalid. */}}
+    {{- if dig "shortNames" (eq $uri "troupe:node") .Values.tls.issuer }}
+    {{- range list "" (printf ".%s" .Release.Namespace) }}
+    - {{ $name }}{{ . }}
+    - {{ $name }}-http{{ . }}
+    {{- end }}
+    {{- end }}
     {{- range list "" ".cluster.local" }}
     - "*.{{ include "troupe.domain" $ }}{{ . }}"
     - {{ $name }}.{{ $.Release.Namespace }}.svc{{ . }}

@@ -30,12 +30,12 @@ metadata:
   name: {{ include "troupe.name" $ }}
   labels: {{- include "troupe.labels" $ | nindent 4 }}
   {{- $annotations := deepCopy (.annotations | default dict) }}
+  {{- /* Controllers send requests straight to the pods, past the service's session affinity, which REST consumers need. */}}
+  {{- $annotations = merge $annotations (dict "nginx.ingress.kubernetes.io/upstream-hash-by" "$remote_addr") }}
   {{- if include "troupe.httpsOnly" $ }}
   {{- $annotations = merge $annotations (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") }}
   {{- end }}
-  {{- with $annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  annotations: {{- toYaml $annotations | nindent 4 }}
 spec:
   {{- with .className }}
   ingressClassName: {{ . }}
@@ -49,6 +49,15 @@ spec:
     - host: {{ .host }}
       http:
         paths:
+          {{- if .pinConsumers }}
+          - path: /consumers
+            pathType: Prefix
+            backend:
+              service:
+                name: {{ include "troupe.name" $ }}-consumers
+                port:
+                  name: http
+          {{- end }}
           - path: /
             pathType: Prefix
             backend:

@@ -47,3 +47,22 @@ spec:
   ports:
     - {name: http, port: 8080, targetPort: http{{ if include "troupe.httpsOnly" . }}, appProtocol: https{{ end }}}
 {{- end }}
+{{- if and .Values.http.ingress.host .Values.http.ingress.pinConsumers }}
+---
+# The one node to which the ingress sends all requests of REST consumers
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-consumers
+  labels: {{- include "troupe.labels" . | nindent 4 }}
+  {{- with .Values.http.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ eq .Values.http.service "ClusterIP" | ternary "ClusterIP" "NodePort" }}
+  selector:
+    {{- include "troupe.selector" . | nindent 4 }}
+    apps.kubernetes.io/pod-index: "0"
+  ports:
+    - {name: http, port: 8080, targetPort: http{{ if include "troupe.httpsOnly" . }}, appProtocol: https{{ end }}}
+{{- end }}

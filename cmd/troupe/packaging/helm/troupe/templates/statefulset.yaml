@@ -11,8 +11,9 @@ metadata:
 spec:
   replicas: {{ $v.replicas }}
   serviceName: {{ $name }}-nodes
-  # A new cluster is founded when all founders run. Updates still go pod by pod.
+  # A new cluster is founded when all founders run. Updates still go pod by pod, but begin even if a pod is down: see upgrade-check.yaml.
   podManagementPolicy: Parallel
+  minReadySeconds: {{ hasKey $v "minReadySeconds" | ternary $v.minReadySeconds 15 | int }}
   selector:
     matchLabels: {{- include "troupe.selector" . | nindent 6 }}
   template:
@@ -52,27 +53,13 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "troupe.selector" . | nindent 14 }}
-      {{- with $v.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with $v.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $v.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "troupe.placement" . | nindent 6 }}
       {{- with $v.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with $v.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
       containers:
         - name: troupe
-          image: {{ printf "%s:%s" $v.image.repository ($v.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ include "troupe.image" . | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           args:
             - serve
@@ -160,14 +147,15 @@ spec:
           # others, or copies a lost disk for hours, must not be restarted for that.
           startupProbe:
             httpGet:
-              path: /readyz?replicas=in-sync
+              path: /readyz?scope=node&replicas=in-sync
               port: http
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 1000000
+          # Without the scope, one partition without a leader would take all of its nodes out of the services.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?scope=node
               port: http
             periodSeconds: 5
             timeoutSeconds: 5
@@ -220,7 +208,7 @@ spec:
           secret:
             secretName: {{ . }}
             defaultMode: 0440
-            # It is not needed any more once the cluster exists.
+            # It is not needed any more once the cluster has its users.
             optional: true
         {{- end }}
         {{- if $v.external.enabled }}

@@ -1,0 +1,172 @@
+package kubernetes
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/test/internal/ports"
+	"github.com/troupe/troupe/test/program"
+)
+
+var firstPort = flag.Int("chart.port", 0, "the first of three `ports` for etcd and the API server; 0 chooses free ones")
+
+// patience is a deadline that only a hang reaches.
+const patience = 5 * time.Minute
+
+// Paths of the release's objects in the API.
+const (
+	podsPath = "/api/v1/namespaces/streams/pods"
+	setPath  = "/apis/apps/v1/namespaces/streams/statefulsets/troupe"
+)
+
+// controlPlane is etcd, an API server and a controller manager, on loopback. It has no scheduler and no machines.
+type controlPlane struct {
+	*testing.T
+	dir, url, token string
+	client          *http.Client
+}
+
+func startControlPlane(t *testing.T) *controlPlane {
+	t.Helper()
+	for _, name := range []string{"helm", "etcd", "kube-apiserver", "kube-controller-manager"} {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Fatalf("%v; install it from helm.sh, etcd.io or kubernetes.io, or all four with `conda create -p DIR -c conda-forge "+
+				"kubernetes-helm etcd kubernetes-server`, and add DIR/bin to PATH", err)
+		}
+	}
+	at := ports.Free(t, 3)
+	for i := 0; *firstPort != 0 && i < len(at); i++ {
+		at[i] = fmt.Sprintf("127.0.0.1:%d", *firstPort+i)
+	}
+	c := &controlPlane{T: t, dir: t.TempDir(), url: "https://" + at[2], token: rand.Text()}
+	makeCertificates(t, program.Troupe(t), c.dir)
+	c.client = &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: readCA(t, c.dir)}}}
+	c.writeCredentials()
+	store, peers := "http://"+at[0], "http://"+at[1]
+	c.launch("etcd", "--data-dir=data", "--listen-client-urls="+store, "--advertise-client-urls="+store, "--listen-peer-urls="+peers,
+		"--initial-advertise-peer-urls="+peers, "--initial-cluster=default="+peers)
+	_, port, _ := net.SplitHostPort(at[2])
+	exited := c.launch("kube-apiserver", "--etcd-servers="+store, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+		"--secure-port="+port, "--endpoint-reconciler-type=none", "--service-cluster-ip-range=192.0.2.0/24",
+		"--tls-cert-file="+certificates.NodeFile, "--tls-private-key-file="+certificates.NodeKeyFile, "--token-auth-file=tokens.csv",
+		"--service-account-issuer=test", "--service-account-key-file="+certificates.NodeFile,
+		"--service-account-signing-key-file="+certificates.NodeKeyFile, "--disable-admission-plugins=ServiceAccount",
+		"--enable-priority-and-fairness=false", "--watch-cache=false")
+	for until := time.Now().Add(patience); ; time.Sleep(time.Second) {
+		status, text := c.send(http.MethodGet, "/readyz", "")
+		if status == http.StatusOK {
+			break
+		}
+		if isClosed(exited) || time.Now().After(until) {
+			t.Fatalf("the API server does not start: %s", text)
+		}
+	}
+	c.launch("kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false",
+		"--controllers=statefulset,job,disruption,garbagecollector")
+	c.call(http.MethodPost, "/api/v1/namespaces",
+		`{"metadata": {"name": "streams", "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, nil)
+	return c
+}
+
+func (c *controlPlane) writeCredentials() {
+	for name, text := range map[string]string{
+		"tokens.csv": c.token + ",test,test,system:masters\n",
+		"kubeconfig": fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
+			"clusters": [{"name": "test", "cluster": {"server": %q, "certificate-authority": %q}}],
+			"users": [{"name": "test", "user": {"token": %q}}],
+			"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": "streams"}}]}`,
+			c.url, certificates.AuthorityFile, c.token),
+	} {
+		if err := os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o600); err != nil {
+			c.Fatal(err)
+		}
+	}
+}
+
+// launch starts a program that runs at most until the test ends. The channel is closed when it has exited.
+func (c *controlPlane) launch(name string, args ...string) <-chan struct{} {
+	c.Helper()
+	var log bytes.Buffer
+	_, exited := c.run(&log, name, args...)
+	c.Cleanup(func() {
+		if c.Failed() && isClosed(exited) {
+			c.Logf("%s has exited:\n%s", name, log.Bytes()[max(0, log.Len()-2000):])
+		}
+	})
+	return exited
+}
+
+// run is launch with the output in a buffer. Programs get nothing of the user's environment, which could name another cluster.
+func (c *controlPlane) run(output *bytes.Buffer, name string, args ...string) (*exec.Cmd, <-chan struct{}) {
+	c.Helper()
+	cmd, exited := exec.Command(name, args...), make(chan struct{})
+	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, output, output
+	cmd.Env = []string{"HOME=" + c.dir, "KUBECONFIG=" + filepath.Join(c.dir, "kubeconfig")}
+	if err := cmd.Start(); err != nil {
+		c.Fatal(err)
+	}
+	go func() { cmd.Wait(); close(exited) }()
+	c.Cleanup(func() { cmd.Process.Kill(); <-exited })
+	return cmd, exited
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// send sends a request to the API server. The status is 0 if there is no response.
+func (c *controlPlane) send(method, path, body string) (status int, text string) {
+	q, err := http.NewRequestWithContext(c.Context(), method, c.url+path, strings.NewReader(body))
+	if err != nil {
+		return 0, err.Error()
+	}
+	q.Header.Set("Authorization", "Bearer "+c.token)
+	q.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		q.Header.Set("Content-Type", "application/merge-patch+json")
+	}
+	response, err := c.client.Do(q)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	all, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return response.StatusCode, string(all)
+}
+
+// call sends a request that must succeed, and decodes the response unless result is nil.
+func (c *controlPlane) call(method, path, body string, result any) {
+	c.Helper()
+	status, text := c.send(method, path, body)
+	if status/100 != 2 {
+		c.Fatalf("%s %s: got %d %s, want success", method, path, status, text)
+	}
+	if result == nil {
+		return
+	}
+	if err := json.Unmarshal([]byte(text), result); err != nil {
+		c.Fatalf("%s %s: %v", method, path, err)
+	}
+}
