@@ -19,6 +19,7 @@ var (
 	}
 	recordLists = bodies{
 		"empty": `{"records":[<{},>{}]}`, "values": `{"records":[<{"value":0},>{"value":0}]}`, "value": `{"records":[{"value":[<0,>0]}]}`,
+		"headers": `{"records":[{"value":0,"headers":[<{"key":""},>{"key":""}]}]}`, "unknown members": `{"records":[{<"@":0,>"value":0}]}`,
 		"avro": `{"value_schema":` + strconv.Quote(`{"type":"array","items":{"type":"record","name":"R","fields":[`+
 			`{"name":"a","type":"int","default":0}]}}`) +
 			`,"records":[{"value":[<{},>{}]}]}`,
@@ -34,7 +35,10 @@ var (
 // schemas are the bodies of the registry's routes that take a schema.
 var schemas = func() bodies {
 	all := bodies{"references": `{"schema":"\"string\"","references":[<{"name":"@","subject":"guarded-value","version":1},>` +
-		`{"name":"0","subject":"guarded-value","version":1}]}`}
+		`{"name":"0","subject":"guarded-value","version":1}]}`,
+		"metadata": `{"schema":"\"string\"","metadata":{"properties":{<"@":"",>"a":""}}}`,
+		"rules":    `{"schema":"\"string\"","ruleSet":{"domainRules":[<{"name":"r@","type":"T"},>{"name":"r","type":"T"}]}}`,
+	}
 	for kind, templates := range map[string]bodies{
 		"AVRO": {
 			"avro fields":  `{"type":"record","name":"R","fields":[<{"name":"f@","type":"int"},>{"name":"f","type":"int"}]}`,
