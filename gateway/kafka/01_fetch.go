@@ -201,7 +201,8 @@ func (f *fetch) step() {
 	a := &fetchAnswer{server: f.server, version: f.version, memory: f.server.fetchBudget.For(f.call.Client().Principal)}
 	final := f.readAll(a)
 	starved := f.starved && a.bytes == 0
-	if final || f.timedOut || !starved && f.hasEnough(a) || f.session == nil && len(f.parts) == 0 || f.maxWait <= 0 && !starved {
+	delayed := starved || f.awaitsOpening(a) // there are records, which can't be read yet
+	if final || f.timedOut || !delayed && (f.hasEnough(a) || f.maxWait <= 0) || f.session == nil && len(f.parts) == 0 {
 		f.answer(a)
 		return
 	}
@@ -332,7 +333,11 @@ func (p *fetchPart) fail(err *kerr.Error) {
 // If there is some data already, but less than min bytes, it waits for minBytesRetryInterval before it registers.
 func (f *fetch) wait(starved, hasData bool) {
 	if f.deadline == nil {
-		f.deadline = f.server.Clock.AfterFunc(max(f.maxWait, budgetRetryInterval), func() { f.call.Resume(f.expire) })
+		longest := max(f.maxWait, budgetRetryInterval)
+		if f.maxWait <= 0 && !starved {
+			longest = openingWait
+		}
+		f.deadline = f.server.Clock.AfterFunc(longest, func() { f.call.Resume(f.expire) })
 		f.call.Interrupt(f.expire)
 	}
 	switch {
@@ -403,6 +408,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 		f.deadline.Stop()
 	}
 	f.stopWaiting()
+	f.openForNextFetch()
 	a.large = f.large
 	switch {
 	case f.session != nil:

@@ -295,6 +295,7 @@ type fakePartition struct {
 	aborted     []msg.AbortedTransaction
 	members     []msg.Member
 	waits       []*msg.Wait
+	idle        bool          // reads return nothing until a Wait has ended
 	mailboxFull bool          // Post fails with ErrMailboxFull
 	holdAppends bool          // appends are accepted and not answered
 	heldAppends []*msg.Append // appends that were accepted and not answered
@@ -339,6 +340,7 @@ func (p *fakePartition) Post(m msg.Message) error {
 			p.mu.Unlock()
 			return nil
 		}
+		p.idle = false
 		p.mu.Unlock()
 		q.Waiter.Wake()
 		return nil
@@ -440,7 +442,7 @@ func (p *fakePartition) View() msg.View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return &fakeView{state: p.state, batches: p.batches[:len(p.batches):len(p.batches)], aborted: p.aborted,
-		members: slices.Clone(p.members), readGate: p.readGate, file: p.file}
+		members: slices.Clone(p.members), readGate: p.readGate, file: p.file, idle: p.idle}
 }
 
 type fakeView struct {
@@ -450,6 +452,7 @@ type fakeView struct {
 	members  []msg.Member
 	readGate chan struct{}
 	file     *fakeFile
+	idle     bool
 }
 
 func (v *fakeView) State() *msg.State { return &v.state }
@@ -461,6 +464,9 @@ func (v *fakeView) Read(req msg.ReadRequest) (msg.ReadResult, error) {
 	r := msg.ReadResult{Release: func() {}}
 	if req.Offset < v.state.LogStart || req.Offset > v.state.HighWatermark {
 		return r, kerr.OffsetOutOfRange
+	}
+	if v.idle {
+		return r, nil
 	}
 	end := v.state.HighWatermark
 	if req.Isolation == msg.ReadCommitted {
