@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 
 	"golang.org/x/sync/semaphore"
 
@@ -140,7 +141,11 @@ func (r *Reader) visitBatches(sp *span, pos, from, limit int64, f func(record.Ba
 			continue
 		}
 		more, err := eachBatch(frame.Payload(), from, limit, func(b record.Batch) (bool, error) {
-			share.raise(int64(b.DecoderMemory()))
+			memory := b.DecoderMemory()
+			share.raise(int64(memory))
+			if memory > 2*searchMemory {
+				defer debug.FreeOSMemory() // the collector is too late for such garbage: the next decoder would come on top of it
+			}
 			return f(b)
 		})
 		if err != nil {
