@@ -12,20 +12,25 @@ import (
 )
 
 // EachBatch calls visit for the whole batches of a partition in a read_committed fetch. visible is false for markers, for the
-// records of aborted transactions, and for batches without records.
+// records of aborted transactions, and for batches without records. Messages of the formats 0 and 1 are converted. A corrupt batch is an
+// error even if it looks invisible, since its header may be what is corrupt.
 func EachBatch(r *kmsg.FetchResponseTopicPartition, visit func(b record.Batch, visible bool) error) error {
 	aborted := slices.Clone(r.AbortedTransactions)
 	slices.SortFunc(aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return int(a.FirstOffset - b.FirstOffset)
 	})
 	skip := map[int64]bool{}
+	var converter record.Converter
 	for rest := r.RecordBatches; len(rest) > 0; {
-		b, after, err := record.Next(rest)
+		b, after, err := converter.Next(rest)
 		if errors.Is(err, record.ErrIncomplete) {
 			return nil // the last batch of a response may be cut off
 		}
 		if err != nil {
 			return err
+		}
+		if err := b.CheckSum(); err != nil {
+			return fmt.Errorf("the batch at offset %d is corrupt: %w", b.BaseOffset(), err)
 		}
 		rest = after
 		for len(aborted) > 0 && aborted[0].FirstOffset <= b.LastOffset() {
@@ -42,6 +47,11 @@ func EachBatch(r *kmsg.FetchResponseTopicPartition, visit func(b record.Batch, v
 	return nil
 }
 
+// hasHole reports whether a log has lost records between an offset and the end of its next batch.
+func hasHole(b record.Batch, from int64) bool {
+	return b.BaseOffset() > from || !b.Control() && b.Count() <= b.LastOffsetDelta()
+}
+
 // chunkBytes is the size of the batches that a partition appends at once.
 const chunkBytes = 1 << 20
 
@@ -56,27 +66,33 @@ type chunks struct {
 	all  []chunk
 	next int64 // the offset after them
 	size int   // of what is about to be added, a hint
+	// firstEpoch and lastEpoch are the leader epochs of the first and the last batch fetched.
+	firstEpoch, lastEpoch int32
+	holeEnd               int64 // the offset after the last hole in the source's offsets, or 0
 }
 
 // addFetched adds the batches of a fetch. Gaps take the place of offsets that have no visible record, and of those that the source
 // has deleted.
 func (c *chunks) addFetched(r *kmsg.FetchResponseTopicPartition) error {
-	end := c.next
+	first, end := c.next, c.next
 	c.size = len(r.RecordBatches)
 	err := EachBatch(r, func(b record.Batch, visible bool) (err error) {
 		if b.LastOffset() < c.next {
 			return nil
 		}
 		if b.BaseOffset() < c.next {
-			return fmt.Errorf("the source has a batch with the offsets %d to %d, and this cluster ends within it, at %d", b.BaseOffset(),
+			return diverged("the source has a batch with the offsets %d to %d, and the copy ends within it, at %d", b.BaseOffset(),
 				b.LastOffset(), c.next)
+		}
+		if c.lastEpoch = b.LeaderEpoch(); end == first {
+			c.firstEpoch = c.lastEpoch
+		}
+		if hasHole(b, end) {
+			c.holeEnd = b.LastOffset() + 1
 		}
 		end = b.LastOffset() + 1
 		if !visible {
 			return nil
-		}
-		if err := b.CheckSum(); err != nil {
-			return fmt.Errorf("offset %d of the source is damaged: %w", b.BaseOffset(), err)
 		}
 		b.RemoveProducer()
 		if b.BaseOffset() < r.LogStartOffset {

@@ -1,12 +1,16 @@
 package importer
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/wal/record"
@@ -85,12 +89,56 @@ func TestFetchedRecordsKeepTheirOffsetsAndOthersLeaveGaps(t *testing.T) {
 	}
 }
 
-func TestDamagedBatchesAreNotCopied(t *testing.T) {
-	b := batch(0, 0, "a")
-	b[len(b)-1] ^= 1
-	c := chunks{}
-	if err := c.addFetched(&kmsg.FetchResponseTopicPartition{RecordBatches: b}); err == nil {
-		t.Error("a batch with a wrong checksum was taken")
+func TestCorruptBatchesAreNeitherCopiedNorSkipped(t *testing.T) {
+	const attributes, count = 22, 60
+	for name, change := range map[string]func(record.Batch){
+		"value":               func(b record.Batch) { b[len(b)-2] ^= 1 },
+		"looks like a marker": func(b record.Batch) { b[attributes] ^= 1 << 5 },
+		"looks empty":         func(b record.Batch) { b[count] = 0 },
+	} {
+		b := batch(0, 0, "a")
+		change(b)
+		c := chunks{}
+		if err := c.addFetched(&kmsg.FetchResponseTopicPartition{RecordBatches: b}); !errors.Is(err, kerr.CorruptMessage) {
+			t.Errorf("%s: got %v and the chunks %q, want CORRUPT_MESSAGE", name, err, shown(t, c.all))
+		}
+	}
+}
+
+func TestOldMessagesAreCopiedAtTheirOffsets(t *testing.T) {
+	var log []byte
+	for _, offset := range []int64{3, 4, 9} {
+		m := (&kmsg.MessageV0{Offset: offset, MessageSize: 15, Value: []byte("v")}).AppendTo(nil)
+		binary.BigEndian.PutUint32(m[12:], crc32.ChecksumIEEE(m[16:]))
+		log = append(log, m...)
+	}
+	c := chunks{next: 1}
+	if err := c.addFetched(&kmsg.FetchResponseTopicPartition{RecordBatches: append(log, batch(10, 0, "new")...)}); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := shown(t, c.all), "at 1: 3=v 4=v 9=v 10=new until 11\n"; got != want {
+		t.Errorf("got  %swant %s", got, want)
+	}
+}
+
+func TestOnlyRemovedRecordsLeaveHoles(t *testing.T) {
+	thinned, err := without(batch(5, 0, "a", "b"), 6)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		log  []byte
+		want int64
+	}{
+		"transaction":     {slices.Concat(batch(5, 7, "a"), marker(6, 7, false), batch(7, 0, "b")), 0},
+		"removed batch":   {slices.Concat(batch(5, 0, "a"), batch(7, 0, "b"), batch(8, 0, "c")), 8},
+		"at the position": {batch(6, 0, "a"), 7},
+		"within a batch":  {thinned, 7},
+	} {
+		got := chunks{next: 5}
+		if err := got.addFetched(&kmsg.FetchResponseTopicPartition{RecordBatches: c.log}); err != nil || got.holeEnd != c.want {
+			t.Errorf("%s: the last hole ends at %d, %v, want %d", name, got.holeEnd, err, c.want)
+		}
 	}
 }
 

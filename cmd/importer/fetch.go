@@ -6,20 +6,21 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetchBytes is the size of a response to a fetch. A single batch may be larger.
-const fetchBytes = 8 << 20
-
 // fetch fetches the next batches of partitions, with one request for each node of the source that leads some of them.
 func (l *lane) fetch(ctx context.Context, due []*partition) []piece {
 	byLeader := map[int32][]*partition{}
 	for _, p := range due {
-		if at, ok := p.topic.places.Load().from.Partitions[p.number]; ok && p.next.Load() != unknown {
+		places := p.topic.places.Load()
+		at, inSource := places.from.Partitions[p.number]
+		_, isHere := places.to.Partitions[p.number] // after it was created, the next refresh finds it
+		if inSource && isHere && p.next.Load() != unknown {
 			byLeader[at.Leader] = append(byLeader[at.Leader], p)
 		}
 	}
@@ -35,6 +36,9 @@ func (l *lane) fetch(ctx context.Context, due []*partition) []piece {
 			}
 			l.importer.problem(fmt.Sprintf("node %d of the source", leader), err)
 			if err != nil {
+				for _, p := range led {
+					p.fetchFailed()
+				}
 				l.importer.refreshSoon()
 				pause(ctx, failurePause)
 			}
@@ -48,27 +52,14 @@ func (l *lane) fetch(ctx context.Context, due []*partition) []piece {
 }
 
 func (l *lane) fetchFrom(ctx context.Context, leader int32, led []*partition) ([]piece, error) {
-	if leader < 0 {
-		return nil, kerr.LeaderNotAvailable
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*l.importer.Timeout)
-	defer cancel()
-	answer, err := l.source.Broker(int(leader)).Request(ctx, l.request(led))
+	r, err := l.importer.from.fetch(ctx, l.source, leader, l.request(led))
 	if err != nil {
 		return nil, err
-	}
-	r := answer.(*kmsg.FetchResponse)
-	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-		return nil, err
-	}
-	type place struct {
-		topic     string
-		partition int32
 	}
 	asked := map[place]*partition{}
 	names := map[kadm.TopicID]string{}
 	for _, p := range led {
-		asked[place{p.topic.name, p.number}] = p
+		asked[p.place()] = p
 		names[p.topic.places.Load().from.ID] = p.topic.name
 	}
 	var pieces []piece
@@ -84,7 +75,7 @@ func (l *lane) fetchFrom(ctx context.Context, leader int32, led []*partition) ([
 				continue
 			}
 			got, err := l.receive(ctx, p, at)
-			l.importer.problem(p.String()+" in the source", err)
+			l.importer.problemOf(p, p.String()+" in the source", err)
 			if len(got) > 0 {
 				pieces = append(pieces, piece{p, got})
 			}
@@ -96,7 +87,6 @@ func (l *lane) fetchFrom(ctx context.Context, leader int32, led []*partition) ([
 // request builds a fetch. Each round begins with another partition, since the first ones may fill the response.
 func (l *lane) request(led []*partition) *kmsg.FetchRequest {
 	q := kmsg.NewPtrFetchRequest()
-	q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel, q.SessionEpoch = 0, 1, fetchBytes, 1, -1
 	first := l.round % len(led)
 	for _, p := range slices.Concat(led[first:], led[:first]) {
 		if last := len(q.Topics) - 1; last < 0 || q.Topics[last].Topic != p.topic.name {
@@ -114,52 +104,55 @@ func (l *lane) request(led []*partition) *kmsg.FetchRequest {
 
 // receive returns the chunks to write for a partition of a response.
 func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseTopicPartition) ([]chunk, error) {
-	err := kerr.ErrorForCode(r.ErrorCode)
-	switch {
-	case errors.Is(err, kerr.OffsetOutOfRange):
-		return nil, l.findRange(ctx, p)
-	case err != nil:
+	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+		p.fetchFailed()
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			return nil, l.findRange(ctx, p)
+		}
 		l.importer.refreshSoon()
-		return nil, err
+		return nil, l.importer.from.explain(err, "Read on topic "+p.topic.name)
 	}
 	p.start.Store(r.LogStartOffset)
 	p.stable.Store(r.LastStableOffset)
 	p.end.Store(r.HighWatermark)
 	p.seen.Store(true)
-	c := chunks{next: p.ahead}
-	err = c.addFetched(r)
-	if err == nil && len(r.RecordBatches) == 0 && r.LogStartOffset == r.LastStableOffset {
+	c := chunks{next: p.ahead, firstEpoch: p.epoch, lastEpoch: p.epoch}
+	if err := c.addFetched(r); err != nil {
+		if !isMismatch(err) {
+			err = fmt.Errorf("%w; let an intact replica lead the partition there, and run the command again", err)
+		}
+		l.importer.stop(p, fmt.Errorf("fetching offset %d from the source: %w", c.next, err))
+		return nil, nil
+	}
+	if len(r.RecordBatches) == 0 && r.LogStartOffset == r.LastStableOffset {
 		c.fillTo(r.LastStableOffset) // the source has deleted everything
 	}
-	if err != nil {
-		p.broken.Store(true)
-		return nil, fmt.Errorf("at offset %d: %w", c.next, err)
+	if c.firstEpoch != p.epoch || !hasID(p.topic.places.Load().from) && time.Since(p.fetchedAt) > silence {
+		p.doubt()
 	}
-	p.ahead = c.next
+	p.ahead, p.epoch, p.fetchedAt = c.next, c.lastEpoch, time.Now()
+	p.wholeFrom.Store(max(p.wholeFrom.Load(), c.holeEnd))
+	p.caughtUp.Store(c.next >= r.LastStableOffset)
 	return c.all, nil
+}
+
+func (p *partition) fetchFailed() {
+	p.fetchedAt = time.Time{}
+	p.doubt()
 }
 
 // findRange looks up which offsets the source has, after it has refused one.
 func (l *lane) findRange(ctx context.Context, p *partition) error {
-	starts, err := l.importer.source.ListStartOffsets(ctx, p.topic.name)
+	log := remoteLog{cluster: l.importer.from, client: l.source, topic: p.topic.places.Load().from, partition: p.number}
+	start, end, err := log.bounds(ctx)
 	if err != nil {
+		l.importer.refreshSoon()
 		return err
 	}
-	ends, err := l.importer.source.ListEndOffsets(ctx, p.topic.name)
-	if err != nil {
-		return err
-	}
-	start, _ := starts.Lookup(p.topic.name, p.number)
-	end, ok := ends.Lookup(p.topic.name, p.number)
-	if err := errors.Join(start.Err, end.Err); err != nil || !ok {
-		return errors.Join(err, errNoAnswer)
-	}
-	p.start.Store(start.Offset)
-	p.end.Store(end.Offset)
-	if p.ahead > end.Offset {
-		p.broken.Store(true)
-		return fmt.Errorf("the source ends at offset %d, and this cluster has a copy up to %d: the source has lost records, as after an "+
-			"unclean election; delete the topic here to copy it again", end.Offset, p.ahead)
+	p.start.Store(start)
+	p.end.Store(end)
+	if p.ahead > end {
+		l.importer.stop(p, sourceEndsEarly(end, p.ahead))
 	}
 	return nil
 }

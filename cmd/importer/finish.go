@@ -17,8 +17,8 @@ const quietTime = 5 * time.Second
 // ending finishes an import once the producers have stopped.
 type ending struct {
 	importer *Importer
-	ends     map[string]int64 // where the partitions of the source ended
-	since    time.Time        // ends has not changed since then
+	ends     map[place]int64 // where the partitions of the source ended
+	since    time.Time       // ends has not changed since then
 }
 
 // advance looks whether the source has stopped, and everything is copied. Then it opens the topics to producers.
@@ -26,14 +26,10 @@ func (e *ending) advance(ctx context.Context) (done bool, err error) {
 	i := e.importer
 	topics := i.copied()
 	if len(topics) == 0 {
-		return true, nil
+		return true, i.refresh(ctx, false) // it tells whether they were replaced
 	}
-	for _, t := range topics {
-		for _, p := range t.partitions {
-			if p.broken.Load() {
-				return false, fmt.Errorf("partition %s can't be copied: %s", p, i.problemWith(p.String()+" in the source"))
-			}
-		}
+	if err := stopped(topics); err != nil {
+		return false, fmt.Errorf("%w\nthe import is not finished", err)
 	}
 	now, err := i.sourceEnds(ctx, topics)
 	if err != nil {
@@ -48,15 +44,57 @@ func (e *ending) advance(ctx context.Context) (done bool, err error) {
 	if time.Since(e.since) < quietTime || !isCopied(topics, now) {
 		return false, nil
 	}
-	if err := errors.Join(i.refresh(ctx, false), i.trim(ctx)); err != nil {
+	ready, err := e.copyRest(ctx)
+	if err != nil {
+		return false, fmt.Errorf("%w\nthe import is not finished, and its topics take no producers yet", err)
+	}
+	if topics = i.copied(); !ready || !isCopied(topics, now) {
+		return false, nil // there is a new topic, partition, record or leader
+	}
+	// From now on clients depend on the ACLs here, so a later import must not delete them when they are revoked in the source.
+	if err := i.ledger.remove(ctx); err != nil {
+		i.Say(err.Error())
+	}
+	return true, e.open(ctx, topics)
+}
+
+// stopped returns why partitions can't be copied: the first reason for each topic.
+func stopped(topics []topic) (all error) {
+	for _, t := range topics {
+		if n := slices.IndexFunc(t.partitions, func(p *partition) bool { return p.stopped() != nil }); n >= 0 {
+			all = errors.Join(all, t.partitions[n].stopped())
+		}
+	}
+	return all
+}
+
+// copyRest copies everything but records for the last time. Offsets and ACLs have to be complete, since nothing copies them after the
+// topics are open, and clients would skip or repeat records, or have other permissions. Missing quotas are only reported.
+func (e *ending) copyRest(ctx context.Context) (ready bool, err error) {
+	i := e.importer
+	if err := i.refresh(ctx, false); err != nil {
 		return false, err
 	}
-	if len(i.copied()) != len(topics) {
-		return false, nil // there is a new one
+	ready = true
+	if i.Offsets {
+		i.pending.Store(nil)
+		unread := i.takeSnapshot(ctx)
+		ready, err = i.commitSnapshot(ctx)
+		if err = errors.Join(unread, err); err != nil {
+			err = fmt.Errorf("%w; run the command again when that is corrected, or leave groups out with --exclude-group", err)
+		}
 	}
-	i.sync(ctx)
-	i.sayProblems()
-	return true, e.open(ctx, topics)
+	if i.ACLs {
+		if failed := i.copyACLs(ctx); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%w; run the command again when that is corrected, or add --skip acls", failed))
+		}
+	}
+	if i.Quotas {
+		if failed := i.copyQuotas(ctx); failed != nil {
+			i.Say(failed.Error())
+		}
+	}
+	return ready, err
 }
 
 // open ends the import of topics. From then on they are ordinary ones.
@@ -74,7 +112,8 @@ func (e *ending) open(ctx context.Context, topics []topic) error {
 		}
 		for _, a := range answers {
 			if a.Err != nil {
-				err = errors.Join(err, fmt.Errorf("opening %s to producers: %w", a.Name, why(a.Err, a.ErrMessage)))
+				err = errors.Join(err, fmt.Errorf("opening %s to producers: %w", a.Name,
+					i.to.explain(why(a.Err, a.ErrMessage), "AlterConfigs on topic "+a.Name)))
 			} else {
 				i.forget(a.Name)
 			}
@@ -94,19 +133,13 @@ func (e *ending) open(ctx context.Context, topics []topic) error {
 	return nil
 }
 
-func (i *Importer) problemWith(what string) string {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.problems[what].text
-}
-
 // sourceEnds returns the high watermarks of the source.
-func (i *Importer) sourceEnds(ctx context.Context, topics []topic) (map[string]int64, error) {
+func (i *Importer) sourceEnds(ctx context.Context, topics []topic) (map[place]int64, error) {
 	names := make([]string, len(topics))
 	for n := range topics {
 		names[n] = topics[n].name
 	}
-	all := map[string]int64{}
+	all := map[place]int64{}
 	if len(names) == 0 {
 		return all, nil // an empty list would ask for all topics
 	}
@@ -114,12 +147,12 @@ func (i *Importer) sourceEnds(ctx context.Context, topics []topic) (map[string]i
 	if err == nil {
 		err = listed.Error()
 	}
-	listed.Each(func(o kadm.ListedOffset) { all[fmt.Sprintf("%s:%d", o.Topic, o.Partition)] = o.Offset })
+	listed.Each(func(o kadm.ListedOffset) { all[place{o.Topic, o.Partition}] = o.Offset })
 	return all, err
 }
 
 // changed names the partitions whose ends differ.
-func changed(before, now map[string]int64) []string {
+func changed(before, now map[place]int64) []string {
 	var names []string
 	for name, end := range now {
 		if was, ok := before[name]; !ok || was != end {
@@ -130,11 +163,11 @@ func changed(before, now map[string]int64) []string {
 	return names
 }
 
-// isCopied reports whether the copy ends where the source does.
-func isCopied(topics []topic, ends map[string]int64) bool {
+// isCopied reports whether the copy ends where the source does, and has been compared with it.
+func isCopied(topics []topic, ends map[place]int64) bool {
 	for _, t := range topics {
 		for _, p := range t.partitions {
-			if end, ok := ends[p.String()]; !ok || p.next.Load() != end {
+			if end, ok := ends[p.place()]; !ok || p.next.Load() != end || !p.isChecked() || p.stopped() != nil {
 				return false
 			}
 		}

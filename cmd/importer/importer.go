@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/time/rate"
 )
 
@@ -24,6 +24,10 @@ type Options struct {
 	Timeout time.Duration
 	// Selected reports whether to copy a topic. Internal ones are never copied.
 	Selected func(topic string) bool
+	// Named are selected topics that the user expects to exist. A cluster does not list those that the user may not describe.
+	Named []string
+	// ExcludesGroup reports whether to leave out the offsets of a group. It may be nil.
+	ExcludesGroup func(group string) bool
 	// ReplicationFactor is that of new topics, -1 for the cluster's default.
 	ReplicationFactor int16
 	// BytesPerSecond limits the speed, 0 is no limit.
@@ -40,6 +44,10 @@ type Importer struct {
 	source, target *kadm.Client
 	sourceClient   *kgo.Client
 	sourceCluster  string
+	from, to       *cluster
+	unsupported    map[kmsg.Key]error // requests that the source lacks
+	ledger         *ledger
+	pending        atomic.Pointer[snapshot] // offsets that wait for records
 	limit          *rate.Limiter
 	lanes          []*lane
 	stale          chan struct{} // leaders have changed
@@ -72,6 +80,8 @@ const laneCount = 4
 func New(ctx context.Context, o Options) (*Importer, error) {
 	i := &Importer{Options: o, target: kadm.NewClient(o.Target), stale: make(chan struct{}, 1), topics: map[string]*topic{},
 		problems: map[string]problem{}, said: map[string]bool{}}
+	i.from, i.to = &cluster{name: "the source", timeout: o.Timeout}, &cluster{name: "this cluster", isOwn: true, timeout: o.Timeout}
+	i.ledger = &ledger{importer: i}
 	if o.BytesPerSecond > 0 {
 		i.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), o.BytesPerSecond)
 	}
@@ -86,7 +96,14 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	for range laneCount {
 		i.lanes = append(i.lanes, &lane{importer: i})
 	}
-	return i, i.checkClusters(ctx)
+	if err = i.checkClusters(ctx); err == nil {
+		err = i.checkVersions(ctx)
+	}
+	if err != nil {
+		i.Close()
+		return nil, err
+	}
+	return i, nil
 }
 
 // Close closes the connections to the source.
@@ -136,19 +153,34 @@ func (i *Importer) Copy(ctx context.Context, finish bool) error {
 		}
 		l.source = client
 	}
+	auditing, err := i.Source(ctx)
+	if err != nil {
+		return err
+	}
+	defer auditing.Close()
 	ctx, stop := context.WithCancel(ctx)
-	var lanes sync.WaitGroup
-	defer lanes.Wait()
+	var work sync.WaitGroup
+	defer work.Wait()
 	defer stop()
 	for _, l := range i.lanes {
-		lanes.Go(func() { l.run(ctx) })
+		work.Go(func() { l.run(ctx) })
 	}
+	work.Go(func() { (&auditor{i, auditing}).run(ctx) })
+	return i.follow(ctx, finish)
+}
+
+// follow does everything but the work on records.
+func (i *Importer) follow(ctx context.Context, finish bool) error {
 	var synced time.Time
 	end := ending{importer: i}
 	for refreshed := time.Now(); ctx.Err() == nil; {
 		if time.Since(synced) >= syncEvery {
 			i.sync(ctx)
 			synced = time.Now()
+		}
+		if i.pending.Load() != nil {
+			_, err := i.commitSnapshot(ctx)
+			i.problem("committing offsets", err)
 		}
 		if finish {
 			if done, err := end.advance(ctx); done || err != nil {
@@ -184,35 +216,6 @@ func (i *Importer) refreshSoon() {
 	case i.stale <- struct{}{}:
 	default:
 	}
-}
-
-// problem remembers what goes wrong with something, or that it works again.
-func (i *Importer) problem(with string, err error) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if err == nil {
-		delete(i.problems, with)
-		return
-	}
-	since := time.Now()
-	if known, ok := i.problems[with]; ok {
-		since = known.since
-	}
-	i.problems[with] = problem{with + ": " + err.Error(), since}
-}
-
-// sayProblems says what does not work now.
-func (i *Importer) sayProblems() {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	for _, what := range slices.Sorted(maps.Keys(i.problems)) {
-		i.Say(i.problems[what].text)
-	}
-}
-
-type problem struct {
-	text  string
-	since time.Time
 }
 
 // sayOnce says something unless it was said before.

@@ -33,7 +33,7 @@ func (l *lane) due() []*partition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.partitions = slices.DeleteFunc(l.partitions, func(p *partition) bool { return p.topic.over.Load() })
-	return slices.DeleteFunc(slices.Clone(l.partitions), func(p *partition) bool { return p.broken.Load() })
+	return slices.DeleteFunc(slices.Clone(l.partitions), func(p *partition) bool { return p.stopped() != nil })
 }
 
 // piece is what a fetch has brought of a partition.
@@ -67,11 +67,15 @@ func (l *lane) run(ctx context.Context) {
 				continue
 			}
 			fetched = append(fetched, f)
+		}
+		fetched = l.verify(ctx, due, fetched)
+		for _, f := range fetched {
 			for _, c := range f.chunks {
 				size += len(c.records)
 			}
 		}
-		l.importer.throttle(ctx, size)
+		l.importer.speed.add(size)
+		l.importer.pace(ctx, size)
 		switch {
 		case failed || l.locate(ctx, due) != nil:
 			pause(ctx, failurePause)
@@ -94,7 +98,7 @@ func (l *lane) settle(outcomes []outcome) (failed bool) {
 		if errors.Is(o.err, kerr.OffsetOutOfRange) { // an earlier attempt, or another import, has written it
 			o.err = nil
 		}
-		l.importer.problem(o.p.String(), o.err)
+		l.importer.problemOf(o.p, o.p.String(), l.importer.to.explain(o.err, "Write on topic "+o.p.topic.name))
 	}
 	if failed {
 		l.importer.refreshSoon()
@@ -127,6 +131,7 @@ func (l *lane) locate(ctx context.Context, due []*partition) error {
 			l.importer.refreshSoon()
 			continue
 		}
+		p.wholeFrom.Store(max(p.wholeFrom.Load(), end.Offset)) // another process may have copied what is there
 		p.next.Store(end.Offset)
 		p.ahead = end.Offset
 	}
@@ -135,11 +140,8 @@ func (l *lane) locate(ctx context.Context, due []*partition) error {
 
 var errNoAnswer = errors.New("the response does not have the partition")
 
-func (p *partition) String() string { return fmt.Sprintf("%s:%d", p.topic.name, p.number) }
-
-// throttle counts bytes, and waits as the speed limit demands.
-func (i *Importer) throttle(ctx context.Context, size int) {
-	i.speed.add(size)
+// pace waits as the speed limit demands after bytes were read from the source.
+func (i *Importer) pace(ctx context.Context, size int) {
 	if i.limit == nil {
 		return
 	}

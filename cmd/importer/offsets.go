@@ -3,117 +3,86 @@ package importer
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Committed is a committed offset of a consumer group. Here is -1 if there is none in the target.
-type Committed struct {
-	Group     string `json:"group"`
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Source    int64  `json:"source"`
-	Here      int64  `json:"here"`
-
-	metadata string
-	// used is set if the group has had members here.
-	used bool
+// snapshot holds committed offsets of the source, and where its partitions ended after these were read. A job commits its input offsets
+// after it has written its output, or in the same transaction, to any topic. So the offsets are committed here only when all partitions
+// have passed these ends. Otherwise a job that continues here would skip input whose output is missing.
+type snapshot struct {
+	offsets *groupOffsets
+	// ends are high watermarks: committed output may lie behind another producer's open transaction.
+	ends  map[place]int64
+	taken time.Time
 }
 
-// groupOffsets is what both clusters say about the groups' offsets in the copied topics.
-type groupOffsets struct {
-	groups int // that have such offsets
-	all    []Committed
-	// active are groups that have members in the source, share those whose state can't be read.
-	active, share []string
+// takeSnapshot reads the offsets of the source, unless earlier ones still wait: newer ones might never be reached.
+func (i *Importer) takeSnapshot(ctx context.Context) error {
+	if i.pending.Load() != nil {
+		return nil
+	}
+	topics := byName(i.copied())
+	found, unread := i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
+	if len(found.groups) == 0 {
+		return unread
+	}
+	if err := i.refresh(ctx, false); err != nil { // the output may be in a new topic
+		return errors.Join(unread, err)
+	}
+	ends, err := i.sourceEnds(ctx, i.copied())
+	if err == nil {
+		i.pending.Store(&snapshot{found, ends, time.Now()})
+	}
+	return errors.Join(unread, err)
 }
 
-// groupBatch is how many groups one request asks for.
-const groupBatch = 200
+func byName(topics []topic) map[string][]*partition {
+	all := map[string][]*partition{}
+	for _, t := range topics {
+		all[t.name] = t.partitions
+	}
+	return all
+}
 
-// compareOffsets looks up the offsets that groups have committed for topics.
-func (i *Importer) compareOffsets(ctx context.Context, wanted func(topic string) bool) (*groupOffsets, error) {
-	groups, err := i.source.ListGroups(ctx)
-	if err != nil && len(groups) == 0 {
-		return nil, fmt.Errorf("listing the groups of the source: %w", err)
-	}
-	found := &groupOffsets{}
-	here, err := i.target.ListGroups(ctx)
-	if err != nil && len(here) == 0 {
-		return nil, fmt.Errorf("listing the groups of this cluster: %w", err)
-	}
-	var names []string
-	for _, g := range groups.Sorted() {
-		if g.ProtocolType == "share" {
-			found.share = append(found.share, g.Group)
-			continue
-		}
-		names = append(names, g.Group)
-	}
-	for some := range slices.Chunk(names, groupBatch) {
-		from, to := i.source.FetchManyOffsets(ctx, some...), i.target.FetchManyOffsets(ctx, some...)
-		for _, name := range some {
-			if err := from[name].Err; err != nil {
-				return nil, fmt.Errorf("the offsets of group %s in the source: %w", name, err)
-			}
-			if err := to[name].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-				return nil, fmt.Errorf("the offsets of group %s here: %w", name, err)
-			}
-			before := len(found.all)
-			found.add(Committed{Group: name, used: here[name].ProtocolType != ""}, from[name].Fetched, to[name].Fetched, wanted)
-			if len(found.all) > before {
-				found.groups++
-				if state := groups[name].State; state != "Empty" && state != "" {
-					found.active = append(found.active, name)
-				}
+// awaited returns the first of the partitions that the snapshot waits for, or "". It does not wait for topics that are no longer copied.
+func (s *snapshot) awaited(topics map[string][]*partition) (first string) {
+	for at, end := range s.ends {
+		partitions, copied := topics[at.topic]
+		if copied && (int(at.partition) >= len(partitions) || !partitions[at.partition].hasPassed(end)) {
+			if name := at.String(); first == "" || name < first {
+				first = name
 			}
 		}
 	}
-	return found, nil
+	return first
 }
 
-func (g *groupOffsets) add(c Committed, from, to kadm.OffsetResponses, wanted func(string) bool) {
-	for _, topic := range slices.Sorted(maps.Keys(from)) {
-		if !wanted(topic) {
-			continue
-		}
-		for _, partition := range slices.Sorted(maps.Keys(from[topic])) {
-			o := from[topic][partition]
-			if o.Err != nil || o.At < 0 {
-				continue
-			}
-			c.Topic, c.Partition, c.Source, c.Here, c.metadata = topic, partition, o.At, -1, o.Metadata
-			if here, ok := to.Lookup(topic, partition); ok && here.Err == nil {
-				c.Here = here.At
-			}
-			g.all = append(g.all, c)
-		}
-	}
+// hasPassed reports whether the copy has the source's records before an offset.
+func (p *partition) hasPassed(offset int64) bool {
+	return p.next.Load() >= offset && p.verified.Load() > 0 && p.stopped() == nil
 }
 
-// copyOffsets commits the groups' offsets in the target, as far as the records before them are there. The offsets of a group that has
-// been used here never go back, and don't change while it has members.
-func (i *Importer) copyOffsets(ctx context.Context) error {
-	ends := map[string][]*partition{}
-	for _, t := range i.copied() {
-		ends[t.name] = t.partitions
+// commitSnapshot commits the offsets of the snapshot if the records before them are there, and reports whether none wait any more. The
+// offsets of a group that has been used here never go back, and don't change while it has members.
+func (i *Importer) commitSnapshot(ctx context.Context) (done bool, err error) {
+	s, topics := i.pending.Load(), byName(i.copied())
+	if s == nil {
+		return true, nil
 	}
-	found, err := i.compareOffsets(ctx, func(topic string) bool { return ends[topic] != nil })
-	if err != nil {
-		return err
+	if s.awaited(topics) != "" {
+		return false, nil
 	}
+	i.pending.Store(nil)
+	all, unread := i.compareOffsets(ctx, s.offsets)
 	due := map[string]kadm.Offsets{}
-	for _, c := range found.all {
-		if int(c.Partition) >= len(ends[c.Topic]) {
-			continue
-		}
-		at := min(c.Source, ends[c.Topic][c.Partition].next.Load())
-		if at < 0 || at == c.Here || at < c.Here && c.used {
+	for _, c := range all {
+		end, exists := s.ends[place{c.Topic, c.Partition}]
+		at := min(c.Source, end)
+		if !exists || topics[c.Topic] == nil || at == c.Here || at < c.Here && c.used {
 			continue
 		}
 		if due[c.Group] == nil {
@@ -122,13 +91,13 @@ func (i *Importer) copyOffsets(ctx context.Context) error {
 		offsets := due[c.Group]
 		offsets.Add(kadm.Offset{Topic: c.Topic, Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: c.metadata})
 	}
-	return i.commit(ctx, due)
+	return true, errors.Join(unread, i.commit(ctx, due))
 }
 
 // commit commits the offsets of several groups.
 func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) error {
 	var mu sync.Mutex
-	var failed error
+	failed := groupErrors{}
 	var commits sync.WaitGroup
 	slots := make(chan struct{}, 8)
 	for group, offsets := range due {
@@ -138,18 +107,16 @@ func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) erro
 			answers, err := i.target.CommitOffsets(ctx, group, offsets)
 			mu.Lock()
 			defer mu.Unlock()
-			answers.Each(func(o kadm.OffsetResponse) {
-				if err == nil {
-					err = o.Err
-				}
-			})
+			if err == nil {
+				err = answers.Error()
+			}
 			if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch) {
 				i.sayOnce("group %s has members here, so its offsets stay as they are", group)
 			} else if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("committing offsets of group %s: %w", group, err))
+				failed.add(group, i.to.explain(err, "Read on the group or its topics"))
 			}
 		})
 	}
 	commits.Wait()
-	return failed
+	return failed.join("committing offsets in " + i.to.name)
 }

@@ -47,6 +47,8 @@ type plan struct {
 	configs  map[string]*string // with which to create it
 	lost     []string           // configs that can't be copied, with the reason
 	differ   []ConfigDifference
+	policy   policy
+	err      error // why a cluster does not describe it; only name is set then
 }
 
 // ConfigDifference is a config that a topic has in both clusters, with different values.
@@ -56,19 +58,6 @@ type ConfigDifference struct {
 	Here   string `json:"here"`
 }
 
-// clusterView is what one cluster says about topics.
-type clusterView struct {
-	topics  kadm.TopicDetails
-	configs map[string]map[string]kadm.Config
-}
-
-func (v *clusterView) own(topic, config string) string {
-	if c, ok := v.configs[topic][config]; ok && c.Source == kmsg.ConfigSourceDynamicTopicConfig {
-		return c.MaybeValue()
-	}
-	return ""
-}
-
 // plans compares all selected topics, sorted by name.
 func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	from, err := i.viewSource(ctx)
@@ -76,27 +65,36 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 		return nil, fmt.Errorf("looking at the topics of the source: %w", err)
 	}
 	names := from.topics.Names()
+	slices.Sort(names)
 	if len(names) == 0 {
 		return nil, nil
 	}
-	to, err := view(ctx, i.target, func(t kadm.TopicDetail) bool { _, wanted := from.topics[t.Topic]; return wanted })
+	to, err := view(ctx, i.to, i.Target, func(t kadm.TopicDetail) bool { _, wanted := from.topics[t.Topic]; return wanted })
 	if err != nil {
 		return nil, fmt.Errorf("looking at the topics of this cluster: %w", err)
 	}
 	defaults, replicas, err := i.defaults(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("looking at the default configs of this cluster: %w", err)
+		return nil, fmt.Errorf("looking at the default configs of this cluster: %w", i.to.explain(err, "Create on the cluster"))
 	}
 	all := make([]plan, 0, len(names))
 	for _, name := range names {
+		if err := cmp.Or(from.failed[name], to.failed[name]); err != nil {
+			all = append(all, plan{name: name, err: fmt.Errorf("topic %s: %w", name, err)})
+			continue
+		}
 		t := from.topics[name]
 		p := plan{name: name, state: Missing, from: t, origin: i.sourceCluster + "/" + msg.TopicID(t.ID).String()}
 		own := replicas
 		if t, exists := to.topics[name]; exists {
 			p.to = t
 			p.state = stateOf(to.own(name, sourceConfig), to.own(name, storedConfig), p.origin)
+			if p.state == Importing && !hasID(p.from) && len(p.from.Partitions) < len(t.Partitions) {
+				p.state = Unrelated // the source's topic was created again
+			}
 			own = int16(t.Partitions.NumReplicas())
 		}
+		p.policy = policyOf(from.configs[name], to.configs[name])
 		p.compareConfigs(from.configs[name], to.configs[name], defaults, own)
 		all = append(all, p)
 	}
@@ -113,37 +111,31 @@ func stateOf(source, stored, origin string) State {
 	return Finished
 }
 
-func (i *Importer) viewSource(ctx context.Context) (*clusterView, error) {
-	return view(ctx, i.source, func(t kadm.TopicDetail) bool {
-		return !t.IsInternal && i.Selected(t.Topic)
-	})
+// policyOf returns what any of the clusters does with the records of a topic.
+func policyOf(clusters ...map[string]kadm.Config) (p policy) {
+	for _, all := range clusters {
+		if c, ok := all["cleanup.policy"]; ok {
+			p.compacts = p.compacts || strings.Contains(c.MaybeValue(), "compact")
+			p.deletes = p.deletes || strings.Contains(c.MaybeValue(), "delete")
+		}
+	}
+	p.deletes = p.deletes || !p.compacts // DeleteRecords works then
+	return p
 }
 
-// view looks up topics with their configs. Without the right to see these, a topic has none.
-func view(ctx context.Context, admin *kadm.Client, wanted func(kadm.TopicDetail) bool) (*clusterView, error) {
-	v := &clusterView{configs: map[string]map[string]kadm.Config{}}
-	var err error
-	if v.topics, err = admin.ListTopicsWithInternal(ctx); err != nil {
-		return nil, err
+func (p *plan) places() *places { return &places{p.from, p.to, p.policy} }
+
+// obstacle returns why the topic can't be copied, or nil.
+func (p *plan) obstacle() error {
+	if p.state == Unrelated {
+		return fmt.Errorf("topic %s exists here, and is no copy of that of the source; one of them may have been deleted and created "+
+			"again; exclude it, or delete it here", p.name)
 	}
-	maps.DeleteFunc(v.topics, func(_ string, t kadm.TopicDetail) bool { return t.Err != nil || !wanted(t) })
-	for names := range slices.Chunk(v.topics.Names(), 500) {
-		described, err := admin.DescribeTopicConfigs(ctx, names...)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range described {
-			if r.Err != nil {
-				continue
-			}
-			v.configs[r.Name] = map[string]kadm.Config{}
-			for _, c := range r.Configs {
-				v.configs[r.Name][c.Key] = c
-			}
-		}
-	}
-	return v, nil
+	return p.err
 }
+
+// hasID reports whether a topic has an id. It has none before Kafka 2.8.
+func hasID(t kadm.TopicDetail) bool { return t.ID != kadm.TopicID{} }
 
 // defaults returns the configs and the number of replicas that a topic gets here if nothing else is said.
 func (i *Importer) defaults(ctx context.Context) (map[string]kadm.Config, int16, error) {
@@ -157,14 +149,6 @@ func (i *Importer) defaults(ctx context.Context) (map[string]kadm.Config, int16,
 		return nil, 0, why(a.Err, a.ErrMessage)
 	}
 	return a.Configs, a.ReplicationFactor, nil
-}
-
-// why replaces the general text of an error code by the message that came with it.
-func why(err error, message string) error {
-	if message == "" {
-		return err
-	}
-	return fmt.Errorf("%s (%w)", message, err)
 }
 
 // foreignConfigs name nodes of the source.

@@ -4,61 +4,79 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync/atomic"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// refresh creates topics and partitions that the target lacks, and has the lanes copy them. At first, an unrelated topic is an
-// error, so that nothing has changed when the administrator learns of it.
+// refresh creates topics and partitions that the target lacks, and has the lanes copy them. A topic that can't be copied is an error. At
+// first nothing is changed then, and later the other topics continue.
 func (i *Importer) refresh(ctx context.Context, first bool) error {
 	plans, err := i.plans(ctx)
 	if err != nil {
 		return err
 	}
-	for _, p := range plans {
-		if p.state != Unrelated {
-			continue
-		}
-		err := fmt.Errorf("topic %s exists here, and is no copy of that of the source; one of them may have been deleted and created "+
-			"again; exclude it, or delete it here", p.name)
-		if first {
-			return err
-		}
-		i.problem(p.name, err)
+	failed := i.checkUnlisted(ctx, plans, first)
+	for n := range plans {
+		failed = errors.Join(failed, plans[n].obstacle())
+	}
+	if failed != nil && first {
+		return failed
 	}
 	if len(plans) == 0 && first {
-		return errors.New("the source has no topic to copy")
+		return errors.New("the source has no topic to copy; it lists only those on which the import's user has Describe")
 	}
-	var failed error
 	for n := range plans {
+		if plans[n].err != nil {
+			continue
+		}
 		if err := i.prepare(ctx, &plans[n]); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", plans[n].name, err))
 		}
 	}
-	return errors.Join(failed, i.forgetDeleted(ctx, plans), i.trim(ctx))
+	return errors.Join(failed, i.trim(ctx))
 }
 
-// forgetDeleted ends the copying of topics that the source no longer has.
-func (i *Importer) forgetDeleted(ctx context.Context, plans []plan) error {
-	for _, t := range i.copied() {
-		if slices.ContainsFunc(plans, func(p plan) bool { return p.name == t.name }) {
-			continue
+// checkUnlisted finds out why the source does not list topics that it should have: they are deleted, or the user may not see them.
+func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) (failed error) {
+	isCopy := map[string]bool{}
+	if first {
+		for _, name := range i.Named {
+			isCopy[name] = false
 		}
-		found, err := i.source.ListTopics(ctx, t.name)
+		here, err := view(ctx, i.to, i.Target, i.selects)
 		if err != nil {
-			return err
+			return fmt.Errorf("looking at the topics of this cluster: %w", err)
 		}
-		if errors.Is(found[t.name].Err, kerr.UnknownTopicOrPartition) {
-			i.forget(t.name)
-			i.sayOnce("%s was deleted in the source. Delete the copy, too, or open it to producers with `troupe topic alter %s --set %s=false`",
-				t.name, t.name, storedConfig)
+		for name := range here.topics {
+			if strings.HasPrefix(here.own(name, sourceConfig), i.sourceCluster+"/") && here.own(name, storedConfig) == "true" {
+				isCopy[name] = true
+			}
 		}
 	}
-	return nil
+	for _, t := range i.copied() {
+		isCopy[t.name] = true
+	}
+	for _, p := range plans {
+		delete(isCopy, p.name)
+	}
+	for _, name := range sortedKeys(isCopy) {
+		found, err := i.source.ListTopics(ctx, name)
+		switch {
+		case err != nil:
+			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", name, i.from.explain(err, "Describe on topic "+name)))
+		case !errors.Is(found[name].Err, kerr.UnknownTopicOrPartition):
+		case isCopy[name]:
+			i.forget(name)
+			i.sayOnce("%s was deleted in the source. Delete the copy, too, or open it to producers with `troupe topic alter %s --set %s=false`",
+				name, name, storedConfig)
+		default:
+			i.sayOnce("the source has no topic %s", name)
+		}
+	}
+	return failed
 }
 
 // prepare makes a topic ready for its records.
@@ -75,7 +93,7 @@ func (i *Importer) prepare(ctx context.Context, p *plan) error {
 				err = why(grown[p.name].Err, grown[p.name].ErrMessage)
 			}
 			if err != nil {
-				return err
+				return fmt.Errorf("adding partitions: %w", i.to.explain(err, "Alter on topic "+p.name))
 			}
 			i.refreshSoon()
 		}
@@ -83,22 +101,35 @@ func (i *Importer) prepare(ctx context.Context, p *plan) error {
 		i.forget(p.name)
 		return nil
 	}
+	i.deal(p)
+	return nil
+}
+
+// deal gives the lanes the leaders of a topic, and its new partitions.
+func (i *Importer) deal(p *plan) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	t := i.topics[p.name]
+	if t != nil && hasID(t.places.Load().to) && t.places.Load().to.ID != p.to.ID { // the copy was deleted, and begins again
+		t.over.Store(true)
+		t = nil
+	}
 	if t == nil {
 		t = &topic{name: p.name, shared: &shared{}}
 		i.topics[p.name] = t
 	}
-	t.places.Store(&places{p.from, p.to})
+	before := t.places.Swap(p.places())
+	for _, part := range t.partitions {
+		if before.from.Partitions[part.number].LeaderEpoch != p.from.Partitions[part.number].LeaderEpoch {
+			part.doubt()
+		}
+	}
 	for n := len(t.partitions); n < len(p.from.Partitions); n++ {
-		part := &partition{topic: t, number: int32(n)}
-		part.next.Store(unknown)
+		part := newPartition(t, n)
 		t.partitions = append(t.partitions, part)
 		i.lanes[i.dealt%laneCount].add(part)
 		i.dealt++
 	}
-	return nil
 }
 
 // forget ends the copying of a topic.
@@ -131,13 +162,9 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 	if len(answer.Topics) != 1 {
 		return errors.New("creating it: the response does not have it")
 	}
-	message := ""
-	if a := &answer.Topics[0]; a.ErrorMessage != nil {
-		message = *a.ErrorMessage
-	}
-	err = kerr.ErrorForCode(answer.Topics[0].ErrorCode)
+	err = errorOf(answer.Topics[0].ErrorCode, answer.Topics[0].ErrorMessage)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // another import may have made it; the next look at it tells
-		return fmt.Errorf("creating it: %w", why(err, message))
+		return fmt.Errorf("creating it: %w", i.to.explain(err, "Create on topic "+p.name))
 	}
 	i.refreshSoon()
 	i.sayOnce("created %s with %d partitions", p.name, len(p.from.Partitions))
@@ -147,8 +174,11 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// places are where the partitions of a topic are led.
-type places struct{ from, to kadm.TopicDetail }
+// places are where the partitions of a topic are led, and what happens to their records there.
+type places struct {
+	from, to kadm.TopicDetail
+	policy   policy
+}
 
 // trim deletes the records that the source has deleted.
 func (i *Importer) trim(ctx context.Context) error {
@@ -157,7 +187,7 @@ func (i *Importer) trim(ctx context.Context) error {
 	for _, t := range i.copied() {
 		for _, p := range t.partitions {
 			start, next := p.start.Load(), p.next.Load()
-			if start > p.trimmed && next >= start {
+			if start > p.trimmed && next >= start && p.verified.Load() > 0 && p.stopped() == nil {
 				offsets.Add(kadm.Offset{Topic: t.name, Partition: p.number, At: start})
 				trimmed[p] = start
 			}
@@ -168,25 +198,17 @@ func (i *Importer) trim(ctx context.Context) error {
 		return fmt.Errorf("deleting records that the source has deleted: %w", err)
 	}
 	for p, start := range trimmed {
-		if d, ok := deleted.Lookup(p.topic.name, p.number); ok && (d.Err == nil || errors.Is(d.Err, kerr.OffsetOutOfRange)) {
+		d, ok := deleted.Lookup(p.topic.name, p.number)
+		if !ok {
+			d.Err = errNoAnswer
+		}
+		// A topic that is only compacted can't be trimmed. The auditor compares its keys instead.
+		if d.Err == nil || errors.Is(d.Err, kerr.OffsetOutOfRange) || errors.Is(d.Err, kerr.PolicyViolation) {
 			p.trimmed = start
+		} else if err == nil {
+			err = fmt.Errorf("deleting records of %s that the source has deleted: %w", p,
+				i.to.explain(d.Err, "Delete on topic "+p.topic.name))
 		}
 	}
-	return nil
+	return err
 }
-
-// partition is a partition that is being copied. Only its lane changes it, except for trimmed.
-type partition struct {
-	topic  *topic
-	number int32
-	// next is the offset after the last record written, or unknown. ahead is the offset after the last one fetched.
-	next  atomic.Int64
-	ahead int64
-	// start, stable and end are the log start, the last stable offset and the high watermark of the source.
-	start, stable, end atomic.Int64
-	seen               atomic.Bool // the three are known
-	broken             atomic.Bool // it can't be copied, for a reason that time does not heal
-	trimmed            int64       // the log start that the target was given; refresh changes it
-}
-
-const unknown = -1

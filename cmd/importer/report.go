@@ -3,8 +3,10 @@ package importer
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"golang.org/x/sync/errgroup"
 )
 
 // Report is how the clusters differ.
@@ -20,6 +22,9 @@ type Report struct {
 	ACLs         int      `json:"missing_acls"`
 	Quotas       int      `json:"missing_quotas"`
 	Users        []string `json:"missing_users"`
+	// ExtraACLs and ExtraQuotas exist here, and not in the source.
+	ExtraACLs   []string `json:"extra_acls,omitempty"`
+	ExtraQuotas []string `json:"extra_quotas,omitempty"`
 	// Unknown is what could not be compared, with the reason.
 	Unknown []string `json:"unknown"`
 }
@@ -36,6 +41,8 @@ type TopicReport struct {
 	Added   int64              `json:"added"`
 	Configs []ConfigDifference `json:"configs,omitempty"`
 	Lost    []string           `json:"lost_configs,omitempty"`
+	// Mismatch says how the records of an unfinished copy differ from the source's.
+	Mismatch string `json:"mismatch,omitempty"`
 }
 
 // Compare returns how the clusters differ. It changes nothing.
@@ -49,6 +56,9 @@ func (i *Importer) Compare(ctx context.Context) (*Report, error) {
 	wanted := map[string]bool{}
 	var names, here []string
 	for _, p := range plans {
+		if p.err != nil {
+			return nil, p.err
+		}
 		names = append(names, p.name)
 		if wanted[p.name] = p.state != Unrelated; p.state != Missing {
 			here = append(here, p.name)
@@ -68,10 +78,44 @@ func (i *Importer) Compare(ctx context.Context) (*Report, error) {
 			t.Lag += max(end.Offset-max(copied.Offset, start.Offset), 0)
 			t.Added += max(copied.Offset-end.Offset, 0)
 		}
+		if err := i.compareRecords(ctx, &p, starts, copies); isMismatch(err) {
+			t.Mismatch = err.Error()
+		} else if err != nil {
+			r.Unknown = append(r.Unknown, "the records of "+err.Error())
+		}
 		r.Topics = append(r.Topics, t)
 	}
 	i.compareRest(ctx, r, func(topic string) bool { return wanted[topic] })
 	return r, nil
+}
+
+// compareRecords makes the comparisons that an unfinished import would make if it continued, and returns the first error.
+func (i *Importer) compareRecords(ctx context.Context, p *plan, starts, copies kadm.ListedOffsets) error {
+	if p.state != Importing {
+		return nil
+	}
+	var entries map[string]string
+	if p.policy.compacts {
+		entries, _ = i.ledger.load(ctx) // without checkpoints it takes longer
+	}
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.SetLimit(verifiedAtOnce)
+	for n := range p.from.Partitions {
+		start, _ := starts.Lookup(p.name, n)
+		copied, _ := copies.Lookup(p.name, n)
+		checks.Go(func() error {
+			c := i.comparison(i.sourceClient, p.places(), n)
+			err := c.checkEnd(ctx, copied.Offset)
+			if err == nil && p.policy.compacts && copied.Offset > 0 {
+				err = c.checkSince(ctx, parseCheckpoint(entries[checkpointKey(p.places(), n)]), start.Offset, never, copied.Offset)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", place{p.name, n}, err)
+			}
+			return nil
+		})
+	}
+	return checks.Wait()
 }
 
 // ranges returns the first and last offsets of topics in the source, and the last ones of those that are here.
@@ -92,32 +136,34 @@ func (i *Importer) ranges(ctx context.Context, names, here []string) (starts, en
 
 // compareRest compares what is not in topics. What fails is noted in the report.
 func (i *Importer) compareRest(ctx context.Context, r *Report, wanted func(string) bool) {
-	unknown := func(err error) bool {
+	unknown := func(err error) {
 		if err != nil {
 			r.Unknown = append(r.Unknown, err.Error())
 		}
-		return err != nil
 	}
 	if i.Offsets {
-		if found, err := i.compareOffsets(ctx, wanted); !unknown(err) {
-			r.Groups, r.ActiveGroups = found.groups, append(r.ActiveGroups, found.active...)
-			r.ShareGroups = append(r.ShareGroups, found.share...)
-			for _, c := range found.all {
-				if c.Here != c.Source {
-					r.Offsets = append(r.Offsets, c)
-				}
+		found, unread := i.sourceOffsets(ctx, wanted)
+		all, err := i.compareOffsets(ctx, found)
+		unknown(errors.Join(unread, err))
+		r.Groups, r.ActiveGroups = len(found.groups), append(r.ActiveGroups, found.active...)
+		r.ShareGroups = append(r.ShareGroups, found.share...)
+		for _, c := range all {
+			if c.Here != c.Source {
+				r.Offsets = append(r.Offsets, c)
 			}
 		}
 	}
 	if i.ACLs {
-		acls, err := i.missingACLs(ctx)
-		unknown(err)
-		r.ACLs = len(acls)
+		acls, err := i.listACLs(ctx)
+		if !errors.Is(err, errACLsOff) || len(acls.source) == 0 {
+			unknown(err)
+		}
+		r.ACLs, r.ExtraACLs = len(acls.missing()), acls.extra()
 	}
 	if i.Quotas {
-		quotas, err := i.missingQuotas(ctx)
+		quotas, err := i.listQuotas(ctx)
 		unknown(err)
-		r.Quotas = len(quotas)
+		r.Quotas, r.ExtraQuotas = countEntities(quotas), quotas.extra()
 	}
 	users, err := i.missingUsers(ctx)
 	unknown(err)

@@ -18,7 +18,7 @@ func (i *Importer) sync(ctx context.Context) {
 		wanted bool
 		copy   func(context.Context) error
 	}{
-		{"offsets of groups", i.Offsets, i.copyOffsets}, {"ACLs", i.ACLs, i.copyACLs}, {"quotas", i.Quotas, i.copyQuotas},
+		{"offsets of groups", i.Offsets, i.takeSnapshot}, {"ACLs", i.ACLs, i.copyACLs}, {"quotas", i.Quotas, i.copyQuotas},
 	} {
 		if part.wanted && ctx.Err() == nil {
 			i.problem(part.name, part.copy(ctx))
@@ -37,9 +37,14 @@ type Status struct {
 	Offsets        int64 `json:"offsets"` // copied in all
 	Lag            int64 `json:"lag"`     // offsets that the source has, and the copy has not
 	Lags           []Lag `json:"lags"`    // by topic, the largest first
-	// Known is false until the source has told the ends of all partitions.
+	// Known is false until the source has told the ends of all partitions. Stopped is set if a partition can't be copied.
 	Known    bool     `json:"-"`
+	Stopped  bool     `json:"-"`
 	Problems []string `json:"problems"`
+	// Comparing are the topics that have caught up, and are being compared with the source.
+	Comparing []string `json:"comparing,omitempty"`
+	// OffsetsWaitFor is a partition whose records have to be copied before the offsets of groups are.
+	OffsetsWaitFor string `json:"offsets_wait_for,omitempty"`
 }
 
 // Lag is the number of offsets that a topic's copy has still to get.
@@ -50,41 +55,48 @@ type Lag struct {
 	Open bool `json:"open_transaction,omitempty"`
 }
 
-// problemAge is how long something must fail before it counts as a problem. Changes of leaders take a moment.
-const problemAge = 5 * time.Second
-
 // Status returns how far the copy is.
 func (i *Importer) Status() Status {
-	s := Status{Known: true, Lags: []Lag{}, Problems: []string{}}
-	for _, t := range i.copied() {
-		s.Topics++
-		lag := Lag{Topic: t.name}
-		for _, p := range t.partitions {
-			next := p.next.Load()
-			if !p.seen.Load() || next == unknown {
-				s.Known = false
-				continue
-			}
-			start, stable, end := p.start.Load(), p.stable.Load(), p.end.Load()
-			s.Offsets += max(next-start, 0)
-			lag.Lag += max(end-max(next, start), 0)
-			lag.Open = lag.Open || next >= stable && stable < end
-		}
-		if s.Lag += lag.Lag; lag.Lag > 0 {
-			s.Lags = append(s.Lags, lag)
-		}
+	s := Status{Known: true, Lags: []Lag{}, Problems: append([]string{}, i.lastingProblems()...)}
+	topics := i.copied()
+	for _, t := range topics {
+		s.add(t)
+	}
+	if waiting := i.pending.Load(); waiting != nil && time.Since(waiting.taken) >= problemAge {
+		s.OffsetsWaitFor = waiting.awaited(byName(topics))
 	}
 	slices.SortFunc(s.Lags, func(a, b Lag) int { return cmp.Compare(b.Lag, a.Lag) })
-	i.mu.Lock()
-	for _, p := range i.problems {
-		if time.Since(p.since) >= problemAge {
-			s.Problems = append(s.Problems, p.text)
-		}
-	}
-	i.mu.Unlock()
 	slices.Sort(s.Problems)
+	s.Problems = slices.Compact(s.Problems)
 	s.Bytes, s.BytesPerSecond, s.Seconds = i.speed.measure(s.Offsets, s.Lag)
 	return s
+}
+
+func (s *Status) add(t topic) {
+	s.Topics++
+	lag, comparing := Lag{Topic: t.name}, false
+	for _, p := range t.partitions {
+		if err := p.stopped(); err != nil {
+			s.Stopped, s.Problems = true, append(s.Problems, err.Error())
+		} else if p.caughtUp.Load() && !p.isChecked() {
+			comparing = true
+		}
+		next := p.next.Load()
+		if !p.seen.Load() || next == unknown {
+			s.Known = false
+			continue
+		}
+		start, stable, end := p.start.Load(), p.stable.Load(), p.end.Load()
+		s.Offsets += max(next-start, 0)
+		lag.Lag += max(end-max(next, start), 0)
+		lag.Open = lag.Open || next >= stable && stable < end
+	}
+	if s.Lag += lag.Lag; lag.Lag > 0 {
+		s.Lags = append(s.Lags, lag)
+	}
+	if comparing {
+		s.Comparing = append(s.Comparing, t.name)
+	}
 }
 
 // meter measures the speed over the last half minute.

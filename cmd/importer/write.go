@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -20,10 +19,7 @@ type outcome struct {
 func (l *lane) write(ctx context.Context, pieces []piece) []outcome {
 	byLeader := map[int32][]piece{}
 	for _, f := range pieces {
-		leader := int32(-1)
-		if at, ok := f.p.topic.places.Load().to.Partitions[f.p.number]; ok {
-			leader = at.Leader
-		}
+		leader := leaderOf(f.p.topic.places.Load().to, f.p.number)
 		byLeader[leader] = append(byLeader[leader], f)
 	}
 	var mu sync.Mutex
@@ -51,11 +47,7 @@ func (l *lane) writeTo(ctx context.Context, leader int32, pieces []piece) []outc
 		}
 		return outcomes
 	}
-	if leader < 0 {
-		return fail(kerr.LeaderNotAvailable)
-	}
-	q := kmsg.NewPtrProduceRequest()
-	q.Acks, q.TimeoutMillis = -1, int32(l.importer.Timeout.Milliseconds())
+	var topics []kmsg.ProduceRequestTopic
 	for _, f := range pieces {
 		t := kmsg.NewProduceRequestTopic()
 		t.Topic, t.TopicID = f.p.topic.name, f.p.topic.places.Load().to.ID
@@ -64,22 +56,31 @@ func (l *lane) writeTo(ctx context.Context, leader int32, pieces []piece) []outc
 			p.Partition, p.Records = f.p.number, c.records
 			t.Partitions = append(t.Partitions, p)
 		}
-		q.Topics = append(q.Topics, t)
+		topics = append(topics, t)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*l.importer.Timeout)
-	defer cancel()
-	answer, err := l.importer.Target.Broker(int(leader)).Request(ctx, q)
+	responses, err := l.importer.produce(ctx, leader, topics)
 	if err != nil {
-		return fail(fmt.Errorf("writing to node %d: %w", leader, err))
-	}
-	r := answer.(*kmsg.ProduceResponse)
-	if len(r.Topics) != len(pieces) {
-		return fail(errNoAnswer)
+		return fail(err)
 	}
 	for n, f := range pieces {
-		outcomes[n] = outcomeOf(f, r.Topics[n].Partitions)
+		outcomes[n] = outcomeOf(f, responses[n].Partitions)
 	}
 	return outcomes
+}
+
+// produce writes to a node of the target, and returns a response for each topic.
+func (i *Importer) produce(ctx context.Context, leader int32, topics []kmsg.ProduceRequestTopic) ([]kmsg.ProduceResponseTopic, error) {
+	q := kmsg.NewPtrProduceRequest()
+	q.Acks, q.TimeoutMillis, q.Topics = -1, int32(i.Timeout.Milliseconds()), topics
+	response, err := i.to.request(ctx, i.Target, leader, q)
+	if err != nil {
+		return nil, fmt.Errorf("writing to node %d: %w", leader, err)
+	}
+	r := response.(*kmsg.ProduceResponse)
+	if len(r.Topics) != len(topics) {
+		return nil, errNoAnswer
+	}
+	return r.Topics, nil
 }
 
 // outcomeOf returns the first error of a piece's chunks.
@@ -91,10 +92,7 @@ func outcomeOf(f piece, answers []kmsg.ProduceResponseTopicPartition) outcome {
 	}
 	for n := range answers {
 		a := &answers[n]
-		if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
-			if o.err = err; a.ErrorMessage != nil {
-				o.err = why(err, *a.ErrorMessage)
-			}
+		if o.err = errorOf(a.ErrorCode, a.ErrorMessage); o.err != nil {
 			return o
 		}
 		if a.BaseOffset != f.chunks[n].at {

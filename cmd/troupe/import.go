@@ -26,6 +26,7 @@ type importing struct {
 	remote
 	from, fromConfig string
 	topics, excluded []string
+	excludedGroups   []string
 	skipped          []string
 	replicas         int16
 	maxRate          string
@@ -63,6 +64,7 @@ func (s shell) importCommand() *cobra.Command {
 	f.StringVar(&m.fromConfig, "from-config", "", "`FILE` with the properties of a Kafka client, with which to log in there")
 	f.StringArrayVar(&m.topics, "topic", nil, "copy only topics with this name, `PATTERN` with * and ?; repeat for more")
 	f.StringArrayVar(&m.excluded, "exclude", nil, "don't copy topics with this name, `PATTERN`; repeat for more")
+	f.StringArrayVar(&m.excludedGroups, "exclude-group", nil, "don't copy the offsets of groups with this name, `PATTERN`; repeat for more")
 	f.StringSliceVar(&m.skipped, "skip", nil, "leave out `groups,acls,quotas`, or some of them")
 	f.Int16Var(&m.replicas, "replication-factor", -1, "number of replicas of the topics here; -1 for the cluster's default")
 	f.StringVar(&m.maxRate, "max-rate", "off", "copy at most this much in a second, such as 50MiB")
@@ -79,9 +81,9 @@ func (m *importing) check() (o importer.Options, err error) {
 	if m.dryRun && m.finish {
 		return o, misusef("--dry-run changes nothing, and --finish does: give one of them")
 	}
-	for _, pattern := range slices.Concat(m.topics, m.excluded) {
+	for _, pattern := range slices.Concat(m.topics, m.excluded, m.excludedGroups) {
 		if _, err := path.Match(pattern, ""); err != nil {
-			return o, misusef("%q is no pattern for names of topics, such as 'orders*'", pattern)
+			return o, misusef("%q is no pattern for names, such as 'orders*'", pattern)
 		}
 	}
 	for _, part := range m.skipped {
@@ -99,6 +101,8 @@ func (m *importing) check() (o importer.Options, err error) {
 	skipped := func(part string) bool { return slices.Contains(m.skipped, part) }
 	o.Offsets, o.ACLs, o.Quotas = !skipped("groups"), !skipped("acls"), !skipped("quotas")
 	o.Timeout, o.ReplicationFactor, o.Selected, o.Source = m.timeout, m.replicas, m.selected, m.connectSource
+	o.Named = slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return strings.ContainsAny(t, `*?[\`) || !m.selected(t) })
+	o.ExcludesGroup = m.excludesGroup
 	o.Say = func(text string) {
 		if !m.asJSON {
 			fmt.Fprintln(m.says, printable(text, ""))
@@ -116,6 +120,12 @@ func (m *importing) selected(topic string) bool {
 		return false
 	}
 	return (len(m.topics) == 0 || slices.ContainsFunc(m.topics, matches)) && !slices.ContainsFunc(m.excluded, matches)
+}
+
+// excludesGroup reports whether to leave out a group. Unlike in a path, * also matches the slashes in its name.
+func (m *importing) excludesGroup(group string) bool {
+	plain := strings.NewReplacer("/", "\x00").Replace
+	return slices.ContainsFunc(m.excludedGroups, func(pattern string) bool { ok, _ := path.Match(plain(pattern), plain(group)); return ok })
 }
 
 // connectSource connects to the cluster to copy. Its login comes from --from-config only: that of this cluster is not sent there.

@@ -35,7 +35,7 @@ func (m *importing) copy(ctx context.Context, i *importer.Importer, out io.Write
 		case <-time.After(progressEvery):
 		}
 		s := i.Status()
-		now := s.Known && s.Lag == 0 && s.Topics > 0
+		now := s.Known && s.Lag == 0 && s.Topics > 0 && len(s.Comparing) == 0 && !s.Stopped
 		news := now && !complete
 		started := s.Known && s.Topics > 0 && !known // a log shows soon that the import works
 		known, complete = known || started, complete || now
@@ -98,8 +98,14 @@ func progressOf(s *importer.Status) string {
 	} else {
 		text += ", nothing to go"
 	}
+	if len(s.Comparing) > 0 {
+		text += "; comparing with the source: " + strings.Join(s.Comparing[:min(len(s.Comparing), shownLags)], ", ")
+	}
+	if s.OffsetsWaitFor != "" {
+		text += "; the offsets of groups wait for the records of " + s.OffsetsWaitFor
+	}
 	for _, p := range s.Problems {
-		text += "; " + p
+		text += "; " + strings.ReplaceAll(p, "\n", "; ")
 	}
 	return text
 }

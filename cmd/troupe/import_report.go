@@ -22,6 +22,9 @@ func printImportReport(out io.Writer, r *importer.Report) error {
 		for _, lost := range t.Lost {
 			note("%s can't have %s", t.Topic, lost)
 		}
+		if t.Mismatch != "" {
+			note("%s", t.Mismatch)
+		}
 		if t.State == importer.Unrelated {
 			note("%s exists here, and is no copy: --exclude it, or delete it here", t.Topic)
 		}
@@ -33,11 +36,13 @@ func printImportReport(out io.Writer, r *importer.Report) error {
 	if r.Quotas > 0 {
 		note("%s missing here", isOrAre(r.Quotas, "quota"))
 	}
+	noteExtra(r.ExtraACLs, "ACL", note)
+	noteExtra(r.ExtraQuotas, "quota", note)
 	if len(r.Users) > 0 {
 		note("Kafka shows nobody the passwords of users. Create these with `troupe user add NAME`: %s", strings.Join(r.Users, ", "))
 	}
 	for _, unknown := range r.Unknown {
-		note("not compared: %s", unknown)
+		note("not compared: %s", strings.ReplaceAll(unknown, "\n", "; "))
 	}
 	if err := table(out, rows); err != nil {
 		return err
@@ -50,21 +55,33 @@ func printImportReport(out io.Writer, r *importer.Report) error {
 	return nil
 }
 
-// shownOffsets is how many differences between committed offsets are printed. --json has all.
-const shownOffsets = 20
+// shownDifferences is how many offsets, ACLs or quotas are printed. --json has all.
+const shownDifferences = 20
+
+func noteExtra(extra []string, what string, note func(string, ...any)) {
+	if len(extra) > 0 {
+		note("%s in force here, and not in the source:", isOrAre(len(extra), what))
+	}
+	for _, one := range extra[:min(len(extra), shownDifferences)] {
+		note("  %s", one)
+	}
+	if more := len(extra) - shownDifferences; more > 0 {
+		note("  and %d more; --json lists them", more)
+	}
+}
 
 func noteGroups(r *importer.Report, note func(string, ...any)) {
 	if r.Groups > 0 {
 		note("%s with offsets in these topics, %s", counted(int64(r.Groups), "group"), isOrAre(len(r.Offsets), "offset")+" different")
 	}
-	for _, c := range r.Offsets[:min(len(r.Offsets), shownOffsets)] {
+	for _, c := range r.Offsets[:min(len(r.Offsets), shownDifferences)] {
 		here := fmt.Sprint(c.Here)
 		if c.Here < 0 {
 			here = "none"
 		}
 		note("  %s on %s:%d: %d in the source, %s here", c.Group, c.Topic, c.Partition, c.Source, here)
 	}
-	if more := len(r.Offsets) - shownOffsets; more > 0 {
+	if more := len(r.Offsets) - shownDifferences; more > 0 {
 		note("  and %d more; --json lists them", more)
 	}
 	if len(r.ActiveGroups) > 0 {

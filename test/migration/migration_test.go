@@ -188,16 +188,22 @@ func (c importing) said() string {
 	return string(text)
 }
 
-func run(t *testing.T, source, target string, args ...string) string {
-	t.Helper()
+// tryImport runs an import to its end, and returns what it prints.
+func tryImport(t *testing.T, source, target string, args ...string) (string, error) {
 	c := importCommand(t, source, target, args...)
 	late := time.AfterFunc(2*time.Minute, func() { c.Process.Kill() })
 	defer late.Stop()
 	out, err := c.CombinedOutput()
+	return string(out), err
+}
+
+func run(t *testing.T, source, target string, args ...string) string {
+	t.Helper()
+	out, err := tryImport(t, source, target, args...)
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", strings.Join(c.Args, " "), err, out)
+		t.Fatalf("troupe import %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
-	return string(out)
+	return out
 }
 
 // commit commits offsets of the group billing.

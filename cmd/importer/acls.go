@@ -1,0 +1,142 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// acl is one ACL.
+type acl struct {
+	resource        kmsg.ACLResourceType
+	pattern         kmsg.ACLResourcePatternType
+	name            string
+	principal, host string
+	operation       kmsg.ACLOperation
+	permission      kmsg.ACLPermissionType
+}
+
+// String is part of the ACL's key in the ledger, so it must not change.
+func (a acl) String() string {
+	lower := func(s fmt.Stringer) string { return strings.ToLower(s.String()) }
+	return fmt.Sprintf("%s %q from %s to %s %s %s %q", lower(a.permission), a.principal, a.host, lower(a.operation), lower(a.pattern),
+		lower(a.resource), a.name)
+}
+
+// errACLsOff means that this cluster can't store the ACLs of the source.
+var errACLsOff = errors.New("the ACLs are not copied, as this cluster has none while their mode is off; `troupe acl mode record` turns " +
+	"them on without enforcing them")
+
+// listACLs returns the ACLs of both clusters. If the source has no authorizer, it has revoked nothing, and there is nothing to compare.
+// With errACLsOff, it returns those of the source if it can.
+func (i *Importer) listACLs(ctx context.Context) (r rules[acl], err error) {
+	var sourceErr error
+	r.source, sourceErr = describeACLs(ctx, i.sourceClient)
+	if errors.Is(sourceErr, kerr.SecurityDisabled) {
+		return r, nil
+	}
+	r.here, err = describeACLs(ctx, i.Target)
+	switch off := errors.Is(err, kerr.SecurityDisabled); {
+	case off && sourceErr == nil && len(r.source) == 0:
+		return r, nil
+	case off:
+		return r, errACLsOff
+	case sourceErr != nil:
+		return rules[acl]{}, fmt.Errorf("requesting the ACLs of the source: %w", i.from.explain(sourceErr, "Describe on the cluster"))
+	case err != nil:
+		return rules[acl]{}, fmt.Errorf("requesting the ACLs of this cluster: %w", i.to.explain(err, "Describe on the cluster"))
+	}
+	return r, nil
+}
+
+func describeACLs(ctx context.Context, cl *kgo.Client) (map[string]acl, error) {
+	q := kmsg.NewPtrDescribeACLsRequest()
+	q.ResourceType, q.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+	q.Operation, q.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	r, err := q.RequestWith(ctx, cl)
+	if err == nil {
+		err = kerr.ErrorForCode(r.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]acl{}
+	for _, of := range r.Resources {
+		for _, a := range of.ACLs {
+			one := acl{of.ResourceType, of.ResourcePatternType, of.ResourceName, a.Principal, a.Host, a.Operation, a.PermissionType}
+			all[one.String()] = one
+		}
+	}
+	return all, nil
+}
+
+func (i *Importer) copyACLs(ctx context.Context) error {
+	err := ruleKind[acl]{"ACLs", i.listACLs, i.addACLs, i.removeACLs}.follow(ctx, i)
+	if errors.Is(err, errACLsOff) {
+		i.sayOnce("%v", err)
+		return nil
+	}
+	return err
+}
+
+func (i *Importer) addACLs(ctx context.Context, acls []acl) (int, error) {
+	q := kmsg.NewPtrCreateACLsRequest()
+	for _, a := range acls {
+		one := kmsg.NewCreateACLsRequestCreation()
+		one.ResourceType, one.ResourceName, one.ResourcePatternType = a.resource, a.name, a.pattern
+		one.Principal, one.Host, one.Operation, one.PermissionType = a.principal, a.host, a.operation, a.permission
+		q.Creations = append(q.Creations, one)
+	}
+	r, err := q.RequestWith(ctx, i.Target)
+	if err != nil {
+		return 0, fmt.Errorf("adding ACLs: %w", err)
+	}
+	var results []error
+	for _, one := range r.Results {
+		results = append(results, errorOf(one.ErrorCode, one.ErrorMessage))
+	}
+	return i.countChanged("adding", acls, results)
+}
+
+func (i *Importer) removeACLs(ctx context.Context, acls []acl) (int, error) {
+	q := kmsg.NewPtrDeleteACLsRequest()
+	for _, a := range acls {
+		one := kmsg.NewDeleteACLsRequestFilter()
+		one.ResourceType, one.ResourceName, one.ResourcePatternType = a.resource, &a.name, a.pattern
+		one.Principal, one.Host, one.Operation, one.PermissionType = &a.principal, &a.host, a.operation, a.permission
+		q.Filters = append(q.Filters, one)
+	}
+	r, err := q.RequestWith(ctx, i.Target)
+	if err != nil {
+		return 0, fmt.Errorf("deleting ACLs: %w", err)
+	}
+	var results []error
+	for _, one := range r.Results {
+		err := errorOf(one.ErrorCode, one.ErrorMessage)
+		for _, matched := range one.MatchingACLs {
+			err = errors.Join(err, errorOf(matched.ErrorCode, matched.ErrorMessage))
+		}
+		results = append(results, err)
+	}
+	return i.countChanged("deleting", acls, results)
+}
+
+// countChanged returns the number of ACLs whose result is no error, and the first error.
+func (i *Importer) countChanged(doing string, acls []acl, results []error) (changed int, failed error) {
+	if len(results) != len(acls) {
+		return 0, fmt.Errorf("%s ACLs: got %d results, want %d", doing, len(results), len(acls))
+	}
+	for n, err := range results {
+		if err == nil {
+			changed++
+		} else if failed == nil {
+			failed = fmt.Errorf("%s the ACL %s: %w", doing, acls[n], i.to.explain(err, "Alter on the cluster"))
+		}
+	}
+	return changed, failed
+}

@@ -1,0 +1,140 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Committed is a committed offset of a consumer group. Here is -1 if there is none in the target.
+type Committed struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Source    int64  `json:"source"`
+	Here      int64  `json:"here"`
+
+	metadata string
+	// used is set if the group has had members here.
+	used bool
+}
+
+// groupOffsets is what the clusters say about the groups' offsets in the copied topics.
+type groupOffsets struct {
+	// groups are the groups with such offsets, by name.
+	groups map[string][]Committed
+	// active are groups that have members in the source, share those whose state can't be read.
+	active, share []string
+}
+
+// groupBatch is how many groups one request asks for.
+const groupBatch = 200
+
+// sourceOffsets returns the offsets that groups have committed for topics in the source. The error names what is missing from them.
+func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) bool) (*groupOffsets, error) {
+	found := &groupOffsets{groups: map[string][]Committed{}}
+	groups, listErr := i.source.ListGroups(ctx)
+	if listErr != nil {
+		listErr = fmt.Errorf("listing the groups of the source: %w", i.from.explain(listErr, "Describe on the cluster"))
+	}
+	var names []string
+	for _, g := range groups.Sorted() {
+		switch {
+		case i.ExcludesGroup != nil && i.ExcludesGroup(g.Group):
+		case g.ProtocolType == "share":
+			found.share = append(found.share, g.Group)
+		default:
+			names = append(names, g.Group)
+		}
+	}
+	fetched, err := fetchOffsets(ctx, i.from, i.source, names)
+	for _, name := range names {
+		for _, o := range fetched[name].Sorted() {
+			if wanted(o.Topic) && o.At >= 0 {
+				found.groups[name] = append(found.groups[name],
+					Committed{Group: name, Topic: o.Topic, Partition: o.Partition, Source: o.At, Here: -1, metadata: o.Metadata})
+			}
+		}
+		if state := groups[name].State; found.groups[name] != nil && state != "Empty" && state != "" {
+			found.active = append(found.active, name)
+		}
+	}
+	return found, errors.Join(listErr, err)
+}
+
+// compareOffsets adds what this cluster has to the offsets of the source, and returns them sorted by group. It leaves out the groups
+// that the error names.
+func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all []Committed, err error) {
+	if len(found.groups) == 0 {
+		return nil, nil
+	}
+	groups, err := i.target.ListGroups(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the groups of this cluster: %w", err)
+	}
+	names := sortedKeys(found.groups)
+	fetched, err := fetchOffsets(ctx, i.to, i.target, names)
+	for _, name := range names {
+		here, ok := fetched[name]
+		if !ok {
+			continue
+		}
+		for _, c := range found.groups[name] {
+			if o, ok := here.Lookup(c.Topic, c.Partition); ok {
+				c.Here = o.At
+			}
+			c.used = groups[name].ProtocolType != ""
+			all = append(all, c)
+		}
+	}
+	return all, err
+}
+
+// fetchOffsets returns the offsets of the groups that can be read, and an error that names the others.
+func fetchOffsets(ctx context.Context, c *cluster, admin *kadm.Client, groups []string) (map[string]kadm.OffsetResponses, error) {
+	all := map[string]kadm.OffsetResponses{}
+	failed := groupErrors{}
+	for some := range slices.Chunk(groups, groupBatch) {
+		fetched := admin.FetchManyOffsets(ctx, some...)
+		for _, name := range some {
+			r, ok := fetched[name]
+			err := r.Err
+			if !ok {
+				err = errors.New("the response does not have the group")
+			} else if err == nil {
+				err = r.Fetched.Error()
+			}
+			if err == nil || errors.Is(err, kerr.GroupIDNotFound) {
+				all[name] = r.Fetched
+			} else {
+				failed.add(name, c.explain(err, "Describe on the group"))
+			}
+		}
+	}
+	return all, failed.join("reading the offsets in " + c.name)
+}
+
+// groupErrors are the groups for which something has failed, by the text of the error.
+type groupErrors map[string][]string
+
+func (g groupErrors) add(group string, err error) { g[err.Error()] = append(g[err.Error()], group) }
+
+// namedGroups is how many groups an error names.
+const namedGroups = 10
+
+func (g groupErrors) join(doing string) (all error) {
+	for _, cause := range sortedKeys(g) {
+		groups := slices.Sorted(slices.Values(g[cause]))
+		names := strings.Join(groups[:min(len(groups), namedGroups)], ", ")
+		if more := len(groups) - namedGroups; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		all = errors.Join(all, fmt.Errorf("group %s: %s: %s", names, doing, cause))
+	}
+	return all
+}

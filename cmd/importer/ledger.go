@@ -1,0 +1,161 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/wal/record"
+)
+
+// ledgerTopic is a compacted topic of the target. It is created with its first entry, and deleted when an import finishes.
+const ledgerTopic = "__troupe_import"
+
+// ledger is what an import has to remember for the next process: the ACLs and quotas that it has created, and checkpoints. A key begins
+// with the kind of entry and the version of its format. Losing the ledger is safe: revoked ACLs are then reported instead of deleted,
+// and keys are compared again.
+type ledger struct {
+	importer *Importer
+
+	mu      sync.Mutex
+	id      kadm.TopicID // of the topic that was read
+	next    int64
+	entries map[string]string
+}
+
+// load returns all entries, including those of other processes.
+func (l *ledger) load(ctx context.Context) (map[string]string, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.retry(ctx, l.read); err != nil {
+		return nil, fmt.Errorf("reading topic %s: %w", ledgerTopic, err)
+	}
+	return maps.Clone(l.entries), nil
+}
+
+func (l *ledger) read(ctx context.Context) error {
+	log, err := l.find(ctx)
+	if log == nil || log.topic.ID != l.id {
+		l.next, l.entries = 0, map[string]string{}
+	}
+	if log == nil {
+		return err
+	}
+	l.id = log.topic.ID
+	if _, end, err := log.bounds(ctx); err != nil || end == l.next {
+		return err
+	}
+	c := newCursor(log, l.next)
+	err = c.drain(ctx, func(r *record.Record) bool {
+		if l.entries[string(r.Key)] = string(r.Value); r.Value == nil {
+			delete(l.entries, string(r.Key))
+		}
+		return true
+	})
+	if err == nil {
+		l.next = c.next
+	}
+	return err
+}
+
+// find returns the log of the topic, or nil if there is none.
+func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
+	i := l.importer
+	found, err := i.target.ListTopicsWithInternal(ctx, ledgerTopic)
+	if err == nil {
+		err = found[ledgerTopic].Err
+	}
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &remoteLog{cluster: i.to, client: i.Target, topic: found[ledgerTopic]}, nil
+}
+
+// entriesPerBatch keeps a batch far below max.message.bytes.
+const entriesPerBatch = 200
+
+// store sets entries, and deletes those whose value is "".
+func (l *ledger) store(ctx context.Context, changes map[string]string) error {
+	var records []record.Record
+	for key, value := range changes {
+		r := record.Record{Key: []byte(key)}
+		if value != "" {
+			r.Value = []byte(value)
+		}
+		records = append(records, r)
+	}
+	for some := range slices.Chunk(records, entriesPerBatch) {
+		if err := l.retry(ctx, func(ctx context.Context) error { return l.append(ctx, some) }); err != nil {
+			return fmt.Errorf("writing to topic %s: %w", ledgerTopic, err)
+		}
+	}
+	return nil
+}
+
+func (l *ledger) append(ctx context.Context, records []record.Record) error {
+	i := l.importer
+	log, err := l.find(ctx)
+	if err != nil {
+		return err
+	}
+	if log == nil {
+		return l.create(ctx)
+	}
+	p := kmsg.NewProduceRequestTopicPartition()
+	p.Records = record.Build(records, time.Now())
+	t := kmsg.NewProduceRequestTopic()
+	t.Topic, t.TopicID, t.Partitions = ledgerTopic, log.topic.ID, []kmsg.ProduceRequestTopicPartition{p}
+	r, err := i.produce(ctx, log.leader(), []kmsg.ProduceRequestTopic{t})
+	if err != nil {
+		return err
+	}
+	if len(r[0].Partitions) != 1 {
+		return errNoAnswer
+	}
+	return kerr.ErrorForCode(r[0].Partitions[0].ErrorCode)
+}
+
+// create creates the topic. It always returns an error, which is retriable if the topic exists now.
+func (l *ledger) create(ctx context.Context) error {
+	i := l.importer
+	configs := map[string]*string{"cleanup.policy": new("compact"), "segment.bytes": new("8388608")}
+	created, err := i.target.CreateTopic(ctx, 1, i.ReplicationFactor, configs, ledgerTopic)
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return why(err, created.ErrMessage)
+	}
+	return kerr.LeaderNotAvailable
+}
+
+func (l *ledger) remove(ctx context.Context) error {
+	err := l.retry(ctx, func(ctx context.Context) error {
+		log, err := l.find(ctx)
+		if log != nil {
+			_, err = l.importer.target.DeleteTopic(ctx, ledgerTopic)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("deleting topic %s: %w", ledgerTopic, err)
+	}
+	return nil
+}
+
+// retry repeats an attempt while the topic has no leader, or another one.
+func (l *ledger) retry(ctx context.Context, attempt func(context.Context) error) error {
+	err := attempt(ctx)
+	for began := time.Now(); kerr.IsRetriable(err) && time.Since(began) < 2*l.importer.Timeout && ctx.Err() == nil; err = attempt(ctx) {
+		pause(ctx, quietPause)
+	}
+	return l.importer.to.explain(err, "Create, Read, Write or Delete on topic "+ledgerTopic)
+}

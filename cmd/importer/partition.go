@@ -1,0 +1,55 @@
+package importer
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+// partition is a partition that is being copied. Only its lane changes it, unless a field's comment says otherwise.
+type partition struct {
+	topic  *topic
+	number int32
+	// next is the offset after the last record written, or unknown. ahead is the offset after the last one fetched.
+	next  atomic.Int64
+	ahead int64
+	// start, stable and end are the log start, the last stable offset and the high watermark of the source.
+	start, stable, end atomic.Int64
+	seen               atomic.Bool // the three are known
+	caughtUp           atomic.Bool // the last fetch has reached the last stable offset
+	trimmed            int64       // the log start that the target was given; refresh changes it
+
+	epoch     int32     // the leader epoch of the last batch fetched
+	fetchedAt time.Time // of the last fetch; zero if it has failed
+	// doubts counts the reasons to compare the end of the copy with the source, to which refresh adds. verified is that count at the
+	// last comparison.
+	doubts, verified atomic.Int64
+	// wholeFrom is the offset from which this process has fetched the records, and found no hole between them.
+	wholeFrom atomic.Int64
+	audited   atomic.Pointer[checkpoint] // the auditor changes it
+	failure   atomic.Pointer[error]      // see stop
+}
+
+const unknown = -1
+
+func newPartition(t *topic, number int) *partition {
+	p := &partition{topic: t, number: int32(number)}
+	p.next.Store(unknown)
+	p.doubt()
+	return p
+}
+
+// place identifies a partition.
+type place struct {
+	topic     string
+	partition int32
+}
+
+func (p place) String() string { return fmt.Sprintf("%s:%d", p.topic, p.partition) }
+
+func (p *partition) place() place { return place{p.topic.name, p.number} }
+
+func (p *partition) String() string { return p.place().String() }
+
+// isChecked reports whether no comparison with the source is due.
+func (p *partition) isChecked() bool { return !p.inDoubt() && !p.needsAudit() }

@@ -1,0 +1,197 @@
+package migration
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/long"
+)
+
+// pair is a source and a target. Each test imports topics of its own.
+type pair struct {
+	source, target string
+}
+
+// TestImportNoticesWhatTheSourceHasChanged shares two nodes. Finishing deletes the ledger of all imports, which must do no harm.
+func TestImportNoticesWhatTheSourceHasChanged(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	p := pair{startTroupe(t), process.Start(t, process.Args("--set", "offsets.topic.num.partitions=1")).Bootstrap}
+	t.Run("missed tombstone", p.missedTombstone)
+	t.Run("topic without an id is created again", p.createdAgain)
+	t.Run("offsets wait for the output", p.offsetsWait)
+}
+
+func (p pair) missedTombstone(t *testing.T) {
+	troupe(t, p.source, "topic create users --partitions 1 --set cleanup.policy=compact --set segment.ms=100 "+
+		"--set min.cleanable.dirty.ratio=0.001 --set delete.retention.ms=1")
+	cl := client(t, p.source, kgo.DefaultProduceTopic("users"))
+	produce(t, cl, kgo.KeyStringRecord("ann", "1"), kgo.KeyStringRecord("bob", "1"))
+	first := startImport(t, p.source, p.target, "--topic", "users")
+	await(t, "the records are copied", func() bool { return end(t, p.target, "users") == 2 })
+	first.kill()
+	produce(t, cl, &kgo.Record{Key: []byte("ann")})
+	hasAnn := func(at string) bool {
+		return strings.Contains(strings.Join(contentsOf(t, at, "users", 0, end(t, at, "users")), "\n"), "ann=")
+	}
+	await(t, "the tombstone is removed", func() bool {
+		time.Sleep(200 * time.Millisecond) // for another segment
+		produce(t, cl, kgo.KeyStringRecord("filler", "x"))
+		return !hasAnn(p.source)
+	})
+
+	const want = "the copy has a value at offset 0 whose key the source no longer has"
+	contains(t, run(t, p.source, p.target, "--topic", "users", "--dry-run"), want)
+	contains(t, fails(t, p.source, p.target, "--topic", "users", "--finish"), want, "not finished")
+	second := startImport(t, p.source, p.target, "--topic", "users") // the copy is past the hole now
+	await(t, "the next import finds the key, too", func() bool { return strings.Contains(second.said(), want) })
+	troupe(t, p.target, "topic delete users")
+	await(t, "the running import copies the topic again", func() bool { return strings.Contains(second.said(), "everything is copied") })
+	if hasAnn(p.target) {
+		t.Error("the new copy has the deleted key")
+	}
+}
+
+func (p pair) createdAgain(t *testing.T) {
+	fill := func(value string, count int) {
+		troupe(t, p.source, "topic create clicks --partitions 1")
+		cl := client(t, p.source, kgo.DefaultProduceTopic("clicks"))
+		for range count {
+			produce(t, cl, kgo.StringRecord(value))
+		}
+	}
+	copyClicks := func(ctx context.Context, finish bool) error {
+		i, err := importer.New(ctx, importer.Options{Target: client(t, p.target), Timeout: time.Minute, ReplicationFactor: -1,
+			Selected: func(topic string) bool { return topic == "clicks" }, Say: func(string) {},
+			Source: func(context.Context) (*kgo.Client, error) {
+				return client(t, p.source, kgo.MaxVersions(kversion.V2_7_0())), nil
+			}})
+		if err != nil {
+			return err
+		}
+		defer i.Close()
+		return i.Copy(ctx, finish)
+	}
+	fill("old", 3)
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- copyClicks(ctx, false) }()
+	await(t, "the records are copied", func() bool { return end(t, p.target, "clicks") == 3 || len(ended) > 0 })
+	stop()
+	if err := <-ended; err != nil {
+		t.Fatal(err)
+	}
+	troupe(t, p.source, "topic delete clicks")
+	fill("new", 5)
+	contains(t, fmt.Sprint(copyClicks(t.Context(), true)), "different records at offset 0", "created again")
+	if got := end(t, p.target, "clicks"); got != 3 {
+		t.Errorf("the copy ends at offset %d, want 3", got)
+	}
+}
+
+// offsetsWait has a job whose output lies behind the open transaction of another producer, and so can't be copied yet.
+func (p pair) offsetsWait(t *testing.T) {
+	troupe(t, p.source, "topic create job-in --partitions 1")
+	troupe(t, p.source, "topic create job-out --partitions 1")
+	other := client(t, p.source, kgo.TransactionalID("other"), kgo.TransactionTimeout(10*time.Minute))
+	if err := other.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	produce(t, other, &kgo.Record{Topic: "job-out"})
+	produce(t, client(t, p.source), &kgo.Record{Topic: "job-in"}, &kgo.Record{Topic: "job-out"})
+	troupe(t, p.source, "group reset billing --topic job-in --to 1 --execute")
+
+	command := startImport(t, p.source, p.target, "--topic", "job-*")
+	await(t, "the import names what it waits for", func() bool {
+		return strings.Contains(command.said(), "the offsets of groups wait for the records of job-out:0") ||
+			committed(t, p.target) != "null"
+	})
+	if got := committed(t, p.target); got != "null" {
+		t.Fatalf("before its output is copied, the group has the offsets %s, want none", got)
+	}
+	if err := other.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the offsets are copied", func() bool { return committed(t, p.target) == committed(t, p.source) })
+}
+
+// TestImportStopsWhenTheSourceLosesRecordsAndGrowsAgain puts the source's directory back to an earlier state. It grows where the
+// running import can't reach it.
+func TestImportStopsWhenTheSourceLosesRecordsAndGrowsAgain(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	source, target := process.Start(t), process.Start(t).Bootstrap
+	troupe(t, source.Bootstrap, "topic create orders --partitions 1")
+	write := func(at string, values ...string) {
+		cl := client(t, at, kgo.DefaultProduceTopic("orders"))
+		for _, value := range values {
+			produce(t, cl, kgo.StringRecord(value))
+		}
+	}
+	write(source.Bootstrap, "kept")
+	earlier := filepath.Join(t.TempDir(), "earlier")
+	if err := source.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(earlier, os.DirFS(source.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	elsewhere := process.Start(t, process.Dir(earlier))
+	write(elsewhere.Bootstrap, "other", "more")
+	elsewhere.Kill()
+	source.Restart()
+	write(source.Bootstrap, "lost")
+
+	command := startImport(t, source.Bootstrap, target)
+	await(t, "the records are copied", func() bool { return end(t, target, "orders") == 2 })
+	source.Kill()
+	source.Dir = earlier
+	source.Restart()
+	await(t, "the import reacts", func() bool {
+		return strings.Contains(command.said(), "different records at offset 1") || end(t, target, "orders") > 2
+	})
+	if got := end(t, target, "orders"); got != 2 {
+		t.Errorf("the copy ends at offset %d, want 2", got)
+	}
+}
+
+// end returns where the first partition of a topic ends, or -1.
+func end(t *testing.T, at, topic string) int64 {
+	cl := client(t, at)
+	defer cl.Close()
+	ends, _ := kadm.NewClient(cl).ListEndOffsets(t.Context(), topic)
+	if o, ok := ends.Lookup(topic, 0); ok && o.Err == nil {
+		return o.Offset
+	}
+	return -1
+}
+
+// fails runs an import that has to fail, and returns what it prints.
+func fails(t *testing.T, source, target string, args ...string) string {
+	t.Helper()
+	out, err := tryImport(t, source, target, args...)
+	if err == nil {
+		t.Fatalf("troupe import %s has succeeded, want an error:\n%s", strings.Join(args, " "), out)
+	}
+	return out
+}
+
+func contains(t *testing.T, got string, wants ...string) {
+	t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant %q in it", got, want)
+		}
+	}
+}
