@@ -30,7 +30,12 @@ func (l *lane) fetch(ctx context.Context, due []*partition) []piece {
 	l.round++
 	for leader, led := range byLeader {
 		requests.Go(func() {
-			pieces, err := l.fetchFrom(ctx, leader, led)
+			pieces, starved, err := l.fetchFrom(ctx, leader, led, 0)
+			if len(starved) > 0 { // a node of ours opens an idle partition only for a fetch that waits
+				var more []piece
+				more, _, err = l.fetchFrom(ctx, leader, starved, fetchWaitMillis)
+				pieces = append(pieces, more...)
+			}
 			if ctx.Err() != nil {
 				return
 			}
@@ -51,18 +56,22 @@ func (l *lane) fetch(ctx context.Context, due []*partition) []piece {
 	return all
 }
 
-func (l *lane) fetchFrom(ctx context.Context, leader int32, led []*partition) ([]piece, error) {
-	r, err := l.importer.from.fetch(ctx, l.source, leader, l.request(led))
+// fetchFrom sends one fetch. starved are the partitions that have records to fetch and got none, though the response had room.
+func (l *lane) fetchFrom(ctx context.Context, leader int32, led []*partition, waitMillis int32) (pieces []piece, starved []*partition,
+	err error) {
+	q := l.request(led)
+	q.MaxWaitMillis = waitMillis
+	r, err := l.importer.from.fetch(ctx, l.source, leader, q)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	hasRoom := recordBytes(r) < min(quietBytes, int(q.MaxBytes)/2)
 	asked := map[place]*partition{}
 	names := map[kadm.TopicID]string{}
 	for _, p := range led {
 		asked[p.place()] = p
 		names[p.topic.places.Load().from.ID] = p.topic.name
 	}
-	var pieces []piece
 	for t := range r.Topics {
 		name := r.Topics[t].Topic
 		if name == "" {
@@ -75,13 +84,26 @@ func (l *lane) fetchFrom(ctx context.Context, leader int32, led []*partition) ([
 				continue
 			}
 			got, err := l.receive(ctx, p, at)
+			if err == nil && hasRoom && at.ErrorCode == 0 && len(at.RecordBatches) == 0 && p.ahead < at.LastStableOffset {
+				starved = append(starved, p)
+				err = fmt.Errorf("got no records at offset %d, though it ends at %d", p.ahead, at.LastStableOffset)
+			}
 			l.importer.problemOf(p, p.String()+" in the source", err)
 			if len(got) > 0 {
 				pieces = append(pieces, piece{p, got})
 			}
 		}
 	}
-	return pieces, nil
+	return pieces, starved, nil
+}
+
+func recordBytes(r *kmsg.FetchResponse) (size int) {
+	for t := range r.Topics {
+		for p := range r.Topics[t].Partitions {
+			size += len(r.Topics[t].Partitions[p].RecordBatches)
+		}
+	}
+	return size
 }
 
 // request builds a fetch. Each round begins with another partition, since the first ones may fill the response.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,6 +47,16 @@ func leaderOf(t kadm.TopicDetail, partition int32) int32 {
 }
 
 func (l *remoteLog) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+	for began := time.Now(); ; pause(ctx, quietPause) { // opening an idle partition may take longer than a fetch waits
+		r, err := l.fetchOnce(ctx, offset)
+		if err != nil || len(r.RecordBatches) > 0 || max(offset, r.LogStartOffset) >= r.LastStableOffset ||
+			time.Since(began) > l.cluster.timeout {
+			return r, err
+		}
+	}
+}
+
+func (l *remoteLog) fetchOnce(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
 	l.size = min(max(4*l.size, firstFetchBytes), fetchBytes)
 	at := kmsg.NewFetchRequestTopicPartition()
 	at.Partition, at.FetchOffset, at.PartitionMaxBytes = l.partition, offset, l.size

@@ -3,8 +3,11 @@ package migration
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -27,10 +30,34 @@ type pair struct {
 func TestImportNoticesWhatTheSourceHasChanged(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	p := pair{startTroupe(t), process.Start(t, process.Args("--set", "offsets.topic.num.partitions=1")).Bootstrap}
+	source := process.Start(t, process.Args("--set", "log.cleaner.backoff.ms=50", "--set", "transaction.state.log.num.partitions=1",
+		"--set", "offsets.topic.num.partitions=1"))
+	p := pair{source.Bootstrap, process.Start(t, process.Args("--set", "offsets.topic.num.partitions=1")).Bootstrap}
+	t.Run("idle partition", func(t *testing.T) { p.idlePartition(t, source.HTTP) }) // first, while no other log closes
 	t.Run("missed tombstone", p.missedTombstone)
 	t.Run("topic without an id is created again", p.createdAgain)
 	t.Run("offsets wait for the output", p.offsetsWait)
+}
+
+func (p pair) idlePartition(t *testing.T, metricsAt string) {
+	troupe(t, p.source, "topic create idle --partitions 1")
+	produce(t, client(t, p.source), &kgo.Record{Topic: "idle"})
+	openTails := func() string {
+		r, err := http.Get("http://" + metricsAt + "/metrics")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Body.Close()
+		text, _ := io.ReadAll(r.Body)
+		return string(regexp.MustCompile(`\ntroupe_wal_open_tails \d+`).Find(text))
+	}
+	before := openTails()
+	await(t, "the partition is closed", func() bool {
+		time.Sleep(2 * time.Second) // that takes half a minute
+		return openTails() != before
+	})
+	startImport(t, p.source, p.target, "--topic", "idle")
+	await(t, "the record is copied", func() bool { return end(t, p.target, "idle") == 1 })
 }
 
 func (p pair) missedTombstone(t *testing.T) {
