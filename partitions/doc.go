@@ -39,6 +39,7 @@
 //	host_stop.go   moves leaderships to other nodes before the node stops
 //	owner.go       opens a log for the replica that it belongs to, and drops that of an earlier one
 //	fork.go        makes the logs with which the partitions of a forked topic begin
+//	survey.go      reads the transactions on which the point of a fork depends
 //	unsafe.go      continues with one replica after the majority is lost
 //	cleaner.go     has the logs of compacted topics compacted: cleaner_log.go is the partition's part, cleaner_pass.go does it
 //	snapshot.go    explains the transfer of log files, and which file does what

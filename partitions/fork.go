@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/point"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 )
@@ -18,6 +19,9 @@ import (
 //	actor     seals the file with the last of them, and waits until all entries in it are committed here
 //	actor     has everything synced, and holds the files
 //	forker    an actor of its own links the files into the new log, which may block
+//
+// The fork shares the files as retention and compaction have left them. It is rejected if compaction has removed a value that it
+// needs: because of a record after its point, or because of a transaction that it aborts.
 //
 // The new log is deleted if no partition was created with it after a while.
 
@@ -55,6 +59,8 @@ func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *msg.ForkPartition:
 		r.fork(c, m)
+	case *msg.SurveyPartition:
+		r.survey(c, m)
 	case forksDue: // Idle looks at them
 	default:
 		c.Log().Error().Type("message", m).Msg("a partition does not know this message")
@@ -112,7 +118,10 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 		if q.Point, err = r.core.ForkPoint(q.End, c.Now()); q.Point == nil {
 			return false, err
 		}
-		q.past = q.Point.End < r.published.HighWatermark
+		q.past = q.Chosen == nil && q.Point.End < r.published.HighWatermark
+		if q.Chosen != nil {
+			q.Point.Open, q.Point.Revoked = q.Chosen.Open, q.Chosen.Revoked
+		}
 	}
 	if r.published.HighWatermark < q.Point.End {
 		return false, nil
@@ -141,38 +150,74 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 	if err != nil {
 		return false, msg.Errorf(kerr.KafkaStorageError, "forking partition %s of %s: %v", r.spec.ID, r.spec.Topic, err)
 	}
-	order := &forkOrder{request: q.ForkPartition, offer: offer, of: *r.spec}
+	order := &forkOrder{request: q.ForkPartition, offer: offer, of: *r.spec, compactingTo: log.CompactingTo()}
 	if q.past && q.Transactions {
 		order.reader, _ = r.log.Reader().(frameReader)
+		order.survey = msg.Survey{From: q.Point.LogStart, End: q.Point.End, To: r.published.HighWatermark}
 	}
 	r.log.Sync(nil, func(err error) {
 		if err != nil {
 			order.Refuse(err)
 			return
 		}
-		r.host.fork(order)
+		r.host.startForker("fork/"+q.Fork.String(), order)
 	})
 	return true, nil
 }
 
 // forkOrder has a fork made from an offer.
 type forkOrder struct {
-	request *msg.ForkPartition
-	offer   *wal.Offer
-	of      replica.Spec
-	// reader, if it is set, finds the transactions that were open at a point in the past.
+	request      *msg.ForkPartition
+	offer        *wal.Offer
+	of           replica.Spec
+	compactingTo int64 // of the offered log
+	// reader, if it is set, finds the transactions that were open at a point in the past, with survey.
 	reader frameReader
+	survey msg.Survey
 }
 
 func (*forkOrder) Bytes() int { return 0 }
 
-// Refuse is called when the order can't be carried out.
+// Refuse releases the files, and answers the request.
 func (o *forkOrder) Refuse(err error) {
 	o.offer.Close()
 	o.request.Answer(err)
 }
 
-// forker is the actor that makes one fork. It may block on the disk.
+func (o *forkOrder) carryOut(h *Host) (err error) {
+	q := o.request
+	if o.reader != nil {
+		found, err := surveyLog(o.reader, o.survey, &o.of)
+		if err != nil {
+			return err
+		}
+		at := point.Conclude(&found, nil)
+		q.Point.Open, q.Point.Revoked = at.Open, at.Revoked
+	}
+	if first := q.Point.Revoked; first != nil && *first < o.compactingTo {
+		return msg.Errorf(kerr.OffsetOutOfRange, "forking partition %s of %s at offset %d: a transaction that was open there has been "+
+			"compacted since, so the values that it replaced are gone; fork it at a later point", o.of.ID, o.of.Topic, q.Point.End)
+	}
+	q.Last, q.Term, err = h.store.(forkingStore).Fork(q.Fork.String(), o.offer, wal.ForkPlan{
+		End:   q.Point.End,
+		Cut:   func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End) },
+		After: func(term uint64) wal.Frame { return replica.ForkCommits(q.Point, term) },
+		State: func(last, term uint64) ([]byte, error) { return replica.ForkState(q.Point, last, term) },
+	})
+	if err != nil {
+		return msg.Errorf(kerr.KafkaStorageError, "forking partition %s of %s: %v", o.of.ID, o.of.Topic, err)
+	}
+	h.o.System.Clock().AfterFunc(abandonedForkAge, func() { h.deleteAbandoned(q.Fork) })
+	return nil
+}
+
+// forkerOrder is what a forker does. Refuse gets the result, also if that is nil.
+type forkerOrder interface {
+	msg.Request
+	carryOut(*Host) error
+}
+
+// forker is the actor that carries out one order. It may block on the disk.
 type forker struct{ host *Host }
 
 var _ actors.Actor = (*forker)(nil)
@@ -182,19 +227,15 @@ func (f *forker) Idle(*actors.Context)          {}
 func (f *forker) Stopped(*actors.Context)       {}
 
 func (f *forker) Receive(c *actors.Context, m msg.Message) {
-	o := m.(*forkOrder)
-	err := f.make(o)
-	if err != nil {
-		err = msg.Errorf(kerr.KafkaStorageError, "forking partition %s of %s: %v", o.of.ID, o.of.Topic, err)
-	}
-	o.Refuse(err) // a nil error is success
+	o := m.(forkerOrder)
+	o.Refuse(o.carryOut(f.host))
 	f.host.o.System.Stop(c.Self(), nil)
 }
 
-// fork has an order carried out by an actor of its own.
-func (h *Host) fork(o *forkOrder) {
+// startForker has an order carried out by an actor of its own.
+func (h *Host) startForker(name string, o forkerOrder) {
 	ref, err := h.o.System.Spawn(actors.Spec{
-		Name:    "fork/" + o.request.Fork.String(),
+		Name:    fmt.Sprint(name, "/", h.forkers.Add(1)),
 		New:     func() actors.Actor { return &forker{host: h} },
 		Restart: func(int) (time.Duration, bool) { return 0, false },
 	})
@@ -202,33 +243,8 @@ func (h *Host) fork(o *forkOrder) {
 		err = ref.Post(o)
 	}
 	if err != nil {
-		o.Refuse(fmt.Errorf("forking partition %s of %s: %w", o.of.ID, o.of.Topic, err))
+		o.Refuse(fmt.Errorf("starting %s: %w", name, err))
 	}
-}
-
-func (f *forker) make(o *forkOrder) (err error) {
-	q := o.request
-	if o.reader != nil {
-		open := replica.OpenTransactions{}
-		for frame, err := range o.reader.Frames(q.Point.LogStart, q.Point.End) {
-			if err == nil {
-				err = open.Add(frame, q.Point.End)
-			}
-			if err != nil {
-				return fmt.Errorf("looking for open transactions: %w", err)
-			}
-		}
-		q.Point.Open = open.List()
-	}
-	q.Last, q.Term, err = f.host.store.(forkingStore).Fork(q.Fork.String(), o.offer, wal.ForkPlan{
-		End:   q.Point.End,
-		Cut:   func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End) },
-		State: func(last, term uint64) ([]byte, error) { return replica.ForkState(q.Point, last, term) },
-	})
-	if err == nil {
-		f.host.o.System.Clock().AfterFunc(abandonedForkAge, func() { f.host.deleteAbandoned(q.Fork) })
-	}
-	return err
 }
 
 // deleteAbandoned deletes the log of a fork if no partition was created with it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -85,6 +86,7 @@ type Host struct {
 	linkNews   *linkNews
 	elections  *elections
 	occupancy  occupancy
+	forkers    atomic.Uint64 // numbers them
 
 	// mu guards starting and stopping.
 	mu       sync.Mutex

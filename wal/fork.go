@@ -25,6 +25,8 @@ type ForkPlan struct {
 	End int64
 	// Cut returns the part of a frame before End.
 	Cut func(Frame) (Frame, error)
+	// After, if it is set, returns a frame of this term that follows the source's records, or nil. A fork without records has none.
+	After func(term uint64) Frame
 	// State returns the owner's state as of the last entry, which has this index and term.
 	State func(last, term uint64) ([]byte, error)
 }
@@ -77,6 +79,7 @@ type fork struct {
 	// linked has the summaries of the linked files, by their first entries.
 	linked map[uint64]summary
 	cut    []byte // the entry with the last records, if only the first part of it belongs to the fork
+	after  []byte // the entry of ForkPlan.After
 }
 
 // linkFiles links the files with records before the end.
@@ -184,11 +187,20 @@ func (f *fork) cutEntry(file *os.File, e entry) error {
 	if err != nil {
 		return err
 	}
-	f.cut = append(binary.AppendUvarint(nil, uint64(len(frame))), frame...)
+	f.cut = entryOf(frame)
 	return nil
 }
 
-// complete adds what the linked files don't have: the last entry if it was cut, and the description of the log.
+func entryOf(f Frame) []byte { return append(binary.AppendUvarint(nil, uint64(len(f))), f...) }
+
+// addFile adds a file of one entry, which ends before the offset next.
+func (f *fork) addFile(entry []byte, next int64) {
+	m := &f.m
+	m.Last++
+	m.Files = append(m.Files, ManifestFile{First: m.Last, Bytes: int64(len(entry)), Last: m.Last, Next: next, Created: f.store.opts.Now()})
+}
+
+// complete adds what the linked files don't have: the last entry if it was cut, what follows it, and the description of the log.
 func (f *fork) complete() error {
 	m := &f.m
 	m.Last, m.Term = m.First-1, f.source.PrevTerm
@@ -199,9 +211,7 @@ func (f *fork) complete() error {
 		_, n, _ := entryLength(f.cut)
 		frame := Frame(f.cut[n:])
 		f.addTerms([]termStart{{frame.Term(), m.Last + 1, frame.BaseOffset()}})
-		m.Last++
-		m.Files = append(m.Files, ManifestFile{First: m.Last, Bytes: int64(len(f.cut)), Last: m.Last, Next: frame.NextOffset(),
-			Created: f.store.opts.Now()})
+		f.addFile(f.cut, frame.NextOffset())
 	}
 	if len(m.Files) == 0 { // the fork has no records, and begins at their end
 		*m = Manifest{First: 2, Last: 1, Term: 1, Base: f.plan.End}
@@ -211,6 +221,12 @@ func (f *fork) complete() error {
 	}
 	if n := len(f.terms); n > 0 && len(m.Files) > 0 {
 		m.Term = f.terms[n-1].term
+	}
+	if f.plan.After != nil && len(m.Files) > 0 {
+		if frame := f.plan.After(m.Term); frame != nil {
+			f.after = entryOf(frame)
+			f.addFile(f.after, frame.NextOffset())
+		}
 	}
 	m.IndexedFrom, m.PrevTerm, m.Terms = m.Last+1, m.Term, f.terms
 	m.Compacted, m.Compacting = min(f.source.Compacted, f.plan.End), min(f.source.Compacting, f.plan.End)
@@ -229,7 +245,7 @@ func (f *fork) install(name string) error {
 		return err
 	}
 	defer in.Close()
-	for _, rest := range [][]byte{f.cut, state} {
+	for _, rest := range [][]byte{f.cut, f.after, state} {
 		if len(rest) == 0 {
 			continue
 		}

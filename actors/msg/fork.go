@@ -30,8 +30,11 @@ type ForkPoint struct {
 	// End is the offset after the last record that the fork gets, and LogStart that of the first one.
 	End      int64 `json:"end"`
 	LogStart int64 `json:"logStart"`
-	// Open are the transactions that are open before End, ordered by FirstOffset. The fork aborts them.
+	// Open are the transactions that are open before End, ordered by FirstOffset. The fork aborts those without a Commit.
 	Open []OpenTransaction `json:"open,omitempty"`
+	// Revoked is the first offset of the oldest transaction that the fork aborts, and that the source has committed or may commit.
+	// A log that is compacted beyond it may have lost the values that this transaction replaced.
+	Revoked *int64 `json:"revoked,omitempty"`
 }
 
 // OpenTransaction is a transaction of which a partition has records and no marker.
@@ -40,6 +43,9 @@ type OpenTransaction struct {
 	Epoch            int16 `json:"epoch"`
 	CoordinatorEpoch int32 `json:"coordinatorEpoch"` // of the producer's last marker, 0 if there is none
 	FirstOffset      int64 `json:"firstOffset"`
+	// Commit is set if the transaction is committed. A replica of release 28375a93 ignores it, so it makes a shorter log than the
+	// leader, and is no founder.
+	Commit *Commit `json:"commit,omitempty"`
 }
 
 // ForkPartition has a replica make the log that a partition of a new topic begins with, from the committed records of its
@@ -54,6 +60,8 @@ type ForkPartition struct {
 	End int64 `json:"end"`
 	// Transactions is false if the cluster has never had any.
 	Transactions bool `json:"transactions"`
+	// Chosen, if it is set, has the transactions at End, as they were chosen for the whole topic.
+	Chosen *ForkPoint `json:"chosen,omitempty"`
 	// Point is nil in the request to the leader, and set in its answer.
 	Point *ForkPoint `json:"point,omitempty"`
 

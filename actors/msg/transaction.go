@@ -183,7 +183,10 @@ type Marker struct {
 	// right one, with which the coordinator sends it again. Nobody does so for a late marker. 0 ends any transaction: that
 	// is what operators send, and releases without numbers.
 	Number int64 `json:"number"`
-	Err    error `json:"-"`
+	// Time, unless it is 0, is the marker's timestamp in milliseconds. A commit of TransactionV1 has that of its decision, which is
+	// the same in all partitions and later than the producer's last one. Copies of a topic identify the transaction by it (Commit).
+	Time int64 `json:"time,omitempty"`
+	Err  error `json:"-"`
 	// LatestCoordinator is the coordinator epoch that the partition knows, if Err is TRANSACTION_COORDINATOR_FENCED.
 	LatestCoordinator int32 `json:"-"`
 	// OpenNumber is the number of the open transaction if the marker was refused because it has another one, else 0.

@@ -11,7 +11,23 @@ func topicRequests() []codec {
 		newCodec("AlterConfigs", 1, toController, alterConfigsErrors, setAlterConfigsErrors),
 		newCodec("AllocateProducerIDs", 1, toController, producerIDs, setProducerIDs),
 		newCodec("ForkPartition", 1, toPartition, forkedPartitionOf, setForkedPartition),
+		newCodec("SurveyPartition", 1, toPartition, surveyedPartitionOf, setSurveyedPartition),
 	}
+}
+
+// surveyedPartition is the answer to msg.SurveyPartition.
+type surveyedPartition struct {
+	Position msg.Position `json:"position"`
+	Findings msg.Findings `json:"findings"`
+}
+
+func surveyedPartitionOf(q *msg.SurveyPartition) surveyedPartition {
+	return surveyedPartition{q.Position, q.Findings}
+}
+
+func setSurveyedPartition(q *msg.SurveyPartition, a surveyedPartition) error {
+	q.Position, q.Findings = a.Position, a.Findings
+	return nil
 }
 
 // forkedPartition is the answer to msg.ForkPartition.

@@ -138,7 +138,8 @@ func setItemErrors(n int, errs []*wireError, set func(int, error)) error {
 // Markers:
 //
 //	number of markers, then for each: producer id, epoch, version, commit (0 or 1), coordinator epoch;
-//	then for each: the transaction's number
+//	then for each: the transaction's number;
+//	then for each: the time
 //
 // Earlier releases don't send what follows a semicolon. It is 0 then.
 // A later release may append fields at the end, which earlier ones ignore.
@@ -181,6 +182,9 @@ func appendMarkers(q *msg.WriteMarkers) []byte {
 	for i := range q.Markers {
 		b = appendInts(b, q.Markers[i].Number)
 	}
+	for i := range q.Markers {
+		b = appendInts(b, q.Markers[i].Time)
+	}
 	return b
 }
 
@@ -195,6 +199,11 @@ func readMarkers(body []byte, q *msg.WriteMarkers) error {
 	if r.more() {
 		for i := range q.Markers {
 			q.Markers[i].Number = r.int()
+		}
+	}
+	if r.more() {
+		for i := range q.Markers {
+			q.Markers[i].Time = r.int()
 		}
 	}
 	return r.err

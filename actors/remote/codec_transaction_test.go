@@ -2,6 +2,7 @@ package remote
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -31,11 +32,11 @@ func TestCutTransactionRequestsAreRejected(t *testing.T) {
 	known := newRegistry(codecs())
 	for _, tt := range []struct {
 		q     request
-		added int // bytes of the fields that earlier releases don't send
+		added []int // bytes of the fields that each earlier release doesn't send
 	}{
-		{&msg.WriteMarkers{Markers: []msg.Marker{{ProducerID: 5, Epoch: 1}, {ProducerID: 500}}}, 2},
+		{&msg.WriteMarkers{Markers: []msg.Marker{{ProducerID: 5, Epoch: 1}, {ProducerID: 500}}}, []int{4, 2}},
 		{&msg.AddToTransaction{Producer: msg.Producer{TransactionalID: "x"},
-			Partitions: []msg.TransactionPartitionID{{Name: "t"}, {Name: "u"}}}, 1},
+			Partitions: []msg.TransactionPartitionID{{Name: "t"}, {Name: "u"}}}, []int{1}},
 	} {
 		_, kind := known.forMessage(tt.q)
 		whole, err := kind.encode(tt.q)
@@ -43,7 +44,7 @@ func TestCutTransactionRequestsAreRejected(t *testing.T) {
 			t.Fatal(err)
 		}
 		for n := range whole {
-			earlier := n == len(whole)-tt.added
+			earlier := slices.Contains(tt.added, len(whole)-n)
 			if accepted := kind.decode(whole[:n], kind.newRequest()) == nil; accepted != earlier {
 				t.Errorf("%s: %d of %d bytes: accepted %v, want %v", kind.name, n, len(whole), accepted, earlier)
 			}

@@ -30,8 +30,8 @@ func (s shell) topicFork() *cobra.Command {
 		Short: "Create a topic that begins with the records of another one",
 		Long: "The new topic has the same partitions, configs, offsets and timestamps as the source, up to the point --at. From then\n" +
 			"on, neither affects the other. It takes milliseconds at any size, and no disk space, as both topics share the files\n" +
-			"with these records. Transactions that were open at the point are aborted in the new topic. Committed offsets of groups\n" +
-			"stay with the source.",
+			"with these records. The new topic has all records of a transaction or none: those that were open at the point are\n" +
+			"aborted. Committed offsets of groups stay with the source.",
 		Example: "  troupe topic fork orders orders-test\n" +
 			"  troupe topic fork orders orders-noon --at 2026-01-02T12:00:00Z\n" +
 			"  troupe topic fork orders orders-short --at 15m --set retention.ms=3600000",
@@ -57,9 +57,9 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 		if ranges, err = f.findPoint(ctx, source); err != nil {
 			return err
 		}
-		for p := range len(ranges) {
-			q.Ends = append(q.Ends, ranges[int32(p)].from)
-		}
+	}
+	for p := 0; f.at != "now" && p < len(ranges); p++ {
+		q.Ends = append(q.Ends, ranges[int32(p)].from)
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -73,7 +73,10 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 	if f.dryRun {
 		for p := range len(ranges) {
 			r := ranges[int32(p)]
-			forked.Partitions = append(forked.Partitions, httpapi.ForkedPartition{Partition: p, LogStart: r.start, End: r.from})
+			if p == len(forked.Partitions) {
+				forked.Partitions = append(forked.Partitions, httpapi.ForkedPartition{Partition: p, End: r.from})
+			}
+			forked.Partitions[p].LogStart = r.start
 		}
 	}
 	if f.asJSON {

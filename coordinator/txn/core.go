@@ -133,10 +133,31 @@ func (c *core) write(r record.Record) { c.out.Records = append(c.out.Records, r)
 // store replaces the state of a transactional id and writes it.
 func (c *core) store(t *transaction, s state) {
 	t.assertChange(&s)
-	s.updated = milliseconds(c.now)
+	s.updated = c.updateTime(t, &s)
 	t.state = s
 	c.trackOpen(t)
 	c.write(recordOf(t.id, &t.state))
+}
+
+// clockTolerance is how far the clocks of two coordinators of a transactional id may differ without disturbing updateTime.
+const clockTolerance = time.Minute
+
+// updateTime returns the time of a change. Each commit of TransactionV1 gets a later one than the last (msg.Marker.Time), unless the
+// clock was set back by much: markers from the future would delay retention.
+func (c *core) updateTime(t *transaction, s *state) time.Time {
+	now, earliest := milliseconds(c.now), t.updated
+	if s.timesMarkers() {
+		earliest = earliest.Add(time.Millisecond)
+	}
+	if earliest.After(now) && earliest.Sub(now) <= clockTolerance {
+		return earliest
+	}
+	return now
+}
+
+// timesMarkers reports whether the transaction is ending with markers that are identified by their time.
+func (s *state) timesMarkers() bool {
+	return s.status == prepareCommit && s.version < msg.TransactionV2
 }
 
 // sorted returns the transactions that match, in the order of their ids.

@@ -130,10 +130,14 @@ func (c *core) send(to *target) {
 		m.attempts++
 		s := &m.of.state
 		invariants.Check(s.status.ending(), "markers are sent only between a transaction's outcome and its completion")
-		d.request.Markers = append(d.request.Markers, msg.Marker{
+		sent := msg.Marker{
 			ProducerID: s.producer, Epoch: s.epoch, Version: s.version, Commit: s.status.commits(),
 			CoordinatorEpoch: max(c.epoch, m.of.markerEpoch), Number: m.number,
-		})
+		}
+		if s.timesMarkers() {
+			sent.Time = s.updated.UnixMilli()
+		}
+		d.request.Markers = append(d.request.Markers, sent)
 	}
 	to.deliveries = append(to.deliveries, d)
 	c.wakeAt(d.until)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -19,7 +20,8 @@ import (
 // ForkTopic describes a new topic that begins with the records of another one.
 type ForkTopic struct {
 	Source, Name string
-	// Ends has the offset after the last record of each partition, or -1 for the high watermark. Nil means -1 for all.
+	// Ends has the offset after the last record of each partition, or -1 for the high watermark. Nil means -1 for all. A
+	// partition ends earlier if the new topic would otherwise get part of a transaction.
 	Ends []int64
 	// Configs replace those of the source with the same names, or all if OnlyConfigs is set.
 	Configs     map[string]string
@@ -28,7 +30,11 @@ type ForkTopic struct {
 	ValidateOnly bool
 }
 
-// ForkedTopic describes a topic that was forked.
+func (q *ForkTopic) atPresent() bool {
+	return !slices.ContainsFunc(q.Ends, func(end int64) bool { return end != -1 })
+}
+
+// ForkedTopic describes a topic that was forked. After ValidateOnly, it has only the ends of a point in the past, or no partitions.
 type ForkedTopic struct {
 	ID         msg.TopicID
 	Partitions []ForkedPartition
@@ -52,11 +58,22 @@ const (
 	laggardWait = 300 * time.Millisecond
 	// concurrentForks limits how many partitions are forked at the same time.
 	concurrentForks = 64
+	// forkAttempts is how often a fork of the present is tried if compaction or retention overtakes its point.
+	forkAttempts = 5
 )
 
 // Fork creates a topic that shares the records of another one. Either the whole topic is created, or nothing. It blocks
 // until the new partitions have leaders.
 func (c *Client) Fork(q ForkTopic) (*ForkedTopic, error) {
+	for attempt := 1; ; attempt++ {
+		forked, err := c.fork(q)
+		if attempt == forkAttempts || !q.atPresent() || !errors.Is(err, kerr.OffsetOutOfRange) {
+			return forked, err
+		}
+	}
+}
+
+func (c *Client) fork(q ForkTopic) (*ForkedTopic, error) {
 	image := c.Image()
 	source, err := checkFork(image, &q)
 	if err != nil {
@@ -81,8 +98,19 @@ func (c *Client) Fork(q ForkTopic) (*ForkedTopic, error) {
 		}
 		topic.Assignment = append(topic.Assignment, nodes)
 	}
-	if err := c.create(topic, true); err != nil || q.ValidateOnly {
-		return &ForkedTopic{Partitions: make([]ForkedPartition, len(source.Partitions))}, err
+	if err := c.create(topic, true); err != nil || q.ValidateOnly && q.atPresent() {
+		return &ForkedTopic{}, err
+	}
+	points, err := c.choosePoint(&q, source)
+	if err != nil {
+		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
+	}
+	if q.ValidateOnly {
+		checked := &ForkedTopic{}
+		for _, p := range points {
+			checked.Partitions = append(checked.Partitions, ForkedPartition{End: p.End})
+		}
+		return checked, nil
 	}
 	if topic.ID, err = newTopicID(); err != nil {
 		return nil, err
@@ -92,9 +120,12 @@ func (c *Client) Fork(q ForkTopic) (*ForkedTopic, error) {
 		topic.Prepared.Incarnations[n.ID] = n.Incarnation
 	}
 	began := c.Clock.Now()
-	forked, err := c.prepareFork(&q, source, topic)
+	forked, err := c.prepareFork(&q, source, topic, points)
 	if err == nil && c.Clock.Now().Sub(began) > prepareLimit {
 		err = msg.Errorf(kerr.RequestTimedOut, "its partitions took longer than %s; nothing was created, try again", prepareLimit)
+	}
+	if now, ok := c.Image().TopicByID(source.ID); err == nil && ok && len(now.Partitions) != len(source.Partitions) {
+		err = msg.Errorf(kerr.InvalidPartitions, "it got more partitions meanwhile; nothing was created, try again")
 	}
 	if err == nil {
 		err = c.create(topic, false)
@@ -153,32 +184,27 @@ func (c *Client) create(t *msg.NewTopic, validateOnly bool) error {
 	return <-answered
 }
 
-// prepareFork has the replicas of all partitions make the logs of the new ones.
-func (c *Client) prepareFork(q *ForkTopic, source *metadata.Topic, t *msg.NewTopic) (*ForkedTopic, error) {
+// prepareFork has the replicas of all partitions make the logs of the new ones, at the points if there are any.
+func (c *Client) prepareFork(q *ForkTopic, source *metadata.Topic, t *msg.NewTopic, points []msg.ForkPoint) (*ForkedTopic, error) {
 	forked := &ForkedTopic{ID: t.ID, Partitions: make([]ForkedPartition, len(source.Partitions))}
 	t.Prepared.Partitions = make([]msg.PreparedPartition, len(source.Partitions))
 	_, transactions := c.Image().Topic(msg.TransactionsTopic)
-	errs := make([]error, len(source.Partitions))
-	slots := make(chan struct{}, concurrentForks)
-	var all sync.WaitGroup
-	for p := range source.Partitions {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			f := &partitionFork{client: c, of: msg.TopicPartition{Topic: source.ID, Partition: int32(p)}, nodes: t.Assignment[p],
-				request: msg.ForkPartition{Fork: msg.TopicPartition{Topic: t.ID, Partition: int32(p)}, End: q.Ends[p],
-					Transactions: transactions}}
-			t.Prepared.Partitions[p], errs[p] = f.prepare()
-			if errs[p] == nil {
-				forked.Partitions[p] = ForkedPartition{LogStart: f.request.Point.LogStart, End: f.request.Point.End,
-					Copying: slices.DeleteFunc(slices.Clone(f.nodes), func(n msg.NodeID) bool {
-						return slices.Contains(t.Prepared.Partitions[p].Founders, n)
-					})}
-			}
-		})
-	}
-	all.Wait()
-	return forked, errors.Join(errs...)
+	return forked, eachPartition(source, func(p int) (err error) {
+		f := &partitionFork{client: c, of: msg.TopicPartition{Topic: source.ID, Partition: int32(p)}, nodes: t.Assignment[p],
+			request: msg.ForkPartition{Fork: msg.TopicPartition{Topic: t.ID, Partition: int32(p)}, End: q.Ends[p],
+				Transactions: transactions}}
+		if points != nil {
+			f.request.End, f.request.Chosen = points[p].End, &points[p]
+		}
+		if t.Prepared.Partitions[p], err = f.prepare(); err != nil {
+			return err
+		}
+		forked.Partitions[p] = ForkedPartition{LogStart: f.request.Point.LogStart, End: f.request.Point.End,
+			Copying: slices.DeleteFunc(slices.Clone(f.nodes), func(n msg.NodeID) bool {
+				return slices.Contains(t.Prepared.Partitions[p].Founders, n)
+			})}
+		return nil
+	})
 }
 
 // partitionFork prepares the fork of one partition.
@@ -199,22 +225,26 @@ type preparedReplica struct {
 // prepare asks the leader first, which determines the point, and then the other replicas. Those that have another log than
 // the leader, or none in time, are no founders.
 func (f *partitionFork) prepare() (p msg.PreparedPartition, err error) {
-	led, _ := f.client.Directory.Leadership(f.of)
-	if led.Leader == msg.NoNode {
-		return p, msg.Errorf(kerr.LeaderNotAvailable, "partition %d has no leader; `troupe partition describe` says why", f.of.Partition)
+	leader, err := f.client.leaderOf(f.of)
+	if err != nil {
+		return p, err
 	}
 	answers := make(chan preparedReplica, len(f.nodes)+1)
-	f.ask(led.Leader, answers)
+	f.ask(leader, answers)
 	first := <-answers
 	if first.err != nil {
 		return p, first.err
 	}
+	if chosen := f.request.Chosen; chosen != nil && !reflect.DeepEqual(first.Point.Open, chosen.Open) {
+		return p, msg.Errorf(kerr.NotLeaderForPartition, "a node of an earlier release has taken over partition %d; try again",
+			f.of.Partition)
+	}
 	f.request.Point = first.Point
 	p.Beginning = msg.Beginning{Last: first.Last, End: first.Point.End}
-	ready := []msg.NodeID{led.Leader}
+	ready := []msg.NodeID{leader}
 	others := 0
 	for _, node := range f.nodes {
-		if node != led.Leader && f.client.Image().Alive(node) {
+		if node != leader && f.client.Image().Alive(node) {
 			f.ask(node, answers)
 			others++
 		}
@@ -248,16 +278,7 @@ func (f *partitionFork) prepare() (p msg.PreparedPartition, err error) {
 // ask sends the request to the replica on a node.
 func (f *partitionFork) ask(node msg.NodeID, answers chan<- preparedReplica) {
 	q := f.request
-	var once sync.Once
-	answer := func(err error) { once.Do(func() { answers <- preparedReplica{node, &q, err} }) }
-	q.Done = answer
-	timer := f.client.Clock.AfterFunc(forkTimeout, func() {
-		answer(msg.Errorf(kerr.RequestTimedOut, "node %d did not answer for partition %d within %s", node, f.of.Partition, forkTimeout))
-	})
-	if err := f.client.At(node, msg.PartitionName(f.of)).Post(&q); err != nil {
-		timer.Stop()
-		answer(err)
-	}
+	go func() { answers <- preparedReplica{node, &q, f.client.request(node, msg.PartitionName(f.of), &q)} }()
 }
 
 // awaitLeaders waits until the partitions of a new topic have leaders, for imageWait at most.

@@ -16,7 +16,8 @@ import (
 type Fork struct {
 	// Topic is the name of the new topic.
 	Topic string `json:"topic"`
-	// Ends has the offset after the last record for each partition, in order. Without it, the new topic gets all records.
+	// Ends has the offset after the last record for each partition, in order. Without it, the new topic gets all records. A
+	// partition ends earlier if the new topic would otherwise get part of a transaction.
 	Ends []int64 `json:"ends,omitempty"`
 	// Configs replace those of the source with the same names, or all if OnlyConfigs is set.
 	Configs      map[string]string `json:"configs,omitempty"`
@@ -24,7 +25,8 @@ type Fork struct {
 	ValidateOnly bool              `json:"validate_only,omitempty"`
 }
 
-// Forked is the response to POST /admin/topics/TOPIC/fork. ID is empty if the request was only validated.
+// Forked is the response to POST /admin/topics/TOPIC/fork. ID is empty if the request was only validated. Partitions
+// then has only the ends of a point in the past, and is empty if the cluster has had no transactions.
 type Forked struct {
 	Source     string            `json:"source"`
 	Topic      string            `json:"topic"`
@@ -85,10 +87,9 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 		return nil, err
 	}
 	r := Forked{Source: q.PathValue("topic"), Topic: f.Topic, Partitions: []ForkedPartition{}}
-	if f.ValidateOnly {
-		return r, nil
+	if !f.ValidateOnly {
+		r.ID = forked.ID.String()
 	}
-	r.ID = forked.ID.String()
 	for n, p := range forked.Partitions {
 		r.Partitions = append(r.Partitions, ForkedPartition{Partition: n, LogStart: p.LogStart, End: p.End, Copying: p.Copying})
 	}

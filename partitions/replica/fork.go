@@ -14,7 +14,8 @@ import (
 
 // A partition may begin with the records of another one, or with those of a backup. Its founders then have the same
 // committed log before they first vote, as if they had taken a snapshot of a group without members. The first leader
-// begins a term above all terms in that log, and aborts the transactions that are open in it.
+// begins a term above all terms in that log, and aborts the transactions that are open in it. Those that the fork commits
+// have their markers in that log already (ForkCommits).
 
 // ForkPoint returns the state of the partition at the offset end, or at the high watermark if end is -1. Open transactions
 // are listed for the high watermark only. It returns nil if committed entries have yet to be applied.
@@ -38,6 +39,9 @@ func (c *Core) ForkPoint(end int64, now time.Time) (*msg.ForkPoint, error) {
 		p.Open = append(p.Open, msg.OpenTransaction{ProducerID: q.id, Epoch: q.epoch, CoordinatorEpoch: q.coordinatorEpoch,
 			FirstOffset: q.firstOffset})
 	}
+	if len(p.Open) > 0 {
+		p.Revoked = new(p.Open[0].FirstOffset)
+	}
 	return p, nil
 }
 
@@ -46,10 +50,33 @@ func (c *Core) ForkPoint(end int64, now time.Time) (*msg.ForkPoint, error) {
 func ForkState(p *msg.ForkPoint, last, term uint64) ([]byte, error) {
 	s := savedState{index: last, term: term, logStart: p.LogStart, members: membership{conf: &raftpb.ConfState{}}}
 	for _, t := range p.Open {
+		if t.Commit != nil {
+			continue
+		}
 		s.producers = append(s.producers, &producer{id: t.ProducerID, epoch: t.Epoch, transaction: openTransaction,
 			coordinatorEpoch: t.CoordinatorEpoch, firstOffset: t.FirstOffset})
 	}
 	return s.encode()
+}
+
+// ForkCommits returns the frame that follows the records of a new partition, with the markers of the open transactions that it
+// commits, or nil if there are none.
+func ForkCommits(p *msg.ForkPoint, term uint64) wal.Frame {
+	frame, next, latest := wal.NewFrame(0), p.End, int64(record.NoTimestamp)
+	for _, t := range p.Open {
+		if t.Commit == nil {
+			continue
+		}
+		b := record.BuildMarker(record.Marker{ProducerID: t.ProducerID, ProducerEpoch: t.Commit.Epoch, Commit: true,
+			CoordinatorEpoch: t.CoordinatorEpoch}, time.UnixMilli(t.Commit.Time))
+		b.Stamp(next, int32(term))
+		frame, next, latest = append(frame, b...), next+1, max(latest, t.Commit.Time)
+	}
+	if next == p.End {
+		return nil
+	}
+	frame.Seal(wal.KindRecords, term, p.End, uint32(next-p.End), latest)
+	return frame
 }
 
 // neverVoted reports whether the replica is a founder that has only the log that the partition began with.
@@ -101,37 +128,5 @@ func CutFrame(f wal.Frame, end int64) (wal.Frame, error) {
 	return cut, err
 }
 
-// OpenTransactions follows the transactions of a partition while its batches are read in order.
-type OpenTransactions map[int64]msg.OpenTransaction
-
-// Add takes the batches of a frame up to the offset end.
-func (o OpenTransactions) Add(f wal.Frame, end int64) error {
-	return batchesOf(f, func(b record.Batch) error {
-		known, open := o[b.ProducerID()]
-		switch {
-		case !b.Transactional() || b.BaseOffset() >= end:
-		case b.Control():
-			m, err := b.Marker()
-			if err != nil {
-				return err
-			}
-			delete(o, m.ProducerID)
-		case !open:
-			o[b.ProducerID()] = msg.OpenTransaction{ProducerID: b.ProducerID(), Epoch: b.ProducerEpoch(), FirstOffset: b.BaseOffset()}
-		default:
-			known.Epoch = b.ProducerEpoch()
-			o[b.ProducerID()] = known
-		}
-		return nil
-	})
-}
-
-// List returns the transactions that are open, ordered by their first offset.
-func (o OpenTransactions) List() []msg.OpenTransaction {
-	var list []msg.OpenTransaction
-	for _, t := range o {
-		list = append(list, t)
-	}
-	slices.SortFunc(list, func(a, b msg.OpenTransaction) int { return int(a.FirstOffset - b.FirstOffset) })
-	return list
-}
+// EachBatch calls do for each batch of a frame of records.
+func EachBatch(f wal.Frame, do func(record.Batch) error) error { return batchesOf(f, do) }

@@ -49,6 +49,9 @@ func (c *Core) WriteMarkers(q *msg.WriteMarkers, now time.Time) {
 func (d *draft) addMarker(m *msg.Marker, now time.Time) {
 	c := d.core
 	marker := record.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.Epoch, Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
+	if m.Time != 0 {
+		now = time.UnixMilli(m.Time)
+	}
 	b := record.BuildMarker(marker, now)
 	b.Stamp(c.next, c.Epoch())
 	d.frame = append(d.frame, b...)

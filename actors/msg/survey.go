@@ -1,0 +1,67 @@
+package msg
+
+// SurveyPartition asks a partition's leader about its transactions, to find the point of a copy (actors/point). It changes nothing.
+// Release 28375a93 answers UNSUPPORTED_VERSION.
+type SurveyPartition struct {
+	Completion
+	// Survey is what to read for Findings. If it is nil, only Position is answered.
+	Survey *Survey `json:"survey,omitempty"`
+
+	Position Position `json:"-"`
+	Findings Findings `json:"-"`
+}
+
+// Position is where a partition stands.
+type Position struct {
+	// End is the high watermark, and Open are the transactions that are open there.
+	End  int64             `json:"end"`
+	Open []OpenTransaction `json:"open,omitempty"`
+	// From is an offset from which a Survey can begin: End, or the last stable offset.
+	From int64 `json:"from"`
+}
+
+// Survey reads the offsets from From up to but not including To, for a copy that ends at End.
+type Survey struct {
+	// From is -1 for the log start. Open are the transactions that are open there.
+	From int64             `json:"from"`
+	Open []OpenTransaction `json:"open,omitempty"`
+	End  int64             `json:"end"`
+	To   int64             `json:"to"`
+	// Excluded has, by producer id, the first commit that the copy must not have.
+	Excluded map[int64]Commit `json:"excluded,omitempty"`
+}
+
+// Findings are the result of a Survey. The maps are by producer id.
+type Findings struct {
+	// End is that of the Survey, or the offset of the first marker before it that is excluded.
+	End int64 `json:"end"`
+	// Open are the transactions that are open at End, ordered by FirstOffset, with their Commit if one follows. Aborted has
+	// those for which an abort marker follows.
+	Open    []OpenTransaction `json:"open,omitempty"`
+	Aborted map[int64]bool    `json:"aborted,omitempty"`
+	// Last is the last commit before End, and Beyond the first one of a transaction with records from End on.
+	Last   map[int64]Commit `json:"last,omitempty"`
+	Beyond map[int64]Commit `json:"beyond,omitempty"`
+	// Emptied is the lowest offset at which a transaction may have begun that commits after End, and of which no batch is left.
+	Emptied *int64 `json:"emptied,omitempty"`
+}
+
+// Commit describes a commit marker. It tells the transactions of a producer apart, in the same way in all partitions.
+type Commit struct {
+	Epoch int16 `json:"epoch"`
+	// NewEpoch is set if the transaction's records have an earlier epoch (TransactionV2), so that Epoch identifies it. Otherwise
+	// Epoch and Time do (Marker.Time).
+	NewEpoch bool  `json:"newEpoch,omitempty"`
+	Time     int64 `json:"time"`
+}
+
+// Before reports whether c ends an earlier transaction of its producer than d.
+func (c Commit) Before(d Commit) bool {
+	switch {
+	case c.Epoch != d.Epoch:
+		return c.Epoch < d.Epoch
+	case c.NewEpoch || d.NewEpoch:
+		return !d.NewEpoch
+	}
+	return c.Time < d.Time
+}

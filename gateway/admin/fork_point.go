@@ -1,0 +1,165 @@
+package admin
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/point"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// markerWait is the pause between two looks at a transaction whose commit markers are being written.
+const markerWait = 5 * time.Millisecond
+
+// choosePoint returns the point of each partition, or nil if no transaction can be split, so that each leader may choose its own.
+func (c *Client) choosePoint(q *ForkTopic, source *metadata.Topic) (points []msg.ForkPoint, err error) {
+	image := c.Image()
+	_, transactions := image.Topic(msg.TransactionsTopic)
+	if !transactions || image.Overrides(msg.TopicResource, q.Source)["accept.stored.batches"] == "true" {
+		return nil, nil
+	}
+	topic := &forkSource{client: c, topic: source}
+	if q.atPresent() {
+		points, err = point.Now(topic)
+	} else {
+		points, err = point.At(topic, q.Ends)
+	}
+	switch {
+	case !errors.Is(err, kerr.UnsupportedVersion):
+		return points, err
+	case len(source.Partitions) == 1:
+		return nil, nil
+	}
+	return nil, msg.Errorf(kerr.UnsupportedVersion,
+		"a node of an earlier release leads one of its partitions, and the fork could get part of a transaction: upgrade all nodes")
+}
+
+// forkSource is a topic as its leaders and the transaction coordinators describe it.
+type forkSource struct {
+	client *Client
+	topic  *metadata.Topic
+	waited time.Time // since when Wait is called
+}
+
+var _ point.Topic = (*forkSource)(nil)
+
+func (s *forkSource) Positions() ([]msg.Position, error) {
+	all := make([]msg.Position, len(s.topic.Partitions))
+	return all, eachPartition(s.topic, func(p int) error {
+		q := &msg.SurveyPartition{}
+		err := s.askLeader(p, q)
+		if err == nil {
+			all[p] = q.Position
+		}
+		return err
+	})
+}
+
+func (s *forkSource) Survey(surveys []msg.Survey) ([]msg.Findings, error) {
+	all := make([]msg.Findings, len(surveys))
+	return all, eachPartition(s.topic, func(p int) error {
+		q := &msg.SurveyPartition{Survey: new(surveys[p])}
+		err := s.askLeader(p, q)
+		if err == nil {
+			all[p] = q.Findings
+		}
+		return err
+	})
+}
+
+func (s *forkSource) askLeader(p int, q *msg.SurveyPartition) error {
+	id := msg.TopicPartition{Topic: s.topic.ID, Partition: int32(p)}
+	leader, err := s.client.leaderOf(id)
+	if err != nil {
+		return err
+	}
+	return s.client.request(leader, msg.PartitionName(id), q)
+}
+
+// Committing asks all coordinators, as a producer id doesn't say which is its own. If one doesn't respond, it may be that of any
+// producer that the others don't know.
+func (s *forkSource) Committing(open []msg.OpenTransaction) (map[int64]bool, error) {
+	coordinators, _ := s.client.Image().Topic(msg.TransactionsTopic)
+	var mu sync.Mutex
+	committing := map[int64]bool{}
+	unreachable := eachPartition(coordinators, func(p int) error {
+		leader, err := s.client.leaderOf(msg.TopicPartition{Topic: coordinators.ID, Partition: int32(p)})
+		if err != nil {
+			return err
+		}
+		q := &msg.ListTransactions{}
+		if err := s.client.request(leader, msg.TransactionCoordinator(int32(p)), q); err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, t := range q.Transactions {
+			committing[t.ID] = t.State == "PrepareCommit"
+		}
+		return nil
+	})
+	for _, o := range open {
+		if _, known := committing[o.ProducerID]; !known {
+			committing[o.ProducerID] = unreachable != nil
+		}
+	}
+	return committing, nil
+}
+
+func (s *forkSource) Wait(partition int, t msg.OpenTransaction) error {
+	now := s.client.Clock.Now()
+	if s.waited.IsZero() {
+		s.waited = now
+	}
+	if now.Sub(s.waited) > forkTimeout {
+		return msg.Errorf(kerr.RequestTimedOut, "partition %d has not learnt the outcome of the transaction of producer %d within %s; "+
+			"`troupe partition describe %s:%d` says why", partition, t.ProducerID, forkTimeout, s.topic.Name, partition)
+	}
+	over := make(chan struct{})
+	s.client.Clock.AfterFunc(markerWait, func() { close(over) })
+	<-over
+	return nil
+}
+
+// eachPartition calls do for the partitions of a topic, concurrentForks at a time.
+func eachPartition(t *metadata.Topic, do func(p int) error) error {
+	errs := make([]error, len(t.Partitions))
+	slots := make(chan struct{}, concurrentForks)
+	var all sync.WaitGroup
+	for p := range t.Partitions {
+		slots <- struct{}{}
+		all.Go(func() {
+			defer func() { <-slots }()
+			errs[p] = do(p)
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+func (c *Client) leaderOf(id msg.TopicPartition) (msg.NodeID, error) {
+	led, _ := c.Directory.Leadership(id)
+	if led.Leader == msg.NoNode {
+		return msg.NoNode, msg.Errorf(kerr.LeaderNotAvailable, "partition %d has no leader; `troupe partition describe` says why",
+			id.Partition)
+	}
+	return led.Leader, nil
+}
+
+// request sends a request to an actor, and waits for forkTimeout at most. After an error, the actor may still use q.
+func (c *Client) request(node msg.NodeID, actor string, q Request) error {
+	answers := make(chan error, 2)
+	q.Slot().Done = func(err error) { answers <- err }
+	timer := c.Clock.AfterFunc(forkTimeout, func() {
+		answers <- msg.Errorf(kerr.RequestTimedOut, "%s on node %d did not respond within %s", actor, node, forkTimeout)
+	})
+	defer timer.Stop()
+	if err := c.At(node, actor).Post(q); err != nil {
+		return err
+	}
+	return <-answers
+}
