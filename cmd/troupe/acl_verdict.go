@@ -108,8 +108,8 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 	rules := auth.NewRules(acls, everyone)
 	d := rules.Explain(who, asked.Operation, asked.Resource, asked.Name)
 	if asked.Resource == msg.TopicACLResource && strings.HasSuffix(asked.Name, auth.RestoringSuffix) {
-		configs, err := ownConfigs(ctx, kadm.NewClient(cl), asked.Name)
-		if errors.Is(err, kerr.UnknownTopicOrPartition) || configs["accept.stored.batches"] == "true" {
+		configs, err := configsOfTopic(ctx, kadm.NewClient(cl), asked.Name)
+		if stored := configs["accept.stored.batches"]; errors.Is(err, kerr.UnknownTopicOrPartition) || stored.MaybeValue() == "true" {
 			d = rules.ExplainStaging(who, asked.Operation, asked.Name)
 		}
 	}

@@ -5,13 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"github.com/troupe/troupe/wal/record"
 )
 
 // A backup is a directory with the records of one topic. Its files hold record batches in Kafka's format, as they follow
@@ -48,6 +50,12 @@ type partitionBackup struct {
 	End       int64        `json:"end"`
 	Records   int64        `json:"records"`
 	Files     []backedFile `json:"files"`
+}
+
+func (p *partitionBackup) clone() partitionBackup {
+	c := *p
+	c.Files = slices.Clone(p.Files)
+	return c
 }
 
 type backedFile struct {
@@ -147,44 +155,101 @@ func (f *backedFile) check(dir string) error {
 	return nil
 }
 
-// backupWriter writes the files of one partition.
+// eachBatchOfFile calls visit for the batches of a backup's file. A batch is valid until visit returns.
+func eachBatchOfFile(path string, visit func(record.Batch) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	window := make([]byte, 0, 4<<20)
+	for {
+		n, err := io.ReadFull(f, window[len(window):cap(window)])
+		window = window[:len(window)+n]
+		end := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+		if err != nil && !end {
+			return err
+		}
+		rest := window
+		for len(rest) > 0 {
+			b, after, err := record.Next(rest)
+			if err != nil && end {
+				return fmt.Errorf("%s has something else than record batches: %w", path, err)
+			}
+			if err != nil {
+				break
+			}
+			if err := visit(b); err != nil {
+				return err
+			}
+			rest = after
+		}
+		if end {
+			return nil
+		}
+		if len(rest) == cap(window) { // the batch is larger than the window
+			window = append(make([]byte, 0, 2*cap(window)), rest...)
+			continue
+		}
+		window = window[:copy(window[:cap(window)], rest)]
+	}
+}
+
+// backupWriter writes the files of one partition. p describes them after each write.
 type backupWriter struct {
 	dir  string
 	p    *partitionBackup
-	file *os.File
+	file *os.File // the last one, or nil after finish
 	out  *bufio.Writer
-	sum  hash.Hash32
 }
 
-// write appends a batch, and begins the next file if the current one is full.
-func (w *backupWriter) write(batch []byte) error {
-	if n := len(w.p.Files); n > 0 && w.file != nil && w.p.Files[n-1].Bytes+int64(len(batch)) > maxBackupFile {
+// write appends a batch, and begins the next file if the last one is full.
+func (w *backupWriter) write(batch []byte) (err error) {
+	flags := os.O_WRONLY | os.O_APPEND
+	if n := len(w.p.Files); n == 0 || w.p.Files[n-1].Bytes+int64(len(batch)) > maxBackupFile {
 		if err := w.finish(); err != nil {
 			return err
 		}
+		w.p.Files = append(w.p.Files, backedFile{Name: fmt.Sprintf("%d-%05d.batches", w.p.Partition, n)})
+		flags |= os.O_CREATE | os.O_EXCL
 	}
+	last := &w.p.Files[len(w.p.Files)-1]
 	if w.file == nil {
-		name := fmt.Sprintf("%d-%05d.batches", w.p.Partition, len(w.p.Files))
-		f, err := os.OpenFile(filepath.Join(w.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
-		if err != nil {
+		if w.file, err = os.OpenFile(filepath.Join(w.dir, last.Name), flags, 0o640); err != nil {
 			return err
 		}
-		w.file, w.sum = f, crc32.New(castagnoli)
-		w.out = bufio.NewWriterSize(io.MultiWriter(f, w.sum), 1<<20)
-		w.p.Files = append(w.p.Files, backedFile{Name: name})
+		w.out = bufio.NewWriterSize(w.file, 256<<10)
 	}
-	w.p.Files[len(w.p.Files)-1].Bytes += int64(len(batch))
-	_, err := w.out.Write(batch)
+	last.Bytes, last.Sum = last.Bytes+int64(len(batch)), crc32.Update(last.Sum, castagnoli, batch)
+	_, err = w.out.Write(batch)
 	return err
 }
 
-// finish makes the current file durable.
+// finish makes the last file durable, and closes it.
 func (w *backupWriter) finish() error {
 	if w.file == nil {
 		return nil
 	}
 	err := errors.Join(w.out.Flush(), w.file.Sync(), w.file.Close())
-	w.p.Files[len(w.p.Files)-1].Sum = w.sum.Sum32()
-	w.file = nil
+	w.file, w.out = nil, nil
 	return err
+}
+
+// revert removes what was written since the partition was like to. The last file must be closed.
+func (w *backupWriter) revert(to partitionBackup) error {
+	written, n := w.p.Files, len(to.Files)
+	*w.p = to.clone()
+	for _, f := range written[n:] {
+		if err := os.Remove(filepath.Join(w.dir, f.Name)); err != nil {
+			return err
+		}
+	}
+	if n == 0 || written[n-1] == to.Files[n-1] {
+		return nil
+	}
+	f, err := os.OpenFile(filepath.Join(w.dir, to.Files[n-1].Name), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(to.Files[n-1].Bytes), f.Sync(), f.Close())
 }

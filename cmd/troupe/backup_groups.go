@@ -21,9 +21,8 @@ type committedOffset struct {
 	Metadata  string `json:"metadata,omitempty"`
 }
 
-// groupsOf returns the committed offsets of all groups in a topic, as far as the client may see them. None is beyond ends, where the
-// backup ends.
-func groupsOf(ctx context.Context, admin *kadm.Client, topic string, ends kadm.ListedOffsets) ([]groupBackup, error) {
+// groupsOf returns the committed offsets of all groups in a topic, as far as the client may see them.
+func groupsOf(ctx context.Context, admin *kadm.Client, topic string) ([]groupBackup, error) {
 	listed, err := admin.ListGroups(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing the groups: %w", err)
@@ -35,9 +34,11 @@ func groupsOf(ctx context.Context, admin *kadm.Client, topic string, ends kadm.L
 		}
 		g := groupBackup{Group: name}
 		for _, o := range r.Fetched[topic] {
-			end, known := ends.Lookup(topic, o.Partition)
-			if o.Err == nil && o.At >= 0 && known {
-				g.Offsets = append(g.Offsets, committedOffset{o.Partition, min(o.At, end.Offset), o.Metadata})
+			if o.Err != nil {
+				return nil, fmt.Errorf("requesting the offset of group %s in partition %d: %w", name, o.Partition, o.Err)
+			}
+			if o.At >= 0 {
+				g.Offsets = append(g.Offsets, committedOffset{o.Partition, o.At, o.Metadata})
 			}
 		}
 		if len(g.Offsets) > 0 {
@@ -47,6 +48,17 @@ func groupsOf(ctx context.Context, admin *kadm.Client, topic string, ends kadm.L
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i].Group < all[j].Group })
 	return all, nil
+}
+
+// limitGroups moves offsets that are beyond the end of the backup there.
+func (b *topicBackup) limitGroups() {
+	for _, g := range b.Groups {
+		for i, o := range g.Offsets {
+			if int(o.Partition) < len(b.Partitions) {
+				g.Offsets[i].At = min(o.At, b.Partitions[o.Partition].End)
+			}
+		}
+	}
 }
 
 // restoreGroups commits the offsets of the backup in the new topic. The groups must have no members.

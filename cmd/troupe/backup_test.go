@@ -195,7 +195,7 @@ func TestBackupDoesNotContinueWithAnotherTopicOfTheSameName(t *testing.T) {
 		t.Fatal(err)
 	}
 	create()
-	if err := b.copyPartition(t.Context(), &partitionBackup{End: 2}); err == nil || !strings.Contains(err.Error(), "was deleted") {
+	if err := b.read(t.Context(), &partitionRead{to: 2}, nil); err == nil || !strings.Contains(err.Error(), "was deleted") {
 		t.Errorf("got %v, want an error that says that the topic was deleted", err)
 	}
 }
@@ -280,6 +280,9 @@ func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
 		{"admin", "topic create copy-restoring --partitions 1", ""}, // which belongs to somebody else
 		{"admin", "acl test creator write --topic copy-restoring", "no rule allows it"},
 		{"creator", "topic delete copy-restoring", "TOPIC_AUTHORIZATION_FAILED"},
+		{"admin", "topic delete copy-restoring", ""},
+		{"admin", "topic create copy-restoring --partitions 1 --set accept.stored.batches=true", ""},
+		{"admin", "acl test creator write --topic copy-restoring", ""},
 		{"admin", "acl add reader create --topic forked", ""},
 		{"reader", "topic fork orders forked", ""},
 	} {

@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/cmd/importer"
-	"github.com/troupe/troupe/wal/record"
 )
 
 // backingUp is a backup in progress.
@@ -28,6 +27,8 @@ type backingUp struct {
 	topic  kadm.TopicDetail
 	backup topicBackup
 	says   io.Writer
+	// deleteRetention is delete.retention.ms, or 0 if the client may not see it.
+	deleteRetention time.Duration
 }
 
 // findsLeadersSoon makes a client look up a topic again after a failure, instead of using what it got seconds ago.
@@ -38,9 +39,10 @@ func (s shell) topicBackup() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup TOPIC --to DIR",
 		Short: "Copy the records and configs of a topic into a directory",
-		Long: "The backup has all records that are committed when it begins, with their offsets and timestamps, and the offsets that\n" +
-			"groups have committed. `troupe topic restore` makes a topic of it, in any cluster. Records of aborted transactions are left\n" +
-			"out. If retention may delete records meanwhile, fork the topic first, and back up the fork.",
+		Long: "The backup has all records that are committed when it begins, with their offsets and timestamps, and the offsets\n" +
+			"that groups have committed. `troupe topic restore` makes a topic of it, in any cluster. Records of aborted\n" +
+			"transactions are left out, and no transaction is split. If compaction runs meanwhile, the backup has the newer\n" +
+			"records, too. If retention may delete records meanwhile, fork the topic first, and back up the fork.",
 		Example: "  troupe topic backup orders --to /backup/orders",
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
@@ -78,45 +80,30 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 	if b.topic, err = topicNamed(ctx, b.admin, topic); err != nil {
 		return err
 	}
-	starts, err := b.admin.ListStartOffsets(ctx, topic)
-	if err == nil {
-		err = starts.Error()
-	}
-	if err != nil {
-		return err
-	}
-	ends, err := b.admin.ListCommittedOffsets(ctx, topic)
-	if err == nil {
-		err = ends.Error()
-	}
-	if err != nil {
-		return err
-	}
-	b.backup = topicBackup{Topic: topic, Created: time.Now().UTC()}
-	b.backup.Configs, err = ownConfigs(ctx, b.admin, topic)
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+	b.backup = topicBackup{Topic: topic, Created: time.Now().UTC(), Partitions: make([]partitionBackup, len(b.topic.Partitions))}
+	if err := b.readConfigs(ctx); errors.Is(err, kerr.TopicAuthorizationFailed) {
 		fmt.Fprintf(b.says, "the backup has no configs: to see those of %s, you need describe-configs on it\n", topic)
 	} else if err != nil {
 		return err
 	}
-	if b.backup.Groups, err = groupsOf(ctx, b.admin, topic, ends); err != nil {
+	// Offsets that are committed later could be ahead of the records.
+	if b.backup.Groups, err = groupsOf(ctx, b.admin, topic); err != nil {
 		return err
+	}
+	starts, err := b.listOffsets(ctx, b.admin.ListStartOffsets)
+	if err != nil {
+		return err
+	}
+	for p, start := range starts {
+		b.backup.Partitions[p] = partitionBackup{Partition: int32(p), Start: start, End: start, Files: []backedFile{}}
 	}
 	if err := makeEmptyDir(b.dir); err != nil {
 		return err
 	}
-	for _, at := range sortedPartitions(b.topic) {
-		start, _ := starts.Lookup(topic, at.Partition)
-		end, _ := ends.Lookup(topic, at.Partition)
-		p := partitionBackup{Partition: at.Partition, Start: start.Offset, End: end.Offset, Files: []backedFile{}}
-		if err := b.copyPartition(ctx, &p); err != nil {
-			return fmt.Errorf("partition %d: %w; the backup in %s is incomplete, delete it", p.Partition, err, b.dir)
-		}
-		b.backup.Partitions = append(b.backup.Partitions, p)
-		if !b.asJSON {
-			fmt.Fprintf(b.says, "partition %d: offsets %d to %d\n", p.Partition, p.Start, p.End)
-		}
+	if err := b.copyRecords(ctx); err != nil {
+		return fmt.Errorf("%w; the backup in %s is incomplete, delete it", err, b.dir)
 	}
+	b.backup.limitGroups()
 	return b.backup.write(b.dir)
 }
 
@@ -131,105 +118,37 @@ func makeEmptyDir(dir string) error {
 	return err
 }
 
-// ownConfigs returns the configs that were set for a topic, without those of an import.
-func ownConfigs(ctx context.Context, admin *kadm.Client, topic string) (map[string]string, error) {
-	all, err := admin.DescribeTopicConfigs(ctx, topic)
+// readConfigs adds the configs that were set for the topic, without those of an import.
+func (b *backingUp) readConfigs(ctx context.Context) error {
+	all, err := configsOfTopic(ctx, b.admin, b.backup.Topic)
+	if err != nil {
+		return err
+	}
+	b.backup.Configs = map[string]string{}
+	for _, c := range all {
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(importer.OwnConfigs, c.Key) {
+			b.backup.Configs[c.Key] = *c.Value
+		}
+	}
+	retention := all["delete.retention.ms"]
+	b.deleteRetention, _ = time.ParseDuration(retention.MaybeValue() + "ms") // 0 only makes the backup verify more
+	return nil
+}
+
+// configsOfTopic returns all configs of a topic, by name.
+func configsOfTopic(ctx context.Context, admin *kadm.Client, topic string) (map[string]kadm.Config, error) {
+	described, err := admin.DescribeTopicConfigs(ctx, topic)
 	if err != nil {
 		return nil, fmt.Errorf("requesting the configs: %w", err)
 	}
-	own := map[string]string{}
-	for _, r := range all {
+	all := map[string]kadm.Config{}
+	for _, r := range described {
 		if r.Err != nil {
 			return nil, fmt.Errorf("requesting the configs: %w", r.Err)
 		}
 		for _, c := range r.Configs {
-			if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(importer.OwnConfigs, c.Key) {
-				own[c.Key] = *c.Value
-			}
+			all[c.Key] = c
 		}
 	}
-	return own, nil
-}
-
-// copyPartition copies the committed records of a partition.
-func (b *backingUp) copyPartition(ctx context.Context, p *partitionBackup) error {
-	w := &backupWriter{dir: b.dir, p: p}
-	failures := 0
-	for next := p.Start; next < p.End; {
-		fetched, err := b.fetch(ctx, p.Partition, next)
-		if err != nil {
-			if failures++; failures > 20 || !kerr.IsRetriable(err) || errors.Is(err, kerr.OffsetOutOfRange) {
-				return errors.Join(err, w.finish())
-			}
-			if err := b.findLeader(ctx); err != nil {
-				return errors.Join(err, w.finish())
-			}
-			continue
-		}
-		failures = 0
-		if next, err = w.copyBatches(fetched, next); err != nil {
-			return errors.Join(err, w.finish())
-		}
-	}
-	return w.finish()
-}
-
-// findLeader looks up the partitions' leaders again, after a moment.
-func (b *backingUp) findLeader(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(250 * time.Millisecond):
-	}
-	found, err := topicNamed(ctx, b.admin, b.backup.Topic)
-	if err == nil && found.ID != b.topic.ID {
-		err = fmt.Errorf("topic %s was deleted, and another one has its name", b.backup.Topic)
-	}
-	if err == nil {
-		b.topic = found
-	}
-	return err
-}
-
-// fetch requests batches of a partition from an offset on.
-func (b *backingUp) fetch(ctx context.Context, partition int32, from int64) (*kmsg.FetchResponseTopicPartition, error) {
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel, q.SessionEpoch = 500, 1, 32<<20, 1, -1
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = b.backup.Topic, b.topic.ID
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, from, 16<<20
-	t.Partitions = append(t.Partitions, p)
-	q.Topics = append(q.Topics, t)
-	answer, err := b.client.Broker(int(b.topic.Partitions[partition].Leader)).Request(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	r := answer.(*kmsg.FetchResponse)
-	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-		return nil, err
-	}
-	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the response to a fetch has not the partition that was requested")
-	}
-	at := &r.Topics[0].Partitions[0]
-	return at, kerr.ErrorForCode(at.ErrorCode)
-}
-
-// copyBatches writes the committed batches of a response, and returns the next offset to fetch.
-func (w *backupWriter) copyBatches(r *kmsg.FetchResponseTopicPartition, next int64) (int64, error) {
-	err := importer.EachBatch(r, func(b record.Batch, visible bool) error {
-		if b.BaseOffset() >= w.p.End {
-			next = w.p.End
-			return nil
-		}
-		next = max(next, b.LastOffset()+1)
-		if !visible {
-			return nil
-		}
-		b.RemoveProducer()
-		w.p.Records += int64(b.Count())
-		return w.write(b)
-	})
-	return next, err
+	return all, nil
 }

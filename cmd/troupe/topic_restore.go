@@ -131,6 +131,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	staging := r.name + auth.RestoringSuffix
 	made, err := r.cluster.CreateTopics(ctx, int32(len(r.backup.Partitions)), r.replicas, pointers(map[string]string{
 		"accept.stored.batches": "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
+		"import.source":          "backup", // which makes the node check the position of each write
 		"message.timestamp.type": "CreateTime"}), staging)
 	if err == nil {
 		_, err = created(made, false, false)
@@ -146,7 +147,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.timeout)
 		defer cancel()
-		if _, derr := r.cluster.DeleteTopics(ctx, staging); derr != nil {
+		if _, derr := r.cluster.DeleteTopic(ctx, staging); derr != nil {
 			err = errors.Join(err, fmt.Errorf("topic %s could not be deleted, delete it: %w", staging, derr))
 		}
 	}()
@@ -184,7 +185,8 @@ const restoreRequestBytes = 1 << 20
 func (r *restoring) restorePartition(ctx context.Context, p *partitionBackup) error {
 	w := &restoreWriter{restoring: r, partition: p.Partition}
 	for _, f := range p.Files {
-		if err := w.copyFile(ctx, filepath.Join(r.dir, filepath.Base(f.Name))); err != nil {
+		add := func(b record.Batch) error { return w.add(ctx, b) }
+		if err := eachBatchOfFile(filepath.Join(r.dir, filepath.Base(f.Name)), add); err != nil {
 			return err
 		}
 	}
@@ -215,49 +217,9 @@ func (r *restoring) restorePartition(ctx context.Context, p *partitionBackup) er
 type restoreWriter struct {
 	*restoring
 	partition int32
-	buf       []byte
-	sent      int64 // offset after the last batch that was written
-	next      int64 // offset after the last batch in buf
-}
-
-// copyFile writes the batches of a file.
-func (w *restoreWriter) copyFile(ctx context.Context, path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	window := make([]byte, 0, 4<<20)
-	for {
-		n, err := io.ReadFull(f, window[len(window):cap(window)])
-		window = window[:len(window)+n]
-		end := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		if err != nil && !end {
-			return err
-		}
-		rest := window
-		for len(rest) > 0 {
-			b, after, err := record.Next(rest)
-			if err != nil && end {
-				return fmt.Errorf("%s has something else than record batches: %w", path, err)
-			}
-			if err != nil {
-				break
-			}
-			if err := w.add(ctx, b); err != nil {
-				return err
-			}
-			rest = after
-		}
-		if end {
-			return nil
-		}
-		if len(rest) == cap(window) { // the batch is larger than the window
-			window = append(make([]byte, 0, 2*cap(window)), rest...)
-			continue
-		}
-		window = window[:copy(window[:cap(window)], rest)]
-	}
+	buf       []byte // the position sent, and the batches from there on
+	sent      int64  // offset after the last batch that was written
+	next      int64  // offset after the last batch in buf
 }
 
 // add adds a batch, after a gap if its offset is not the next one.
@@ -287,11 +249,15 @@ func (w *restoreWriter) append(ctx context.Context, b record.Batch, offsets int6
 			return err
 		}
 	}
+	if len(w.buf) == 0 {
+		w.buf = append(w.buf, record.Position(w.sent)...)
+	}
 	w.buf, w.next = append(w.buf, b...), w.next+offsets
 	return nil
 }
 
-// flush writes the gathered batches. If the outcome of an attempt is unknown, the end of the partition tells it.
+// flush writes the gathered batches. An attempt whose outcome is unknown may be appended at any later time. The position lets only one
+// attempt succeed, and the end of the partition tells whether one has.
 func (w *restoreWriter) flush(ctx context.Context) error {
 	for failures := 0; w.sent < w.next; {
 		base, err := w.produce(ctx)
@@ -303,7 +269,8 @@ func (w *restoreWriter) flush(ctx context.Context) error {
 			w.sent = w.next
 			break
 		}
-		if failures++; failures > 40 || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) {
+		appended := failures > 0 && errors.Is(err, kerr.OffsetOutOfRange) // and perhaps not committed yet
+		if failures++; failures > 40 || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) && !appended {
 			return err
 		}
 		if err := w.resume(ctx); err != nil {
@@ -319,10 +286,8 @@ var errNotSent = errors.New("a node did not respond")
 
 // resume finds the leader, and what it has, after a failure.
 func (w *restoreWriter) resume(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(250 * time.Millisecond):
+	if err := pause(ctx, 250*time.Millisecond); err != nil {
+		return err
 	}
 	if staging, err := topicNamed(ctx, w.cluster, w.staging.Topic); err == nil {
 		w.staging = staging
@@ -355,8 +320,9 @@ func (w *restoreWriter) produce(ctx context.Context) (base int64, err error) {
 		return 0, errors.New("the response to a write has not the partition that was requested")
 	}
 	at := &r.Topics[0].Partitions[0]
-	if at.ErrorMessage != nil {
-		return at.BaseOffset, sayWhy(kerr.ErrorForCode(at.ErrorCode), *at.ErrorMessage)
+	err = kerr.ErrorForCode(at.ErrorCode)
+	if err != nil && at.ErrorMessage != nil {
+		err = fmt.Errorf("%s: %w", *at.ErrorMessage, err) // flush needs the code
 	}
-	return at.BaseOffset, kerr.ErrorForCode(at.ErrorCode)
+	return at.BaseOffset, err
 }

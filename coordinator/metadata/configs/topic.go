@@ -94,7 +94,7 @@ var topicKeys = []*Key{
 	{
 		Name: "import.source", Type: String, Default: is(""), whenSet: true,
 		Doc: "Not in Kafka: the ids of the Kafka cluster and of the topic there that `troupe import` copies into this one. Once " +
-			"accept.stored.batches is false, the import of the topic is finished.",
+			"accept.stored.batches is false, the import of the topic is finished. The staging topic of a restore has the value backup.",
 	},
 	{
 		Name: "index.interval.bytes", Type: Int, Default: is("4096"), allowed: atLeast(0),
