@@ -1,10 +1,10 @@
 package point
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -46,6 +46,9 @@ func Now(t Topic) ([]msg.ForkPoint, error) {
 	return resolve(t, surveys)
 }
 
+// ErrInvalidEnd means that a partition has not reached the end that was asked for.
+var ErrInvalidEnd = errors.New("invalid offset")
+
 // At returns the latest point that is nowhere after the ends. An end of -1 is the high watermark. It reads the whole topic.
 func At(t Topic, ends []int64) ([]msg.ForkPoint, error) {
 	now, err := t.Positions()
@@ -58,8 +61,7 @@ func At(t Topic, ends []int64) ([]msg.ForkPoint, error) {
 			end = now[p].End
 		}
 		if end < 0 || end > now[p].End {
-			return nil, msg.Errorf(kerr.OffsetOutOfRange, "invalid offset for partition %d: got %d, want at most its end, %d", p, end,
-				now[p].End)
+			return nil, fmt.Errorf("%w for partition %d: got %d, want at most its end, %d", ErrInvalidEnd, p, end, now[p].End)
 		}
 		surveys[p] = msg.Survey{From: -1, End: end}
 	}

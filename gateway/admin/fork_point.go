@@ -29,6 +29,8 @@ func (c *Client) choosePoint(q *ForkTopic, source *metadata.Topic) (points []msg
 		points, err = point.At(topic, q.Ends)
 	}
 	switch {
+	case errors.Is(err, point.ErrInvalidEnd):
+		return nil, msg.Errorf(kerr.OffsetOutOfRange, "%v", err)
 	case !errors.Is(err, kerr.UnsupportedVersion):
 		return points, err
 	case len(source.Partitions) == 1:
