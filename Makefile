@@ -14,12 +14,12 @@ LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/tes
 # Packages whose long tests run under the race detector, and only there.
 RACE_LONG = ./cmd/memory ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
 # The race detector has nothing to find in packages whose tests run on one goroutine, or whose nodes are a binary built without it.
-NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
+NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/nats/member ./gateway/nats/protocol \
 	./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
-	./test/guards ./test/upgrade
+	./test/copies ./test/guards ./test/upgrade
 # A test of the default set that only type-checks the source.
 READS_SOURCE = ^TestReleasedJSONFieldsStay$$
 # The simulator runs on one goroutine, except in the tests that have real clients.
@@ -86,6 +86,10 @@ loss: ## the long rounds of killing and power loss
 faults: ## ten minutes of kills, pauses, cuts and restarts under producers, and ten under transactions, all checked
 	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestNothingAcknowledgedIsLost ./test/cluster
 	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestTransactionsHoldUnderFaults ./test/transactions
+
+.PHONY: copies
+copies: ## MINUTES (10) of forks, backups, restores and imports beside transactions, compaction and retention, all checked
+	TROUPE_LONG=1 $(GO) test -v -count=1 -timeout 0 ./test/copies -copies.for $(or $(MINUTES),10)m
 
 guards: ## every API, subject and route with its most expensive inputs, AT_ONCE (30) at a time, against a node with 1 GiB; takes hours
 	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=$(or $(AT_ONCE),30) $(GO) test -v -count=1 -timeout 0 ./test/guards
