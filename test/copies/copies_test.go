@@ -91,7 +91,11 @@ func (r *round) must(err error) {
 }
 
 func (r *round) createTopics(prefix string) {
-	for _, k := range kinds {
+	chosen := kinds
+	if *soak == 0 { // one that is compacted, and one that is not
+		chosen = []kind{kinds[1+r.random.IntN(2)], kinds[3*r.random.IntN(2)]}
+	}
+	for _, k := range chosen {
 		configs := map[string]*string{}
 		if k.compacted || k.expires {
 			configs["segment.ms"] = new("200")

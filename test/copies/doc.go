@@ -13,5 +13,5 @@
 // Of a compacted topic, it must have the last of these records for each key, and may lack a deleted key. It may lack what retention
 // has deleted. It may fail only with an error that names compaction or retention, in a topic that has them.
 //
-// The long set runs one round, and `make copies` runs rounds on three nodes for ten minutes.
+// The long set runs one round with two of the topics, and `make copies` runs rounds on three nodes for ten minutes.
 package copies
