@@ -80,8 +80,8 @@ type Options struct {
 	HTTPTLS HTTPTLS
 
 	// Users reads the first users of a new cluster, at most MaxUsers; nil means none. All founders need the same. They are also
-	// added to an existing cluster in which no client of this node could authenticate. An error keeps a node from starting if it
-	// needs the users, and, unless it is fs.ErrNotExist, if the node belongs to no cluster yet.
+	// added to an existing cluster that does not enforce ACLs, if no client of this node could authenticate. An error keeps a node
+	// from starting if it needs the users, and, unless it is fs.ErrNotExist, if the node belongs to no cluster yet.
 	Users func() ([]User, error)
 
 	// Static holds the broker configs from flags, environment and file, by Kafka's names. Configs that other options

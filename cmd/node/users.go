@@ -41,11 +41,12 @@ func (n *Node) readUsers(context.Context) error {
 
 // addFirstUsers adds the first users to a cluster that was founded without any, if no Kafka client of this node could authenticate
 // otherwise. If that is not possible the start fails, which halts a rolling restart before it has locked clients out of all nodes.
+// A cluster that enforces ACLs gets none: its users may have been deleted on purpose, and would return with their permissions.
 func (n *Node) addFirstUsers(ctx context.Context) error {
 	onlySASL := !slices.ContainsFunc(n.o.Kafka, func(l Listener) bool { return !n.o.protocolOf(l).SASL() })
 	switch {
 	case n.o.Users == nil:
-	case !onlySASL || n.authority.HasCredentials():
+	case !onlySASL || n.authority.HasLogins():
 		if slices.ContainsFunc(n.member.users, func(u User) bool { return !n.image.Load().Security().HasPassword(u.Name) }) {
 			n.log.Info().Msg("the cluster exists already: the file of first users adds none; use troupe user add")
 		}
@@ -59,7 +60,7 @@ func (n *Node) addFirstUsers(ctx context.Context) error {
 				return fmt.Errorf("adding the first users: %w", err)
 			}
 		}
-		n.log.Warn().Int("users", len(n.member.users)).Str("authorizer.mode", string(n.authority.Mode())).
+		n.log.Warn().Int("users", len(n.member.users)).
 			Msg("added the first users, as the cluster had none; ACLs are enforced only after troupe acl mode on")
 	}
 	n.startup.reachedStage.Store(int32(usersAdded))
