@@ -413,9 +413,23 @@ func (m *Member) status(subject, kind string) SendStatus {
 	}
 	if d := m.demand; d != nil && subject == d.subject && !d.push {
 		s.Messages, s.More = d.messages, m.canPullMore()
+		if s.Error == nil && d.messages == 0 {
+			s.Error = protocol.ErrorOf(m.stoppedBy())
+		}
 	}
 	m.changed, m.lost, m.failure = false, nil, nil
 	return SendStatus{Subject: subject, Kind: kind, Status: s}
+}
+
+// stoppedBy returns the error of a partition that waits for a seek, or nil. Each pull without records repeats it, as the client would
+// otherwise conclude that it has read everything.
+func (m *Member) stoppedBy() error {
+	for _, p := range m.partitions {
+		if p.err != nil && !p.paused && !p.revoking {
+			return p.err
+		}
+	}
+	return nil
 }
 
 // partitionsOf groups sorted places by topic.

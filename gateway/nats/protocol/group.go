@@ -111,7 +111,8 @@ type Membership struct {
 	// long it may take to give up partitions; the default is RebalanceTimeout.
 	SessionMillis   int64 `json:"session_ms,omitempty"`
 	RebalanceMillis int64 `json:"rebalance_ms,omitempty"`
-	// Reset says where to begin if nothing is committed. The default is FromLatest.
+	// Reset says where to begin if nothing is committed. The default is FromLatest. With FromNone the partition is not read until
+	// the client seeks, and each pull without records ends with an error.
 	Reset string `json:"reset,omitempty"`
 	// OutOfRange says where to continue if retention has removed the member's next offset. The default is Reset, like
 	// Kafka's auto.offset.reset.
