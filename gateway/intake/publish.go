@@ -211,9 +211,6 @@ func (a *API) send(topic string, r *Outgoing, reply string) {
 	if r.Value == nil {
 		h = wire.AppendField(h, protocol.NullHeader, "1")
 	}
-	if r.ID != "" {
-		h = wire.AppendField(h, protocol.MessageID, r.ID)
-	}
 	if r.Timestamp != 0 {
 		h = wire.AppendField(h, protocol.Timestamp, strconv.FormatInt(r.Timestamp, 10))
 	}
@@ -223,6 +220,9 @@ func (a *API) send(topic string, r *Outgoing, reply string) {
 			text += " " + encode(f.Value)
 		}
 		h = wire.AppendField(h, protocol.EncodedHeader, text)
+	}
+	if r.ID != "" { // last, as a new leader takes the last id of a record, whose own headers may have one
+		h = wire.AppendField(h, protocol.MessageID, r.ID)
 	}
 	a.conn.PublishReply([]byte(subject), []byte(reply), wire.EndHeader(h), r.Value)
 }

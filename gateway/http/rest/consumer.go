@@ -23,7 +23,7 @@ type consumer struct {
 	id     consumerName
 	client *auth.Client
 	format string
-	// reset says where to begin if nothing is committed: protocol.FromEarliest, FromLatest or FromNone.
+	// reset says where to begin without an offset that the log has: protocol.FromEarliest, FromLatest or FromNone.
 	reset      string
 	isolation  string
 	autoCommit bool
@@ -104,7 +104,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		return q.Context().Err()
 	}
 	defer slots.Release()
-	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset},
+	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset}, reset: c.reset,
 		isolation: c.isolation}
 	defer r.close()
 	records, err := r.collect(wait, protocol.MaxBatch, maxBytes)
@@ -117,6 +117,11 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	}
 	c.next = r.next
 	maps.Copy(c.read, read)
+	for i, at := range c.assigned {
+		if _, ok := c.moved[at]; ok {
+			c.moved[at] = c.next[i] // the log may not have had the position that was set
+		}
+	}
 	return nil
 }
 

@@ -16,7 +16,7 @@ const (
 	maxIdentityBytes = 200
 )
 
-// identify gives the records of a request with an id of its own ids, too: the same as NATS clients would send for them.
+// identify gives the records of a request with an id of its own ids, too.
 func (q *request) identify(records []intake.Outgoing) error {
 	id := strings.Join(slices.Compact(slices.Clone(q.Header.Values(idempotencyKey))), ", ") // two ids are invalid
 	if id == "" {
@@ -27,9 +27,21 @@ func (q *request) identify(records []intake.Outgoing) error {
 			"spaces; nothing was published", idempotencyKey, id, maxIdentityBytes)
 	}
 	for i := range records {
-		if records[i].ID = id; i > 0 {
-			records[i].ID += "/" + strconv.Itoa(i)
-		}
+		records[i].ID = recordID(id, i)
 	}
 	return nil
+}
+
+// recordID returns the id of a record in a request: the key itself for the first one, and KEY/INDEX for the others. A key that looks like
+// the id of such a later record gets a suffix with a space, which no key has. Ids are stored, so retries need them to stay the same.
+func recordID(key string, index int) string {
+	if index > 0 {
+		return key + "/" + strconv.Itoa(index)
+	}
+	slash := strings.LastIndexByte(key, '/')
+	last := key[slash+1:]
+	if n, _ := strconv.Atoi(last); slash > 0 && n > 0 && n < maxRecords && strconv.Itoa(n) == last {
+		return key + " 0"
+	}
+	return key
 }

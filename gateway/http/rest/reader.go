@@ -36,6 +36,8 @@ type reader struct {
 	// start is where to begin in the partitions that have no position yet, which is -1 in next.
 	start protocol.Start
 	next  []int64
+	// reset is where to continue if the log does not have a position: protocol.FromEarliest, FromLatest or FromNone.
+	reset string
 	// patient means that the reader goes on after errors that may pass.
 	patient bool
 
@@ -54,7 +56,7 @@ type fetched struct {
 	*intake.Fetched
 	index int // of the partition in the reader
 	err   error
-	// missed is the offset that the log does not have, if the fetch has begun at the oldest record instead.
+	// missed is the offset that the log does not have, if the fetch has begun at the reader's reset instead.
 	missed *int64
 }
 
@@ -71,7 +73,7 @@ func newReader(q *request) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{q: q, patient: q.answerType == typeStream, isolation: protocol.IsolationCommitted}
+	r := &reader{q: q, patient: q.answerType == typeStream, isolation: protocol.IsolationCommitted, reset: protocol.FromEarliest}
 	if given.Has("partition") {
 		n, err := partitionNumber(given.Get("partition"))
 		if err == nil && int(n) >= len(t.Partitions) {
@@ -221,8 +223,8 @@ func (r *reader) pause(d time.Duration) bool {
 	return true
 }
 
-// fetch reads a partition from an offset on or, if it is negative, from the reader's start. If the log does not have the offset any
-// more, it goes on with the oldest record.
+// fetch reads a partition from an offset on or, if it is negative, from the reader's start. If the log does not have the offset, it
+// continues at the reader's reset.
 func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	ask := protocol.FetchRequest{Start: r.start, MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
 		Isolation: r.isolation}
@@ -232,10 +234,10 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	at := r.places[index]
 	got, err := r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	var missed *int64
-	if errors.Is(err, kerr.OffsetOutOfRange) && r.start.From != protocol.FromNone {
+	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != protocol.FromNone {
 		missed = ask.Offset
 		got.Release()
-		ask.Start = protocol.Start{From: protocol.FromEarliest}
+		ask.Start = protocol.Start{From: r.reset}
 		got, err = r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	}
 	return &fetched{got, index, err, missed}
@@ -244,7 +246,7 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 // receive moves the reader to the beginning of a result, and keeps the result if it has batches. It returns the result's error.
 func (r *reader) receive(f *fetched) error {
 	if at := r.places[f.index]; f.missed != nil && f.err == nil {
-		r.q.warn("partition %d of %s has no offset %d: continued with its oldest record, at %d", at.Partition, at.Topic, *f.missed,
+		r.q.warn("partition %d of %s has no offset %d: continued at the %s one, %d", at.Partition, at.Topic, *f.missed, r.reset,
 			f.Status.Offset)
 	}
 	if _, found := f.First(); found && f.err == nil {

@@ -23,6 +23,8 @@ func TestNothingIsLostOrChangedWithoutNotice(t *testing.T) {
 		"invalid requests": checkInvalidRequests,
 		"warnings":         checkWarnings,
 		"commits":          checkCommits,
+		"missing offsets":  checkMissingOffsets,
+		"ids":              checkIDs,
 		"keys with schema": checkKeySearch,
 		"isolation":        func(h caller, k client.Client) { checkIsolation(h, k, c.Bootstrap()) },
 	} {
@@ -135,6 +137,30 @@ func checkCommits(h caller, k client.Client) {
 		}
 		post("/offsets", "{}")
 		committed(`"offset":3`)
+	}
+}
+
+func checkMissingOffsets(h caller, k client.Client) {
+	create(h.T, k, "missing", 1)
+	h.want(http.StatusOK, "", "POST", "/topics/missing", `{"records":[{"value":0},{"value":1}]}`, "Content-Type", typeJSON)
+	const path, at = "/consumers/missing/instances/c", `"topic":"missing","partition":0`
+	h.want(http.StatusOK, "", "POST", "/consumers/missing", `{"name":"c","format":"json","auto.offset.reset":"latest"}`)
+	h.want(http.StatusNoContent, "", "POST", path+"/assignments", `{"partitions":[{`+at+`}]}`)
+	h.want(http.StatusNoContent, "", "POST", path+"/positions", `{"offsets":[{`+at+`,"offset":99}]}`)
+	h.want(http.StatusOK, "[]", "GET", path+"/records?timeout=0", "")
+	h.want(http.StatusNoContent, "", "POST", path+"/offsets", "")
+	h.want(http.StatusOK, `"offset":2,`, "GET", path+"/offsets", `{"partitions":[{`+at+`}]}`)
+}
+
+func checkIDs(h caller, k client.Client) {
+	create(h.T, k, "ids", 1)
+	h.want(http.StatusOK, "", "POST", "/topics/ids", `{"records":[{"value":0,"headers":[{"key":"Nats-Msg-Id","value":"b2xk"}]},{"value":1}]}`,
+		"Content-Type", typeJSON, "Idempotency-Key", "a")
+	for range 2 {
+		h.want(http.StatusOK, `"offset":2,`, "POST", "/events/ids", "2", "Content-Type", "application/json", "Idempotency-Key", "a/1")
+	}
+	if got := read(h.T, k, "ids")[0].Headers; len(got) != 2 || string(got[1].Value) != "a" {
+		h.Errorf("got the headers %q, want the request's id last, where a new leader finds it", got)
 	}
 }
 
