@@ -10,6 +10,14 @@ import (
 	"testing"
 )
 
+// fakeGo builds a test binary that prints $OUTPUT and fails: it links to itself.
+const fakeGo = `#!/bin/sh
+case $1 in
+test) while [ "$1" != -o ]; do shift; done; mkdir -p "${2%/*}" && ln -s "$0" "$2" ;;
+-test.*) echo "$OUTPUT"; exit 1 ;;
+esac
+`
+
 // Go may fail a target whose time is over, although no input has failed.
 func TestFuzzingFailsOnlyForAnInput(t *testing.T) {
 	const over = "--- FAIL: FuzzX (3.16s)\n    context deadline exceeded\nFAIL"
@@ -24,7 +32,7 @@ func TestFuzzingFailsOnlyForAnInput(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
-			if err := os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\necho \"$OUTPUT\"\nexit 1\n"), 0o755); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, "go"), []byte(fakeGo), 0o755); err != nil {
 				t.Fatal(err)
 			}
 			run := exec.Command("./fuzz.sh")
