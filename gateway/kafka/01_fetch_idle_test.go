@@ -33,7 +33,8 @@ func TestBusyPartitionDoesNotStarveAnIdleOne(t *testing.T) {
 	_, addr := env.startServer()
 	c := dial(t, addr)
 	roundTrip[*kmsg.FetchResponse](c, newFetchRequest(13, "topic", 0, 0, 1))
-	if got := roundTrip[*kmsg.FetchResponse](c, newFetchRequest(13, "topic", 0, 0, 1)).Topics[0].Partitions[1]; len(got.RecordBatches) == 0 {
+	second := roundTrip[*kmsg.FetchResponse](c, newFetchRequest(13, "topic", 0, 0, 1))
+	if got := second.Topics[0].Partitions[1]; len(got.RecordBatches) == 0 {
 		t.Errorf("second fetch: got %+v, want the record of the idle partition", got)
 	}
 }
