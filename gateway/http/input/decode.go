@@ -17,6 +17,7 @@ import (
 //
 //   - a member that is given twice, null in place of an element, and a string that UTF-8 can't hold
 //   - a missing member, or null, for a field with the tag `input:"required"`
+//   - the same for the tag `input:"number"`. But encoders leave out a 0, so that is only a warning in an object without unknown members
 //   - an unknown member that resembles an absent one
 //   - any unknown member in an object that has none of the members whose fields have the tag `input:"main"`
 //
@@ -34,7 +35,7 @@ type checker struct {
 	response http.Header
 	// path leads to the present value.
 	path []step
-	// warned are the unknown names that have their warning. Each record of a request may have the same ones.
+	// warned are the names that have their warning. Each record of a request may have the same ones.
 	warned []string
 }
 
@@ -162,8 +163,12 @@ func (c *checker) checkMembers(v gjson.Result, all fields) error {
 		}
 	}
 	for i := range all {
-		if all[i].role == "required" && (present&^null)&(1<<i) == 0 {
-			return fmt.Errorf("member %s is missing", c.at(all[i].name))
+		switch f := all[i]; {
+		case (present&^null)&(1<<i) != 0:
+		case f.role == "number" && null&(1<<i) == 0 && !unknown && c.response != nil:
+			c.warnOnce(f.name, "took the missing member %s for 0")
+		case f.role == "number" || f.role == "required":
+			return fmt.Errorf("member %s is missing", c.at(f.name))
 		}
 	}
 	if !unknown {
@@ -191,12 +196,18 @@ func (c *checker) checkUnknown(v gjson.Result, all fields, present uint64) error
 			return fmt.Errorf("unknown member %s: did you mean %s?", c.at(name.Str), meant)
 		case c.response == nil:
 			return fmt.Errorf("unknown member %s", c.at(name.Str))
-		case len(c.warned) < listed && !slices.Contains(c.warned, name.Str):
-			c.warned = append(c.warned, name.Str)
-			Warn(c.response, "ignored the member %s, which has no effect here", c.at(name.Str))
 		}
+		c.warnOnce(name.Str, "ignored the member %s, which has no effect here")
 	}
 	return nil
+}
+
+// warnOnce adds a warning about a member, unless its name has one. format has a verb for the member's path.
+func (c *checker) warnOnce(member, format string) {
+	if len(c.warned) < listed && !slices.Contains(c.warned, member) {
+		c.warned = append(c.warned, member)
+		Warn(c.response, format, c.at(member))
+	}
 }
 
 // field is a field of a struct, which has at most 64.

@@ -45,6 +45,7 @@ type newConsumer struct {
 // configure gives a consumer its settings.
 func (given *newConsumer) configure(c *consumer) error {
 	c.id.name, c.format = cmp.Or(given.Name, given.ID), cmp.Or(strings.ToLower(given.Format), formatBinary)
+	c.fallback = cmp.Or(given.Reset, protocol.FromEarliest)
 	c.reset, c.isolation = cmp.Or(given.Reset, protocol.FromLatest), cmp.Or(strings.ToLower(given.Isolation), protocol.IsolationUncommitted)
 	switch {
 	case len(c.id.name) > maxNameBytes:

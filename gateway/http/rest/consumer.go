@@ -24,7 +24,9 @@ type consumer struct {
 	client *auth.Client
 	format string
 	// reset says where to begin without an offset that the log has: protocol.FromEarliest, FromLatest or FromNone.
-	reset      string
+	reset string
+	// fallback is reset for an assigned partition whose offset is gone. Records are skipped only if the client has asked for that.
+	fallback   string
 	isolation  string
 	autoCommit bool
 	records    *intake.API
@@ -104,7 +106,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		return q.Context().Err()
 	}
 	defer slots.Release()
-	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset}, reset: c.reset,
+	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset}, reset: c.fallback,
 		isolation: c.isolation}
 	defer r.close()
 	records, err := r.collect(wait, protocol.MaxBatch, maxBytes)

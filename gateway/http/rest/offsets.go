@@ -10,7 +10,7 @@ import (
 // Place is a partition in a body.
 type Place struct {
 	Topic     string `json:"topic" input:"required"`
-	Partition int32  `json:"partition" input:"required"`
+	Partition int32  `json:"partition" input:"number"`
 }
 
 // Places are partitions in a body.
@@ -22,7 +22,7 @@ type Places struct {
 // returns what is committed, the next one to read.
 type CommittedOffset struct {
 	Place
-	Offset   int64  `json:"offset" input:"required"`
+	Offset   int64  `json:"offset" input:"number"`
 	Metadata string `json:"metadata"`
 }
 

@@ -139,7 +139,7 @@ func objectOf(t reflect.Type) schema {
 		if f.IsExported() && !f.Anonymous && name != "" {
 			properties[name] = schemaOf(f.Type)
 		}
-		if f.Tag.Get("input") == "required" {
+		if role := f.Tag.Get("input"); role == "required" || role == "number" {
 			required = append(required, name)
 		}
 	}

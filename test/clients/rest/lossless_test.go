@@ -120,7 +120,8 @@ func checkCommits(h caller, k client.Client) {
 		}
 		c.read(3)
 		for _, body := range []string{
-			`{"partitions":[{` + at + `,"offset":1}]}`, `{"offsets":[{` + at + `}]}`, `{"offsets":[{"topic":"commits","offset":1}]}`,
+			`{"partitions":[{` + at + `,"offset":1}]}`, `{"offsets":[{` + at + `,"offset":null}]}`,
+			`{"offsets":[{"topic":"commits","shard":0,"offset":1}]}`,
 			`{"offsets":[{` + at + `,"offset":1},{` + at + `,"offset":-2}]}`,
 		} {
 			c.want(http.StatusUnprocessableEntity, "", "POST", c.path+"/offsets", body)
@@ -150,6 +151,13 @@ func checkMissingOffsets(h caller, k client.Client) {
 	h.want(http.StatusOK, "[]", "GET", path+"/records?timeout=0", "")
 	h.want(http.StatusNoContent, "", "POST", path+"/offsets", "")
 	h.want(http.StatusOK, `"offset":2,`, "GET", path+"/offsets", `{"partitions":[{`+at+`}]}`)
+
+	const unset = "/consumers/missing/instances/unset"
+	h.want(http.StatusOK, "", "POST", "/consumers/missing", `{"name":"unset","format":"json"}`)
+	h.want(http.StatusNoContent, "", "POST", unset+"/assignments", `{"partitions":[{"topic":"missing"}]}`)
+	h.want(http.StatusUnprocessableEntity, "offset is missing", "POST", unset+"/positions", `{"offsets":[{`+at+`,"position":99}]}`)
+	h.want(http.StatusNoContent, "", "POST", unset+"/positions", `{"offsets":[{`+at+`,"offset":99}]}`)
+	h.want(http.StatusOK, `"offset":0`, "GET", unset+"/records?timeout=60000", "")
 }
 
 func checkIDs(h caller, k client.Client) {
