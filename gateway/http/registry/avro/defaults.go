@@ -56,7 +56,8 @@ func (f filling) with(part filling) filling {
 // defaults checks the defaults of fields, and counts the values that records get when theirs are missing.
 type defaults struct {
 	known map[*part]filling
-	steps int
+	// depth is how many values contain the one that is being counted.
+	steps, depth int
 	// most is the most that an empty record stands for, and kept the memory in which the library keeps all defaults.
 	most amount
 	kept int
@@ -101,15 +102,18 @@ func (d *defaults) missing(f *part) filling {
 }
 
 func (d *defaults) count(n *node, value any) filling {
-	if d.steps++; d.steps > maxFilled {
+	if d.steps++; d.steps > maxFilled || d.depth > maxDefaults { // the second bounds the stack
 		return filling{endless, encodable}
 	}
+	if n.kind == "union" {
+		return d.union(n, value)
+	}
+	d.depth++
+	defer func() { d.depth-- }()
 	all := filling{amount{1, valueBytes}, encodable}
 	list, isList := value.([]any)
 	object, isObject := value.(map[string]any)
 	switch {
-	case n.kind == "union":
-		return d.union(n, value)
 	case n.kind == "array" && isList:
 		for _, item := range list {
 			all = all.with(d.count(n.item, item))

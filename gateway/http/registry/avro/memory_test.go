@@ -3,6 +3,7 @@ package avro
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -19,23 +20,29 @@ func FuzzParse(f *testing.F) {
 		`{"type":"fixed","name":"F","size":8,"logicalType":"decimal","precision":9,"scale":2}`,
 		`{"type":"record","namespace":"` + strings.Repeat("n", 900) + `","name":"R","fields":[` + repeat(50, `{"name":"f@","type":["R"]}`, ",") + `]}`,
 		repeat(50, `{"type":"record","name":"R@","fields":[{"name":"f","type":`, "") + `"U"` + strings.Repeat("}]}", 50),
+		repeat(200, `{"name":"R@","type":"record","fields":[`, "") + `{"name":"f","type":"U","doc":"` + strings.Repeat("d", 200_000) + `"}` +
+			strings.Repeat("]}", 200), // fields that are their own types
+		`/* old */ {"type":"record","name":"a-b","fields":[{"name":"a","type":"array","items":"U","default":null,"order":1}]}`,
 	} {
 		f.Add(text, `{"type":"record","name":"U","fields":[{"name":"s","type":"string","default":"text"}]}`)
 	}
 	f.Fuzz(func(t *testing.T, text, used string) {
-		var s schema.Schema
+		parsing := func(parse func(string, []schema.Dependency, *schema.Meter) (schema.Schema, error)) func(*schema.Meter) {
+			return func(m *schema.Meter) {
+				if s, _ := parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
+					_, _ = s.Codec()
+					_, _ = s.Problems(s, m)
+				}
+			}
+		}
 		for _, step := range []func(*schema.Meter){
 			func(m *schema.Meter) { _, _ = Language{}.Store(text, m) },
 			func(m *schema.Meter) { _, _ = Language{}.Identity(text, true, m) },
 			func(m *schema.Meter) {
 				_, _ = Language{}.Meaning(text, []schema.Dependency{{Name: "used", Text: used}}, m)
 			},
-			func(m *schema.Meter) {
-				if s, _ = (Language{}).Parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
-					_, _ = s.Codec()
-					_, _ = s.Problems(s, m)
-				}
-			},
+			parsing(Language{}.Parse),
+			parsing(Language{}.ParseStored),
 		} {
 			var m schema.Meter
 			step(&m)
@@ -108,4 +115,20 @@ func TestLongStringEndsAtTheLimit(t *testing.T) {
 			t.Errorf("got %v, want %v", err, schema.ErrTooLarge)
 		}
 	})
+}
+
+// Each default ends in a record that lacks a field, whose default comes next. So together they nest much deeper than any text can.
+func TestChainOfDeepDefaultsDoesNotOverflowTheStack(t *testing.T) {
+	const depth, records = 1000, 100
+	defer debug.SetMaxStack(debug.SetMaxStack(32 << 20))
+	var links []string
+	for i := range records {
+		links = append(links, fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"k%[1]d","type":"int"},`+
+			`{"name":"next","type":"Deep","default":{"a":%s{"k%d":0}%s}}]}`, i, strings.Repeat("[", depth), i+1, strings.Repeat("]", depth)))
+	}
+	text := `{"type":"record","name":"Deep","fields":[{"name":"a","type":` + strings.Repeat(`{"type":"array","items":[`, depth) +
+		strings.Join(links, ",") + strings.Repeat("]}", depth) + "}]}"
+	if _, err := (Language{}).ParseStored(text, nil, new(schema.Meter)); !errors.Is(err, errDefaults) {
+		t.Errorf("got %.200v, want %v", err, errDefaults)
+	}
 }

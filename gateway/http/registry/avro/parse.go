@@ -250,7 +250,7 @@ func (p *parser) field(f *part, space string) (err error) {
 		return p.at.errorf(`invalid "order": got %s, want ascending, descending or ignore`, shown(order))
 	}
 	t := f.attributes["type"]
-	if kind, _ := t.(string); contents[kind] != "" && f.attributes[contents[kind]] != nil { // not in Java: the field is its own type
+	if f.ownContents() != "" { // not in Java
 		flat := maps.Clone(f.attributes)
 		delete(flat, "default")
 		delete(flat, "order")

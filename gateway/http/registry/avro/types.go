@@ -31,6 +31,14 @@ type part struct {
 	node        *node
 }
 
+// ownContents returns the attribute with the contents of a field that is its own type, or "" for other fields.
+func (f *part) ownContents() string {
+	if kind, _ := f.attributes["type"].(string); f.attributes[contents[kind]] != nil {
+		return contents[kind]
+	}
+	return ""
+}
+
 func (n *node) isNamed() bool { return isNamedKind(n.kind) }
 
 func isNamedKind(kind string) bool {

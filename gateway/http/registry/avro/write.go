@@ -100,6 +100,9 @@ func completeType(n *node) map[string]any {
 
 func completeField(f *part) map[string]any {
 	o := without(f.attributes, "doc", "aliases", "order")
+	if key := f.ownContents(); key != "" { // its type has them, and each level would repeat all below it
+		delete(o, key)
+	}
 	describe(o, f.attributes, f.aliases)
 	if order := orderOf(f.attributes); order != "" && order != "ascending" {
 		o["order"] = order

@@ -2,6 +2,7 @@ package jsonschema
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,21 +18,27 @@ func FuzzParse(f *testing.F) {
 		`{"$schema":"https://json-schema.org/draft/2020-12/schema","$id":"x","anyOf":[{"enum":[1,"a"]},{"prefixItems":[true]}]}`,
 		`{"patternProperties":{"^[\\p{L}\\p{N} ]{1,255}$":{"multipleOf":0.1,"maximum":1e6000}}}`,
 		`{"pattern":"^(?!a)(\\w|\\u00e4){1,2048}\\1$","examples":{},"required":["a","a"]}`,
+		`{"not":{"pattern":"(?<!x)(?<n>.)(?>\\W*+|[^a-z]{2,}?)(?i:\\k<n>)(?=.*\\Z)"},"minLength":"1"}`,
 		strings.Repeat(`{"not":`, 50) + `{"properties":{` + repeat(50, `"@":1`, ",") + `}}` + strings.Repeat("}", 50),
 	} {
 		f.Add(text, `{"items":{"type":"string","pattern":"x{100}"}}`)
 	}
 	f.Fuzz(func(t *testing.T, text, used string) {
-		var s schema.Schema
+		parsing := func(parse func(string, []schema.Dependency, *schema.Meter) (schema.Schema, error)) func(*schema.Meter) {
+			return func(m *schema.Meter) {
+				if s, _ := parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
+					if c, err := s.Codec(); err == nil { // which runs the patterns
+						_, _ = c.Encode([]byte(strconv.Quote(used)), m)
+					}
+					_, _ = s.Problems(s, m)
+				}
+			}
+		}
 		for _, step := range []func(*schema.Meter){
 			func(m *schema.Meter) { _, _ = Language{}.Store(text, m) },
 			func(m *schema.Meter) { _, _ = Language{}.Identity(text, true, m) },
-			func(m *schema.Meter) {
-				if s, _ = (Language{}).Parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
-					_, _ = s.Codec()
-					_, _ = s.Problems(s, m)
-				}
-			},
+			parsing(Language{}.Parse),
+			parsing(Language{}.ParseStored),
 		} {
 			var m schema.Meter
 			step(&m)

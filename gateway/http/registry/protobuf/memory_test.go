@@ -22,7 +22,14 @@ func FuzzParse(f *testing.F) {
 		f.Add(text, `syntax = "proto3"; message U { repeated string s = 1; }`)
 	}
 	f.Fuzz(func(t *testing.T, text, used string) {
-		var s schema.Schema
+		parsing := func(parse func(string, []schema.Dependency, *schema.Meter) (schema.Schema, error)) func(*schema.Meter) {
+			return func(m *schema.Meter) {
+				if s, _ := parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
+					_, _ = s.Codec()
+					_, _ = s.Problems(s, m)
+				}
+			}
+		}
 		for _, step := range []func(*schema.Meter){
 			func(m *schema.Meter) { _, _ = Language{}.Store(text, m) },
 			func(m *schema.Meter) { _, _ = Language{}.Identity(text, true, m) },
@@ -32,12 +39,8 @@ func FuzzParse(f *testing.F) {
 			func(m *schema.Meter) {
 				_, _ = Language{}.Meaning(text, []schema.Dependency{{Name: "used", Text: used}}, m)
 			},
-			func(m *schema.Meter) {
-				if s, _ = (Language{}).Parse(text, []schema.Dependency{{Name: "used", Text: used}}, m); s != nil {
-					_, _ = s.Codec()
-					_, _ = s.Problems(s, m)
-				}
-			},
+			parsing(Language{}.Parse),
+			parsing(Language{}.ParseStored),
 		} {
 			var m schema.Meter
 			step(&m)
