@@ -29,6 +29,32 @@ func Decode(response http.Header, body []byte, v any) error {
 // DecodeStrictly is Decode for bodies in which every unknown member is an error.
 func DecodeStrictly(body []byte, v any) error { return new(checker).decode(body, v) }
 
+// WarnAboutUnknown adds a warning for each member of a valid body that decoding into v ignores. It is for APIs that reject none.
+func WarnAboutUnknown(response http.Header, body []byte, v any) {
+	(&checker{response: response}).warnAboutUnknown(gjson.ParseBytes(body), reflect.TypeOf(v))
+}
+
+func (c *checker) warnAboutUnknown(v gjson.Result, t reflect.Type) {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if v.Type != gjson.JSON || t.Kind() == reflect.Interface || decodesItself(t) {
+		return
+	}
+	index := 0
+	for name, inner := range v.ForEach {
+		c.path = append(c.path, step{name.Str, index})
+		if t.Kind() != reflect.Struct {
+			c.warnAboutUnknown(inner, t.Elem())
+		} else if i := fieldsOf(t).index(name.Str); i >= 0 {
+			c.warnAboutUnknown(inner, fieldsOf(t)[i].of)
+		} else if len(c.response["Warning"]) < listed {
+			Warn(c.response, "ignored the member %s, which has no effect here", c.at())
+		}
+		c.path, index = c.path[:len(c.path)-1], index+1
+	}
+}
+
 // checker compares valid JSON with the type into which it was decoded.
 type checker struct {
 	// response is nil if unknown members are errors.

@@ -3,7 +3,6 @@ package registry
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -67,8 +66,8 @@ func (w *work) problemsWith(v *catalog.Version, used []schema.Dependency, h hist
 		return nil, rejected(v, err)
 	}
 	for _, old := range versions {
-		if err := w.ctx.Err(); err != nil {
-			return nil, fail(http.StatusServiceUnavailable, "the request has ended: %v", err)
+		if err := w.ended(); err != nil {
+			return nil, err
 		}
 		found, err := w.compare(strings.TrimSuffix(level, "_TRANSITIVE"), v, s, old)
 		switch {

@@ -123,16 +123,24 @@ func TestInputWithoutEffectGetsAWarning(t *testing.T) {
 	for _, c := range []struct{ method, path, body, want string }{
 		{"POST", "/subjects/s/versions?normalize=False", avroSchema("R"), ""},
 		{"POST", "/subjects/s/versions", with(avroSchema("R"), `"refs":[]`), "refs"},
+		{"POST", "/subjects/s/versions", with(avroSchema("R"), `"refs":[]`, `"rules":{}`), "rules"},
+		{"POST", "/subjects/t/versions", bodyOf("int", `,"a":1,"references":[{"name":"R","subject":"s","version":1,"b":1}]`), "[0].b"},
+		{"POST", "/subjects/s/versions", with(avroSchema("R"), `"version":7`), "version 1"},
 		{"POST", "/subjects/s/versions", avroSchema("R") + "{}", "follows"},
 		{"POST", "/subjects/s/versions?force=true", avroSchema("R"), "force"},
 		{"PUT", "/config", `{"validateFields":true,"compatibility":"FULL"}`, "validateFields"},
 		{"GET", "/subjects?deleted=yes", "", "true or false"},
+		{"GET", "/subjects?deleted", "", "true or false"},
+		{"GET", "/subjects?subjectPrefix=", "", ""},
 		{"GET", "/subjects?limit=ten", "", "a number"},
 		{"GET", "/subjects?subjectPrefix=a&subjectPrefix=b", "", "but the first"},
 		{"GET", "/schemas/ids/1?format=serialized", "", "format"},
+		{"PUT", "/config", `{"overrideMetadata":{"properties":{"a":"b"}}}`, ""},
+		{"POST", "/subjects/s/versions", avroSchema("R"), "configured"},
 	} {
 		got := send(t.Context(), r, c.method, c.path, c.body)
-		if warning := got.Header().Get("Warning"); got.Code != 200 || !strings.Contains(warning, c.want) || c.want == "" && warning != "" {
+		warning := strings.Join(got.Header().Values("Warning"), ", ")
+		if got.Code != 200 || !strings.Contains(warning, c.want) || c.want == "" && warning != "" {
 			t.Errorf("%s %s: got %d with the warning %q, want 200 with %q", c.method, c.path, got.Code, warning, c.want)
 		}
 	}

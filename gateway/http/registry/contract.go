@@ -2,10 +2,12 @@ package registry
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
@@ -21,6 +23,9 @@ const versionProperty = "confluent:version"
 func (w *work) decodePart(raw json.RawMessage) (part map[string]any, err error) {
 	if len(raw) == 0 {
 		return nil, nil
+	}
+	if err := w.ended(); err != nil {
+		return nil, err
 	}
 	if err := w.memory.Charge(schema.ShapeOf(raw).Decoded()); err != nil {
 		return nil, err
@@ -151,25 +156,19 @@ func itemName(item any) string {
 	return textOf(item)
 }
 
-// samePart reports whether two metadata or rule sets say the same, except for the number of their version. Clients differ in the order
-// of members, and in whether they send empty ones.
-func (w *work) samePart(a, b json.RawMessage) (bool, error) {
-	if bytes.Equal(a, b) {
-		return true, nil
-	}
+// gistOf returns a digest of what metadata or a rule set says, except for the number of its version. Clients differ in the order of
+// members, and in whether they send empty ones.
+func (w *work) gistOf(raw json.RawMessage) (gist [sha256.Size]byte, err error) {
 	defer w.memory.ReleaseTo(w.memory.Used())
-	var plain [2]json.RawMessage
-	for i, raw := range []json.RawMessage{a, b} {
-		part, err := w.decodePart(raw)
-		if err != nil || part == nil && raw != nil {
-			return false, err
-		}
-		properties, _ := part["properties"].(map[string]any)
-		if delete(properties, versionProperty); !prune(part) {
-			plain[i] = encodePart(part)
-		}
+	part, err := w.decodePart(raw)
+	if err != nil || part == nil && raw != nil {
+		return sha256.Sum256(raw), err
 	}
-	return bytes.Equal(plain[0], plain[1]), nil
+	properties, _ := part["properties"].(map[string]any)
+	if delete(properties, versionProperty); !prune(part) {
+		gist = sha256.Sum256(encodePart(part))
+	}
+	return gist, nil
 }
 
 // prune removes the members that are null, false or empty from all objects in a value, and reports whether the value is one of these.
@@ -187,11 +186,29 @@ func prune(value any) (empty bool) {
 	return value == nil || value == false
 }
 
-func (w *work) sameContract(v *catalog.Version, metadata, rules json.RawMessage) (bool, error) {
-	if same, err := w.samePart(v.Metadata, metadata); !same {
-		return false, err
+// hasContract returns a test for versions with the contract of v, which it decodes only once. With partly, only the parts count that v has.
+func (w *work) hasContract(v *catalog.Version, partly bool) func(*catalog.Version) (bool, error) {
+	test := func(want json.RawMessage) func(json.RawMessage) (bool, error) {
+		wanted := sync.OnceValues(func() ([sha256.Size]byte, error) { return w.gistOf(want) })
+		return func(got json.RawMessage) (bool, error) {
+			if partly && want == nil || bytes.Equal(got, want) {
+				return true, nil
+			}
+			a, err := wanted()
+			if err != nil {
+				return false, err
+			}
+			b, err := w.gistOf(got)
+			return err == nil && a == b, err
+		}
 	}
-	return w.samePart(v.RuleSet, rules)
+	hasMetadata, hasRules := test(v.Metadata), test(v.RuleSet)
+	return func(other *catalog.Version) (bool, error) {
+		if same, err := hasMetadata(other.Metadata); !same {
+			return false, err
+		}
+		return hasRules(other.RuleSet)
+	}
 }
 
 // hasRule reports whether a version has a rule of a type, such as ENCRYPT.

@@ -68,7 +68,8 @@ func TestConfiguredContractsAreMerged(t *testing.T) {
 	n.has("PUT", "/config/s", `{"defaultMetadata":{"properties":{"owner":"bob","team":"a"}}}`, 200)
 	n.has("GET", "/config/s", "", 200, `"compatibilityLevel":"BACKWARD"`, `"team":"a"`)
 	for range 2 {
-		n.has("POST", "/subjects/s/versions", avroSchema("R"), 200, `"version":2`, encrypt, `"owner":"bob"`)
+		n.want("POST", "/subjects/s/versions", avroSchema("R"), 200, `{"id":1}`)
+		n.has("POST", "/subjects/s/versions", `{"ruleSet":{}}`, 200, `"version":2`, encrypt, `"owner":"bob"`)
 	}
 	n.has("POST", "/subjects/s/versions", with(avroSchema("R"), owner, `"ruleSet":{"domainRules":[{"name":"hide"},{"name":"own"}]}`), 200,
 		`{"owner":"ann","team":"a"}`, `[{"name":"own"},{"name":"hide","type":"ENCRYPT"}]`)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -276,6 +278,58 @@ func TestResponsesNameNoHiddenSubject(t *testing.T) {
 		method, path, _ := strings.Cut(request, " ")
 		if status, got := ann.ask(method, path, ""); status != want || strings.Contains(got, "secret") {
 			t.Errorf("%s: got %d %s, want %d without the other subject's name", request, status, got, want)
+		}
+	}
+}
+
+func TestResolvedFormatNeedsReadOnAllReferences(t *testing.T) {
+	topic := &memory{}
+	admin := serve(t, topic)
+	admin.has("POST", "/subjects/secret/versions", avroSchema("A", "secret"), 200)
+	admin.has("POST", "/subjects/shared/versions", bodyOf(recordOf("B", `"A"`), references("A secret 1")), 200)
+	admin.has("POST", "/subjects/mine/versions", bodyOf(`["B"]`, references("B shared 1")), 200)
+	ann := users(t, topic, rule("ann", msg.ReadOperation, "mine"), rule("ann", msg.ReadOperation, "shared"))("ann")
+	ann.has("GET", "/schemas/ids/3", "", 200)
+	if status, got := ann.ask("GET", "/schemas/ids/3?format=resolved", ""); status != 403 || strings.Contains(got, "secret") {
+		t.Errorf("got %d %s, want 403 without anything of the hidden subject", status, got)
+	}
+}
+
+func TestLatestVersionIsSearchedOnceForAllReferences(t *testing.T) {
+	c := catalog.New()
+	for i := range 5000 {
+		for _, r := range c.Put(&catalog.Version{Subject: "used", Version: i + 1, ID: 1}) {
+			if err := c.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	// A search for each of them would take half a minute, under the store's lock.
+	v := &catalog.Version{Subject: "s", References: slices.Repeat([]schema.Reference{{Subject: "used", Version: catalog.Latest}}, 300_000)}
+	if d, err := resolve(c, v); err != nil || d.seen[""].Version != 5000 {
+		t.Errorf("got %v and %v, want version 5000", d.seen[""], err)
+	}
+}
+
+func TestLookupDecodesItsMetadataOnceAndEndsWithItsRequest(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	w := direct(Options{}).newWork(ctx, nil)
+	version := func(metadata string) *catalog.Version {
+		v := catalog.NewVersion(catalog.Version{Schema: `"int"`, Metadata: []byte(`{"properties":{"a":"` + metadata + `"}}`)})
+		v.Identify(catalog.Exactly, v.Schema)
+		return v
+	}
+	stored, posted := slices.Repeat([]*catalog.Version{version("a")}, 200), version(strings.Repeat("b", 100_000))
+	fuzzing.CheckMemory(t, 8<<20, func() {
+		if found, _, err := w.lookUp(stored, true, posted); found != nil || err != nil {
+			t.Errorf("got %v and %v, want nothing", found, err)
+		}
+	})
+	cancel()
+	for _, v := range []*catalog.Version{stored[0], catalog.NewVersion(catalog.Version{Schema: `"long"`})} {
+		if _, _, err := w.lookUp([]*catalog.Version{v}, false, posted); !interrupted(err) {
+			t.Errorf("%s after the end of the request: got %v, want an interruption", v.Schema, err)
 		}
 	}
 }

@@ -53,12 +53,20 @@ func (q *request) format(v *catalog.Version, format string) (string, error) {
 		q.warn("ignored the parameter format: %s schemas don't have the format %.40s", v.Language(), format)
 		return v.Schema, nil
 	}
-	s, err := q.registry.parse(v, q.memory)
-	switch {
-	case err != nil:
-		return "", err
-	case serialized:
+	if serialized {
+		s, err := q.registry.parse(v, q.memory)
+		if err != nil {
+			return "", err
+		}
 		return s.(schema.Serialized).Serialized()
+	}
+	all, err := q.readableDependencies(v)
+	if err != nil {
+		return "", err
+	}
+	s, err := parseWith(v, all, true, q.memory)
+	if err != nil {
+		return "", err
 	}
 	return s.(schema.Resolved).Resolved(&q.memory.Meter)
 }

@@ -66,6 +66,9 @@ func (w *work) identifyStored(v *catalog.Version, by catalog.Likeness) error {
 	if v.Identified(by) {
 		return nil
 	}
+	if err := w.ended(); err != nil {
+		return err
+	}
 	m := NewMemory(w.ctx) // the result is for all requests, so it must not depend on what this one has charged
 	defer m.ShrinkTo(0)
 	err := w.registry.identify(v, by, m)
@@ -105,6 +108,7 @@ func (w *work) find(versions []*catalog.Version, v *catalog.Version, normalize b
 			return nil, rejected(v, err)
 		}
 	}
+	hasContract := w.hasContract(v, true)
 	return newest(versions, func(stored *catalog.Version) (bool, error) {
 		if same, err := w.alike(stored, v, catalog.Exactly); same || err != nil || !normalize {
 			return same, err
@@ -112,7 +116,7 @@ func (w *work) find(versions []*catalog.Version, v *catalog.Version, normalize b
 		if same, err := w.alike(stored, v, catalog.Normalized); !same {
 			return false, err
 		}
-		return w.sameContract(stored, either(v.Metadata, stored.Metadata), either(v.RuleSet, stored.RuleSet))
+		return hasContract(stored)
 	})
 }
 
@@ -126,7 +130,7 @@ func (w *work) findEquivalent(versions []*catalog.Version, v *catalog.Version) (
 			ways = append(ways, catalog.ByMeaning)
 		}
 	}
-	references := sortedReferences(v)
+	references, hasContract := sortedReferences(v), w.hasContract(v, false)
 	for _, by := range ways {
 		found, err := newest(versions, func(stored *catalog.Version) (bool, error) {
 			// A schema with references is a new version beside one without them, so that a subject can be split up.
@@ -136,7 +140,7 @@ func (w *work) findEquivalent(versions []*catalog.Version, v *catalog.Version) (
 			if same, err := w.alike(stored, v, by); !same {
 				return false, err
 			}
-			return w.sameContract(stored, v.Metadata, v.RuleSet)
+			return hasContract(stored)
 		})
 		if found != nil || err != nil {
 			return found, err

@@ -23,11 +23,10 @@ func (q *request) readQuery(known []string) {
 	for _, name := range slices.Sorted(maps.Keys(q.query)) {
 		values := q.query[name]
 		switch want := expectation(name, values[0]); {
-		case values[0] == "":
 		case !slices.Contains(known, name):
 			q.warn("ignored the parameter %.40s, which has no effect here", name)
 		case want != "":
-			q.warn("ignored the parameter %s: got %.40s, want %s", name, values[0], want)
+			q.warn("ignored the parameter %s: got %.40q, want %s", name, values[0], want)
 		case len(values) > 1 && name != "key" && name != "value":
 			q.warn("ignored all values of the parameter %s but the first", name)
 		}

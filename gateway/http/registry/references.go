@@ -16,11 +16,13 @@ const (
 // dependencies collects the schemas that one refers to, each once and after those that it refers to itself. A name stands for the first
 // schema that is found under it, depth first, as it does in Confluent's serializers.
 type dependencies struct {
-	catalog *catalog.Catalog
-	top     *catalog.Version
-	seen    map[string]*catalog.Version // by the name of the reference
-	all     []schema.Dependency
-	bytes   int
+	find  func(*catalog.Version, schema.Reference) *catalog.Version
+	top   *catalog.Version
+	seen  map[string]*catalog.Version // by the name of the reference
+	all   []schema.Dependency
+	bytes int
+	// equal has the pairs of versions that were compared, as many references can repeat one.
+	equal map[[2]*catalog.Version]bool
 	// conflict is set if a reference resolves to a schema other than the one that it names, and a new schema must not do that.
 	conflict error
 	// shadowed is the name of an indirect reference that resolves to another version of its subject, which is usual and allowed.
@@ -28,13 +30,13 @@ type dependencies struct {
 }
 
 func resolve(c *catalog.Catalog, v *catalog.Version) (*dependencies, error) {
-	d := &dependencies{catalog: c, top: v, seen: map[string]*catalog.Version{}}
+	d := &dependencies{find: c.Resolver(), top: v, seen: map[string]*catalog.Version{}, equal: map[[2]*catalog.Version]bool{}}
 	return d, d.add(v)
 }
 
 func (d *dependencies) add(v *catalog.Version) error {
 	for _, r := range v.References {
-		used := d.catalog.Referenced(v, r)
+		used := d.find(v, r)
 		if first := d.seen[r.Name]; first != nil {
 			d.compare(r.Name, first, used, v == d.top)
 			continue
@@ -65,8 +67,12 @@ func (d *dependencies) add(v *catalog.Version) error {
 
 // compare notes whether a reference that wants one version gets another schema. Its messages name no subject, as they may be hidden.
 func (d *dependencies) compare(name string, got, want *catalog.Version, direct bool) {
+	pair := [2]*catalog.Version{got, want}
+	if _, compared := d.equal[pair]; !compared && want != nil && got != want {
+		d.equal[pair] = got.Schema == want.Schema && slices.Equal(got.References, want.References)
+	}
 	switch {
-	case d.conflict != nil, want != nil && got.Schema == want.Schema && slices.Equal(got.References, want.References):
+	case d.conflict != nil, got == want, d.equal[pair]:
 	case want != nil && got.Subject != want.Subject:
 		d.conflict = fail(invalidSchema, "the reference name %q stands for different schemas in two subjects, directly or through "+
 			"other references: give them different names", name)
@@ -78,19 +84,46 @@ func (d *dependencies) compare(name string, got, want *catalog.Version, direct b
 	}
 }
 
-// pinReferences replaces the version -1 in the references of a new schema with the latest one, so that its meaning never changes.
-func (w *work) pinReferences(v *catalog.Version) error {
+// pinReferences replaces the version -1 in the references of a new schema with the latest one, so that its meaning never changes. An
+// imported version can have -1, and keeps its id. v and the result are identified.
+func (w *work) pinReferences(v *catalog.Version, normalize bool) (*catalog.Version, error) {
 	if !slices.ContainsFunc(v.References, func(r schema.Reference) bool { return r.Version == catalog.Latest }) {
-		return nil
+		return v, nil
 	}
-	return w.view(func(*catalog.Catalog) int { return 0 }, func(c *catalog.Catalog) error {
-		for i, r := range v.References[:min(len(v.References), maxDependencies)] {
-			if used := c.Referenced(v, r); used != nil {
-				v.References[i].Version = used.Version
+	if has, err := w.subjectHas(v, normalize); has || err != nil {
+		return v, err
+	}
+	pinned := catalog.NewVersion(*v)
+	pinned.References = slices.Clone(v.References)
+	return pinned, w.step(func() error {
+		_ = w.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
+			find := c.Resolver()
+			for i, r := range v.References {
+				if used := find(v, r); used != nil {
+					pinned.References[i].Version = used.Version
+				}
 			}
-		}
-		return nil
+			return nil
+		})
+		return rejected(v, w.registry.identify(pinned, catalog.Exactly, w.memory))
 	})
+}
+
+// readableDependencies is currentDependencies for a response that shows them. Its error names no subject.
+func (q *request) readableDependencies(v *catalog.Version) ([]schema.Dependency, error) {
+	var d *dependencies
+	if err := q.registry.store.latest(func(c *catalog.Catalog) (err error) {
+		d, err = resolve(c, v)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	for _, used := range d.seen {
+		if !q.sees(used.Subject) {
+			return nil, denied(q.client, "this format needs READ on all subjects that the schema refers to, also indirectly")
+		}
+	}
+	return d.all, nil
 }
 
 // currentDependencies returns everything that a version refers to now.

@@ -52,9 +52,6 @@ func (q *request) posted(subject string) (*catalog.Version, error) {
 
 // prepare makes an identified version of a schema that a client has sent for a subject, without a number and an id.
 func (w *work) prepare(subject string, b NewSchema, normalize bool) (*catalog.Version, error) {
-	if strings.TrimSpace(b.Schema) == "" {
-		return nil, fail(invalidSchema, `the request has no schema: send it as a string, as in {"schema": "{\"type\": \"int\"}"}`)
-	}
 	if b.Type == schema.Avro {
 		b.Type = ""
 	}
@@ -69,9 +66,6 @@ func (w *work) prepare(subject string, b NewSchema, normalize bool) (*catalog.Ve
 			return nil, err // what does not fit would tell what the other schema says
 		}
 	}
-	if err := w.pinReferences(v); err != nil {
-		return nil, err
-	}
 	err := w.step(func() (err error) {
 		v.Schema, err = l.Store(b.Schema, &w.memory.Meter)
 		return err
@@ -79,8 +73,20 @@ func (w *work) prepare(subject string, b NewSchema, normalize bool) (*catalog.Ve
 	if err == nil {
 		err = w.step(func() error { return w.registry.identify(v, catalog.Exactly, w.memory) })
 	}
+	if strings.TrimSpace(b.Schema) == "" && !interrupted(err) {
+		known := false
+		if err == nil { // earlier releases gave an id to the empty Protobuf file
+			known, err = w.subjectHas(v, normalize)
+		}
+		if !known && !interrupted(err) {
+			return nil, fail(invalidSchema, `the request has no schema: send it as a string, as in {"schema": "{\"type\": \"int\"}"}`)
+		}
+	}
 	if err != nil {
 		return v, rejected(v, err)
+	}
+	if v, err = w.pinReferences(v, normalize); err != nil {
+		return nil, err
 	}
 	return w.revise(v, b.Schema, normalize)
 }
@@ -108,6 +114,12 @@ func (r *Registry) register(q *request) (any, error) {
 	}
 	if g.shadowed != "" {
 		q.warn("the reference %.100s is used in several versions, and resolves to the first one everywhere", g.shadowed)
+	}
+	if b.Version > 0 && b.Version != v.Version {
+		q.warn("ignored the member version: the subject has this schema as version %d", v.Version)
+	}
+	if g.unruled {
+		q.warn("version %d has this schema without the configured rules or metadata: to add them, send a ruleSet alone", v.Version)
 	}
 	if bytes.Equal(v.Metadata, g.posted.Metadata) && bytes.Equal(v.RuleSet, g.posted.RuleSet) {
 		return struct {

@@ -37,6 +37,8 @@ type registration struct {
 	result *catalog.Version
 	// shadowed is dependencies.shadowed, if the schema was added.
 	shadowed string
+	// unruled is set if result was found, and lacks the contract of the configuration.
+	unruled bool
 }
 
 // basis is the state that a registration depends on.
@@ -187,14 +189,42 @@ func (g *registration) search() (found *catalog.Version, exact bool, err error) 
 	if g.v, err = g.inherit(posted, b.history); err != nil {
 		return nil, false, err
 	}
-	// A client that names the next version wants it, also for a schema that the subject has.
-	if named, err := g.propertyOf(posted, versionProperty); err != nil || posted.Version == b.next || named == strconv.Itoa(b.next) {
+	named, err := g.propertyOf(posted, versionProperty)
+	if err != nil {
 		return nil, false, err
 	}
-	if len(b.config.Contract()) > 0 { // a version from before the configured rules does not have them
+	// A client that names the next version wants it, also for a schema that the subject has, unless that would get another id.
+	if posted.Version == b.next && g.v == posted {
+		return nil, false, nil
+	} else if posted.Version == b.next || named == strconv.Itoa(b.next) {
+		found, err = g.find(b.versions, posted, false)
+		return found, true, err
+	}
+	if len(b.config.Contract()) == 0 {
+		return g.lookUp(b.versions, normalize, posted, g.v)
+	}
+	return g.searchWithConfiguredContract(normalize)
+}
+
+// searchWithConfiguredContract ends search if the configuration has rules or metadata. A version from before lacks them, so it is
+// returned only to keep the id of a schema that was sent.
+func (g *registration) searchWithConfiguredContract(normalize bool) (found *catalog.Version, exact bool, err error) {
+	posted, b := g.posted, g.basis
+	if g.amends == nil {
+		if found, err = g.find(b.versions, posted, normalize && posted.Metadata == nil && posted.RuleSet == nil); err != nil {
+			return nil, false, err
+		}
+	}
+	if found == nil {
 		return g.lookUp(b.versions, normalize, g.v)
 	}
-	return g.lookUp(b.versions, normalize, posted, g.v)
+	ruled, err := g.inherit(found, history{config: b.config, next: found.Version})
+	if err != nil {
+		return nil, false, err
+	}
+	same, err := g.hasContract(ruled, false)(found)
+	g.unruled = !same
+	return found, true, err
 }
 
 // admit returns why the schema can't be added in the basis, or prepares decide.

@@ -42,3 +42,23 @@ func TestIDsOfTheLastReleaseStay(t *testing.T) {
 		}
 	}
 }
+
+func TestSchemaOfASubjectKeepsItsID(t *testing.T) {
+	n := serve(t, topicWith(
+		[]string{`{"keytype":"SCHEMA","subject":"empty","version":1}`, `{"id":1,"schemaType":"PROTOBUF","schema":""}`},
+		[]string{`{"keytype":"SCHEMA","subject":"s","version":1}`, `{"id":2,"schema":"\"int\""}`},
+		[]string{`{"keytype":"SCHEMA","subject":"s","version":2}`, `{"id":3,"schema":"\"int\"",` + encrypt + `}`},
+		[]string{`{"keytype":"SCHEMA","subject":"latest","version":1}`, `{"id":4,"schema":"\"int\""` + references("a s -1") + `}`},
+		[]string{`{"keytype":"SCHEMA","subject":"ruled","version":1}`, `{"id":5,"schema":"\"long\""}`},
+		[]string{`{"keytype":"CONFIG","subject":"ruled"}`, `{"overrideRuleSet":{"domainRules":[{"name":"hide","type":"ENCRYPT"}]}}`}))
+	for _, c := range []struct{ subject, body, want string }{
+		{"empty", `{"schemaType":"PROTOBUF","schema":""}`, `"id":1`},
+		{"s", bodyOf(`"int"`, `,"version":3`), `"id":2`},
+		{"s", bodyOf(`"int"`, `,"version":9`), `"id":2`},
+		{"latest", bodyOf(`"int"`, references("a s -1")), `"id":4`},
+		{"ruled", bodyOf(`"long"`, ""), `"id":5`},
+	} {
+		n.has("POST", "/subjects/"+c.subject, c.body, 200, c.want)
+		n.has("POST", "/subjects/"+c.subject+"/versions", c.body, 200, c.want)
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -110,13 +111,10 @@ func (q *request) body(v any) error {
 
 func (q *request) decode(text []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if unknown := d.Decode(v); unknown != nil {
-		if err := json.NewDecoder(bytes.NewReader(text)).Decode(v); err != nil {
-			return schema.WithPosition(string(text), err)
-		}
-		q.warn("ignored a member of the body, which has no effect here: %.100s", strings.TrimPrefix(unknown.Error(), "json: "))
+	if err := d.Decode(v); err != nil {
+		return schema.WithPosition(string(text), err)
 	}
+	input.WarnAboutUnknown(q.writer.Header(), text[:d.InputOffset()], v)
 	if len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
 		q.warn("ignored what follows the JSON object in the body")
 	}

@@ -40,18 +40,10 @@ func (w *work) revise(v *catalog.Version, sent string, normalize bool) (*catalog
 
 // hasID reports whether the subject of an identified version has its schema, or another subject of the context has.
 func (w *work) hasID(v *catalog.Version, normalize bool) (known bool, err error) {
-	var h history
-	if err := w.view(ofSubject(v.Subject), func(c *catalog.Catalog) error {
-		h = historyOf(c, v.Subject)
-		return nil
-	}); err != nil {
-		return false, err
+	if known, err = w.subjectHas(v, normalize); known || err != nil {
+		return known, err
 	}
 	err = w.step(func() error {
-		found, err := w.find(h.versions, v, normalize || isNormalizing(h.config))
-		if known = found != nil; known || err != nil {
-			return err
-		}
 		g := &registration{work: w, v: v}
 		if err = g.index(); err == nil {
 			_, known = g.knownID()
@@ -59,4 +51,21 @@ func (w *work) hasID(v *catalog.Version, normalize bool) (known bool, err error)
 		return err
 	})
 	return known, err
+}
+
+// subjectHas reports whether the first pass of a lookup finds an identified version in its subject.
+func (w *work) subjectHas(v *catalog.Version, normalize bool) (bool, error) {
+	var h history
+	if err := w.view(ofSubject(v.Subject), func(c *catalog.Catalog) error {
+		h = historyOf(c, v.Subject)
+		return nil
+	}); err != nil {
+		return false, err
+	}
+	var found *catalog.Version
+	err := w.step(func() (err error) {
+		found, err = w.find(h.versions, v, normalize || isNormalizing(h.config))
+		return err
+	})
+	return found != nil, err
 }

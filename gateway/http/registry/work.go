@@ -65,6 +65,14 @@ func (w *work) view(estimate func(*catalog.Catalog) int, read func(*catalog.Cata
 	return w.step(func() error { return w.registry.store.latest(read) })
 }
 
+// ended returns an error if the request has ended. Whatever is done for each of many versions calls it.
+func (w *work) ended() error {
+	if err := w.ctx.Err(); err != nil {
+		return fail(http.StatusServiceUnavailable, "the request has ended: %v", err)
+	}
+	return nil
+}
+
 // interrupted reports whether an error means that the request has ended, and so says nothing about a schema.
 func interrupted(err error) bool {
 	e := new(Error)

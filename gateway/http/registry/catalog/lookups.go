@@ -36,18 +36,24 @@ func (c *Catalog) Version(subject string, version int) *Version { return c.subje
 // Latest stands for the last version of a subject that is not deleted.
 const Latest = -1
 
-// Referenced returns the version that a reference of v names, or nil.
-func (c *Catalog) Referenced(v *Version, r schema.Reference) (found *Version) {
-	k := usedBy(v, r)
-	if k.version != Latest {
-		return c.Version(k.subject, k.version)
-	}
-	for one := range c.live[k.subject] {
-		if found == nil || one.Version > found.Version {
-			found = one
+// Resolver returns a function that finds the version that a reference of v names, or nil. It searches each subject for its latest
+// version only once, so it is valid until the catalog changes.
+func (c *Catalog) Resolver() func(v *Version, r schema.Reference) *Version {
+	latest := map[string]*Version{}
+	return func(v *Version, r schema.Reference) *Version {
+		k := usedBy(v, r)
+		if k.version != Latest {
+			return c.Version(k.subject, k.version)
 		}
+		if latest[k.subject] == nil {
+			for one := range c.live[k.subject] {
+				if found := latest[k.subject]; found == nil || one.Version > found.Version {
+					latest[k.subject] = one
+				}
+			}
+		}
+		return latest[k.subject]
 	}
-	return found
 }
 
 // ByID returns the versions with an id in a context, sorted by subject and version. They all have the same schema.
