@@ -15,8 +15,9 @@ type JAASModule struct {
 	Options map[string]string
 }
 
-// ParseJAAS parses the value of sasl.jaas.config, which has one login module. It reads what Kafka reads, and also values such as
-// 1234 or a/b without quotes. Its errors contain nothing of the text, since that has passwords.
+// ParseJAAS parses the value of sasl.jaas.config, which has one login module. It reads what Kafka reads, and also a module without
+// its flag, and values such as 1234 or a/b that are not, or only partly, in quotes. Its errors contain nothing of the text, since that has
+// passwords.
 func ParseJAAS(text string) (JAASModule, error) {
 	module := JAASModule{Options: map[string]string{}}
 	tokens, err := splitJAAS(text)
@@ -24,11 +25,15 @@ func ParseJAAS(text string) (JAASModule, error) {
 		return module, err
 	}
 	isText := func(t jaasToken) bool { return !t.equals }
-	if len(tokens) < 2 || !isText(tokens[0]) || !isText(tokens[1]) || len(tokens) > 2 && tokens[2].equals {
+	if len(tokens) < 2 || !isText(tokens[0]) || !isText(tokens[1]) {
 		return module, errors.New(`want CLASS required NAME="VALUE" …;`)
 	}
 	module.Class = tokens[0].text
-	for rest := tokens[2:]; len(rest) > 0; rest = rest[3:] {
+	rest := tokens[2:]
+	if len(rest) > 0 && rest[0].equals { // there is no flag
+		rest = tokens[1:]
+	}
+	for ; len(rest) > 0; rest = rest[3:] {
 		if len(rest) < 3 || rest[0].text == "" || isText(rest[1]) {
 			return module, errors.New("each option after the flag must be NAME=VALUE, with quotes around a value that has spaces")
 		}
@@ -46,39 +51,68 @@ type jaasToken struct {
 var (
 	jaasSpace  = regexp.MustCompile(`^(?:[\x00- ]+|//.*|(?s:/\*.*?(?:\*/|$)))*`)
 	jaasQuoted = regexp.MustCompile(`^(?s:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')`)
-	jaasName   = regexp.MustCompile(`^[^\x00- ;="'][^\x00- ;="'/]*(?:/[^\x00- ;="'/*]+)*`)
-	jaasValue  = regexp.MustCompile(`^[^\x00- ;]*`)
+	jaasName   = regexp.MustCompile(`^(?:[^\x00- ;="'/]|/[^\x00- ;="'/*])+`)
+	jaasValue  = regexp.MustCompile(`^[^\x00- ;"']+`)
 	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|(?s:.))`)
+	// jaasAfterQuote matches what ends a word at its closing quote: a comment, a comma, or the next option.
+	jaasAfterQuote = regexp.MustCompile(`^(?:/[/*]|,|[^\x00- ;="']+[\x00- ]*=)`)
+	// jaasNoValue matches the space and the next option after NAME= without a value.
+	jaasNoValue = regexp.MustCompile(`^[\x00- ]+[^\x00- ;="']+=`)
+	// jaasComment matches a comment before a value. Others directly after the sign are the value itself.
+	jaasComment = regexp.MustCompile(`^(?s:/\*.*?\*/)[^;]`)
 )
 
 // splitJAAS returns the tokens up to the semicolon at the end of a text, without spaces, comments and quotes.
 func splitJAAS(text string) (tokens []jaasToken, err error) {
-	for isValue := false; ; {
-		if !isValue || !strings.HasPrefix(text, "//") { // directly after the sign, that is a value
-			text = text[len(jaasSpace.FindString(text)):]
-		}
-		var token jaasToken
-		n := 1
+	for {
+		rest := skipJAASSpace(text)
+		spaced := len(rest) < len(text)
+		var word string
 		switch {
-		case text == "":
+		case rest == "":
 			return nil, errors.New("the text must end with a semicolon")
-		case text[0] == '"' || text[0] == '\'':
-			if n = len(jaasQuoted.FindString(text)); n == 0 {
-				return nil, errors.New("a quote is not closed")
+		case rest[0] == ';':
+			return tokens, jaasEnd(rest[1:])
+		case rest[0] == '=':
+			tokens, text = append(tokens, jaasToken{equals: true}), rest[1:]
+			if !spaced && jaasNoValue.MatchString(text) {
+				break
 			}
-			token.text = jaasEscape.ReplaceAllStringFunc(text[1:n-1], unescapeJAAS)
-		case isValue:
-			token.text = jaasValue.FindString(text)
-			n = len(token.text)
-		case text[0] == ';':
-			return tokens, jaasEnd(text[1:])
-		case text[0] == '=':
-			token.equals = true
+			if !strings.HasPrefix(text, "/") || jaasComment.MatchString(text) {
+				text = skipJAASSpace(text)
+			}
+			word, text, err = cutJAASWord(text, jaasValue)
 		default:
-			token.text = jaasName.FindString(text)
-			n = len(token.text)
+			if word, text, err = cutJAASWord(rest, jaasName); text == rest { // a slash on its own
+				word, text = rest[:1], rest[1:]
+			}
 		}
-		tokens, text, isValue = append(tokens, token), text[n:], token.equals
+		if err != nil {
+			return nil, err
+		}
+		tokens = append(tokens, jaasToken{text: word})
+	}
+}
+
+func skipJAASSpace(text string) string { return text[len(jaasSpace.FindString(text)):] }
+
+// cutJAASWord returns the name or value at the start of a text. It consists of parts in quotes, and of parts that match bare.
+func cutJAASWord(text string, bare *regexp.Regexp) (word, rest string, err error) {
+	var parts strings.Builder
+	for {
+		part := bare.FindString(text)
+		parts.WriteString(part)
+		if text = text[len(part):]; text == "" || text[0] != '"' && text[0] != '\'' {
+			return parts.String(), text, nil
+		}
+		n := len(jaasQuoted.FindString(text))
+		if n == 0 {
+			return "", "", errors.New("a quote is not closed")
+		}
+		parts.WriteString(jaasEscape.ReplaceAllStringFunc(text[1:n-1], unescapeJAAS))
+		if text = text[n:]; jaasAfterQuote.MatchString(text) {
+			return parts.String(), text, nil
+		}
 	}
 }
 
@@ -94,7 +128,7 @@ func unescapeJAAS(escape string) string {
 }
 
 func jaasEnd(rest string) error {
-	if jaasSpace.FindString(rest) != rest {
+	if strings.TrimSpace(skipJAASSpace(rest)) != "" {
 		return errors.New("there is text after the semicolon; one login module is allowed")
 	}
 	return nil

@@ -24,6 +24,22 @@ func TestJAASOptionsAreReadAsJavaReadsThem(t *testing.T) {
 	}
 }
 
+func TestJAASThatOnlyTroupeAcceptsKeepsItsMeaning(t *testing.T) {
+	for text, want := range map[string]map[string]string{
+		`M username="ann" user_ann="x";`:          {"username": "ann", "user_ann": "x"},
+		`M required username= password="x";`:      {"username": "", "password": "x"},
+		`M required password=a"b c"d other=e'f';`: {"password": "ab cd", "other": "ef"},
+		`M required password='it'"'"s;`:           {"password": "it's"},
+		`M required password=/*x a=/**/;`:         {"password": "/*x", "a": "/**/"},
+		`M required user_"a b"=x password = y==;`: {"user_a b": "x", "password": "y=="},
+	} {
+		got, err := ParseJAAS(text)
+		if err != nil || got.Class != "M" || !maps.Equal(got.Options, want) {
+			t.Errorf("%s: got %+v, %v, want options %v", text, got, err, want)
+		}
+	}
+}
+
 func TestInvalidJAASIsRefusedWithoutItsSecrets(t *testing.T) {
 	for text, want := range map[string]string{
 		``:                                             "must end with a semicolon",
@@ -31,7 +47,7 @@ func TestInvalidJAASIsRefusedWithoutItsSecrets(t *testing.T) {
 		`M required password="hunter2;`:                "a quote is not closed",
 		`M required password hunter2;`:                 "must be NAME=VALUE",
 		`username="ann" password="hunter2";`:           "want CLASS required",
-		`M username="ann" password="hunter2";`:         "want CLASS required",
+		`M required a="b", password="hunter2";`:        "must be NAME=VALUE",
 		`M required password="hunter2"; N required a;`: "one login module",
 	} {
 		_, err := ParseJAAS(text)
