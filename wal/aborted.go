@@ -198,6 +198,7 @@ func (r *recovery) recoverAborted() error {
 		return nil
 	}
 	reader := r.Reader()
+	scan := &abortedScan{reader: reader, next: reader.start, open: map[int64]int64{}}
 	for _, name := range names {
 		i := sort.Search(reader.spanCount(), func(i int) bool { return reader.span(i).seg.name() >= name })
 		if i == reader.spanCount() || reader.span(i).seg.name() != name {
@@ -210,7 +211,7 @@ func (r *recovery) recoverAborted() error {
 			continue
 		}
 		sp := reader.span(i)
-		list, err := r.loadAborted(reader, sp)
+		list, err := r.loadAborted(scan, sp)
 		if err != nil {
 			return err
 		}

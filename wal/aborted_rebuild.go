@@ -10,7 +10,7 @@ import (
 
 // loadAborted returns the aborted transactions of a segment that has some. If their file is missing or corrupt, it is rebuilt. If the
 // log is too corrupt for that, the file is recorded as damage.
-func (r *recovery) loadAborted(reader *Reader, sp *span) ([]AbortedTransaction, error) {
+func (r *recovery) loadAborted(scan *abortedScan, sp *span) ([]AbortedTransaction, error) {
 	list, cause := readAborted(sp.seg)
 	if cause == nil {
 		if !slices.Contains(r.files.abortedMarks, sp.seg.name()) {
@@ -18,29 +18,44 @@ func (r *recovery) loadAborted(reader *Reader, sp *span) ([]AbortedTransaction, 
 		}
 		return list, nil
 	}
-	list, err := reader.scanAborted(sp)
+	list, err := scan.find(sp)
 	if damaged := (*DamagedError)(nil); errors.As(err, &damaged) || r.hasDamage {
 		// What was found still hides aborted records from the readers of the intact parts.
 		r.addDamage(Damage{File: sp.seg.abortedPath(), FirstIndex: sp.seg.first, Reason: cause.Error()})
 		return list, nil
 	}
-	if err == nil {
-		err = abortedFile{sp.seg, list}.write(r.store.disk)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("rebuilding %s, which can't be read (%v): %w", sp.seg.abortedPath(), cause, err)
 	}
-	r.store.log.Warn().Err(cause).Str("log", r.name).Str("file", sp.seg.abortedPath()).Int("transactions", len(list)).
+	// On a full disk the log has to open, so that retention can free space. The next opening rebuilds the file again.
+	writeErr := abortedFile{sp.seg, list}.write(r.store.disk)
+	r.store.log.Warn().Err(cause).AnErr("write_error", writeErr).Str("log", r.name).Str("file", sp.seg.abortedPath()).
+		Int("transactions", len(list)).
 		Msg("an index of aborted transactions was missing or corrupt, and was rebuilt from the log")
 	return list, nil
 }
 
-// scanAborted finds the aborted transactions whose markers are in a segment. A marker doesn't say where its transaction began, so it
-// reads the log from its start. If the first records of a transaction were removed, it begins with those that remain. After an error,
-// it returns the transactions that it has found so far.
-func (r *Reader) scanAborted(sp *span) (list []AbortedTransaction, err error) {
-	open := map[int64]int64{} // first offsets, by producer
-	for f, err := range r.Frames(r.start, sp.next) {
+// abortedScan finds aborted transactions in a log. A marker doesn't say where its transaction began, so the scan reads the log from its
+// start, once for all segments. If the first records of a transaction were removed, it begins with those that remain.
+type abortedScan struct {
+	reader *Reader
+	next   int64           // the first offset that was not read
+	open   map[int64]int64 // first offsets, by producer
+	err    error           // what has ended the scan
+}
+
+// find returns the aborted transactions whose markers are in a segment, which must follow those of earlier calls. After an error, it
+// returns the transactions that it has found so far.
+func (s *abortedScan) find(sp *span) (list []AbortedTransaction, err error) {
+	if s.err == nil {
+		list, s.err = s.read(sp)
+		s.next = sp.next
+	}
+	return list, s.err
+}
+
+func (s *abortedScan) read(sp *span) (list []AbortedTransaction, err error) {
+	for f, err := range s.reader.Frames(s.next, sp.next) {
 		if err != nil {
 			return list, err
 		}
@@ -49,7 +64,7 @@ func (r *Reader) scanAborted(sp *span) (list []AbortedTransaction, err error) {
 			if b, rest, err = record.Next(rest); err != nil {
 				return list, err
 			}
-			a, aborted, err := followTransaction(open, b)
+			a, aborted, err := followTransaction(s.open, b)
 			if err != nil {
 				return list, err
 			}

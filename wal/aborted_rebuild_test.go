@@ -87,6 +87,15 @@ func TestLostAbortedTransactionsAreRebuilt(t *testing.T) {
 	}
 }
 
+func TestRebuiltAbortedTransactionsThatCannotBeWrittenAreKnown(t *testing.T) {
+	dir, want, segments := stoppedWithTransactions(t)
+	path := segments[1] + abortedSuffix
+	if err := errors.Join(os.Remove(path), os.Mkdir(path, 0o750)); err != nil { // no file can be renamed to that
+		t.Fatal(err)
+	}
+	checkAborted(t, openLog(t, openStore(t, dir), "a-0"), want)
+}
+
 func TestLostAbortedTransactionsOfCorruptLogAreDamage(t *testing.T) {
 	dir, _, segments := stoppedWithTransactions(t)
 	removeAll(t, dir, abortedSuffix)
