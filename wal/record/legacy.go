@@ -58,13 +58,12 @@ func (c *Converter) Next(p []byte) (b Batch, rest []byte, err error) {
 	if err != nil {
 		return nil, p, err
 	}
-	var records []Record
 	if first.codec == None {
-		records, rest = extendRun(first, rest)
-	} else if records, err = c.unwrap(first); err != nil {
-		return nil, p, err
+		b, rest, err = convertRun(first, rest)
+	} else {
+		b, err = c.unwrap(first)
 	}
-	if b, err = buildAtOffsets(records); err != nil {
+	if err != nil {
 		return nil, p, err
 	}
 	if first.appendTime {
@@ -122,49 +121,57 @@ func legacyField(p []byte) (field, rest []byte, ok bool) {
 	return p[:n:n], p[n:], true
 }
 
-// extendRun returns an uncompressed message and those after it that can share its batch. It leaves an invalid one to the next call.
-func extendRun(first message, p []byte) (records []Record, rest []byte) {
-	records, rest = []Record{first.Record}, p
-	for isLegacy(rest) && len(p)-len(rest) < legacyRunBytes {
+// convertRun converts an uncompressed message and those after it that can share its batch. It leaves an invalid one to the next call.
+func convertRun(first message, p []byte) (b Batch, rest []byte, err error) {
+	var run sparseBatch
+	if !run.add(first.Record) {
+		return nil, p, errorf(kerr.CorruptMessage, "message has the invalid offset %d", first.Offset)
+	}
+	for rest = p; isLegacy(rest) && len(p)-len(rest) < legacyRunBytes; {
 		m, after, err := nextMessage(rest)
-		if err != nil || m.codec != None || m.appendTime != first.appendTime || m.appendTime && m.Timestamp != first.Timestamp ||
-			m.Offset-first.Offset >= math.MaxInt32 {
+		if err != nil || m.codec != None || m.appendTime != first.appendTime || m.appendTime && m.Timestamp != first.Timestamp {
 			break
 		}
-		records, rest = append(records, m.Record), after
+		if m.Offset <= run.last {
+			return nil, p, errorf(kerr.CorruptMessage, "message has offset %d after offset %d", m.Offset, run.last)
+		}
+		if !run.add(m.Record) {
+			break
+		}
+		rest = after
 	}
-	return records, rest
+	return run.finish(first.Offset), rest, nil
 }
 
-// unwrap returns the records of a compressed message.
-func (c *Converter) unwrap(wrapper message) ([]Record, error) {
+// unwrap returns an uncompressed batch with the records of a compressed message.
+func (c *Converter) unwrap(wrapper message) (Batch, error) {
 	inner, err := c.decompress(wrapper)
 	if err != nil {
 		return nil, err
 	}
-	invalid := errorf(kerr.CorruptMessage, "the compressed message at offset %d has no valid sequence of messages", wrapper.Offset)
-	var records []Record
-	for len(inner) > 0 {
+	invalid := func() error {
+		return errorf(kerr.CorruptMessage, "the compressed message at offset %d has no valid sequence of messages", wrapper.Offset)
+	}
+	all := sparseBatch{b: make(Batch, 0, HeaderSize+len(inner))}
+	for more := true; more; more = len(inner) > 0 {
 		if !isLegacy(inner) {
-			return nil, invalid
+			return nil, invalid()
 		}
 		// The error is not passed on: ErrIncomplete would tell the caller that more data may follow.
 		m, rest, err := nextMessage(inner)
-		if err != nil || m.codec != None || m.magic != wrapper.magic {
-			return nil, invalid
+		if err != nil || m.codec != None || m.magic != wrapper.magic || !all.add(m.Record) {
+			return nil, invalid()
 		}
-		records, inner = append(records, m.Record), rest
+		inner = rest
 	}
-	if len(records) == 0 {
-		return nil, invalid
-	}
+	base := all.first.Offset
 	if wrapper.magic == 1 {
-		base := wrapper.Offset - records[len(records)-1].Offset
-		for i := range records {
-			records[i].Offset += base
+		if wrapper.Offset < all.last-base || wrapper.Offset == math.MaxInt64 {
+			return nil, invalid()
 		}
+		base = wrapper.Offset - (all.last - base)
 	}
-	return records, nil
+	return all.finish(base), nil
 }
 
 func (c *Converter) decompress(wrapper message) ([]byte, error) {
@@ -186,21 +193,32 @@ func (c *Converter) decompress(wrapper message) ([]byte, error) {
 	return inner, nil
 }
 
-// buildAtOffsets returns an uncompressed batch in which the records, at least one, keep their offsets.
-func buildAtOffsets(records []Record) (Batch, error) {
-	first := records[0]
-	b := make(Batch, HeaderSize)
-	last, latest := int64(-1), int64(NoTimestamp)
-	for _, r := range records {
-		if r.Offset <= last || r.Offset-first.Offset >= math.MaxInt32 {
-			return nil, errorf(kerr.CorruptMessage, "message has offset %d after offset %d", r.Offset, last)
-		}
-		b = appendRecord(b, r, r.Timestamp-first.Timestamp, int(r.Offset-first.Offset))
-		last, latest = r.Offset, max(latest, r.Timestamp)
+// sparseBatch builds an uncompressed batch whose records keep the distances between their offsets.
+type sparseBatch struct {
+	b            Batch
+	count        int
+	first        Record
+	last, latest int64 // offset and timestamp
+}
+
+// add appends a record, unless its offset can't follow the others in a batch.
+func (s *sparseBatch) add(r Record) bool {
+	if s.count == 0 {
+		s.b, s.first, s.last, s.latest = append(s.b, make([]byte, HeaderSize)...), r, -1, NoTimestamp
 	}
-	b.putHeader(len(b), len(records), first.Timestamp, latest)
-	b.putInt32(lastOffsetDeltaAt, int32(last-first.Offset))
-	b.Stamp(first.Offset, -1)
-	b.putCRC()
-	return b, nil
+	if r.Offset <= s.last || r.Offset == math.MaxInt64 || r.Offset-s.first.Offset >= math.MaxInt32 {
+		return false
+	}
+	s.b = appendRecord(s.b, r, r.Timestamp-s.first.Timestamp, int(r.Offset-s.first.Offset))
+	s.count, s.last, s.latest = s.count+1, r.Offset, max(s.latest, r.Timestamp)
+	return true
+}
+
+// finish returns the batch, which must have a record, with its first one at the offset base.
+func (s *sparseBatch) finish(base int64) Batch {
+	s.b.putHeader(len(s.b), s.count, s.first.Timestamp, s.latest)
+	s.b.putInt32(lastOffsetDeltaAt, int32(s.last-s.first.Offset))
+	s.b.Stamp(base, -1)
+	s.b.putCRC()
+	return s.b
 }

@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/fuzzing"
 )
 
 // legacySamples returns messages that Kafka has written, by "magic codec timestamp-type".
-func legacySamples(t *testing.T) map[string][]byte {
+func legacySamples(t testing.TB) map[string][]byte {
 	t.Helper()
 	text, err := os.ReadFile("testdata/legacy.txt")
 	if err != nil {
@@ -116,16 +119,88 @@ func TestInvalidWrappedMessagesAreRejected(t *testing.T) {
 		"valid": {inner, true}, "corrupt": {corrupt, false}, "cut off": {inner[:len(inner)-1], false}, "empty": {nil, false},
 		"offsets go back": {slices.Concat(inner, inner), false}, "nested": {legacySamples(t)["0 gzip NoTimestampType"], false},
 	} {
-		var value bytes.Buffer
-		w, _ := newEncoder(Snappy, 0, &value)
-		w.Write(c.inner)
-		w.Close()
-		m := append(make([]byte, legacyAttributesAt), byte(Snappy), 0xff, 0xff, 0xff, 0xff)
-		m = append(binary.BigEndian.AppendUint32(m, uint32(value.Len())), value.Bytes()...)
-		binary.BigEndian.PutUint32(m[lengthAt:], uint32(len(m)-lengthEnd))
-		binary.BigEndian.PutUint32(m[legacyCRCAt:], crc32.ChecksumIEEE(m[magicAt:]))
+		m := wrapped(c.inner)
 		if _, _, err := new(Converter).Next(m); (err == nil) != c.valid || errors.Is(err, ErrIncomplete) {
 			t.Errorf("%s: got %v, want valid: %v", name, err, c.valid)
 		}
 	}
+}
+
+// wrapped returns a message of magic 0 whose value is inner, compressed.
+func wrapped(inner []byte) []byte {
+	var value bytes.Buffer
+	w, _ := newEncoder(Snappy, 0, &value)
+	w.Write(inner)
+	w.Close()
+	m := append(make([]byte, legacyAttributesAt), byte(Snappy), 0xff, 0xff, 0xff, 0xff)
+	return sealMessage(append(binary.BigEndian.AppendUint32(m, uint32(value.Len())), value.Bytes()...))
+}
+
+// sealMessage sets the length and the checksum of a message.
+func sealMessage(m []byte) []byte {
+	binary.BigEndian.PutUint32(m[lengthAt:], uint32(len(m)-lengthEnd))
+	binary.BigEndian.PutUint32(m[legacyCRCAt:], crc32.ChecksumIEEE(m[magicAt:]))
+	return m
+}
+
+// convertMemory returns what converting the first message of p may allocate: the decompressed messages, the batch, its compressed
+// form, and the codec.
+func convertMemory(p []byte) int {
+	m, _, err := nextMessage(p)
+	if err != nil || m.codec == None {
+		return 8*len(p) + 2<<10
+	}
+	if m.codec == Lz4 && m.magic == 0 {
+		m.Value = withLz4HeaderChecksum(m.Value)
+	}
+	var size int64
+	if from, err := newUnpacker(m.codec, m.Value); err == nil {
+		size, _ = io.CopyN(io.Discard, from, MaxDecompressed)
+	}
+	codec := 2*withPayload(batchOf(1), m.codec, m.Value).DecoderMemory() + 32<<20
+	if m.codec == Snappy {
+		codec = 2*decoderMemory(m.codec, m.Value) + 1<<20
+	}
+	return 2*len(p) + 8*int(size) + codec
+}
+
+// FuzzConvert checks that no message of magic 0 or 1 causes a panic, and that the result is a batch whose records can be read. The input
+// may get a valid checksum, or be put into a wrapper.
+func FuzzConvert(f *testing.F) {
+	for _, log := range legacySamples(f) {
+		f.Add(log, false, false)
+		f.Add(log, true, false)
+	}
+	var tiny []byte // the most records for a size
+	for offset := range uint64(20_000) {
+		m := append(make([]byte, legacyBodyAt), bytes.Repeat([]byte{0xff}, 8)...)
+		binary.BigEndian.PutUint64(m, offset)
+		tiny = append(tiny, sealMessage(m)...)
+	}
+	f.Add(tiny, false, true)
+	f.Fuzz(func(t *testing.T, p []byte, mend, wrap bool) {
+		if mend && len(p) > magicAt {
+			p = sealMessage(slices.Clone(p))
+		}
+		if wrap {
+			p = wrapped(p)
+		}
+		if !isLegacy(p) {
+			return
+		}
+		var b Batch
+		var rest []byte
+		var err error
+		fuzzing.CheckMemory(t, convertMemory(p), func() { b, rest, err = new(Converter).Next(p) })
+		if err != nil {
+			return
+		}
+		if len(rest) >= len(p) || b.BaseOffset() < 0 || b.LastOffset()+1 <= b.BaseOffset() || b.CheckSum() != nil {
+			t.Fatalf("got the offsets %d to %d, checksum %v, and %d of %d bytes left; want a valid batch", b.BaseOffset(), b.LastOffset(),
+				b.CheckSum(), len(rest), len(p))
+		}
+		if records := allRecords(t, b); records[len(records)-1].Offset != b.LastOffset() {
+			t.Fatalf("got the last offset %d, want %d", records[len(records)-1].Offset, b.LastOffset())
+		}
+	})
 }
