@@ -27,20 +27,33 @@ func (r *round) command(at site, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// succeeded reports whether a command has made a copy. It may fail only because of compaction or retention.
-func (r *round) succeeded(t topic, cmd *exec.Cmd, err error) bool {
+// excuses returns the errors with which a fork or a backup may fail, because of compaction or retention.
+func (k kind) excuses() (all []string) {
+	if k.compacted {
+		all = append(all, "were compacted", "has been compacted since", "compaction has overtaken")
+	}
+	if k.purged {
+		all = append(all, "compaction has removed the tombstones")
+	}
+	if k.expires {
+		all = append(all, "were deleted here", "was deleted while the backup ran", "its records have the offsets", "there is no offset",
+			"reading its transactions")
+	}
+	return all
+}
+
+// importExcuses is like excuses. An import follows compaction and retention, and only a tombstone that it has missed may stop it.
+func (k kind) importExcuses() []string {
+	if k.purged {
+		return []string{"the source has removed its tombstone before it was copied"}
+	}
+	return nil
+}
+
+// succeeded reports whether a command has made a copy. It may fail only with one of the excuses.
+func (r *round) succeeded(cmd *exec.Cmd, err error, excuses []string) bool {
 	if err == nil {
 		return true
-	}
-	var excuses []string
-	if t.compacted {
-		excuses = append(excuses, "compacted", "compaction has overtaken")
-	}
-	if t.purged {
-		excuses = append(excuses, "delete.retention.ms")
-	}
-	if t.expires {
-		excuses = append(excuses, "deleted", "its records have the offsets", "there is no offset", "retention")
 	}
 	says := fmt.Sprint(cmd.Stdout, cmd.Stderr)
 	if !slices.ContainsFunc(excuses, func(excuse string) bool { return strings.Contains(says, excuse) }) {
@@ -95,7 +108,7 @@ func (r *round) forkAtOffset(t topic) {
 func (r *round) fork(t topic, at string, began int64) {
 	name := fmt.Sprint("fork", r.random.Uint64())
 	cmd := r.command(r.source, append([]string{"topic", "fork", t.name, name, "--at", at, "--json"}, frozen...)...)
-	if r.succeeded(t, cmd, cmd.Run()) {
+	if r.succeeded(cmd, cmd.Run(), t.excuses()) {
 		r.collect(r.source, name, cmd, &snapshot{what: fmt.Sprintf("fork of %s at %s", t.name, at), of: t, began: began})
 	}
 }
@@ -129,12 +142,12 @@ func (r *round) backUpAndRestore(t topic) {
 	case err := <-exited:
 		exited <- err
 	}
-	if !r.succeeded(t, backup, <-exited) {
+	if !r.succeeded(backup, <-exited, t.excuses()) {
 		return
 	}
 	name := fmt.Sprint("restored", r.random.Uint64())
 	restore := r.command(r.target, append([]string{"topic", "restore", dir, "--as", name, "--json"}, frozen...)...)
-	if r.succeeded(topic{}, restore, restore.Run()) {
+	if r.succeeded(restore, restore.Run(), nil) {
 		r.collect(r.target, name, restore, &snapshot{what: "backup of " + t.name, of: t, began: began})
 	}
 }
@@ -164,7 +177,7 @@ func (r *round) finishImports() {
 	}
 	all.Wait()
 	for i, t := range r.topics {
-		if !r.succeeded(t, commands[i], errs[i]) {
+		if !r.succeeded(commands[i], errs[i], t.importExcuses()) {
 			continue
 		}
 		s := &snapshot{what: "import of " + t.name, of: t, began: r.now(), ends: r.offsets(t.name, r.target.admin.ListEndOffsets)}

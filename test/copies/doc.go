@@ -11,7 +11,8 @@
 //   - everything that was acknowledged before it began, unless it is of a past point.
 //
 // Of a compacted topic, it must have the last of these records for each key, and may lack a deleted key. It may lack what retention
-// has deleted. It may fail only with an error that names compaction or retention, in a topic that has them.
+// has deleted. It may fail only with an error that names compaction or retention, in a topic that has them. An import may
+// fail only because a tombstone was removed before it was copied.
 //
 // The long set runs one round with two of the topics, and `make copies` runs rounds on three nodes for ten minutes.
 package copies
