@@ -61,7 +61,11 @@ func (a *auditor) run(ctx context.Context) {
 		for _, p := range due {
 			a.importer.judge(p, "comparing the keys of ", a.audit(ctx, p))
 			if time.Since(saved) >= syncEvery {
-				a.importer.problem("saving checkpoints", a.save(ctx))
+				if err := a.save(ctx); isDenial(err) {
+					a.importer.sayOnce("%v, so the keys of compacted topics are compared again after a restart", err)
+				} else {
+					a.importer.problem("saving checkpoints", err)
+				}
 				saved = time.Now()
 			}
 		}

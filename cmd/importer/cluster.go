@@ -43,6 +43,8 @@ func (d *denial) Unwrap() error {
 	return nil
 }
 
+func isDenial(err error) bool { return errors.As(err, new(*denial)) }
+
 // explain names the permission that a request needs, if it has failed for lack of one.
 func (c *cluster) explain(err error, permission string) error {
 	for _, code := range []*kerr.Error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed} {

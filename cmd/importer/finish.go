@@ -52,8 +52,8 @@ func (e *ending) advance(ctx context.Context) (done bool, err error) {
 		return false, nil // there is a new topic, partition, record or leader
 	}
 	// From now on clients depend on the ACLs here, so a later import must not delete them when they are revoked in the source.
-	if err := i.ledger.remove(ctx); err != nil {
-		i.Say(err.Error())
+	if err := i.ledger.clear(ctx); err != nil {
+		i.Say(fmt.Sprintf("%v; delete that topic, or a later import deletes the ACLs and quotas that the source revokes", err))
 	}
 	return true, e.open(ctx, topics)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -66,20 +67,37 @@ func (l *ledger) read(ctx context.Context) error {
 	return err
 }
 
-// find returns the log of the topic, or nil if there is none.
+// find returns the log of the topic, or nil if there is none. It asks a node directly: the client would cache a denial, and repeat it
+// for every later list of all topics.
 func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
 	i := l.importer
-	found, err := i.target.ListTopicsWithInternal(ctx, ledgerTopic)
-	if err == nil {
-		err = found[ledgerTopic].Err
-	}
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil, nil
-	}
+	nodes, err := i.target.ListBrokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &remoteLog{cluster: i.to, client: i.Target, topic: found[ledgerTopic]}, nil
+	if len(nodes) == 0 {
+		return nil, kerr.BrokerNotAvailable
+	}
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: new(ledgerTopic)}}
+	response, err := i.to.request(ctx, i.Target, nodes[rand.IntN(len(nodes))].NodeID, q)
+	if err != nil {
+		return nil, err
+	}
+	found := response.(*kmsg.MetadataResponse).Topics
+	if len(found) != 1 {
+		return nil, errNoAnswer
+	}
+	if err := kerr.ErrorForCode(found[0].ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	t := kadm.TopicDetail{Topic: ledgerTopic, ID: found[0].TopicID, Partitions: kadm.PartitionDetails{}}
+	for _, p := range found[0].Partitions {
+		t.Partitions[p.Partition] = kadm.PartitionDetail{Leader: p.Leader}
+	}
+	return &remoteLog{cluster: i.to, client: i.Target, topic: t}, nil
 }
 
 // entriesPerBatch keeps a batch far below max.message.bytes.
@@ -137,18 +155,32 @@ func (l *ledger) create(ctx context.Context) error {
 	return kerr.LeaderNotAvailable
 }
 
+// clear deletes the topic, or else its entries. A user who may not read it has made none.
+func (l *ledger) clear(ctx context.Context) error {
+	if l.remove(ctx) == nil {
+		return nil
+	}
+	entries, err := l.load(ctx)
+	if isDenial(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for key := range entries {
+		entries[key] = ""
+	}
+	return l.store(ctx, entries)
+}
+
 func (l *ledger) remove(ctx context.Context) error {
-	err := l.retry(ctx, func(ctx context.Context) error {
+	return l.retry(ctx, func(ctx context.Context) error {
 		log, err := l.find(ctx)
 		if log != nil {
 			_, err = l.importer.target.DeleteTopic(ctx, ledgerTopic)
 		}
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("deleting topic %s: %w", ledgerTopic, err)
-	}
-	return nil
 }
 
 // retry repeats an attempt while the topic has no leader, or another one.

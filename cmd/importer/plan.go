@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -145,8 +143,11 @@ func (i *Importer) defaults(ctx context.Context) (map[string]kadm.Config, int16,
 		return nil, 0, err
 	}
 	a := answers[name]
-	if a.Err != nil && !errors.Is(a.Err, kerr.TopicAlreadyExists) {
+	if a.Err != nil {
 		return nil, 0, why(a.Err, a.ErrMessage)
+	}
+	if len(a.Configs) == 0 { // every config of the source would count as unknown here, and be dropped
+		return nil, 0, fmt.Errorf("the import's user needs DescribeConfigs on topic %s", name)
 	}
 	return a.Configs, a.ReplicationFactor, nil
 }

@@ -59,7 +59,7 @@ func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	if ledgerErr == nil {
 		ledgerErr = i.ledger.store(ctx, owned)
 	}
-	if errors.As(ledgerErr, new(*denial)) {
+	if isDenial(ledgerErr) {
 		i.sayOnce("%v, so %s that the source revokes stay here; --dry-run lists them", ledgerErr, k.name)
 	} else if ledgerErr != nil {
 		return ledgerErr

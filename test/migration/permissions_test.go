@@ -86,3 +86,33 @@ func TestImportDeletesOnlyTheRulesThatItHasCreated(t *testing.T) {
 	troupe(t, source, "topic create later --partitions 1")
 	contains(t, run(t, source, target, "--finish"), "2 ACLs are in force here", "User:moved")
 }
+
+// TestImportFinishesWithFewPermissionsOnItsOwnTopic has none on __troupe_import at first, and then all but Delete.
+func TestImportFinishesWithFewPermissionsOnItsOwnTopic(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	source, target := process.Start(t).Bootstrap, ports.Free(t, 1)[0]
+	process.Start(t, process.Args("--kafka", "SASL_PLAINTEXT="+target, "--users", writeFile(t, "admin:secret\nmover:secret\n"),
+		"--super-users", "admin", "--set", "authorizer.mode=on"))
+	password := writeFile(t, "secret\n")
+	administer := func(line string) string { return troupe(t, target, line+" --user admin --password-file "+password) }
+	finish := func(topic string) string {
+		troupe(t, source, "topic create "+topic+" --partitions 1 --set cleanup.policy=compact")
+		troupe(t, source, "quota set user:"+topic+" producer_byte_rate=1000000")
+		administer("acl add mover all --topic " + topic + " --cluster")
+		return run(t, source, target, "--finish", "--user", "mover", "--password-file", password)
+	}
+	troupe(t, source, "topic create first --partitions 1 --set retention.ms=-1")
+	administer("acl add mover all --topic first --cluster")
+	contains(t, fails(t, source, target, "--finish", "--user", "mover", "--password-file", password), "DescribeConfigs on topic")
+	administer("acl add mover describe-configs --topic troupe-import-defaults")
+	if got := finish("orders"); !strings.Contains(got, "copied quotas") || strings.Contains(got, "delete that topic") {
+		t.Errorf("got\n%s\nwant the quotas copied, and nothing to delete", got)
+	}
+	administer("acl add mover read --topic __troupe_import")
+	administer("acl add mover write --topic __troupe_import")
+	finish("payments")
+	troupe(t, source, "quota remove user:payments producer_byte_rate")
+	finish("refunds")
+	contains(t, administer("quota list"), "payments")
+}
