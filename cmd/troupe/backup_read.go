@@ -54,6 +54,9 @@ func (b *backingUp) readNext(ctx context.Context, r *partitionRead, visit func(b
 	if err == nil {
 		err = r.visitResponse(fetched, visit)
 	}
+	if errors.Is(err, kerr.CorruptMessage) {
+		err = fmt.Errorf("%w; run `troupe log verify`", err)
+	}
 	if err != nil {
 		return fmt.Errorf("partition %d: %w", r.partition, err)
 	}
@@ -69,11 +72,13 @@ func (r *partitionRead) visitResponse(fetched *kmsg.FetchResponseTopicPartition,
 		if b.BaseOffset() > r.next || b.BaseOffset() < r.to && lacksRecords(b) {
 			r.compactedAt, r.compactedFrom = fetched.HighWatermark, from
 		}
-		if r.next = min(max(r.next, b.LastOffset()+1), r.to); b.BaseOffset() >= r.to {
+		if b.BaseOffset() >= r.to {
+			r.next = r.to
 			return nil
 		}
-		if err := b.CheckSum(); err != nil {
-			return fmt.Errorf("the batch at offset %d is corrupt: %w; run `troupe log verify`", b.BaseOffset(), err)
+		// Messages of the formats 0 and 1 are joined to batches that may have records after to. The next read must not repeat them.
+		if r.next = max(r.next, b.LastOffset()+1); b.Count() == 0 {
+			r.next = min(r.next, r.to)
 		}
 		return visit(b, visible)
 	})

@@ -287,3 +287,12 @@ func TestBackupRejectsCorruptBatch(t *testing.T) {
 		t.Errorf("got %v, want CORRUPT_MESSAGE", err)
 	}
 }
+
+func TestBackupContinuesAfterBatchThatCrossesItsEnd(t *testing.T) {
+	b := record.Build(make([]record.Record, 3), time.UnixMilli(1))
+	read := partitionRead{to: 2}
+	err := read.visitResponse(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, func(record.Batch, bool) error { return nil })
+	if read.next != 3 || err != nil {
+		t.Errorf("got the next offset %d, %v; want 3", read.next, err)
+	}
+}
