@@ -37,6 +37,8 @@ type partitionCopy struct {
 	// stale has the hashes of the keys whose last record in the backup is a value that the source no longer has.
 	stale  map[[sha256.Size]byte]bool
 	filter *record.Filter
+	// shownEnd is the end in the last line of progress.
+	shownEnd int64
 }
 
 // copyRecords runs rounds until the backup is complete.
@@ -77,7 +79,8 @@ func (b *backingUp) copyRound(ctx context.Context, copies []partitionCopy) (comp
 			return false, err
 		}
 		complete = complete && !overtaken
-		if first && !b.asJSON {
+		if (first || c.p.End != c.shownEnd) && !b.asJSON {
+			c.shownEnd = c.p.End
 			fmt.Fprintf(b.says, "partition %d: offsets %d to %d\n", p, c.p.Start, c.p.End)
 		}
 	}

@@ -291,4 +291,8 @@ func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
 			t.Errorf("%s: troupe %s: got %swant %q", step.user, step.command, out, step.refused)
 		}
 	}
+	out := as("creator", "topic restore "+backup+" --dry-run --groups")
+	if !strings.Contains(out, "made without describe-configs") || !strings.Contains(out, "--groups commits nothing") {
+		t.Errorf("restoring the reader's backup: got %swant warnings of the missing configs and groups", out)
+	}
 }

@@ -86,6 +86,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	if r.name == "" {
 		r.name = r.backup.Topic
 	}
+	r.warnOfGaps()
 	if !r.dryRun {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -106,6 +107,17 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	_, err = fmt.Fprintf(out, "%s %s: %s, %d bytes\n", done, r.name, counted(int64(len(r.backup.Partitions)), "partition"),
 		r.backup.bytes())
 	return err
+}
+
+// warnOfGaps names what the user who made the backup could not see.
+func (r *restoring) warnOfGaps() {
+	if r.backup.Configs == nil && r.configs["cleanup.policy"] == "" && r.configs["retention.ms"] == "" {
+		fmt.Fprintln(r.says, "warning: the backup was made without describe-configs, so the topic gets the cluster's defaults, and retention "+
+			"may delete its records at once: give the original's cleanup.policy and retention.ms with --set")
+	}
+	if r.groups && len(r.backup.Groups) == 0 {
+		fmt.Fprintln(r.says, "warning: --groups commits nothing: a backup has only the offsets of groups that its user may describe")
+	}
 }
 
 // create creates the topic. Whatever happens, the staging topic is deleted.
