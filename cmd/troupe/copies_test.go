@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -155,8 +156,9 @@ func (c *copyTest) awaitRemoval(partition int32, pair string, fill bool) {
 	}
 }
 
-// backUp makes a backup, and calls meanwhile when partition 0 is copied.
+// backUp makes a backup, and calls meanwhile when partition 0 is copied for the first time.
 func (c *copyTest) backUp(meanwhile func()) (dir string, err error) {
+	meanwhile = sync.OnceFunc(meanwhile)
 	b := &backingUp{remote: c.remote(), dir: filepath.Join(c.TempDir(), "backup"), says: eachLine(func(line string) {
 		if strings.HasPrefix(line, "partition 0") {
 			meanwhile()

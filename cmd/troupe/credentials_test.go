@@ -11,8 +11,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// unconnected are the commands that connect to no cluster, or the beginnings of their names.
-var unconnected = []string{"serve", "local", "config", "cert ", "log dump", "log repair", "sim ", "version", "help", "completion "}
+// unconnected are the commands that connect to no cluster or only to its probes, or the beginnings of their names.
+var unconnected = []string{
+	"serve", "local", "config", "cert ", "log dump", "log repair", "sim ", "version", "help", "completion ", "cluster check",
+}
 
 // commandLines completes the command lines of the commands that connect and need more than their name.
 var commandLines = map[string]string{

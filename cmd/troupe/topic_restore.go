@@ -112,8 +112,8 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 // warnOfGaps names what the user who made the backup could not see.
 func (r *restoring) warnOfGaps() {
 	if r.backup.Configs == nil && r.configs["cleanup.policy"] == "" && r.configs["retention.ms"] == "" {
-		fmt.Fprintln(r.says, "warning: the backup was made without describe-configs, so the topic gets the cluster's defaults, and retention "+
-			"may delete its records at once: give the original's cleanup.policy and retention.ms with --set")
+		fmt.Fprintln(r.says, "warning: the backup was made without describe-configs, so the topic gets the cluster's defaults, and "+
+			"retention may delete its records at once: give the original's cleanup.policy and retention.ms with --set")
 	}
 	if r.groups && len(r.backup.Groups) == 0 {
 		fmt.Fprintln(r.says, "warning: --groups commits nothing: a backup has only the offsets of groups that its user may describe")
