@@ -96,7 +96,7 @@ func manualMetrics(t testing.TB) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := regexp.MustCompile("troupe_[a-z_]+").FindAllString(string(text), -1)
+	names := regexp.MustCompile(`\btroupe_[a-z_]+`).FindAllString(string(text), -1)
 	if len(names) < 10 {
 		t.Fatalf("OPERATING.md names only %d metrics", len(names))
 	}
