@@ -25,7 +25,8 @@ READS_SOURCE = ^TestReleasedJSONFieldsStay$$
 # The simulator runs on one goroutine, except in the tests that have real clients.
 SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce)$$
 
-.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults guards grow upgrade chart clean
+.PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults copies guards grow upgrade \
+	chart clean
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -87,7 +88,6 @@ faults: ## ten minutes of kills, pauses, cuts and restarts under producers, and 
 	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestNothingAcknowledgedIsLost ./test/cluster
 	TROUPE_LONG=1 TROUPE_FAULT_MINUTES=10 $(GO) test -v -count=1 -timeout 30m -run TestTransactionsHoldUnderFaults ./test/transactions
 
-.PHONY: copies
 copies: ## MINUTES (10) of forks, backups, restores and imports beside transactions, compaction and retention, all checked
 	TROUPE_LONG=1 $(GO) test -v -count=1 -timeout 0 ./test/copies -copies.for $(or $(MINUTES),10)m
 
