@@ -245,7 +245,7 @@ func TestDecodeMemoryIsBoundedByPayload(t *testing.T) {
 	row := append(binary.AppendUvarint(slices.Clone(app), 1<<20), make([]byte, 100)...)
 	for range 100 {
 		row[len(app)+3+r.IntN(90)] = byte(r.Uint32())
-		if n := testing.AllocsPerRun(1, func() { _, _ = decodeBulk(sealed(row, nil)) }); n > 20 {
+		if n := testing.AllocsPerRun(50, func() { _, _ = decodeBulk(sealed(row, nil)) }); n > 20 {
 			t.Fatalf("%v allocations", n)
 		}
 	}

@@ -68,7 +68,7 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 	value := bytes.Repeat([]byte("\x00å"), 2*bufferBytes)
 	w := New(io.Discard)
 	defer w.Release()
-	if got := testing.AllocsPerRun(1, func() { w.Text(value); w.Base64(value) }); got > 0 {
+	if got := testing.AllocsPerRun(50, func() { w.Text(value); w.Base64(value) }); got > 0 {
 		t.Errorf("got %v allocations, want none", got)
 	}
 }

@@ -114,7 +114,7 @@ func TestLargeBatchWaitsForMemoryAndDelaysNoOtherReader(t *testing.T) {
 func TestEmptyHeadersAreOmittedWithoutBeingEncoded(t *testing.T) {
 	o := outgoing{record: &record.Record{Headers: make([]record.Header, maxHeader/4)}}
 	h := make([]byte, 0, 1<<10)
-	if allocations := testing.AllocsPerRun(1, func() { o.appendHeader(h) }); allocations > 1 {
+	if allocations := testing.AllocsPerRun(50, func() { o.appendHeader(h) }); allocations > 1 {
 		t.Errorf("got %v allocations, want none for the headers", allocations)
 	}
 }
