@@ -63,12 +63,10 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 		kgo.MetadataMaxAge(topicMaxAge),
 		kgo.MetadataMinAge(metadataMinAge),
 		kgo.WithLogger(kafkaLog{b.cfg.log}),
+		// A connection that ends at once means that a node is stopping. If it expects TLS or SASL instead, connect has found
+		// that out, since Ping does not retry.
+		kgo.AlwaysRetryEOF(),
 	)
-	if b.adminClient != nil {
-		// When the cluster was reached before, a connection that ends at once means that a node is stopping. On the
-		// first connection it may also mean that the node expects TLS.
-		shared = append(shared, kgo.AlwaysRetryEOF())
-	}
 	return append(shared, opts...), nil
 }
 
