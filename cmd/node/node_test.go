@@ -69,7 +69,7 @@ func stop(t testing.TB, n *Node) {
 // client connects to a node.
 func client(t testing.TB, n *Node, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.KafkaAddr()), kgo.RetryTimeout(10 * time.Second),
+	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.KafkaAddr()), kgo.RetryTimeout(10 * time.Second), kgo.AlwaysRetryEOF(),
 		kgo.RecordDeliveryTimeout(10 * time.Second)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)

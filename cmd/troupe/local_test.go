@@ -126,7 +126,7 @@ func TestALocalClusterSurvivesAKill(t *testing.T) {
 	bootstrap, _, _ := strings.Cut(strings.TrimPrefix(ready, "ready bootstrap="), " ")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	k, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.DefaultProduceTopic("orders"),
+	k, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.DefaultProduceTopic("orders"), kgo.AlwaysRetryEOF(),
 		kgo.ConsumeTopics("orders"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {

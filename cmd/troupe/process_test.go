@@ -89,7 +89,8 @@ func (c *child) addr() string {
 
 func (c *child) client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	k, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.addr()), kgo.RetryTimeout(10 * time.Second)}, opts...)...)
+	k, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.addr()), kgo.RetryTimeout(10 * time.Second), kgo.AlwaysRetryEOF()},
+		opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -158,7 +159,7 @@ func metadataLeaderFirst(t testing.TB, c *Cluster, adm operator) []msg.NodeID {
 func (p *pulse) visit(ctx context.Context, t testing.TB, bootstrap []string, topic string, partition int32) {
 	for n := int(partition); ctx.Err() == nil; n++ {
 		first := n % len(bootstrap)
-		cl, err := kgo.NewClient(kgo.SeedBrokers(append(bootstrap[first:len(bootstrap):len(bootstrap)], bootstrap[:first]...)...),
+		cl, err := franz.NewClient(kgo.SeedBrokers(append(bootstrap[first:len(bootstrap):len(bootstrap)], bootstrap[:first]...)...),
 			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(50*time.Millisecond),
 			kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
 )
@@ -37,7 +38,7 @@ func TestCancelledMovesLoseNoRecords(t *testing.T) {
 	if err := work.Create(t.Context(), partitions, 1); err != nil {
 		t.Fatal(err)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // operator is an administrative client.
@@ -26,7 +27,7 @@ type operator struct {
 
 func admin(t testing.TB, c *Cluster) operator {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		t.Fatal(err)
 	}

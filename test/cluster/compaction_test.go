@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const compactedTopic = "balances"
@@ -27,7 +29,7 @@ type table struct {
 
 func newTable(t testing.TB, c *Cluster) *table {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic),
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +62,7 @@ func (b *table) verify() {
 	end := b.end()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(b.c.Bootstrap()...), kgo.ConsumeTopics(compactedTopic),
+	consumer, err := franz.NewClient(kgo.SeedBrokers(b.c.Bootstrap()...), kgo.ConsumeTopics(compactedTopic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		b.t.Fatal(err)

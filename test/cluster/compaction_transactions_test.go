@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // TestCompactedTransactionsKeepTheirOutcome writes to a compacted topic with transactions, of which every third is aborted. Markers
@@ -42,7 +44,7 @@ func writeTransactions(t *testing.T, c *Cluster, id string, n int, last map[stri
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic), kgo.TransactionalID(id))
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic), kgo.TransactionalID(id))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +82,7 @@ func checkCommitted(t *testing.T, c *Cluster, last map[string]string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic))
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +92,7 @@ func checkCommitted(t *testing.T, c *Cluster, last map[string]string) {
 		t.Fatal(err)
 	}
 	for _, from := range []int64{0, rand.Int64N(end.Offset)} {
-		consumer, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		consumer, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{compactedTopic: {0: kgo.NewOffset().At(from)}}))
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // Tools read default.replication.factor, and create topics with its value.
@@ -16,7 +18,7 @@ func TestNewTopicsGetTheDescribedReplicationFactor(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			c := Start(t, Nodes(nodes))
-			client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+			client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -3,11 +3,13 @@
 // between them, and give them a wrong clock or a disk that is slow, full, corrupted or fails.
 //
 //	c := cluster.Start(t, cluster.Nodes(3))
-//	client, _ := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+//	client, _ := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.AlwaysRetryEOF())
 //	c.Node(2).Kill()
 //	c.Cut(1, 3)
 //	c.Heal()
 //	c.Node(2).Start()
+//
+// Without AlwaysRetryEOF, franz-go fails the first request of a connection if the node dies during it.
 //
 // The options TLS, Users and SuperUsers make a cluster that encrypts connections, whose clients log in, and that enforces
 // ACLs:

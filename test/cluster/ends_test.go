@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
 )
@@ -56,7 +57,7 @@ func TestEndOffsetsIncludeAcknowledgedRecords(t *testing.T) {
 // askForEnds requests the end offsets from every node in turn, as clients with old metadata do, and returns how many it
 // got.
 func askForEnds(ctx context.Context, t *testing.T, c *Cluster, work *traffic.Traffic) (answers int) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		t.Error(err)
 		return 0

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	httpapi "github.com/troupe/troupe/gateway/http"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // fork forks a topic by a node's HTTP listener.
@@ -39,7 +41,7 @@ func (n *Node) fork(t testing.TB, source, name string) httpapi.Forked {
 // produceNumbered produces records with the values from to to-1, and returns when all are acknowledged.
 func produceNumbered(t testing.TB, c *Cluster, topic string, from, to int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,13 +58,13 @@ func produceNumbered(t testing.TB, c *Cluster, topic string, from, to int) {
 // checkNumbered checks that a topic of one partition has the values 0 to count-1, each at its offset.
 func checkNumbered(t testing.TB, c *Cluster, topic string, count int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(topic))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(topic))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
 	for next := 0; next < count; {
-		fetched := cl.PollFetches(t.Context())
+		fetched := franz.Poll(t, cl, 0)
 		if err := fetched.Err(); err != nil {
 			t.Fatal(err)
 		}

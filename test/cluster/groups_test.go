@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -18,7 +19,7 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3), Set("offsets.topic.num.partitions", "4"))
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(20*time.Millisecond),
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(20*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
 	if err != nil {
 		t.Fatal(err)

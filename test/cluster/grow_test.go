@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -86,7 +87,7 @@ func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 // fill produces mib MiB as fast as possible.
 func fill(t testing.TB, c *Cluster, topic string, mib int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic),
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.MaxBufferedRecords(8192), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
@@ -121,7 +122,7 @@ func TestAFourthNodeTakesItsShare(t *testing.T) {
 	}
 	adm.leaderOf(t, topic, 0)
 	fill(t, c, topic, grownMiB())
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerLinger(0))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerLinger(0))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -105,7 +106,7 @@ func TestChangesSucceedWhileControllersDie(t *testing.T) {
 // changeTopicsWhile lets administrators change topics through a node before and after an event.
 func changeTopicsWhile(t *testing.T, prefix string, through *Node, event func()) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(through.Kafka))
+	cl, err := franz.NewClient(kgo.SeedBrokers(through.Kafka))
 	if err != nil {
 		t.Fatal(err)
 	}

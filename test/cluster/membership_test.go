@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
 )
@@ -152,7 +153,7 @@ func TestSecondNodeWithTheSameIDDoesNotJoin(t *testing.T) {
 	if got := adm.brokers(t); len(got) != 3 {
 		t.Errorf("brokers %v", got)
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Node(2).Kafka))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Node(2).Kafka))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
 )
@@ -115,14 +116,14 @@ func TestConsumersFetchFromTheirRack(t *testing.T) {
 	await(t, 30*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	for id, rack := range map[int32]string{1: "a", 2: "b", 3: "c"} {
 		from := &fetchedFrom{nodes: map[int32]int{}}
-		cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Rack(rack), kgo.ConsumeTopics(traffic.Topic),
+		cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Rack(rack), kgo.ConsumeTopics(traffic.Topic),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(200*time.Millisecond), kgo.WithHooks(from))
 		if err != nil {
 			t.Fatal(err)
 		}
 		got := 0
 		await(t, 30*time.Second, "a consumer in rack "+rack+" reads at its own node", func() bool {
-			got += cl.PollFetches(t.Context()).NumRecords()
+			got += franz.Poll(t, cl, 0).NumRecords()
 			return got == 10 && from.most() == id
 		})
 		cl.Close()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -57,7 +58,7 @@ func (o operator) recover(t testing.TB, through *Node, topic string, survivor ms
 // produceOne produces a record and waits for its acknowledgement.
 func produceOne(t testing.TB, c *Cluster, topic, text string) error {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordDeliveryTimeout(10*time.Second))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordDeliveryTimeout(10*time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,14 +69,15 @@ func produceOne(t testing.TB, c *Cluster, topic, text string) error {
 // consume returns the first n records of a topic.
 func consume(t testing.TB, c *Cluster, topic string, n int) []string {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
 	var all []string
 	await(t, 20*time.Second, "all records are read", func() bool {
-		cl.PollRecords(t.Context(), n).EachRecord(func(r *kgo.Record) { all = append(all, string(r.Value)) })
+		franz.Poll(t, cl, n).EachRecord(func(r *kgo.Record) { all = append(all, string(r.Value)) })
 		return len(all) >= n
 	})
 	return all

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // rightsCluster is a cluster on which the user admin may do everything. The users ann and eve have their names as passwords.
@@ -41,7 +42,7 @@ func startWithRights(t *testing.T) *rightsCluster {
 
 func (c *rightsCluster) kafka(login kgo.Opt) *kadm.Client {
 	c.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), login)
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), login)
 	if err != nil {
 		c.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -48,7 +49,7 @@ type producer struct {
 }
 
 func produce(t *testing.T, c *Cluster, topic string, partitions int) *producer {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic),
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +63,7 @@ func produce(t *testing.T, c *Cluster, topic string, partitions int) *producer {
 			r := &kgo.Record{Partition: int32(i % partitions), Value: fmt.Append(nil, i)}
 			if err := cl.ProduceSync(context.Background(), r).FirstErr(); err != nil {
 				t.Errorf("record %d: %v", i, err)
+				return
 			}
 			p.acked = append(p.acked, string(r.Value))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -30,7 +31,7 @@ func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 	const members, partitions = 20, 40
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +42,7 @@ func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 		t.Fatal(err)
 	}
 	start := func(i int) *kgo.Client {
-		m, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
+		m, err := franz.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
 			kgo.InstanceID(fmt.Sprint("crew-", i)), kgo.DisableAutoCommit(), kgo.FetchMaxWait(time.Second)}, protocol...)...)
 		if err != nil {
 			t.Fatal(err)

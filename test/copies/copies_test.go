@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
 )
@@ -32,7 +33,7 @@ type site struct {
 
 func startSite(t *testing.T, opts ...cluster.Option) site {
 	c := cluster.Start(t, append(opts, cluster.Direct(), cluster.Room(0), cluster.Set("auto.create.topics.enable", "false"))...)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}

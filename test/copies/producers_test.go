@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // keys is the number of keys in a partition.
@@ -26,7 +28,7 @@ func (r *round) produce(working context.Context, number int, random *rand.Rand) 
 	if number%2 == 1 {
 		opts = append(opts, kgo.MaxVersions(kversion.V3_9_0()))
 	}
-	cl, err := kgo.NewClient(opts...)
+	cl, err := franz.NewClient(opts...)
 	if err != nil {
 		return err
 	}

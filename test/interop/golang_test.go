@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 )
 
@@ -39,7 +40,7 @@ func TestFranzGo(t *testing.T) {
 	}
 	next := map[int32]int64{}
 	for got := 0; got < n; {
-		fetches := cl.PollFetches(t.Context())
+		fetches := franz.Poll(t, cl, 0)
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const password = "secret of admin"
@@ -66,7 +68,7 @@ func readCA(t *testing.T, dir string) *x509.CertPool {
 func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {
 	p := startSecured(t)
 	for port, want := range map[string]string{"kafka": "127.0.0.1", "external": "kafka-1.example.com"} {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(p.nodes[1].at[port]), kgo.DialTLSConfig(clientTLS(t, p)),
+		cl, err := franz.NewClient(kgo.SeedBrokers(p.nodes[1].at[port]), kgo.DialTLSConfig(clientTLS(t, p)),
 			kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()))
 		if err != nil {
 			t.Fatal(err)

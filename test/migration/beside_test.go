@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
@@ -111,7 +112,7 @@ func TestImportLeavesGroupsInUseAlone(t *testing.T) {
 	startImport(t, source, target)
 	await(t, "the records are copied", func() bool { return size(t, target) == 20 })
 	member := client(t, target, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
-	first := member.PollRecords(t.Context(), 5).Records()
+	first := franz.Poll(t, member, 5).Records()
 	if err := member.CommitRecords(t.Context(), first...); err != nil {
 		t.Fatal(err)
 	}

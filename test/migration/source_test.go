@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
@@ -55,7 +56,7 @@ func startKafka(t *testing.T) string {
 			t.Logf("Kafka said:\n%s", said[max(0, len(said)-4000):])
 		}
 	})
-	cl, err := kgo.NewClient(kgo.SeedBrokers(at[0]))
+	cl, err := franz.NewClient(kgo.SeedBrokers(at[0]))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 )
 
@@ -111,7 +112,7 @@ var codecs = map[string]kgo.CompressionCodec{
 
 func client(t *testing.T, n *process.Node, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.Bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	cl, err := franz.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.Bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond })}, opts...)...)
 	if err != nil {

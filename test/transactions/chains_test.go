@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 
 // seed writes the first tokens in one transaction. That may take minutes on a busy machine.
 func (c clients) seed(ctx context.Context, count int) error {
-	producer, err := kgo.NewClient(c.options(source, 10*time.Minute)...)
+	producer, err := franz.NewClient(c.options(source, 10*time.Minute)...)
 	if err != nil {
 		return err
 	}
@@ -43,7 +45,7 @@ func (c clients) seed(ctx context.Context, count int) error {
 // are replaced by a successor with the same transactional id while they have a transaction open.
 func (c clients) chain(working context.Context, id string, timeout time.Duration) {
 	for working.Err() == nil {
-		session, err := kgo.NewGroupTransactSession(append(c.options(id, timeout),
+		session, err := franz.NewGroupTransactSession(append(c.options(id, timeout),
 			kgo.ConsumerGroup(group), kgo.ConsumeTopics(tokens), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond),
 			kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(500*time.Millisecond), kgo.RebalanceTimeout(10*time.Second))...)

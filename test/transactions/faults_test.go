@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // faultTime is how long faults are injected in all; TROUPE_FAULT_MINUTES makes it longer.
@@ -110,7 +111,7 @@ func last(least, most int) {
 
 // moveLeaders makes the second replica of each partition the preferred one, and elects it.
 func moveLeaders(ctx context.Context, c *cluster.Cluster) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		return err
 	}

@@ -7,13 +7,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // log is the content of all partitions as a reader sees it.
 type log map[place]string
 
 func reader(bootstrap []string, isolation kgo.IsolationLevel, opts ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(opts, kgo.SeedBrokers(bootstrap...), kgo.ConsumeTopics(accounts, tokens),
+	return franz.NewClient(append(opts, kgo.SeedBrokers(bootstrap...), kgo.ConsumeTopics(accounts, tokens),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(isolation), kgo.FetchMaxWait(200*time.Millisecond),
 		kgo.MetadataMinAge(50*time.Millisecond))...)
 }
@@ -87,7 +89,7 @@ func listEnds(ctx context.Context, adm *kadm.Client) (kadm.ListedOffsets, error)
 
 // awaitEnds waits until no transaction is open any more, and the last stable offset of each partition has reached its end.
 func awaitEnds(ctx context.Context, bootstrap []string) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...))
 	if err != nil {
 		return err
 	}

@@ -14,12 +14,13 @@ import (
 
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // awaitReplicas waits until a node has a voting replica of every partition, and all replicas are in sync.
 func awaitReplicas(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // maxEnd limits how long a client may wait for an answer while faults are injected. Longer means that a transaction hangs.
@@ -39,7 +41,7 @@ func (c clients) options(id string, timeout time.Duration) []kgo.Opt {
 // that is short, some are left open, and some are taken over by another producer with the same id before they are committed.
 func (c clients) transfer(working context.Context, id string, timeout time.Duration) {
 	for working.Err() == nil {
-		producer, err := kgo.NewClient(c.options(id, timeout)...)
+		producer, err := franz.NewClient(c.options(id, timeout)...)
 		if err != nil {
 			c.violated("%s: %v", id, err)
 			return
@@ -118,7 +120,7 @@ func (c clients) endTransfer(ctx context.Context, producer *kgo.Client, name str
 // takeOver starts another producer with the same transactional id, and then commits the transaction of the first one, which
 // must fail.
 func (c clients) takeOver(ctx context.Context, producer *kgo.Client, name, id string, timeout time.Duration) (usable bool) {
-	successor, err := kgo.NewClient(c.options(id, timeout)...)
+	successor, err := franz.NewClient(c.options(id, timeout)...)
 	if err != nil {
 		c.violated("%s: %v", id, err)
 		return false

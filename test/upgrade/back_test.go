@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/program"
@@ -90,7 +91,7 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 // awaitReplicas waits until all replicas of all partitions are in sync.
 func awaitReplicas(t *testing.T, bootstrap []string, nodes int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/program"
 )
@@ -47,7 +48,7 @@ func TestTopicsAreCreatedWhileNodesAreUpgraded(t *testing.T) {
 // requests had an unknown outcome.
 func createTopicsWhile(t *testing.T, prefix string, through *process.Node, event func()) (created, unknown int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(through.Bootstrap))
+	cl, err := franz.NewClient(kgo.SeedBrokers(through.Bootstrap))
 	if err != nil {
 		t.Fatal(err)
 	}

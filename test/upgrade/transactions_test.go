@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/program"
 )
@@ -71,7 +72,7 @@ func TestTransactionsEndWhileNodesAreUpgraded(t *testing.T) {
 // knowsTransactions creates the topic, and reports whether the cluster gives out producer ids for transactions.
 func knowsTransactions(t *testing.T, bootstrap []string) bool {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("first"))
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("first"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +109,7 @@ func (p *spreader) awaitCommits(t *testing.T, when string) {
 
 func (p *spreader) run(working context.Context, bootstrap []string) error {
 	for session := 0; working.Err() == nil; session++ {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID(p.id), kgo.MaxVersions(p.versions),
+		cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID(p.id), kgo.MaxVersions(p.versions),
 			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic(spread))
 		if err != nil {
 			return err
@@ -166,7 +167,7 @@ func checkSpread(t *testing.T, bootstrap []string, producers []*spreader) {
 // readSpread counts the committed records of each transaction, once no transaction is open.
 func readSpread(t *testing.T, bootstrap []string) map[string]int {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeTopics(spread), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
@@ -118,7 +119,7 @@ func startCluster(t *testing.T, binary string) []*process.Node {
 // refusesTransactions checks that a node tells clients that look for the coordinator of a transactional id to retry.
 func refusesTransactions(t *testing.T, n *process.Node) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(n.Bootstrap))
+	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +174,7 @@ func (h *handled) count() int {
 
 // consume is a member of the group until ctx ends.
 func (h *handled) consume(ctx context.Context, bootstrap []string) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(traffic.Topic),
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(traffic.Topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.AutoCommitInterval(200*time.Millisecond))
 	if err != nil {
 		return err
@@ -199,7 +200,7 @@ const transfers = "transfers"
 
 func startTransactions(t *testing.T, bootstrap []string) *transactional {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("waiting"), kgo.DefaultProduceTopic(transfers))
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("waiting"), kgo.DefaultProduceTopic(transfers))
 	if err != nil {
 		t.Fatal(err)
 	}

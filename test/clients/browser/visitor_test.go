@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/http/session"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // visitor is a browser: a client that keeps cookies. As in browsers, all ports of a machine share them.
@@ -131,7 +132,7 @@ func (v *visitor) follow(n *cluster.Node, path string) (awaitEnd func()) {
 func start(t *testing.T, options ...cluster.Option) (*cluster.Cluster, *kadm.Client) {
 	t.Helper()
 	c := cluster.Start(t, append(options, cluster.Users(map[string]string{"admin": "admin"}), cluster.SuperUsers("admin"))...)
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()),
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()),
 		kgo.SASL(plain.Auth{User: "admin", Pass: "admin"}.AsMechanism()))
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // Eve may describe a classic group and a transactional id, but not the topic that they use.
@@ -40,7 +41,7 @@ func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 		send("ops", "POST", "topics", `{"name":"hidden"}`); got != "" {
 		t.Fatalf("got %s, want two ACLs and a topic", got)
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), kgo.ConsumerGroup("g"),
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), kgo.ConsumerGroup("g"),
 		kgo.SASL(plain.Auth{User: "ops", Pass: "secret"}.AsMechanism()), kgo.ConsumeTopics("hidden"), kgo.TransactionalID("g"))
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +53,7 @@ func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 	if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "hidden"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	if err := cl.PollRecords(t.Context(), 1).Err(); err != nil {
+	if err := franz.Poll(t, cl, 1).Err(); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"groups/g", "groups/g/why", "transactions", "transactions/g"} {

@@ -6,12 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // openTransaction leaves a transaction open, whose records hold back the one that follows them.
 func openTransaction(t *testing.T, c *cluster.Cluster) {
 	connect := func(o ...kgo.Opt) *kgo.Client {
-		cl, err := kgo.NewClient(append(o, kgo.SeedBrokers(c.Bootstrap()...), kgo.AllowAutoTopicCreation(),
+		cl, err := franz.NewClient(append(o, kgo.SeedBrokers(c.Bootstrap()...), kgo.AllowAutoTopicCreation(),
 			kgo.DefaultProduceTopic("accounts"), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 		if err != nil {
 			t.Fatal(err)

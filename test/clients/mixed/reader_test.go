@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // testCluster is a cluster with a client for each protocol.
@@ -31,7 +32,7 @@ func newTestCluster(t *testing.T, opts ...cluster.Option) *testCluster {
 		cluster.Set("group.consumer.min.heartbeat.interval.ms", "200"), cluster.Set("group.consumer.heartbeat.interval.ms", "200"),
 		cluster.Set("offsets.topic.num.partitions", "6"),
 	}, opts...)...)
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
@@ -256,7 +257,7 @@ func oneGroup(t *testing.T, next bool) {
 	if next {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
-	kafka, err := kgo.NewClient(opts...)
+	kafka, err := franz.NewClient(opts...)
 	if err != nil {
 		t.Fatal(err)
 	}

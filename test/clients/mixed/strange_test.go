@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // A record that is larger than a NATS message is delivered in pieces, from any node, in both formats.
@@ -24,7 +25,7 @@ func TestLargeRecordsAreDeliveredInPieces(t *testing.T) {
 		t.Fatal(err)
 	}
 	big := bytes.Repeat([]byte("0123456789abcdef"), 3<<20/16)
-	large, err := kgo.NewClient(kgo.SeedBrokers(h.Bootstrap()...), kgo.ProducerBatchMaxBytes(8_000_000),
+	large, err := franz.NewClient(kgo.SeedBrokers(h.Bootstrap()...), kgo.ProducerBatchMaxBytes(8_000_000),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)

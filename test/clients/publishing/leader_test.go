@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // insist publishes a message with an id until it is acknowledged.
@@ -37,7 +38,7 @@ func insist(t *testing.T, c *nats.Conn, m func() *nats.Msg) protocol.Ack {
 // createTopic makes the topic t, and returns how.
 func createTopic(t *testing.T, c *cluster.Cluster, partitions int32) *kadm.Client {
 	t.Helper()
-	kafka, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(20*time.Millisecond))
+	kafka, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(20*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +125,7 @@ func kill(t *testing.T, c *cluster.Cluster, admin *kadm.Client, but msg.NodeID) 
 // checkOrder checks that each message was stored once, and those with the same key in order.
 func checkOrder(t *testing.T, c *cluster.Cluster, n int) {
 	t.Helper()
-	reader, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics("t"),
+	reader, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics("t"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +133,7 @@ func checkOrder(t *testing.T, c *cluster.Cluster, n int) {
 	defer reader.Close()
 	last := map[string]int{}
 	for got := 0; got < n; {
-		fetches := reader.PollFetches(t.Context())
+		fetches := franz.Poll(t, reader, 0)
 		for _, r := range fetches.Records() {
 			i, err := strconv.Atoi(string(r.Value))
 			if before, ok := last[string(r.Key)]; err != nil || ok && i != before+10 {

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const patience = 20 * time.Second
@@ -55,7 +56,7 @@ func (h *testNode) start() {
 		h.t.Fatal(err)
 	}
 	h.nats = h.client()
-	if h.kafka, err = kgo.NewClient(kgo.SeedBrokers(h.node.KafkaAddr())); err != nil {
+	if h.kafka, err = franz.NewClient(kgo.SeedBrokers(h.node.KafkaAddr())); err != nil {
 		h.t.Fatal(err)
 	}
 	h.admin = kadm.NewClient(h.kafka)
@@ -130,7 +131,7 @@ func (h *testNode) publish(m *nats.Msg) protocol.Ack {
 // read reads n records of a topic with a Kafka consumer.
 func (h *testNode) read(topic string, n int) []*kgo.Record {
 	h.t.Helper()
-	c, err := kgo.NewClient(kgo.SeedBrokers(h.node.KafkaAddr()), kgo.ConsumeTopics(topic),
+	c, err := franz.NewClient(kgo.SeedBrokers(h.node.KafkaAddr()), kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		h.t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 type events struct {
@@ -205,7 +206,7 @@ func TestStreamEscapesHTMLAndItsLastIDIsBehindTheMarker(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	create(t, connect(t, c), "t", 1)
-	k, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))
+	k, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -20,7 +21,7 @@ func TestLargeRecordIsReadBetweenSmallOnes(t *testing.T) {
 	c := cluster.Start(t, cluster.Nodes(1))
 	create(t, connect(t, c), "t", 2)
 	h := call(t, c.Node(1))
-	producer, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerBatchCompression(kgo.GzipCompression()),
+	producer, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerBatchCompression(kgo.GzipCompression()),
 		kgo.ProducerBatchMaxBytes(32<<20), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 func TestNothingIsLostOrChangedWithoutNotice(t *testing.T) {
@@ -174,7 +175,7 @@ func checkIDs(h caller, k client.Client) {
 
 func checkIsolation(h caller, k client.Client, bootstrap []string) {
 	create(h.T, k, "isolated", 1)
-	producer, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("isolated"))
+	producer, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("isolated"))
 	if err != nil {
 		h.Fatal(err)
 	}

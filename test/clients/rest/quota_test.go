@@ -11,12 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // limit gives all clients a quota.
 func limit(t *testing.T, c *cluster.Cluster, quota string, bytesPerSecond float64) {
 	t.Helper()
-	k, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	k, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		t.Fatal(err)
 	}

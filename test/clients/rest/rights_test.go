@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // bodies are valid bodies for the routes that end like this.
@@ -85,7 +86,7 @@ func TestNoRouteShowsOrChangesWhatAUserHasNoRightTo(t *testing.T) {
 // allowGroup lets the user member use the group g.
 func allowGroup(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()),
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()),
 		kgo.SASL(plain.Auth{User: "ops", Pass: "secret"}.AsMechanism()))
 	if err != nil {
 		t.Fatal(err)

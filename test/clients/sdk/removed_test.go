@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // overEachProtocol runs a test on one node with each protocol, for behaviour that the in-memory cluster does not have.
@@ -30,7 +31,7 @@ func overEachProtocol(t *testing.T, test func(t *testing.T, w *world, c *cluster
 // removeRecords advances a partition's log start, as retention does.
 func (w *world) removeRecords(c *cluster.Cluster, topic string, before int64) {
 	w.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		w.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/secured"
 	"github.com/troupe/troupe/test/long"
 )
@@ -76,7 +77,7 @@ func (c *cluster) kafka(seed string, withCertificate bool) *kgo.Client {
 	if !withCertificate {
 		options = append(options, kgo.SASL(scram.Auth{User: c.Access.User, Pass: c.Access.Password}.AsSha256Mechanism()))
 	}
-	cl, err := kgo.NewClient(options...)
+	cl, err := franz.NewClient(options...)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 )
@@ -41,7 +42,8 @@ func smallDisk(t *testing.T) string {
 // client never retries, so that the test sees each refusal, and doesn't compress, so that each record takes its room.
 func client(t *testing.T, n *process.Node) *kgo.Client {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.AllowAutoTopicCreation(),
+	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0),
+		kgo.AllowAutoTopicCreation(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +168,7 @@ func recovers(ctx context.Context, t *testing.T, cl *kgo.Client) {
 // count reads a topic until it has seen as many records as expected.
 func count(ctx context.Context, t *testing.T, n *process.Node, topic string, expected int) (got int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
 )
@@ -23,7 +24,7 @@ func TestFailedSyncEndsTheNode(t *testing.T) {
 	if err := work.Create(t.Context(), 4, 1); err != nil {
 		t.Fatal(err)
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.DefaultProduceTopic(traffic.Topic),
+	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.DefaultProduceTopic(traffic.Topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // Topic is the topic that all records are sent to.
@@ -53,7 +55,8 @@ func Continued(t *Traffic, bootstrap ...string) *Traffic {
 }
 
 func (t *Traffic) client(opts ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(opts, kgo.SeedBrokers(t.bootstrap...), kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryBackoffFn(backoff),
+	return franz.NewClient(append(opts, kgo.SeedBrokers(t.bootstrap...), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.RetryBackoffFn(backoff),
 		kgo.ProduceRequestTimeout(patience), kgo.RequestTimeoutOverhead(patience), kgo.FetchMaxWait(time.Second))...)
 }
 
