@@ -152,12 +152,7 @@ func (p *payload) checkLarge(length int, index int32, to io.Writer) (f fields, f
 	if headers > MaxHeaders {
 		return fields{}, flawHeaderCount, nil
 	}
-	for ; headers > 0 && !r.flawed; headers-- {
-		name := r.integer()
-		r.flawed = r.flawed || name < 0
-		r.skipField(name)
-		r.skipField(r.integer())
-	}
+	r.skipHeaders(headers)
 	switch {
 	case r.flawed:
 		return fields{}, flawHeaders, r.err
@@ -176,6 +171,36 @@ type largeRecord struct {
 	written int       // number of the next bytes that are already written to to
 	flawed  bool      // a field exceeds the record, or err is set; nothing more is read
 	err     error     // from the decoder or the writer, or io.EOF
+}
+
+// skipHeaders skips those headers that are whole in the window in one step, since a batch can have a hundred million. The
+// header after them is read field by field, which fills the window or finds the flaw.
+func (r *largeRecord) skipHeaders(count int) {
+	for count > 0 && !r.flawed {
+		whole, size := wholeHeaders(r.buf[:min(len(r.buf), r.left)], count-1)
+		r.skip(size)
+		name := r.integer()
+		r.flawed = r.flawed || name < 0
+		r.skipField(name)
+		r.skipField(r.integer())
+		count -= whole + 1
+	}
+}
+
+// wholeHeaders counts at most limit valid headers at the start of p, and returns their size.
+func wholeHeaders(p []byte, limit int) (count, size int) {
+	for ; count < limit; count++ {
+		name, at := varint(p, size)
+		if at == broken || name < 0 || name > len(p)-at {
+			break
+		}
+		value, at := varint(p, at+name)
+		if at == broken || value < -1 || value > len(p)-at {
+			break
+		}
+		size = at + max(value, 0)
+	}
+	return count, size
 }
 
 func (r *largeRecord) integer() int {

@@ -21,6 +21,17 @@ func events(n, size int) Batch {
 	return Build(records, testTime)
 }
 
+func BenchmarkCheckEmptyHeaders(b *testing.B) {
+	batch := mustRecompress(b, withHeaders(MaxHeaders-1), Zstd, -1)
+	var k Checker
+	for b.Loop() {
+		if _, err := k.Check(batch, nil); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/MaxHeaders, "ns/header")
+}
+
 // BenchmarkCheck measures what a compressed batch costs in addition to Validate, by codec, number and size of the
 // records. The throughput refers to the uncompressed records.
 func BenchmarkCheck(b *testing.B) {

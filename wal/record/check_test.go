@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand"
 	"reflect"
 	"testing"
 
@@ -116,6 +117,27 @@ func TestLargeRecordsAreCheckedLikeSmallOnes(t *testing.T) {
 			if (err == nil) != (flaw == "") || err == nil && (got.Keyless != want.keyless || got.Misnumbered != (want.offsetDelta != 0)) {
 				t.Fatalf("byte %d is %d: got %+v, %v; want %+v, %q", spoilt, v, got, err, want, flaw)
 			}
+		}
+	}
+}
+
+func TestHeadersAcrossWindowsAreCheckedLikeThoseInMemory(t *testing.T) {
+	r := rand.New(rand.NewSource(1))
+	headers := make([]Header, 2*maxWindow/3)
+	for i := range headers {
+		headers[i] = Header{"key"[:r.Intn(4)], [][]byte{nil, {}, {2}, {2, 0}}[r.Intn(4)]}
+	}
+	good := appendRecord(nil, Record{Headers: headers}, 1, 0)
+	length, at := varint(good, 0)
+	var k Checker
+	for round := range 30 {
+		p, spoilt := bytes.Clone(good), at+r.Intn(length)
+		if round > 0 {
+			p[spoilt] = byte(r.Intn(6))
+		}
+		_, flaw := checkRecord(p[at:])
+		if _, err := k.Check(compressPayload(t, batchOf(1, p...), Lz4), nil); (err == nil) != (flaw == "") {
+			t.Errorf("byte %d is %d: got %v, want the flaw %q", spoilt, p[spoilt], err, flaw)
 		}
 	}
 }
