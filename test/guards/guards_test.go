@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/test/long"
 )
@@ -20,6 +20,13 @@ var soakAtOnce, _ = strconv.Atoi(os.Getenv("TROUPE_GUARDS_SOAK"))
 
 // atOnce is the number of concurrent requests of a flood.
 var atOnce = cmp.Or(soakAtOnce, 30)
+
+// shortAfter is the number of responses after which a slow flood ends, or 0 to wait for all. Expensive requests take turns in the
+// node, so the later ones mostly repeat what the first ones have shown.
+var shortAfter, _ = strconv.Atoi(os.Getenv("TROUPE_GUARDS_RESPONSES"))
+
+// slowFlood is the time after which a flood is slow.
+const slowFlood = 10 * time.Second
 
 // scale is a fraction of an input's full size.
 type scale float64
@@ -222,13 +229,11 @@ func (got tally) decoded() bool {
 
 // sendAll sends count requests at once, and checks the node afterwards.
 func sendAll(t *testing.T, n *node, in input, c credentials, size scale, count int) tally {
-	send, outcomes := in.build(t, n, size), make([]outcome, count)
-	var all sync.WaitGroup
-	for i := range outcomes {
-		all.Go(func() { outcomes[i] = send(c.users[i%len(c.users)]) })
+	send, outcomes := in.build(t, n, size), make(chan outcome, count)
+	for i := range count {
+		go func() { outcomes <- send(c.users[i%len(c.users)]) }()
 	}
-	all.Wait()
-	got, summary := summarize(outcomes)
+	got, summary := summarize(collect(outcomes, c))
 	peak, alive := n.peak()
 	what := fmt.Sprintf("%s: %d at once, %.3g%% of the full size: peak %d MiB; %s", t.Name(), count, 100*size, peak, summary)
 	switch {
@@ -243,6 +248,19 @@ func sendAll(t *testing.T, n *node, in input, c credentials, size scale, count i
 	}
 	t.Log(what)
 	return got
+}
+
+// collect receives as many outcomes as the channel holds. It stops early only with outcomes after which flood sends nothing more.
+func collect(outcomes chan outcome, c credentials) (all []outcome) {
+	slow, final := time.Now().Add(slowFlood), 0
+	for len(all) < cap(outcomes) && (shortAfter == 0 || final < shortAfter || time.Now().Before(slow)) {
+		o := <-outcomes
+		all = append(all, o)
+		if o.verdict == succeeded || c != permitted && (o.verdict == denied || o.verdict == invalid) {
+			final++
+		}
+	}
+	return all
 }
 
 // summarize counts the verdicts, and describes them with an example of each.
