@@ -41,7 +41,8 @@ func (n *Node) readUsers(context.Context) error {
 
 // addFirstUsers adds the first users to a cluster that was founded without any, if no Kafka client of this node could authenticate
 // otherwise. If that is not possible the start fails, which halts a rolling restart before it has locked clients out of all nodes.
-// A cluster that enforces ACLs gets none: its users may have been deleted on purpose, and would return with their permissions.
+// Deleted users must not return with their passwords and permissions. So a cluster whose last user was deleted gets none, and neither
+// does one that enforces ACLs, as earlier releases did not record that deletion.
 func (n *Node) addFirstUsers(ctx context.Context) error {
 	onlySASL := !slices.ContainsFunc(n.o.Kafka, func(l Listener) bool { return !n.o.protocolOf(l).SASL() })
 	switch {
@@ -50,6 +51,9 @@ func (n *Node) addFirstUsers(ctx context.Context) error {
 		if slices.ContainsFunc(n.member.users, func(u User) bool { return !n.image.Load().Security().HasPassword(u.Name) }) {
 			n.log.Info().Msg("the cluster exists already: the file of first users adds none; use troupe user add")
 		}
+	case n.image.Load().LastUserWasDeleted():
+		n.log.Warn().Msg("no Kafka client can authenticate: the cluster's last user was deleted, so the file of first users adds none; " +
+			"start a node with a listener without SASL, and use troupe user add")
 	case n.member.usersErr != nil:
 		return fmt.Errorf("all Kafka listeners require SASL and the cluster has no users; reading the first ones: %w", n.member.usersErr)
 	default:

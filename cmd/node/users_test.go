@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -102,5 +103,16 @@ func TestFirstUsersAreAddedOnlyIfNobodyCouldAuthenticate(t *testing.T) {
 		if got := usersAfterStart(name); !slices.Equal(got, []string{"bob"}) {
 			t.Errorf("with %s in the file: got the users %v, want bob", name, got)
 		}
+	}
+
+	n := start(t, o)
+	admin := kadm.NewClient(client(t, n, kgo.SASL(scram.Auth{User: "bob", Pass: "secret"}.AsSha512Mechanism())))
+	for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
+		// The connection ends with its user, perhaps before the response.
+		_, _ = admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "bob", Mechanism: m}}, nil)
+	}
+	stop(t, n)
+	if got := usersAfterStart("bob"); got != nil {
+		t.Errorf("after the last user was deleted: got the users %v, want none", got)
 	}
 }

@@ -34,13 +34,16 @@ func (r *round) alterUsers(q *msg.AlterUsers) {
 			first[of].Err = msg.Errorf(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		}
 	}
-	tokens := r.image().Security().TokensByUser()
+	tokens, hadUsers := r.image().Security().TokensByUser(), r.image().Security().HasPasswords()
 	for _, c := range q.Credentials {
 		of := first[c.Credential.User]
 		if c == of && c.Err == nil {
 			c.Err = r.changeCredential(c, tokens[c.Credential.User])
 		}
 		c.Err = of.Err
+	}
+	if hadUsers && !r.image().Security().HasPasswords() {
+		r.must(metadata.SetConfig(msg.BrokerResource, "", metadata.LastUserDeleted, "true"))
 	}
 }
 

@@ -70,3 +70,25 @@ func TestNoNumberOfTokensKeepsAUserFromBeingDeleted(t *testing.T) {
 		t.Errorf("got %d credentials and tokens, want none", got)
 	}
 }
+
+func TestDeletionOfTheLastUserIsRemembered(t *testing.T) {
+	s := newLeadingCore("d")
+	for i, step := range []struct {
+		request request
+		want    bool
+	}{
+		{credentialRequest("nobody", msg.ScramSHA256, true), false},
+		{credentialRequest("ann", msg.ScramSHA256, false), false},
+		{credentialRequest("bob", msg.ScramSHA256, false), false},
+		{credentialRequest("ann", msg.ScramSHA256, true), false},
+		{credentialRequest("bob", msg.ScramSHA256, true), true},
+		{&msg.AlterConfigs{Resources: []*msg.AlteredResource{{Type: msg.BrokerResource, Replace: true}}}, true},
+	} {
+		if err := s.decideOne(t, step.request); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.core.image.LastUserWasDeleted(); got != step.want {
+			t.Errorf("after request %d: got %v, want %v", i, got, step.want)
+		}
+	}
+}

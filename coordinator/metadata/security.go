@@ -131,6 +131,15 @@ func (s *Security) HasUsers() bool {
 	return false
 }
 
+// LastUserDeleted is the key of an override for all brokers that records the deletion of the cluster's last user. It is no config,
+// so clients neither see nor set it. Unlike a new kind of record it needs no feature level: nodes keep overrides that they don't know.
+const LastUserDeleted = "last.user.deleted"
+
+// LastUserWasDeleted reports whether a deletion has ever left the cluster without users.
+func (i *Image) LastUserWasDeleted() bool {
+	return i.Overrides(msg.BrokerResource, "")[LastUserDeleted] != ""
+}
+
 // Quota returns one quota of exactly this entity.
 func (s *Security) Quota(e msg.QuotaEntity, key string) (float64, bool) {
 	q, ok := s.quotas[newQuotaKey(e, key)]
