@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/gateway/auth"
@@ -23,6 +24,8 @@ type clientConfig struct {
 	tokenFile      string
 	// authorities, certificate and key are the names of PEM files, or their content.
 	authorities, certificate, key string
+	// warnings are about ignored properties that were probably meant to have an effect.
+	warnings []string
 }
 
 // The properties have the names of Kafka's Java client, and those of librdkafka, which other clients are built on.
@@ -32,6 +35,10 @@ var (
 	authorityKeys   = []string{"ssl.truststore.certificates", "ssl.truststore.location", "ssl.ca.pem", "ssl.ca.location"}
 	certificateKeys = []string{"ssl.keystore.certificate.chain", "ssl.keystore.location", "ssl.certificate.pem", "ssl.certificate.location"}
 	keyKeys         = []string{"ssl.keystore.key", "ssl.key.pem", "ssl.key.location"}
+	// usedKeys are all properties that commands read.
+	usedKeys = slices.Concat(bootstrapKeys, mechanismKeys, authorityKeys, certificateKeys, keyKeys, []string{"security.protocol",
+		"sasl.username", "sasl.password", "sasl.jaas.config", "sasl.oauthbearer.token.endpoint.url",
+		"ssl.endpoint.identification.algorithm"})
 )
 
 // readClientConfig reads a file of properties. Its errors never show a value, which may be a password.
@@ -68,10 +75,29 @@ func parseClientConfig(text string) (*clientConfig, error) {
 		c.anyName = !strings.EqualFold(unquoted(check), "https")
 	}
 	login, err := c.readProtocol(get("security.protocol"))
-	if err != nil || !login {
-		return c, err
+	if err != nil {
+		return nil, err
 	}
-	return c, c.readLogin(get("sasl.jaas.config"), get("sasl.oauthbearer.token.endpoint.url"))
+	if c.warnings = misspeltProperties(p); login {
+		return c, c.readLogin(get("sasl.jaas.config"), get("sasl.oauthbearer.token.endpoint.url"))
+	}
+	if get("sasl.jaas.config", "sasl.username", "sasl.oauthbearer.token.endpoint.url") != "" {
+		c.warnings = append(c.warnings, "the SASL credentials are ignored: they need security.protocol=SASL_SSL or SASL_PLAINTEXT")
+	}
+	return c, nil
+}
+
+// misspeltProperties returns a warning for each key that resembles an absent one of usedKeys. Other keys are not named: a password
+// on a line of its own is a key, too.
+func misspeltProperties(p map[string]string) (warnings []string) {
+	absent := slices.DeleteFunc(slices.Clone(usedKeys), func(key string) bool { _, set := p[key]; return set })
+	dots := strings.NewReplacer("_", ".", "-", ".")
+	for _, key := range sortedKeys(p) {
+		if near := nearest(dots.Replace(strings.ToLower(key)), absent, 2); near != "" && !slices.Contains(usedKeys, key) {
+			warnings = append(warnings, fmt.Sprintf("the property %q is ignored; did you mean %s?", key, near))
+		}
+	}
+	return warnings
 }
 
 // readProtocol returns whether the protocol has a login.

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -35,7 +36,7 @@ func TestClientConfigsAsPeopleSaveThem(t *testing.T) {
 		}
 		got, err := readClientConfig(file)
 		want := clientConfig{bootstrap: "a:9092", mechanism: "SCRAM-SHA-512", user: "ann", password: "p; =#1"}
-		if err != nil || *got != want {
+		if err != nil || !reflect.DeepEqual(*got, want) {
 			t.Errorf("%s: got %+v, %v, want %+v", name, got, err, want)
 		}
 	}
@@ -52,6 +53,28 @@ func TestInvalidClientConfigsAreRefusedWithoutTheirSecrets(t *testing.T) {
 		_, err := parseClientConfig(text)
 		if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: got %v, want an error that says %q", text, err, says)
+		}
+	}
+}
+
+func TestIgnoredPropertiesThatWereMeantToCountGetAWarning(t *testing.T) {
+	for text, want := range map[string]string{
+		"bootstrap.server=a:9092":   `"bootstrap.server" is ignored; did you mean bootstrap.servers?`,
+		"SECURITY_PROTOCOL=SSL":     "did you mean security.protocol?",
+		"ssl.truststore.loaction=a": "did you mean ssl.truststore.location?",
+		"sasl.username=ann":         "need security.protocol",
+		"acks=all\nhunter2\nsasl.mechanism=PLAIN\nssl.keystore.type=PEM\nssl.ca.location=a\nssl.crl.location=b": "",
+	} {
+		file := filepath.Join(t.TempDir(), "client.properties")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var got strings.Builder
+		if _, err := (&credentials{config: file, shell: shell{err: &got}}).access(); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(got.String(), want) || want == "" && got.Len() > 0 {
+			t.Errorf("%q: got the warnings %q, want %q", text, &got, want)
 		}
 	}
 }

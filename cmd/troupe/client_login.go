@@ -74,6 +74,9 @@ func (l *credentials) access() (*access, error) {
 		if err != nil {
 			return nil, misuse{err}
 		}
+		for _, warning := range c.warnings {
+			fmt.Fprintf(l.shell.err, "warning: %s: %s\n", l.config, warning)
+		}
 		if err := a.apply(c); err != nil {
 			return nil, misusef("%s: %w", l.config, err)
 		}

@@ -177,8 +177,8 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 		}
 	}
 	if file.needsSeeds && len(s.seeds) == 0 {
-		return misusef("%s describes one of several Kafka nodes, and each would found a cluster of its own: give --seeds and --peer, or "+
-			"for a single node remove process.roles and controller.quorum.*", s.file)
+		return misusef("%s describes a node of a Kafka cluster, and each such node would found a cluster of its own: give --seeds and "+
+			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)
 	}
 	s.fileNotes = file.notes
 	if err := s.takeKafkaConfig(given, file.values["set"], lookup); err != nil {

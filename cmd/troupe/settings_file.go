@@ -25,7 +25,7 @@ type settingsFile struct {
 	values map[string][]string
 	// notes explain how a file of Kafka was read.
 	notes []string
-	// needsSeeds means that it describes one of several Kafka nodes.
+	// needsSeeds means that it describes one of several Kafka nodes or, with ZooKeeper, may do so.
 	needsSeeds bool
 }
 

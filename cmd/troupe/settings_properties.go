@@ -32,7 +32,14 @@ func parseServerProperties(text string) (settingsFile, error) {
 		return file, errors.New("process.roles=controller: every node is a broker and a controller here; use the file of a broker")
 	}
 	file.needsSeeds = slices.Equal(roles, []string{"broker"}) || strings.Contains(all["controller.quorum.voters"], ",") ||
-		strings.Contains(all["controller.quorum.bootstrap.servers"], ",")
+		strings.Contains(all["controller.quorum.bootstrap.servers"], ",") || all["zookeeper.connect"] != ""
+	// If these were rejected like other unknown keys, people would remove the only sign that the node is one of several.
+	for _, key := range sortedKeys(all) {
+		if strings.HasPrefix(key, "zookeeper.") {
+			delete(all, key)
+			file.notes = append(file.notes, key+" is ignored: nodes find each other with --seeds")
+		}
+	}
 	for _, same := range settingsOfConfigs {
 		value := all[same.config]
 		delete(all, same.config)

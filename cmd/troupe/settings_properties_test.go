@@ -32,11 +32,22 @@ func TestServerPropertiesThatWouldMeanSomethingElseAreRejected(t *testing.T) {
 		"process.roles=controller":                   "use the file of a broker",
 		"process.roles=broker":                       "give --seeds",
 		"controller.quorum.voters=1@a:9093,2@b:9093": "give --seeds",
+		"broker.id=2\nzookeeper.connect=a:2181":      "give --seeds",
 		"num.partitions: 3":                          `put it below "set:"`,
 	} {
 		if _, err := resolved(t, nil, nil, file); err == nil || !strings.Contains(err.Error(), want) || !isMisuse(err) {
 			t.Errorf("%s: got %v, want a misuse that says %q", file, err, want)
 		}
+	}
+}
+
+func TestKeysOfZooKeeperAreIgnoredWithANote(t *testing.T) {
+	s, err := resolved(t, []string{"--seeds", "a:9093,b:9093"}, nil, "zookeeper.connect=a:2181\nzookeeper.connection.timeout.ms=18000\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.node(io.Discard); err != nil || len(s.fileNotes) != 2 {
+		t.Errorf("got %v and the notes %q, want no error and a note for each key", err, s.fileNotes)
 	}
 }
 
