@@ -24,8 +24,8 @@ type Options struct {
 	Timeout time.Duration
 	// Selected reports whether to copy a topic. Internal ones are never copied.
 	Selected func(topic string) bool
-	// Named are selected topics that the user expects to exist. A cluster does not list those that the user may not describe.
-	Named []string
+	// Requested are the names, and the patterns of path.Match, for which the user expects topics. None stands for all topics.
+	Requested []string
 	// ExcludesGroup reports whether to leave out the offsets of a group. It may be nil.
 	ExcludesGroup func(group string) bool
 	// ReplicationFactor is that of new topics, -1 for the cluster's default.
@@ -139,6 +139,9 @@ const refreshEvery = 5 * time.Second
 // source has nothing new for a while, and opens the topics to producers. An error of the first look at the clusters ends it, too.
 // Later ones are problems that Status lists.
 func (i *Importer) Copy(ctx context.Context, finish bool) error {
+	if err := i.checkRequested(ctx, finish); err != nil {
+		return err
+	}
 	if err := i.refresh(ctx, true); err != nil {
 		return err
 	}

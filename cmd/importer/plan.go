@@ -163,7 +163,7 @@ func (p *plan) compareConfigs(from, to, defaults map[string]kadm.Config, replica
 		c := from[key]
 		def, known := defaults[key]
 		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
-		if c.Sensitive || c.Value == nil || slices.Contains(foreignConfigs, key) || !known && !own {
+		if c.Sensitive || c.Value == nil || slices.Contains(foreignConfigs, key) || slices.Contains(OwnConfigs, key) || !known && !own {
 			continue
 		}
 		if own || *c.Value != def.MaybeValue() {

@@ -39,13 +39,10 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 	return errors.Join(failed, i.trim(ctx))
 }
 
-// checkUnlisted finds out why the source does not list topics that it should have: they are deleted, or the user may not see them.
+// checkUnlisted finds out why the source does not list topics that have an unfinished copy: they are deleted, or the user may not see them.
 func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) (failed error) {
 	isCopy := map[string]bool{}
 	if first {
-		for _, name := range i.Named {
-			isCopy[name] = false
-		}
 		here, err := view(ctx, i.to, i.Target, i.selects)
 		if err != nil {
 			return fmt.Errorf("looking at the topics of this cluster: %w", err)
@@ -63,17 +60,11 @@ func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) 
 		delete(isCopy, p.name)
 	}
 	for _, name := range sortedKeys(isCopy) {
-		found, err := i.source.ListTopics(ctx, name)
-		switch {
-		case err != nil:
-			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", name, i.from.explain(err, "Describe on topic "+name)))
-		case !errors.Is(found[name].Err, kerr.UnknownTopicOrPartition):
-		case isCopy[name]:
+		absent, err := i.sourceLacks(ctx, name)
+		if failed = errors.Join(failed, err); absent {
 			i.forget(name)
 			i.sayOnce("%s was deleted in the source. Delete the copy, too, or open it to producers with `troupe topic alter %s --set %s=false`",
 				name, name, storedConfig)
-		default:
-			i.sayOnce("the source has no topic %s", name)
 		}
 	}
 	return failed

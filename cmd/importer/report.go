@@ -52,7 +52,7 @@ func (i *Importer) Compare(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 	r := &Report{SourceCluster: i.sourceCluster, Topics: []TopicReport{}, Offsets: []Committed{}, ActiveGroups: []string{},
-		ShareGroups: []string{}, Users: []string{}, Unknown: []string{}}
+		ShareGroups: []string{}, Users: []string{}, Unknown: append([]string{}, i.unlisted(ctx)...)}
 	wanted := map[string]bool{}
 	var names, here []string
 	for _, p := range plans {

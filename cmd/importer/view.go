@@ -32,9 +32,9 @@ func (i *Importer) viewSource(ctx context.Context) (*clusterView, error) {
 	return view(ctx, i.from, i.sourceClient, i.selects)
 }
 
-func (i *Importer) selects(t kadm.TopicDetail) bool {
-	return !t.IsInternal && t.Topic != ledgerTopic && i.Selected(t.Topic)
-}
+func (i *Importer) selects(t kadm.TopicDetail) bool { return !isInternal(t) && i.Selected(t.Topic) }
+
+func isInternal(t kadm.TopicDetail) bool { return t.IsInternal || t.Topic == ledgerTopic }
 
 // view looks up topics with their configs.
 func view(ctx context.Context, c *cluster, client *kgo.Client, wanted func(kadm.TopicDetail) bool) (*clusterView, error) {

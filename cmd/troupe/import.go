@@ -101,8 +101,7 @@ func (m *importing) check() (o importer.Options, err error) {
 	skipped := func(part string) bool { return slices.Contains(m.skipped, part) }
 	o.Offsets, o.ACLs, o.Quotas = !skipped("groups"), !skipped("acls"), !skipped("quotas")
 	o.Timeout, o.ReplicationFactor, o.Selected, o.Source = m.timeout, m.replicas, m.selected, m.connectSource
-	o.Named = slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return strings.ContainsAny(t, `*?[\`) || !m.selected(t) })
-	o.ExcludesGroup = m.excludesGroup
+	o.Requested, o.ExcludesGroup = m.topics, m.excludesGroup
 	o.Say = func(text string) {
 		if !m.asJSON {
 			fmt.Fprintln(m.says, printable(text, ""))
@@ -177,7 +176,7 @@ func (m *importing) run(ctx context.Context, out io.Writer) error {
 	}
 	defer i.Close()
 	if !m.dryRun {
-		if err := m.copy(ctx, i, out); err != nil || !m.finish || ctx.Err() != nil {
+		if err := m.copy(ctx, i, out); err != nil || !m.finish {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -27,6 +28,9 @@ func (m *importing) copy(ctx context.Context, i *importer.Importer, out io.Write
 		case err := <-ended:
 			if terminal {
 				fmt.Fprintln(m.says)
+			}
+			if err == nil && ctx.Err() != nil && m.finish { // a script must not go on to move the clients
+				return errors.New("interrupted, so the import may not be finished: run the same command again")
 			}
 			if err == nil && ctx.Err() != nil && !m.asJSON {
 				fmt.Fprintln(m.says, "interrupted; the same command goes on from here")

@@ -37,6 +37,33 @@ func TestImportNoticesWhatTheSourceHasChanged(t *testing.T) {
 	t.Run("missed tombstone", p.missedTombstone)
 	t.Run("topic without an id is created again", p.createdAgain)
 	t.Run("offsets wait for the output", p.offsetsWait)
+	t.Run("finish fails unless all is done", p.unfinished)
+}
+
+func (p pair) unfinished(t *testing.T) {
+	troupe(t, p.source, "topic create sales --partitions 1")
+	contains(t, fails(t, p.source, p.target, "--finish", "--topic", "sales", "--topic", "slaes", "--topic", "slaes-*"),
+		"--topic slaes: the source lists no such topic", "--topic slaes-*: ")
+
+	open := client(t, p.source, kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute)) // keeps the import from finishing
+	if err := open.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	produce(t, open, &kgo.Record{Topic: "sales"})
+	command := startImport(t, p.source, p.target, "--finish", "--topic", "sales")
+	await(t, "the import runs", func() bool { return strings.Contains(command.said(), " copied, ") })
+	if err := command.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	if err := command.Wait(); command.ProcessState.ExitCode() != 1 {
+		t.Errorf("an interrupted --finish: got %v, want exit code 1", err)
+	}
+
+	report := run(t, p.source, p.target, "--dry-run", "--topic", "sale*", "--topic", "slaes")
+	contains(t, report, "importing", "not compared: --topic slaes")
+	if strings.Contains(report, "in the source, and") || strings.Contains(report, "hides") {
+		t.Errorf("got\n%s\nwant no configs that differ, and nothing hidden", report)
+	}
 }
 
 func (p pair) idlePartition(t *testing.T, metricsAt string) {

@@ -36,6 +36,8 @@ func TestImportNamesWhatTheSourceDenies(t *testing.T) {
 	administer("group reset other/team --topic orders --to 0 --execute")
 
 	contains(t, fails(t, source, target, login, "--topic", "orders"), "the source denies the import's user Describe on topic orders")
+	contains(t, run(t, source, target, login, "--dry-run", "--topic", "orders"), "denies the import's user Describe on topic orders")
+	contains(t, run(t, source, target, login, "--dry-run"), "not compared: topics on which", "not compared: groups on which")
 	administer("acl add mover describe --topic orders --group billing --cluster")
 	contains(t, fails(t, source, target, login), "DescribeConfigs on topic orders")
 	administer("acl add mover describe-configs --topic orders")

@@ -1,0 +1,107 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// A cluster lists only the topics and groups that the user may describe, and does not say that there are others. It does deny a
+// request that names one, whether that exists or not.
+
+// probeName is the name of a topic and a group that no cluster has. A user who may describe it may describe any name.
+const probeName = "troupe-import-probe"
+
+func isPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
+
+// sourceLacks reports whether a topic does not exist in the source.
+func (i *Importer) sourceLacks(ctx context.Context, topic string) (bool, error) {
+	found, err := i.source.ListTopics(ctx, topic)
+	if err != nil {
+		return false, fmt.Errorf("topic %s: %w", topic, i.from.explain(err, "Describe on topic "+topic))
+	}
+	return errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition), nil
+}
+
+// unmatched returns those of Requested for which the source lists no topic, except for the denied ones, which the error names.
+func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error) {
+	if len(i.Requested) == 0 {
+		return nil, nil
+	}
+	listed, err := i.source.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the topics of the source: %w", err)
+	}
+	names := listed.Names()
+	for _, requested := range i.Requested {
+		matches := func(name string) bool { ok, _ := path.Match(requested, name); return ok && !isInternal(listed[name]) }
+		if slices.ContainsFunc(names, matches) {
+			continue
+		}
+		if !isPattern(requested) {
+			if !i.Selected(requested) { // it is excluded, too
+				continue
+			}
+			if _, err := i.sourceLacks(ctx, requested); err != nil {
+				failed = errors.Join(failed, err)
+				continue
+			}
+		}
+		absent = append(absent, requested)
+	}
+	return absent, failed
+}
+
+func describeUnmatched(requested string) string {
+	return fmt.Sprintf("--topic %s: the source lists no such topic that can be copied", requested)
+}
+
+// checkRequested returns an error if a requested topic is denied. One that is absent may be created later, unless the import is to
+// finish: then clients would move to a cluster that lacks the topic which was meant.
+func (i *Importer) checkRequested(ctx context.Context, finish bool) error {
+	absent, err := i.unmatched(ctx)
+	for _, requested := range absent {
+		if finish {
+			err = errors.Join(err, fmt.Errorf("%s; correct or remove it, nothing was changed", describeUnmatched(requested)))
+		} else {
+			i.Say(describeUnmatched(requested))
+		}
+	}
+	return err
+}
+
+// unlisted describes the topics and groups that a comparison lacks, or may lack, because the source does not list them.
+func (i *Importer) unlisted(ctx context.Context) (notes []string) {
+	absent, err := i.unmatched(ctx)
+	for _, requested := range absent {
+		notes = append(notes, describeUnmatched(requested))
+	}
+	if err != nil {
+		notes = append(notes, err.Error())
+	}
+	if len(i.Requested) == 0 || slices.ContainsFunc(i.Requested, isPattern) {
+		if _, err := i.sourceLacks(ctx, probeName); isDenial(err) {
+			notes = append(notes, "topics on which the import's user lacks Describe, if there are any: the source hides them; grant "+
+				"Describe on the topic *, or name each topic with --topic")
+		}
+	}
+	if i.Offsets && i.hidesGroups(ctx) {
+		notes = append(notes, "groups on which the import's user lacks Describe, if there are any: the source hides them; grant Describe "+
+			"on the cluster")
+	}
+	return notes
+}
+
+// hidesGroups reports whether the user has Describe neither on all groups nor on the cluster, which DescribeAcls needs too.
+func (i *Importer) hidesGroups(ctx context.Context) bool {
+	if _, err := describeACLs(ctx, i.sourceClient); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return false
+	}
+	_, err := i.source.FetchOffsets(ctx, probeName)
+	return errors.Is(err, kerr.GroupAuthorizationFailed)
+}
