@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -34,6 +35,13 @@ type Member struct {
 	status protocol.Status
 	// failed is an error that came together with records. The next Pull returns it.
 	failed error
+	// sought are the partitions that the member has had without interruption since a Seek there.
+	sought map[place]bool
+}
+
+type place struct {
+	topic     string
+	partition int32
 }
 
 // CheckMember returns an error if a client may not be a member of a group.
@@ -53,7 +61,7 @@ func (a *API) NewMember(group string) (*Member, error) {
 	if _, err := io.ReadFull(a.o.Random, id[:]); err != nil {
 		return nil, fmt.Errorf("creating an id for a member of group %s: %w", group, err)
 	}
-	return &Member{api: a, group: group, id: MemberPrefix + hex.EncodeToString(id[:])}, nil
+	return &Member{api: a, group: group, id: MemberPrefix + hex.EncodeToString(id[:]), sought: map[place]bool{}}, nil
 }
 
 // caller identifies the member's client. Requests that come from different addresses belong to the same member.
@@ -126,6 +134,7 @@ func (m *Member) request(from *consume.Caller, q protocol.PullRequest, got *answ
 	if status.Member == "" && status.Error != nil { // the request was refused, and changed nothing
 		return status, status.Error
 	}
+	m.forgetLost(&status)
 	m.keep(&status, status.Delivery-int64(status.Messages))
 	return status, nil
 }
@@ -170,6 +179,31 @@ func (m *Member) keep(s *protocol.Status, after int64) {
 	m.status, m.after = *s, &after
 }
 
+// forgetLost updates sought for a status that has just arrived.
+func (m *Member) forgetLost(s *protocol.Status) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	// A gap in the deliveries means a new session, or a missed status, which may have reported a loss.
+	if s.Delivery-int64(s.Messages) != m.status.Delivery {
+		clear(m.sought)
+	}
+	maps.DeleteFunc(m.sought, func(at place, _ bool) bool { return at.isIn(s.Lost) || !at.isIn(s.Assignment) })
+}
+
+func (at place) isIn(all []protocol.Partitions) bool {
+	return slices.ContainsFunc(all, func(t protocol.Partitions) bool {
+		return t.Topic == at.topic && slices.Contains(t.Partitions, at.partition)
+	})
+}
+
+// KeptSinceSeek reports whether the member has had a partition ever since the last Seek there. Otherwise that position is void, as
+// another member may have read and committed meanwhile.
+func (m *Member) KeptSinceSeek(topic string, partition int32) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.sought[place{topic, partition}]
+}
+
 // Assignment returns the partitions that the member has, as far as it knows.
 func (m *Member) Assignment() []protocol.Partitions {
 	m.mu.Lock()
@@ -183,6 +217,7 @@ func (m *Member) Touch(ctx context.Context, c *auth.Client) error {
 	if err := m.ask(ctx, c, protocol.VerbCredit, &protocol.CreditRequest{Member: m.id}, &s); err != nil {
 		return err
 	}
+	m.forgetLost(&s)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status = s
@@ -211,6 +246,13 @@ func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []protocol.
 func (m *Member) Seek(ctx context.Context, c *auth.Client, to []protocol.SeekPosition) (protocol.OffsetsAnswer, error) {
 	var answer protocol.OffsetsAnswer
 	err := m.ask(ctx, c, protocol.VerbSeek, &protocol.SeekRequest{Member: m.id, Positions: to}, &answer)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, o := range answer.Offsets {
+		if o.Error == nil {
+			m.sought[place{o.Topic, o.Partition}] = true
+		}
+	}
 	return answer, err
 }
 

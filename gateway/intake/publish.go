@@ -184,7 +184,9 @@ func (a *API) checkRecord(topic string, r *Outgoing) error {
 			protocol.MaxPayload)
 	}
 	if t, exists := a.o.Image().Topic(topic); r.Partition != AnyPartition && (!exists || !t.Has(r.Partition)) {
-		return msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic, r.Partition)
+		e := protocol.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic, r.Partition))
+		e.Retriable = !exists // the code is retriable for clients with stale metadata, and this is the node's own
+		return e
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ var (
 	recordLists = bodies{
 		"empty": `{"records":[<{},>{}]}`, "values": `{"records":[<{"value":0},>{"value":0}]}`, "value": `{"records":[{"value":[<0,>0]}]}`,
 		"headers": `{"records":[{"value":0,"headers":[<{"key":""},>{"key":""}]}]}`, "unknown members": `{"records":[{<"@":0,>"value":0}]}`,
+		"events": `{"events":[<{},>{}]}`, "headers of an event": `{"events":[{"value":0,"headers":{<"@":"",>"a":""}}]}`,
 		"avro": `{"value_schema":` + strconv.Quote(`{"type":"array","items":{"type":"record","name":"R","fields":[`+
 			`{"name":"a","type":"int","default":0}]}}`) +
 			`,"records":[{"value":[<{},>{}]}]}`,

@@ -2,9 +2,12 @@ package rest
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
@@ -94,6 +97,9 @@ func publishEvent(q *request) (any, error) {
 	all, err := q.records.Publish(q.Context(), q.client, q.PathValue("topic"), sent)
 	if err != nil {
 		return nil, err
+	}
+	if one.Partition != intake.AnyPartition && errors.Is(all[0].Err, kerr.UnknownTopicOrPartition) {
+		return nil, noPartition(q.PathValue("topic"), one.Partition)
 	}
 	return Stored{Partition: all[0].Partition, Offset: all[0].Offset, Time: timeOf(all[0].Timestamp)}, all[0].Err
 }

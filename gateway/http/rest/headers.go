@@ -41,7 +41,8 @@ func (q *request) decodeHeaders(given headerList) (all []record.Header, err erro
 	}
 	list := gjson.ParseBytes(given.RawMessage)
 	if !list.IsArray() && strings.Trim(list.Raw, "{ \t\r\n}") != "" {
-		return nil, fmt.Errorf(`got %.40s, want [{"key": "…", "value": "in base64"}]`, list.Raw)
+		return nil, fmt.Errorf(`got %.40s, want [{"key": "…", "value": "in base64"}]; send what /events has returned as "events", not `+
+			`as "records"`, list.Raw)
 	}
 	for _, element := range list.ForEach {
 		h, err := q.decodeHeader(element)
@@ -66,6 +67,32 @@ func (q *request) decodeHeader(element gjson.Result) (h record.Header, err error
 		h.Value, err = decodeString(*given.Value, asBase64)
 	}
 	return h, err
+}
+
+// headerObject has the headers of an event in a request: an object of texts. It is decoded later, like headerList.
+type headerObject struct{ json.RawMessage }
+
+// objectCopies is like headerCopies. A header has less JSON in an object, and is decoded into a map first.
+const objectCopies = 3 * headerCopies
+
+// decodeHeaderObject returns the headers of an event in the request, sorted by key.
+func (q *request) decodeHeaderObject(given headerObject) ([]record.Header, error) {
+	if isNull(given.RawMessage) {
+		return nil, nil
+	}
+	if err := guard.Reserve(q.Context(), objectCopies*len(given.RawMessage)); err != nil {
+		return nil, err
+	}
+	var texts map[string]string
+	if err := input.DecodeStrictly(given.RawMessage, &texts); err != nil {
+		return nil, err
+	}
+	all := make([]record.Header, 0, len(texts))
+	for key, text := range texts {
+		all = append(all, record.Header{Key: key, Value: append([]byte{}, text...)})
+	}
+	slices.SortFunc(all, func(a, b record.Header) int { return strings.Compare(a.Key, b.Key) })
+	return all, nil
 }
 
 // decodeString returns the bytes of a string that is text or in base64. They are never nil.

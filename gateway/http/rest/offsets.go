@@ -72,10 +72,11 @@ func (c *consumer) commitGiven(q *request, offsets []protocol.Position) error {
 	return nil
 }
 
-// movedPositions returns the positions that the client has set in partitions that the consumer still has.
+// movedPositions returns the positions that the client has set in partitions that the consumer has had ever since.
 func (c *consumer) movedPositions() (all []protocol.Position) {
+	m := c.member()
 	for _, at := range c.partitions() {
-		if offset, ok := c.moved[at]; ok {
+		if offset, ok := c.moved[at]; ok && (m == nil || m.KeptSinceSeek(at.Topic, at.Partition)) {
 			all = append(all, protocol.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
 		}
 	}

@@ -109,6 +109,8 @@ func schemaOf(t reflect.Type) schema {
 		return schema{"type": "string", "format": "date-time"}
 	case t == reflect.TypeFor[headerList]():
 		return schemaOf(reflect.TypeFor[[]Header]())
+	case t == reflect.TypeFor[headerObject]():
+		return schemaOf(reflect.TypeFor[map[string]string]())
 	case t == reflect.TypeFor[json.RawMessage](), t.Kind() == reflect.Interface:
 		return schema{}
 	}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ var produceRoutes = []route{
 // produceRequest is the body of the requests that publish records.
 type produceRequest struct {
 	Records []newRecord `json:"records" input:"main"`
+	// Events are in place of Records.
+	Events []newEvent `json:"events" input:"main"`
 	// These are only for the formats with schemas: the schema's text, or its id in the registry.
 	KeySchema     string `json:"key_schema"`
 	KeySchemaID   *int   `json:"key_schema_id"`
@@ -71,12 +74,7 @@ func (q *request) produce(partition int32) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if format == "" {
-		format = formatBinary
-		q.warn("the Content-Type names no format, so keys and values are read as base64: send %s or %s", typeOf(formatBinary),
-			typeOf(formatJSON))
-	}
-	if err := q.api.checkFormat(format); err != nil {
+	if err := q.api.checkFormat(cmp.Or(format, formatBinary)); err != nil {
 		return nil, err
 	}
 	topic := q.PathValue("topic")
@@ -91,6 +89,9 @@ func (q *request) produce(partition int32) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if format, err = q.formatOfBody(format, body); err != nil {
+		return nil, err
+	}
 	key := encoder{q: q, format: format, subject: topic + "-key", schema: body.KeySchema, id: body.KeySchemaID, missing: codeNoKeySchema}
 	value := encoder{q: q, format: format, subject: topic + "-value", schema: body.ValueSchema, id: body.ValueSchemaID,
 		missing: codeNoSchema}
@@ -101,11 +102,9 @@ func (q *request) produce(partition int32) (any, error) {
 			return nil, err
 		}
 	}
-	records := make([]intake.Outgoing, len(body.Records))
-	for i := range records {
-		if part, err := q.encodeRecord(&records[i], &body.Records[i], &key, &value, partition); err != nil {
-			return nil, badRecord(err, part, i)
-		}
+	records, err := q.encodeAll(body, &key, &value, partition)
+	if err != nil {
+		return nil, err
 	}
 	if err := q.identify(records); err != nil {
 		return nil, err
@@ -122,6 +121,21 @@ func (q *request) produce(partition int32) (any, error) {
 	return out, nil
 }
 
+// formatOfBody returns the format of a body's keys and values. named is that of its content type, or "".
+func (q *request) formatOfBody(named string, body *produceRequest) (string, error) {
+	switch {
+	case len(body.Events) > 0 && named != "" && named != formatJSON:
+		return "", fail(http.StatusUnsupportedMediaType, "events are JSON: send them with the type %s", typeJSON)
+	case len(body.Events) > 0:
+		return formatJSON, nil
+	case named == "":
+		q.warn("the Content-Type names no format, so keys and values are read as base64: send %s or %s", typeOf(formatBinary),
+			typeOf(formatJSON))
+		return formatBinary, nil
+	}
+	return named, nil
+}
+
 // maxRecords is the limit of the records in a request, as each takes much more memory than an empty one has in the body.
 const maxRecords = 50_000
 
@@ -133,14 +147,32 @@ func decodeProduce(response http.Header, text []byte) (*produceRequest, error) {
 	if err := unmarshal(response, text, &body); err != nil {
 		return nil, err
 	}
-	if len(body.Records) > maxRecords {
+	switch count := len(body.Records) + len(body.Events); {
+	case count > maxRecords:
 		return nil, fail(http.StatusRequestEntityTooLarge, "the body has %d records, and may have %d: send them in several requests",
-			len(body.Records), maxRecords)
-	}
-	if len(body.Records) == 0 {
+			count, maxRecords)
+	case count == 0:
 		return nil, fail(codeBadRecord, `the body has no records: it is {"records": [{"value": …}]}`)
+	case len(body.Records) > 0 && len(body.Events) > 0:
+		return nil, fail(codeBadRecord, "the body has both records and events: send them in separate requests")
 	}
 	return &body, nil
+}
+
+// encodeAll converts the records or the events of a body.
+func (q *request) encodeAll(body *produceRequest, keys, values *encoder, partition int32) ([]intake.Outgoing, error) {
+	all := make([]intake.Outgoing, len(body.Records)+len(body.Events))
+	for i := range body.Records {
+		if part, err := q.encodeRecord(&all[i], &body.Records[i], keys, values, partition); err != nil {
+			return nil, badRecord(err, part, i)
+		}
+	}
+	for i := range body.Events {
+		if part, err := q.encodeEvent(&all[i], &body.Events[i], keys, values, partition); err != nil {
+			return nil, badRecord(err, part, i)
+		}
+	}
+	return all, nil
 }
 
 // encodeRecord converts a record of the body. With an error, it returns the part of the record that is invalid.

@@ -172,7 +172,7 @@ func TestRetriedCommitKeepsLaterOffsets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body := `{"member":"a","offsets":[{"topic":"__consumer_offsets","partition":0,"offset":%d},{"topic":"__consumer_offsets","partition":%d,"offset":7}]}`
+	body := `{"member":"a","offsets":[{"topic":"wide","partition":0,"offset":%d},{"topic":"wide","partition":%d,"offset":7}]}`
 	if err := w.conn.PublishRequest(protocol.GroupSubject("g", protocol.VerbCommit), first, fmt.Appendf(nil, body, 100, 1)); err != nil {
 		t.Fatal(err)
 	}

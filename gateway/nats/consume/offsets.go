@@ -13,7 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
-// commit commits offsets and answers on reply. Missing offsets, and those of unknown topics, are refused individually.
+// commit commits offsets and answers on reply. Missing offsets, and those of unknown partitions, are refused individually.
 // others are the member's commits in flight.
 func (c *Consumers) commit(q *msg.CommitOffsets, from *Caller, reply string, others *commits) {
 	image := c.o.Image()
@@ -22,8 +22,11 @@ func (c *Consumers) commit(q *msg.CommitOffsets, from *Caller, reply string, oth
 	q.Offsets = slices.DeleteFunc(slices.Clone(q.Offsets), func(o msg.CommittedOffset) bool {
 		if err := c.checkTopic(from, o.Topic); err != nil {
 			o.Err = err
-		} else if _, exists := image.Topic(o.Topic); !exists {
+		} else if t, exists := image.Topic(o.Topic); !exists {
 			o.Err = msg.Errorf(kerr.UnknownTopicOrPartition, "committing for partition %d of %s: there is no such topic", o.Partition,
+				o.Topic)
+		} else if !t.Has(o.Partition) {
+			o.Err = msg.Errorf(kerr.UnknownTopicOrPartition, "committing for partition %d of %s: there is no such partition", o.Partition,
 				o.Topic)
 		} else if o.Offset < 0 {
 			o.Err = msg.Errorf(kerr.InvalidRequest, "committing for partition %d of %s: offset is missing, or below 0", o.Partition,

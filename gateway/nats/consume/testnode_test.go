@@ -81,19 +81,24 @@ func newTestNode(t *testing.T, members int) *testNode {
 	return w
 }
 
-// imageOf returns the metadata of a cluster with node 1, __consumer_offsets and topic t, with one partition each.
+// imageOf returns the metadata of a cluster with node 1, __consumer_offsets and topic t, with one partition each, and topic wide
+// with three.
 func imageOf(t *testing.T) *metadata.Image {
 	t.Helper()
 	draft := metadata.Empty().Draft()
-	id := msg.TopicID{1}
+	id, wide := msg.TopicID{1}, msg.TopicID{0xff}
 	for _, r := range []metadata.Record{
 		metadata.ClusterFounded{ClusterID: "c", Level: 1},
 		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 3},
+		metadata.RaftIDsIssued{Next: 6},
 		metadata.TopicCreated{ID: id, Name: msg.OffsetsTopic, Internal: true},
 		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
 		metadata.TopicCreated{ID: testTopic, Name: "t"},
 		metadata.PartitionCreated{Topic: testTopic, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 2}}},
+		metadata.TopicCreated{ID: wide, Name: "wide"},
+		metadata.PartitionCreated{Topic: wide, Number: 0, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 3}}},
+		metadata.PartitionCreated{Topic: wide, Number: 1, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 4}}},
+		metadata.PartitionCreated{Topic: wide, Number: 2, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 5}}},
 	} {
 		if err := draft.Apply(r); err != nil {
 			t.Fatal(err)

@@ -21,6 +21,9 @@ func TestNothingIsLostOrChangedWithoutNotice(t *testing.T) {
 	k := connect(t, c)
 	for name, check := range map[string]func(caller, client.Client){
 		"whole records":    checkWholeRecords,
+		"whole events":     checkWholeEvents,
+		"no partition":     checkMissingPartition,
+		"rebalance":        checkPositionEndsWithItsPartition,
 		"invalid requests": checkInvalidRequests,
 		"warnings":         checkWarnings,
 		"commits":          checkCommits,
@@ -62,6 +65,65 @@ func checkWholeRecords(h caller, k client.Client) {
 	c.want(http.StatusOK, `[{"topic":"whole0",`+fmt.Sprintf(record, `"offset":0,`)+`}]`, "GET", c.path+"/records?max_bytes=-1", "")
 }
 
+// The response of /events can be published as it is.
+func checkWholeEvents(h caller, k client.Client) {
+	create(h.T, k, "original", 1)
+	create(h.T, k, "again", 1)
+	h.want(http.StatusOK, "", "POST", "/topics/original", `{"records":[`+
+		`{"key":"ann","key_encoding":"text","value":{"n":1},"timestamp":1700000000001,`+
+		`"headers":[{"key":"a","value":"YWJj"},{"key":"b","value":""}]},`+
+		`{"key":"/w==","key_encoding":"base64","value":null,"headers":[{"key":"b","value":"/w=="},{"key":"b","value":null}]},`+
+		`{"value":null,"value_encoding":"json"}]}`, "Content-Type", typeJSON)
+	want := h.want(http.StatusOK, `"headers":{"a":"abc","b":""}`, "GET", "/events/original", "").body
+	h.want(http.StatusOK, `"offset":2`, "POST", "/topics/again", want, "Content-Type", "application/json")
+	h.want(http.StatusOK, want, "GET", "/events/again", "")
+}
+
+func checkMissingPartition(h caller, k client.Client) {
+	create(h.T, k, "narrow", 1)
+	for _, headers := range [][]string{nil, {"Idempotency-Key", "x"}} {
+		h.want(http.StatusOK, `"error_code":1,`, "POST", "/topics/narrow", `{"records":[{"value":1,"partition":1}]}`,
+			append(headers, "Content-Type", typeJSON)...)
+	}
+	h.want(http.StatusNotFound, "40402", "POST", "/events/narrow?partition=1", "1", "Content-Type", "application/json")
+	c := h.reading("narrow", "narrow", "assignments", "")
+	c.want(http.StatusNotFound, "no such partition", "POST", c.path+"/offsets", `{"offsets":[{"topic":"narrow","partition":1,"offset":0}]}`)
+}
+
+// A position must not undo what the group has committed while the consumer did not have the partition.
+func checkPositionEndsWithItsPartition(h caller, k client.Client) {
+	create(h.T, k, "moved", 1)
+	create(h.T, k, "elsewhere", 1)
+	h.publish("moved", 1, "0", "1", "2")
+	const at = `"topic":"moved","partition":0`
+	c := h.reading("moved", "moved", "subscription", `,"auto.commit.enable":false`)
+	post := func(route, body string) { h.Helper(); c.want(http.StatusNoContent, "", "POST", c.path+route, body) }
+	committed := func(want string) {
+		h.Helper()
+		post("/offsets", "")
+		c.want(http.StatusOK, want, "GET", c.path+"/offsets", `{"partitions":[{`+at+`}]}`)
+	}
+	poll := func() { c.want(http.StatusOK, "[]", "GET", c.path+"/records?timeout=200", "") }
+	subscribe := func(topic string) {
+		post("/subscription", fmt.Sprintf(`{"topics":[%q]}`, topic))
+		for poll(); !strings.Contains(c.send("GET", c.path+"/assignments", "").body, topic); {
+			poll()
+		}
+	}
+	c.read(3)
+	post("/positions/end", `{"partitions":[]}`)
+	poll()
+	committed(`"offset":3,`)
+	post("/positions/end", `{"partitions":[]}`)
+	subscribe("elsewhere")
+	h.publish("moved", 1, "3")
+	other := h.consumer("moved", "moved")
+	other.read(1)
+	other.want(http.StatusNoContent, "", "DELETE", other.path, "")
+	subscribe("moved")
+	committed(`"offset":4,`)
+}
+
 func checkInvalidRequests(h caller, k client.Client) {
 	create(h.T, k, "invalid", 2)
 	const topic, event = "/topics/invalid", "/events/invalid"
@@ -71,6 +133,9 @@ func checkInvalidRequests(h caller, k client.Client) {
 		{topic, `{"records":[{"value":1,"headers":[{"key":"a","value":"plain text"}]}]}`, "not in base64"},
 		{topic, `{"records":[{"value":1,"timestamp":0}]}`, "the timestamp of record 0"},
 		{topic, `{"records":[{"value":1,"value_encoding":"hex"}]}`, "invalid encoding"},
+		{topic, `{"events":[{"value":1,"headers":{"a":"b","a":"c"}}]}`, "given twice"},
+		{topic, `{"events":[{"value":1,"time":"2026-01-31T12:00:00Z","timestamp":1}]}`, "the time of record 0"},
+		{topic, `{"events":[{"value":1}],"records":[{"value":1}]}`, "both records and events"},
 		{topic + "/partitions/0", `{"records":[{"value":1,"partition":1}]}`, "the path names partition 0"},
 		{event, "\"K\xf6ln\"", "not UTF-8"},
 		{event + "?key=ann;7", "1", "semicolon"},
