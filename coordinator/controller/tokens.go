@@ -38,7 +38,38 @@ func (r *round) issueToken(q *msg.AlterTokens) error {
 		Issued: now}
 	q.Token.MaxExpires = now.Add(atMost(q.Issue.MaxLifetimeMillis, r.milliseconds("delegation.token.max.lifetime.ms")))
 	q.Token.Expires = earlier(q.Token.MaxExpires, now.Add(r.milliseconds("delegation.token.expiry.time.ms")))
+	if err := r.checkRoomFor(&q.Token); err != nil {
+		return err
+	}
 	return r.write([]metadata.Record{metadata.TokenIssued{DelegationToken: q.Token}}, false)
+}
+
+// maxTokenBytes limits the delegation tokens that one principal has requested. Every node keeps them in memory, and requesting one
+// needs no permission. That is about 14,000 with ordinary names.
+const maxTokenBytes = 4 << 20
+
+// checkRoomFor applies maxTokenBytes to a new token. The sessions of browsers share their requester, so they count for their owner.
+func (r *round) checkRoomFor(token *msg.DelegationToken) error {
+	size := sizeOfToken(token)
+	for t := range r.image().Security().UnsortedTokens() {
+		if t.Requester == token.Requester && (t.Owner == token.Owner || !token.OfBrowser()) {
+			size += sizeOfToken(&t)
+		}
+	}
+	if size > maxTokenBytes {
+		return msg.Errorf(kerr.PolicyViolation, "issuing a delegation token: those that %.255s has requested would take %d bytes, and the "+
+			"limit is %d; end unused ones with troupe token end", token.Requester, size, maxTokenBytes)
+	}
+	return nil
+}
+
+// sizeOfToken returns about the memory of a token.
+func sizeOfToken(t *msg.DelegationToken) int {
+	n := 256 + len(t.Owner) + len(t.Requester)
+	for _, name := range t.Renewers {
+		n += 16 + len(name)
+	}
+	return n
 }
 
 func (r *round) changeToken(q *msg.AlterTokens) error {

@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,29 @@ func TestTokensEndWithTheLastCredentialOfTheirUser(t *testing.T) {
 	}
 	if got := change(msg.ScramSHA512, false); !slices.Equal(got, want) {
 		t.Errorf("with a new ann: got the tokens %v, want %v", got, want)
+	}
+}
+
+func TestTokensAreLimitedForEachRequester(t *testing.T) {
+	const browser = msg.BrowserSession + ":PLAIN"
+	r, renewers := newLeadingCore("d").core.newRound(), []string{strings.Repeat("x", maxTokenBytes-400)}
+	for _, requester := range []string{"User:ann", browser} {
+		token := msg.DelegationToken{ID: requester, Owner: "User:ann", Requester: requester, Renewers: renewers, Expires: time.Unix(1, 0)}
+		if err := r.draft.Apply(metadata.TokenIssued{DelegationToken: token}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		owner, requester string
+		want             int16
+	}{
+		{"User:bob", "User:ann", kerr.PolicyViolation.Code}, {"User:ann", "User:bob", 0},
+		{"User:ann", browser, kerr.PolicyViolation.Code}, {"User:bob", browser, 0},
+	} {
+		q := &msg.AlterTokens{Issue: &msg.IssuedToken{Owner: c.owner, Requester: c.requester}}
+		if r.decide(q); msg.Code(r.refused[q]) != c.want {
+			t.Errorf("a token of %s for %s: got %v, want code %d", c.owner, c.requester, r.refused[q], c.want)
+		}
 	}
 }
 

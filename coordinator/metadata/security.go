@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha512"
 	"encoding/base64"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -169,6 +170,9 @@ func (s *Security) Token(id string) (msg.DelegationToken, bool) {
 func (s *Security) Tokens() []msg.DelegationToken {
 	return slices.SortedFunc(maps.Values(s.tokens), func(a, b msg.DelegationToken) int { return cmp.Compare(a.ID, b.ID) })
 }
+
+// UnsortedTokens is Tokens without the cost of sorting, for results that don't depend on the order.
+func (s *Security) UnsortedTokens() iter.Seq[msg.DelegationToken] { return maps.Values(s.tokens) }
 
 // TokensByUser lists the delegation tokens that end with each user, sorted by id: those that it owns, and those that it has requested
 // for others, whose secrets it knows.
