@@ -181,6 +181,23 @@ func TestPullLendsItsMemoryForALargeFrame(t *testing.T) {
 	}
 }
 
+func TestRepeatedPullOutwaitsTheTransferOfALargeBatch(t *testing.T) {
+	a, ctx := withLog(t, 900<<10)
+	serve := a.o.Group
+	a.o.Group = func(from *consume.Caller, m *wire.Message) {
+		var q protocol.PullRequest
+		if _ = json.Unmarshal(m.Payload, &q); from.Lent != nil && q.WaitMillis < 2000 {
+			respondWith(a, m, protocol.Status{Member: "m"})
+			return
+		}
+		serve(from, m)
+	}
+	m, _ := a.NewMember("g") // withLog has an id for it
+	if got, err := pullOffsets(ctx, m, true); err != nil || len(got) != 1 {
+		t.Errorf("got offsets %v and error %v, want one and none", got, err)
+	}
+}
+
 func TestSeekDoesNotAcknowledgeWhatTheClientHasNotReceived(t *testing.T) {
 	a, ctx := withLog(t, 1, 2)
 	serve := a.o.Group

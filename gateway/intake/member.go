@@ -72,8 +72,9 @@ func (m *Member) caller(c *auth.Client) *consume.Caller {
 // maxPulledBytes bounds what the batches of one Pull expand to. Beyond it, the next deliveries are left for the next Pull.
 const maxPulledBytes = 64 << 20
 
-// repeatWaitMillis is how long a Pull that holds memory waits for deliveries to be repeated.
-const repeatWaitMillis = 1000
+// repeatWaitMillis is how long a Pull that holds memory waits for deliveries to be repeated, whatever its client wants to wait. If a
+// large batch of another node took longer, no Pull would ever return it.
+const repeatWaitMillis = 5000
 
 // Pull passes the next records to send, which reports whether the client has got them all: otherwise, the next Pull returns them
 // again. q describes the member and what it wants; this method fills in the rest. A response without records is not an error.
@@ -106,7 +107,7 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q protocol.PullReques
 			return err
 		}
 		credit += more
-		q.WaitMillis = min(q.WaitMillis, repeatWaitMillis)
+		q.WaitMillis = repeatWaitMillis
 	}
 }
 

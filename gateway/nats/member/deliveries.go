@@ -278,10 +278,14 @@ func (m *Member) finish() {
 // remoteAnswerTimeout is how much longer a pull that does not wait gives leaders on other nodes to answer.
 const remoteAnswerTimeout = time.Second
 
+// transferTimeout is the same for a pull that waits, and a leader that is known to have records. Without it, a client that waits less
+// than a batch takes to arrive would never get that batch. The Go client takes a response for lost after a second.
+const transferTimeout = 700 * time.Millisecond
+
 // answerExpected reports whether a fetch that returns immediately is in flight.
 func (m *Member) answerExpected() bool {
 	for _, p := range m.partitions {
-		if p.fetch != nil && p.fetch.quick && m.now.Before(m.demand.until.Add(remoteAnswerTimeout)) {
+		if p.fetch != nil && m.now.Before(m.demand.until.Add(p.fetch.grace)) {
 			return true
 		}
 	}

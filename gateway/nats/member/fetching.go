@@ -42,7 +42,8 @@ type fetching struct {
 	token       int64
 	until       time.Time
 	resolveOnly bool // it only resolves start to an offset
-	quick       bool // it does not wait for records
+	// grace is how long it keeps a pull open beyond its wait. It is 0 unless the response is expected at once.
+	grace time.Duration
 }
 
 // fetchNext starts a fetch from the next partition, unless one is in progress.
@@ -115,7 +116,12 @@ func (m *Member) waitTime() time.Duration {
 
 func (m *Member) startFetch(p *partition, from protocol.Start, maxBytes int, wait time.Duration) {
 	m.tokens++
-	p.fetch = &fetching{token: m.tokens, until: m.now.Add(wait + FetchGrace), resolveOnly: maxBytes == 0, quick: wait == 0}
+	p.fetch = &fetching{token: m.tokens, until: m.now.Add(wait + FetchGrace), resolveOnly: maxBytes == 0}
+	if wait == 0 {
+		p.fetch.grace = remoteAnswerTimeout
+	} else if p.hasMore {
+		p.fetch.grace = transferTimeout
+	}
 	m.fetchingFrom = p
 	m.emit(Fetch{Token: m.tokens, Partition: p.id, Place: p.place, Start: from, MaxBytes: maxBytes, Isolation: m.isolation(), Wait: wait})
 }

@@ -236,8 +236,12 @@ func (m *Member) Due() time.Time {
 		sooner(d.idleAt)
 	} else if d != nil && d.until.After(m.now) {
 		sooner(d.until)
-	} else if d != nil && d.until.Add(remoteAnswerTimeout).After(m.now) { // later, only a fetch keeps the pull open
-		sooner(d.until.Add(remoteAnswerTimeout))
+	} else if d != nil { // only a fetch keeps the pull open
+		for _, p := range m.partitions {
+			if p.fetch != nil && d.until.Add(p.fetch.grace).After(m.now) {
+				sooner(d.until.Add(p.fetch.grace))
+			}
+		}
 	}
 	for _, p := range m.partitions {
 		if p.fetch != nil {
