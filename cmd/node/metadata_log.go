@@ -35,7 +35,7 @@ func (n *Node) releaseMemory() {
 func (n *Node) startActors(context.Context) error {
 	id := n.member.identity.Load()
 	n.actors.system = actors.NewSystem(actors.Options{Node: n.o.ID, Clock: n.o.Clock, Log: n.log, Dispatcher: n.o.Dispatcher,
-		AssertionFailed: n.deps.assertionFailed})
+		AssertionFailed: n.assertionFailed})
 	if err := n.openMessenger(); err != nil {
 		return err
 	}
@@ -93,6 +93,18 @@ func (n *Node) startActors(context.Context) error {
 		return fmt.Errorf("starting the controller: %w", err)
 	}
 	return nil
+}
+
+// assertionFailed ends the process if the node's replica of the metadata log has halted while it serves clients that authenticate. It
+// would never learn that their access was withdrawn. Other nodes keep serving, since a restart may meet the same bug.
+func (n *Node) assertionFailed(actor string, failure error) {
+	if report := n.deps.assertionFailed; report != nil {
+		report(actor, failure)
+	}
+	if actor == msg.PartitionName(metadataPartition) && n.startup.isUpToDate() && n.authority.Authenticates() {
+		n.log.Error().Err(failure).Msg("this node gets no more changes of users and ACLs; the node exits: start it again")
+		n.endProcess(fmt.Errorf("the replica of the metadata log has halted: %w", failure))
+	}
 }
 
 // load returns the size of this node's logs and the number of partitions that it leads.

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/txn"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
@@ -57,5 +60,30 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	n.applyImage(later, changes)
 	if did, want := h.takeCalls(), "delete "+ordersID.String()+"-0/0"; did != want || n.Image() != later {
 		t.Errorf("a later image: did %s, want %s", did, want)
+	}
+}
+
+func TestNodeExitsIfItCanNoLongerLearnOfWithdrawnAccess(t *testing.T) {
+	exited := make(chan error, 1)
+	o := options(t, t.TempDir())
+	o.Static, o.Fatal, o.Log = map[string]string{"authorizer.mode": "on"}, func(err error) { exited <- err }, zerolog.Nop()
+	n := start(t, o)
+	n.assertionFailed(msg.PartitionName(msg.TopicPartition{Topic: ordersID}), errors.New("a bug"))
+	if len(exited) > 0 {
+		t.Fatalf("after another partition has halted: got %v, want the node to continue", <-exited)
+	}
+	log, _ := n.actors.host.Partition(metadataPartition)
+	q := &msg.RecoverUnsafe{} // the replica rejects it on its own step
+	q.Done = func(error) { invariants.Check(false, "a bug") }
+	if err := log.Post(q); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case err := <-exited:
+		if got := exitCode(err); got != 1 {
+			t.Errorf("got exit code %d, want 1", got)
+		}
+	case <-time.After(time.Minute):
+		t.Error("got a node that continues, want it to exit")
 	}
 }

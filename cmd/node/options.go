@@ -44,6 +44,8 @@ type Options struct {
 	Pprof         bool
 	AdminAnywhere bool
 	Rack          string
+	// AnonymousRecovery lets this machine call RecoverMetadata over HTTP without credentials, while the node does not know its users.
+	AnonymousRecovery bool
 
 	// Peer is the HOST:PORT of the listener for other nodes, "" for none: then the node stays alone. PeerAdvertise is
 	// the address that other nodes are given. "" means the address of the listener, and port 0 the port of the

@@ -30,8 +30,8 @@ func (n *Node) serveHTTP(context.Context) error {
 	n.gateways.http = http.New(http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync,
 		Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
-		RecoverMetadata: n.RecoverMetadata,
-		VerifyLogs:      n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
+		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery,
+		VerifyLogs: n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
 		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, Quotas: n.quotas,
 		Records: n.gateways.intake.Load, Kafka: n.gateways.inside.Load,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
@@ -41,7 +41,7 @@ func (n *Node) serveHTTP(context.Context) error {
 	return nil
 }
 
-func (n *Node) schemaLimits() (subjects, versions int) {
+func (n *Node) schemaLimits() (subjects, versions, memory int) {
 	return configs.SchemaLimits(configs.Node{ID: n.o.ID, Static: n.static()}.Broker(n.image.Load()))
 }
 

@@ -151,7 +151,7 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 	dirs := s.directories()
 	o := node.Options{
 		ID: s.nodeID, Dir: dirs[0], OtherDirs: dirs[1:], Kafka: listeners, HTTP: s.http, Pprof: s.pprof, AdminAnywhere: s.adminAnywhere,
-		Rack:   s.rack,
+		AnonymousRecovery: s.openRecovery, Rack: s.rack,
 		Static: s.kafkaConfig, Log: log,
 		Peer: s.peer, PeerAdvertise: s.peerAdv, Routes: s.routes, RoutesAdvertise: s.routesAdv, NATS: s.nats, NATSWebSocket: s.natsWS,
 		NATSConnections: s.natsMax, NATSLogin: node.LoginMode(strings.TrimPrefix(s.natsAuth, "auto")), NATSOrigins: s.natsOrigins,

@@ -24,6 +24,7 @@ type settings struct {
 	http          string   // "off" disables it
 	pprof         bool
 	adminAnywhere bool
+	openRecovery  bool
 	rack          string
 	peer          string // "off" disables it
 	peerAdv       string
@@ -90,6 +91,8 @@ func (s *settings) declare(f *pflag.FlagSet) {
 	f.BoolVar(&s.pprof, "pprof", false, "also serve /debug/pprof on --http")
 	f.BoolVar(&s.adminAnywhere, "admin-anywhere", false,
 		"accept /admin requests on --http from other machines, too, while ACLs are not enforced")
+	f.BoolVar(&s.openRecovery, "anonymous-recovery", false,
+		"accept troupe cluster recover from this machine without credentials, while the node does not know its users")
 	f.StringVar(&s.rack, "rack", "", "the node's rack, Kafka's broker.rack")
 	f.StringVar(&s.peer, "peer", "127.0.0.1:9093", "listener for other nodes, `HOST:PORT` or off")
 	f.StringVar(&s.peerAdv, "peer-advertise", "",

@@ -58,6 +58,8 @@ func (c *core) trySync(q *msg.SyncGroup) error {
 	m.sync, m.unsynced = q, false
 	if m.id == k.leader {
 		c.assign(g, q)
+	} else {
+		q.Assignments = nil // they mean nothing, and would be kept while it waits
 	}
 	return nil
 }

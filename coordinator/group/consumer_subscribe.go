@@ -47,6 +47,11 @@ func (c *core) applySubscription(g *group, before, m *consumerMember, isNew bool
 	if !sameMember(before, m) {
 		c.write(memberRecord(g.id, m))
 	}
+	if m.pattern != nil && !equalPointers(before.pattern, m.pattern) {
+		if p := c.findPattern(*m.pattern); p != nil {
+			c.charge(g, p.bytes)
+		}
+	}
 	switch {
 	case isNew:
 		c.raiseEpoch(g, m.id+" joined")
@@ -134,6 +139,7 @@ func (c *core) computeTarget(g *group) error {
 		}
 	}
 	k.target = target
+	c.charge(g, more*partitionOverhead)
 	k.uneven = q.targetPause() > 0 && k.isLopsided() // in a large group, the assignor may have reached maxAssignorSteps
 	c.enterTarget(g, fmt.Sprintf("%s assigned to %s, and moves %s", name, counted(len(q.members), "member"),
 		counted(more, "partition")))

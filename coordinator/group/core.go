@@ -39,6 +39,7 @@ type core struct {
 	nextExpiry time.Time
 	patterns   patterns
 	lags       lags
+	usage      usage
 	out        statelog.Effects
 }
 
@@ -73,7 +74,11 @@ func (c *core) observe(image *metadata.Image, s settings) {
 // Handle processes a request. Its answer is among the effects, now or later.
 func (c *core) Handle(q request, now time.Time) {
 	c.now, c.patterns.budget = now, matchBudget
-	if err := c.checkStorable(q); err != nil {
+	err := c.checkStorable(q)
+	if err == nil {
+		err = c.checkMemory(q)
+	}
+	if err != nil {
 		c.answer(q, err)
 		return
 	}

@@ -23,8 +23,8 @@
 // (consumer.go, consumer_heartbeat.go, consumer_join.go, consumer_subscribe.go, consumer_reconcile.go,
 // consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go), the change between the two
 // (consumer_classic.go, migrate.go), committed offsets (offsets.go, offsets_expire.go, deleted.go), offsets that are
-// committed in transactions (transactions.go, registrations.go, pending.go) and admin.go. limits.go has the limits,
-// patterns.go the subscriptions by pattern. lags.go measures again and again how far each group is behind, and lag_history.go
+// committed in transactions (transactions.go, registrations.go, pending.go) and admin.go. limits.go and memory.go have the
+// limits, patterns.go the subscriptions by pattern. lags.go measures again and again how far each group is behind, and lag_history.go
 // remembers that for an hour. record.go and the files record_*.go show the format of the records, replay.go reads them.
 // coordinators.go connects the core to package statelog.
 package group

@@ -16,6 +16,7 @@ type group struct {
 	// pending holds the offsets of open transactions, by producer id.
 	pending map[int64]offsets
 	journal journal
+	usage   usage
 	// lags holds the lags of the last hour.
 	lags lagHistory
 	// commitRates holds the commit rates of the partitions that were committed since this coordinator took over.

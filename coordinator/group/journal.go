@@ -50,8 +50,11 @@ func (j *journal) all() []msg.GroupEvent {
 	return append(append([]msg.GroupEvent{}, j.events[j.next:]...), j.events[:j.next]...)
 }
 
-// addEvent adds an event to a group's journal.
+// addEvent adds an event to a group's journal, unless a limit on memory is reached.
 func (c *core) addEvent(g *group, what, member string, took time.Duration, why string) {
+	if c.reserve(g.id, eventOverhead+len(member)+len(why), kerr.GroupMaxSizeReached) != nil {
+		return
+	}
 	g.journal.add(msg.GroupEvent{At: c.now, What: what, Member: member, Generation: g.generation(), Took: took, Why: why})
 }
 

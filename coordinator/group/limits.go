@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -74,12 +75,18 @@ func (c *core) checkStorable(q request) error {
 	return nil
 }
 
-// shortReason cuts a reason to maxReasonBytes. The result does not hold on to the memory of a longer one.
+// shortReason cuts a reason to maxReasonBytes, and makes it one line that is safe to print. The result does not hold on to the memory
+// of a longer one.
 func shortReason(reason string) string {
-	if len(reason) <= maxReasonBytes {
-		return reason
+	if len(reason) > maxReasonBytes {
+		reason = reason[:maxReasonBytes] + "…"
 	}
-	return strings.ToValidUTF8(reason[:maxReasonBytes], "") + "…"
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(reason, ""))
 }
 
 func checkHeartbeatItems(q *msg.HeartbeatConsumer) error {

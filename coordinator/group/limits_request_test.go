@@ -79,6 +79,12 @@ func TestJournalKeepsOnlyTheStartOfReasons(t *testing.T) {
 	}
 }
 
+func TestReasonsHaveNoControlCharacters(t *testing.T) {
+	if got, want := shortReason("a\n\x1b[2Jb\u202ec\xff ü"), "a  [2Jb c ü"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestHeartbeatListsAreBounded(t *testing.T) {
 	s := newCoreTest(t)
 	s.expect("too many empty names", newHeartbeat("m", make([]string, maxHeartbeatItems+1)...), kerr.InvalidRequest.Message)

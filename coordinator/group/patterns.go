@@ -54,6 +54,7 @@ func (accessChanged) Bytes() int { return 0 }
 // pattern is one subscription pattern. matches is sorted, and complete except for the names in unmatched.
 type pattern struct {
 	re        *clientpattern.Pattern
+	bytes     int // upper estimate of the memory of re
 	matches   []string
 	unmatched []string // names to be matched; shared, so it may only be resliced
 	// visible has the part of visibleOf that each viewer may describe, and distinct each such part once.
@@ -67,7 +68,9 @@ func compile(text string) (*pattern, error) {
 	if len(text) > maxPattern {
 		return nil, msg.Errorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex has %d bytes, and may have %d.", len(text), maxPattern)
 	}
-	re, err := clientpattern.NewBudget(maxPatternMemory).CompileWhole(text)
+	bytes, budget := 0, clientpattern.NewBudget(maxPatternMemory)
+	budget.Reserve = func(n int) error { bytes += n; return nil }
+	re, err := budget.CompileWhole(text)
 	if err != nil {
 		return nil, msg.Errorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v", text, err)
 	}
@@ -75,7 +78,7 @@ func compile(text string) (*pattern, error) {
 		return nil, msg.Errorf(kerr.InvalidRegularExpression,
 			"SubscribedTopicRegex `%s` repeats too much: it stands for more than %d steps.", text, maxInstructions)
 	}
-	return &pattern{re: re}, nil
+	return &pattern{re: re, bytes: bytes}, nil
 }
 
 // findPattern returns a pattern by its text, or nil if it can't be compiled. Members with such a pattern are refused,

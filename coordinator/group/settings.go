@@ -25,6 +25,7 @@ type settings struct {
 	maxRecord              int           // max.message.bytes of the offsets topic
 	producerExpiry         time.Duration // producer.id.expiration.ms
 	maxGroups              int           // max.groups.per.coordinator, 0 for no limit
+	maxMemory              int           // max.group.memory.per.coordinator, 0 for no limit
 	// layers are the sources of a group's configs, except for Own.
 	layers configs.Layers
 }
@@ -54,6 +55,7 @@ func settingsOf(image *metadata.Image, node msg.NodeID, static map[string]string
 		migration:       strings.ToLower(text("group.consumer.migration.policy")),
 		producerExpiry:  milliseconds(number("producer.id.expiration.ms")),
 		maxGroups:       int(number("max.groups.per.coordinator")),
+		maxMemory:       int(number("max.group.memory.per.coordinator")),
 		layers:          on.Group(image, ""),
 	}
 }

@@ -206,15 +206,20 @@ func (a *access) need(all []need, answer http.Handler) http.Handler {
 	})
 }
 
-// recovery answers requests of this machine without their rights while the users of the cluster are not known. Those that a proxy
-// has marked as its own are not of this machine.
-func (a *access) recovery(answer, checked http.Handler) http.Handler {
+// recovery answers requests of this machine without their rights while the users of the cluster are not known, if the operator has
+// allowed that: they are unknown during every start, and behind a sidecar everybody is on loopback. Requests that a proxy has marked as
+// its own are not of this machine.
+func (a *access) recovery(anonymous bool, answer, checked http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if !a.authority.KnowsUsers() && fromHere(q) && !isForwarded(q) {
+		switch unknown := !a.authority.KnowsUsers(); {
+		case unknown && anonymous && fromHere(q) && !isForwarded(q):
 			answer.ServeHTTP(w, q)
-			return
+		case unknown && a.isStranger(q):
+			refuseLogin(w, errors.New("the node does not know its users yet: to recover the metadata without credentials, start it "+
+				"with --anonymous-recovery, and send the request from its own machine"))
+		default:
+			checked.ServeHTTP(w, q)
 		}
-		checked.ServeHTTP(w, q)
 	})
 }
 

@@ -170,11 +170,12 @@ func TestNodeThatStartsAnswersNoStranger(t *testing.T) {
 		t.Fatal(err)
 	}
 	recovered := false
-	_, url := serve(t, Options{
+	o := Options{
 		Authority: a, Pprof: true, AdminAnywhere: true, Admin: func() *admin.Client { return nil },
 		RecoverMetadata: func(context.Context) error { recovered = true; return nil },
 		VerifyLogs:      func(context.Context, int64, func(Verified)) error { t.Error("the logs are verified"); return nil },
-	})
+	}
+	_, url := serve(t, o)
 	status := func(method, path string) int {
 		t.Helper()
 		q, err := http.NewRequest(method, url+path, nil)
@@ -188,11 +189,15 @@ func TestNodeThatStartsAnswersNoStranger(t *testing.T) {
 		r.Body.Close()
 		return r.StatusCode
 	}
-	for path, method := range map[string]string{"/metrics": "GET", "/debug/pprof/": "GET", "/admin/logs/verify": "POST"} {
-		if got := status(method, path); got != http.StatusUnauthorized {
+	for path, method := range map[string]string{
+		"/metrics": "GET", "/debug/pprof/": "GET", "/admin/logs/verify": "POST", "/admin/metadata/recover-unsafe": "POST",
+	} {
+		if got := status(method, path); got != http.StatusUnauthorized || recovered {
 			t.Errorf("%s: got %d, want 401", path, got)
 		}
 	}
+	o.AnonymousRecovery = true
+	_, url = serve(t, o)
 	if got := status("POST", "/admin/metadata/recover-unsafe"); got != http.StatusOK || !recovered {
 		t.Errorf("recovery from this machine: got %d, want 200", got)
 	}

@@ -31,7 +31,7 @@ type route struct {
 	// profiles means that the response shows what is in memory.
 	profiles bool
 	// recovers means that the request may be needed when nobody can log in, since the metadata with the users is lost. Then this
-	// machine needs no rights for it.
+	// machine needs no rights for it, with Options.AnonymousRecovery.
 	recovers bool
 }
 
@@ -83,7 +83,7 @@ func newHandler(o Options) http.Handler {
 			answer = rights.authenticated(answer)
 		}
 		if r.recovers {
-			answer = rights.recovery(r.answer, answer)
+			answer = rights.recovery(o.AnonymousRecovery, r.answer, answer)
 		}
 		if r.administers {
 			answer = rights.guard(o.AdminAnywhere, answer)

@@ -50,12 +50,14 @@ type Options struct {
 	// RecoverMetadata makes this node's replica of the metadata log the only one. It also works while the node can't
 	// start because that log has lost its majority.
 	RecoverMetadata func(context.Context) error
+	// AnonymousRecovery lets this machine request that without credentials, while the node does not know its users.
+	AnonymousRecovery bool
 	// VerifyLogs reads and checks the logs of this node, with at most rate bytes per second, and reports each.
 	VerifyLogs func(ctx context.Context, rate int64, report func(Verified)) error
 	// Schemas is the state of the schema registry. Nil disables it.
 	Schemas *registry.Store
 	// SchemaLimits and Quotas are those of registry.Options.
-	SchemaLimits func() (subjects, versions int)
+	SchemaLimits func() (subjects, versions, memory int)
 	Quotas       *quota.Quotas
 	// Records returns what publishes and reads records, or nil while the node is starting. If the function itself is nil, the
 	// REST API is disabled.

@@ -4,6 +4,11 @@ package configs
 // travel between nodes. Only new things are rejected, with POLICY_VIOLATION.
 var countKeys = []*Key{
 	{
+		Name: "max.group.memory.per.coordinator", Type: Long, Default: is("0"), allowed: atLeast(0),
+		Doc: "How many bytes of memory the groups of each partition of __consumer_offsets may take, with their members, assignments and " +
+			"offsets. Requests that add nothing are not affected. 0 sets no limit.",
+	},
+	{
 		Name: "max.groups.per.coordinator", Type: Int, Default: is("0"), allowed: atLeast(0),
 		Doc: "How many groups each partition of __consumer_offsets may have; the cluster has offsets.topic.num.partitions of them. " +
 			"Empty groups count until they expire or are deleted. Existing groups are not affected. 0 sets no limit.",

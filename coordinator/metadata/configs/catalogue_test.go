@@ -12,7 +12,7 @@ import (
 
 // ownKeys are the keys that Kafka doesn't have.
 var ownKeys = map[string]bool{
-	"max.schema.subjects": true, "max.schema.versions": true,
+	"max.schema.memory": true, "max.schema.subjects": true, "max.schema.versions": true, "max.group.memory.per.coordinator": true,
 	"accept.stored.batches": true, "write.caching": true, "log.write.caching": true, "message.id.window.count": true,
 	"confluent.key.schema.validation": true, "confluent.key.subject.name.strategy": true, "confluent.value.schema.validation": true,
 	"confluent.value.subject.name.strategy": true, "message.id.window.ms": true, "import.source": true,

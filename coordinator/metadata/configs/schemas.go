@@ -27,6 +27,11 @@ func (r topicReader) schemaRule(part string) msg.SchemaRule {
 // schemaKeys are the broker configs of the schema registry.
 var schemaKeys = []*Key{
 	{
+		Name: "max.schema.memory", Type: Long, Default: is("0"), allowed: atLeast(0),
+		Doc: "How many bytes of memory all versions of the schema registry may take. Soft-deleted ones count. Existing versions are not " +
+			"affected. 0 sets no limit.",
+	},
+	{
 		Name: "max.schema.subjects", Type: Int, Default: is("0"), allowed: atLeast(0),
 		Doc: "How many subjects the schema registry may have. Soft-deleted ones count. Existing subjects are not affected. " +
 			"0 sets no limit.",
@@ -38,8 +43,9 @@ var schemaKeys = []*Key{
 	},
 }
 
-// SchemaLimits returns max.schema.subjects and max.schema.versions.
-func SchemaLimits(node Layers) (subjects, versions int) {
+// SchemaLimits returns max.schema.subjects, max.schema.versions and max.schema.memory.
+func SchemaLimits(node Layers) (subjects, versions, memory int) {
 	layers := node.brokerLayers(msg.BrokerResource)
-	return int(brokerNumber("max.schema.subjects", layers)), int(brokerNumber("max.schema.versions", layers))
+	return int(brokerNumber("max.schema.subjects", layers)), int(brokerNumber("max.schema.versions", layers)),
+		int(brokerNumber("max.schema.memory", layers))
 }

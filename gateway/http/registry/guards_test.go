@@ -232,7 +232,7 @@ func TestQuotasDelayAndThenRejectRequests(t *testing.T) {
 
 func TestLimitsApplyOnlyToNewSubjectsAndVersions(t *testing.T) {
 	limit := 0
-	r := direct(Options{Limits: func() (int, int) { return limit, limit }})
+	r := direct(Options{Limits: func() (int, int, int) { return limit, limit, 0 }})
 	register := func(subject string, fields ...string) *httptest.ResponseRecorder {
 		return send(t.Context(), r, "POST", "/subjects/"+subject+"/versions", avroSchema("R", fields...))
 	}
@@ -249,6 +249,22 @@ func TestLimitsApplyOnlyToNewSubjectsAndVersions(t *testing.T) {
 	wantResponse(t, register("u", "a"), 422, "max.schema.subjects=2")
 	wantResponse(t, send(t.Context(), r, "DELETE", "/subjects/t?permanent=true", ""), 200, "[1,2]")
 	wantResponse(t, register("u", "a"), 200, `{"id":1}`)
+}
+
+func TestMemoryLimitAppliesOnlyToNewVersions(t *testing.T) {
+	limit := 15_000
+	r := direct(Options{Limits: func() (int, int, int) { return 0, 0, limit }})
+	register := func(subject string, size int) *httptest.ResponseRecorder {
+		return send(t.Context(), r, "POST", "/subjects/"+subject+"/versions", bodyOf(`{"type":"int","doc":"`+strings.Repeat("x", size)+`"}`, ""))
+	}
+	wantResponse(t, register("s", 10_000), 200, `{"id":1}`)
+	wantResponse(t, register("t", 10_000), 422, "max.schema.memory=15000")
+	wantResponse(t, send(t.Context(), r, "DELETE", "/subjects/s", ""), 200, "[1]")
+	wantResponse(t, register("t", 10_000), 422, "max.schema.memory=15000")
+	wantResponse(t, send(t.Context(), r, "DELETE", "/subjects/s?permanent=true", ""), 200, "[1]")
+	wantResponse(t, register("t", 10_000), 200, `{"id":`)
+	limit = 1
+	wantResponse(t, register("t", 10_000), 200, `{"id":`)
 }
 
 func TestOnlyAdministratorsOfTheClusterChooseIDs(t *testing.T) {

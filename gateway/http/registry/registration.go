@@ -88,12 +88,21 @@ func (g *registration) basisIn(c *catalog.Catalog) basis {
 
 // checkLimits returns an error if the version would exceed a configured limit. An import can replace a version.
 func (g *registration) checkLimits(c *catalog.Catalog) error {
-	if g.registry.o.Limits == nil || g.v.ID > 0 && c.Version(g.v.Subject, g.v.Version) != nil {
+	if g.registry.o.Limits == nil {
 		return nil
 	}
-	maxSubjects, maxVersions := g.registry.o.Limits()
+	maxSubjects, maxVersions, maxMemory := g.registry.o.Limits()
 	subjects, _ := c.Count()
+	growth, replaced := g.v.Memory(), c.Version(g.v.Subject, g.v.Version)
+	replaces := g.v.ID > 0 && replaced != nil
+	if replaces {
+		growth -= replaced.Memory()
+	}
 	switch versions := c.CountOf(g.v.Subject); {
+	case growth > 0 && maxMemory > 0 && c.Memory()+growth > maxMemory:
+		return fail(notPermitted, "can't add a version to subject %q: the registry would exceed max.schema.memory=%d; delete versions "+
+			"with permanent=true, or raise the limit", g.v.Subject, maxMemory)
+	case replaces:
 	case versions == 0 && maxSubjects > 0 && subjects >= maxSubjects:
 		return fail(notPermitted, "can't create subject %q: the registry has reached max.schema.subjects=%d; delete subjects with "+
 			"permanent=true, or raise the limit", g.v.Subject, maxSubjects)

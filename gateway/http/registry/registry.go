@@ -19,8 +19,8 @@ type Options struct {
 	// Quotas may be nil. Clock times their delays, and defaults to the machine's.
 	Quotas *quota.Quotas
 	Clock  clock.Clock
-	// Limits returns max.schema.subjects and max.schema.versions. 0 is no limit, and so is a nil function.
-	Limits func() (subjects, versions int)
+	// Limits returns max.schema.subjects, max.schema.versions and max.schema.memory. 0 is no limit, and so is a nil function.
+	Limits func() (subjects, versions, memory int)
 }
 
 // Registry serves the schema registry's API. It is safe for concurrent use.

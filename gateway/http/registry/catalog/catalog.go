@@ -15,6 +15,8 @@ type Catalog struct {
 	subjects map[string]map[int]*Version
 	// versions counts the versions of all subjects, and nameBytes the name of the subject for each.
 	versions, nameBytes int
+	// memory is the sum of Version.Memory.
+	memory int
 	// live has the versions of each subject that are not soft-deleted, and users those that refer to a version.
 	live  index[string]
 	users index[versionKey]
@@ -140,6 +142,7 @@ func (c *Catalog) add(v *Version) {
 	}
 	c.subjects[v.Subject][v.Version] = v
 	c.versions, c.nameBytes = c.versions+1, c.nameBytes+len(v.Subject)
+	c.memory += v.Memory()
 	if !v.Deleted {
 		c.live.add(v.Subject, v)
 	}
@@ -161,6 +164,7 @@ func (c *Catalog) drop(subject string, version int) {
 		delete(c.subjects, subject)
 	}
 	c.versions, c.nameBytes = c.versions-1, c.nameBytes-len(subject)
+	c.memory -= v.Memory()
 	c.live.remove(subject, v)
 	for _, r := range v.References {
 		c.users.remove(usedBy(v, r), v)

@@ -71,6 +71,9 @@ func (c *Catalog) Count() (subjects, versions int) { return len(c.subjects), c.v
 // NameBytes returns the length of all versions' subjects.
 func (c *Catalog) NameBytes() int { return c.nameBytes }
 
+// Memory returns about how many bytes all versions take.
+func (c *Catalog) Memory() int { return c.memory }
+
 // CountOf returns the number of versions of a subject.
 func (c *Catalog) CountOf(subject string) int { return len(c.subjects[subject]) }
 

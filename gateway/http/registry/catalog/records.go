@@ -97,6 +97,9 @@ func (v *Version) Size() int {
 	return n
 }
 
+// Memory returns about how many bytes the version takes in a catalog, with its entries in the indexes.
+func (v *Version) Memory() int { return v.Size() + 1024 + 256*len(v.References) }
+
 // Language returns the version's type, which is never empty.
 func (v *Version) Language() schema.Type {
 	if v.Type == "" {

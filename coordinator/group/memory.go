@@ -1,0 +1,242 @@
+package group
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// maxGroupMemory limits all that one group keeps, unless max.group.memory.per.coordinator is higher.
+const maxGroupMemory = 128 << 20
+
+// What things take beside their names and metadata, in bytes.
+const (
+	groupOverhead     = 10 << 10 // most of it is the history of its lag
+	memberOverhead    = 1 << 10
+	entryOverhead     = 96 // of a name in a map
+	eventOverhead     = 128
+	topicOverhead     = 768 // of the map that holds a topic's offsets
+	partitionOverhead = 200 // for an offset with its commit rate, or for an assigned partition with its owner and epoch
+)
+
+// remeasureDelay is how long a usage that was too high is not measured again. Measuring goes through all of the state.
+const remeasureDelay = time.Second
+
+// usage is the estimated memory of a group, or of all groups. Only growth is added to it, so that no removal can be forgotten.
+// It is measured when it seems to be at its limit, and after much growth, since a subscription can take more than its request.
+type usage struct {
+	// bytes is the result of the last measurement plus grown.
+	bytes, grown int
+	measured     bool
+	nextMeasure  time.Time
+}
+
+// hasRoom reports whether n more bytes stay within a limit.
+func (u *usage) hasRoom(n, limit int, now time.Time, measure func() int) bool {
+	if !u.measured || u.grown > limit/16 || u.bytes+n > limit && !now.Before(u.nextMeasure) {
+		if *u = (usage{bytes: measure(), measured: true}); u.bytes+n > limit {
+			u.nextMeasure = now.Add(remeasureDelay)
+		}
+	}
+	return u.bytes+n <= limit
+}
+
+func (u *usage) add(n int) { u.bytes, u.grown = u.bytes+n, u.grown+n }
+
+// checkMemory rejects a request that would make its group or the coordinator exceed its limit. Requests that add nothing always pass.
+func (c *core) checkMemory(q request) error {
+	switch q := q.(type) {
+	case *msg.JoinGroup:
+		return c.reserve(q.Group, c.groups[q.Group].growthByJoin(q), kerr.GroupMaxSizeReached)
+	case *msg.SyncGroup:
+		return c.reserve(q.Group, c.groups[q.Group].growthBySync(q), kerr.GroupMaxSizeReached)
+	case *msg.HeartbeatConsumer:
+		return c.reserve(q.Group, c.groups[q.Group].growthByHeartbeat(q), kerr.GroupMaxSizeReached)
+	case *msg.CommitOffsets:
+		return c.reserve(q.Group, c.groups[q.Group].growthByCommit(q), kerr.InvalidCommitOffsetSize)
+	}
+	return nil
+}
+
+// reserve counts n more bytes for a group, which need not exist, unless that exceeds a limit. code is the error for the group's own.
+func (c *core) reserve(id string, n int, code *kerr.Error) error {
+	if n <= 0 {
+		return nil
+	}
+	g, exists := c.find(id)
+	if !exists {
+		n += groupOverhead + len(id)
+	}
+	if limit := c.settings.maxMemory; limit > 0 && !c.usage.hasRoom(n, limit, c.now, c.measure) {
+		return msg.Errorf(kerr.PolicyViolation, "adding to group %.255q: the groups of its coordinator would take more than the %d bytes "+
+			"that max.group.memory.per.coordinator allows; delete unused groups, or raise the limit", id, limit)
+	}
+	limit := max(maxGroupMemory, c.settings.maxMemory)
+	if exists && !g.usage.hasRoom(n, limit, c.now, func() int { return c.measureGroup(g) }) {
+		return msg.Errorf(code, "adding to group %.255q: it would take more than %d bytes of memory; use several groups, or set "+
+			"max.group.memory.per.coordinator higher than that", id, limit)
+	}
+	c.charge(g, n)
+	return nil
+}
+
+// charge counts n more bytes without a check. The group is nil if it does not exist yet.
+func (c *core) charge(g *group, n int) {
+	if c.usage.add(n); g != nil {
+		g.usage.add(n)
+	}
+}
+
+// growthByJoin and its siblings return about how many bytes a request adds to a group, which is nil if it does not exist.
+func (g *group) growthByJoin(q *msg.JoinGroup) int {
+	n := len(q.ClientID) + q.Bytes()
+	instance := orEmpty(q.InstanceID)
+	switch {
+	case g == nil:
+	case g.classic != nil:
+		if m := g.classic.members.get(cmp.Or(q.MemberID, g.classic.statics[instance])); m != nil {
+			return n - len(m.clientID) - bytesOf(m.protocols)
+		}
+	default:
+		if m := g.consumer.members.get(cmp.Or(q.MemberID, g.consumer.statics[instance])); m != nil && m.classic != nil {
+			return n - len(m.clientID) - bytesOf(m.classic.protocols)
+		}
+	}
+	id := max(len(q.MemberID), len(q.ClientID), len(instance)) + lengthOfUUID
+	return n + memberOverhead + id + len(instance) + len(q.Group) + len(q.ProtocolType)
+}
+
+func (g *group) growthBySync(q *msg.SyncGroup) (n int) {
+	if g == nil || g.classic == nil || g.classic.state != completing || q.MemberID != g.classic.leader {
+		return 0
+	}
+	for _, a := range q.Assignments {
+		n += len(a.Assignment)
+	}
+	for _, m := range g.classic.members.list {
+		n -= len(m.assignment)
+	}
+	return n
+}
+
+func (g *group) growthByHeartbeat(q *msg.HeartbeatConsumer) int {
+	var m *consumerMember
+	if g != nil && g.consumer != nil {
+		m = cmp.Or(g.consumer.members.get(q.MemberID), g.consumer.static(orEmpty(q.InstanceID)))
+	}
+	n := 0
+	switch {
+	case q.Epoch < 0, m == nil && q.Epoch > 0:
+		return 0
+	case m == nil:
+		m, n = &consumerMember{}, memberOverhead+len(q.Group)
+	}
+	n += len(q.ClientID) - len(m.clientID) + max(0, len(q.MemberID)-len(m.id))
+	for _, text := range [...][2]*string{{q.InstanceID, m.instance}, {q.Rack, m.rack}} {
+		if text[0] != nil {
+			n += len(*text[0]) - len(orEmpty(text[1]))
+		}
+	}
+	if q.Topics != nil {
+		n += sizeOfNames(q.Topics) - sizeOfNames(m.topics)
+	}
+	if pattern := orEmpty(q.Regex); pattern != "" && pattern != orEmpty(m.pattern) {
+		n = max(n, 0) + len(pattern) // a short one can take much, which applySubscription counts
+	}
+	return n
+}
+
+func (g *group) growthByCommit(q *msg.CommitOffsets) (n int) {
+	if g == nil {
+		g = &group{}
+	}
+	for i := range q.Offsets {
+		o := &q.Offsets[i]
+		if o.Err != nil {
+			continue
+		}
+		at := namedPartition{o.Topic, o.Partition}
+		// The first transaction at a partition will replace its committed offset, so that it adds only as much as a plain commit.
+		old, replaces := g.offsets.get(at)
+		if q.Transaction != nil && g.isPending(at) {
+			old, replaces = g.pending[q.Transaction.Producer.ID].get(at)
+		}
+		if n += len(o.Metadata) - len(old.metadata); replaces {
+			continue
+		}
+		if n += partitionOverhead; i == 0 || o.Topic != q.Offsets[i-1].Topic {
+			n += topicOverhead + len(o.Topic)
+		}
+	}
+	return n
+}
+
+// measure returns the memory of all groups.
+func (c *core) measure() (n int) {
+	for _, g := range c.groups {
+		n += c.measureGroup(g)
+	}
+	return n
+}
+
+// measureGroup returns the memory of a group.
+func (c *core) measureGroup(g *group) int {
+	n := groupOverhead + len(g.id) + g.offsets.measure() + g.size()*(memberOverhead+len(g.id))
+	for _, pending := range g.pending {
+		n += pending.measure()
+	}
+	for _, e := range g.journal.events {
+		n += eventOverhead + len(e.Member) + len(e.Why)
+	}
+	if g.consumer != nil {
+		return n + c.measureConsumer(g.consumer)
+	}
+	k := g.classic
+	for _, m := range k.members.list {
+		n += len(m.id) + len(orEmpty(m.instance)) + len(m.clientID) + len(m.assignment) + len(k.protocolType)
+	}
+	for topic := range k.topics {
+		n += entryOverhead + len(topic)
+	}
+	return n + k.bytes + measurePendingIDs(k.pending)
+}
+
+func (c *core) measureConsumer(k *consumer) int {
+	n := measurePendingIDs(k.pending)
+	patterns := map[*pattern]bool{}
+	var last []string
+	for _, m := range k.members.list {
+		n += len(m.id) + len(orEmpty(m.instance)) + len(m.clientID) + len(orEmpty(m.rack)) + len(orEmpty(m.pattern)) +
+			partitionOverhead*k.target[m.id].count()
+		if !sameBacking(m.topics, last) {
+			n, last = n+sizeOfNames(m.topics), m.topics
+		}
+		if m.classic != nil {
+			n += bytesOf(m.classic.protocols)
+		}
+		if p := c.patterns.known[orEmpty(m.pattern)]; p != nil && !patterns[p] {
+			n, patterns[p] = n+p.bytes, true
+		}
+	}
+	return n
+}
+
+func measurePendingIDs(pending map[string]time.Time) (n int) {
+	for id := range pending {
+		n += entryOverhead + len(id)
+	}
+	return n
+}
+
+func (o offsets) measure() (n int) {
+	for topic, partitions := range o {
+		n += topicOverhead + len(topic)
+		for _, v := range partitions {
+			n += partitionOverhead + len(v.metadata)
+		}
+	}
+	return n
+}
