@@ -27,7 +27,33 @@ func (Language) Store(text string, m *schema.Meter) (string, error) {
 	if file == nil || err != nil {
 		return text, err
 	}
+	declares := false
+	each(file, func(_ protoreflect.FullName, f *descriptorpb.FieldDescriptorProto) {
+		declares = declares || f.Extendee != nil
+	})
+	if declares { // without its imports, the printer knows only the options that the file declares
+		custom, err := measureOptions(file)
+		if err == nil {
+			err = m.Charge(optionBytes * custom)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
 	return printFile(file, new(protoregistry.Files))
+}
+
+// measureOptions returns the size of a file's custom options. It rejects deep ones: the printer has no limit, and indents each level.
+func measureOptions(file *descriptorpb.FileDescriptorProto) (custom int, err error) {
+	eachOptions(file, func(options protoreflect.Message) {
+		custom += len(options.GetUnknown())
+		// The features can have custom options too, so all are measured.
+		all, _ := proto.MarshalOptions{AllowPartial: true}.Marshal(options.Interface()) // it was unmarshalled
+		if wireDepth(all, 0) > maxDepth {
+			err = fmt.Errorf("options nest more than %d levels", maxDepth)
+		}
+	})
+	return custom, err
 }
 
 // decodeCompiled returns nil for a text that is not a compiled file in base64.
@@ -52,9 +78,7 @@ func decodeCompiled(text string, m *schema.Meter) (*descriptorpb.FileDescriptorP
 	if err := checkNames(len(file.GetPackage()), file.MessageType); err != nil {
 		return nil, err
 	}
-	if file.GetName() == "" {
-		file.Name = proto.String(fileName)
-	}
+	file.Name = proto.String(fileName) // it is not printed, and for some names protodesc exits at an unknown edition
 	return file, m.Charge(namesCost(file))
 }
 
@@ -85,12 +109,9 @@ func (Language) Revise(text string, all []schema.Dependency, normalize bool, m *
 	case file == nil:
 		return "", nil
 	}
-	custom, depth := 0, 0
-	eachOptions(file, func(options protoreflect.Message) {
-		custom, depth = custom+len(options.GetUnknown()), max(depth, wireDepth(options.GetUnknown(), 0))
-	})
-	if depth > maxDepth { // the printer has no limit, and indents each level
-		return "", fmt.Errorf("options nest more than %d levels", maxDepth)
+	custom, err := measureOptions(file)
+	if err != nil {
+		return "", err
 	}
 	if moved := placeMessages(file); custom == 0 && !moved {
 		return "", nil
