@@ -216,5 +216,7 @@ type SchemaUse struct {
 	Topic string
 	Key   bool
 	Rule  SchemaRule
-	ID    int
+	// GUID names the schema or, if it is zero, ID.
+	ID   int
+	GUID [16]byte
 }

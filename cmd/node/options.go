@@ -92,6 +92,8 @@ type Options struct {
 	Log    zerolog.Logger
 	// Collectors are added to the metrics that /metrics returns.
 	Collectors []prometheus.Collector
+	// Version and Revision are those of the program.
+	Version, Revision string
 
 	// Memory is the maximum memory of the process in bytes, 0 if unknown. If it is small, budgets are reduced.
 	Memory int64

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/storage"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
@@ -32,7 +33,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
 		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery,
 		VerifyLogs: n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
-		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, Quotas: n.quotas,
+		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, SchemaServer: n.schemaServer, Quotas: n.quotas,
 		Records: n.gateways.intake.Load, Kafka: n.gateways.inside.Load,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
 		Log: n.log, Clock: n.o.Clock,
@@ -43,6 +44,10 @@ func (n *Node) serveHTTP(context.Context) error {
 
 func (n *Node) schemaLimits() (subjects, versions, memory int) {
 	return configs.SchemaLimits(configs.Node{ID: n.o.ID, Static: n.static()}.Broker(n.image.Load()))
+}
+
+func (n *Node) schemaServer() registry.Server {
+	return registry.Server{ClusterID: n.image.Load().ClusterID(), Version: n.o.Version, Revision: n.o.Revision}
 }
 
 // serveKafka serves the listeners for Kafka clients.

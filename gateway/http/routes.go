@@ -60,7 +60,7 @@ func (n need) of(q *http.Request) right {
 func (o *Options) makeAPIs() {
 	if o.Schemas != nil {
 		o.schemas = registry.New(registry.Options{Store: o.Schemas, Authority: o.Authority, Client: clientOf, Quotas: o.Quotas,
-			Clock: o.Clock, Limits: o.SchemaLimits})
+			Clock: o.Clock, Limits: o.SchemaLimits, Server: o.SchemaServer})
 		o.serde = serde.New(o.schemas)
 	}
 	if o.Records == nil {

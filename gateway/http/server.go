@@ -56,8 +56,9 @@ type Options struct {
 	VerifyLogs func(ctx context.Context, rate int64, report func(Verified)) error
 	// Schemas is the state of the schema registry. Nil disables it.
 	Schemas *registry.Store
-	// SchemaLimits and Quotas are those of registry.Options.
+	// SchemaLimits, SchemaServer and Quotas are those of registry.Options.
 	SchemaLimits func() (subjects, versions, memory int)
+	SchemaServer func() registry.Server
 	Quotas       *quota.Quotas
 	// Records returns what publishes and reads records, or nil while the node is starting. If the function itself is nil, the
 	// REST API is disabled.

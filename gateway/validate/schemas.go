@@ -1,12 +1,12 @@
 package validate
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -100,31 +100,34 @@ type schemaCheck struct {
 
 // record returns what is wrong with a record, or "".
 func (c *schemaCheck) record(r *record.Record, config *msg.TopicConfig) string {
-	if problem := c.problem(r.Key, true, config.KeySchema); problem != "" {
+	if problem := c.problem(schemaid.Key(r), true, config.KeySchema); problem != "" {
 		return problem
 	}
-	return c.problem(r.Value, false, config.ValueSchema)
+	return c.problem(schemaid.Value(r), false, config.ValueSchema)
 }
 
-func (c *schemaCheck) problem(data []byte, key bool, rule msg.SchemaRule) string {
-	if rule == msg.AnySchema || data == nil {
+func (c *schemaCheck) problem(p schemaid.Part, key bool, rule msg.SchemaRule) string {
+	if rule == msg.AnySchema || p.Data == nil {
 		return ""
 	}
 	part, last := "value", &c.last[0]
 	if key {
 		part, last = "key", &c.last[1]
 	}
-	if len(data) < 5 || data[0] != 0 {
+	id, _, named := p.Schema()
+	if !named && p.Header != nil {
+		return fmt.Sprintf("the header __%s_schema_id is not the id of a schema, and the topic has confluent.%[1]s.schema.validation", part)
+	} else if !named {
 		return fmt.Sprintf("the %s does not begin with the id of a schema, and the topic has confluent.%[1]s.schema.validation", part)
 	}
-	use := msg.SchemaUse{Topic: c.topic, Key: key, Rule: rule, ID: int(binary.BigEndian.Uint32(data[1:]))}
+	use := msg.SchemaUse{Topic: c.topic, Key: key, Rule: rule, ID: id.Number, GUID: id.GUID}
 	if *last == use {
 		return ""
 	}
 	if !c.known.Allows(use) {
 		c.unsure = true
-		return fmt.Sprintf("schema %d is not registered for the %ss of the topic, which has confluent.%[2]s.schema.validation: register "+
-			"it first", use.ID, part)
+		return fmt.Sprintf("schema %v is not registered for the %ss of the topic, which has confluent.%[2]s.schema.validation: register "+
+			"it first", id, part)
 	}
 	*last = use
 	return ""

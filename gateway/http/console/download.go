@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	"github.com/troupe/troupe/gateway/http/registry/serde"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -77,11 +77,11 @@ type file struct {
 // Found implements search.Sink.
 func (f *file) Found(h *search.Hit) error {
 	defer guard.Mark(f.q.Context())()
-	key, err := f.q.newPart(h.Key)
+	key, err := f.q.newPart(schemaid.Key(&h.Record))
 	if err != nil {
 		return err
 	}
-	value, err := f.q.newPart(h.Value)
+	value, err := f.q.newPart(schemaid.Value(&h.Record))
 	if err != nil {
 		return err
 	}
@@ -104,15 +104,15 @@ type part struct {
 func plainPart(b []byte) part { return part{b, isText(b)} }
 
 // newPart returns a key or value: as JSON if its schema can read it.
-func (q *request) newPart(b []byte) (part, error) {
-	if _, named := serde.SchemaID(b); named {
+func (q *request) newPart(p schemaid.Part) (part, error) {
+	if _, _, named := p.Schema(); named {
 		release := guard.Mark(q.Context())
-		text, _, ok := q.decodeValue(q.Context(), b)
+		text, _, ok := q.decodeValue(q.Context(), p)
 		if release(); ok {
 			return part{text, true}, guard.Reserve(q.Context(), len(text))
 		}
 	}
-	return plainPart(b), nil
+	return plainPart(p.Data), nil
 }
 
 // writeLine writes a message as a line of JSON. Keys and values that are objects or arrays are JSON in it, others text. Bytes that are no

@@ -10,9 +10,9 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -56,7 +56,8 @@ const messageCopies = 20
 func (q *request) newMessage(h *search.Hit, limit int) (*Message, error) {
 	release := guard.Mark(q.Context())
 	m := &Message{Partition: h.Partition, Offset: h.Offset, Time: h.Timestamp, Size: h.Size, Headers: make([]Header, len(h.Headers)),
-		MoreHeaders: h.MoreHeaders, Key: q.newData(h.Key, h.KeySize, limit), Value: q.newData(h.Value, h.ValueSize, limit)}
+		MoreHeaders: h.MoreHeaders, Key: q.newData(schemaid.Key(&h.Record), h.KeySize, limit),
+		Value: q.newData(schemaid.Value(&h.Record), h.ValueSize, limit)}
 	release()
 	for i, f := range h.Headers {
 		m.Headers[i] = Header{f.Key, plainData(f.Value, len(f.Value))}
@@ -70,24 +71,25 @@ func (q *request) newMessage(h *search.Hit, limit int) (*Message, error) {
 	return m, guard.Reserve(q.Context(), messageCopies*size)
 }
 
-func (q *request) newData(b []byte, size, limit int) *Data {
-	id, named := serde.SchemaID(b)
+func (q *request) newData(p schemaid.Part, size, limit int) *Data {
+	b := p.Data
+	id, _, named := p.Schema()
 	if !named || q.console.o.Serde == nil {
 		return plainData(b, size)
 	}
 	if size > len(b) {
 		d := plainData(b, size)
-		d.Schema = id
+		d.Schema = id.Number
 		return d
 	}
-	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, b)
+	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, p)
 	if err != nil { // any bytes can begin like this
 		d := plainData(b, size)
-		d.Schema, d.Unreadable = id, errorOf(err, q.client).Message
+		d.Schema, d.Unreadable = id.Number, errorOf(err, q.client).Message
 		return d
 	}
 	text := cutText(decoded.JSON, limit)
-	return &Data{Size: size, Text: string(text), Cut: len(text) < len(decoded.JSON), Schema: id, Type: decoded.Type, Bytes: b}
+	return &Data{Size: size, Text: string(text), Cut: len(text) < len(decoded.JSON), Schema: decoded.SchemaID, Type: decoded.Type, Bytes: b}
 }
 
 // plainData returns data without a schema, of which b has at least the beginning.
@@ -136,7 +138,7 @@ func isText(b []byte) bool {
 }
 
 // decodeValue is the search.Decode for the client's rights.
-func (q *request) decodeValue(ctx context.Context, value []byte) (json []byte, unions, ok bool) {
+func (q *request) decodeValue(ctx context.Context, value schemaid.Part) (json []byte, unions, ok bool) {
 	if q.console.o.Serde == nil {
 		return nil, false, false
 	}

@@ -59,10 +59,16 @@ func (r *Registry) setConfig(q *request) (any, error) {
 	if err := checkConfig(given); err != nil {
 		return nil, err
 	}
-	return newConfig(given), q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
+	late := false
+	err = q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
+		late = (given.DefaultRuleSet != nil || given.OverrideRuleSet != nil) && hasVersions(c, subject)
 		set, _ := c.Config(subject)
 		return c.SetConfig(subject, given.Or(set)), nil
 	})
+	if err == nil && late { // serializers don't show the warning of their registration to anybody
+		q.warn("existing versions keep their ids and don't get these rules: soft-delete them, so that their schemas are registered again")
+	}
+	return newConfig(given), err
 }
 
 func checkConfig(c catalog.Config) error {

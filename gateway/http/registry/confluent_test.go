@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 func recordOf(name string, fields ...string) string {
@@ -89,6 +92,7 @@ func TestSettingsOfAnotherRegistryApply(t *testing.T) {
 	n.has("POST", "/subjects/:.frozen:s/versions", avroSchema("R"), 422, "READONLY_OVERRIDE")
 	n.want("GET", "/config", "", 200, `{"compatibilityLevel":"FULL"}`)
 	n.has("POST", "/subjects/short/versions", avroSchema("R"), 422, "alias")
+	n.has("GET", "/subjects/short/versions/latest", "", 404, "40401", "alias")
 	n.has("PUT", "/config/s", `{"compatibility":"FULL","alias":"long"}`, 422, "not supported")
 }
 
@@ -127,7 +131,11 @@ func TestInputWithoutEffectGetsAWarning(t *testing.T) {
 		{"POST", "/subjects/t/versions", bodyOf("int", `,"a":1,"references":[{"name":"R","subject":"s","version":1,"b":1}]`), "[0].b"},
 		{"POST", "/subjects/s/versions", with(avroSchema("R"), `"version":7`), "version 1"},
 		{"POST", "/subjects/s/versions", avroSchema("R") + "{}", "follows"},
-		{"POST", "/subjects/s/versions?force=true", avroSchema("R"), "force"},
+		{"GET", "/subjects/s/versions/1?findTags=*", "", "findTags"},
+		{"PUT", "/mode/s", `{"mode":"READWRITE"}`, ""},
+		{"DELETE", "/mode/s?recursive=true", "", "recursive"},
+		{"PUT", "/config/new", `{"defaultRuleSet":{}}`, ""},
+		{"PUT", "/config/t", `{"defaultRuleSet":{}}`, "existing versions"},
 		{"PUT", "/config", `{"validateFields":true,"compatibility":"FULL"}`, "validateFields"},
 		{"GET", "/subjects?deleted=yes", "", "true or false"},
 		{"GET", "/subjects?deleted", "", "true or false"},
@@ -153,4 +161,51 @@ func TestErrorsNameTheirCause(t *testing.T) {
 	n.has("POST", "/subjects/s/versions", recordOf("R"), 422, "has no schema")
 	n.has("POST", "/subjects/s/versions", `{"schemaType":"PROTOBUF"}`, 422, "has no schema")
 	n.has("POST", "/subjects/s/versions", bodyOf(recordOf("R", `"strng"`), ""), 422, `field \"f0\" of \"R\": unknown type \"strng\"`)
+}
+
+func TestForceSkipsTheCheckForThoseWhoMayConfigure(t *testing.T) {
+	as := users(t, &memory{}, rule("writer", msg.WriteOperation, "s"), rule("owner", msg.AllOperations, "s"))
+	writer, owner, path := as("writer"), as("owner"), "/subjects/s/versions?force=true"
+	writer.want("POST", path, bodyOf("int", ""), 200, `{"id":1}`)
+	writer.has("POST", path, bodyOf("string", ""), 403, "ALTER")
+	owner.has("POST", "/subjects/s/versions", bodyOf("string", ""), 409)
+	owner.has("POST", path, bodyOf("strng", ""), 422)
+	owner.want("POST", path, bodyOf("string", ""), 200, `{"id":2}`)
+}
+
+func TestModesAreDeletedRecursivelyInOneContext(t *testing.T) {
+	topic := &memory{}
+	n := serve(t, topic)
+	for _, scope := range []string{"s", ":.c:", ":.c:s", ":.cc:s"} {
+		n.has("PUT", "/mode/"+scope, `{"mode":"READONLY"}`, 200)
+	}
+	users(t, topic, metadata.ACLCreated{ACL: msg.ACL{Resource: msg.ClusterACLResource, Pattern: msg.LiteralACLPattern, Host: "*",
+		Name: msg.ClusterACLName, Principal: "User:ann", Operation: msg.AlterOperation, Permission: msg.AllowPermission}},
+	)("ann").has("DELETE", "/mode?recursive=true", "", 403, "all subjects")
+	n.want("DELETE", "/mode/:.c:?recursive=true", "", 200, `{"mode":"READONLY"}`)
+	n.has("GET", "/mode/s", "", 200)
+	n.want("DELETE", "/mode?recursive=true", "", 200, "{}")
+	for scope, status := range map[string]int{"s": 404, ":.c:": 404, ":.c:s": 404, ":.cc:s": 200} {
+		n.has("GET", "/mode/"+scope, "", status)
+	}
+}
+
+func TestOnlyEmptyContextsCanBeDeleted(t *testing.T) {
+	n := serve(t, &memory{})
+	n.has("POST", "/subjects/:.c:s/versions", bodyOf("int", ""), 200)
+	n.has("DELETE", "/subjects/:.c:s", "", 200)
+	n.has("DELETE", "/contexts/:.c:", "", 422, "42211")
+	n.has("DELETE", "/subjects/:.c:s?permanent=true", "", 200)
+	n.has("DELETE", "/contexts/.c", "", 204)
+	n.has("GET", "/contexts/.c", "", 404)
+	users(t, &memory{})("ann").has("DELETE", "/contexts/.c", "", 403)
+}
+
+func TestServerNamesItselfAndWhatItLacks(t *testing.T) {
+	r := direct(Options{Server: func() Server { return Server{"c", "v1", "r"} }})
+	wantResponse(t, send(t.Context(), r, "GET", "/v1/metadata/id", ""), 200, `"clusters":{"kafka-cluster":"c",`)
+	wantResponse(t, send(t.Context(), r, "GET", "/v1/metadata/version", ""), 200, `{"version":"v1","commitId":"r"}`)
+	for _, path := range []string{"/subjects/s/versions/1/tags", "/exporters", "/associations", "/contexts/.c/dek-registry/v1/keks"} {
+		wantResponse(t, send(t.Context(), r, "POST", path, ""), 404, "not supported")
+	}
 }

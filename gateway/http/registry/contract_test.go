@@ -110,3 +110,12 @@ func TestSchemaWithRecordsIsRejectedIfItsSubjectEncrypts(t *testing.T) {
 		t.Errorf("got the id %d and %v, want an error about the rule", id, err)
 	}
 }
+
+func TestSchemaGetsLaterRulesOnceItsVersionIsSoftDeleted(t *testing.T) {
+	n := serve(t, &memory{})
+	n.want("POST", "/subjects/s/versions", avroSchema("R"), 200, `{"id":1}`)
+	n.has("PUT", "/config/s", `{"overrideRuleSet":{"domainRules":[{"name":"hide","type":"ENCRYPT"}]}}`, 200)
+	n.has("DELETE", "/subjects/s/versions/1", "", 200)
+	n.has("POST", "/subjects/s/versions", avroSchema("R"), 200, `"version":2,"id":2`, encrypt)
+	n.has("GET", "/schemas/ids/1", "", 200)
+}

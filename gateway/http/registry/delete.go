@@ -1,6 +1,9 @@
 package registry
 
 import (
+	"slices"
+
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -19,7 +22,7 @@ func (r *Registry) deleteSubject(q *request) (any, error) {
 		permanent := q.flag("permanent")
 		switch {
 		case len(all) == 0:
-			return nil, noSubject(subject)
+			return nil, noSubject(c, subject)
 		case len(live) == 0 && !permanent:
 			return nil, fail(subjectSoftDeleted, "subject %q is soft-deleted already; permanent=true deletes it for good", subject)
 		case len(live) > 0 && permanent:
@@ -83,4 +86,18 @@ func (q *request) checkUnused(c *catalog.Catalog, versions []*catalog.Version, p
 		}
 	}
 	return nil
+}
+
+// deleteContext succeeds if a context has no subjects. It has ended with the last one, so there is nothing to remove.
+func (r *Registry) deleteContext(q *request) (any, error) {
+	q.context = contextNamed(q.PathValue("context"))
+	if _, err := q.authorized(msg.AlterOperation); err != nil {
+		return nil, err
+	}
+	return noContent{}, q.view(ofAll, func(c *catalog.Catalog) error {
+		if slices.ContainsFunc(c.Subjects(), func(subject string) bool { return catalog.ContextOf(subject) == q.context }) {
+			return fail(contextNotEmpty, "context %.100q has subjects: delete them with permanent=true first", q.context)
+		}
+		return nil
+	})
 }

@@ -7,9 +7,10 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
-// Found is a schema that records name by its id.
+// Found is a schema that records name by its id or its GUID.
 type Found struct {
 	// Topic and ID identify the schema. If the registry's topic is created again, the ids begin again.
 	Topic msg.TopicID
@@ -22,16 +23,16 @@ type Found struct {
 
 // Find returns the schema with an id for a client that has one of the given rights to at least one subject with it. As the subjects
 // T-key and T-value follow topic T, the rights to a topic suffice for the schemas of its records.
-func (r *Registry) Find(ctx context.Context, client *auth.Client, id int, rights ...msg.ACLOperation) (*Found, error) {
-	f := &Found{ID: id, registry: r}
-	all, err := r.byID(ctx, catalog.DefaultContext, id, &f.Topic)
+func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID, rights ...msg.ACLOperation) (*Found, error) {
+	f := &Found{registry: r}
+	all, err := r.lookUpID(ctx, id, &f.Topic, func(c *catalog.Catalog) []*catalog.Version { return c.Named(id) })
 	if err != nil {
 		return nil, err
 	}
 	if err := r.needForID(client, all, rights...); err != nil {
 		return nil, err
 	}
-	f.version, f.Type = all[0], all[0].Language()
+	f.version, f.ID, f.Type = all[0], all[0].ID, all[0].Language()
 	return f, nil
 }
 
@@ -44,11 +45,12 @@ func (f *Found) Codec(m *Memory) (schema.Codec, error) {
 	return s.Codec()
 }
 
-// byID returns the versions with an id in a context, soft-deleted ones included, and the topic that they are from.
-func (r *Registry) byID(ctx context.Context, context string, id int, topic *msg.TopicID) ([]*catalog.Version, error) {
+// lookUpID returns the versions that list finds for an id, which are at least one, and sets the topic that they are from.
+func (r *Registry) lookUpID(ctx context.Context, id schemaid.ID, topic *msg.TopicID, list func(*catalog.Catalog) []*catalog.Version,
+) ([]*catalog.Version, error) {
 	var all []*catalog.Version
 	find := func(c *catalog.Catalog) error {
-		all, *topic = c.ByID(context, id), r.store.at.Topic
+		all, *topic = list(c), r.store.at.Topic
 		return nil
 	}
 	// An id never changes its schema, so readers of records need not wait for news.
@@ -58,7 +60,7 @@ func (r *Registry) byID(ctx context.Context, context string, id int, topic *msg.
 		}
 	}
 	if len(all) == 0 {
-		return nil, fail(schemaNotFound, "no schema has the id %d", id)
+		return nil, fail(schemaNotFound, "no schema has the id %v", id)
 	}
 	return all, nil
 }

@@ -161,12 +161,12 @@ func TestListOfSchemasIsEncodedOneAtATime(t *testing.T) {
 	}
 	wantResponse(t, send(t.Context(), r, "GET", "/schemas", ""), 200,
 		`[{"subject":"s0","version":1,"id":1,"schema":"\"int\""},{"subject":"s1","version":1,"id":1,"schema":"\"int\""}]`+"\n")
-	all, text := make(versionList, 100), strings.Repeat("x", 100_000)
+	all, text := make([]*catalog.Version, 100), strings.Repeat("x", 100_000)
 	for i := range all {
 		all[i] = &catalog.Version{Schema: text}
 	}
 	w := &discarding{ResponseWriter: httptest.NewRecorder()}
-	if reply(w, all); w.sent < 100*len(text) {
+	if reply(w, versionList{all: all}); w.sent < 100*len(text) {
 		t.Errorf("got %d bytes, want all schemas", w.sent)
 	}
 	if w.largest > 2*len(text) {
@@ -347,5 +347,35 @@ func TestLookupDecodesItsMetadataOnceAndEndsWithItsRequest(t *testing.T) {
 		if _, _, err := w.lookUp([]*catalog.Version{v}, false, posted); !interrupted(err) {
 			t.Errorf("%s after the end of the request: got %v, want an interruption", v.Schema, err)
 		}
+	}
+}
+
+func TestQuotaCountsWhatARequestStores(t *testing.T) {
+	user, large := "ann", `{"properties":{"a":"`+strings.Repeat("x", 20_000)+`"}}`
+	for _, c := range [][3]string{
+		{"POST", "/subjects/s/versions", bodyOf("long", "")}, {"POST", "/subjects/s/versions", "{" + encrypt + "}"},
+		{"PUT", "/config/s", `{"compatibility":"FULL"}`}, {"DELETE", "/subjects/s/versions/1", ""}, {"records over REST"},
+	} {
+		now := clock.NewVirtual(time.Unix(1, 0))
+		quotas := quota.New(now, nil)
+		r := direct(Options{Quotas: quotas, Clock: now})
+		wantResponse(t, send(t.Context(), r, "PUT", "/config/s", `{"defaultMetadata":`+large+"}"), 200, "")
+		wantResponse(t, send(t.Context(), r, "POST", "/subjects/s/versions", bodyOf("int", "")), 200, "")
+		quotas.Apply(imageWith(t, metadata.QuotaSet{Entity: msg.QuotaEntity{User: &user}, Key: msg.ProducerByteRate, Value: 1000}))
+		if c[1] != "" {
+			wantResponse(t, send(t.Context(), r, c[0], c[1], c[2]), 200, "")
+		} else if _, err := r.Register(t.Context(), r.o.Client(nil), "s", NewSchema{Schema: "long"}); err != nil {
+			t.Error(err)
+		}
+		if got := quotas.Pause(r.o.Client(nil), quota.Produced); got < 5*time.Second {
+			t.Errorf("%s: got a pause of %v, want that for 20,000 bytes", c, got)
+		}
+	}
+}
+
+func TestInheritedMetadataHasALimit(t *testing.T) {
+	g := &registration{v: &catalog.Version{Metadata: make([]byte, maxContractBytes), RuleSet: []byte("{}")}}
+	if err := g.checkSubject(); err == nil || !strings.Contains(err.Error(), "inherit") {
+		t.Errorf("got %v, want an error about the size", err)
 	}
 }

@@ -8,16 +8,22 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
 // identified is the answer with the schema of an id.
 type identified struct {
+	GUID       string             `json:"guid,omitempty"`
 	Type       schema.Type        `json:"schemaType,omitempty"`
 	References []schema.Reference `json:"references,omitempty"`
 	Metadata   json.RawMessage    `json:"metadata,omitempty"`
 	RuleSet    json.RawMessage    `json:"ruleSet,omitempty"`
 	Schema     string             `json:"schema"`
 	MaxID      int                `json:"maxId,omitempty"`
+}
+
+func identifiedOf(v *catalog.Version, guid string) identified {
+	return identified{GUID: guid, Type: v.Type, References: v.References, Metadata: v.Metadata, RuleSet: v.RuleSet, Schema: v.Schema}
 }
 
 // withID returns the versions that have the id of the path, soft-deleted ones included. The client may read at least one.
@@ -30,7 +36,9 @@ func (r *Registry) withID(q *request) ([]*catalog.Version, error) {
 	if subject := q.query.Get("subject"); subject != "" {
 		context = catalog.ContextOf(catalog.InContext(context, subject))
 	}
-	all, err := r.byID(q.Context(), context, int(id), new(msg.TopicID))
+	all, err := r.lookUpID(q.ctx, schemaid.ID{Number: int(id)}, new(msg.TopicID), func(c *catalog.Catalog) []*catalog.Version {
+		return c.ByID(context, int(id))
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +57,10 @@ func (r *Registry) getSchema(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := identified{Type: v.Type, References: v.References, Metadata: v.Metadata, RuleSet: v.RuleSet, Schema: v.Schema}
+	// Versions with one id can differ in their text, and so in their GUIDs. That of the client's subject lasts as long as the subject.
+	subject := catalog.InContext(q.context, q.query.Get("subject"))
+	own := max(0, slices.IndexFunc(all, func(v *catalog.Version) bool { return v.Subject == subject && q.sees(subject) }))
+	answer := identifiedOf(v, guidOf(all[own], q.wantsGUIDs()))
 	if q.flag("fetchMaxId") {
 		err = r.store.view(q.ctx, func(c *catalog.Catalog) error {
 			answer.MaxID = max(c.LastID(), v.ID)

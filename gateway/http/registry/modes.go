@@ -47,7 +47,7 @@ func checkWritable(c *catalog.Catalog, subject string) error {
 }
 
 type mode struct {
-	Mode string `json:"mode"`
+	Mode string `json:"mode,omitempty"`
 }
 
 func (r *Registry) getMode(q *request) (any, error) {
@@ -105,16 +105,53 @@ func hasVersions(c *catalog.Catalog, scope string) bool {
 }
 
 func (r *Registry) removeMode(q *request) (any, error) {
+	subject, err := q.authorized(msg.AlterOperation)
+	if err != nil {
+		return nil, err
+	}
+	kind, _ := resourceOf(subject)
+	recursive := q.flag("recursive") && kind == msg.ClusterACLResource
+	if recursive {
+		err = q.view(ofModes, func(*catalog.Catalog) error { return nil })
+	} else if q.flag("recursive") {
+		q.warn("ignored the parameter recursive, which applies to a context or to all subjects")
+	}
+	if err != nil {
+		return nil, err
+	}
 	var was mode
-	err := r.alter(q, func(c *catalog.Catalog, subject string) (_ []record.Record, err error) {
-		if kind, _ := resourceOf(subject); q.flag("recursive") && kind == msg.ClusterACLResource {
-			return nil, fail(unprocessableEntity, "recursive=true is not supported: delete the mode of each subject")
-		}
+	err = q.change(subject, func(c *catalog.Catalog, subject string) ([]record.Record, error) {
 		own, ok := c.Mode(subject)
-		if was.Mode = own; !ok {
+		switch was.Mode = own; {
+		case recursive:
+			return q.removeModesIn(c, subject)
+		case !ok:
 			return nil, noMode(subject)
 		}
 		return c.RemoveMode(subject), nil
 	})
 	return was, err
+}
+
+// ofModes estimates the memory for the records that remove all modes.
+func ofModes(c *catalog.Catalog) (bytes int) {
+	for _, scope := range c.ModeScopes() {
+		bytes += 4 * (listItemBytes + len(scope))
+	}
+	return bytes
+}
+
+// removeModesIn removes the mode of a context, or of all for "", and those of the subjects in that or the default context.
+func (q *request) removeModesIn(c *catalog.Catalog, scope string) ([]record.Record, error) {
+	all := c.RemoveMode(scope)
+	for _, subject := range c.ModeScopes() {
+		if subject == scope || catalog.ContextOf(subject) != catalog.ContextOf(scope) {
+			continue
+		}
+		if !q.registry.shows(q.client, msg.AlterOperation, subject) {
+			return nil, denied(q.client, "recursive=true needs ALTER on all subjects that have a mode")
+		}
+		all = append(all, c.RemoveMode(subject)...)
+	}
+	return all, nil
 }

@@ -34,7 +34,7 @@ func (q *request) throttle() error {
 // chargeQuotas charges a request that has been served.
 func (q *request) chargeQuotas() {
 	quotas := q.registry.o.Quotas
-	quotas.Charge(q.client, quota.Produced, float64(q.received))
+	quotas.Charge(q.client, quota.Produced, float64(max(q.received, q.written)))
 	quotas.Charge(q.client, quota.Consumed, float64(q.sent))
 	quotas.Charge(q.client, quota.Processing, 100*q.busy.Seconds())
 }

@@ -101,7 +101,7 @@ func (r *Registry) register(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &registration{work: q.work, normalize: q.flag("normalize")}
+	g := &registration{work: q.work, normalize: q.flag("normalize"), force: q.flag("force")}
 	if g.amends, err = q.completeSchema(subject, &b); err != nil {
 		return nil, err
 	}
@@ -119,15 +119,17 @@ func (r *Registry) register(q *request) (any, error) {
 		q.warn("ignored the member version: the subject has this schema as version %d", v.Version)
 	}
 	if g.unruled {
-		q.warn("version %d has this schema without the configured rules or metadata: to add them, send a ruleSet alone", v.Version)
+		q.warn("version %d has this schema without the configured rules or metadata: to apply them, soft-delete it and register "+
+			"the schema again", v.Version)
 	}
 	if bytes.Equal(v.Metadata, g.posted.Metadata) && bytes.Equal(v.RuleSet, g.posted.RuleSet) {
 		return struct {
-			ID int `json:"id"`
-		}{v.ID}, nil
+			ID   int    `json:"id"`
+			GUID string `json:"guid,omitempty"`
+		}{v.ID, guidOf(v, q.wantsGUIDs())}, nil
 	}
 	v, err = q.formatted(v) // a serializer executes the rules that it finds in this response
-	return versionOf(v), err
+	return versionOf(v, q.wantsGUIDs()), err
 }
 
 // completeSchema gives a request that has only metadata or rules the schema of the subject's last version, and returns that version.
@@ -163,7 +165,7 @@ func (r *Registry) findSchema(q *request) (any, error) {
 	)
 	if err := q.view(ofSubject(subject), func(c *catalog.Catalog) error {
 		if versions = c.Versions(subject, q.flag("deleted")); len(versions) == 0 {
-			return noSubject(subject)
+			return noSubject(c, subject)
 		}
 		h = historyOf(c, subject)
 		return posted
@@ -183,7 +185,7 @@ func (r *Registry) findSchema(q *request) (any, error) {
 		return nil, fail(schemaNotFound, "subject %q does not have this schema", subject)
 	}
 	found, err = q.formatted(found)
-	return versionOf(found), err
+	return versionOf(found, q.wantsGUIDs()), err
 }
 
 // findByMetadata returns the newest version that has the properties of the parameters key and value.
@@ -195,7 +197,7 @@ func (r *Registry) findByMetadata(q *request) (any, error) {
 			return fail(unprocessableEntity, "invalid parameters: got %d keys and %d values, want a value for each", len(keys), len(values))
 		}
 		if versions = c.Versions(subject, q.flag("deleted")); len(versions) == 0 {
-			return noSubject(subject)
+			return noSubject(c, subject)
 		}
 		return nil
 	}); err != nil {
@@ -217,5 +219,5 @@ func (r *Registry) findByMetadata(q *request) (any, error) {
 		return nil, fail(schemaNotFound, "subject %q has no version with these properties in its metadata", versions[0].Subject)
 	}
 	found, err := q.formatted(found)
-	return versionOf(found), err
+	return versionOf(found, q.wantsGUIDs()), err
 }

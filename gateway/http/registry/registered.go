@@ -8,6 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 // registered remembers which versions of subjects schemas have become. Producers over HTTP send their schema with each request.
@@ -56,6 +57,7 @@ func (r *Registry) Register(ctx context.Context, client *auth.Client, subject st
 	}
 	w := r.newWork(ctx, client)
 	defer w.memory.ShrinkTo(0)
+	defer func() { r.o.Quotas.Charge(client, quota.Produced, float64(w.written)) }()
 	if err := w.memory.Charge(8 * len(given.Schema)); err != nil { // its record
 		return 0, rejected(&catalog.Version{Type: given.Type}, err)
 	}

@@ -16,6 +16,9 @@ import (
 // maxNumber is the highest id, since records have it in four bytes, and the highest version.
 const maxNumber = math.MaxInt32
 
+// maxContractBytes is the limit of a new version's metadata and rules. Each version can inherit them and add to them.
+const maxContractBytes = 4 << 20
+
 // registration adds a schema to a subject. It alternates between two steps: decide, under the store's lock, notes the state that the
 // schema must be checked against, and check does that without the lock. When decide finds the state that was checked, it returns the
 // record.
@@ -23,6 +26,8 @@ type registration struct {
 	*work
 	posted    *catalog.Version
 	normalize bool
+	// force accepts an incompatible schema, if the client could also set the level NONE.
+	force bool
 	// amends is the version whose schema was taken because the request had none, or nil.
 	amends *catalog.Version
 
@@ -56,12 +61,13 @@ func (g *registration) run() (*catalog.Version, error) {
 	g.v = g.posted
 	charged := g.v.Size()
 	for {
-		err := g.registry.store.change(g.ctx, g.decide)
+		err := g.write(g.decide)
 		if err == nil {
 			_ = g.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
 				c.Adopt(g.result)
 				return nil
 			})
+			g.result.GUID = catalog.GUIDOf(g.result)
 			return g.result, nil
 		}
 		if !errors.Is(err, errUnchecked) {
@@ -278,6 +284,9 @@ func (g *registration) checkSubject() error {
 	case b.mode == importing:
 	case v.Version > 0 && v.Version != b.next:
 		return fail(invalidSchema, "invalid version: got %d, want %d, the next one of subject %q, or none", v.Version, b.next, v.Subject)
+	case len(v.Metadata)+len(v.RuleSet) > maxContractBytes:
+		return fail(invalidSchema, "with what they inherit, the metadata and the rules have more than %d bytes: send smaller ones",
+			maxContractBytes)
 	case g.amends != nil && g.amends != b.last():
 		return fail(incompatible, "subject %q got another version while its metadata or rules were changed: try again", v.Subject)
 	case b.config.Alias != "" && len(b.versions) == 0:
@@ -327,8 +336,12 @@ func (g *registration) checkCompatible(h history, against []*catalog.Version) er
 	if err != nil {
 		return err
 	}
-	if len(found) > 0 {
+	if len(found) > 0 && !g.force {
 		return refusal(g.v.Subject, found)
+	} else if len(found) > 0 {
+		if err := g.registry.need(g.client, msg.AlterOperation, g.v.Subject); err != nil {
+			return err
+		}
 	}
 	g.valid = true
 	for _, old := range against {

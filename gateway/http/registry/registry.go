@@ -21,6 +21,8 @@ type Options struct {
 	Clock  clock.Clock
 	// Limits returns max.schema.subjects, max.schema.versions and max.schema.memory. 0 is no limit, and so is a nil function.
 	Limits func() (subjects, versions, memory int)
+	// Server describes the node. It may be nil.
+	Server func() Server
 }
 
 // Registry serves the schema registry's API. It is safe for concurrent use.
@@ -33,12 +35,16 @@ type Registry struct {
 }
 
 // Roots are the first parts of the paths that a Registry serves.
-var Roots = []string{"subjects", "schemas", "compatibility", "config", "mode", "contexts"}
+var Roots = []string{"subjects", "schemas", "compatibility", "config", "mode", "contexts", "v1",
+	"associations", "exporters", "dek-registry"}
 
 // New returns a registry. It reads the topic when the first request arrives.
 func New(o Options) *Registry {
 	if o.Clock == nil {
 		o.Clock = clock.System()
+	}
+	if o.Server == nil {
+		o.Server = func() Server { return Server{} }
 	}
 	r := &Registry{o: o, store: o.Store, routes: http.NewServeMux()}
 	for _, route := range []struct {
@@ -51,7 +57,7 @@ func New(o Options) *Registry {
 		{"DELETE /subjects/{subject}", r.deleteSubject, "permanent"},
 		{"GET /subjects/{subject}/metadata", r.findByMetadata, "key value deleted format"},
 		{"GET /subjects/{subject}/versions", r.listVersions, "deleted deletedOnly deleted_only deletedAsNegative offset limit"},
-		{"POST /subjects/{subject}/versions", r.register, "normalize format"},
+		{"POST /subjects/{subject}/versions", r.register, "normalize format force"},
 		{"GET /subjects/{subject}/versions/{version}", r.getVersion, "deleted format referenceFormat"},
 		{"DELETE /subjects/{subject}/versions/{version}", r.deleteVersion, "permanent"},
 		{"GET /subjects/{subject}/versions/{version}/schema", r.getVersionText, "deleted format"},
@@ -62,6 +68,8 @@ func New(o Options) *Registry {
 		{"GET /schemas/ids/{id}/schema", r.getSchemaText, "subject format"},
 		{"GET /schemas/ids/{id}/subjects", r.listSubjectsOfID, "subject deleted offset limit"},
 		{"GET /schemas/ids/{id}/versions", r.listVersionsOfID, "subject deleted offset limit"},
+		{"GET /schemas/guids/{guid}", r.getSchemaOfGUID, "format"},
+		{"GET /schemas/guids/{guid}/ids", r.listIDsOfGUID, ""},
 		{"POST /compatibility/subjects/{subject}/versions", r.checkSubject, "verbose normalize"},
 		{"POST /compatibility/subjects/{subject}/versions/{version}", r.checkVersion, "verbose normalize"},
 		{"GET /config", r.getConfig, "defaultToGlobal"},
@@ -77,9 +85,13 @@ func New(o Options) *Registry {
 		{"PUT /mode/{subject}", r.setMode, "force"},
 		{"DELETE /mode/{subject}", r.removeMode, "recursive"},
 		{"GET /contexts", r.listContexts, "contextPrefix offset limit"},
+		{"DELETE /contexts/{context}", r.deleteContext, ""},
+		{"GET /v1/metadata/id", r.getServerID, ""},
+		{"GET /v1/metadata/version", r.getServerVersion, ""},
 	} {
 		r.routes.HandleFunc(route.pattern, r.handle(route.answer, strings.Fields(route.parameters)))
 	}
+	r.routes.HandleFunc("/contexts/{context}", notFound) // or it is redirected to itself
 	r.routes.HandleFunc("/contexts/{context}/", r.inContext)
 	return r
 }
@@ -90,7 +102,7 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		q = withPath(q, strings.TrimSuffix(path, "/"))
 	}
 	if _, pattern := r.routes.Handler(q); pattern == "" {
-		reply(w, fail(http.StatusNotFound, "there is no %s %s in a schema registry", q.Method, q.URL.Path))
+		notFound(w, q)
 		return
 	}
 	r.routes.ServeHTTP(w, q)

@@ -47,9 +47,12 @@ func contextOf(q *http.Request) string {
 	return catalog.DefaultContext
 }
 
+// contextNamed returns the context that a part of a path names, with or without its delimiters.
+func contextNamed(text string) string { return "." + strings.Trim(text, ":.") }
+
 // inContext serves the paths below /contexts/NAME, which are the same as those without it.
 func (r *Registry) inContext(w http.ResponseWriter, q *http.Request) {
-	name := "." + strings.Trim(q.PathValue("context"), ":.")
+	name := contextNamed(q.PathValue("context"))
 	_, rest, _ := strings.Cut(strings.TrimPrefix(q.URL.EscapedPath(), "/contexts/"), "/")
 	if strings.HasPrefix(rest, "contexts") {
 		reply(w, fail(http.StatusNotFound, "a context has no contexts"))
@@ -144,7 +147,7 @@ func (q *request) version(c *catalog.Catalog, subject string, deleted bool) (*ca
 	all := c.Versions(subject, deleted)
 	switch {
 	case len(all) == 0:
-		return nil, noSubject(subject)
+		return nil, noSubject(c, subject)
 	case number == catalog.Latest:
 		return all[len(all)-1], nil
 	}
@@ -155,6 +158,10 @@ func (q *request) version(c *catalog.Catalog, subject string, deleted bool) (*ca
 	return v, nil
 }
 
-func noSubject(subject string) *Error {
+func noSubject(c *catalog.Catalog, subject string) *Error {
+	if set, _ := c.Config(subject); set.Alias != "" {
+		return fail(subjectNotFound, "subject %q is an alias of %.1000q, and aliases are not supported: use that subject", subject,
+			set.Alias)
+	}
 	return fail(subjectNotFound, "subject %q does not exist", subject)
 }

@@ -23,7 +23,13 @@ const (
 type plainText string
 
 // versionList is a response that is encoded one version at a time, as it can hold all schemas.
-type versionList []*catalog.Version
+type versionList struct {
+	all       []*catalog.Version
+	withGUIDs bool
+}
+
+// noContent is a response without a body.
+type noContent struct{}
 
 // response writes a body with deadlines, and counts its bytes.
 type response struct {
@@ -56,15 +62,17 @@ func reply(w http.ResponseWriter, v any) int {
 	}
 	out := &response{to: w, end: clock.System().Now().Add(maxResponseTime)}
 	switch v := v.(type) {
+	case noContent:
+		w.WriteHeader(http.StatusNoContent)
 	case plainText:
 		_, _ = io.WriteString(out, string(v))
 	case versionList:
 		_, err := io.WriteString(out, "[")
-		for i, e := 0, newEncoder(withoutNewline{out}); i < len(v) && err == nil; i++ {
+		for i, e := 0, newEncoder(withoutNewline{out}); i < len(v.all) && err == nil; i++ {
 			if i > 0 {
 				_, _ = io.WriteString(out, ",")
 			}
-			err = e.Encode(versionOf(v[i]))
+			err = e.Encode(versionOf(v.all[i], v.withGUIDs))
 		}
 		_, _ = io.WriteString(out, "]\n")
 	default:

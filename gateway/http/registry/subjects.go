@@ -16,6 +16,7 @@ type version struct {
 	Subject    string             `json:"subject"`
 	Version    int                `json:"version"`
 	ID         int                `json:"id"`
+	GUID       string             `json:"guid,omitempty"`
 	Type       schema.Type        `json:"schemaType,omitempty"`
 	References []schema.Reference `json:"references,omitempty"`
 	Metadata   json.RawMessage    `json:"metadata,omitempty"`
@@ -23,11 +24,11 @@ type version struct {
 	Schema     string             `json:"schema"`
 }
 
-func versionOf(v *catalog.Version) *version {
+func versionOf(v *catalog.Version, withGUID bool) *version {
 	if v == nil {
 		return nil
 	}
-	return &version{v.Subject, v.Version, v.ID, v.Type, v.References, v.Metadata, v.RuleSet, v.Schema}
+	return &version{v.Subject, v.Version, v.ID, guidOf(v, withGUID), v.Type, v.References, v.Metadata, v.RuleSet, v.Schema}
 }
 
 // read answers a request about a subject from the current state.
@@ -59,7 +60,7 @@ func (q *request) change(subject string, decide func(c *catalog.Catalog, subject
 	if err := q.memory.Charge(8*config + min(versions*4*(listItemBytes+len(subject)), listBytes)); err != nil { // a record for each
 		return err
 	}
-	return q.registry.store.change(q.ctx, func(c *catalog.Catalog) (records []record.Record, err error) {
+	return q.write(func(c *catalog.Catalog) (records []record.Record, err error) {
 		if err := q.stillNeed(msg.AlterOperation, subject); err != nil {
 			return nil, err
 		}
@@ -130,7 +131,7 @@ func (r *Registry) listSchemas(q *request) (any, error) {
 		return nil, err
 	}
 	all = page(q.query, all)
-	return versionList(all), q.chargeResponse(all...)
+	return versionList{all, q.wantsGUIDs()}, q.chargeResponse(all...)
 }
 
 func (r *Registry) listContexts(q *request) (any, error) {
@@ -157,7 +158,7 @@ func (r *Registry) listVersions(q *request) (any, error) {
 		only, negative := q.deletedOnly(), q.flag("deletedAsNegative")
 		all := c.Versions(subject, only || negative || q.flag("deleted"))
 		if len(all) == 0 {
-			return noSubject(subject)
+			return noSubject(c, subject)
 		}
 		for _, v := range all {
 			if v.Deleted && negative {
@@ -193,7 +194,7 @@ func (r *Registry) getVersion(q *request) (any, error) {
 	if err == nil {
 		v, err = q.formatted(v)
 	}
-	return versionOf(v), err
+	return versionOf(v, q.wantsGUIDs()), err
 }
 
 func (r *Registry) getVersionText(q *request) (any, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
 const (
@@ -46,7 +47,7 @@ func (s *Store) Allows(use msg.SchemaUse) bool {
 			allowed = true
 			return nil
 		}
-		all = c.ByID(catalog.DefaultContext, use.ID)
+		all = c.Named(schemaid.ID{Number: use.ID, GUID: use.GUID})
 		return nil
 	})
 	if allowed {

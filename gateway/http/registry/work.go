@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // work is what one request does with schemas. Its methods can take long and wait for memory, so they are never called while the store
@@ -21,6 +22,8 @@ type work struct {
 	memory   *Memory
 	// busy is the time that counts towards the client's quota.
 	busy time.Duration
+	// written is the size of the records of its change.
+	written int
 }
 
 func (r *Registry) newWork(ctx context.Context, client *auth.Client) *work {
@@ -45,6 +48,9 @@ func ofAll(c *catalog.Catalog) int {
 	return versions*listItemBytes + 3*c.NameBytes()
 }
 
+// ofNone is for a view that makes no list.
+func ofNone(*catalog.Catalog) int { return 0 }
+
 // ofSubject returns what estimates the memory for a list of a subject's versions.
 func ofSubject(subject string) func(*catalog.Catalog) int {
 	return func(c *catalog.Catalog) int { return c.CountOf(subject) * listItemBytes }
@@ -63,6 +69,18 @@ func (w *work) view(estimate func(*catalog.Catalog) int, read func(*catalog.Cata
 		return err
 	}
 	return w.step(func() error { return w.registry.store.latest(read) })
+}
+
+// write is Store.change, and notes the size of the records. They can be much larger than the request, as they repeat what was stored.
+func (w *work) write(decide func(*catalog.Catalog) ([]record.Record, error)) error {
+	return w.registry.store.change(w.ctx, func(c *catalog.Catalog) ([]record.Record, error) {
+		records, err := decide(c)
+		w.written = 0
+		for _, r := range records {
+			w.written += len(r.Key) + len(r.Value)
+		}
+		return records, err
+	})
 }
 
 // ended returns an error if the request has ended. Whatever is done for each of many versions calls it.

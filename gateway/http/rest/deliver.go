@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
 // maxShown bounds what the schemas of the records make of them in one answer, in bytes. The values after it are in base64.
@@ -46,10 +47,10 @@ func (q *request) deliver(format string, records intake.Records) error {
 func (q *request) writeRecord(w *jsonstream.Writer, format string, r *intake.Record, left *int) error {
 	w.Raw(`{"topic":`)
 	w.String(r.Topic)
-	if err := q.writeShown(w, "key", format, r.Key, left); err != nil {
+	if err := q.writeShown(w, "key", format, schemaid.Key(&r.Record), left); err != nil {
 		return err
 	}
-	if err := q.writeShown(w, "value", format, r.Value, left); err != nil {
+	if err := q.writeShown(w, "value", format, schemaid.Value(&r.Record), left); err != nil {
 		return err
 	}
 	w.Raw(`,"partition":`)
@@ -69,14 +70,15 @@ func (q *request) writeRecord(w *jsonstream.Writer, format string, r *intake.Rec
 }
 
 // writeShown writes a key or value for a consumer of a format.
-func (q *request) writeShown(w *jsonstream.Writer, name, format string, stored []byte, left *int) (err error) {
+func (q *request) writeShown(w *jsonstream.Writer, name, format string, p schemaid.Part, left *int) (err error) {
+	stored := p.Data
 	s := shown{stored, asBase64}
 	switch {
 	case format == formatJSON:
 		s = showJSON(stored)
 	case format != formatBinary && stored != nil && *left > 0:
 		defer guard.Mark(q.Context())()
-		if s, err = q.showWithSchema(stored, left); err != nil {
+		if s, err = q.showWithSchema(p, left); err != nil {
 			return err
 		}
 	}
@@ -86,16 +88,16 @@ func (q *request) writeShown(w *jsonstream.Writer, name, format string, stored [
 
 // showWithSchema shows a key or value that has no schema as the format json does, and in base64 one that can't be read with its schema,
 // so that such a record does not keep a consumer from the ones behind it.
-func (q *request) showWithSchema(stored []byte, left *int) (shown, error) {
-	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, stored)
+func (q *request) showWithSchema(p schemaid.Part, left *int) (shown, error) {
+	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, p)
 	*left -= len(decoded.JSON)
 	switch e := new(registry.Error); {
 	case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:
 		return shown{}, schemaError(err)
-	case errors.Is(err, serde.ErrNoSchema):
-		return showJSON(stored), nil
+	case errors.Is(err, serde.ErrNoSchema), err != nil && p.Header != nil: // the id may be of another registry, beside plain JSON
+		return showJSON(p.Data), q.Context().Err()
 	case err == nil && utf8.Valid(decoded.JSON):
 		return shown{decoded.JSON, asSchema}, guard.Reserve(q.Context(), len(decoded.JSON))
 	}
-	return shown{stored, asBase64}, q.Context().Err()
+	return shown{p.Data, asBase64}, q.Context().Err()
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/wal/record"
 )
 
 var produceRoutes = []route{
@@ -184,6 +186,11 @@ func (q *request) encodeRecord(to *intake.Outgoing, given *newRecord, keys, valu
 		return "value", err
 	}
 	if to.Headers, err = q.decodeHeaders(given.Headers); err != nil {
+		return "headers", err
+	}
+	r := &record.Record{Key: to.Key, Value: to.Value, Headers: to.Headers}
+	err = cmp.Or(keys.checkHeader(schemaid.Key(r), given.KeyEncoding), values.checkHeader(schemaid.Value(r), given.ValueEncoding))
+	if err != nil {
 		return "headers", err
 	}
 	if given.Timestamp != nil {

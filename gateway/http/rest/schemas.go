@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
 // encoder converts the keys or the values of one request.
@@ -47,6 +48,16 @@ func (e *encoder) encode(given json.RawMessage, encoding string) ([]byte, error)
 		return nil, fmt.Errorf("invalid encoding: got %.40q, want json, text, base64 or, in a format with schemas, schema", encoding)
 	}
 	return e.encodeWithSchema(given)
+}
+
+// checkHeader rejects a key or value that encode has begun with the id of its schema, if a header has one too. Deserializers prefer the
+// header, and would take the id for data.
+func (e *encoder) checkHeader(p schemaid.Part, encoding string) error {
+	if p.Header != nil && cmp.Or(encoding, usualEncoding(e.format)) == asSchema {
+		return fmt.Errorf("%s or %s is set for what is encoded with a schema here, which puts the id into the bytes: leave the header out",
+			schemaid.KeyHeader, schemaid.ValueHeader)
+	}
+	return nil
 }
 
 // warnOfUnused adds a warning if the request has a schema that has no effect. name is that of its member.

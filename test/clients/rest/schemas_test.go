@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -41,16 +42,25 @@ func TestRecordsWithSchemasAreReadAsTheyWereSent(t *testing.T) {
 			string(all[1].Value) != want || all[2].Value != nil {
 			t.Fatalf("%s: got %v, want %q twice, and null", format, all, want)
 		}
+		head, payload := fmt.Sprintf("\x00\x00\x00\x00%c", id), s.stored
+		if format == "protobuf" {
+			head, payload = head+payload[:1], payload[1:]
+		}
+		header, encode := `"headers":[{"key":"__value_schema_id","value":%q}]}]}`, base64.StdEncoding.EncodeToString
+		one.want(http.StatusUnprocessableEntity, "leave the header out", "POST", "/topics/"+format,
+			fmt.Sprintf(`{"value_schema_id":%d,"records":[{"value":%s,`+header, id, s.value, encode([]byte(head))), "Content-Type", typeOf(format))
+		one.want(http.StatusOK, `"offset":3`, "POST", "/topics/"+format,
+			fmt.Sprintf(`{"records":[{"value":%q,`+header, encode([]byte(payload)), encode([]byte(head))), "Content-Type", typeBinary)
 		two.want(http.StatusOK, "", "POST", "/consumers/g", fmt.Sprintf(`{"name":%q,"format":%[1]q,"auto.offset.reset":"earliest"}`, format),
 			"Content-Type", typeV2)
 		path := "/consumers/g/instances/" + format
 		two.want(http.StatusNoContent, "", "POST", path+"/subscription", fmt.Sprintf(`{"topics":[%q]}`, format), "Content-Type", typeV2)
 		var got []struct{ Value json.RawMessage }
-		for until := time.Now().Add(time.Minute); len(got) < 3 && time.Now().Before(until); {
+		for until := time.Now().Add(time.Minute); len(got) < 4 && time.Now().Before(until); {
 			got = append(got, decode[[]struct{ Value json.RawMessage }](t, two.want(http.StatusOK, "", "GET", path+"/records", ""))...)
 		}
-		if len(got) != 3 || string(got[0].Value) != s.value || string(got[2].Value) != "null" {
-			t.Errorf("%s: got %s, want %s twice, and null", format, got, s.value)
+		if len(got) != 4 || string(got[0].Value) != s.value || string(got[2].Value) != "null" || string(got[3].Value) != s.value {
+			t.Errorf("%s: got %s, want %s twice, null, and the same with its id in a header", format, got, s.value)
 		}
 	}
 }

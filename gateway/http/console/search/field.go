@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -54,11 +55,10 @@ func (f *field) mayHold(value []byte) bool {
 
 func (f *field) holds(ctx context.Context, filter *Filter, r *record.Record) (bool, error) {
 	value, unions := r.Value, false
-	if filter.hasSchema(value) {
+	if p := schemaid.Value(r); filter.hasSchema(p) {
 		defer guard.Mark(ctx)()
-		var ok bool
-		if value, unions, ok = filter.decode(ctx, value); !ok {
-			return false, nil
+		if decoded, hasUnions, ok := filter.decode(ctx, p); ok { // otherwise it may be plain JSON, with a header for another registry
+			value, unions = decoded, hasUnions
 		}
 	}
 	value = bytes.TrimLeft(bytes.TrimPrefix(value, []byte("\ufeff")), " \t\r\n")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -32,7 +33,7 @@ const (
 
 // Decode returns a value that was written with a schema as JSON. unions means that an object can stand for the value of its only
 // member, as in Avro.
-type Decode func(ctx context.Context, value []byte) (json []byte, unions, ok bool)
+type Decode func(ctx context.Context, value schemaid.Part) (json []byte, unions, ok bool)
 
 // Filter selects the records for which all its conditions hold.
 type Filter struct {
@@ -90,16 +91,18 @@ func parseCondition(kind, text string) (condition, error) {
 	return nil, fmt.Errorf("%.40q is no kind of condition: one begins with text, key, field or header, and a colon", kind)
 }
 
-// hasSchema reports whether a key or value begins as those with a schema do.
-func (f *Filter) hasSchema(b []byte) bool { return len(b) > 0 && b[0] == 0 && f.decode != nil }
+// hasSchema reports whether a key or value begins as those with a schema do, or has a header for it.
+func (f *Filter) hasSchema(p schemaid.Part) bool {
+	return (p.Header != nil || len(p.Data) > 0 && p.Data[0] == 0) && f.decode != nil
+}
 
 // decodedFits reports whether a key or value has a schema, and fits as JSON.
-func (f *Filter) decodedFits(ctx context.Context, b []byte, fits func(json []byte, unions bool) bool) bool {
-	if !f.hasSchema(b) {
+func (f *Filter) decodedFits(ctx context.Context, p schemaid.Part, fits func(json []byte, unions bool) bool) bool {
+	if !f.hasSchema(p) {
 		return false
 	}
 	defer guard.Mark(ctx)()
-	decoded, unions, ok := f.decode(ctx, b)
+	decoded, unions, ok := f.decode(ctx, p)
 	return ok && fits(decoded, unions)
 }
 
@@ -153,7 +156,7 @@ func compact(text []byte) []byte {
 }
 
 func (k *key) holds(ctx context.Context, f *Filter, r *record.Record) (bool, error) {
-	return r.Key != nil && string(r.Key) == k.text || f.decodedFits(ctx, r.Key, k.fits), nil
+	return r.Key != nil && string(r.Key) == k.text || f.decodedFits(ctx, schemaid.Key(r), k.fits), nil
 }
 
 func (k *key) fits(decoded []byte, unions bool) bool {
@@ -207,7 +210,8 @@ func escapeJSON(s string) string {
 }
 
 func (c contains) holds(ctx context.Context, f *Filter, r *record.Record) (bool, error) {
-	return c.fits(r.Value, false) || c.fits(r.Key, false) || f.decodedFits(ctx, r.Value, c.fits) || f.decodedFits(ctx, r.Key, c.fits), nil
+	return c.fits(r.Value, false) || c.fits(r.Key, false) || f.decodedFits(ctx, schemaid.Value(r), c.fits) ||
+		f.decodedFits(ctx, schemaid.Key(r), c.fits), nil
 }
 
 func (c contains) fits(b []byte, _ bool) bool {

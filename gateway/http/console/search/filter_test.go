@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -63,8 +64,8 @@ func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
 // checkConditions checks which conditions hold for a record. A part that begins with 0 has a schema, which makes the rest of it.
 func checkConditions(t *testing.T, r record.Record, conditions map[string]bool) {
 	t.Helper()
-	decode := func(_ context.Context, b []byte) ([]byte, bool, bool) {
-		text, err := hex.DecodeString(string(b[1:]))
+	decode := func(_ context.Context, p schemaid.Part) ([]byte, bool, bool) {
+		text, err := hex.DecodeString(string(p.Data[1:]))
 		return text, true, err == nil
 	}
 	for condition, want := range conditions {
@@ -77,6 +78,14 @@ func checkConditions(t *testing.T, r record.Record, conditions map[string]bool) 
 }
 
 func withSchema(json string) []byte { return hex.AppendEncode([]byte{0}, []byte(json)) }
+
+func TestSchemaInAHeaderIsUsed(t *testing.T) {
+	headers := []record.Header{{Key: schemaid.KeyHeader, Value: []byte{1}}, {Key: schemaid.ValueHeader, Value: []byte{1}}}
+	encoded := func(json string) []byte { return append([]byte{9}, withSchema(json)[1:]...) }
+	checkConditions(t, record.Record{Key: encoded(`"ann"`), Value: encoded(`{"city":"Oslo"}`), Headers: headers},
+		map[string]bool{"key:ann": true, "text:oslo": true, "field:city = Oslo": true, "field:city = Rome": false})
+	checkConditions(t, record.Record{Value: []byte(`{"unknown":"schema"}`), Headers: headers}, map[string]bool{"field:unknown": true})
+}
 
 func TestNumbersAreComparedExactly(t *testing.T) {
 	checkConditions(t, record.Record{Value: []byte(`{"n": 7, "nan": "NaN", "bare": NaN, "id": "89490200001234567891", "zero": -0.0,
@@ -118,7 +127,7 @@ func TestKeysAndTextsAreFoundAsTheyAreShown(t *testing.T) {
 }
 
 func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
-	decode := func(context.Context, []byte) ([]byte, bool, bool) {
+	decode := func(context.Context, schemaid.Part) ([]byte, bool, bool) {
 		return []byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), true, true
 	}
 	f, err := Parse([]string{"field:customer.city = Oslo"}, decode)

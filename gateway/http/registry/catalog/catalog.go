@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -18,9 +19,10 @@ type Catalog struct {
 	// memory is the sum of Version.Memory.
 	memory int
 	// live has the versions of each subject that are not soft-deleted, and users those that refer to a version.
-	live  index[string]
-	users index[versionKey]
-	byID  index[contextID]
+	live   index[string]
+	users  index[versionKey]
+	byID   index[contextID]
+	byGUID index[schemaid.GUID]
 	// Each version is in one of these two (identity.go).
 	byIdentity index[identityKey]
 	unindexed  index[family]
@@ -49,7 +51,7 @@ type contextID struct {
 func New() *Catalog {
 	return &Catalog{
 		subjects: map[string]map[int]*Version{}, live: index[string]{}, users: index[versionKey]{}, byID: index[contextID]{},
-		byIdentity: index[identityKey]{}, unindexed: index[family]{},
+		byGUID: index[schemaid.GUID]{}, byIdentity: index[identityKey]{}, unindexed: index[family]{},
 		configs: map[string]Config{}, modes: map[string]string{}, keys: map[itemKey][]string{},
 	}
 }
@@ -128,6 +130,7 @@ func (c *Catalog) applyVersion(k itemKey, value []byte) error {
 		}
 		stored.Subject, stored.Version = k.subject, k.version
 		v = NewVersion(stored)
+		v.GUID = GUIDOf(v)
 	}
 	c.drop(k.subject, k.version)
 	if v != nil {
@@ -150,6 +153,7 @@ func (c *Catalog) add(v *Version) {
 		c.users.add(usedBy(v, r), v)
 	}
 	c.byID.add(contextID{ContextOf(v.Subject), v.ID}, v)
+	c.byGUID.add(v.GUID, v)
 	c.unindexed.add(familyOf(v), v)
 	c.count(v.ID)
 }
@@ -170,6 +174,7 @@ func (c *Catalog) drop(subject string, version int) {
 		c.users.remove(usedBy(v, r), v)
 	}
 	c.byID.remove(contextID{ContextOf(subject), v.ID}, v)
+	c.byGUID.remove(v.GUID, v)
 	c.unindexed.remove(familyOf(v), v)
 	if d := v.identities[Exactly].Load(); d != nil {
 		c.byIdentity.remove(identityKey{ContextOf(subject), *d}, v)

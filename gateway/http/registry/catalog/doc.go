@@ -5,5 +5,6 @@
 // have applied the same records are in the same state.
 //
 // The records are those of Confluent's registry (records.go), so a topic can be copied from there, and back. A catalog is not
-// safe for concurrent changes. Applying a record parses no schema, and takes time in proportion to the versions that it changes.
+// safe for concurrent changes. Applying a record parses no schema, and takes time in proportion to its size and to the versions
+// that it changes.
 package catalog

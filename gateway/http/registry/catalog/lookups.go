@@ -98,6 +98,9 @@ func (c *Catalog) Mode(subject string) (string, bool) {
 	return v, ok
 }
 
+// ModeScopes returns the names under which modes are set, sorted.
+func (c *Catalog) ModeScopes() []string { return slices.Sorted(maps.Keys(c.modes)) }
+
 // globalScope is where Confluent's registry keeps the settings for all contexts.
 const globalScope = ":.__GLOBAL:"
 

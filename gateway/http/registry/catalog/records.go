@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -84,6 +85,10 @@ type Version struct {
 	Schema   string          `json:"schema"`
 	// Deleted means that the version is soft-deleted: records that were written with it can still be read.
 	Deleted bool `json:"deleted"`
+	// MD5 is the GUID in base64. Confluent's registry stores it with metadata that it has encrypted.
+	MD5 string `json:"md5,omitempty"`
+	// GUID is GUIDOf the version. Only those that are stored have it.
+	GUID schemaid.GUID `json:"-"`
 
 	identities *identities
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
@@ -41,7 +42,7 @@ func FuzzConvert(f *testing.F) {
 	f.Add(byte(1), []byte(`[{"a":"a"},[[1]]]`))
 	f.Add(byte(2), []byte("\x00\n\x02\n\x00\x12\x02\x01\x02\x1a\x03\n\x01k\x22\x09\n\x03x/M\x12\x02\n\x00\x2a\x02\x20\x01\x32\x01\x01"))
 	f.Fuzz(func(t *testing.T, id byte, data []byte) {
-		_, codec, err := s.codec(t.Context(), nil, registry.NewMemory(t.Context()), 1+int(id%3), 0)
+		_, codec, err := s.codec(t.Context(), nil, registry.NewMemory(t.Context()), schemaid.ID{Number: 1 + int(id%3)}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,16 +65,16 @@ func TestConversionsUseTheReservationOfTheRequest(t *testing.T) {
 	ctx, cancel := context.WithCancel(budget.NewContext(t.Context(), &own))
 	defer cancel()
 	data, err := s.Encode(ctx, nil, 1, []byte(`"`+strings.Repeat("x", 200_000)+`"`))
-	if want := len(data) - headBytes; err != nil || own.Held() != want {
+	if want := len(data) - 5; err != nil || own.Held() != want {
 		t.Fatalf("after encoding: got %d bytes reserved and error %v, want the %d of the result", own.Held(), err, want)
 	}
 	own.Release()
-	if _, err := s.Decode(ctx, nil, data); err != nil || own.Held() != 0 {
+	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}); err != nil || own.Held() != 0 {
 		t.Fatalf("after decoding: got %d bytes reserved and error %v, want none", own.Held(), err)
 	}
 	other.Grow(nil, 2<<20) // the overdraft
 	cancel()
-	if _, err := s.Decode(ctx, nil, data); err == nil || !strings.Contains(err.Error(), "waited for memory") {
+	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}); err == nil || !strings.Contains(err.Error(), "waited for memory") {
 		t.Errorf("without room in the budget: got %v, want that it has waited", err)
 	}
 	other.Release()

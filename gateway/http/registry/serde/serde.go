@@ -6,22 +6,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
-const (
-	// headBytes is the size of what stands before a value.
-	headBytes = 5
-	// maxJSON is the limit of a value as JSON, in bytes.
-	maxJSON = 8 << 20
-)
+// maxJSON is the limit of a value as JSON, in bytes.
+const maxJSON = 8 << 20
 
 // ErrNoSchema is returned for bytes that name no schema.
-var ErrNoSchema = errors.New("the bytes do not begin with the id of a schema")
+var ErrNoSchema = errors.New("the bytes and the headers have no id of a schema")
 
 // Serde converts values. It is safe for concurrent use.
 type Serde struct {
@@ -42,18 +40,10 @@ type Decoded struct {
 	Type     schema.Type
 }
 
-// SchemaID returns the id of the schema that the bytes of a key or value name.
-func SchemaID(data []byte) (id int, named bool) {
-	if len(data) < headBytes || data[0] != 0 {
-		return 0, false
-	}
-	return int(binary.BigEndian.Uint32(data[1:])), true
-}
-
 // Decode returns a key or value as JSON for a client: in Avro's own encoding, in which a value of a union names its type, or in that of
 // Protobuf. The caller accounts for the result.
-func (s *Serde) Decode(ctx context.Context, c *auth.Client, data []byte) (Decoded, error) {
-	id, named := SchemaID(data)
+func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part) (Decoded, error) {
+	id, data, named := p.Schema()
 	if !named {
 		return Decoded{}, ErrNoSchema
 	}
@@ -63,14 +53,41 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, data []byte) (Decode
 	if err != nil {
 		return Decoded{}, err
 	}
-	text, err := codec.Decode(data[headBytes:], maxJSON, &m.Meter)
+	var text []byte
+	if p.Header != nil {
+		data, err = payloadOf(found.Type, data, p.Data, m)
+	}
+	if err == nil {
+		text, err = codec.Decode(data, maxJSON, &m.Meter)
+	}
 	if errors.Is(err, schema.ErrTooLarge) {
 		err = fmt.Errorf("%w: the limit is %d bytes", err, maxJSON)
 	}
 	if err != nil {
-		return Decoded{}, fmt.Errorf("reading a value with schema %d: %w", id, err)
+		return Decoded{}, fmt.Errorf("reading a value with schema %d: %w", found.ID, err)
 	}
-	return Decoded{text, id, found.Type}, nil
+	return Decoded{text, found.ID, found.Type}, nil
+}
+
+// payloadOf returns what a codec reads if the id is in a header. For Protobuf, the header continues with the indexes of the message.
+func payloadOf(t schema.Type, indexes, data []byte, m *registry.Memory) ([]byte, error) {
+	if t != schema.Protobuf {
+		return data, nil
+	}
+	count, at := binary.Varint(indexes)
+	for size := 0; count > 0 && at > 0; count-- {
+		if _, size = binary.Varint(indexes[at:]); size <= 0 {
+			break
+		}
+		at += size
+	}
+	if count != 0 || at <= 0 {
+		return nil, errors.New("the header with the id lacks the indexes of the message")
+	}
+	if err := m.Charge(at + len(data)); err != nil {
+		return nil, err
+	}
+	return slices.Concat(indexes[:at], data), nil
 }
 
 // Encode returns the bytes of a key or value that a client has sent as JSON. The errors of values that do not fit are of type *Mismatch.
@@ -79,7 +96,7 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, data []byte) (Decode
 func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage) ([]byte, error) {
 	m, kept := registry.NewMemory(ctx), 0
 	defer func() { m.ShrinkTo(kept) }()
-	_, codec, err := s.codec(ctx, c, m, id, msg.ReadOperation, msg.WriteOperation)
+	_, codec, err := s.codec(ctx, c, m, schemaid.ID{Number: id}, msg.ReadOperation, msg.WriteOperation)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +129,7 @@ func (m *Mismatch) Error() string {
 func (m *Mismatch) Unwrap() error { return m.Err }
 
 // codec returns what converts the values of a schema, if the client has one of the rights to it.
-func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id int, rights ...msg.ACLOperation,
+func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id schemaid.ID, rights ...msg.ACLOperation,
 ) (*registry.Found, schema.Codec, error) {
 	if err := s.unknown.get(id); err != nil {
 		return nil, nil, err
@@ -124,7 +141,7 @@ func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, i
 	}
 	codec, err := s.cache.get(found, m)
 	if err != nil {
-		return nil, nil, fmt.Errorf("schema %d can't be used: %w", id, err)
+		return nil, nil, fmt.Errorf("schema %d can't be used: %w", found.ID, err)
 	}
 	return found, codec, nil
 }

@@ -2,6 +2,7 @@ package serde
 
 import (
 	"context"
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/http/registry/storage"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -71,7 +73,7 @@ func TestValuesKeepTheirSchema(t *testing.T) {
 		if want := fmt.Sprintf("\x00\x00\x00\x00%c%s", id, c.data); err != nil || string(data) != want {
 			t.Errorf("encoding %s: got %q, %v; want %q", c.json, data, err, want)
 		}
-		got, err := s.Decode(ctx, nil, data)
+		got, err := s.Decode(ctx, nil, schemaid.Part{Data: data})
 		if err != nil || string(got.JSON) != c.json || got.SchemaID != id || got.Type != c.kind {
 			t.Errorf("decoding %q: got %+v, %v; want %s of schema %d", data, got, err, c.json, id)
 		}
@@ -88,12 +90,13 @@ func TestUnknownIDsAreLookedUpOnce(t *testing.T) {
 	log := &topic{}
 	s := New(registry.New(registry.Options{Store: registry.NewStore(log, zerolog.Nop())}))
 	for _, data := range []string{"", "text", "\x00\x00\x00"} {
-		if _, err := s.Decode(t.Context(), nil, []byte(data)); !errors.Is(err, ErrNoSchema) {
+		if _, err := s.Decode(t.Context(), nil, schemaid.Part{Data: []byte(data)}); !errors.Is(err, ErrNoSchema) {
 			t.Errorf("decoding %q: got %v, want that it names no schema", data, err)
 		}
 	}
 	for range 1000 {
-		if _, err := s.Decode(t.Context(), nil, []byte("\x00\x00\x00\x00\x07 ")); err == nil || !strings.Contains(err.Error(), "id 7") {
+		p := schemaid.Part{Data: []byte("\x00\x00\x00\x00\x07 ")}
+		if _, err := s.Decode(t.Context(), nil, p); err == nil || !strings.Contains(err.Error(), "id 7") {
 			t.Fatalf("got %v, want that there is no schema 7", err)
 		}
 	}
@@ -137,7 +140,8 @@ func TestRightsToTheTopicSuffice(t *testing.T) {
 		if (err == nil) != c.encodes {
 			t.Errorf("%s encodes a value: got %q, %v", c.user, data, err)
 		}
-		if got, err := s.Decode(t.Context(), user(c.user), fmt.Append(nil, "\x00\x00\x00\x00\x01\x00")); (err == nil) != c.reads {
+		p := schemaid.Part{Data: fmt.Append(nil, "\x00\x00\x00\x00\x01\x00")}
+		if got, err := s.Decode(t.Context(), user(c.user), p); (err == nil) != c.reads {
 			t.Errorf("%s decodes a value: got %s, %v", c.user, got.JSON, err)
 		}
 	}
@@ -159,5 +163,29 @@ func TestTheSchemasUsedLastAreKept(t *testing.T) {
 	}
 	if n := len(s.cache.byID); n != 4 || s.cache.bytes > maxCached || s.cache.used.Len() != n {
 		t.Errorf("%d schemas of %d bytes are kept, want 4 of the 6", n, s.cache.bytes)
+	}
+}
+
+func TestSchemaInAHeaderDecodesTheWholeValue(t *testing.T) {
+	const file = `syntax = "proto3"; message A { string s = 1; } message B { int32 n = 1; }`
+	r := registry.New(registry.Options{Store: registry.NewStore(&topic{}, zerolog.Nop())})
+	for subject, given := range map[string]registry.NewSchema{"a": {Schema: order}, "p": {Schema: file, Type: schema.Protobuf}} {
+		if _, err := r.Register(t.Context(), nil, subject, given); err != nil {
+			t.Fatal(err)
+		}
+	}
+	guid := func(text string) string { return fmt.Sprintf("\x01%s", md5.Sum([]byte(text))) }
+	for _, c := range []struct{ header, data, want string }{
+		{guid(order), "\x00", `{"n":null}`},
+		{guid(file) + "\x02\x02", "\x08\x05", `{"n":5}`},
+		{guid(file) + "\x00", "", `{"s":""}`},
+		{guid(file), "\x00", "lacks the indexes"},
+		{guid(file) + "\x02", "\x02", "lacks the indexes"},
+		{guid("other"), "\x00\x00\x00\x00\x01\x00", "no schema has the id"},
+	} {
+		got, err := New(r).Decode(t.Context(), nil, schemaid.Part{Header: []byte(c.header), Data: []byte(c.data)})
+		if string(got.JSON) != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%q with the header %q: got %s and %v, want %s", c.data, c.header, got.JSON, err, c.want)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/http/registry"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
 const (
@@ -19,11 +20,11 @@ const (
 // unknown has the ids that were not found a moment ago. The zero value is empty.
 type unknown struct {
 	mu    sync.Mutex
-	byID  map[int]error
+	byID  map[schemaid.ID]error
 	until time.Time
 }
 
-func (u *unknown) get(id int) error {
+func (u *unknown) get(id schemaid.ID) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.until.Before(clock.System().Now()) {
@@ -33,7 +34,7 @@ func (u *unknown) get(id int) error {
 }
 
 // put keeps an error, unless it is about the client's rights.
-func (u *unknown) put(id int, err error) {
+func (u *unknown) put(id schemaid.ID, err error) {
 	if e := new(registry.Error); !errors.As(err, &e) || e.Forbids() {
 		return
 	}
@@ -43,7 +44,7 @@ func (u *unknown) put(id int, err error) {
 		return
 	}
 	if u.byID == nil {
-		u.byID, u.until = map[int]error{}, clock.System().Now().Add(unknownTime)
+		u.byID, u.until = map[schemaid.ID]error{}, clock.System().Now().Add(unknownTime)
 	}
 	u.byID[id] = err
 }

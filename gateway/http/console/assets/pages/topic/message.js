@@ -107,7 +107,7 @@ export class Message {
           ${name === 'value' && p.size ? html`<a class="button small" download href="/console/api/${this.path}/value">Save</a>` : nothing}
         </div>
       </header>
-      ${p.unreadable ? html`<div class="quiet">It can't be read with schema ${p.schema}: ${p.unreadable}</div>` : nothing}
+      ${p.unreadable ? html`<div class="quiet">It can't be read with ${p.schema ? `schema ${p.schema}` : 'its schema'}: ${p.unreadable}</div>` : nothing}
       ${form === 'json' && !long ? drawJSON(text)
         : html`<pre>${form === 'hex' ? dump(bytesOf(p), long ? drawn / 4 : Infinity) : long ? text.slice(0, drawn) : text}</pre>`}
       ${long || p.cut ? html`<button class="small" @click=${() => this.showAll(name)}>${p.cut && p.size > maxShown
