@@ -66,7 +66,7 @@ func (c *codec) validate(v any, m *schema.Meter) (err error) {
 			panic(reason)
 		}
 	}()
-	if err := chargeVisits(c.root, v, m); err != nil {
+	if err := chargeVisits(c.parsed, v, m); err != nil {
 		return err
 	}
 	if err := c.root.Validate(v); err != nil {

@@ -33,6 +33,10 @@ func (c *comparison) compareObjects(r, w *jsonschema.Schema, path string) []stri
 	}
 	found := slices.Concat(least(r.MinProperties, w.MinProperties, path, "minProperties"),
 		most(r.MaxProperties, w.MaxProperties, path, "maxProperties"), c.compareRequired(r, w, path))
+	own := len(r.Properties) + len(w.Properties) // the weights have them
+	if r, w = c.withEvaluated(r), c.withEvaluated(w); !c.charge(len(r.Properties)+len(w.Properties)-own, 0) {
+		return nil
+	}
 	names := slices.Sorted(maps.Keys(r.Properties))
 	for name := range w.Properties {
 		if r.Properties[name] == nil {
@@ -201,6 +205,9 @@ func (c *comparison) compareArrays(r, w *jsonschema.Schema, path string) []strin
 	if r.Contains != nil {
 		found = append(found, c.compareContains(r, w, path)...)
 	}
+	own := len(r.PrefixItems) + len(w.PrefixItems)
+	r, w = c.withEvaluated(r), c.withEvaluated(w)
+	c.charge(len(r.PrefixItems)+len(w.PrefixItems)-own, 0)
 	reads, readsRest := items(r)
 	writes, writesRest := items(w)
 	for i := range max(len(reads), len(writes)) {

@@ -24,12 +24,18 @@ const (
 // Problems implements schema.Schema.
 func (s parsed) Problems(writer schema.Schema, m *schema.Meter) ([]string, error) {
 	c := &comparison{known: map[pair][]string{}, split: map[*jsonschema.Schema][]*jsonschema.Schema{},
-		weights: map[*jsonschema.Schema]int{}, assumed: map[pair]bool{}, meter: m}
-	found := c.fits(s.root, writer.(parsed).root, "#")
+		weights: map[*jsonschema.Schema]int{}, assumed: map[pair]bool{}, evaluated: map[*jsonschema.Schema]*jsonschema.Schema{}, meter: m}
+	compare := func() []string {
+		if found := c.fits(s.root, writer.(parsed).root, "#"); len(found) > 0 {
+			return found
+		}
+		return c.compareAnchors(s.anchors, writer.(parsed).anchors)
+	}
+	found := compare()
 	for len(found) == 0 && c.refuted && c.charge(len(c.known), 0) {
 		c.refuted = false
 		maps.DeleteFunc(c.known, func(_ pair, problems []string) bool { return len(problems) == 0 })
-		found = c.fits(s.root, writer.(parsed).root, "#")
+		found = compare()
 	}
 	switch {
 	case c.err != nil || c.unmatched != nil:
@@ -50,9 +56,11 @@ type comparison struct {
 	refuted bool
 	split   map[*jsonschema.Schema][]*jsonschema.Schema
 	weights map[*jsonschema.Schema]int
-	steps   int
-	meter   *schema.Meter
-	err     error // of the meter
+	// evaluated has the results of withEvaluated.
+	evaluated map[*jsonschema.Schema]*jsonschema.Schema
+	steps     int
+	meter     *schema.Meter
+	err       error // of the meter
 	// unmatched is the error of a pattern that the result depends on.
 	unmatched error
 }

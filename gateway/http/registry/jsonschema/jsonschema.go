@@ -25,7 +25,8 @@ import (
 type Language struct{}
 
 type parsed struct {
-	root *jsonschema.Schema
+	root    *jsonschema.Schema
+	anchors anchors
 	// backtracks is set if one of its patterns does.
 	backtracks bool
 }
@@ -60,7 +61,8 @@ func compile(text string, all []schema.Dependency, stored bool, m *schema.Meter)
 		}
 		root, err := c.Compile(place)
 		if err = cmp.Or(patterns.err, docs.err, err); err == nil {
-			s := parsed{root, patterns.backtracks}
+			s := parsed{root: root, anchors: findAnchors(c, docs.byAddress, root)}
+			s.backtracks = patterns.backtracks
 			*patterns = patternCompiler{}
 			m.Release(docs.temporary)
 			return s, nil

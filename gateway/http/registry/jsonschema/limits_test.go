@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -51,5 +52,36 @@ func TestExpensiveSchemasAreRejectedByName(t *testing.T) {
 	}
 	if _, err := (Language{}).Parse(withProperties(2000, `"minimum":-1.797693134862315%de+308,"multipleOf":4.9E-324`), nil, new(schema.Meter)); err != nil {
 		t.Errorf("the limits of a double: got %v, want them accepted", err)
+	}
+}
+
+// Without the limits, each of these takes seconds, and twice as long for each further level.
+func TestDynamicReferencesAndComparisonsCountTowardsTheLimits(t *testing.T) {
+	doubling := func(levels int, last string) (defs string) {
+		for i := range levels {
+			defs += fmt.Sprintf(`"d%d":{"allOf":[{"$ref":"#/$defs/d%d"},{"$ref":"#/$defs/d%[2]d"}]},`, i, i+1)
+		}
+		return defs + fmt.Sprintf(`"d%d":%s`, levels, last)
+	}
+	numbers := "[" + strings.Repeat("1,", 2000)
+	for _, c := range []struct{ name, text, value string }{
+		{"$dynamicRef", modern(`"$ref":"inner","$defs":{"a/b %":{"$dynamicAnchor":"x","$ref":"#/$defs/d0"},` + doubling(20, "{}") +
+			`,"inner":{"$id":"inner","$dynamicRef":"#x","$defs":{"x":{"$dynamicAnchor":"x"}}}}`), "1"},
+		{"$recursiveRef", `{"$schema":"https://json-schema.org/draft/2019-09/schema","$recursiveAnchor":true,"allOf":[{"$ref":"inner"},` +
+			`{"$ref":"inner"}],"$defs":{"inner":{"$id":"inner","$recursiveAnchor":true,"items":{"$recursiveRef":"#"}}}}`,
+			strings.Repeat("[", 19) + strings.Repeat("]", 19)},
+		{"const", modern(`"$ref":"#/$defs/d0","$defs":{` + doubling(13, `{"const":[`+numbers+`1]]}`) + "}"), "[" + numbers + "1]]"},
+		{"uniqueItems", modern(`"$ref":"#/$defs/d0","$defs":{` + doubling(13, `{"uniqueItems":true}`) + "}"),
+			"[" + numbers + "1]," + numbers + "2]]"},
+	} {
+		_, err := codecOf(t, c.text).Encode([]byte(c.value), new(schema.Meter))
+		if !errors.Is(err, errTooManyVisits) && !errors.Is(err, errTooMuchWork) {
+			t.Errorf("%s: got %v, want a limit", c.name, err)
+		}
+	}
+	tree := codecOf(t, modern(`"$dynamicAnchor":"x","$ref":"inner","maxItems":1,"$defs":{"inner":{"$id":"inner","$dynamicAnchor":"x",`+
+		`"items":{"$dynamicRef":"#x"}}}`))
+	if _, err := tree.Encode([]byte(strings.Repeat("[", 100)+strings.Repeat("]", 100)), new(schema.Meter)); err != nil {
+		t.Errorf("a deep value of an extended schema: got %v, want it accepted", err)
 	}
 }

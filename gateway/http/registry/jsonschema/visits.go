@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ const (
 	maxWork = 2_000_000_000
 	// partWork is the work of looking at an item or a property.
 	partWork = 50
+	// equalWork is that of comparing two values without parts. Numbers are parsed for it.
+	equalWork = 200
 )
 
 var (
@@ -26,10 +29,14 @@ var (
 	errTooMuchWork = fmt.Errorf("validating the value would take more than %d steps: use shorter strings or simpler patterns", maxWork)
 )
 
-// applied returns the schemas that a schema applies to the value itself.
+// applied returns the schemas that a schema applies to the value itself, except by dynamic references. Some may be nil.
 func applied(s *jsonschema.Schema) []*jsonschema.Schema {
-	all := append(parts(s), s.Not, s.If, s.Then, s.Else)
-	all = slices.Concat(all, s.AnyOf, s.OneOf)
+	return slices.Concat(s.AllOf, []*jsonschema.Schema{s.Ref, s.Not}, conditional(s))
+}
+
+// conditional returns the schemas that only some values of a schema match. Some may be nil.
+func conditional(s *jsonschema.Schema) []*jsonschema.Schema {
+	all := slices.Concat([]*jsonschema.Schema{s.If, s.Then, s.Else}, s.AnyOf, s.OneOf)
 	for _, d := range s.DependentSchemas {
 		all = append(all, d)
 	}
@@ -56,6 +63,11 @@ func (u usage) plus(o usage) usage {
 	return usage{u.visits + o.visits, u.work + o.work, u.perByte + o.perByte, u.errors + o.errors, u.bytes + o.bytes}
 }
 
+// or returns the usage if either of two schemas is applied.
+func (u usage) or(o usage) usage {
+	return usage{max(u.visits, o.visits), max(u.work, o.work), max(u.perByte, o.perByte), max(u.errors, o.errors), max(u.bytes, o.bytes)}
+}
+
 // below returns the usage for a part of a value. Each error has a copy of the path to its part.
 func (u usage) below(part any) usage {
 	text, _ := part.(string)
@@ -80,7 +92,8 @@ func ownUsage(s *jsonschema.Schema) usage {
 
 // survey finds the usage of a validation, with each pair of a schema and a part of the value looked at once.
 type survey struct {
-	meter *schema.Meter
+	anchors anchors
+	meter   *schema.Meter
 	// scalar stands for all values without parts, whose usage depends only on the schema.
 	scalar surveyed
 	// cycles counts the schemas that have led to themselves for the same value, and work is the survey's own.
@@ -96,9 +109,9 @@ type surveyed struct {
 }
 
 // chargeVisits charges for validating a value, and rejects one that the validator would take long for.
-func chargeVisits(s *jsonschema.Schema, value any, m *schema.Meter) error {
-	before, v := m.Used(), &survey{meter: m}
-	u := v.count(s, &surveyed{value: value}).below(value)
+func chargeVisits(s parsed, value any, m *schema.Meter) error {
+	before, v := m.Used(), &survey{anchors: s.anchors, meter: m}
+	u := v.count(s.root, &surveyed{value: value}).below(value)
 	m.ReleaseTo(before)
 	if !v.allows(u) {
 		return v.err
@@ -152,11 +165,64 @@ func (v *survey) count(s *jsonschema.Schema, at *surveyed) usage {
 			return u
 		}
 	}
+	u = u.plus(v.countDynamic(s, at)).plus(v.countComparisons(s, at.value))
 	if at.known[s] = &u; v.cycles != cycles { // on another way to it, the validator ends elsewhere
 		defer delete(at.known, s)
 	}
 	u = u.plus(v.countParts(s, at))
 	return u
+}
+
+// countDynamic returns the usage for the dynamic references of a schema, as if each led to its most expensive target.
+func (v *survey) countDynamic(s *jsonschema.Schema, at *surveyed) (u usage) {
+	all, err := v.anchors.targets(s)
+	v.err = cmp.Or(v.err, err)
+	for _, targets := range all {
+		var most usage
+		for _, target := range targets {
+			if v.work += partWork; v.allows(most) {
+				most = most.or(v.count(target, at))
+			}
+		}
+		u = u.plus(most)
+	}
+	return u
+}
+
+// countComparisons returns the usage for const, enum and uniqueItems if they compare values with parts.
+func (v *survey) countComparisons(s *jsonschema.Schema, value any) usage {
+	size, rounds := 0, 1
+	if value != nil && s.Const != nil {
+		size += sizeOf(*s.Const)
+	}
+	if value != nil && s.Enum != nil {
+		size += sizeOf(s.Enum.Values) - len(s.Enum.Values) // visits has those
+	}
+	if list, ok := value.([]any); ok && s.UniqueItems {
+		if size += sizeOf(list); len(list) <= 20 { // the validator compares each with all before it, and hashes only longer lists
+			rounds = max(1, len(list)/2)
+		}
+	}
+	v.work += size * partWork
+	return usage{work: size * rounds * equalWork}
+}
+
+// sizeOf counts the values in a value, and long texts as several.
+func sizeOf(v any) int {
+	n := 1
+	switch v := v.(type) {
+	case []any:
+		for _, item := range v {
+			n += sizeOf(item)
+		}
+	case map[string]any:
+		for name, item := range v {
+			n += len(name)/equalWork + sizeOf(item)
+		}
+	case string:
+		n += len(v) / equalWork
+	}
+	return n
 }
 
 // countParts returns the usage for the properties or items of a value.
