@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { node, open, publish } from './browser.mjs';
 
 const type = { 'Content-Type': 'application/vnd.kafka.v2+json', Accept: 'application/vnd.kafka.json.v2+json' };
 
-async function ask(method, url, body) {
+/** Sends a request, and repeats it while the coordinator of the group is being elected. */
+async function ask(method, url, body, tries = 300) {
   const answer = await fetch(url, { method, headers: type, body: body && JSON.stringify(body) });
   const text = await answer.text();
+  if (answer.status === 503 && tries > 1) return setTimeout(200).then(() => ask(method, url, body, tries - 1));
   if (!answer.ok) throw new Error(`${method} ${url}: ${answer.status} ${text}`);
   return text && JSON.parse(text);
 }
