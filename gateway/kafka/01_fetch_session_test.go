@@ -2,9 +2,11 @@ package kafka
 
 import (
 	"crypto/rand"
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -63,55 +65,60 @@ func (c *sessionClient) expectFetch(what string, offset int64, add, forget []int
 	}
 }
 
+// The versions run side by side: a fetch below a high watermark without records takes openingWait.
 func TestFetchSessionReportsOnlyChanges(t *testing.T) {
+	t.Parallel()
+	var versions sync.WaitGroup
+	for _, version := range []int16{7, 12, 13, 18} {
+		versions.Go(func() { t.Run(fmt.Sprint("v", version), func(t *testing.T) { sessionReportsOnlyChanges(t, version) }) })
+	}
+	versions.Wait()
+}
+
+func sessionReportsOnlyChanges(t *testing.T, version int16) {
 	env := newTestEnv(t)
 	parts := env.createTopic("topic", 3)
 	s, addr := env.startServer()
-	for _, version := range []int16{7, 12, 13, 18} {
-		for _, p := range parts {
-			p.update(func(p *fakePartition) { p.batches, p.state = nil, newFakePartition().state })
-		}
-		c := &sessionClient{client: dial(t, addr), version: version}
-		c.expectFetch("a full request", 0, []int32{0, 1, 2}, nil, 0, "0 1 2")
-		if c.id == 0 {
-			t.Fatal("no session was created")
-		}
-		c.expectFetch("no changes", 0, nil, nil, 0, "")
-		parts[1].append("a")
-		c.expectFetch("records", 0, nil, nil, 0, "1*")
-		c.expectFetch("the client continues after the records", 1, []int32{1}, nil, 0, "")
-		parts[0].update(func(p *fakePartition) { p.appendLocked(newBatch("b")) })
-		c.expectFetch("the high watermark moved, with records", 0, nil, nil, 0, "0*")
-		c.expectFetch("read", 1, []int32{0}, nil, 0, "")
-		parts[2].update(func(p *fakePartition) { p.state.LogEnd, p.state.HighWatermark, p.state.LastStable = 5, 5, 5 })
-		c.expectFetch("the high watermark moved without a record", 0, nil, nil, 0, "2")
-		parts[2].update(func(p *fakePartition) { p.state.LastStable = 4 })
-		c.expectFetch("the last stable offset moved", 0, nil, nil, 0, "2")
-		c.expectFetch("the client continues", 3, []int32{2}, nil, 0, "")
-		parts[2].update(func(p *fakePartition) { p.state.LogStart = 2 })
-		c.expectFetch("the log start moved", 0, nil, nil, 0, "2")
-		parts[2].update(func(p *fakePartition) { p.state.Role = msg.Follower })
-		c.expectFetch("an error", 0, nil, nil, 0, "2!6")
-		c.expectFetch("the error is reported again", 0, nil, nil, 0, "2!6")
-		parts[2].update(func(p *fakePartition) { p.state.Role = msg.Leader })
-		c.expectFetch("the error is over", 0, nil, nil, 0, "2")
-		parts[2].append("c")
-		c.expectFetch("a partition is removed", 0, nil, []int32{2}, 0, "")
-		parts[0].append("d")
-		parts[1].append("d")
-		c.expectFetch("partitions that had records come last", 0, nil, nil, 0, "1* 0*")
-		before := c.epoch
-		c.epoch = before + 5
-		c.expectFetch("a wrong epoch", 0, nil, nil, kerr.InvalidFetchSessionEpoch.Code, "")
-		c.epoch, c.id = before, c.id+1
-		c.expectFetch("a wrong id", 0, nil, nil, kerr.FetchSessionIDNotFound.Code, "")
-		c.epoch, c.id = before, c.id-1
-		id := c.id
-		c.epoch = finalSessionEpoch
-		c.expectFetch("the last request", 0, []int32{1}, nil, 0, "1*")
-		c.epoch, c.id = before, id
-		c.expectFetch("the session is closed", 0, nil, nil, kerr.FetchSessionIDNotFound.Code, "")
+	c := &sessionClient{client: dial(t, addr), version: version}
+	c.expectFetch("a full request", 0, []int32{0, 1, 2}, nil, 0, "0 1 2")
+	if c.id == 0 {
+		t.Fatal("no session was created")
 	}
+	c.expectFetch("no changes", 0, nil, nil, 0, "")
+	parts[1].append("a")
+	c.expectFetch("records", 0, nil, nil, 0, "1*")
+	c.expectFetch("the client continues after the records", 1, []int32{1}, nil, 0, "")
+	parts[0].update(func(p *fakePartition) { p.appendLocked(newBatch("b")) })
+	c.expectFetch("the high watermark moved, with records", 0, nil, nil, 0, "0*")
+	c.expectFetch("read", 1, []int32{0}, nil, 0, "")
+	parts[2].update(func(p *fakePartition) { p.state.LogEnd, p.state.HighWatermark, p.state.LastStable = 5, 5, 5 })
+	c.expectFetch("the high watermark moved without a record", 0, nil, nil, 0, "2")
+	parts[2].update(func(p *fakePartition) { p.state.LastStable = 4 })
+	c.expectFetch("the last stable offset moved", 0, nil, nil, 0, "2")
+	c.expectFetch("the client continues", 3, []int32{2}, nil, 0, "")
+	parts[2].update(func(p *fakePartition) { p.state.LogStart = 2 })
+	c.expectFetch("the log start moved", 0, nil, nil, 0, "2")
+	parts[2].update(func(p *fakePartition) { p.state.Role = msg.Follower })
+	c.expectFetch("an error", 0, nil, nil, 0, "2!6")
+	c.expectFetch("the error is reported again", 0, nil, nil, 0, "2!6")
+	parts[2].update(func(p *fakePartition) { p.state.Role = msg.Leader })
+	c.expectFetch("the error is over", 0, nil, nil, 0, "2")
+	parts[2].append("c")
+	c.expectFetch("a partition is removed", 0, nil, []int32{2}, 0, "")
+	parts[0].append("d")
+	parts[1].append("d")
+	c.expectFetch("partitions that had records come last", 0, nil, nil, 0, "1* 0*")
+	before := c.epoch
+	c.epoch = before + 5
+	c.expectFetch("a wrong epoch", 0, nil, nil, kerr.InvalidFetchSessionEpoch.Code, "")
+	c.epoch, c.id = before, c.id+1
+	c.expectFetch("a wrong id", 0, nil, nil, kerr.FetchSessionIDNotFound.Code, "")
+	c.epoch, c.id = before, c.id-1
+	id := c.id
+	c.epoch = finalSessionEpoch
+	c.expectFetch("the last request", 0, []int32{1}, nil, 0, "1*")
+	c.epoch, c.id = before, id
+	c.expectFetch("the session is closed", 0, nil, nil, kerr.FetchSessionIDNotFound.Code, "")
 	s.sessions.mu.Lock()
 	defer s.sessions.mu.Unlock()
 	if n := len(s.sessions.sessions); n != 0 || s.sessions.memory.InUse() != 0 {

@@ -37,6 +37,7 @@ func TestProducerIDsAreUnique(t *testing.T) {
 }
 
 func TestInitProducerIDErrors(t *testing.T) {
+	t.Parallel()
 	env := newTestEnv(t)
 	env.controllerErr = kerr.NotController
 	_, addr := env.startServer()
