@@ -40,7 +40,7 @@ func check(t *testing.T, result any, args ...string) error {
 			return
 		}
 		checker.path = filepath.Join(dir, "check")
-		build := exec.Command("go", "build", "-modfile", "check.mod", "-o", checker.path, "check.go", "check_metrics.go")
+		build := exec.Command("go", "build", "-ldflags=-s -w", "-modfile", "check.mod", "-o", checker.path, "check.go", "check_metrics.go")
 		if out, err := build.CombinedOutput(); err != nil {
 			checker.err = fmt.Errorf("building the command that renders the chart: %w\n%s", err, out)
 		}

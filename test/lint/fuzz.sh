@@ -27,6 +27,6 @@ export -f fuzz
 grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed 's|^\./\(.*\)/[^/]*:func |\1 |' | sort >"$work/targets"
 cut -d' ' -f1 "$work/targets" | uniq | while read -r dir; do
   echo "build $dir"
-  go test -c -fuzz . -vet=off -o "$work/$dir/test" "./$dir"
+  go test -c -fuzz . -vet=off -ldflags='-s -w' -o "$work/$dir/test" "./$dir"
 done
 xargs -P "${FUZZ_JOBS:-$(getconf _NPROCESSORS_ONLN)}" -n 2 bash -c 'fuzz "$@"' fuzz <"$work/targets"

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,6 +40,7 @@ func startKafka(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	nodes[0].Args = slices.Insert(nodes[0].Args, 1, "-XX:TieredStopAtLevel=1") // it ends before the optimizing compiler pays off
 	nodes[0].Stdout, nodes[0].Stderr = log, log
 	if err := nodes[0].Start(); err != nil {
 		t.Fatal(err)

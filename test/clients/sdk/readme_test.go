@@ -102,7 +102,7 @@ func build(t *testing.T, program string) (binary string) {
 	binary = filepath.Join(dir, "firstscreen")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	if out, err := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", binary, "./firstscreen").
+	if out, err := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, "./firstscreen").
 		CombinedOutput(); err != nil {
 		t.Fatalf("the lines do not compile: %v\n%s\n%s", err, out, program)
 	}

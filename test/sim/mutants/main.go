@@ -49,6 +49,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"time"
 )
@@ -64,8 +65,12 @@ var (
 	play    = flag.String("play", "", "look for what is red in this program, which is the mutant of that name")
 )
 
+// gcPercent has the collector run seldom: a simulation makes much garbage and holds little.
+const gcPercent = 400
+
 func main() {
 	flag.Parse()
+	debug.SetGCPercent(gcPercent)
 	if *play != "" {
 		os.Exit(hunt(find(*play)))
 	}

@@ -4,10 +4,16 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"runtime/debug"
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(gcPercent)
+	m.Run()
+}
 
 // TestGuardsAreThere keeps the table in step with the sources.
 func TestGuardsAreThere(t *testing.T) {
