@@ -4,24 +4,27 @@ GO ?= go
 # TESTFLAGS are passed to `go test`, as in `make test-long TESTFLAGS=-v`.
 GO_TEST = $(GO) test $(TESTFLAGS)
 # Long tests mostly wait, so more packages run at the same time than two processors would allow. `make lint` runs vet.
-LONG_FLAGS = -p 3 -timeout 30m -vet=off
+LONG_FLAGS = -p 3 -timeout 15m -vet=off
+# By default the race detector maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
+RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 $(GORACE)" $(GO_TEST) $(LONG_FLAGS) -race
 SIM_TAGS = -tags invariants,synctests
 
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
 # Packages with long tests. Each imports test/long.
 LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
-# Packages whose long tests run under the race detector, and only there.
-RACE_LONG = ./cmd/memory ./cmd/node ./cmd/troupe ./test/clients/browser ./test/clients/console ./test/clients/sdk ./wal
+# Packages whose long tests run under the race detector, and only there. The slowest start first.
+RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
 # The race detector has nothing to find in packages whose tests run on one goroutine, or whose nodes are a binary built without it.
 NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
-	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/nats/member ./gateway/nats/protocol \
+	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
+	./gateway/nats ./gateway/nats/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/overview \
 	./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/sim/mutants ./wal/invariants ./wal/record
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
 	./test/copies ./test/guards ./test/upgrade
-# A test of the default set that only type-checks the source.
-READS_SOURCE = ^TestReleasedJSONFieldsStay$$
+# Tests of the default set in RACE_LONG that only type-check the source or run the simulator.
+ONE_GOROUTINE = ^Test(ReleasedJSONFieldsStay|Sim)$$
 # The simulator runs on one goroutine, except in the tests that have real clients.
 SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce)$$
 
@@ -46,9 +49,9 @@ test-long: ## the long tests, then `make race`; those that lack Java, Python, No
 	@$(MAKE) --no-print-directory race
 
 race: ## the race detector, on all code that has goroutines; needs a C compiler
-	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) -race $(RACE_LONG) -skip '$(READS_SOURCE)'
-	$(GO_TEST) $(LONG_FLAGS) -race $(filter-out $(RACE_LONG) $(NO_GOROUTINES) $(BLACK_BOX) ./test/sim,$(TESTED))
-	$(GO_TEST) $(LONG_FLAGS) -race ./test/sim -run '$(SIM_GUESTS)'
+	TROUPE_LONG=1 $(RACE_TEST) $(RACE_LONG) -skip '$(ONE_GOROUTINE)'
+	$(RACE_TEST) $(filter-out $(RACE_LONG) $(NO_GOROUTINES) $(BLACK_BOX) ./test/sim,$(TESTED))
+	$(RACE_TEST) ./test/sim -run '$(SIM_GUESTS)'
 
 sim: ## SEEDS simulated minutes, each twice, in two processes that must agree
 	$(GO_TEST) -count=1 -timeout 0 $(SIM_TAGS) ./test/sim -run '^TestSeeds$$' -v -sim.seeds=$(or $(SEEDS),200) -sim.for=60s
