@@ -58,7 +58,8 @@ func NeedJavaScript(t testing.TB, modules ...string) {
 func NeedBrowser(t testing.TB) string {
 	t.Helper()
 	NeedJavaScript(t, "playwright-core")
-	names := []string{"chromium", "chromium-browser", "google-chrome"}
+	// The headless shell has the same engine, and opens no window with its own pages for each of Playwright's contexts.
+	names := []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
 	if chosen := os.Getenv("CHROMIUM"); chosen != "" {
 		names = []string{chosen}
 	}

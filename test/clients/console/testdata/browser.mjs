@@ -7,7 +7,8 @@ const { chromium } = createRequire(process.env.NODE_PATH + '/')('playwright-core
 /** The address of the node that serves the console. */
 export const node = process.env.CONSOLE;
 
-const browser = await chromium.launch({ executablePath: process.env.CHROMIUM });
+// Without a graphics card, Chromium would emulate one.
+const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-software-rasterizer'] });
 after(() => browser.close());
 
 /**
