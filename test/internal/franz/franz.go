@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -32,6 +33,9 @@ func Poll(t testing.TB, cl *kgo.Client, limit int) kgo.Fetches {
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	fetches := cl.PollRecords(ctx, limit)
+	for fetches.NumRecords() == 0 && errors.Is(fetches.Err0(), kerr.NotCoordinator) { // the member joins again by itself
+		fetches = cl.PollRecords(ctx, limit)
+	}
 	if errors.Is(fetches.Err0(), context.DeadlineExceeded) {
 		t.Fatalf("polling: got nothing for %s, want another record", hangAfter)
 	}
