@@ -26,7 +26,7 @@ type Log struct {
 	// unlisted is the number of the first segment that is not known to be durable from the manifest.
 	unlisted uint64
 	manifest manifestWriter
-	replaced []replacedFile       // not deleted yet; belongs to the store's background
+	replaced replacedFiles
 	terms    []termStart          // shared like sealed: only appended to or replaced
 	aborted  []AbortedTransaction // in the order of their markers; shared like sealed
 	sidecar  sidecar

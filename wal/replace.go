@@ -11,6 +11,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"sync"
 )
 
 // Replacement is the new content of some consecutive sealed segments, from which records were removed. The log's owner
@@ -323,7 +324,7 @@ func (l *Log) deleteUnused(seg *segment, manifest uint64) {
 	l.store.indexes.forget(seg)
 	old := &segment{dir: seg.dir, number: seg.number, rewritten: seg.rewritten} // without a reference to seg
 	old.sum.Store(seg.sum.Load())
-	l.store.runInBackground(func() { l.replaced = append(l.replaced, replacedFile{old, manifest}) })
+	l.replaced.add(replacedFile{old, manifest})
 	if l.store.opts.Driver != nil {
 		return // a simulation can't replay the garbage collector
 	}
@@ -340,16 +341,38 @@ type replacedFile struct {
 	manifest uint64
 }
 
-// discardReplaced deletes a replaced segment, or all of them if only is nil, unless the manifest that was written last lists it. It runs
-// in the background.
-func (l *Log) discardReplaced(written uint64, only *segment) {
-	l.replaced = slices.DeleteFunc(l.replaced, func(f replacedFile) bool {
+// replacedFiles lists those that are not deleted yet. It has a lock, since the background no longer orders its work while the store is
+// closing, and the garbage collector may report a segment at any time.
+type replacedFiles struct {
+	mu   sync.Mutex
+	list []replacedFile
+}
+
+func (r *replacedFiles) add(f replacedFile) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list = append(r.list, f)
+}
+
+// take removes and returns a segment, or all of them if only is nil, unless the manifest that was written last lists it.
+func (r *replacedFiles) take(written uint64, only *segment) (taken []*segment) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list = slices.DeleteFunc(r.list, func(f replacedFile) bool {
 		if f.manifest > written || only != nil && f.seg != only {
 			return false
 		}
-		if err := f.seg.discard(l.store); err != nil {
-			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not delete a replaced segment; it is tried again at the next start")
-		}
+		taken = append(taken, f.seg)
 		return true
 	})
+	return taken
+}
+
+// discardReplaced deletes the segments that take returns. It runs in the background.
+func (l *Log) discardReplaced(written uint64, only *segment) {
+	for _, seg := range l.replaced.take(written, only) {
+		if err := seg.discard(l.store); err != nil {
+			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not delete a replaced segment; it is tried again at the next start")
+		}
+	}
 }

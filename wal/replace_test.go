@@ -580,3 +580,27 @@ func TestRewrittenSegmentsOutliveLossOfManifest(t *testing.T) {
 	}
 	w.checkRecords(t, openLog(t, openStore(t, s.opts.Dir), "p"), rng)
 }
+
+// Once the store is closing, background work runs on the goroutine that asks for it: the log's owner, or the garbage collector's.
+func TestEachReplacedFileIsTakenOnceByConcurrentCallers(t *testing.T) {
+	const callers, files = 4, 2000
+	var r replacedFiles
+	taken := make(chan int)
+	for range callers {
+		go func() {
+			n := 0
+			for range files {
+				r.add(replacedFile{seg: &segment{}})
+				n += len(r.take(0, nil))
+			}
+			taken <- n
+		}()
+	}
+	got := 0
+	for range callers {
+		got += <-taken
+	}
+	if got != callers*files {
+		t.Errorf("got %d files, want %d", got, callers*files)
+	}
+}
