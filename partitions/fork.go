@@ -153,7 +153,10 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 	order := &forkOrder{request: q.ForkPartition, offer: offer, of: *r.spec, compactingTo: log.CompactingTo()}
 	if q.past && q.Transactions {
 		order.reader, _ = r.log.Reader().(frameReader)
-		order.survey = msg.Survey{From: q.Point.LogStart, End: q.Point.End, To: r.published.HighWatermark}
+		order.survey = msg.Survey{From: q.Point.LogStart, End: q.Point.End, To: q.Point.End}
+		if order.compactingTo > 0 { // only then does it matter how the source has ended the transactions
+			order.survey.To = r.published.HighWatermark
+		}
 	}
 	r.log.Sync(nil, func(err error) {
 		if err != nil {
@@ -187,7 +190,7 @@ func (o *forkOrder) Refuse(err error) {
 func (o *forkOrder) carryOut(h *Host) (err error) {
 	q := o.request
 	if o.reader != nil {
-		found, err := surveyLog(o.reader, o.survey, &o.of)
+		found, err := surveyLog(o.reader, o.survey, &o.of, func() bool { return false })
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -115,6 +116,51 @@ func TestForkAbortsTransactionsThatWereOpenAtItsPoint(t *testing.T) {
 	}
 	if s := p.View().State(); s.HighWatermark != 9 || s.LastStable != 8 {
 		t.Errorf("the source has offsets up to %d, %d stable; want 9 and 8", s.HighWatermark, s.LastStable)
+	}
+}
+
+func TestSurveyThatPausesFindsTheSame(t *testing.T) {
+	n := startNode(t, t.TempDir())
+	defer n.stop()
+	n.host.o.Transactions = func(q *msg.AddToTransaction) { q.Answer(nil) }
+	p := n.lead(0)
+	for _, producer := range []int64{7, 8, 9} {
+		if a := send(p, transactional(producer, 0, 0)); a.Err != nil {
+			t.Fatal(a.Err)
+		}
+	}
+	for _, producer := range []int64{7, 8} {
+		endTransaction(t, p, msg.Marker{ProducerID: producer, Epoch: 1, Version: msg.TransactionV2, CoordinatorEpoch: 1, Commit: true})
+	}
+	survey := func(resume *msg.Findings) msg.Findings {
+		answered := make(chan error, 1)
+		q := &msg.SurveyPartition{Survey: &msg.Survey{From: -1, End: 4, To: 5, Resume: resume}}
+		q.Done = func(err error) { answered <- err }
+		if err := p.Post(q); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-answered; err != nil {
+			t.Fatal(err)
+		}
+		return q.Findings
+	}
+	complete := func(f msg.Findings) msg.Findings {
+		for f.Paused != nil {
+			f = survey(&f)
+		}
+		return f
+	}
+	want := complete(survey(nil))
+	reader, s := p.View().(*view).reader.(frameReader), msg.Survey{End: 4, To: 5}
+	for next := int64(1); next < 5; next++ {
+		f, err := surveyLog(reader, s, &replica.Spec{}, func() bool { return true })
+		if err != nil || f.Paused == nil || f.Paused.Next != next {
+			t.Fatalf("got %+v, %v; want a pause before offset %d", f, err, next)
+		}
+		s.Resume = &f
+	}
+	if got := complete(*s.Resume); !reflect.DeepEqual(got, want) || len(got.Open) != 2 {
+		t.Errorf("got %+v, want %+v with two open transactions", got, want)
 	}
 }
 

@@ -13,8 +13,12 @@ import (
 	"github.com/troupe/troupe/wal"
 )
 
-// surveyAgain is the delay before a survey is tried again while committed entries have yet to be applied.
-const surveyAgain = 2 * time.Millisecond
+const (
+	// surveyAgain is the delay before a survey is tried again while committed entries have yet to be applied.
+	surveyAgain = 2 * time.Millisecond
+	// surveyStep is how long a survey reads before it pauses and responds. It is far less than the timeouts of requests.
+	surveyStep = time.Second
+)
 
 // survey answers what the point of a fork depends on. If batches have to be read for that, a forker does it.
 func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
@@ -32,7 +36,10 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 		})
 		return
 	}
-	q.Position = msg.Position{End: now.End, Open: now.Open, From: now.End}
+	q.Position = msg.Position{End: now.End, Open: now.Open, From: now.End, Start: now.LogStart}
+	if log, ok := r.log.(forkable); ok {
+		q.Position.Compacted = log.CompactingTo() > 0
+	}
 	if q.Survey == nil {
 		q.Answer(nil)
 		return
@@ -40,6 +47,9 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 	o := &surveyOrder{request: q, survey: *q.Survey, of: *r.spec}
 	if o.survey.From == -1 {
 		o.survey.From = now.LogStart
+	}
+	if paused := o.survey.Resume; paused != nil && (paused.Paused == nil || paused.Paused.Next < now.LogStart) {
+		o.survey.Resume = nil // retention has deleted all that was read, so it begins again
 	}
 	var readable bool
 	o.reader, readable = r.log.Reader().(frameReader)
@@ -67,26 +77,32 @@ func (*surveyOrder) Bytes() int { return 0 }
 // Refuse answers the request.
 func (o *surveyOrder) Refuse(err error) { o.request.Answer(err) }
 
-func (o *surveyOrder) carryOut(*Host) (err error) {
-	o.request.Findings, err = surveyLog(o.reader, o.survey, &o.of)
+func (o *surveyOrder) carryOut(h *Host) (err error) {
+	clock := h.o.System.Clock()
+	began := clock.Now()
+	o.request.Findings, err = surveyLog(o.reader, o.survey, &o.of, func() bool { return clock.Now().Sub(began) >= surveyStep })
 	return err
 }
 
-// surveyLog carries out a survey. It blocks on the disk.
-func surveyLog(r frameReader, s msg.Survey, of *replica.Spec) (msg.Findings, error) {
+// surveyLog carries out a survey, until pause returns true after a frame. It blocks on the disk.
+func surveyLog(r frameReader, s msg.Survey, of *replica.Spec, pause func() bool) (msg.Findings, error) {
 	surveyor := point.NewSurveyor(s)
-	for frame, err := range r.Frames(s.From, s.To) {
+	for frame, err := range r.Frames(surveyor.First(), s.To) {
 		if err == nil {
 			err = replica.EachBatch(frame, surveyor.Add)
 		}
-		if err == nil {
-			continue
+		switch {
+		case err != nil:
+			code := kerr.KafkaStorageError
+			if errors.Is(err, wal.ErrCompacted) { // retention was faster
+				code = kerr.OffsetOutOfRange
+			}
+			return msg.Findings{}, msg.Errorf(code, "forking partition %s of %s: reading its transactions: %v", of.ID, of.Topic, err)
+		case surveyor.Done():
+			return surveyor.Findings(), nil
+		case frame.NextOffset() < s.To && pause():
+			return surveyor.Pause(frame.NextOffset()), nil
 		}
-		code := kerr.KafkaStorageError
-		if errors.Is(err, wal.ErrCompacted) { // retention was faster
-			code = kerr.OffsetOutOfRange
-		}
-		return msg.Findings{}, msg.Errorf(code, "forking partition %s of %s: reading its transactions: %v", of.ID, of.Topic, err)
 	}
 	return surveyor.Findings(), nil
 }

@@ -18,6 +18,9 @@ type Position struct {
 	Open []OpenTransaction `json:"open,omitempty"`
 	// From is an offset from which a Survey can begin: End, or the last stable offset.
 	From int64 `json:"from"`
+	// Start is the log start, and Compacted is set if compaction has begun to cover the log. Only points in the past need them.
+	Start     int64 `json:"start"`
+	Compacted bool  `json:"compacted,omitempty"`
 }
 
 // Survey reads the offsets from From up to but not including To, for a copy that ends at End.
@@ -29,6 +32,10 @@ type Survey struct {
 	To   int64             `json:"to"`
 	// Excluded has, by producer id, the first commit that the copy must not have.
 	Excluded map[int64]Commit `json:"excluded,omitempty"`
+	// Probe ends the survey at the first batch of a transaction. Only Findings.Transactional is valid then.
+	Probe bool `json:"probe,omitempty"`
+	// Resume, if it is set, continues this survey after Findings that are Paused.
+	Resume *Findings `json:"resume,omitempty"`
 }
 
 // Findings are the result of a Survey. The maps are by producer id.
@@ -44,15 +51,35 @@ type Findings struct {
 	Beyond map[int64]Commit `json:"beyond,omitempty"`
 	// Emptied is the lowest offset at which a transaction may have begun that commits after End, and of which no batch is left.
 	Emptied *int64 `json:"emptied,omitempty"`
+	// Transactional is set if any batch belongs to a transaction.
+	Transactional bool `json:"transactional,omitempty"`
+	// Paused is set if the survey is not complete. A leader reads for a limited time, so that no request times out.
+	Paused *PausedSurvey `json:"paused,omitempty"`
+}
+
+// PausedSurvey is the state of a survey before the offset Next.
+type PausedSurvey struct {
+	Next      int64                       `json:"next"`
+	Producers map[int64]*SurveyedProducer `json:"producers,omitempty"`
+}
+
+// SurveyedProducer is a transactional producer as of the last batch that a survey has read.
+type SurveyedProducer struct {
+	Open   *OpenTransaction `json:"open,omitempty"`
+	Beyond bool             `json:"beyond,omitempty"` // Open has records from the end on
+	Idle   int64            `json:"idle"`             // the offset after its last marker
+	// AtEnd is the transaction that was open at the end, once its marker was read.
+	AtEnd *OpenTransaction `json:"atEnd,omitempty"`
 }
 
 // Commit describes a commit marker. It tells the transactions of a producer apart, in the same way in all partitions.
 type Commit struct {
 	Epoch int16 `json:"epoch"`
 	// NewEpoch is set if the transaction's records have an earlier epoch (TransactionV2), so that Epoch identifies it. Otherwise
-	// Epoch and Time do (Marker.Time).
-	NewEpoch bool  `json:"newEpoch,omitempty"`
-	Time     int64 `json:"time"`
+	// Epoch and Time do, if SharedTime is set (Marker.Time). Release 28375a93 and Kafka take each partition's own time.
+	NewEpoch   bool  `json:"newEpoch,omitempty"`
+	SharedTime bool  `json:"sharedTime,omitempty"`
+	Time       int64 `json:"time"`
 }
 
 // Before reports whether c ends an earlier transaction of its producer than d.

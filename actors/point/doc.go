@@ -13,7 +13,10 @@
 // was acknowledged when it began.
 //
 // Transactions are identified by their commit markers (msg.Commit). Markers that release 28375a93 wrote for producers of
-// TransactionV1 have a different time in each partition, and a point between two of them still splits their transaction.
+// TransactionV1 have a different time in each partition, and nothing else says which of them belong together. A point that may lie
+// between two of them has a warning.
+//
+// A survey may read a log of any size. So it can be paused, and its state then travels with the next request.
 //
 // Retention is not undone: a copy lacks the parts of a transaction that its source has deleted. Compaction may have removed values
 // because of a transaction that the copy aborts. msg.ForkPoint.Revoked says from which offset on that matters.

@@ -21,20 +21,27 @@ type Topic interface {
 	Survey([]msg.Survey) ([]msg.Findings, error)
 }
 
+// Point is where a copy ends.
+type Point struct {
+	// Partitions have no LogStart.
+	Partitions []msg.ForkPoint
+	// Warning, if it is not empty, says why the copy may have part of a transaction all the same.
+	Warning string
+}
+
 // Now returns the point of a copy of the present. It reads only what is written while it runs, and what follows Position.From.
-// The points have no LogStart.
-func Now(t Topic) ([]msg.ForkPoint, error) {
+func Now(t Topic) (Point, error) {
 	starts, err := t.Positions()
 	if err != nil {
-		return nil, err
+		return Point{}, err
 	}
 	// Commits before the starts are not surveyed, so all their markers have to be before the ends.
 	if err := awaitMarkers(t); err != nil {
-		return nil, err
+		return Point{}, err
 	}
 	ends, err := t.Positions()
 	if err != nil {
-		return nil, err
+		return Point{}, err
 	}
 	surveys := make([]msg.Survey, len(ends))
 	for p, start := range starts {
@@ -49,11 +56,12 @@ func Now(t Topic) ([]msg.ForkPoint, error) {
 // ErrInvalidEnd means that a partition has not reached the end that was asked for.
 var ErrInvalidEnd = errors.New("invalid offset")
 
-// At returns the latest point that is nowhere after the ends. An end of -1 is the high watermark. It reads the whole topic.
-func At(t Topic, ends []int64) ([]msg.ForkPoint, error) {
+// At returns the latest point that is nowhere after the ends. An end of -1 is the high watermark. If one side of the ends has no
+// transactions, it reads only that. Otherwise it reads the whole topic, and again each time that the ends have to be lowered.
+func At(t Topic, ends []int64) (Point, error) {
 	now, err := t.Positions()
 	if err != nil {
-		return nil, err
+		return Point{}, err
 	}
 	surveys := make([]msg.Survey, len(ends))
 	for p, end := range ends {
@@ -61,11 +69,46 @@ func At(t Topic, ends []int64) ([]msg.ForkPoint, error) {
 			end = now[p].End
 		}
 		if end < 0 || end > now[p].End {
-			return nil, fmt.Errorf("%w for partition %d: got %d, want at most its end, %d", ErrInvalidEnd, p, end, now[p].End)
+			return Point{}, fmt.Errorf("%w for partition %d: got %d, want at most its end, %d", ErrInvalidEnd, p, end, now[p].End)
 		}
 		surveys[p] = msg.Survey{From: -1, End: end}
 	}
+	if at, ok, err := probe(t, surveys); ok || err != nil {
+		return at, err
+	}
 	return resolve(t, surveys)
+}
+
+// probe reads the shorter side of the ends. If that has no batch of a transaction, none is open at the ends, and they are the point.
+//
+// The side after the ends proves that only if no transaction is open now. The side before them does only if compaction hasn't removed
+// batches there.
+func probe(t Topic, surveys []msg.Survey) (at Point, ok bool, err error) {
+	now, err := t.Positions() // a transaction with a marker before the ends has all its records before these
+	if err != nil {
+		return at, false, err
+	}
+	var before, after int64
+	var compacted, open bool
+	for p, s := range surveys {
+		before, after = before+s.End-now[p].Start, after+now[p].End-s.End
+		compacted, open = compacted || now[p].Compacted, open || len(now[p].Open) > 0
+	}
+	if compacted && open {
+		return at, false, nil
+	}
+	probes := make([]msg.Survey, len(surveys))
+	for p, s := range surveys {
+		end := msg.ForkPoint{End: s.End}
+		probes[p] = msg.Survey{From: s.End, End: s.End, To: now[p].End, Probe: true}
+		if open || !compacted && before < after {
+			probes[p].From, probes[p].To = -1, s.End
+			end.Revoked = new(now[p].Start) // in case that compaction begins meanwhile
+		}
+		at.Partitions = append(at.Partitions, end)
+	}
+	found, err := t.Survey(probes)
+	return at, err == nil && !slices.ContainsFunc(found, func(f msg.Findings) bool { return f.Transactional }), err
 }
 
 // awaitMarkers returns when each transaction that had a commit marker at its call has all of them.
@@ -105,13 +148,13 @@ func awaitMarkers(t Topic) error {
 }
 
 // resolve lowers the ends of the surveys until no transaction has both a commit marker before them and records after them.
-func resolve(t Topic, surveys []msg.Survey) ([]msg.ForkPoint, error) {
+func resolve(t Topic, surveys []msg.Survey) (Point, error) {
 	if err := awaitMarkers(t); err != nil {
-		return nil, err
+		return Point{}, err
 	}
 	now, err := t.Positions()
 	if err != nil {
-		return nil, err
+		return Point{}, err
 	}
 	excluded := map[int64]msg.Commit{}
 	for {
@@ -121,7 +164,7 @@ func resolve(t Topic, surveys []msg.Survey) ([]msg.ForkPoint, error) {
 		}
 		found, err := t.Survey(surveys)
 		if err != nil {
-			return nil, err
+			return Point{}, err
 		}
 		last := map[int64]msg.Commit{}
 		for p, f := range found {
@@ -136,7 +179,7 @@ func resolve(t Topic, surveys []msg.Survey) ([]msg.ForkPoint, error) {
 		for p := range found {
 			points[p] = Conclude(&found[p], last)
 		}
-		return points, nil
+		return Point{Partitions: points, Warning: warnOfUnmatched(found, last)}, nil
 	}
 }
 
@@ -162,7 +205,7 @@ func splits(last, excluded map[int64]msg.Commit) bool {
 func Conclude(f *msg.Findings, last map[int64]msg.Commit) msg.ForkPoint {
 	point := msg.ForkPoint{End: f.End, Revoked: f.Emptied}
 	for _, o := range f.Open {
-		if c, ok := last[o.ProducerID]; !ok || o.Commit != nil && c.Before(*o.Commit) {
+		if !commits(o, last) {
 			o.Commit = nil
 		}
 		if o.Commit == nil && !f.Aborted[o.ProducerID] {
@@ -171,6 +214,12 @@ func Conclude(f *msg.Findings, last map[int64]msg.Commit) msg.ForkPoint {
 		point.Open = append(point.Open, o)
 	}
 	return point
+}
+
+// commits reports whether a copy commits a transaction that is open at its end.
+func commits(o msg.OpenTransaction, last map[int64]msg.Commit) bool {
+	c, ok := last[o.ProducerID]
+	return ok && o.Commit != nil && !c.Before(*o.Commit)
 }
 
 func lowest(known *int64, offset int64) *int64 {

@@ -1,6 +1,7 @@
 package point
 
 import (
+	"encoding/json"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -15,7 +16,7 @@ type transaction struct {
 	producer       int64
 	epoch          int16
 	ended, commit  bool
-	marker         record.Batch
+	decided        int64
 	first, last    map[int]int64
 	markers        map[int]int64
 	endedBeforeNow bool
@@ -28,6 +29,9 @@ type world struct {
 	current [4]*transaction // by producer
 	all     []*transaction
 	now     int64
+	// ownTimes gives each marker the time at which it is written, as release 28375a93 does. If still is set, nothing is written.
+	ownTimes, still bool
+	read            int // batches
 }
 
 func data(producer int64, epoch int16) record.Batch {
@@ -45,6 +49,9 @@ func (w *world) append(p int, b record.Batch) int64 {
 }
 
 func (w *world) run(steps int) {
+	if w.still {
+		return
+	}
 	for range w.random.IntN(steps) {
 		w.step(int64(w.random.IntN(len(w.current))), w.random.IntN(len(w.logs)))
 	}
@@ -55,7 +62,7 @@ func (w *world) step(id int64, p int) {
 	if t == nil || t.ended && len(t.markers) == len(t.first) {
 		t = &transaction{producer: id, first: map[int]int64{}, last: map[int]int64{}, markers: map[int]int64{}}
 		if before := w.current[id]; before != nil {
-			t.epoch = before.marker.ProducerEpoch()
+			t.epoch = before.epoch + int16(id%2)
 		}
 		w.current[id], w.all = t, append(w.all, t)
 	}
@@ -63,13 +70,16 @@ func (w *world) step(id int64, p int) {
 	_, marked := t.markers[p]
 	switch {
 	case t.ended && wrote && !marked:
-		t.markers[p] = w.append(p, slices.Clone(t.marker))
+		m, at := record.Marker{ProducerID: id, ProducerEpoch: t.epoch + int16(id%2), Commit: t.commit, SharedTime: !w.ownTimes}, t.decided
+		if w.ownTimes {
+			w.now++
+			at = w.now
+		}
+		t.markers[p] = w.append(p, record.BuildMarker(m, time.UnixMilli(at)))
 	case t.ended:
 	case len(t.first) > 0 && w.random.IntN(3) == 0:
 		w.now++
-		t.ended, t.commit = true, w.random.IntN(5) > 0
-		t.marker = record.BuildMarker(record.Marker{ProducerID: id, ProducerEpoch: t.epoch + int16(id%2), Commit: t.commit},
-			time.UnixMilli(w.now))
+		t.ended, t.commit, t.decided = true, w.random.IntN(5) > 0, w.now
 	default:
 		if t.last[p] = w.append(p, data(id, t.epoch)); !wrote {
 			t.first[p] = t.last[p]
@@ -104,16 +114,25 @@ func (w *world) Wait(int, msg.OpenTransaction) error { return nil }
 
 func (w *world) Survey(surveys []msg.Survey) (found []msg.Findings, _ error) {
 	for p, s := range surveys {
-		found = append(found, survey(s, w.logs[p]))
+		found = append(found, w.survey(s, w.logs[p]))
 	}
 	return found, nil
 }
 
-func survey(s msg.Survey, log []record.Batch) msg.Findings {
+// survey pauses now and then, and resumes from what another node would get.
+func (w *world) survey(s msg.Survey, log []record.Batch) msg.Findings {
 	s.From = max(s.From, 0)
 	v := NewSurveyor(s)
-	for _, b := range log {
-		if err := v.Add(b); err != nil {
+	for at := s.From; at < s.To && !v.Done(); at++ {
+		w.read++
+		err := v.Add(log[at])
+		if at%101 == 30 && err == nil {
+			text, _ := json.Marshal(v.Pause(at + 1))
+			s.Resume = nil
+			err = json.Unmarshal(text, &s.Resume)
+			v = NewSurveyor(s)
+		}
+		if err != nil {
 			panic(err)
 		}
 	}
@@ -136,9 +155,10 @@ func (t *transaction) shown(points []msg.ForkPoint) (some, all int) {
 	return some, all
 }
 
+// Only markers with their own times may lead to a split, and only with a warning.
 func TestPointSplitsNoTransaction(t *testing.T) {
-	for seed := range uint64(100) {
-		w := &world{random: rand.New(rand.NewPCG(seed, 0))}
+	for seed := range uint64(150) {
+		w := &world{random: rand.New(rand.NewPCG(seed, 0)), ownTimes: seed >= 100}
 		w.run(400)
 		for _, x := range w.all {
 			x.endedBeforeNow = x.commit
@@ -156,12 +176,15 @@ func TestPointSplitsNoTransaction(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, x := range w.all {
-			for _, points := range [][]msg.ForkPoint{present, past} {
-				if some, all := x.shown(points); some > 0 && (all != len(x.first) || !x.commit) {
-					t.Fatalf("seed %d: got %+v in %d partitions, whole in %d; want all or none, at %+v", seed, x, some, all, points)
+			for _, at := range []Point{present, past} {
+				if some, all := x.shown(at.Partitions); some > 0 && (all != len(x.first) && at.Warning == "" || !x.commit) {
+					t.Fatalf("seed %d: got %+v in %d partitions, whole in %d; want all or none, at %+v", seed, x, some, all, at)
+				}
+				if at.Warning != "" && !w.ownTimes {
+					t.Fatalf("seed %d: got the warning %q, want none", seed, at.Warning)
 				}
 			}
-			if some, _ := x.shown(present); x.endedBeforeNow && some == 0 {
+			if some, _ := x.shown(present.Partitions); x.endedBeforeNow && some == 0 {
 				t.Fatalf("seed %d: got %+v in no partition, want what was committed before the copy began", seed, x)
 			}
 		}
@@ -188,12 +211,37 @@ func TestRevokedIsWhereTheSourceMayCommitWhatTheCopyAborts(t *testing.T) {
 		for _, b := range c.log {
 			w.append(0, b)
 		}
-		found, got := survey(msg.Survey{End: 3, To: int64(len(c.log))}, c.log), int64(-1)
+		found, got := w.survey(msg.Survey{End: 3, To: int64(len(c.log))}, c.log), int64(-1)
 		if revoked := Conclude(&found, nil).Revoked; revoked != nil {
 			got = *revoked
 		}
 		if got != c.want {
 			t.Errorf("%s: got offset %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestPastPointReadsOnlyTheShorterSideIfThatHasNoTransactions(t *testing.T) {
+	w := &world{still: true}
+	commit := record.BuildMarker(record.Marker{ProducerID: 7, Commit: true}, time.UnixMilli(1))
+	for at := range 100 {
+		switch at {
+		case 40:
+			w.append(0, data(7, 0))
+		case 60:
+			w.append(0, commit)
+		default:
+			w.append(0, record.Gap(1))
+		}
+	}
+	for _, c := range []struct {
+		end        int64
+		read, open int
+	}{{3, 3, 0}, {95, 5, 0}, {45, 41 + 100, 1}, {55, 6 + 100, 1}} {
+		w.read = 0
+		at, err := At(w, []int64{c.end, 0, 0, 0})
+		if err != nil || at.Partitions[0].End != c.end || len(at.Partitions[0].Open) != c.open || w.read != c.read {
+			t.Errorf("at %d: got %+v, %v after %d batches; want %d open transactions after %d", c.end, at, err, w.read, c.open, c.read)
 		}
 	}
 }

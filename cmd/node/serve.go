@@ -75,7 +75,7 @@ func (n *Node) serveKafka(context.Context) error {
 // newAdmin returns the client through which the gateways send requests to the controller.
 func (n *Node) newAdmin() *admin.Client {
 	return admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
-		Name: fmt.Sprintf("node-%d", n.o.ID)})
+		Configs: n.configs(), Name: fmt.Sprintf("node-%d", n.o.ID)})
 }
 
 // newKafka returns the server for Kafka clients.

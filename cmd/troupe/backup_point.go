@@ -28,6 +28,7 @@ type backupPoint struct {
 	tails []partitionTail
 	// overtaken is set if a survey lacks records that compaction has removed.
 	overtaken bool
+	warning   string // of the point
 
 	waited   time.Time // since when Wait is called
 	reported bool
@@ -61,8 +62,9 @@ func (t *partitionTail) isAborted(b record.Batch) bool {
 
 // find returns the end of each partition, and completes tails.
 func (s *backupPoint) find() (ends []int64, err error) {
-	points, err := point.Now(s)
-	for p, at := range points {
+	now, err := point.Now(s)
+	s.warning = now.Warning
+	for p, at := range now.Partitions {
 		ends = append(ends, at.End)
 		for _, o := range at.Open {
 			if o.Commit == nil {

@@ -87,7 +87,10 @@ func (b *backingUp) copyRound(ctx context.Context, copies []partitionCopy) (comp
 	if !complete {
 		return false, nil
 	}
-	return b.verifyDeletions(ctx, copies)
+	if complete, err = b.verifyDeletions(ctx, copies); complete && at.warning != "" {
+		fmt.Fprintln(b.says, "warning:", at.warning)
+	}
+	return complete, err
 }
 
 // copyPartition copies the committed records up to end. overtaken is set if records after end may have replaced some of them.

@@ -271,10 +271,10 @@ func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
 		{"reader", "topic backup orders --to " + backup, "TOPIC_AUTHORIZATION_FAILED"},
 		{"admin", "acl add reader read --topic orders", ""},
 		{"reader", "topic backup orders --to " + backup, ""},
-		{"reader", "topic fork orders copy", "CREATE on TOPIC copy"},
+		{"reader", "topic fork orders copy", "needs CREATE on TOPIC copy, which"},
 		{"creator", "topic restore " + backup + " --as copy", "TOPIC_AUTHORIZATION_FAILED"},
 		{"admin", "acl add creator create --topic copy", ""},
-		{"creator", "topic fork orders copy", "READ on TOPIC orders"},
+		{"creator", "topic fork orders copy", "needs READ on TOPIC orders, which"},
 		{"admin", "acl test creator write --topic copy-restoring", ""},
 		{"creator", "topic restore " + backup + " --as copy", ""},
 		{"admin", "topic create copy-restoring --partitions 1", ""}, // which belongs to somebody else

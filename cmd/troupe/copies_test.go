@@ -48,6 +48,8 @@ func TestCopies(t *testing.T) {
 		{"a fork has a whole transaction or none", "", func(c *copyTest) { forkWithinTransaction(c, kversion.Stable()) }},
 		{"also if producers keep their epoch", "", func(c *copyTest) { forkWithinTransaction(c, kversion.V3_9_0()) }},
 		{"a fork is rejected if compaction relied on a later commit", eagerCompaction, forkBeforeCompactedCommit},
+		{"a fork of a restored topic warns of compaction in its original",
+			"--set cleanup.policy=compact --set min.compaction.lag.ms=3600000", forkRestoredTopic},
 		{"a late write of a restore is rejected", "", restoreWithLateWrite},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -66,13 +68,15 @@ func (c *copyTest) must(err error) {
 	}
 }
 
-func (c *copyTest) troupe(format string, args ...any) {
+func (c *copyTest) troupe(format string, args ...any) string {
 	c.Helper()
 	line := fmt.Sprintf(format, args...)
 	env := map[string]string{"TROUPE_BOOTSTRAP": c.kafka, "TROUPE_OPERATOR": c.http}
-	if out := runShell(c.T, env, "", strings.Fields(line)...); strings.Contains(out, "exit ") {
+	out := runShell(c.T, env, "", strings.Fields(line)...)
+	if strings.Contains(out, "exit ") {
 		c.Fatalf("troupe %s: %s", line, out)
 	}
+	return out
 }
 
 // eachLine is called with each line that a command prints.
@@ -240,8 +244,8 @@ func forkWithinTransaction(c *copyTest, versions *kversion.Versions) {
 		transactions int
 	}{{[]int64{4, 3}, 2}, {[]int64{4, 2}, 1}, {[]int64{2, 3}, 1}} {
 		name := fmt.Sprintf("%s-%d-%d", c.topic, at.ends[0], at.ends[1])
-		if got := c.fork(name, at.ends...); !strings.HasPrefix(got, "200") {
-			c.Fatalf("fork at %v: got %s, want 200", at.ends, got)
+		if got := c.fork(name, at.ends...); !strings.HasPrefix(got, "200") || strings.Contains(got, "warnings") {
+			c.Fatalf("fork at %v: got %s, want 200 without warnings", at.ends, got)
 		}
 		c.expect(name, []string{"debit=1", "debit=2"}[:at.transactions], []string{"credit=1", "credit=2"}[:at.transactions])
 	}
@@ -258,6 +262,18 @@ func forkBeforeCompactedCommit(c *copyTest) {
 	c.awaitRemoval(0, "ann=old", false)
 	if got, want := c.fork(c.topic+"-past", end, 0), "compacted"; !strings.Contains(got, want) {
 		c.Errorf("got %s, want an error with %q", got, want)
+	}
+}
+
+func forkRestoredTopic(c *copyTest) {
+	c.put(c.plain, 0, "ann=1")
+	c.put(c.plain, 0, "ann=2")
+	dir, err := c.backUp(func() {})
+	c.must(err)
+	c.troupe("topic restore %s --as %s-copy", dir, c.topic)
+	got := c.troupe("topic fork %s-copy %s-past --at 1", c.topic, c.topic)
+	if want := "! warning: partition 0 of " + c.topic + "-copy began as a copy"; !strings.Contains(got, want) {
+		c.Errorf("got %s, want %q", got, want)
 	}
 }
 

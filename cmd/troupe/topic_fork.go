@@ -15,12 +15,17 @@ import (
 	httpapi "github.com/troupe/troupe/gateway/http"
 )
 
+// pastForkTimeout replaces the default of --timeout while a node reads the source. Each step of that has a timeout of its own.
+const pastForkTimeout = 24 * time.Hour
+
 // forking holds the flags of topic fork.
 type forking struct {
 	operator
 	at      string
 	configs map[string]string
 	dryRun  bool
+	timed   bool // --timeout was given
+	says    io.Writer
 }
 
 func (s shell) topicFork() *cobra.Command {
@@ -31,7 +36,8 @@ func (s shell) topicFork() *cobra.Command {
 		Long: "The new topic has the same partitions, configs, offsets and timestamps as the source, up to the point --at. From then\n" +
 			"on, neither affects the other. It takes milliseconds at any size, and no disk space, as both topics share the files\n" +
 			"with these records. The new topic has all records of a transaction or none: those that were open at the point are\n" +
-			"aborted. Committed offsets of groups stay with the source.",
+			"aborted. To find them at a point in the past, the source may be read; --timeout is 24h by default then.\n" +
+			"Committed offsets of groups stay with the source.",
 		Example: "  troupe topic fork orders orders-test\n" +
 			"  troupe topic fork orders orders-noon --at 2026-01-02T12:00:00Z\n" +
 			"  troupe topic fork orders orders-short --at 15m --set retention.ms=3600000",
@@ -39,6 +45,7 @@ func (s shell) topicFork() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeTopics(&f.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
+		f.says, f.timed = c.ErrOrStderr(), c.Flags().Changed("timeout")
 		return f.run(c.Context(), c.OutOrStdout(), args[0], args[1])
 	}
 	s.operatorFlags(c, &f.operator)
@@ -67,8 +74,14 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 	}
 	var forked httpapi.Forked
 	path := "/admin/topics/" + url.PathEscape(source) + "/fork"
+	if q.Ends != nil && !f.timed {
+		f.timeout = pastForkTimeout
+	}
 	if err := f.askWith(ctx, http.MethodPost, path, bytes.NewReader(body), &forked); err != nil {
 		return err
+	}
+	for _, warning := range forked.Warnings {
+		fmt.Fprintln(f.says, "warning:", warning)
 	}
 	if f.dryRun {
 		for p := range len(ranges) {

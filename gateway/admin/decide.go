@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 const (
@@ -35,7 +36,9 @@ type Options struct {
 	Directory Directory
 	// Image returns this node's image of the cluster. It may be called from any goroutine.
 	Image func() *metadata.Image
-	Clock clock.Clock
+	// Configs resolves the configs of topics.
+	Configs configs.Node
+	Clock   clock.Clock
 	// Name is different for all clients of a cluster that exist at the same time.
 	Name string
 }

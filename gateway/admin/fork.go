@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ func (q *ForkTopic) atPresent() bool {
 type ForkedTopic struct {
 	ID         msg.TopicID
 	Partitions []ForkedPartition
+	// Warnings say why the new topic may differ from what the source had at the point.
+	Warnings []string
 }
 
 // ForkedPartition describes a partition of a forked topic. The nodes in Copying have a replica that first gets the
@@ -63,22 +66,69 @@ const (
 )
 
 // Fork creates a topic that shares the records of another one. Either the whole topic is created, or nothing. It blocks
-// until the new partitions have leaders.
-func (c *Client) Fork(q ForkTopic) (*ForkedTopic, error) {
+// until the new partitions have leaders. ctx ends only the search for the point, which may read the whole source.
+func (c *Client) Fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	for attempt := 1; ; attempt++ {
-		forked, err := c.fork(q)
+		forked, err := c.fork(ctx, q)
 		if attempt == forkAttempts || !q.atPresent() || !errors.Is(err, kerr.OffsetOutOfRange) {
 			return forked, err
 		}
 	}
 }
 
-func (c *Client) fork(q ForkTopic) (*ForkedTopic, error) {
+func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	image := c.Image()
 	source, err := checkFork(image, &q)
 	if err != nil {
 		return nil, err
 	}
+	topic := describeFork(image, source, &q)
+	warnings := c.warnOfCopiedSource(image, source, &q)
+	if err := c.create(topic, true); err != nil || q.ValidateOnly && q.atPresent() {
+		return &ForkedTopic{Warnings: warnings}, err
+	}
+	at, err := c.choosePoint(ctx, &q, source)
+	if err != nil {
+		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
+	}
+	if at.Warning != "" {
+		warnings = append(warnings, at.Warning)
+	}
+	if q.ValidateOnly {
+		checked := &ForkedTopic{Warnings: warnings}
+		for _, p := range at.Partitions {
+			checked.Partitions = append(checked.Partitions, ForkedPartition{End: p.End})
+		}
+		return checked, nil
+	}
+	if topic.ID, err = newTopicID(); err != nil {
+		return nil, err
+	}
+	topic.Prepared = &msg.PreparedTopic{Incarnations: map[msg.NodeID]string{}, AutoFactor: source.AutoFactor}
+	for _, n := range image.Nodes() {
+		topic.Prepared.Incarnations[n.ID] = n.Incarnation
+	}
+	began := c.Clock.Now()
+	forked, err := c.prepareFork(&q, source, topic, at.Partitions)
+	if err == nil && c.Clock.Now().Sub(began) > prepareLimit {
+		err = msg.Errorf(kerr.RequestTimedOut, "its partitions took longer than %s; nothing was created, try again", prepareLimit)
+	}
+	if now, ok := c.Image().TopicByID(source.ID); err == nil && ok && len(now.Partitions) != len(source.Partitions) {
+		err = msg.Errorf(kerr.InvalidPartitions, "it got more partitions meanwhile; nothing was created, try again")
+	}
+	if err == nil {
+		err = c.create(topic, false)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
+	}
+	forked.Warnings = warnings
+	c.awaitLeaders(forked)
+	return forked, nil
+}
+
+// describeFork returns the new topic, with the nodes and the configs of the source.
+func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *msg.NewTopic {
 	topic := &msg.NewTopic{Name: q.Name, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	configs := maps.Clone(image.Overrides(msg.TopicResource, q.Source))
 	delete(configs, "accept.stored.batches") // the fork of a topic that is being imported is an ordinary topic
@@ -98,43 +148,7 @@ func (c *Client) fork(q ForkTopic) (*ForkedTopic, error) {
 		}
 		topic.Assignment = append(topic.Assignment, nodes)
 	}
-	if err := c.create(topic, true); err != nil || q.ValidateOnly && q.atPresent() {
-		return &ForkedTopic{}, err
-	}
-	points, err := c.choosePoint(&q, source)
-	if err != nil {
-		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
-	}
-	if q.ValidateOnly {
-		checked := &ForkedTopic{}
-		for _, p := range points {
-			checked.Partitions = append(checked.Partitions, ForkedPartition{End: p.End})
-		}
-		return checked, nil
-	}
-	if topic.ID, err = newTopicID(); err != nil {
-		return nil, err
-	}
-	topic.Prepared = &msg.PreparedTopic{Incarnations: map[msg.NodeID]string{}, AutoFactor: source.AutoFactor}
-	for _, n := range image.Nodes() {
-		topic.Prepared.Incarnations[n.ID] = n.Incarnation
-	}
-	began := c.Clock.Now()
-	forked, err := c.prepareFork(&q, source, topic, points)
-	if err == nil && c.Clock.Now().Sub(began) > prepareLimit {
-		err = msg.Errorf(kerr.RequestTimedOut, "its partitions took longer than %s; nothing was created, try again", prepareLimit)
-	}
-	if now, ok := c.Image().TopicByID(source.ID); err == nil && ok && len(now.Partitions) != len(source.Partitions) {
-		err = msg.Errorf(kerr.InvalidPartitions, "it got more partitions meanwhile; nothing was created, try again")
-	}
-	if err == nil {
-		err = c.create(topic, false)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
-	}
-	c.awaitLeaders(forked)
-	return forked, nil
+	return topic
 }
 
 func checkFork(image *metadata.Image, q *ForkTopic) (*metadata.Topic, error) {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"time"
@@ -15,33 +16,34 @@ import (
 // markerWait is the pause between two looks at a transaction whose commit markers are being written.
 const markerWait = 5 * time.Millisecond
 
-// choosePoint returns the point of each partition, or nil if no transaction can be split, so that each leader may choose its own.
-func (c *Client) choosePoint(q *ForkTopic, source *metadata.Topic) (points []msg.ForkPoint, err error) {
+// choosePoint returns the point. It has no partitions if no transaction can be split, so that each leader may choose its own.
+func (c *Client) choosePoint(ctx context.Context, q *ForkTopic, source *metadata.Topic) (at point.Point, err error) {
 	image := c.Image()
 	_, transactions := image.Topic(msg.TransactionsTopic)
 	if !transactions || image.Overrides(msg.TopicResource, q.Source)["accept.stored.batches"] == "true" {
-		return nil, nil
+		return at, nil
 	}
-	topic := &forkSource{client: c, topic: source}
+	topic := &forkSource{ctx: ctx, client: c, topic: source}
 	if q.atPresent() {
-		points, err = point.Now(topic)
+		at, err = point.Now(topic)
 	} else {
-		points, err = point.At(topic, q.Ends)
+		at, err = point.At(topic, q.Ends)
 	}
 	switch {
 	case errors.Is(err, point.ErrInvalidEnd):
-		return nil, msg.Errorf(kerr.OffsetOutOfRange, "%v", err)
+		return at, msg.Errorf(kerr.OffsetOutOfRange, "%v", err)
 	case !errors.Is(err, kerr.UnsupportedVersion):
-		return points, err
+		return at, err
 	case len(source.Partitions) == 1:
-		return nil, nil
+		return point.Point{}, nil
 	}
-	return nil, msg.Errorf(kerr.UnsupportedVersion,
+	return at, msg.Errorf(kerr.UnsupportedVersion,
 		"a node of an earlier release leads one of its partitions, and the fork could get part of a transaction: upgrade all nodes")
 }
 
 // forkSource is a topic as its leaders and the transaction coordinators describe it.
 type forkSource struct {
+	ctx    context.Context
 	client *Client
 	topic  *metadata.Topic
 	waited time.Time // since when Wait is called
@@ -63,14 +65,29 @@ func (s *forkSource) Positions() ([]msg.Position, error) {
 
 func (s *forkSource) Survey(surveys []msg.Survey) ([]msg.Findings, error) {
 	all := make([]msg.Findings, len(surveys))
-	return all, eachPartition(s.topic, func(p int) error {
-		q := &msg.SurveyPartition{Survey: new(surveys[p])}
-		err := s.askLeader(p, q)
-		if err == nil {
-			all[p] = q.Findings
+	return all, eachPartition(s.topic, func(p int) (err error) {
+		for range forkAttempts {
+			if all[p], err = s.surveyPartition(p, surveys[p]); !errors.Is(err, kerr.OffsetOutOfRange) {
+				break // otherwise retention may have deleted the file that was being read
+			}
 		}
 		return err
 	})
+}
+
+// surveyPartition resumes a survey until it is complete.
+func (s *forkSource) surveyPartition(p int, survey msg.Survey) (msg.Findings, error) {
+	for s.ctx.Err() == nil {
+		q := &msg.SurveyPartition{Survey: new(survey)}
+		if err := s.askLeader(p, q); err != nil {
+			return msg.Findings{}, err
+		}
+		if q.Findings.Paused == nil {
+			return q.Findings, nil
+		}
+		survey.Resume = new(q.Findings)
+	}
+	return msg.Findings{}, s.ctx.Err()
 }
 
 func (s *forkSource) askLeader(p int, q *msg.SurveyPartition) error {

@@ -1,6 +1,9 @@
 package admin
 
 import (
+	"context"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,25 +44,30 @@ func (p slowPartition) Post(m msg.Message) error {
 	return nil
 }
 
+// imageWithOrders has the topic orders with one partition, and further records.
+func imageWithOrders(t *testing.T, more ...metadata.Record) *metadata.Image {
+	d := metadata.Empty().Draft()
+	for _, r := range append([]metadata.Record{
+		metadata.ClusterFounded{ClusterID: "c", Level: metadata.StorageLevel},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", MinLevel: 1, MaxLevel: metadata.StorageLevel}},
+		metadata.RaftIDsIssued{Next: 100},
+		metadata.TopicCreated{ID: msg.TopicID{1}, Name: "orders"},
+		metadata.PartitionCreated{Topic: msg.TopicID{1}, Replicas: []metadata.Replica{{Node: 2, Directory: "d", RaftID: 2}}},
+	}, more...) {
+		if err := d.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return d.Image()
+}
+
 // The nodes delete logs for which no topic is created in time, so a topic must not be created with them later.
 func TestForkThatTakesTooLongCreatesNoTopic(t *testing.T) {
 	for _, c := range []struct {
 		takes time.Duration
 		want  int16
 	}{{time.Second, 0}, {prepareLimit + 1, kerr.RequestTimedOut.Code}} {
-		d := metadata.Empty().Draft()
-		for _, r := range []metadata.Record{
-			metadata.ClusterFounded{ClusterID: "c", Level: metadata.StorageLevel},
-			metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", MinLevel: 1, MaxLevel: metadata.StorageLevel}},
-			metadata.RaftIDsIssued{Next: 100},
-			metadata.TopicCreated{ID: msg.TopicID{1}, Name: "orders"},
-			metadata.PartitionCreated{Topic: msg.TopicID{1}, Replicas: []metadata.Replica{{Node: 2, Directory: "d", RaftID: 2}}},
-		} {
-			if err := d.Apply(r); err != nil {
-				t.Fatal(err)
-			}
-		}
-		image, now := d.Image(), clock.NewVirtual(time.Unix(0, 0))
+		image, now := imageWithOrders(t), clock.NewVirtual(time.Unix(0, 0))
 		controller := &scriptedController{attempts: []attempt{{}}}
 		at := func(_ msg.NodeID, name string) msg.Target {
 			if name == msg.ControllerName {
@@ -68,8 +76,69 @@ func TestForkThatTakesTooLongCreatesNoTopic(t *testing.T) {
 			return slowPartition{now, c.takes}
 		}
 		client := New(Options{At: at, Directory: ledByNode2{}, Image: func() *metadata.Image { return image }, Clock: patientClock{now}})
-		if _, err := client.Fork(ForkTopic{Source: "orders", Name: "copy"}); msg.Code(err) != c.want {
+		if _, err := client.Fork(t.Context(), ForkTopic{Source: "orders", Name: "copy"}); msg.Code(err) != c.want {
 			t.Errorf("a fork that takes %s: got %v, want code %d", c.takes, err, c.want)
+		}
+	}
+}
+
+// longLog is a partition whose survey pauses after each offset.
+type longLog struct{ onStep func() }
+
+func (l longLog) Post(m msg.Message) error {
+	q := m.(*msg.SurveyPartition)
+	l.onStep()
+	if r := q.Survey.Resume; r != nil {
+		q.Findings.End = r.Paused.Next
+	}
+	if q.Findings.End < q.Survey.To {
+		q.Findings.Paused = &msg.PausedSurvey{Next: q.Findings.End + 1}
+	}
+	q.Answer(nil)
+	return nil
+}
+
+func TestSurveyIsResumedUntilItIsCompleteOrItsClientLeaves(t *testing.T) {
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	log := longLog{func() {}}
+	topic, _ := imageWithOrders(t).Topic("orders")
+	source := &forkSource{ctx: ctx, topic: topic, client: New(Options{At: func(msg.NodeID, string) msg.Target { return log },
+		Directory: ledByNode2{}, Clock: patientClock{clock.NewVirtual(time.Unix(0, 0))}})}
+	if found, err := source.Survey([]msg.Survey{{To: 50}}); err != nil || found[0].End != 50 {
+		t.Errorf("got %+v, %v; want the findings at offset 50", found, err)
+	}
+	log.onStep = leave
+	if _, err := source.Survey([]msg.Survey{{To: 50}}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want %v", err, context.Canceled)
+	}
+}
+
+func TestForkOfCopiedTopicWarnsOfWhatItMayLack(t *testing.T) {
+	set := func(key, value string) metadata.Record {
+		return metadata.ConfigSet{Resource: "topic", Name: "orders", Key: key, Value: value}
+	}
+	compacted, imported, unfinished := set("cleanup.policy", "compact"), set("import.source", "x"), set("accept.stored.batches", "true")
+	restored := metadata.PartitionBegun{Topic: msg.TopicID{1}, Beginning: msg.Beginning{Last: 3, End: 10}}
+	for _, c := range []struct {
+		records []metadata.Record
+		end     int64
+		want    string
+	}{
+		{[]metadata.Record{restored, compacted}, 9, "began as a copy, up to offset 10"},
+		{[]metadata.Record{restored, compacted}, 10, ""},
+		{[]metadata.Record{restored}, 9, ""},
+		{[]metadata.Record{compacted}, 9, ""},
+		{[]metadata.Record{imported, compacted}, 9, "was imported"},
+		{[]metadata.Record{imported, compacted}, -1, ""},
+		{[]metadata.Record{imported, unfinished}, -1, "is not finished"},
+		{[]metadata.Record{set("import.source", "backup"), unfinished}, -1, ""},
+	} {
+		image := imageWithOrders(t, c.records...)
+		topic, _ := image.Topic("orders")
+		got := strings.Join(new(Client).warnOfCopiedSource(image, topic, &ForkTopic{Ends: []int64{c.end}}), "")
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("at %d after %+v: got %q, want %q", c.end, c.records, got, c.want)
 		}
 	}
 }

@@ -16,11 +16,11 @@ func (a *Authority) AllowsDelete(c *Client, topic string) bool {
 		a.Allows(c, msg.DeleteOperation, msg.TopicACLResource, topic)
 }
 
-// AllowsFork reports whether a client may create a topic from the records of another one: if it may read the source and create
-// the target. For the last step of a restore, a fork from the staging topic, the latter is enough.
-func (a *Authority) AllowsFork(c *Client, source, target string) bool {
+// AllowsForkFrom reports whether a client may give a new topic the records of another one: if it may read the source, or for the last
+// step of a restore, a fork from the staging topic. A fork also needs AllowsCreate.
+func (a *Authority) AllowsForkFrom(c *Client, source, target string) bool {
 	restores := source == target+RestoringSuffix && a != nil && a.stages(source)
-	return (restores || a.Allows(c, msg.ReadOperation, msg.TopicACLResource, source)) && a.AllowsCreate(c, target)
+	return restores || a.Allows(c, msg.ReadOperation, msg.TopicACLResource, source)
 }
 
 // AllowsProducerID reports whether a client may have a producer id without a transactional id: if it may write to any topic.

@@ -1,8 +1,8 @@
 package http
 
 import (
-	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -32,6 +32,8 @@ type Forked struct {
 	Topic      string            `json:"topic"`
 	ID         string            `json:"id,omitempty"`
 	Partitions []ForkedPartition `json:"partitions"`
+	// Warnings say why the new topic may differ from what the source had at the point.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ForkedPartition describes a partition of a forked topic. End is the offset after the last record that it shares with the
@@ -67,6 +69,21 @@ func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {
 	a.started(func(c *admin.Client, q *http.Request) (any, error) { return a.fork(c, w, q) })(w, q)
 }
 
+// authorizeFork returns an error that names the permissions which the client lacks, and no others.
+func (a *administration) authorizeFork(q *http.Request, source, target string) error {
+	var missing []string
+	if !a.access.authority.AllowsForkFrom(clientOf(q), source, target) {
+		missing = append(missing, "READ on TOPIC "+source)
+	}
+	if !a.access.authority.AllowsCreate(clientOf(q), target) {
+		missing = append(missing, "CREATE on TOPIC "+target)
+	}
+	if missing == nil {
+		return nil
+	}
+	return &missingRight{strings.Join(missing, " and "), kerr.TopicAuthorizationFailed}
+}
+
 func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Request) (any, error) {
 	source := q.PathValue("topic")
 	if a.access.isStranger(q) {
@@ -77,16 +94,16 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON of at most %d bytes: %v",
 			source, maxForkBody, err)
 	}
-	if !a.access.authority.AllowsFork(clientOf(q), source, f.Topic) {
-		return nil, &missingRight{fmt.Sprintf("READ on TOPIC %s and CREATE on TOPIC %s", source, f.Topic), kerr.TopicAuthorizationFailed}
+	if err := a.authorizeFork(q, source, f.Topic); err != nil {
+		return nil, err
 	}
-	forked, err := c.Fork(admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends, Configs: f.Configs,
+	forked, err := c.Fork(q.Context(), admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends, Configs: f.Configs,
 		OnlyConfigs:  f.OnlyConfigs,
 		ValidateOnly: f.ValidateOnly})
 	if err != nil {
 		return nil, err
 	}
-	r := Forked{Source: q.PathValue("topic"), Topic: f.Topic, Partitions: []ForkedPartition{}}
+	r := Forked{Source: q.PathValue("topic"), Topic: f.Topic, Partitions: []ForkedPartition{}, Warnings: forked.Warnings}
 	if !f.ValidateOnly {
 		r.ID = forked.ID.String()
 	}

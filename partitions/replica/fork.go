@@ -68,7 +68,7 @@ func ForkCommits(p *msg.ForkPoint, term uint64) wal.Frame {
 			continue
 		}
 		b := record.BuildMarker(record.Marker{ProducerID: t.ProducerID, ProducerEpoch: t.Commit.Epoch, Commit: true,
-			CoordinatorEpoch: t.CoordinatorEpoch}, time.UnixMilli(t.Commit.Time))
+			CoordinatorEpoch: t.CoordinatorEpoch, SharedTime: t.Commit.SharedTime}, time.UnixMilli(t.Commit.Time))
 		b.Stamp(next, int32(term))
 		frame, next, latest = append(frame, b...), next+1, max(latest, t.Commit.Time)
 	}

@@ -50,7 +50,7 @@ func (d *draft) addMarker(m *msg.Marker, now time.Time) {
 	c := d.core
 	marker := record.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.Epoch, Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 	if m.Time != 0 {
-		now = time.UnixMilli(m.Time)
+		now, marker.SharedTime = time.UnixMilli(m.Time), true
 	}
 	b := record.BuildMarker(marker, now)
 	b.Stamp(c.next, c.Epoch())

@@ -18,11 +18,16 @@ type Marker struct {
 	ProducerEpoch    int16
 	Commit           bool
 	CoordinatorEpoch int32
+	// SharedTime is set if the marker has the same timestamp in all partitions of its transaction. The batch's base timestamp is then
+	// one millisecond earlier, and the record's delta makes up for it, so that readers see no difference.
+	SharedTime bool
 }
 
 const (
 	abortMarker  = 0
 	commitMarker = 1
+	// markerDeltaAt is the position of the record's timestamp delta, after its length of one byte and its attributes.
+	markerDeltaAt = HeaderSize + 1 + attributesSize
 )
 
 // BuildMarker returns a marker's control batch.
@@ -34,6 +39,10 @@ func BuildMarker(m Marker, now time.Time) Batch {
 	key := binary.BigEndian.AppendUint16(make([]byte, 2, 4), kind)
 	value := binary.BigEndian.AppendUint32(make([]byte, 2, 6), uint32(m.CoordinatorEpoch))
 	b := Build([]Record{{Key: key, Value: value}}, now)
+	if m.SharedTime {
+		b.putInt64(baseTimestampAt, b.MaxTimestamp()-1)
+		binary.PutVarint(b[markerDeltaAt:], 1)
+	}
 	b.putInt64(producerIDAt, m.ProducerID)
 	binary.BigEndian.PutUint16(b[producerEpochAt:], uint16(m.ProducerEpoch))
 	b.putAttributes(b.attributes() | transactionalBit | controlBit)
@@ -43,7 +52,7 @@ func BuildMarker(m Marker, now time.Time) Batch {
 
 // Marker reads the marker of a control batch. The error says why the batch has none.
 func (b Batch) Marker() (Marker, error) {
-	m := Marker{ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch()}
+	m := Marker{ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), SharedTime: b.BaseTimestamp() == b.MaxTimestamp()-1}
 	if !b.Control() {
 		return m, fmt.Errorf("reading a transaction marker: the batch at offset %d is no control batch", b.BaseOffset())
 	}

@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"fmt"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+// warnOfCopiedSource returns what a fork may lack because its source is a restored or imported topic. Such a topic has the gaps that
+// compaction has left in the original, but doesn't know which records have replaced the missing ones.
+func (c *Client) warnOfCopiedSource(image *metadata.Image, source *metadata.Topic, q *ForkTopic) []string {
+	config := configs.Topic(c.Configs.Topic(image, source.Name))
+	origin := image.Overrides(msg.TopicResource, source.Name)["import.source"]
+	switch {
+	case origin == "backup": // the last step of a restore
+		return nil
+	case origin != "" && config.StoredBatches:
+		return []string{fmt.Sprintf("the import of %s is not finished, so the fork may have part of a transaction, and may lack keys if "+
+			"the original is compacted; fork it after `troupe import --finish`", source.Name)}
+	case !config.Compact || q.atPresent():
+		return nil
+	case origin != "":
+		return []string{fmt.Sprintf("%s was imported, and its original may have been compacted: at a point before the end of the import, "+
+			"the fork lacks the keys whose values of that time were removed there", source.Name)}
+	}
+	for p, end := range q.Ends {
+		if copied := source.Partitions[p].Beginning.End; end != -1 && end < copied {
+			return []string{fmt.Sprintf("partition %d of %s began as a copy, up to offset %d: if its records were restored or imported, a "+
+				"fork at offset %d lacks the keys whose values of that time were compacted in the original", p, source.Name, copied, end)}
+		}
+	}
+	return nil
+}
