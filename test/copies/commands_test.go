@@ -3,7 +3,9 @@ package copies
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,8 +16,16 @@ import (
 	"time"
 )
 
-// frozen are the flags of a copy that compaction and retention leave alone.
-var frozen = []string{"--set", "cleanup.policy=delete", "--set", "retention.bytes=-1", "--set", "segment.ms=86400000"}
+// frozen are the configs of a copy that compaction and retention leave alone.
+var frozen = map[string]string{"cleanup.policy": "delete", "retention.bytes": "-1", "segment.ms": "86400000"}
+
+// freeze adds those configs to the arguments of a command.
+func freeze(args ...string) []string {
+	for key, value := range frozen {
+		args = append(args, "--set", key+"="+value)
+	}
+	return args
+}
 
 // command returns a command of troupe for one of a site's nodes.
 func (r *round) command(at site, args ...string) *exec.Cmd {
@@ -50,35 +60,49 @@ func (k kind) importExcuses() []string {
 	return nil
 }
 
-// succeeded reports whether a command has made a copy. It may fail only with one of the excuses.
+// succeeded is judge for a command.
 func (r *round) succeeded(cmd *exec.Cmd, err error, excuses []string) bool {
+	return r.judge(strings.Join(cmd.Args[1:], " "), fmt.Sprint(cmd.Stdout, cmd.Stderr), err, excuses)
+}
+
+// judge reports whether a copy was made. It may fail only with one of the excuses, and must not doubt its transactions.
+func (r *round) judge(what, says string, err error, excuses []string) bool {
+	if strings.Contains(says, "part of a transaction") {
+		r.Errorf("%s: got %s, want no warning", what, says)
+	}
 	if err == nil {
 		return true
 	}
-	says := fmt.Sprint(cmd.Stdout, cmd.Stderr)
 	if !slices.ContainsFunc(excuses, func(excuse string) bool { return strings.Contains(says, excuse) }) {
-		r.Errorf("%s: got %v, %s; want a copy", cmd.Args[1:], err, says)
+		r.Errorf("%s: got %v, %s; want a copy", what, err, says)
 	}
-	r.Logf("%s: %s", cmd.Args[1:4], says)
+	r.Logf("%s: %s", what, says)
 	r.rejected++
 	return false
 }
 
-// suspend stops a process for a while, in which the source is compacted.
+// suspend stops a process for a while.
 func (r *round) suspend(p *os.Process) {
 	if p.Signal(syscall.SIGSTOP) == nil { // it may have exited
-		r.allowWrites()
-		time.Sleep(250 * time.Millisecond) // segment.ms
-		r.allowWrites()
-		time.Sleep(time.Duration(r.random.IntN(600)) * time.Millisecond)
+		r.letLogsChange()
 		_ = p.Signal(syscall.SIGCONT)
 	}
 }
 
-// collect reads and deletes the topic that a fork or a restore has made. The command's output has its ends.
-func (r *round) collect(at site, name string, cmd *exec.Cmd, s *snapshot) {
+// letLogsChange gives compaction and retention new files, and some time.
+func (r *round) letLogsChange() {
+	r.allowWrites()
+	time.Sleep(segmentTime)
+	r.allowWrites()
+	time.Sleep(time.Duration(r.random.IntN(600)) * time.Millisecond)
+}
+
+func outputOf(cmd *exec.Cmd) []byte { return cmd.Stdout.(*bytes.Buffer).Bytes() }
+
+// collect reads and deletes the topic that a fork or a restore has made. The output has its ends.
+func (r *round) collect(at site, name string, output []byte, s *snapshot) {
 	var made struct{ Partitions []struct{ End int64 } }
-	r.must(json.Unmarshal(cmd.Stdout.(*bytes.Buffer).Bytes(), &made))
+	r.must(json.Unmarshal(output, &made))
 	for p := range s.ends {
 		s.ends[p] = made.Partitions[p].End
 	}
@@ -107,48 +131,53 @@ func (r *round) forkAtOffset(t topic) {
 
 func (r *round) fork(t topic, at string, began int64) {
 	name := fmt.Sprint("fork", r.random.Uint64())
-	cmd := r.command(r.source, append([]string{"topic", "fork", t.name, name, "--at", at, "--json"}, frozen...)...)
+	cmd := r.command(r.source, freeze("topic", "fork", t.name, name, "--at", at, "--json")...)
 	if r.succeeded(cmd, cmd.Run(), t.excuses()) {
-		r.collect(r.source, name, cmd, &snapshot{what: fmt.Sprintf("fork of %s at %s", t.name, at), of: t, began: began})
+		r.collect(r.source, name, outputOf(cmd), &snapshot{what: fmt.Sprintf("fork of %s at %s", t.name, at), of: t, began: began})
 	}
 }
 
-// firstWrite closes a channel when it is first written to.
-type firstWrite struct {
-	text    bytes.Buffer
-	written chan struct{}
-}
-
-func (w *firstWrite) Write(p []byte) (int, error) {
-	if w.text.Len() == 0 {
-		close(w.written)
+// fullPipe returns a pipe to which the next write blocks until it is read, and the number of bytes in it.
+func (r *round) fullPipe() (from, to *os.File, filled int) {
+	from, to, err := os.Pipe()
+	r.must(err)
+	for filled == 0 {
+		r.must(to.SetWriteDeadline(time.Now().Add(5 * time.Millisecond)))
+		filled, _ = to.Write(make([]byte, 1<<20)) // it ends with the deadline
 	}
-	return w.text.Write(p)
+	return from, to, filled
 }
 
-func (w *firstWrite) String() string { return w.text.String() }
+// backUp returns the result of a backup that stands still after its first partition, as it can't print its progress. A signal would
+// often arrive after the last one.
+func (r *round) backUp(t topic, dir string, meanwhile func()) (says string, err error) {
+	from, to, filled := r.fullPipe()
+	defer from.Close()
+	backup := r.command(r.source, "topic", "backup", t.name, "--to", dir)
+	backup.Stderr = to
+	r.must(errors.Join(backup.Start(), to.Close()))
+	for range 300 { // a backup that fails, or has no records there, writes no file
+		if files, _ := os.ReadDir(dir); len(files) > 0 {
+			break
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	meanwhile()
+	printed, err := io.ReadAll(from)
+	r.must(err)
+	return string(printed[filled:]), backup.Wait()
+}
 
-// backUpAndRestore suspends the backup when it has reported its first partition, or its failure.
 func (r *round) backUpAndRestore(t topic) {
+	meanwhile := r.disturbBackup(t)
 	dir, began := filepath.Join(r.TempDir(), "backup"), r.now()
-	backup, progress := r.command(r.source, "topic", "backup", t.name, "--to", dir), &firstWrite{written: make(chan struct{})}
-	backup.Stderr = progress
-	r.must(backup.Start())
-	exited := make(chan error, 1)
-	go func() { exited <- backup.Wait() }()
-	select {
-	case <-progress.written:
-		r.suspend(backup.Process)
-	case err := <-exited:
-		exited <- err
-	}
-	if !r.succeeded(backup, <-exited, t.excuses()) {
+	if says, err := r.backUp(t, dir, meanwhile); !r.judge("backup of "+t.name, says, err, t.excuses()) {
 		return
 	}
 	name := fmt.Sprint("restored", r.random.Uint64())
-	restore := r.command(r.target, append([]string{"topic", "restore", dir, "--as", name, "--json"}, frozen...)...)
+	restore := r.command(r.target, freeze("topic", "restore", dir, "--as", name, "--json")...)
 	if r.succeeded(restore, restore.Run(), nil) {
-		r.collect(r.target, name, restore, &snapshot{what: "backup of " + t.name, of: t, began: began})
+		r.collect(r.target, name, outputOf(restore), &snapshot{what: "backup of " + t.name, of: t, began: began})
 	}
 }
 
@@ -167,14 +196,15 @@ func (r *round) follow() *exec.Cmd {
 	return cmd
 }
 
-// finishImports finishes the import of each topic. The producers have stopped.
-func (r *round) finishImports() {
+// finishImports finishes the import of each topic, and calls meanwhile, as that takes some seconds. The producers have stopped.
+func (r *round) finishImports(meanwhile func()) {
 	commands, errs := make([]*exec.Cmd, len(r.topics)), make([]error, len(r.topics))
 	var all sync.WaitGroup
 	for i, t := range r.topics {
 		commands[i] = r.importCommand([]topic{t}, "--finish")
 		all.Go(func() { errs[i] = commands[i].Run() })
 	}
+	meanwhile()
 	all.Wait()
 	for i, t := range r.topics {
 		if !r.succeeded(commands[i], errs[i], t.importExcuses()) {

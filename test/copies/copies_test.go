@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -23,6 +24,9 @@ var (
 	seed   = flag.Uint64("copies.seed", 0, "the seed of the first round's choices; 0 for a random one")
 	binary = flag.String("copies.binary", "", "the `troupe` that makes the copies; by default that of this tree")
 )
+
+// segmentTime is a little more than the segment.ms of topics with compaction or retention.
+const segmentTime = 250 * time.Millisecond
 
 // site is a cluster with a client.
 type site struct {
@@ -54,6 +58,8 @@ type round struct {
 	topics         []topic
 	copies         []*snapshot
 	rejected       int
+	// plain and holder write what the round itself needs, without transactions and with them.
+	plain, holder *kgo.Client
 }
 
 func TestCopiesMatchTheModel(t *testing.T) {
@@ -108,7 +114,7 @@ func (r *round) createTopics(prefix string) {
 			configs["delete.retention.ms"] = new("50")
 		}
 		if k.expires {
-			configs["retention.bytes"] = new("600")
+			configs["retention.bytes"] = new("3000")
 		}
 		t := topic{prefix + "-" + k.suffix, k}
 		_, err := r.source.admin.CreateTopic(r.Context(), partitions, -1, configs, t.name)
@@ -123,32 +129,23 @@ func (r *round) run() {
 	defer producers.Wait()
 	defer stop()
 	r.began = time.Now()
+	r.plain, r.holder = r.newProducer(0), r.newProducer(6)
 	for number := range 5 {
-		random := rand.New(rand.NewPCG(r.random.Uint64(), 0))
+		cl, random := r.newProducer(number), rand.New(rand.NewPCG(r.random.Uint64(), 0))
 		producers.Go(func() {
-			if err := r.produce(working, number, random); err != nil {
+			if err := r.produce(working, cl, number, random); err != nil {
 				r.Error(err)
 				stop()
 			}
 		})
 	}
-	follower := r.follow()
-	r.suspend(follower.Process)
-	for _, i := range r.random.Perm(3 * len(r.topics)) {
-		forkPast := []func(topic){r.forkAtTime, r.forkAtOffset}[r.random.IntN(2)]
-		[]func(topic){r.forkNow, forkPast, r.backUpAndRestore}[i%3](r.topics[i/3])
-		if r.random.IntN(8) == 0 {
-			r.suspend(follower.Process)
-		}
-	}
-	r.must(follower.Process.Kill())
-	_ = follower.Wait() // it was killed
+	r.copyBesideImport()
 	if working.Err() != nil {
 		return // a producer has failed, and the model lacks the outcome of its write
 	}
 	stop()
 	producers.Wait()
-	r.finishImports()
+	r.copyAtRest()
 	records := 0
 	for _, s := range r.copies {
 		records += len(s.records)
@@ -161,4 +158,44 @@ func (r *round) run() {
 		_, err := r.source.admin.DeleteTopic(r.Context(), t.name)
 		r.must(err)
 	}
+}
+
+// copyBesideImport forks and backs up each topic. An import follows the source until two steps before the end, so it may miss a tombstone.
+func (r *round) copyBesideImport() {
+	var removals []func() *kgo.Record
+	for _, t := range r.topics {
+		removals = append(removals, r.doom(t, "imported"))
+	}
+	follower, steps := r.follow(), r.random.Perm(3*len(r.topics))
+	step := func(i int) {
+		forkPast := []func(topic){r.forkAtTime, r.forkAtOffset}[r.random.IntN(2)]
+		[]func(topic){r.forkNow, forkPast, r.backUpAndRestore}[i%3](r.topics[i/3])
+	}
+	for _, i := range steps[2:] {
+		step(i)
+		if r.random.IntN(8) == 0 {
+			r.suspend(follower.Process)
+		}
+	}
+	r.must(follower.Process.Kill())
+	_ = follower.Wait() // it was killed
+	for _, remove := range removals {
+		remove()
+	}
+	step(steps[0])
+	step(steps[1])
+}
+
+// copyAtRest finishes the imports, and meanwhile forks at points within transactions. The producers have stopped.
+func (r *round) copyAtRest() {
+	compacted := r.topics[slices.IndexFunc(r.topics, func(t topic) bool { return t.compacted })]
+	ends := r.commitAcrossLastFile(compacted)
+	r.finishImports(func() {
+		for _, t := range r.topics {
+			if !t.compacted {
+				r.forkWithinTransactions(t)
+			}
+		}
+	})
+	r.forkAt(compacted, ends)
 }

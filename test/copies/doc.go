@@ -3,6 +3,8 @@
 // Producers write values and tombstones, with and without transactions of both versions. One topic keeps everything, two are
 // compacted all the time, and one loses its records to retention. Meanwhile the binary forks them, now and at past points, backs
 // them up, restores the backups in a second cluster, and imports them there. Backups and imports are stopped for a while.
+// Each round also makes what chance seldom does: an open transaction before a backup, a tombstone while a copy is stopped, and points
+// within a transaction.
 //
 // A copy that reports success must have
 //

@@ -37,6 +37,8 @@ type write struct {
 	records []*kgo.Record
 	// committed is the model's time when the commit was acknowledged, or 0 if the write was aborted.
 	committed int64
+	// producer is the number of a random producer, or 0.
+	producer int
 }
 
 // model has all writes of a round.
@@ -122,7 +124,7 @@ func (m *model) check(s *snapshot) error {
 		case r.Offset >= s.ends[r.Partition]:
 			return fmt.Errorf("got the ends %v, want %s: it was committed before, or its transaction is in the copy", s.ends, describe(r))
 		case s.of.compacted && kept != nil && kept.Offset > r.Offset:
-		case s.of.purged && kept == nil && deleted[keyOf(r)] > r.Offset:
+		case s.of.purged && (kept == nil || kept.Value == nil) && deleted[keyOf(r)] > r.Offset:
 		default:
 			return fmt.Errorf("got %s as the last of its key, want %s", describe(kept), describe(r))
 		}
@@ -148,7 +150,7 @@ func TestModelRejectsWrongCopies(t *testing.T) {
 	}
 	v := []byte("v")
 	debit, credit, aborted, tombstone := at(0, 0, "a", v), at(1, 0, "b", v), at(0, 2, "c", v), at(0, 4, "a", nil)
-	m := &model{writes: []*write{{[]*kgo.Record{debit, credit}, 1}, {[]*kgo.Record{aborted}, 0}, {[]*kgo.Record{tombstone}, 2}}}
+	m := &model{writes: []*write{{[]*kgo.Record{debit, credit}, 1, 0}, {[]*kgo.Record{aborted}, 0, 0}, {[]*kgo.Record{tombstone}, 2, 0}}}
 	purged := kind{compacted: true, purged: true}
 	for _, c := range []struct {
 		name    string

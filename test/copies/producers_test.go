@@ -15,8 +15,8 @@ import (
 // keys is the number of keys in a partition.
 const keys = 12
 
-// produce writes until working ends. Producer 0 has no transactions, and those with odd numbers keep their epoch (TransactionV1).
-func (r *round) produce(working context.Context, number int, random *rand.Rand) error {
+// newProducer returns a client. Producer 0 has no transactions, and those with odd numbers keep their epoch (TransactionV1).
+func (r *round) newProducer(number int) *kgo.Client {
 	opts := []kgo.Opt{kgo.SeedBrokers(r.source.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(50 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.RequestRetries(10_000), kgo.RetryTimeout(5 * time.Minute)}
@@ -29,17 +29,20 @@ func (r *round) produce(working context.Context, number int, random *rand.Rand) 
 		opts = append(opts, kgo.MaxVersions(kversion.V3_9_0()))
 	}
 	cl, err := franz.NewClient(opts...)
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
+	r.must(err)
+	r.Cleanup(cl.Close)
+	return cl
+}
+
+// produce writes until working ends.
+func (r *round) produce(working context.Context, cl *kgo.Client, number int, random *rand.Rand) (err error) {
 	for {
 		select {
 		case <-working.Done():
 			return nil
 		case <-r.allowed:
 		}
-		w := &write{}
+		w := &write{producer: number}
 		if number == 0 {
 			err = r.send(cl, w, r.topics[random.IntN(len(r.topics))], 1, random)
 			w.records[0].ProducerID, w.committed = -1, r.now()
