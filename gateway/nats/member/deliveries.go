@@ -22,9 +22,9 @@ type demand struct {
 	// against them.
 	records, bytes         int
 	usedRecords, usedBytes int
-	// messages is the number of messages sent; a pull ends at until.
-	messages int
-	until    time.Time
+	// messages is the number of messages sent, the last one at sentAt; a pull ends at until.
+	messages      int
+	sentAt, until time.Time
 	// idleAt is when a push sends a status if it has sent nothing else.
 	idleAt time.Time
 }
@@ -231,7 +231,7 @@ func (m *Member) send(p *partition, d Deliver, next int64, records, bytes int) {
 	m.demand.usedRecords += records
 	m.demand.usedBytes += bytes
 	m.demand.messages++
-	m.demand.idleAt = m.now.Add(idleInterval)
+	m.demand.sentAt, m.demand.idleAt = m.now, m.now.Add(idleInterval)
 	m.emit(d)
 }
 
@@ -282,10 +282,19 @@ const remoteAnswerTimeout = time.Second
 // than a batch takes to arrive would never get that batch. The Go client takes a response for lost after a second.
 const transferTimeout = 700 * time.Millisecond
 
+// awaits returns until when a fetch keeps a pull open beyond its wait. Once a response has begun, the client counts from its last message.
+func (d *demand) awaits(f *fetching) time.Time {
+	end := d.until.Add(f.grace)
+	if silent := d.sentAt.Add(transferTimeout); d.messages > 0 && silent.Before(end) {
+		return silent
+	}
+	return end
+}
+
 // answerExpected reports whether a fetch that returns immediately is in flight.
 func (m *Member) answerExpected() bool {
 	for _, p := range m.partitions {
-		if p.fetch != nil && m.now.Before(m.demand.until.Add(p.fetch.grace)) {
+		if p.fetch != nil && m.now.Before(m.demand.awaits(p.fetch)) {
 			return true
 		}
 	}

@@ -238,8 +238,8 @@ func (m *Member) Due() time.Time {
 		sooner(d.until)
 	} else if d != nil { // only a fetch keeps the pull open
 		for _, p := range m.partitions {
-			if p.fetch != nil && d.until.Add(p.fetch.grace).After(m.now) {
-				sooner(d.until.Add(p.fetch.grace))
+			if p.fetch != nil && d.awaits(p.fetch).After(m.now) {
+				sooner(d.awaits(p.fetch))
 			}
 		}
 	}

@@ -152,7 +152,8 @@ type PullRequest struct {
 	// whatever its size. FormatBatches delivers whole batches, and so may exceed the limits.
 	Batch    int `json:"batch,omitempty"`
 	MaxBytes int `json:"max_bytes,omitempty"`
-	// WaitMillis is how long to wait for the first record, and for the first assignment, from 0 to MaxWaitMillis.
+	// WaitMillis is how long to wait for the first record, and for the first assignment, from 0 to MaxWaitMillis. The response can
+	// end up to a second later, while records of another node are on their way.
 	WaitMillis int `json:"wait_ms,omitempty"`
 }
 
