@@ -67,12 +67,14 @@ func (c *core) reserve(id string, n int, code *kerr.Error) error {
 		return nil
 	}
 	g, exists := c.find(id)
+	total := c.settings.maxMemory
 	if !exists {
-		n += groupOverhead + len(id)
+		// The last eighth is for the groups that exist. Their rebalances fail without room, as metadata and assignments vary in size.
+		n, total = n+groupOverhead+len(id), total-total/8
 	}
-	if limit := c.settings.maxMemory; limit > 0 && !c.usage.hasRoom(n, limit, c.now, c.measure) {
+	if total > 0 && !c.usage.hasRoom(n, total, c.now, c.measure) {
 		return msg.Errorf(kerr.PolicyViolation, "adding to group %.255q: the groups of its coordinator would take more than the %d bytes "+
-			"that max.group.memory.per.coordinator allows; delete unused groups, or raise the limit", id, limit)
+			"that max.group.memory.per.coordinator allows for this; delete unused groups, or raise the limit", id, total)
 	}
 	limit := max(maxGroupMemory, c.settings.maxMemory)
 	if exists && !g.usage.hasRoom(n, limit, c.now, func() int { return c.measureGroup(g) }) {

@@ -89,6 +89,17 @@ func TestGroupsBeyondTheMemoryLimitKeepWorking(t *testing.T) {
 	s.expect("the same assignment", sync(10), "yes")
 }
 
+func TestNewGroupsLeaveRoomForRebalances(t *testing.T) {
+	s := newCoreTest(t)
+	s.limitMemory(16 * groupOverhead)
+	join := newJoin("classic", "", 10)
+	s.handle(join)
+	s.advance(5 * time.Second)
+	s.fill("groups", 16, kerr.PolicyViolation, func(i int) request { return newCommit(fmt.Sprint(i)) })
+	// The metadata of a sticky assignor lists the member's partitions, so it grows with the first rebalance.
+	s.expect("a member that joins again", newJoin("classic", join.NewMemberID, 3*groupOverhead/2), "yes")
+}
+
 func TestDeletedGroupMakesRoom(t *testing.T) {
 	s := newCoreTest(t)
 	s.limitMemory(3 * groupOverhead)

@@ -6,7 +6,7 @@ var countKeys = []*Key{
 	{
 		Name: "max.group.memory.per.coordinator", Type: Long, Default: is("0"), allowed: atLeast(0),
 		Doc: "How many bytes of memory the groups of each partition of __consumer_offsets may take, with their members, assignments and " +
-			"offsets. Requests that add nothing are not affected. 0 sets no limit.",
+			"offsets. New groups are rejected at seven eighths of it. Requests that add nothing are not affected. 0 sets no limit.",
 	},
 	{
 		Name: "max.groups.per.coordinator", Type: Int, Default: is("0"), allowed: atLeast(0),
