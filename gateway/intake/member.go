@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -185,16 +184,24 @@ func (m *Member) forgetLost(s *protocol.Status) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// A gap in the deliveries means a new session, or a missed status, which may have reported a loss.
-	if s.Delivery-int64(s.Messages) != m.status.Delivery {
+	if len(m.sought) == 0 || s.Delivery-int64(s.Messages) != m.status.Delivery {
 		clear(m.sought)
+		return
 	}
-	maps.DeleteFunc(m.sought, func(at place, _ bool) bool { return at.isIn(s.Lost) || !at.isIn(s.Assignment) })
-}
-
-func (at place) isIn(all []protocol.Partitions) bool {
-	return slices.ContainsFunc(all, func(t protocol.Partitions) bool {
-		return t.Topic == at.topic && slices.Contains(t.Partitions, at.partition)
-	})
+	kept := make(map[place]bool, len(m.sought))
+	for _, t := range s.Assignment {
+		for _, n := range t.Partitions {
+			if at := (place{t.Topic, n}); m.sought[at] {
+				kept[at] = true
+			}
+		}
+	}
+	for _, t := range s.Lost {
+		for _, n := range t.Partitions {
+			delete(kept, place{t.Topic, n})
+		}
+	}
+	m.sought = kept
 }
 
 // KeptSinceSeek reports whether the member has had a partition ever since the last Seek there. Otherwise that position is void, as
