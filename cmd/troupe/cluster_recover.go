@@ -23,6 +23,7 @@ func (s shell) clusterRecover() *cobra.Command {
 			"The node that --operator names becomes the only voter. Metadata changes that it has not received are lost, so choose\n" +
 			"the node with the latest ones: the last leader of the log, if it remains. First stop all other nodes that still run:\n" +
 			"together they could be a majority, and continue by themselves.\n" +
+			"Where clients authenticate, start the node with --anonymous-recovery, and run this on its machine without credentials.\n" +
 			"The other nodes may return, with their disks or without. Each ends once, logs the reason, and becomes a new voter when\n" +
 			"it is started again. Then recover the partitions that have lost their majority, too: see troupe partition recover.",
 		Args: arguments(cobra.NoArgs),
