@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -40,26 +42,31 @@ func (s parsed) Codec() (schema.Codec, error) {
 	if file.Messages().Len() == 0 {
 		return nil, errors.New("the schema has no message")
 	}
-	structs := imports(s.file, "google/protobuf/struct.proto", map[string]bool{})
-	return &codec{file, linker.ResolverFromFile(s.file), structs}, nil
-}
-
-// imports reports whether a file imports a path, directly or through others.
-func imports(file protoreflect.FileDescriptor, path string, seen map[string]bool) bool {
-	for i := range file.Imports().Len() {
-		if used := file.Imports().Get(i); !seen[used.Path()] {
-			if seen[used.Path()] = true; used.Path() == path || imports(used, path, seen) {
-				return true
-			}
+	all := map[string]protoreflect.FileDescriptor{}
+	addFiles(all, s.file)
+	for _, path := range slices.Sorted(maps.Keys(all)) {
+		if err := checkWellKnown(all[path].Messages()); err != nil {
+			return nil, err
 		}
 	}
-	return false
+	return &codec{file, linker.ResolverFromFile(s.file), all["google/protobuf/struct.proto"] != nil}, nil
+}
+
+// addFiles adds a file and those that it imports, directly or through others, by their paths.
+func addFiles(all map[string]protoreflect.FileDescriptor, file protoreflect.FileDescriptor) {
+	all[file.Path()] = file
+	for i := range file.Imports().Len() {
+		if used := file.Imports().Get(i); all[used.Path()] == nil {
+			addFiles(all, used.FileDescriptor)
+		}
+	}
 }
 
 var errLargeValue = fmt.Errorf("the value has more than %d bytes", maxValueBytes)
 
 // Decode implements schema.Codec. Fields that are not set are shown with their defaults, unless the schema tells the two apart.
-func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) ([]byte, error) {
+func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) (_ []byte, err error) {
+	defer recoverAs(&err, "the value can't be decoded")
 	if len(data) > maxValueBytes {
 		return nil, errLargeValue
 	}
@@ -90,20 +97,16 @@ func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) ([]byte, err
 	return to.Bytes(), err
 }
 
-// chargeError is an error of the meter, and not of the value.
-type chargeError struct{ error }
-
-func (e chargeError) Unwrap() error { return e.error }
-
 func (c *codec) unmarshal(data []byte, m proto.Message, meter *schema.Meter) error {
 	if err := meter.Charge(c.wireCost(data, m.ProtoReflect().Descriptor(), 0)); err != nil {
-		return chargeError{err}
+		return err
 	}
 	return proto.UnmarshalOptions{Resolver: c.resolver, RecursionLimit: maxValueDepth, AllowPartial: true}.Unmarshal(data, m)
 }
 
 // Encode implements schema.Codec. The value is of the first message in the file.
-func (c *codec) Encode(text []byte, meter *schema.Meter) ([]byte, error) {
+func (c *codec) Encode(text []byte, meter *schema.Meter) (_ []byte, err error) {
+	defer recoverAs(&err, "the value can't be encoded")
 	if len(text) > maxValueBytes {
 		return nil, errLargeValue
 	}

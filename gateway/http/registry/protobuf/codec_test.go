@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
 
@@ -89,5 +91,39 @@ func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if got, want := (after.TotalAlloc-before.TotalAlloc)>>20, uint64(512); got > want {
 		t.Errorf("%d MiB were allocated, want at most %d", got, want)
+	}
+}
+
+// The library decodes an Any again for its JSON, with a higher limit for the depth.
+func TestAnyThatIsTooDeepToEstimateIsNotWritten(t *testing.T) {
+	c := codecOf(t, `syntax = "proto3"; import "google/protobuf/any.proto"; message M { M m = 1; google.protobuf.Any any = 2; }`)
+	field := func(number protowire.Number, value []byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), value)
+	}
+	var inner []byte
+	for range maxValueDepth + 1 {
+		inner = field(1, inner)
+	}
+	data := append([]byte{0}, field(2, append(field(1, []byte("x/M")), field(2, inner)...))...)
+	if got, err := c.Decode(data, 1<<20, new(schema.Meter)); err == nil {
+		t.Errorf("got %d bytes of JSON, want an error", len(got))
+	}
+}
+
+func TestDefaultsOfEnumsAreChargedWithTheirNames(t *testing.T) {
+	c := codecOf(t, `syntax = "proto3"; enum E { `+strings.Repeat("N", 250)+` = 0; } message M { repeated M m = 1; E a = 2; E b = 3;
+		E c = 4; E d = 5; E e = 6; E f = 7; E g = 8; E h = 9; }`)
+	meter := new(schema.Meter)
+	got, err := c.Decode([]byte("\x00"+strings.Repeat("\n\x00", 100)), 1<<20, meter)
+	if want := jsonBytes * len(got); err != nil || meter.Used() < want {
+		t.Errorf("got a charge of %d bytes and %v, want at least %d", meter.Used(), err, want)
+	}
+}
+
+// The key of the entry comes twice, the second time with another wire type.
+func TestValueAtWhichTheLibraryPanicsIsAnError(t *testing.T) {
+	c := codecOf(t, `syntax = "proto3"; message M { map<int32, int32> a = 1; }`)
+	if got, err := c.Decode([]byte("\x00\n\x05\x08\x01\n\x01a"), 1000, new(schema.Meter)); err == nil {
+		t.Errorf("got %s, want an error", got)
 	}
 }

@@ -1,8 +1,6 @@
 package protobuf
 
 import (
-	"errors"
-
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/troupe/troupe/gateway/http/registry/schema"
@@ -13,7 +11,7 @@ import (
 type estimate struct {
 	codec    *codec
 	meter    *schema.Meter
-	err      error // of the meter
+	err      error // of the meter, or of the message in an Any
 	left     int
 	defaults map[protoreflect.FullName]int
 }
@@ -68,12 +66,18 @@ func (e *estimate) value(f protoreflect.FieldDescriptor, v protoreflect.Value, d
 	case protoreflect.BytesKind:
 		e.left -= len(v.Bytes()) * 4 / 3
 	case protoreflect.EnumKind:
-		if named := f.Enum().Values().ByNumber(v.Enum()); named != nil {
-			e.left -= len(named.Name())
-		}
+		e.left -= nameBytes(f, v)
 	}
 	e.left -= scalarBytes
 	return e.left >= 0
+}
+
+// nameBytes returns the length of the name of an enum's value, or 0 if it has none.
+func nameBytes(f protoreflect.FieldDescriptor, v protoreflect.Value) int {
+	if named := f.Enum().Values().ByNumber(v.Enum()); named != nil {
+		return len(named.Name())
+	}
+	return 0
 }
 
 // empty returns what a message takes in which no field is set.
@@ -85,6 +89,9 @@ func (e *estimate) empty(d protoreflect.MessageDescriptor) int {
 	for i := range d.Fields().Len() {
 		if f := d.Fields().Get(i); !f.HasPresence() {
 			n += len(f.JSONName()) + scalarBytes
+			if f.Enum() != nil && !f.IsList() {
+				n += nameBytes(f, f.Default())
+			}
 		}
 	}
 	if e.defaults == nil {
@@ -103,11 +110,9 @@ func (e *estimate) packed(m protoreflect.Message, depth int) bool {
 		return true // writing it fails, and says why
 	}
 	inner := kind.New()
-	if err := e.codec.unmarshal(data, inner.Interface(), e.meter); errors.As(err, new(chargeError)) {
+	if err := e.codec.unmarshal(data, inner.Interface(), e.meter); err != nil { // writing it may not fail: that allows more levels
 		e.err = err
 		return false
-	} else if err != nil {
-		return true
 	}
 	e.left -= len(url)
 	return e.message(inner, depth+1)

@@ -115,11 +115,7 @@ func (c *compilation) link(path string) (linker.File, error) {
 }
 
 func (c *compilation) linkSource(source parser.Result, stored bool) (_ linker.File, err error) {
-	defer func() { // as the compiler's own driver does
-		if reason := recover(); reason != nil {
-			err = fmt.Errorf("the file can't be compiled: %.300v", reason)
-		}
-	}()
+	defer recoverAs(&err, "the file can't be compiled")
 	file := source.FileDescriptorProto()
 	addKnownImports(file, c.packages)
 	var imported linker.Files

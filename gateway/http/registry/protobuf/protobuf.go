@@ -40,6 +40,8 @@ const (
 	maxOneofs = 3000
 )
 
+var errDeepOptions = fmt.Errorf("options nest more than %d levels", maxDepth)
+
 // Language implements schema.Language.
 type Language struct{}
 
@@ -77,7 +79,15 @@ func compile(text string, all []schema.Dependency, stored bool, m *schema.Meter)
 	return parsed{file, c.opaque}, nil
 }
 
-func parseFile(name, text string, stored bool, m *schema.Meter) (parser.Result, error) {
+// recoverAs turns a panic into an error, if it is deferred. The libraries panic at some invalid files and values.
+func recoverAs(err *error, failure string) {
+	if reason := recover(); reason != nil {
+		*err = fmt.Errorf("%s: %.300v", failure, reason)
+	}
+}
+
+func parseFile(name, text string, stored bool, m *schema.Meter) (_ parser.Result, err error) {
+	defer recoverAs(&err, "the file can't be parsed") // schema validation parses on goroutines that nothing else guards
 	if err := checkText(text); err != nil {
 		return nil, err
 	}
@@ -96,7 +106,22 @@ func parseFile(name, text string, stored bool, m *schema.Meter) (parser.Result, 
 	if err := errors.Join(checkOneofs(file.MessageType), checkNames(len(file.GetPackage()), file.MessageType)); err != nil {
 		return nil, err
 	}
-	return result, m.Charge(namesCost(file))
+	if err := m.Charge(namesCost(file)); err != nil {
+		return nil, err
+	}
+	return result, checkOptionNames(file)
+}
+
+// checkOptionNames rejects options that nest too deep by their names, as in (a).b.c. The compiler recurses for each part.
+func checkOptionNames(file *descriptorpb.FileDescriptorProto) (err error) {
+	eachOptions(file, func(options protoreflect.Message) {
+		for _, o := range options.Interface().(uninterpreted).GetUninterpretedOption() {
+			if len(o.Name) > maxDepth {
+				err = errDeepOptions
+			}
+		}
+	})
+	return err
 }
 
 // checkOneofs refuses messages with so many oneofs that the compiler takes long. An optional field has one, too.

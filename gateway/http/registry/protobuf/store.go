@@ -50,7 +50,7 @@ func measureOptions(file *descriptorpb.FileDescriptorProto) (custom int, err err
 		// The features can have custom options too, so all are measured.
 		all, _ := proto.MarshalOptions{AllowPartial: true}.Marshal(options.Interface()) // it was unmarshalled
 		if wireDepth(all, 0) > maxDepth {
-			err = fmt.Errorf("options nest more than %d levels", maxDepth)
+			err = errDeepOptions
 		}
 	})
 	return custom, err
@@ -90,7 +90,8 @@ func depthOf(messages []*descriptorpb.DescriptorProto) int {
 	return deepest
 }
 
-func printFile(file *descriptorpb.FileDescriptorProto, imports protodesc.Resolver) (string, error) {
+func printFile(file *descriptorpb.FileDescriptorProto, imports protodesc.Resolver) (_ string, err error) {
+	defer recoverAs(&err, "the compiled file can't be printed")
 	compiled, err := protodesc.FileOptions{AllowUnresolvable: true}.New(file, imports)
 	if err != nil {
 		return "", fmt.Errorf("the compiled file is not valid: %w", err)

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"encoding/base64"
+	"errors"
 	"strings"
 	"testing"
 
@@ -44,5 +45,15 @@ func TestUnknownEditionIsRejectedWhateverTheNameOfTheFile(t *testing.T) {
 	file := &descriptorpb.FileDescriptorProto{Name: new("cmd/protoc-gen-go/testdata/a.proto"), Syntax: new("editions")}
 	if text, err := store(t, file); err == nil {
 		t.Errorf("got %q, want an error", text)
+	}
+}
+
+func TestOptionsThatNestByTheirNamesAreLimited(t *testing.T) {
+	for parts, want := range map[int]error{maxDepth: nil, maxDepth + 1: errDeepOptions} {
+		text := `syntax = "proto2"; import "google/protobuf/descriptor.proto"; message M { optional M m = 1; }
+			extend google.protobuf.FileOptions { optional M o = 5000; } option (o)` + strings.Repeat(".m", parts-1) + ` = {};`
+		if _, err := (Language{}).Parse(text, nil, new(schema.Meter)); !errors.Is(err, want) {
+			t.Errorf("a name of %d parts: got %v, want %v", parts, err, want)
+		}
 	}
 }
