@@ -63,6 +63,10 @@ func TestDynamicReferencesAndComparisonsCountTowardsTheLimits(t *testing.T) {
 		}
 		return defs + fmt.Sprintf(`"d%d":%s`, levels, last)
 	}
+	var chain string
+	for i := range 2000 {
+		chain += fmt.Sprintf(`"c%d":{"$ref":"#/$defs/c%d"},`, i, i+1)
+	}
 	numbers := "[" + strings.Repeat("1,", 2000)
 	for _, c := range []struct{ name, text, value string }{
 		{"$dynamicRef", modern(`"$ref":"inner","$defs":{"a/b %":{"$dynamicAnchor":"x","$ref":"#/$defs/d0"},` + doubling(20, "{}") +
@@ -70,6 +74,7 @@ func TestDynamicReferencesAndComparisonsCountTowardsTheLimits(t *testing.T) {
 		{"$recursiveRef", `{"$schema":"https://json-schema.org/draft/2019-09/schema","$recursiveAnchor":true,"allOf":[{"$ref":"inner"},` +
 			`{"$ref":"inner"}],"$defs":{"inner":{"$id":"inner","$recursiveAnchor":true,"items":{"$recursiveRef":"#"}}}}`,
 			strings.Repeat("[", 19) + strings.Repeat("]", 19)},
+		{"a chain", modern(`"$ref":"#/$defs/c0","$defs":{` + chain + `"c2000":{"$ref":"#/$defs/d0"},` + doubling(18, "{}") + "}"), "1"},
 		{"const", modern(`"$ref":"#/$defs/d0","$defs":{` + doubling(13, `{"const":[`+numbers+`1]]}`) + "}"), "[" + numbers + "1]]"},
 		{"uniqueItems", modern(`"$ref":"#/$defs/d0","$defs":{` + doubling(13, `{"uniqueItems":true}`) + "}"),
 			"[" + numbers + "1]," + numbers + "2]]"},
@@ -83,5 +88,23 @@ func TestDynamicReferencesAndComparisonsCountTowardsTheLimits(t *testing.T) {
 		`"items":{"$dynamicRef":"#x"}}}`))
 	if _, err := tree.Encode([]byte(strings.Repeat("[", 100)+strings.Repeat("]", 100)), new(schema.Meter)); err != nil {
 		t.Errorf("a deep value of an extended schema: got %v, want it accepted", err)
+	}
+}
+
+// The validator's stack grows with the product of the references in a chain and the depth of the value.
+func TestChainsOfReferencesCountForEachLevelOfAValue(t *testing.T) {
+	const links = 50
+	var defs string
+	for i := range links {
+		defs += fmt.Sprintf(`"d%d":{"$ref":"#/$defs/d%d"},`, i, i+1)
+	}
+	c := codecOf(t, modern(fmt.Sprintf(`"$ref":"#/$defs/d0","$defs":{%s"d%d":{"items":{"$ref":"#/$defs/d0"}}}`, defs, links)))
+	for depth, want := range map[int]error{10: nil, maxLevels / links: errTooDeep} {
+		m := new(schema.Meter)
+		if _, err := c.Encode([]byte(strings.Repeat("[", depth)+strings.Repeat("]", depth)), m); !errors.Is(err, want) {
+			t.Errorf("%d levels: got %v, want %v", depth, err, want)
+		} else if stack := depth * links * levelBytes; err == nil && m.Used() < stack {
+			t.Errorf("%d levels: got a charge of %d bytes, want at least %d", depth, m.Used(), stack)
+		}
 	}
 }

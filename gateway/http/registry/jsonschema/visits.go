@@ -17,6 +17,11 @@ const (
 	maxVisits = 2_000_000
 	// maxWork bounds the time for validating a value. The unit is one instruction of a pattern applied to one byte.
 	maxWork = 2_000_000_000
+	// maxLevels bounds how deep schemas apply others, over all levels of a value. The validator recurses, and a stack overflow ends
+	// the process.
+	maxLevels = 20_000
+	// levelBytes is the validator's stack for a level, which is copied to one of twice the size when it grows.
+	levelBytes = 4 << 10
 	// partWork is the work of looking at an item or a property.
 	partWork = 50
 	// equalWork is that of comparing two values without parts. Numbers are parsed for it.
@@ -26,6 +31,7 @@ const (
 var (
 	errTooManyVisits = fmt.Errorf("the schema applies others to this value more than %d times: there are too many ways through its parts",
 		maxVisits)
+	errTooDeep     = fmt.Errorf("the schema applies others to this value more than %d levels deep: use shorter chains of references", maxLevels)
 	errTooMuchWork = fmt.Errorf("validating the value would take more than %d steps: use shorter strings or simpler patterns", maxWork)
 )
 
@@ -56,22 +62,27 @@ type usage struct {
 	perByte int
 	// errors is how many errors it may collect, and bytes their memory if the value is the root.
 	errors, bytes int
+	// levels is the depth of its recursion.
+	levels int
 }
 
 // plus adds the usage for the same value.
 func (u usage) plus(o usage) usage {
-	return usage{u.visits + o.visits, u.work + o.work, u.perByte + o.perByte, u.errors + o.errors, u.bytes + o.bytes}
+	return usage{u.visits + o.visits, u.work + o.work, u.perByte + o.perByte, u.errors + o.errors, u.bytes + o.bytes,
+		max(u.levels, o.levels)}
 }
 
 // or returns the usage if either of two schemas is applied.
 func (u usage) or(o usage) usage {
-	return usage{max(u.visits, o.visits), max(u.work, o.work), max(u.perByte, o.perByte), max(u.errors, o.errors), max(u.bytes, o.bytes)}
+	return usage{max(u.visits, o.visits), max(u.work, o.work), max(u.perByte, o.perByte), max(u.errors, o.errors), max(u.bytes, o.bytes),
+		max(u.levels, o.levels)}
 }
 
 // below returns the usage for a part of a value. Each error has a copy of the path to its part.
 func (u usage) below(part any) usage {
 	text, _ := part.(string)
-	return usage{visits: u.visits, work: u.work + min(u.perByte, maxWork)*len(text), errors: u.errors, bytes: u.bytes + 16*u.errors}
+	return usage{visits: u.visits, work: u.work + min(u.perByte, maxWork)*len(text), errors: u.errors, bytes: u.bytes + 16*u.errors,
+		levels: u.levels}
 }
 
 // ownUsage returns the usage of a schema without those that it applies.
@@ -96,9 +107,9 @@ type survey struct {
 	meter   *schema.Meter
 	// scalar stands for all values without parts, whose usage depends only on the schema.
 	scalar surveyed
-	// cycles counts the schemas that have led to themselves for the same value, and work is the survey's own.
-	cycles, work int
-	err          error
+	// cycles counts the schemas that have led to themselves for the same value. work and levels are the survey's own.
+	cycles, work, levels int
+	err                  error
 }
 
 // surveyed is a part of the value.
@@ -116,7 +127,7 @@ func chargeVisits(s parsed, value any, m *schema.Meter) error {
 	if !v.allows(u) {
 		return v.err
 	}
-	return m.Charge(u.bytes)
+	return m.Charge(u.bytes + levelBytes*u.levels)
 }
 
 // allows reports whether the survey continues.
@@ -127,6 +138,8 @@ func (v *survey) allows(u usage) bool {
 		v.err = errTooManyVisits
 	case max(u.work, v.work) > maxWork:
 		v.err = errTooMuchWork
+	case max(u.levels, v.levels) > maxLevels:
+		v.err = errTooDeep
 	}
 	return v.err == nil
 }
@@ -153,7 +166,9 @@ func (v *survey) count(s *jsonschema.Schema, at *surveyed) usage {
 	}
 	const perPair, perLevel = 100, 1 << 10
 	v.charge(perPair + perLevel)
-	if v.err != nil {
+	v.levels++
+	defer func() { v.levels-- }()
+	if !v.allows(usage{}) {
 		return usage{}
 	}
 	defer v.meter.Release(perLevel)
@@ -166,10 +181,12 @@ func (v *survey) count(s *jsonschema.Schema, at *surveyed) usage {
 		}
 	}
 	u = u.plus(v.countDynamic(s, at)).plus(v.countComparisons(s, at.value))
+	u.work += u.visits                        // to find cycles, each visit looks at all schemas that have led to it
 	if at.known[s] = &u; v.cycles != cycles { // on another way to it, the validator ends elsewhere
 		defer delete(at.known, s)
 	}
 	u = u.plus(v.countParts(s, at))
+	u.levels++
 	return u
 }
 
