@@ -8,6 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -61,11 +62,26 @@ func publish(q *request) (any, error) {
 	for _, h := range m.Headers {
 		one.Headers = append(one.Headers, record.Header{Key: h.Name, Value: []byte(h.Value)})
 	}
+	if err := m.checkHeaders(); err != nil {
+		return nil, err
+	}
 	all, err := q.console.o.Records().Publish(q.Context(), q.client, q.PathValue("topic"), []intake.Outgoing{one})
 	if err != nil {
 		return nil, err
 	}
 	return published{all[0].Partition, all[0].Offset}, all[0].Err
+}
+
+// checkHeaders rejects a header with the id of a schema if the bytes get one too. Deserializers prefer the header, and would take the
+// id for data.
+func (m *outgoing) checkHeaders() error {
+	parts := map[string]*outgoingData{schemaid.KeyHeader: m.Key, schemaid.ValueHeader: m.Value}
+	for _, h := range m.Headers {
+		if d := parts[h.Name]; d != nil && d.Schema != 0 {
+			return fail(http.StatusUnprocessableEntity, "The id of the schema is written into the message: remove the header %s.", h.Name)
+		}
+	}
+	return nil
 }
 
 // encode returns the bytes of a key or value.

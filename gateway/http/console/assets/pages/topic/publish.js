@@ -15,7 +15,9 @@ export async function publish(topic, path, partitions, like) {
       ${schema ? html`<option value=${schema.id} ?selected=${!was || was.schema === schema.id}>
         JSON, for ${schema.subject} version ${schema.version}</option>` : nothing}
       <option value="0" ?selected=${was && !was.schema}>Text as it is</option></select></label>` : nothing);
-  const headers = (like?.headers ?? []).map((h) => `${h.name}: ${h.value?.text ?? ''}`).join('\n');
+  // The id of a schema is not text, and the copy has it before its bytes.
+  const headers = (like?.headers ?? []).filter((h) => !['__key_schema_id', '__value_schema_id'].includes(h.name))
+    .map((h) => `${h.name}: ${h.value?.text ?? ''}`).join('\n');
   return confirm({
     title: `Publish to ${topic}`,
     button: 'Publish',
