@@ -1,7 +1,10 @@
 package registry
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
@@ -32,8 +35,29 @@ func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID
 	if err := r.needForID(client, all, rights...); err != nil {
 		return nil, err
 	}
-	f.version, f.ID, f.Type = all[0], all[0].ID, all[0].Language()
+	if f.version = all[0]; slices.ContainsFunc(all, func(v *catalog.Version) bool { return v.ID != f.version.ID }) {
+		if f.version, err = r.chooseByGUID(client, all, rights); err != nil {
+			return nil, err
+		}
+	}
+	f.ID, f.Type = f.version.ID, f.version.Language()
 	return f, nil
+}
+
+// chooseByGUID returns the first version that the client may use, of several schemas with one GUID. They can differ, as the hash has
+// no type and no separators. Its error depends on the client, so it is no *Error, which callers remember for the id.
+func (r *Registry) chooseByGUID(client *auth.Client, all []*catalog.Version, rights []msg.ACLOperation) (*catalog.Version, error) {
+	var first *catalog.Version
+	for _, v := range all {
+		if !r.showsAny(client, rights, v.Subject) {
+			continue
+		}
+		if first = cmp.Or(first, v); v.Language() != first.Language() {
+			return nil, fmt.Errorf("the GUID %v is that of the %s schema %d and of the %s schema %d: delete one with permanent=true",
+				v.GUID, first.Language(), first.ID, v.Language(), v.ID)
+		}
+	}
+	return cmp.Or(first, all[0]), nil
 }
 
 // Codec parses the schema, which takes long, and returns what converts its values. What that keeps stays charged to m.

@@ -53,9 +53,8 @@ func (w *work) stillNeed(op msg.ACLOperation, subject string) error {
 
 // needForID returns an error unless the client has one of the permissions for a subject that has an id. It names no subject.
 func (r *Registry) needForID(client *auth.Client, all []*catalog.Version, ops ...msg.ACLOperation) error {
-	if slices.ContainsFunc(all, func(v *catalog.Version) bool {
-		return slices.ContainsFunc(ops, func(op msg.ACLOperation) bool { return r.shows(client, op, v.Subject) })
-	}) || r.need(client, ops[0], all[0].Subject) == nil { // which logs the denial
+	if slices.ContainsFunc(all, func(v *catalog.Version) bool { return r.showsAny(client, ops, v.Subject) }) ||
+		r.need(client, ops[0], all[0].Subject) == nil { // which logs the denial
 		return nil
 	}
 	return denied(client, fmt.Sprintf("this request needs %s on a subject with the schema %d", kmsg.ACLOperation(ops[0]), all[0].ID))
@@ -91,6 +90,10 @@ func (q *request) need(op msg.ACLOperation, subject string) error {
 // sees reports whether the client may read a subject. It is for lists, from which the others are left out.
 func (q *request) sees(subject string) bool {
 	return q.registry.shows(q.client, msg.ReadOperation, subject)
+}
+
+func (r *Registry) showsAny(client *auth.Client, ops []msg.ACLOperation, subject string) bool {
+	return slices.ContainsFunc(ops, func(op msg.ACLOperation) bool { return r.shows(client, op, subject) })
 }
 
 func (r *Registry) shows(client *auth.Client, op msg.ACLOperation, subject string) bool {

@@ -110,7 +110,7 @@ func textOf(v gjson.Result) string {
 }
 
 // ByGUID returns the versions with a GUID in all contexts: those of the default context first, and the oldest ids first. Confluent's hash
-// leaves out the type and the context, so the first one decides what the GUID means.
+// leaves out the type and the context, so they can be different schemas.
 func (c *Catalog) ByGUID(guid schemaid.GUID) []*Version {
 	all := c.byGUID.list(guid)
 	slices.SortFunc(all, func(a, b *Version) int {

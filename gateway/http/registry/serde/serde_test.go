@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"errors"
@@ -105,16 +106,15 @@ func TestUnknownIDsAreLookedUpOnce(t *testing.T) {
 	}
 }
 
-func TestRightsToTheTopicSuffice(t *testing.T) {
+func rule(user string, op msg.ACLOperation, topic string) metadata.Record {
+	return metadata.ACLCreated{ACL: msg.ACL{Resource: msg.TopicACLResource, Pattern: msg.LiteralACLPattern, Name: topic,
+		Principal: "User:" + user, Host: "*", Operation: op, Permission: msg.AllowPermission}}
+}
+
+// enforcing returns an empty registry with ACLs.
+func enforcing(t *testing.T, rules ...metadata.Record) *registry.Registry {
 	draft := metadata.Empty().Draft()
-	rule := func(user string, op msg.ACLOperation, topic string) metadata.Record {
-		return metadata.ACLCreated{ACL: msg.ACL{Resource: msg.TopicACLResource, Pattern: msg.LiteralACLPattern, Name: topic,
-			Principal: "User:" + user, Host: "*", Operation: op, Permission: msg.AllowPermission}}
-	}
-	for _, r := range []metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel},
-		rule("reader", msg.ReadOperation, "orders"), rule("writer", msg.WriteOperation, "orders"),
-		rule("other", msg.ReadOperation, "returns"),
-	} {
+	for _, r := range append([]metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel}}, rules...) {
 		if err := draft.Apply(r); err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +126,12 @@ func TestRightsToTheTopicSuffice(t *testing.T) {
 		t.Fatal(err)
 	}
 	authority.Apply(image)
-	r := registry.New(registry.Options{Store: registry.NewStore(&topic{}, zerolog.Nop()), Authority: authority})
+	return registry.New(registry.Options{Store: registry.NewStore(&topic{}, zerolog.Nop()), Authority: authority})
+}
+
+func TestRightsToTheTopicSuffice(t *testing.T) {
+	r := enforcing(t, rule("reader", msg.ReadOperation, "orders"), rule("writer", msg.WriteOperation, "orders"),
+		rule("other", msg.ReadOperation, "returns"))
 	id, err := r.Register(t.Context(), user("writer"), "orders-value", registry.NewSchema{Schema: order})
 	if err != nil {
 		t.Fatal(err)
@@ -186,6 +191,23 @@ func TestSchemaInAHeaderDecodesTheWholeValue(t *testing.T) {
 		got, err := New(r).Decode(t.Context(), nil, schemaid.Part{Header: []byte(c.header), Data: []byte(c.data)})
 		if string(got.JSON) != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%q with the header %q: got %s and %v, want %s", c.data, c.header, got.JSON, err, c.want)
+		}
+	}
+}
+
+func TestGUIDOfSchemasOfTwoTypesIsNotGuessed(t *testing.T) {
+	const text = `{"type":"string","title":"t"}`
+	r := enforcing(t, rule("all", msg.AllOperations, "*"), rule("a", msg.ReadOperation, "a"), rule("j", msg.ReadOperation, "j"))
+	for subject, kind := range map[string]schema.Type{"a-value": schema.Avro, "j-value": schema.JSON} {
+		if _, err := r.Register(t.Context(), user("all"), subject, registry.NewSchema{Schema: text, Type: kind}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The first quote is also Avro's length of the rest.
+	s, p := New(r), schemaid.Part{Header: fmt.Appendf(nil, "\x01%s", md5.Sum([]byte(text))), Data: []byte(`"0123456789abcdef"`)}
+	for _, c := range [][2]string{{"all", ""}, {"j", `"0123456789abcdef"`}, {"a", `"0123456789abcdef\""`}} {
+		if got, err := s.Decode(t.Context(), user(c[0]), p); string(got.JSON) != c[1] || (err != nil) != (c[1] == "") {
+			t.Errorf("user %s: got %s and %v, want %s", c[0], got.JSON, err, cmp.Or(c[1], "an error"))
 		}
 	}
 }
