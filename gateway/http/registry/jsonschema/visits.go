@@ -31,7 +31,7 @@ const (
 var (
 	errTooManyVisits = fmt.Errorf("the schema applies others to this value more than %d times: there are too many ways through its parts",
 		maxVisits)
-	errTooDeep     = fmt.Errorf("the schema applies others to this value more than %d levels deep: use shorter chains of references", maxLevels)
+	errTooDeep     = fmt.Errorf("the schema applies others to this value more than %d levels deep: use fewer references", maxLevels)
 	errTooMuchWork = fmt.Errorf("validating the value would take more than %d steps: use shorter strings or simpler patterns", maxWork)
 )
 
