@@ -1,7 +1,8 @@
 // Package bus connects the nodes of a cluster by publish and subscribe. Every node embeds a NATS server, the servers
 // are joined by routes, and all nodes receive what one of them publishes. The bus carries hints (which nodes are up,
 // which node leads a partition, how far the metadata log has come) and small requests between actors (actors/remote).
-// Bulk data goes over the peer links (actors/peerlink).
+// Replication goes over the peer links (actors/peerlink). The routes also carry the records that NATS and HTTP clients
+// exchange with a partition's leader on another node.
 //
 // A message is delivered at most once, to the subscribers of that moment, in the order in which a node published on the
 // subject. Messages can be lost: a subscriber that can't keep up loses messages, which are counted, and delays no other
@@ -26,21 +27,22 @@
 // admission.go limits connections before and after authentication. bus.go holds the node's own connection, subscribe.go its
 // subscriptions.
 //
+// Clients that authenticate connect to a second embedded server (login_server.go), which has accounts of its own and no routes.
+//
 // # Routes
 //
 // Two servers join if they have the same secret and the same cluster id, which is NATS's cluster name. There is one TCP
 // connection per pair of nodes. Servers gossip the addresses of other servers, so a node that knows one other soon
 // knows all. A silent route is closed after three pings, a second apart, and redialled every second. What a route
-// queues for a stalled peer has no limit of its own; it stays small because little is published and the route is closed
-// soon.
+// queues for a stalled peer has no limit of its own, but the route is closed soon.
 //
 // A message crosses one route only. If the connection between two nodes is broken, cmd/node/detours.go gives their
 // servers another address to reach each other.
 //
 // # Subjects
 //
-// All subjects of the account BUS begin with "troupe." and one of the words below; routes forward no others
-// (RoutedSubjects). A node id is one token of a subject:
+// All subjects of the account BUS begin with "troupe." and one of the words below. Routes forward these, and those
+// between clients and leaders (RoutedSubjects). A node id is one token of a subject:
 //
 //	troupe.news.<kind>           hints for all nodes: partition leaders, members of groups
 //	troupe.presence.<from>       every 250 ms after Announce: which nodes the sender hears (actors/bus/presence)
