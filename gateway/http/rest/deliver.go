@@ -94,10 +94,14 @@ func (q *request) showWithSchema(p schemaid.Part, left *int) (shown, error) {
 	switch e := new(registry.Error); {
 	case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:
 		return shown{}, schemaError(err)
-	case errors.Is(err, serde.ErrNoSchema), err != nil && p.Header != nil: // the id may be of another registry, beside plain JSON
+	case errors.Is(err, serde.ErrNoSchema), err != nil && p.Header != nil && beginsAsDocument(p.Data): // of another registry
 		return showJSON(p.Data), q.Context().Err()
 	case err == nil && utf8.Valid(decoded.JSON):
 		return shown{decoded.JSON, asSchema}, guard.Reserve(q.Context(), len(decoded.JSON))
 	}
 	return shown{p.Data, asBase64}, q.Context().Err()
 }
+
+// beginsAsDocument reports whether bytes begin as a JSON object or array does. A payload of Avro or Protobuf can be a valid JSON
+// scalar by chance: Avro's 27 is the byte "6".
+func beginsAsDocument(b []byte) bool { return len(b) > 0 && (b[0] == '{' || b[0] == '[') }
