@@ -16,7 +16,7 @@ LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/tes
 # Packages whose long tests run under the race detector, and only there. The slowest start first.
 RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
 # The race detector has nothing to find in packages whose tests run on one goroutine, or whose nodes are a binary built without it.
-NO_GOROUTINES = ./actors/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
+NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
 	./gateway/nats ./gateway/nats/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/overview \

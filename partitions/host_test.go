@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/leaders"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/wal"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
 // The leader has no tick after the last answer if it handles both together. The test lets that happen often.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 )
 

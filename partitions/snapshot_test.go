@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal"
 )

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
 // FileLinks sends messages about log files to other nodes; *peerlink.Links implements it. Peers pass incoming ones to

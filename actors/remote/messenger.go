@@ -13,7 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// Bus is the part of the bus (actors/bus) that the messenger uses.
+// Bus is the part of the bus (actors/network/bus) that the messenger uses.
 type Bus interface {
 	Heard(node msg.NodeID) bool
 	// Forget makes a node count as not heard until it is heard again.

@@ -10,10 +10,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/leaders"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
-	"github.com/troupe/troupe/actors/relay"
+	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/network/relay"
 )
 
 // leadersSubject is the bus subject of leader announcements. A message is the announcing node's id, 4 bytes,

@@ -8,8 +8,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/leaders"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
 )
 
 // advertised is what an announcer sent to a peer, decoded.

@@ -9,16 +9,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe/troupe/actors/bus"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // detours lead the routes of this node's NATS server to other nodes through peer listeners, in two cases:
 //
 //   - The link to a node uses TLS. Its route then uses TLS, too.
-//   - The link to a node is broken, and it is reached through a third one (actors/relay). NATS only forwards a message over
+//   - The link to a node is broken, and it is reached through a third one (actors/network/relay). NATS only forwards a message over
 //     a direct route.
 //
 // For each such node, this node listens on loopback for its own NATS server, and relays each connection to the other

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/troupe/troupe/actors/bus"
+	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/intake"
 )
 

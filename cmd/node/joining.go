@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
 

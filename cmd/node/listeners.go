@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"

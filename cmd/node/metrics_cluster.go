@@ -6,9 +6,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/troupe/troupe/actors/bus"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
 )
 

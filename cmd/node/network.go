@@ -4,10 +4,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/troupe/troupe/actors/bus"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
-	"github.com/troupe/troupe/actors/relay"
+	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/partitions"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/troupe/troupe/actors/bus"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/nats/operate"
 	"github.com/troupe/troupe/gateway/nats/publish"
 	"github.com/troupe/troupe/gateway/validate"

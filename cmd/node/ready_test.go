@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/actors/leaders"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
 )
 
 // awaitReason waits until a check fails with a text, or passes if that is empty.

@@ -200,7 +200,7 @@ func (i *Simulated) Linked(peer msg.NodeID)   { i.n.notifyPeerUp(peer) }
 func (i *Simulated) Unlinked(peer msg.NodeID) { i.n.notifyPeerDown(peer) }
 func (i *Simulated) Gone(peer msg.NodeID)     { i.n.notifyPeerGone(peer) }
 
-// RouteUp and RouteDown report that a node without a link can or can't be reached through another one (actors/relay).
+// RouteUp and RouteDown report that a node without a link can or can't be reached through another one (actors/network/relay).
 func (i *Simulated) RouteUp(peer msg.NodeID)   { i.n.routeUp(peer) }
 func (i *Simulated) RouteDown(peer msg.NodeID) { i.n.notifyPeerDown(peer) }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
 // PeerTLS says whether connections between nodes use TLS. "" means PeerTLSRequire if the node has certificates, else

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 const (

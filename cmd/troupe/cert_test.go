@@ -16,8 +16,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 func TestCertWritesFilesForServe(t *testing.T) {

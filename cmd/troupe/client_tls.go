@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 // clientTLS returns the settings for TLS. Each argument is the name of a file in PEM format, or such a text itself.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 // Except for UTF-8, these are the results of java.util.Properties.

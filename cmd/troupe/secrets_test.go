@@ -24,7 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/test/program"
 )
 

@@ -43,7 +43,7 @@ const (
 // abandons its attempts: nothing tells the two apart, so both wait.
 //
 // An address has one password hashed at a time, so addresses take turns at the hasher. The connections that wait are bounded by
-// their listeners (actors/unverified), which end an attempt's context when they close its connection.
+// their listeners (actors/network/unverified), which end an attempt's context when they close its connection.
 type throttle struct {
 	clock                    clock.Clock
 	shared, addresses, users queues

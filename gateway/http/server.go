@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
 )
 

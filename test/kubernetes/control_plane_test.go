@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/actors/certificates"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/program"
 )

@@ -23,7 +23,7 @@ var cores = []string{
 	"!coordinator/group/lag_logs.go",
 	// The coordinators of a node share a Meter.
 	"!coordinator/txn/meter.go",
-	"actors/bus/presence/*.go", "actors/relay/routes.go",
+	"actors/network/bus/presence/*.go", "actors/network/relay/routes.go",
 	"gateway/nats/member/*.go", "gateway/nats/protocol/*.go",
 	"gateway/client/order/*.go", "gateway/client/outbox/*.go",
 }

@@ -16,16 +16,16 @@ const wireRecord = "testdata/wire.txt"
 // wireNames are, by package, the constants that nodes send to each other, and the types of which all constants are sent. The
 // enumerations in the messages of actors/msg are found without this list.
 var wireNames = map[string][]string{
-	"actors/bus":             {"presenceSubject"},
-	"actors/msg":             nil,
-	"actors/peerlink":        {"Kind", "Lane", "noteKind"},
-	"actors/remote":          {"frameRequest", "frameAnswer"},
-	"cmd/node":               {"leadersSubject", "membersSubject"},
-	"coordinator/bootstrap":  {"RequestKind"},
-	"coordinator/controller": {"answersHeader"},
-	"partitions":             {"fileFrameKind"},
-	"partitions/replica":     {"heartbeatKind"},
-	"wal":                    {"Kind"},
+	"actors/network/bus":      {"presenceSubject"},
+	"actors/msg":              nil,
+	"actors/network/peerlink": {"Kind", "Lane", "noteKind"},
+	"actors/remote":           {"frameRequest", "frameAnswer"},
+	"cmd/node":                {"leadersSubject", "membersSubject"},
+	"coordinator/bootstrap":   {"RequestKind"},
+	"coordinator/controller":  {"answersHeader"},
+	"partitions":              {"fileFrameKind"},
+	"partitions/replica":      {"heartbeatKind"},
+	"wal":                     {"Kind"},
 }
 
 // TestReleasedKindsOfMessagesStay holds the numbers and names by which nodes of two releases recognize each other's messages. Unlike

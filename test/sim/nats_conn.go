@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe/troupe/actors/bus"
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // natsConn is the server's end of a connection with NATS's client protocol. The other end is a client or the node's own

@@ -7,19 +7,19 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
-	"github.com/troupe/troupe/actors/relay"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/partitions"
 )
 
-// These are the timeouts of actors/peerlink.
+// These are the timeouts of actors/network/peerlink.
 const (
 	pingEvery = 100 * time.Millisecond
 	deadAfter = time.Second
 	dialEvery = 200 * time.Millisecond
 )
 
-// network simulates the links between nodes. Faults set its fields. Each link has the guarantees of actors/peerlink: the
+// network simulates the links between nodes. Faults set its fields. Each link has the guarantees of actors/network/peerlink: the
 // frames of a lane arrive in order or not at all, both ends notice when the link breaks, and a silent link breaks.
 type network struct {
 	cluster *Cluster

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
-	"github.com/troupe/troupe/actors/relay"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/network/relay"
 	inside "github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/partitions"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
 )

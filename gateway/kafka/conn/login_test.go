@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/actors/network/unverified"
 )
 
 // startSecure starts a server whose clients must log in, at most max at a time, and another listener on which they need not.

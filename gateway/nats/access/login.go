@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/troupe/troupe/actors/bus"
+	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/quota"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/actors/bus"
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 func TestMessageThatDoesNotFitCostsNoConnection(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe/troupe/actors/bus/presence"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/bus/presence"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
 // The payload of a relayed frame. Numbers are big-endian:

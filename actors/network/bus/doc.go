@@ -1,7 +1,7 @@
 // Package bus connects the nodes of a cluster by publish and subscribe. Every node embeds a NATS server, the servers
 // are joined by routes, and all nodes receive what one of them publishes. The bus carries hints (which nodes are up,
 // which node leads a partition, how far the metadata log has come) and small requests between actors (actors/remote).
-// Replication goes over the peer links (actors/peerlink). The routes also carry the records that NATS and HTTP clients
+// Replication goes over the peer links (actors/network/peerlink). The routes also carry the records that NATS and HTTP clients
 // exchange with a partition's leader on another node.
 //
 // A message is delivered at most once, to the subscribers of that moment, in the order in which a node published on the
@@ -45,6 +45,6 @@
 // between clients and leaders (RoutedSubjects). A node id is one token of a subject:
 //
 //	troupe.news.<kind>           hints for all nodes: partition leaders, members of groups
-//	troupe.presence.<from>       every 250 ms after Announce: which nodes the sender hears (actors/bus/presence)
+//	troupe.presence.<from>       every 250 ms after Announce: which nodes the sender hears (actors/network/bus/presence)
 //	troupe.actor.<to>.<from>     a request for an actor of node <to>, or the answer to one (actors/remote)
 package bus

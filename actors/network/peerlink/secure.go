@@ -9,8 +9,8 @@ import (
 	"io"
 	"net"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 // Security says which connections between nodes use TLS. The zero value means none.

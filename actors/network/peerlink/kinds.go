@@ -48,7 +48,7 @@ const (
 	// RaftEntries carries one raft message with its entries or with the description of a snapshot. It has checksums of
 	// its own.
 	RaftEntries Kind = 17
-	// Leaders carries announcements of partition leaders (actors/leaders).
+	// Leaders carries announcements of partition leaders (actors/network/leaders).
 	Leaders Kind = 18
 	// Actor carries a request for an actor or its answer (actors/remote).
 	Actor Kind = 19
@@ -56,7 +56,7 @@ const (
 	// checksums of its own.
 	Files Kind = 20
 	// Neighbours lists the nodes that the sender has links to. Relayed carries a frame to or from a node that one end
-	// of this link has no link to (actors/relay).
+	// of this link has no link to (actors/network/relay).
 	Neighbours Kind = 21
 	Relayed    Kind = 22
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/troupe/troupe/actors/bus/presence"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/bus/presence"
 )
 
 // reconnectWait is the pause before the node's own connection is restored, in case the server ever closes it.

@@ -16,8 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 // loginServer starts a server that lets in every user whose password is the same as the name, into an account of that name.

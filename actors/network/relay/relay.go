@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe/troupe/actors/bus/presence"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/peerlink"
+	"github.com/troupe/troupe/actors/network/bus/presence"
+	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
 // Links is the part of a node's links (*peerlink.Links) that a relay uses, and the interface that Relay itself provides.

@@ -14,7 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/actors/network/unverified"
 )
 
 const (

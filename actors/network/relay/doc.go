@@ -1,5 +1,5 @@
 // Package relay keeps two nodes connected when their link is broken, as long as a third node has links to both: it
-// forwards their frames through that node. Its interface is that of the links (actors/peerlink).
+// forwards their frames through that node. Its interface is that of the links (actors/network/peerlink).
 //
 // Guarantees:
 //

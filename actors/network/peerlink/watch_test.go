@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/actors/certificates"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 // recordGone returns an option that makes a node report calls of Gone.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/actors/network/unverified"
 )
 
 // Links manages a node's links to all other nodes. It is safe for concurrent use.

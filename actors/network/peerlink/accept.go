@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/unverified"
+	"github.com/troupe/troupe/actors/network/unverified"
 )
 
 const (
