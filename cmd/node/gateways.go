@@ -3,7 +3,8 @@ package node
 import (
 	"sync/atomic"
 
-	"github.com/troupe/troupe/gateway/admin"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka"
@@ -17,8 +18,9 @@ import (
 // gateways serve clients and operators. Those that are atomic are nil until the node serves them.
 type gateways struct {
 	http       *http.Server
+	broker     atomic.Pointer[broker.Broker]
 	kafka      atomic.Pointer[kafka.Server]
-	admin      atomic.Pointer[admin.Client] // set with kafka
+	admin      atomic.Pointer[admin.Client] // set with broker
 	consumers  atomic.Pointer[consume.Consumers]
 	publishers atomic.Pointer[publish.API]
 	operators  *operate.API // set with publishers

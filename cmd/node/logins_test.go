@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -132,7 +133,7 @@ func TestNATSClientsWithoutRightsAreRefused(t *testing.T) {
 			protocol.CreatePartitions: `{"topics":[{"name":"%s","partitions":9}]}`, protocol.AlterConfigs: `{"topics":[{"name":"%s"}]}`,
 		} {
 			_, answer := s.request(eve, protocol.AdminSubject(verb), fmt.Sprintf(body, topic))
-			var got protocol.TopicResults
+			var got model.TopicResults
 			if err := json.Unmarshal(answer.Data, &got); err != nil || len(got.Topics) != 1 || got.Topics[0].Error == nil ||
 				got.Topics[0].Error.Name != topicRefusal {
 				t.Errorf("%s of %s: got %s, want %s", verb, topic, answer.Data, topicRefusal)

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"net"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
-	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/storage"
@@ -52,6 +50,9 @@ func (n *Node) schemaServer() registry.Server {
 
 // serveKafka serves the listeners for Kafka clients.
 func (n *Node) serveKafka(context.Context) error {
+	if err := n.openBroker(); err != nil {
+		return err
+	}
 	server := n.newKafka(logDirs{n.directories})
 	n.gateways.kafka.Store(server)
 	inside := []actors.Spec{server.Readers(), server.Relay(), n.meter(), n.logReporter(), storage.Keeper(n.o.ID, n.actors.host)}
@@ -61,7 +62,6 @@ func (n *Node) serveKafka(context.Context) error {
 		}
 	}
 	n.gateways.inside.Store(&inprocess.Dialer{Node: n.o.ID, Server: server, At: n.actors.system.At})
-	n.gateways.admin.Store(n.newAdmin())
 	for _, k := range n.listeners.kafka {
 		for _, s := range k.sockets {
 			n.serve(s, func(l net.Listener) error {
@@ -70,12 +70,6 @@ func (n *Node) serveKafka(context.Context) error {
 		}
 	}
 	return nil
-}
-
-// newAdmin returns the client through which the gateways send requests to the controller.
-func (n *Node) newAdmin() *admin.Client {
-	return admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
-		Configs: n.configs(), Name: fmt.Sprintf("node-%d", n.o.ID)})
 }
 
 // newKafka returns the server for Kafka clients.

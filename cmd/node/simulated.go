@@ -146,6 +146,10 @@ func (i *Simulated) Kafka() (*kafka.Server, bool) {
 		return nil, false
 	}
 	if i.n.gateways.kafka.Load() == nil {
+		if err := i.n.openBroker(); err != nil {
+			i.n.endProcess(err)
+			return nil, false
+		}
 		i.n.gateways.kafka.Store(i.n.newKafka(simulatedDir{absolute(i.n.o.Dir)}))
 	}
 	return i.n.gateways.kafka.Load(), true
@@ -155,7 +159,6 @@ func (i *Simulated) Kafka() (*kafka.Server, bool) {
 // that read the connections returned by InProcessConn and handle requests at once. CloseNATS ends them.
 func (i *Simulated) ServeNATS(on NATS) error {
 	i.n.deps.nats = on
-	i.n.gateways.admin.Store(i.n.newAdmin())
 	if err := i.n.servePublishers(i.n.lifetime.running); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@
 //	leader     sends MoveDone when the group has these members
 //	core       writes PartitionMoved: the target becomes the replica list
 //
-// The path of a fork (gateway/admin/fork.go): the replicas of the source make the logs of the new partitions, each on its
+// The path of a fork (gateway/broker/admin/fork.go): the replicas of the source make the logs of the new partitions, each on its
 // node. Then CreateTopics creates the topic with these logs (prepared_topics.go), in one batch. So there is a whole fork
 // or none.
 //

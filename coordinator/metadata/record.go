@@ -6,7 +6,7 @@ import (
 
 // FeatureLevel is the highest feature level that this program supports. It is raised with every new kind or version of
 // a record, since older programs can't read it.
-const FeatureLevel = 5
+const FeatureLevel = 6
 
 // TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
 // them, so until then nothing transactional is stored, sent or advertised.
@@ -15,6 +15,9 @@ const TransactionsLevel = 3
 // StorageLevel is the feature level from which on topics can begin with the records of others, and the members of a
 // partition agree on how far its log may be compacted. Until then, nothing of that is stored or sent.
 const StorageLevel = 4
+
+// BrokerLevel is the feature level from which on every node appends and reads for the clients of other nodes (gateway/broker).
+const BrokerLevel = 6
 
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1

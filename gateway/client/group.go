@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // Group reads topics as a member of a consumer group: each partition is read by one member at a time, from the
@@ -72,7 +72,7 @@ func configureGroup(opts []GroupOption) groupConfig {
 // member waits for its handlers for the session timeout and commits after that. Until then no other member may get the
 // partitions.
 func (c *groupConfig) rebalanceTimeout() time.Duration {
-	return protocol.RebalanceTimeout(c.sessionTimeout)
+	return model.RebalanceTimeout(c.sessionTimeout)
 }
 
 // StartAt sets where to start in a partition for which the group has no committed offset: at Earliest, the default,

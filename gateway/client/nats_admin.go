@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -26,7 +27,7 @@ func (a natsAdmin) request(ctx context.Context, operation, verb string, request,
 // changeTopic requests a change of one topic. The request is repeated only if no node can have received it: a change
 // that was made, but whose response was lost, would be refused the second time.
 func (a natsAdmin) changeTopic(ctx context.Context, operation, verb string, request any) error {
-	var results protocol.TopicResults
+	var results model.TopicResults
 	if err := a.requestAtMostOnce(ctx, operation, verb, request, &results); err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (a natsAdmin) requestAtMostOnce(ctx context.Context, operation, verb string
 }
 
 func (a natsAdmin) Topics(ctx context.Context) ([]TopicInfo, error) {
-	var topics protocol.Topics
+	var topics model.Topics
 	if err := a.request(ctx, "listing topics", protocol.ListTopics, struct{}{}, &topics); err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (a natsAdmin) Topics(ctx context.Context) ([]TopicInfo, error) {
 	return all, nil
 }
 
-func natsTopicInfo(t protocol.TopicInfo) TopicInfo {
+func natsTopicInfo(t model.TopicInfo) TopicInfo {
 	info := TopicInfo{Name: t.Name}
 	for _, p := range t.Partitions {
 		info.Partitions = append(info.Partitions, PartitionInfo{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas,
@@ -85,12 +86,12 @@ func natsTopicInfo(t protocol.TopicInfo) TopicInfo {
 }
 
 func (a natsAdmin) Topic(ctx context.Context, name string) (TopicInfo, error) {
-	return a.describeTopic(ctx, "looking up topic "+name, protocol.Names{Names: []string{name}})
+	return a.describeTopic(ctx, "looking up topic "+name, model.Names{Names: []string{name}})
 }
 
 // describeTopic looks up one topic.
-func (a natsAdmin) describeTopic(ctx context.Context, operation string, names protocol.Names) (TopicInfo, error) {
-	var topics protocol.Topics
+func (a natsAdmin) describeTopic(ctx context.Context, operation string, names model.Names) (TopicInfo, error) {
+	var topics model.Topics
 	if err := a.request(ctx, operation, protocol.DescribeTopics, names, &topics); err != nil {
 		return TopicInfo{}, err
 	}
@@ -105,28 +106,28 @@ func (a natsAdmin) describeTopic(ctx context.Context, operation string, names pr
 }
 
 func (a natsAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig) error {
-	newTopic := protocol.NewTopic{Name: name, Partitions: c.Partitions, ReplicationFactor: c.Replicas, Configs: c.Configs}
-	return a.changeTopic(ctx, "creating topic "+name, protocol.CreateTopics, protocol.NewTopics{Topics: []protocol.NewTopic{newTopic}})
+	newTopic := model.NewTopic{Name: name, Partitions: c.Partitions, ReplicationFactor: c.Replicas, Configs: c.Configs}
+	return a.changeTopic(ctx, "creating topic "+name, protocol.CreateTopics, model.NewTopics{Topics: []model.NewTopic{newTopic}})
 }
 
 func (a natsAdmin) DeleteTopic(ctx context.Context, name string) error {
-	return a.changeTopic(ctx, "deleting topic "+name, protocol.DeleteTopics, protocol.Names{Names: []string{name}})
+	return a.changeTopic(ctx, "deleting topic "+name, protocol.DeleteTopics, model.Names{Names: []string{name}})
 }
 
 func (a natsAdmin) AddPartitions(ctx context.Context, topic string, total int32) error {
-	newTopic := protocol.NewTopic{Name: topic, Partitions: total}
+	newTopic := model.NewTopic{Name: topic, Partitions: total}
 	operation := fmt.Sprintf("giving topic %s %d partitions", topic, total)
-	return a.changeTopic(ctx, operation, protocol.CreatePartitions, protocol.NewTopics{Topics: []protocol.NewTopic{newTopic}})
+	return a.changeTopic(ctx, operation, protocol.CreatePartitions, model.NewTopics{Topics: []model.NewTopic{newTopic}})
 }
 
 func (a natsAdmin) SetTopicConfigs(ctx context.Context, topic string, configs map[string]string) error {
-	change := protocol.AlteredTopic{Name: topic, Set: configs}
+	change := model.AlteredTopic{Name: topic, Set: configs}
 	return a.changeTopic(ctx, "setting configs of topic "+topic, protocol.AlterConfigs,
-		protocol.AlteredTopics{Topics: []protocol.AlteredTopic{change}})
+		model.AlteredTopics{Topics: []model.AlteredTopic{change}})
 }
 
 func (a natsAdmin) Cluster(ctx context.Context) (ClusterInfo, error) {
-	var c protocol.Cluster
+	var c model.Cluster
 	if err := a.request(ctx, "describing the cluster", protocol.DescribeCluster, struct{}{}, &c); err != nil {
 		return ClusterInfo{}, err
 	}

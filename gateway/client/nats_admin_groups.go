@@ -5,11 +5,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 func (a natsAdmin) Groups(ctx context.Context) ([]string, error) {
-	var groups protocol.Groups
+	var groups model.Groups
 	if err := a.request(ctx, "listing groups", protocol.ListGroups, struct{}{}, &groups); err != nil {
 		return nil, err
 	}
@@ -24,7 +25,7 @@ func (a natsAdmin) Group(ctx context.Context, name string) (GroupInfo, error) {
 	ctx, cancel := a.backend.cfg.withTimeout(ctx)
 	defer cancel()
 	operation := "describing group " + name
-	var d protocol.Description
+	var d model.Description
 	if err := a.backend.request(ctx, operation, protocol.GroupSubject(name, protocol.VerbDescribe), struct{}{}, &d); err != nil {
 		return GroupInfo{}, err
 	}
@@ -48,9 +49,9 @@ func (a natsAdmin) Group(ctx context.Context, name string) (GroupInfo, error) {
 }
 
 func (a natsAdmin) DeleteGroup(ctx context.Context, name string) error {
-	var results protocol.GroupResults
+	var results model.GroupResults
 	operation := "deleting group " + name
-	if err := a.requestAtMostOnce(ctx, operation, protocol.DeleteGroups, protocol.Names{Names: []string{name}}, &results); err != nil {
+	if err := a.requestAtMostOnce(ctx, operation, protocol.DeleteGroups, model.Names{Names: []string{name}}, &results); err != nil {
 		return err
 	}
 	for _, g := range results.Groups {

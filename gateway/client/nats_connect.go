@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -180,7 +181,7 @@ func (b *natsBackend) request(ctx context.Context, operation, subject string, re
 	}
 	for n := 0; ; n++ {
 		err = b.requestOnce(ctx, subject, payload, result)
-		var protocolErr *protocol.Error
+		var protocolErr *model.Error
 		if err == nil || errors.As(err, &protocolErr) && !protocolErr.Retriable || errors.Is(err, nats.ErrConnectionClosed) {
 			return wrapNATSError(operation, err)
 		}
@@ -210,7 +211,7 @@ func (b *natsBackend) requestOnce(ctx context.Context, subject string, payload [
 
 // wrapNATSError converts an error into one of this package that says which operation failed.
 func wrapNATSError(operation string, err error) error {
-	var protocolErr *protocol.Error
+	var protocolErr *model.Error
 	switch {
 	case err == nil:
 		return nil
@@ -227,7 +228,7 @@ func wrapNATSError(operation string, err error) error {
 }
 
 // fromProtocolError converts an error response of the node; nil stays nil.
-func fromProtocolError(operation string, e *protocol.Error) error {
+func fromProtocolError(operation string, e *model.Error) error {
 	if e == nil {
 		return nil
 	}

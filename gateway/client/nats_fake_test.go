@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -98,7 +99,7 @@ func respond(m *nats.Msg, body any) {
 	_ = m.RespondMsg(reply)
 }
 
-func refusal(k *kerr.Error) protocol.Failure { return protocol.Failure{Error: protocol.ErrorOf(k)} }
+func refusal(k *kerr.Error) protocol.Failure { return protocol.Failure{Error: model.ErrorOf(k)} }
 
 func (n *fakeNode) handleAdmin(m *nats.Msg) {
 	verb := protocol.Parse(m.Subject).Verb
@@ -111,18 +112,18 @@ func (n *fakeNode) handleAdmin(m *nats.Msg) {
 	switch verb {
 	case protocol.InitProducerID:
 		n.lastProducerID++
-		respond(m, protocol.Producer{ID: n.lastProducerID})
+		respond(m, model.Producer{ID: n.lastProducerID})
 	case protocol.DescribeTopics:
-		var names protocol.Names
+		var names model.Names
 		_ = json.Unmarshal(m.Data, &names)
-		t := protocol.TopicInfo{Name: names.Names[0]}
+		t := model.TopicInfo{Name: names.Names[0]}
 		if t.Name != "orders" {
-			t.Error = protocol.ErrorOf(kerr.UnknownTopicOrPartition)
+			t.Error = model.ErrorOf(kerr.UnknownTopicOrPartition)
 		}
 		for i := range n.logs {
-			t.Partitions = append(t.Partitions, protocol.PartitionInfo{Partition: int32(i)})
+			t.Partitions = append(t.Partitions, model.PartitionInfo{Partition: int32(i)})
 		}
-		respond(m, protocol.Topics{Topics: []protocol.TopicInfo{t}})
+		respond(m, model.Topics{Topics: []model.TopicInfo{t}})
 	}
 }
 
@@ -140,7 +141,7 @@ func (n *fakeNode) handlePublish(partition int, m *nats.Msg) {
 	}
 	b, err := record.Validate(m.Data)
 	if err != nil || m.Header.Get(protocol.Batch) != protocol.BatchMagic {
-		respond(m, protocol.Failure{Error: protocol.ErrorOf(err)})
+		respond(m, protocol.Failure{Error: model.ErrorOf(err)})
 		return
 	}
 	offset, refused := n.logs[partition].append(b)
@@ -149,7 +150,7 @@ func (n *fakeNode) handlePublish(partition int, m *nats.Msg) {
 	case refused != nil:
 		respond(m, refusal(refused))
 	default:
-		respond(m, protocol.Ack{Partition: int32(partition), Offset: offset, Timestamp: b.BaseTimestamp()})
+		respond(m, model.Ack{Partition: int32(partition), Offset: offset, Timestamp: b.BaseTimestamp()})
 	}
 }
 
@@ -181,14 +182,14 @@ func (l *fakeLog) append(b record.Batch) (int64, *kerr.Error) {
 func (n *fakeNode) handleFetch(partition int, m *nats.Msg) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var f protocol.FetchRequest
+	var f model.FetchRequest
 	_ = json.Unmarshal(m.Data, &f)
 	l := &n.logs[partition]
-	status := protocol.FetchStatus{HighWatermark: l.end}
+	status := model.FetchStatus{HighWatermark: l.end}
 	switch {
 	case f.Offset != nil:
 		status.Offset = *f.Offset
-	case f.From == protocol.FromLatest:
+	case f.From == model.FromLatest:
 		status.Offset = l.end
 	}
 	status.Next = status.Offset

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -34,8 +35,8 @@ type natsGroupSession struct {
 
 	mu          sync.Mutex // guards the fields below
 	memberEpoch int32
-	nextOffsets map[TopicPartition]int64            // next offset of each assigned partition; -1: the committed one
-	topicIDs    map[TopicPartition]protocol.TopicID // of each assigned partition
+	nextOffsets map[TopicPartition]int64         // next offset of each assigned partition; -1: the committed one
+	topicIDs    map[TopicPartition]model.TopicID // of each assigned partition
 	// paused holds the partitions whose messages are not wanted. dropped holds those of which messages arrived
 	// nevertheless and were dropped, so that the member has to seek back.
 	paused  map[TopicPartition]bool
@@ -50,7 +51,7 @@ func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string
 	}
 	return &natsGroupSession{
 		backend: b, group: group, memberID: nuid.Next(), topics: topics, cfg: c, listener: listener, requester: requester,
-		nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]protocol.TopicID{},
+		nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
 		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{},
 	}, nil
 }
@@ -93,7 +94,7 @@ func (s *natsGroupSession) handleError(err error) error {
 	if errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrBadSubscription) {
 		return ErrClosed
 	}
-	var protocolErr *protocol.Error
+	var protocolErr *model.Error
 	if !errors.As(err, &protocolErr) {
 		return nil
 	}
@@ -123,9 +124,9 @@ func (s *natsGroupSession) owned() []TopicPartition {
 
 // pull requests messages once, and passes them to add.
 func (s *natsGroupSession) pull(ctx context.Context, maxMessages int, add func([]Message)) ([]Message, error) {
-	response, status, err := s.sendPull(ctx, protocol.PullRequest{
+	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
-		Batch: min(maxMessages, protocol.MaxBatch), MaxBytes: int(s.cfg.maxBytes), WaitMillis: int(s.cfg.maxWait.Milliseconds()),
+		Batch: min(maxMessages, model.MaxBatch), MaxBytes: int(s.cfg.maxBytes), WaitMillis: int(s.cfg.maxWait.Milliseconds()),
 	})
 	if err != nil {
 		return nil, err
@@ -152,11 +153,11 @@ func (s *natsGroupSession) pull(ctx context.Context, maxMessages int, add func([
 // heartbeat shows that the member is alive, and waits for a while for changes of its assignment. It is a pull with all
 // partitions paused, so that a node that does not know the member yet starts to serve it.
 func (s *natsGroupSession) heartbeat(ctx context.Context) error {
-	request := protocol.PullRequest{Membership: s.membership(), Receipt: s.receipt(), Batch: 1,
+	request := model.PullRequest{Membership: s.membership(), Receipt: s.receipt(), Batch: 1,
 		WaitMillis: int(s.heartbeatInterval().Milliseconds())}
-	request.Paused = &[]protocol.Partitions{}
+	request.Paused = &[]model.Partitions{}
 	for _, o := range request.Owned {
-		*request.Paused = append(*request.Paused, protocol.Partitions{Topic: o.Topic, Partitions: []int32{o.Partition}})
+		*request.Paused = append(*request.Paused, model.Partitions{Topic: o.Topic, Partitions: []int32{o.Partition}})
 	}
 	_, status, err := s.sendPull(ctx, request)
 	if err != nil {
@@ -168,7 +169,7 @@ func (s *natsGroupSession) heartbeat(ctx context.Context) error {
 }
 
 // sendPull sends a pull request. It returns the messages of the response, and the status that ends it.
-func (s *natsGroupSession) sendPull(ctx context.Context, request protocol.PullRequest) ([]*nats.Msg, *protocol.Status, error) {
+func (s *natsGroupSession) sendPull(ctx context.Context, request model.PullRequest) ([]*nats.Msg, *model.Status, error) {
 	response, end, err := s.requester.request(ctx, s.subject(protocol.VerbPull), request,
 		time.Duration(request.WaitMillis)*time.Millisecond)
 	if err != nil {
@@ -182,8 +183,8 @@ func (s *natsGroupSession) sendPull(ctx context.Context, request protocol.PullRe
 	return response, status, nil
 }
 
-func (s *natsGroupSession) decodeStatus(m *nats.Msg) (*protocol.Status, error) {
-	var status protocol.Status
+func (s *natsGroupSession) decodeStatus(m *nats.Msg) (*model.Status, error) {
+	var status model.Status
 	if err := json.Unmarshal(m.Data, &status); err != nil {
 		return nil, err
 	}
@@ -194,20 +195,20 @@ func (s *natsGroupSession) decodeStatus(m *nats.Msg) (*protocol.Status, error) {
 }
 
 // membership describes the member and its position in each partition.
-func (s *natsGroupSession) membership() protocol.Membership {
+func (s *natsGroupSession) membership() model.Membership {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := protocol.Membership{
+	m := model.Membership{
 		Member: s.memberID, Topics: s.topics, Instance: s.cfg.instanceID, Client: s.backend.cfg.name,
 		SessionMillis: s.cfg.sessionTimeout.Milliseconds(), RebalanceMillis: s.cfg.rebalanceTimeout().Milliseconds(),
-		Reset: protocol.FromEarliest, OutOfRange: protocol.FromEarliest, Format: protocol.FormatBatches, Managed: true,
+		Reset: model.FromEarliest, OutOfRange: model.FromEarliest, Format: model.FormatBatches, Managed: true,
 		MemberEpoch: s.memberEpoch,
 	}
 	if s.cfg.start.kind == atLatest {
-		m.Reset = protocol.FromLatest
+		m.Reset = model.FromLatest
 	}
 	if s.cfg.readCommitted {
-		m.Isolation = protocol.IsolationCommitted
+		m.Isolation = model.IsolationCommitted
 	}
 	for _, tp := range s.owned() {
 		m.Owned = append(m.Owned, s.position(tp, s.nextOffsets[tp]))
@@ -216,15 +217,15 @@ func (s *natsGroupSession) membership() protocol.Membership {
 }
 
 // receipt reports up to which delivery everything was received, which partitions were given up, and which are paused.
-func (s *natsGroupSession) receipt() protocol.Receipt {
+func (s *natsGroupSession) receipt() model.Receipt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	paused := encodePartitions(slices.SortedFunc(maps.Keys(s.paused), compareTopicPartitions))
-	return protocol.Receipt{After: s.lastDelivery, Revoked: encodePartitions(s.givenUp), Paused: &paused}
+	return model.Receipt{After: s.lastDelivery, Revoked: encodePartitions(s.givenUp), Paused: &paused}
 }
 
 // updateAssignment adds newly assigned partitions, and drops those that were lost.
-func (s *natsGroupSession) updateAssignment(status *protocol.Status) {
+func (s *natsGroupSession) updateAssignment(status *model.Status) {
 	var assigned []TopicPartition
 	lost := decodePartitions(status.Lost)
 	s.mu.Lock()
@@ -247,8 +248,8 @@ func (s *natsGroupSession) updateAssignment(status *protocol.Status) {
 }
 
 // position returns an offset in a partition, in the form in which it is sent. The caller holds mu.
-func (s *natsGroupSession) position(tp TopicPartition, offset int64) protocol.Position {
-	return protocol.Position{Topic: tp.Topic, TopicID: s.topicIDs[tp], Partition: tp.Partition, Offset: offset}
+func (s *natsGroupSession) position(tp TopicPartition, offset int64) model.Position {
+	return model.Position{Topic: tp.Topic, TopicID: s.topicIDs[tp], Partition: tp.Partition, Offset: offset}
 }
 
 func (s *natsGroupSession) removePartition(tp TopicPartition) {
@@ -297,7 +298,7 @@ func (s *natsGroupSession) acceptMessages(runs []batchRun) ([]Message, error) {
 
 // revokePartitions gives up the partitions that the coordinator revokes, and meanwhile keeps showing that the member is
 // alive.
-func (s *natsGroupSession) revokePartitions(status *protocol.Status) {
+func (s *natsGroupSession) revokePartitions(status *model.Status) {
 	var revoked []TopicPartition
 	s.mu.Lock()
 	for _, tp := range decodePartitions(status.Revoking) {
@@ -330,7 +331,7 @@ func (s *natsGroupSession) keepAlive() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		payload, err := json.Marshal(protocol.CreditRequest{Member: s.memberID})
+		payload, err := json.Marshal(model.CreditRequest{Member: s.memberID})
 		for err == nil {
 			elapsed := make(chan struct{})
 			end := s.backend.cfg.clock.AfterFunc(s.heartbeatInterval(), func() { close(elapsed) })
@@ -347,7 +348,7 @@ func (s *natsGroupSession) keepAlive() (stop func()) {
 	return func() { cancel(); running.Wait() }
 }
 
-func decodePartitions(all []protocol.Partitions) []TopicPartition {
+func decodePartitions(all []model.Partitions) []TopicPartition {
 	m := map[string][]int32{}
 	for _, t := range all {
 		m[t.Topic] = append(m[t.Topic], t.Partitions...)
@@ -355,13 +356,13 @@ func decodePartitions(all []protocol.Partitions) []TopicPartition {
 	return flattenPartitions(m)
 }
 
-func encodePartitions(partitions []TopicPartition) []protocol.Partitions {
-	all := []protocol.Partitions{}
+func encodePartitions(partitions []TopicPartition) []model.Partitions {
+	all := []model.Partitions{}
 	for _, tp := range partitions {
 		if n := len(all); n > 0 && all[n-1].Topic == tp.Topic {
 			all[n-1].Partitions = append(all[n-1].Partitions, tp.Partition)
 		} else {
-			all = append(all, protocol.Partitions{Topic: tp.Topic, Partitions: []int32{tp.Partition}})
+			all = append(all, model.Partitions{Topic: tp.Topic, Partitions: []int32{tp.Partition}})
 		}
 	}
 	return all

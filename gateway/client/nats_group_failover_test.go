@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -26,7 +27,7 @@ type fakeCoordinator struct {
 	delivery     int64 // number of the last delivery of that session
 	nextOffset   int64
 	verbs        []string // of the requests to the current node, in order
-	lastPull     protocol.PullRequest
+	lastPull     model.PullRequest
 	// seeksBeforeAssignment is how many seeks fail because the partition is not assigned yet.
 	seeksBeforeAssignment int
 }
@@ -67,26 +68,26 @@ func (f *fakeCoordinator) handleGroupRequest(m *nats.Msg) {
 		respond(m, refusal(kerr.UnknownMemberID))
 	case verb == protocol.VerbSeek && f.seeksBeforeAssignment > 0:
 		f.seeksBeforeAssignment--
-		f.respondWithStatus(m, protocol.OffsetsAnswer{Offsets: []protocol.Position{{Topic: "orders", Offset: -1,
-			Error: protocol.ErrorOf(kerr.UnknownTopicOrPartition)}}})
+		f.respondWithStatus(m, model.OffsetsAnswer{Offsets: []model.Position{{Topic: "orders", Offset: -1,
+			Error: model.ErrorOf(kerr.UnknownTopicOrPartition)}}})
 	case verb == protocol.VerbSeek:
-		var q protocol.SeekRequest
+		var q model.SeekRequest
 		_ = json.Unmarshal(m.Data, &q)
 		f.nextOffset = *q.Positions[0].Offset
-		f.respondWithStatus(m, protocol.OffsetsAnswer{Offsets: []protocol.Position{{Topic: "orders", Offset: f.nextOffset}},
+		f.respondWithStatus(m, model.OffsetsAnswer{Offsets: []model.Position{{Topic: "orders", Offset: f.nextOffset}},
 			Delivery: f.delivery})
 	default:
 		f.respondWithStatus(m, f.status(0))
 	}
 }
 
-func (f *fakeCoordinator) status(messages int) protocol.Status {
-	return protocol.Status{MemberEpoch: 1, Delivery: f.delivery, Messages: messages,
+func (f *fakeCoordinator) status(messages int) model.Status {
+	return model.Status{MemberEpoch: 1, Delivery: f.delivery, Messages: messages,
 		Assignment: encodePartitions([]TopicPartition{ordersPartition0})}
 }
 
 func (f *fakeCoordinator) handlePull(m *nats.Msg) {
-	f.sessionKnown, f.lastPull = true, protocol.PullRequest{}
+	f.sessionKnown, f.lastPull = true, model.PullRequest{}
 	_ = json.Unmarshal(m.Data, &f.lastPull)
 	if f.lastPull.Paused != nil && len(*f.lastPull.Paused) > 0 || len(f.lastPull.Owned) == 0 {
 		f.respondWithStatus(m, f.status(0))

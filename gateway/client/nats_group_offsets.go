@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -17,16 +18,16 @@ func (s *natsGroupSession) commit(ctx context.Context, next map[TopicPartition]i
 }
 
 // commitIn commits offsets in a transaction, or at once if there is none.
-func (s *natsGroupSession) commitIn(ctx context.Context, t *protocol.Transaction, next map[TopicPartition]int64) error {
+func (s *natsGroupSession) commitIn(ctx context.Context, t *model.Transaction, next map[TopicPartition]int64) error {
 	s.mu.Lock()
-	request := protocol.CommitRequest{Member: s.memberID, MemberEpoch: s.memberEpoch, Transaction: t}
+	request := model.CommitRequest{Member: s.memberID, MemberEpoch: s.memberEpoch, Transaction: t}
 	for _, tp := range slices.SortedFunc(maps.Keys(next), compareTopicPartitions) {
 		request.Offsets = append(request.Offsets, s.position(tp, next[tp]))
 	}
 	s.mu.Unlock()
 	ctx, cancel := s.backend.cfg.withTimeout(ctx)
 	defer cancel()
-	var response protocol.OffsetsAnswer
+	var response model.OffsetsAnswer
 	return s.sendOffsets(ctx, "committing for group "+s.group, protocol.VerbCommit, request, &response)
 }
 
@@ -35,9 +36,9 @@ func (s *natsGroupSession) commitIn(ctx context.Context, t *protocol.Transaction
 const maxUnknownTopicRetries = 4
 
 // sendOffsets sends a commit or a seek. Both are idempotent, and are retried while the error may pass.
-func (s *natsGroupSession) sendOffsets(ctx context.Context, operation, verb string, request any, response *protocol.OffsetsAnswer) error {
+func (s *natsGroupSession) sendOffsets(ctx context.Context, operation, verb string, request any, response *model.OffsetsAnswer) error {
 	for n := 0; ; n++ {
-		*response = protocol.OffsetsAnswer{}
+		*response = model.OffsetsAnswer{}
 		if err := s.backend.request(ctx, operation, s.subject(verb), request, response); err != nil {
 			return err
 		}
@@ -94,7 +95,7 @@ func (s *natsGroupSession) seekBack(ctx context.Context) error {
 		s.mu.Lock()
 		next := s.nextOffsets[tp]
 		s.mu.Unlock()
-		if err := s.seekTo(ctx, tp, protocol.Start{Offset: &next}); err != nil {
+		if err := s.seekTo(ctx, tp, model.Start{Offset: &next}); err != nil {
 			return err
 		}
 	}
@@ -110,12 +111,12 @@ func (s *natsGroupSession) seek(ctx context.Context, tp TopicPartition, to Start
 }
 
 // seekTo changes the member's position in a partition.
-func (s *natsGroupSession) seekTo(ctx context.Context, tp TopicPartition, to protocol.Start) error {
-	request := protocol.SeekRequest{Member: s.memberID,
-		Positions: []protocol.SeekPosition{{Topic: tp.Topic, Partition: tp.Partition, Start: to}}}
+func (s *natsGroupSession) seekTo(ctx context.Context, tp TopicPartition, to model.Start) error {
+	request := model.SeekRequest{Member: s.memberID,
+		Positions: []model.SeekPosition{{Topic: tp.Topic, Partition: tp.Partition, Start: to}}}
 	ctx, cancel := s.backend.cfg.withTimeout(ctx)
 	defer cancel()
-	var response protocol.OffsetsAnswer
+	var response model.OffsetsAnswer
 	operation := fmt.Sprintf("seeking in %v as a member of %s", tp, s.group)
 	err := s.sendOffsets(ctx, operation, protocol.VerbSeek, request, &response)
 	if errors.Is(err, ErrUnknownMember) { // another node than before: heartbeat makes it serve the member
@@ -147,8 +148,8 @@ func (s *natsGroupSession) leave(ctx context.Context) error {
 	s.listener.partitionsRevoked(owned)
 	stop()
 	operation := "leaving group " + s.group
-	request := protocol.LeaveRequest{Member: s.memberID, Returns: s.cfg.instanceID != ""}
-	var status protocol.Status
+	request := model.LeaveRequest{Member: s.memberID, Returns: s.cfg.instanceID != ""}
+	var status model.Status
 	err := s.backend.request(ctx, operation, s.subject(protocol.VerbLeave), request, &status)
 	if errors.Is(err, ErrUnknownMember) || errors.Is(err, ErrUnknownGroup) {
 		return nil // it was removed already, or never joined

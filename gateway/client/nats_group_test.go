@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -21,7 +22,7 @@ func (noopListener) partitionsLost([]TopicPartition)     {}
 
 func newTestSession() *natsGroupSession {
 	return &natsGroupSession{
-		listener: noopListener{}, nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]protocol.TopicID{},
+		listener: noopListener{}, nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
 		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{},
 	}
 }
@@ -30,7 +31,7 @@ func newTestSession() *natsGroupSession {
 // these messages.
 func TestPartitionPausedBeforeFirstMessageResumesThere(t *testing.T) {
 	s, tp := newTestSession(), TopicPartition{"orders", 2}
-	s.updateAssignment(&protocol.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})})
+	s.updateAssignment(&model.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})})
 	s.pause([]TopicPartition{tp})
 	b := record.Build([]record.Record{{Value: []byte("a")}, {Value: []byte("b")}}, time.UnixMilli(1))
 	b.Stamp(40, 1)
@@ -52,10 +53,10 @@ func TestPartitionPausedBeforeFirstMessageResumesThere(t *testing.T) {
 // A member that was removed from its group and joins again gets new assignments, and none of them is paused.
 func TestRejoiningMemberHasNothingPaused(t *testing.T) {
 	s, tp := newTestSession(), TopicPartition{"orders", 2}
-	status := &protocol.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})}
+	status := &model.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})}
 	s.updateAssignment(status)
 	s.pause([]TopicPartition{tp})
-	if err := s.handleError(protocol.ErrorOf(kerr.UnknownMemberID)); err != nil {
+	if err := s.handleError(model.ErrorOf(kerr.UnknownMemberID)); err != nil {
 		t.Fatal(err)
 	}
 	s.updateAssignment(status)
@@ -68,7 +69,7 @@ func TestRejoiningMemberHasNothingPaused(t *testing.T) {
 // again.
 func TestResponseWithBadBatchIsRejectedWhole(t *testing.T) {
 	s, tp := newTestSession(), TopicPartition{"orders", 2}
-	s.updateAssignment(&protocol.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})})
+	s.updateAssignment(&model.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})})
 	b := record.Build([]record.Record{{Value: []byte("a")}}, time.UnixMilli(1))
 	runs := []batchRun{{partition: tp, startOffset: 0, nextOffset: 1, batches: b},
 		{partition: tp, startOffset: 1, nextOffset: 2, batches: b[:len(b)-1]}}

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client/outbox"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -114,7 +115,7 @@ func (p *natsPartition) ensureProducer() {
 func (p *natsPartition) requestProducer() {
 	s := p.sender
 	for n := 0; ; n++ {
-		var producer protocol.Producer
+		var producer model.Producer
 		ctx, cancel := s.backend.cfg.withTimeout(s.ctx)
 		err := s.backend.request(ctx, "getting a producer id", protocol.AdminSubject(protocol.InitProducerID), struct{}{}, &producer)
 		cancel()

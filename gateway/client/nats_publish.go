@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client/outbox"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -41,7 +42,7 @@ type natsSender struct {
 	cfg     publisherConfig
 	budget  budget
 	// transaction is set if all messages belong to one transaction.
-	transaction *protocol.Transaction
+	transaction *model.Transaction
 	// inbox is the prefix of the reply subjects, and responses the subscription to them.
 	inbox     string
 	responses *nats.Subscription
@@ -75,7 +76,7 @@ type pendingMessage struct {
 
 func (b *natsBackend) newSender(c publisherConfig) (sender, error) { return b.newNATSSender(c, nil) }
 
-func (b *natsBackend) newNATSSender(c publisherConfig, transaction *protocol.Transaction) (*natsSender, error) {
+func (b *natsBackend) newNATSSender(c publisherConfig, transaction *model.Transaction) (*natsSender, error) {
 	if room := int(b.nc.MaxPayload()) - headerRoom; room > 0 {
 		c.batchBytes = min(c.batchBytes, room)
 	}
@@ -158,14 +159,14 @@ func decodeResponse(m *nats.Msg) outbox.Response {
 		protocolErr := protocol.ParseError(name, m.Data)
 		return outbox.Response{Kind: responseKind(protocolErr), Err: protocolErr}
 	}
-	var ack protocol.Ack
+	var ack model.Ack
 	if err := json.Unmarshal(m.Data, &ack); err != nil {
 		return outbox.Response{Kind: outbox.Retry, Err: fmt.Errorf("undecodable response: %w", err)}
 	}
 	return outbox.Response{Kind: outbox.Appended, Offset: ack.Offset, Timestamp: ack.Timestamp}
 }
 
-func responseKind(e *protocol.Error) outbox.Kind {
+func responseKind(e *model.Error) outbox.Kind {
 	switch e.Code {
 	case kerr.OutOfOrderSequenceNumber.Code, kerr.InvalidProducerEpoch.Code, kerr.UnknownProducerID.Code, kerr.ProducerFenced.Code:
 		return outbox.OutOfOrder

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -113,8 +114,8 @@ type natsFetcher struct {
 	partition int32
 	// topicID is the topic's id. deletedIDs holds the ids of deleted topics of the same name, whose leaders may respond
 	// for a while after the new topic was created.
-	topicID    protocol.TopicID
-	deletedIDs []protocol.TopicID
+	topicID    model.TopicID
+	deletedIDs []model.TopicID
 	nextOffset int64
 	endOffset  int64 // -1: none
 	requester  *natsRequester
@@ -161,7 +162,7 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 	operation := fmt.Sprintf("reading partition %d of %s", f.partition, r.topic)
 	for n, began := 0, time.Now(); ; n++ {
 		messages, err := f.fetchOnce()
-		var protocolErr *protocol.Error
+		var protocolErr *model.Error
 		switch {
 		case err == nil || r.ctx.Err() != nil:
 			return messages, nil
@@ -188,19 +189,19 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 
 func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	r := f.reader
-	request := protocol.FetchRequest{
-		TopicID: f.topicID, Start: protocol.Start{Offset: &f.nextOffset}, MaxBytes: int(r.cfg.maxBytes),
+	request := model.FetchRequest{
+		TopicID: f.topicID, Start: model.Start{Offset: &f.nextOffset}, MaxBytes: int(r.cfg.maxBytes),
 		WaitMillis: int(r.cfg.maxWait.Milliseconds()),
-		Format:     protocol.FormatBatches, Isolation: protocol.IsolationUncommitted,
+		Format:     model.FormatBatches, Isolation: model.IsolationUncommitted,
 	}
 	if r.cfg.readCommitted {
-		request.Isolation = protocol.IsolationCommitted
+		request.Isolation = model.IsolationCommitted
 	}
 	response, end, err := f.requester.request(r.ctx, protocol.LeaderFetchSubject(r.topic, f.partition), request, r.cfg.maxWait)
 	if err != nil {
 		return nil, err
 	}
-	var status protocol.FetchStatus
+	var status model.FetchStatus
 	if err := json.Unmarshal(end.Data, &status); err != nil {
 		return nil, err
 	}
@@ -220,7 +221,7 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 }
 
 // handleRefusal decides where to continue if the log does not have the requested offset, or the topic was replaced.
-func (f *natsFetcher) handleRefusal(status *protocol.FetchStatus) {
+func (f *natsFetcher) handleRefusal(status *model.FetchStatus) {
 	log := f.reader.backend.cfg.log.With("topic", f.reader.topic, "partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
 	switch {
 	case status.Error.Code == kerr.OffsetOutOfRange.Code:
@@ -269,7 +270,7 @@ func (a natsAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int
 // natsPosition is an offset, and the id of the topic to which it belongs. lastStable is where the partition's first open
 // transaction begins, or its end if there is none.
 type natsPosition struct {
-	topicID            protocol.TopicID
+	topicID            model.TopicID
 	offset, lastStable int64
 }
 
@@ -297,19 +298,19 @@ func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, at Start) 
 func (a natsAdmin) lookUpPosition(ctx context.Context, requester *natsRequester, topic string, partition int32, at Start) (natsPosition,
 	error) {
 	operation := fmt.Sprintf("looking up %s in partition %d of %s", at, partition, topic)
-	request := protocol.FetchRequest{Start: protocolStart(at), MaxRecords: -1, Format: protocol.FormatBatches}
+	request := model.FetchRequest{Start: protocolStart(at), MaxRecords: -1, Format: model.FormatBatches}
 	if at.kind == atOffset {
-		request.Start = protocol.Start{From: protocol.FromEarliest} // only the start and the end of the log matter
+		request.Start = model.Start{From: model.FromEarliest} // only the start and the end of the log matter
 	}
 	for n := 0; ; n++ {
 		_, end, err := requester.request(ctx, protocol.LeaderFetchSubject(topic, partition), request, 0)
-		var status protocol.FetchStatus
+		var status model.FetchStatus
 		if err == nil {
 			if err = json.Unmarshal(end.Data, &status); err == nil && status.Error != nil {
 				err = status.Error
 			}
 		}
-		var protocolErr *protocol.Error
+		var protocolErr *model.Error
 		switch {
 		case err == nil:
 			offset := at.offsetWithin(status.LogStart, status.HighWatermark, status.Offset)
@@ -323,16 +324,16 @@ func (a natsAdmin) lookUpPosition(ctx context.Context, requester *natsRequester,
 }
 
 // protocolStart converts a Start into the form in which it is sent.
-func protocolStart(at Start) protocol.Start {
+func protocolStart(at Start) model.Start {
 	switch at.kind {
 	case atLatest:
-		return protocol.Start{From: protocol.FromLatest}
+		return model.Start{From: model.FromLatest}
 	case atOffset:
-		return protocol.Start{Offset: &at.offset}
+		return model.Start{Offset: &at.offset}
 	case atTime:
 		ms := at.millis()
-		return protocol.Start{Time: &ms}
+		return model.Start{Time: &ms}
 	default:
-		return protocol.Start{From: protocol.FromEarliest}
+		return model.Start{From: model.FromEarliest}
 	}
 }

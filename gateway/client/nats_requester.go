@@ -47,7 +47,7 @@ func neverReceived(err error) bool {
 const maxResponseGap = time.Second
 
 // request sends a request. It returns the messages of the response, and the last message, which ends it. The response
-// may take as long as wait to begin. If the node responds with an error, that is a *protocol.Error.
+// may take as long as wait to begin. If the node responds with an error, that is a *model.Error.
 func (r *natsRequester) request(ctx context.Context, subject string, request any, wait time.Duration) (messages []*nats.Msg, end *nats.Msg,
 	err error) {
 	payload, err := json.Marshal(request)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -87,7 +88,7 @@ func (s *natsSender) countPartitions(topic string, create bool) (int, error) {
 	}
 	ctx, cancel := s.backend.cfg.withTimeout(s.ctx)
 	defer cancel()
-	info, err := natsAdmin{s.backend}.describeTopic(ctx, "publishing to "+topic, protocol.Names{Names: []string{topic}, Create: create})
+	info, err := natsAdmin{s.backend}.describeTopic(ctx, "publishing to "+topic, model.Names{Names: []string{topic}, Create: create})
 	if err != nil {
 		return 0, s.orClosed(err)
 	}

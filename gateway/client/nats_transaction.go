@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -21,9 +22,9 @@ type natsTransactions struct {
 	timeout time.Duration
 	cfg     publisherConfig
 	// producer is that of the current transaction, or of the next one. It is nil if the cluster has to assign one.
-	producer *protocol.Producer
+	producer *model.Producer
 	// previous is the last producer, whose successor the cluster is asked for after an error.
-	previous *protocol.Producer
+	previous *model.Producer
 	// unfinished reports that the last transaction may still be open.
 	unfinished bool
 
@@ -39,8 +40,8 @@ func (b *natsBackend) newTransactions(id string, timeout time.Duration, c publis
 	return &natsTransactions{backend: b, id: id, timeout: timeout, cfg: c}
 }
 
-func (s *natsTransactions) transaction() *protocol.Transaction {
-	return &protocol.Transaction{TransactionalID: s.id, Producer: *s.producer}
+func (s *natsTransactions) transaction() *model.Transaction {
+	return &model.Transaction{TransactionalID: s.id, Producer: *s.producer}
 }
 
 func (s *natsTransactions) begin(ctx context.Context) error {
@@ -52,8 +53,8 @@ func (s *natsTransactions) begin(ctx context.Context) error {
 		}
 	}
 	if s.producer == nil {
-		request := protocol.TransactionalProducer{TransactionalID: s.id, TimeoutMillis: s.timeout.Milliseconds(), Previous: s.previous}
-		var producer protocol.Producer
+		request := model.TransactionalProducer{TransactionalID: s.id, TimeoutMillis: s.timeout.Milliseconds(), Previous: s.previous}
+		var producer model.Producer
 		err := s.backend.request(ctx, "getting a producer id", protocol.AdminSubject(protocol.InitTransactions), request, &producer)
 		if err != nil {
 			return transactionError(err)
@@ -132,20 +133,20 @@ func (s *natsTransactions) end(ctx context.Context, commit bool) error {
 		s.unfinished = false
 		return nil
 	}
-	payload, err := json.Marshal(protocol.EndedTransaction{Transaction: *s.transaction(), Commit: commit})
+	payload, err := json.Marshal(model.EndedTransaction{Transaction: *s.transaction(), Commit: commit})
 	if err != nil {
 		return err
 	}
 	s.unfinished = true
 	unanswered := int64(0)
 	for n := 0; ; n++ {
-		var next protocol.Producer
+		var next model.Producer
 		err := s.backend.requestOnce(ctx, protocol.AdminSubject(protocol.EndTransaction), payload, &next)
 		if err == nil {
 			s.producer, s.unfinished = &next, false
 			return nil
 		}
-		var response *protocol.Error
+		var response *model.Error
 		answered := errors.As(err, &response) && response.Code != kerr.RequestTimedOut.Code
 		if answered && !response.Retriable {
 			s.previous, s.producer, s.unfinished = s.producer, nil, false

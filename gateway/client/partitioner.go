@@ -1,6 +1,6 @@
 package client
 
-import "github.com/troupe/troupe/gateway/nats/protocol"
+import "github.com/troupe/troupe/gateway/broker/model"
 
 // Partitioner chooses the partition of a message, from 0 to partitions-1. It is called concurrently. A negative
 // result leaves the choice to the publisher, which uses one partition for a while and then another (KIP-480). Whether
@@ -14,7 +14,7 @@ func ByKey(m *Message, partitions int) int32 {
 	if m.Key == nil {
 		return -1
 	}
-	return protocol.PartitionOf(m.Key, partitions)
+	return model.PartitionOf(m.Key, partitions)
 }
 
 // ByPartition uses Message.Partition.

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/gateway/admin"
+	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
 func TestVerifySendsOneLineForEachLog(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"
@@ -39,7 +40,7 @@ func (a *API) publishBatches(ctx context.Context, topic *metadata.Topic, records
 		switch {
 		case at != AnyPartition:
 		case r.Key != nil:
-			at = protocol.PartitionOf(r.Key, len(topic.Partitions))
+			at = model.PartitionOf(r.Key, len(topic.Partitions))
 		default:
 			if keyless < 0 {
 				keyless = a.nextLed(topic)
@@ -104,7 +105,7 @@ func (a *API) publishBatch(ctx context.Context, topic *metadata.Topic, partition
 		if all[index].Err = err; err != nil {
 			continue
 		}
-		all[index].Ack = protocol.Ack{Partition: partition, Offset: ack.Offset + int64(i), Timestamp: ack.Timestamp}
+		all[index].Ack = model.Ack{Partition: partition, Offset: ack.Offset + int64(i), Timestamp: ack.Timestamp}
 		if ack.Timestamp == batch[0].Timestamp { // else the topic has the time of the append
 			all[index].Timestamp = batch[i].Timestamp
 		}
@@ -112,12 +113,12 @@ func (a *API) publishBatch(ctx context.Context, topic *metadata.Topic, partition
 }
 
 // appendOnce appends records of one partition as an idempotent producer.
-func (a *API) appendOnce(ctx context.Context, topic string, at msg.TopicPartition, records []record.Record) (protocol.Ack, error) {
+func (a *API) appendOnce(ctx context.Context, topic string, at msg.TopicPartition, records []record.Record) (model.Ack, error) {
 	b := record.BuildTimed(records)
 	for {
 		p, err := a.producers.take(ctx, a.o.ProducerID)
 		if err != nil {
-			return protocol.Ack{}, err
+			return model.Ack{}, err
 		}
 		b.StampProducer(p.id, 0, p.next[at])
 		ack, err := a.appendBatch(ctx, topic, at.Partition, b)
@@ -150,7 +151,7 @@ func (a *API) publishSingly(ctx context.Context, topic string, partition int32, 
 }
 
 // appendBatch sends a batch until its outcome is certain, or ctx ends.
-func (a *API) appendBatch(ctx context.Context, topic string, partition int32, b record.Batch) (ack protocol.Ack, err error) {
+func (a *API) appendBatch(ctx context.Context, topic string, partition int32, b record.Batch) (ack model.Ack, err error) {
 	header := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.Batch, protocol.BatchMagic))
 	for first := true; ; first = false {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -27,28 +28,28 @@ const frameRetryDelay, frameTimeout = 100 * time.Millisecond, time.Minute
 // Fetched holds whole batches of a partition, so there can be more records than were requested.
 type Fetched struct {
 	// Status says where to continue. Visit may change it.
-	Status protocol.FetchStatus
+	Status model.FetchStatus
 
 	api       *API
 	client    *auth.Client
 	topic     string
 	partition int32
-	request   protocol.FetchRequest
+	request   model.FetchRequest
 	got       *answer
 }
 
 // Fetch reads from the leader of a partition, on any node. It does not use the request's reservation, so a request may have many at a
 // time. The result is not nil, also after an error, and must be released.
-func (a *API) Fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q protocol.FetchRequest) (*Fetched, error) {
-	q.Format = protocol.FormatBatches
+func (a *API) Fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q model.FetchRequest) (*Fetched, error) {
+	q.Format = model.FormatBatches
 	f := &Fetched{api: a, client: c, topic: topic, partition: partition, request: q}
 	return f, f.fetch(ctx, 0)
 }
 
 // Status returns the offsets of a partition, and the offset for a start. It needs only Describe on the topic.
-func (a *API) Status(ctx context.Context, c *auth.Client, topic string, partition int32, at protocol.Start, isolation string,
-) (protocol.FetchStatus, error) {
-	f, err := a.Fetch(ctx, c, topic, partition, protocol.FetchRequest{Start: at, MaxRecords: -1, Isolation: isolation})
+func (a *API) Status(ctx context.Context, c *auth.Client, topic string, partition int32, at model.Start, isolation string,
+) (model.FetchStatus, error) {
+	f, err := a.Fetch(ctx, c, topic, partition, model.FetchRequest{Start: at, MaxRecords: -1, Isolation: isolation})
 	f.Release()
 	return f.Status, err
 }
@@ -84,7 +85,7 @@ func (f *Fetched) Visit(ctx context.Context, from int64, check func() error, vis
 		}
 		credit += more
 		offset := f.Status.Offset
-		f.request.Start, f.request.WaitMillis = protocol.Start{Offset: &offset}, 0
+		f.request.Start, f.request.WaitMillis = model.Start{Offset: &offset}, 0
 		if err := f.fetch(ctx, credit); err != nil {
 			return err
 		}
@@ -117,12 +118,12 @@ func (f *Fetched) visit(ctx context.Context, from int64, limit int, visit func(*
 func (f *Fetched) fetch(ctx context.Context, credit int) error {
 	for waited := time.Duration(0); ; waited += frameRetryDelay {
 		err := f.fetchOnce(ctx, credit)
-		failure := protocol.ErrorOf(err)
+		failure := model.ErrorOf(err)
 		if failure == nil || failure.Message != consume.NoMemory && failure.Message != consume.QueueFull || waited >= frameTimeout {
 			return err
 		}
 		if f.Release(); failure.Message == consume.NoMemory {
-			f.request.Start, f.request.WaitMillis = protocol.Start{Offset: new(f.Status.Offset)}, 0
+			f.request.Start, f.request.WaitMillis = model.Start{Offset: new(f.Status.Offset)}, 0
 		}
 		elapsed := make(chan struct{})
 		f.api.o.Clock.AfterFunc(frameRetryDelay, func() { close(elapsed) })
@@ -201,7 +202,7 @@ func (f *Fetched) fetchOnce(ctx context.Context, credit int) error {
 		return err
 	}
 	a.o.Quotas.Charge(c, quota.Consumed, float64(f.got.size))
-	f.Status = protocol.FetchStatus{}
+	f.Status = model.FetchStatus{}
 	if err := f.got.decode(&f.Status); err != nil {
 		return err
 	}

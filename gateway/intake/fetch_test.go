@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -39,18 +40,18 @@ func withLog(t *testing.T, sizes ...int) (*API, context.Context) {
 		respondWith(a, m, status)
 	}
 	a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
-		var q protocol.FetchRequest
+		var q model.FetchRequest
 		_ = json.Unmarshal(m.Payload, &q)
-		respond(m, int(*q.Offset), protocol.FetchStatus{Offset: *q.Offset, Next: int64(len(sizes))})
+		respond(m, int(*q.Offset), model.FetchStatus{Offset: *q.Offset, Next: int64(len(sizes))})
 	}
 	a.o.Group = func(_ *consume.Caller, m *wire.Message) {
-		var q protocol.PullRequest
+		var q model.PullRequest
 		_ = json.Unmarshal(m.Payload, &q)
 		from := 0
 		if q.After != nil {
 			from = int(*q.After)
 		}
-		respond(m, from, protocol.Status{Member: "m", Delivery: int64(len(sizes)), Messages: len(sizes) - from})
+		respond(m, from, model.Status{Member: "m", Delivery: int64(len(sizes)), Messages: len(sizes) - from})
 	}
 	reserved := a.o.Memory.For(ann.Principal)
 	return a, budget.NewContext(t.Context(), &reserved)
@@ -61,7 +62,7 @@ func TestBatchesWithoutMemoryAreRequestedAgain(t *testing.T) {
 	want := []int{300 << 10, 301 << 10, 900 << 10, 7}
 	for name, read := range map[string]func(context.Context, *API, *Member, int64, func(*Record) bool) (next int64, err error){
 		"fetch": func(ctx context.Context, a *API, _ *Member, from int64, visit func(*Record) bool) (int64, error) {
-			f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: &from}})
+			f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: &from}})
 			defer f.Release()
 			if err == nil {
 				err = f.Visit(ctx, from, func() error { return nil }, visit)
@@ -69,7 +70,7 @@ func TestBatchesWithoutMemoryAreRequestedAgain(t *testing.T) {
 			return f.Status.Next, err
 		},
 		"pull": func(ctx context.Context, _ *API, m *Member, _ int64, visit func(*Record) bool) (int64, error) {
-			err := m.Pull(ctx, ann, protocol.PullRequest{}, func(records Records) bool { return records(visit) == nil })
+			err := m.Pull(ctx, ann, model.PullRequest{}, func(records Records) bool { return records(visit) == nil })
 			return *m.after, err
 		},
 	} {
@@ -95,7 +96,7 @@ func TestLargeBatchWaitsForMemory(t *testing.T) {
 		a, ctx := withLog(t, 900<<10)
 		other := a.o.Memory.For(auth.User("bob"))
 		other.Grow(nil, 2<<20)
-		f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: new(int64)}})
+		f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: new(int64)}})
 		defer f.Release()
 		if _, found := f.First(); err != nil || !found {
 			t.Fatalf("got error %v and a batch: %v, want one", err, found)
@@ -129,10 +130,10 @@ func TestFetchWaitsForTheMemoryOfALargeFrame(t *testing.T) {
 			}
 			other.Release()
 			h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
-			failure := protocol.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.NoMemory))
-			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: failure.Payload()})
+			failure := model.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.NoMemory))
+			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: protocol.ErrorPayload(failure)})
 		}
-		f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: new(int64)}})
+		f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: new(int64)}})
 		records := 0
 		if err == nil {
 			err = f.Visit(ctx, 0, func() error { return nil }, func(*Record) bool { records++; return true })
@@ -151,10 +152,10 @@ func TestFetchWaitsWhileTheLeadersQueueIsFull(t *testing.T) {
 		a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
 			a.o.Fetch = serve
 			h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
-			failure := protocol.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.QueueFull))
-			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: failure.Payload()})
+			failure := model.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.QueueFull))
+			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: protocol.ErrorPayload(failure)})
 		}
-		f, err := a.Fetch(ctx, ann, "t", 0, protocol.FetchRequest{Start: protocol.Start{Offset: new(int64)}})
+		f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: new(int64)}})
 		defer f.Release()
 		if _, found := f.First(); err != nil || !found {
 			t.Errorf("got error %v and found %v, want the batch", err, found)
@@ -173,7 +174,7 @@ func TestPullLendsItsMemoryForALargeFrame(t *testing.T) {
 			serve(from, m)
 			return
 		}
-		respondWith(a, m, protocol.Status{Member: "m"})
+		respondWith(a, m, model.Status{Member: "m"})
 	}
 	m, _ := a.NewMember("g") // withLog has an id for it
 	if got, err := pullOffsets(ctx, m, true); err != nil || len(got) != 1 || a.o.Memory.InUse() != 0 {
@@ -185,9 +186,9 @@ func TestRepeatedPullOutwaitsTheTransferOfALargeBatch(t *testing.T) {
 	a, ctx := withLog(t, 900<<10)
 	serve := a.o.Group
 	a.o.Group = func(from *consume.Caller, m *wire.Message) {
-		var q protocol.PullRequest
+		var q model.PullRequest
 		if _ = json.Unmarshal(m.Payload, &q); from.Lent != nil && q.WaitMillis < 2000 {
-			respondWith(a, m, protocol.Status{Member: "m"})
+			respondWith(a, m, model.Status{Member: "m"})
 			return
 		}
 		serve(from, m)
@@ -203,14 +204,14 @@ func TestSeekDoesNotAcknowledgeWhatTheClientHasNotReceived(t *testing.T) {
 	serve := a.o.Group
 	a.o.Group = func(from *consume.Caller, m *wire.Message) {
 		if string(m.Subject) == protocol.GroupSubject("g", protocol.VerbSeek) {
-			respondWith(a, m, protocol.OffsetsAnswer{Delivery: 2})
+			respondWith(a, m, model.OffsetsAnswer{Delivery: 2})
 			return
 		}
 		serve(from, m)
 	}
 	m, _ := a.NewMember("g") // withLog has an id for it
 	_, lost := pullOffsets(ctx, m, false)
-	_, sought := m.Seek(ctx, ann, []protocol.SeekPosition{{Topic: "another"}})
+	_, sought := m.Seek(ctx, ann, []model.SeekPosition{{Topic: "another"}})
 	if got, err := pullOffsets(ctx, m, true); cmp.Or(lost, sought, err) != nil || !slices.Equal(got, []int64{0, 1}) {
 		t.Errorf("got offsets %v and error %v, want 0 and 1 again", got, cmp.Or(lost, sought, err))
 	}
@@ -218,7 +219,7 @@ func TestSeekDoesNotAcknowledgeWhatTheClientHasNotReceived(t *testing.T) {
 
 // pullOffsets returns the offsets of a pull, whose client has received them or not.
 func pullOffsets(ctx context.Context, m *Member, received bool) (all []int64, err error) {
-	err = m.Pull(ctx, ann, protocol.PullRequest{}, func(records Records) bool {
+	err = m.Pull(ctx, ann, model.PullRequest{}, func(records Records) bool {
 		return records(func(r *Record) bool { all = append(all, r.Offset); return true }) == nil && received
 	})
 	return all, err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -31,7 +32,7 @@ type Member struct {
 	// after is the number of the last delivery that the client has received, nil before the first answer.
 	after *int64
 	// status is that of the last Pull or Touch.
-	status protocol.Status
+	status model.Status
 	// failed is an error that came together with records. The next Pull returns it.
 	failed error
 	// sought are the partitions that the member has had without interruption since a Seek there.
@@ -77,7 +78,7 @@ const repeatWaitMillis = 5000
 
 // Pull passes the next records to send, which reports whether the client has got them all: otherwise, the next Pull returns them
 // again. q describes the member and what it wants; this method fills in the rest. A response without records is not an error.
-func (m *Member) Pull(ctx context.Context, c *auth.Client, q protocol.PullRequest, send func(Records) bool) error {
+func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, send func(Records) bool) error {
 	m.mu.Lock()
 	failed := m.failed
 	m.failed = nil
@@ -111,9 +112,9 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q protocol.PullReques
 }
 
 // request sends a pull request, and collects the response.
-func (m *Member) request(from *consume.Caller, q protocol.PullRequest, got *answer) (status protocol.Status, err error) {
+func (m *Member) request(from *consume.Caller, q model.PullRequest, got *answer) (status model.Status, err error) {
 	m.mu.Lock()
-	q.Member, q.Format, q.After = m.id, protocol.FormatBatches, m.after
+	q.Member, q.Format, q.After = m.id, model.FormatBatches, m.after
 	m.mu.Unlock()
 	// The request goes on when the client does not: only its answer says which deliveries there were.
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
@@ -140,7 +141,7 @@ func (m *Member) request(from *consume.Caller, q protocol.PullRequest, got *answ
 }
 
 // deliver passes the records of a response to send, and remembers which deliveries the client has received.
-func (m *Member) deliver(ctx context.Context, runs []run, status *protocol.Status, send func(Records) bool) error {
+func (m *Member) deliver(ctx context.Context, runs []run, status *model.Status, send func(Records) bool) error {
 	after := status.Delivery - int64(status.Messages)
 	for i := range runs {
 		if runs[i].delivery != after+int64(i)+1 {
@@ -173,14 +174,14 @@ func (m *Member) deliver(ctx context.Context, runs []run, status *protocol.Statu
 	return nil
 }
 
-func (m *Member) keep(s *protocol.Status, after int64) {
+func (m *Member) keep(s *model.Status, after int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status, m.after = *s, &after
 }
 
 // forgetLost updates sought for a status that has just arrived.
-func (m *Member) forgetLost(s *protocol.Status) {
+func (m *Member) forgetLost(s *model.Status) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// A gap in the deliveries means a new session, or a missed status, which may have reported a loss.
@@ -213,7 +214,7 @@ func (m *Member) KeptSinceSeek(topic string, partition int32) bool {
 }
 
 // Assignment returns the partitions that the member has, as far as it knows.
-func (m *Member) Assignment() []protocol.Partitions {
+func (m *Member) Assignment() []model.Partitions {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.status.Assignment
@@ -221,8 +222,8 @@ func (m *Member) Assignment() []protocol.Partitions {
 
 // Touch keeps the member in its group while its client processes records, and gives up the partitions that others are to have.
 func (m *Member) Touch(ctx context.Context, c *auth.Client) error {
-	var s protocol.Status
-	if err := m.ask(ctx, c, protocol.VerbCredit, &protocol.CreditRequest{Member: m.id}, &s); err != nil {
+	var s model.Status
+	if err := m.ask(ctx, c, protocol.VerbCredit, &model.CreditRequest{Member: m.id}, &s); err != nil {
 		return err
 	}
 	m.forgetLost(&s)
@@ -234,14 +235,14 @@ func (m *Member) Touch(ctx context.Context, c *auth.Client) error {
 
 // Commit commits offsets: those of the next records to read. Without any, it commits all that the client has received. The
 // answer has an error for each that was refused.
-func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []protocol.Position) (protocol.OffsetsAnswer, error) {
-	q := protocol.CommitRequest{Member: m.id, Offsets: offsets}
+func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []model.Position) (model.OffsetsAnswer, error) {
+	q := model.CommitRequest{Member: m.id, Offsets: offsets}
 	m.mu.Lock()
 	if len(offsets) == 0 {
 		q.After = m.after
 	}
 	m.mu.Unlock()
-	var answer protocol.OffsetsAnswer
+	var answer model.OffsetsAnswer
 	if len(offsets) == 0 && q.After == nil {
 		return answer, nil // it has received nothing
 	}
@@ -251,9 +252,9 @@ func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []protocol.
 
 // Seek changes where the member continues. It commits nothing, and acknowledges nothing: what the client has not received of
 // other partitions is still repeated.
-func (m *Member) Seek(ctx context.Context, c *auth.Client, to []protocol.SeekPosition) (protocol.OffsetsAnswer, error) {
-	var answer protocol.OffsetsAnswer
-	err := m.ask(ctx, c, protocol.VerbSeek, &protocol.SeekRequest{Member: m.id, Positions: to}, &answer)
+func (m *Member) Seek(ctx context.Context, c *auth.Client, to []model.SeekPosition) (model.OffsetsAnswer, error) {
+	var answer model.OffsetsAnswer
+	err := m.ask(ctx, c, protocol.VerbSeek, &model.SeekRequest{Member: m.id, Positions: to}, &answer)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, o := range answer.Offsets {
@@ -266,8 +267,8 @@ func (m *Member) Seek(ctx context.Context, c *auth.Client, to []protocol.SeekPos
 
 // Leave ends the membership. The member must not be used any more.
 func (m *Member) Leave(ctx context.Context, c *auth.Client) error {
-	var s protocol.Status
-	return m.ask(ctx, c, protocol.VerbLeave, &protocol.LeaveRequest{Member: m.id}, &s)
+	var s model.Status
+	return m.ask(ctx, c, protocol.VerbLeave, &model.LeaveRequest{Member: m.id}, &s)
 }
 
 func (m *Member) ask(ctx context.Context, c *auth.Client, verb string, question, answer any) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
@@ -43,7 +44,7 @@ const AnyPartition = -1
 
 // Published says where a record is stored, or why it isn't.
 type Published struct {
-	protocol.Ack
+	model.Ack
 	Err error
 }
 
@@ -106,8 +107,8 @@ func (a *API) Prepare(ctx context.Context, c *auth.Client, topic string) error {
 	if _, exists := a.o.Image().Topic(topic); exists {
 		return nil
 	}
-	var found protocol.Topics
-	if err := a.Administer(ctx, c, protocol.DescribeTopics, protocol.Names{Names: []string{topic}, Create: true}, &found); err != nil {
+	var found model.Topics
+	if err := a.Administer(ctx, c, protocol.DescribeTopics, model.Names{Names: []string{topic}, Create: true}, &found); err != nil {
 		return err
 	}
 	for _, t := range found.Topics {
@@ -184,7 +185,7 @@ func (a *API) checkRecord(topic string, r *Outgoing) error {
 			protocol.MaxPayload)
 	}
 	if t, exists := a.o.Image().Topic(topic); r.Partition != AnyPartition && (!exists || !t.Has(r.Partition)) {
-		e := protocol.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic, r.Partition))
+		e := model.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic, r.Partition))
 		e.Retriable = !exists // the code is retriable for clients with stale metadata, and this is the node's own
 		return e
 	}

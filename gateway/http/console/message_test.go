@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -86,7 +86,7 @@ func TestKeySelectsThePartitionOfTheJavaProducer(t *testing.T) {
 		t.Errorf("without a key: got partitions %v and error %v, want all", all, err)
 	}
 	one, err := partitionsFor(url.Values{"find": {"text:x", "key:k:1"}}, 30)
-	if want := protocol.PartitionOf([]byte("k:1"), 30); err != nil || !slices.Equal(one, []int32{want}) {
+	if want := model.PartitionOf([]byte("k:1"), 30); err != nil || !slices.Equal(one, []int32{want}) {
 		t.Errorf("with a key: got partitions %v and error %v, want %d", one, err, want)
 	}
 	chosen, err := partitionsFor(url.Values{"find": {"key:k"}, "partition": {"7"}}, 30)

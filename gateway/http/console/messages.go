@@ -13,10 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -101,7 +101,7 @@ func startFrom(o *search.Options, from string) error {
 	case from == "newest":
 		o.Newest = true
 	case from == "oldest":
-		o.Start.From = protocol.FromEarliest
+		o.Start.From = model.FromEarliest
 	case kind == "offset" && err == nil && n >= 0:
 		o.Start.Offset = &n
 	case kind == "time" && err == nil && n >= 0:
@@ -132,7 +132,7 @@ func partitionsFor(given url.Values, count int) ([]int32, error) {
 		return []int32{int32(n)}, nil
 	}
 	if key, found := keyOf(given); found && !given.Has("partition") {
-		return []int32{protocol.PartitionOf([]byte(key), count)}, nil
+		return []int32{model.PartitionOf([]byte(key), count)}, nil
 	}
 	if count > maxPartitions {
 		return nil, fail(http.StatusUnprocessableEntity,

@@ -18,10 +18,10 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/registry"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // maxBodyValues is the limit of the array elements and object members in a body.
@@ -186,7 +186,7 @@ func errorOf(err error, from *auth.Client) *Error {
 		return fail(http.StatusServiceUnavailable, "Another node does not answer this request. During an upgrade, it may run the previous "+
 			"release: try again when all nodes have the new one.")
 	}
-	e := protocol.ErrorOf(err)
+	e := model.ErrorOf(err)
 	answer := &Error{Message: e.Message, Code: e.Name, status: http.StatusInternalServerError}
 	switch kerr.TypedErrorForCode(e.Code) {
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
 // Groups lists the groups that a client may describe, sorted by name, and of their topics those that it may describe. With Describe

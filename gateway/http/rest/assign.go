@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 var assignRoutes = []route{
@@ -77,40 +77,40 @@ type positions struct {
 
 func seekToOffsets(q *request) (any, error) {
 	var given positions
-	return q.seek(&given, func(*consumer) (all []protocol.SeekPosition) {
+	return q.seek(&given, func(*consumer) (all []model.SeekPosition) {
 		for _, o := range given.Offsets {
-			all = append(all, o.seek(protocol.Start{Offset: new(o.Offset)}))
+			all = append(all, o.seek(model.Start{Offset: new(o.Offset)}))
 		}
 		for _, t := range given.Timestamps {
-			all = append(all, t.seek(protocol.Start{Time: new(t.Timestamp.UnixMilli())}))
+			all = append(all, t.seek(model.Start{Time: new(t.Timestamp.UnixMilli())}))
 		}
 		return all
 	})
 }
 
-func (at Place) seek(to protocol.Start) protocol.SeekPosition {
-	return protocol.SeekPosition{Topic: at.Topic, Partition: at.Partition, Start: to}
+func (at Place) seek(to model.Start) model.SeekPosition {
+	return model.SeekPosition{Topic: at.Topic, Partition: at.Partition, Start: to}
 }
 
-func seekToBeginning(q *request) (any, error) { return q.seekTo(protocol.FromEarliest) }
+func seekToBeginning(q *request) (any, error) { return q.seekTo(model.FromEarliest) }
 
-func seekToEnd(q *request) (any, error) { return q.seekTo(protocol.FromLatest) }
+func seekToEnd(q *request) (any, error) { return q.seekTo(model.FromLatest) }
 
 func (q *request) seekTo(from string) (any, error) {
 	var given Places
-	return q.seek(&given, func(c *consumer) (all []protocol.SeekPosition) {
+	return q.seek(&given, func(c *consumer) (all []model.SeekPosition) {
 		if given.Partitions != nil && len(given.Partitions) == 0 { // as for Kafka's consumer
 			given.Partitions = c.partitions()
 		}
 		for _, at := range given.Partitions {
-			all = append(all, at.seek(protocol.Start{From: from}))
+			all = append(all, at.seek(model.Start{From: from}))
 		}
 		return all
 	})
 }
 
 // seek decodes the body into given, and moves the consumer to the positions that it has.
-func (q *request) seek(given any, positions func(*consumer) []protocol.SeekPosition) (any, error) {
+func (q *request) seek(given any, positions func(*consumer) []model.SeekPosition) (any, error) {
 	c, done, err := q.useWith(given)
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (q *request) seek(given any, positions func(*consumer) []protocol.SeekPosit
 }
 
 // moveAssigned changes positions in partitions that the client has assigned: all of them, or none.
-func (c *consumer) moveAssigned(q *request, to []protocol.SeekPosition) error {
+func (c *consumer) moveAssigned(q *request, to []model.SeekPosition) error {
 	offsets := map[int]int64{}
 	for _, p := range to {
 		i := slices.Index(c.assigned, Place{p.Topic, p.Partition})

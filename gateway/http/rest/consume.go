@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 const (
@@ -45,14 +45,14 @@ type newConsumer struct {
 // configure gives a consumer its settings.
 func (given *newConsumer) configure(c *consumer) error {
 	c.id.name, c.format = cmp.Or(given.Name, given.ID), cmp.Or(strings.ToLower(given.Format), formatBinary)
-	c.fallback = cmp.Or(given.Reset, protocol.FromEarliest)
-	c.reset, c.isolation = cmp.Or(given.Reset, protocol.FromLatest), cmp.Or(strings.ToLower(given.Isolation), protocol.IsolationUncommitted)
+	c.fallback = cmp.Or(given.Reset, model.FromEarliest)
+	c.reset, c.isolation = cmp.Or(given.Reset, model.FromLatest), cmp.Or(strings.ToLower(given.Isolation), model.IsolationUncommitted)
 	switch {
 	case len(c.id.name) > maxNameBytes:
 		return fmt.Errorf("the consumer's name has %d bytes, and may have %d", len(c.id.name), maxNameBytes)
-	case !slices.Contains([]string{protocol.FromEarliest, protocol.FromLatest, protocol.FromNone}, c.reset):
+	case !slices.Contains([]string{model.FromEarliest, model.FromLatest, model.FromNone}, c.reset):
 		return fmt.Errorf("invalid auto.offset.reset: got %.40q, want earliest, latest or none", c.reset)
-	case c.isolation != protocol.IsolationUncommitted && c.isolation != protocol.IsolationCommitted:
+	case c.isolation != model.IsolationUncommitted && c.isolation != model.IsolationCommitted:
 		return fmt.Errorf("invalid isolation.level: got %.40q, want read_uncommitted or read_committed", given.Isolation)
 	}
 	var settings []bool
@@ -194,7 +194,7 @@ const (
 	// defaultTimeout is how long a consumer waits for records, in milliseconds.
 	defaultTimeout = 1000
 	// maxTimeout is the longest time that it waits, in milliseconds.
-	maxTimeout = protocol.MaxWaitMillis
+	maxTimeout = model.MaxWaitMillis
 )
 
 func readRecords(q *request) (any, error) {
@@ -213,7 +213,7 @@ func readRecords(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	size, err := q.proxyNumber("max_bytes", protocol.DefaultMaxBytes, protocol.MaxWindowBytes)
+	size, err := q.proxyNumber("max_bytes", model.DefaultMaxBytes, model.MaxWindowBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -23,7 +24,7 @@ type consumer struct {
 	id     consumerName
 	client *auth.Client
 	format string
-	// reset says where to begin without an offset that the log has: protocol.FromEarliest, FromLatest or FromNone.
+	// reset says where to begin without an offset that the log has: model.FromEarliest, FromLatest or FromNone.
 	reset string
 	// fallback is reset for an assigned partition whose offset is gone. Records are skipped only if the client has asked for that.
 	fallback   string
@@ -68,10 +69,10 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 	if len(m.Assignment()) == 0 {
 		wait = max(wait, joinTimeout)
 	}
-	ask := protocol.PullRequest{
-		Membership: protocol.Membership{Topics: c.topics, Pattern: c.pattern, Client: c.id.name, Reset: c.reset, AutoCommit: c.autoCommit,
+	ask := model.PullRequest{
+		Membership: model.Membership{Topics: c.topics, Pattern: c.pattern, Client: c.id.name, Reset: c.reset, AutoCommit: c.autoCommit,
 			Isolation: c.isolation},
-		Batch: protocol.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
+		Batch: model.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
 	}
 	var failed error
 	err = m.Pull(q.Context(), q.client, ask, func(records intake.Records) bool {
@@ -106,10 +107,10 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		return q.Context().Err()
 	}
 	defer slots.Release()
-	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: protocol.Start{From: c.reset}, reset: c.fallback,
+	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: model.Start{From: c.reset}, reset: c.fallback,
 		isolation: c.isolation}
 	defer r.close()
-	records, err := r.collect(wait, protocol.MaxBatch, maxBytes)
+	records, err := r.collect(wait, model.MaxBatch, maxBytes)
 	if err != nil {
 		return err
 	}
@@ -176,9 +177,9 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 	if len(c.read) == 0 {
 		return nil
 	}
-	var all []protocol.Position
+	var all []model.Position
 	for at, offset := range c.read {
-		all = append(all, protocol.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
+		all = append(all, model.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
 	}
 	if err := c.commit(ctx, from, all); err != nil {
 		return err
@@ -188,8 +189,8 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 }
 
 // commit commits offsets or, without any, what the client has received.
-func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []protocol.Position) error {
-	var answer protocol.OffsetsAnswer
+func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []model.Position) error {
+	var answer model.OffsetsAnswer
 	var err error
 	switch m := c.joined.Load(); {
 	case m != nil && !m.excluded.Load():
@@ -200,12 +201,12 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []prot
 	case len(offsets) == 0:
 		return c.commitRead(ctx, from)
 	default:
-		err = c.records.AskGroup(ctx, from, c.id.group, protocol.VerbCommit, protocol.CommitRequest{Offsets: offsets}, &answer)
+		err = c.records.AskGroup(ctx, from, c.id.group, protocol.VerbCommit, model.CommitRequest{Offsets: offsets}, &answer)
 	}
 	return firstError(answer, err)
 }
 
-func firstError(answer protocol.OffsetsAnswer, err error) error {
+func firstError(answer model.OffsetsAnswer, err error) error {
 	if err != nil {
 		return err
 	}
@@ -221,8 +222,8 @@ func firstError(answer protocol.OffsetsAnswer, err error) error {
 }
 
 // committed returns the group's committed offsets.
-func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]protocol.Position, error) {
-	var d protocol.Description
+func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]model.Position, error) {
+	var d model.Description
 	err := c.records.AskGroup(ctx, from, c.id.group, protocol.VerbDescribe, nil, &d)
 	if err == nil && d.Error != nil {
 		err = d.Error
@@ -230,7 +231,7 @@ func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
-	all := map[Place]protocol.Position{}
+	all := map[Place]model.Position{}
 	for _, o := range d.Offsets {
 		all[Place{o.Topic, o.Partition}] = o
 	}

@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -143,7 +143,7 @@ func readEvents(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	records, err := r.collect(time.Duration(wait)*time.Second, max(limit, 1), protocol.MaxWindowBytes)
+	records, err := r.collect(time.Duration(wait)*time.Second, max(limit, 1), model.MaxWindowBytes)
 	if err != nil {
 		return nil, err
 	}

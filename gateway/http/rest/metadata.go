@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -51,7 +52,7 @@ type Offsets struct {
 }
 
 func listBrokers(q *request) (any, error) {
-	var c protocol.Cluster
+	var c model.Cluster
 	if err := q.records.Administer(q.Context(), q.client, protocol.DescribeCluster, nil, &c); err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func listBrokers(q *request) (any, error) {
 }
 
 func listTopics(q *request) (any, error) {
-	var t protocol.Topics
+	var t model.Topics
 	if err := q.records.Administer(q.Context(), q.client, protocol.ListTopics, nil, &t); err != nil {
 		return nil, err
 	}
@@ -78,17 +79,17 @@ func listTopics(q *request) (any, error) {
 }
 
 // describe returns the topic that the path names.
-func (q *request) describe() (protocol.TopicInfo, error) {
-	var t protocol.Topics
+func (q *request) describe() (model.TopicInfo, error) {
+	var t model.Topics
 	name := q.PathValue("topic")
-	err := q.records.Administer(q.Context(), q.client, protocol.DescribeTopics, protocol.Names{Names: []string{name}}, &t)
+	err := q.records.Administer(q.Context(), q.client, protocol.DescribeTopics, model.Names{Names: []string{name}}, &t)
 	switch {
 	case err != nil:
-		return protocol.TopicInfo{}, err
+		return model.TopicInfo{}, err
 	case len(t.Topics) != 1:
-		return protocol.TopicInfo{}, fail(codeFailed, "topic %s could not be described", name)
+		return model.TopicInfo{}, fail(codeFailed, "topic %s could not be described", name)
 	case t.Topics[0].Error != nil:
-		return protocol.TopicInfo{}, t.Topics[0].Error
+		return model.TopicInfo{}, t.Topics[0].Error
 	}
 	return t.Topics[0], nil
 }
@@ -104,7 +105,7 @@ func getTopic(q *request) (any, error) {
 	return Topic{Name: t.Name, Configs: t.Configs, Partitions: partitionsOf(&t)}, nil
 }
 
-func partitionsOf(t *protocol.TopicInfo) []Partition {
+func partitionsOf(t *model.TopicInfo) []Partition {
 	all := []Partition{}
 	for _, p := range t.Partitions {
 		one := Partition{Partition: p.Partition, Leader: p.Leader, Replicas: []Replica{}}
@@ -150,7 +151,7 @@ func getOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("topic")
-	s, err := q.records.Status(q.Context(), q.client, name, n, protocol.Start{From: protocol.FromEarliest}, protocol.IsolationUncommitted)
+	s, err := q.records.Status(q.Context(), q.client, name, n, model.Start{From: model.FromEarliest}, model.IsolationUncommitted)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		if _, err := q.describe(); err == nil {
 			return nil, noPartition(name, n)

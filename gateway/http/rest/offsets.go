@@ -4,7 +4,7 @@ import (
 	"math"
 	"net/http"
 
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // Place is a partition in a body.
@@ -44,13 +44,13 @@ func commitOffsets(q *request) (any, error) {
 		}
 		return nil, c.commit(q.Context(), q.client, nil)
 	}
-	var all []protocol.Position
+	var all []model.Position
 	for i, o := range given.Offsets {
 		if o.Offset < -1 || o.Offset == math.MaxInt64 {
 			return nil, fail(http.StatusUnprocessableEntity, "invalid offsets[%d].offset: got %d, want that of the last record that was "+
 				"read; nothing was committed", i, o.Offset)
 		}
-		all = append(all, protocol.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset + 1, Metadata: o.Metadata})
+		all = append(all, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset + 1, Metadata: o.Metadata})
 	}
 	if len(all) == 0 {
 		q.warn("committed nothing, as offsets is empty: send no body to commit all that was read")
@@ -59,7 +59,7 @@ func commitOffsets(q *request) (any, error) {
 }
 
 // commitGiven commits these offsets, and no others.
-func (c *consumer) commitGiven(q *request, offsets []protocol.Position) error {
+func (c *consumer) commitGiven(q *request, offsets []model.Position) error {
 	if len(offsets) == 0 {
 		return nil
 	}
@@ -73,11 +73,11 @@ func (c *consumer) commitGiven(q *request, offsets []protocol.Position) error {
 }
 
 // movedPositions returns the positions that the client has set in partitions that the consumer has had ever since.
-func (c *consumer) movedPositions() (all []protocol.Position) {
+func (c *consumer) movedPositions() (all []model.Position) {
 	m := c.member()
 	for _, at := range c.partitions() {
 		if offset, ok := c.moved[at]; ok && (m == nil || m.KeptSinceSeek(at.Topic, at.Partition)) {
-			all = append(all, protocol.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
+			all = append(all, model.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
 		}
 	}
 	return all

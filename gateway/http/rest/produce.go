@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -226,7 +226,7 @@ func newProduced(all []intake.Published) Produced {
 			out.Offsets[i] = ProducedOffset{Partition: &p.Partition, Offset: &p.Offset}
 			continue
 		}
-		e := protocol.ErrorOf(p.Err)
+		e := model.ErrorOf(p.Err)
 		code, text := 1, fmt.Sprintf("%s (%s)", e.Message, e.Name)
 		if e.Retriable {
 			code = 2

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 const (
@@ -34,9 +34,9 @@ type reader struct {
 	places    []Place
 	isolation string
 	// start is where to begin in the partitions that have no position yet, which is -1 in next.
-	start protocol.Start
+	start model.Start
 	next  []int64
-	// reset is where to continue if the log does not have a position: protocol.FromEarliest, FromLatest or FromNone.
+	// reset is where to continue if the log does not have a position: model.FromEarliest, FromLatest or FromNone.
 	reset string
 	// patient means that the reader goes on after errors that may pass.
 	patient bool
@@ -73,7 +73,7 @@ func newReader(q *request) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{q: q, patient: q.answerType == typeStream, isolation: protocol.IsolationCommitted, reset: protocol.FromEarliest}
+	r := &reader{q: q, patient: q.answerType == typeStream, isolation: model.IsolationCommitted, reset: model.FromEarliest}
 	if given.Has("partition") {
 		n, err := partitionNumber(given.Get("partition"))
 		if err == nil && int(n) >= len(t.Partitions) {
@@ -102,11 +102,11 @@ func newReader(q *request) (*reader, error) {
 func (r *reader) startFrom(from string) error {
 	switch {
 	case from == "" && r.patient:
-		from = protocol.FromLatest
+		from = model.FromLatest
 	case from == "":
-		from = protocol.FromEarliest
+		from = model.FromEarliest
 	}
-	if from == protocol.FromLatest || from == protocol.FromEarliest {
+	if from == model.FromLatest || from == model.FromEarliest {
 		r.start.From = from
 		return nil
 	}
@@ -126,7 +126,7 @@ func (r *reader) resume(after string) error {
 	if after == "" {
 		return nil
 	}
-	r.start = protocol.Start{From: protocol.FromEarliest}
+	r.start = model.Start{From: model.FromEarliest}
 	offsets := strings.Split(after, ",")
 	if len(offsets) > len(r.next) {
 		return fail(http.StatusUnprocessableEntity, "the position %.100s has %d offsets, and this request reads %d partitions", after,
@@ -203,7 +203,7 @@ func (r *reader) passes(err error) bool {
 	pause := retryInterval
 	if t := new(intake.Throttled); errors.As(err, &t) {
 		pause = min(max(t.Pause, pause), time.Second)
-	} else if !protocol.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
+	} else if !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return false
 	}
 	return r.pause(pause)
@@ -226,18 +226,18 @@ func (r *reader) pause(d time.Duration) bool {
 // fetch reads a partition from an offset on or, if it is negative, from the reader's start. If the log does not have the offset, it
 // continues at the reader's reset.
 func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
-	ask := protocol.FetchRequest{Start: r.start, MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
+	ask := model.FetchRequest{Start: r.start, MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
 		Isolation: r.isolation}
 	if next >= 0 {
-		ask.Start = protocol.Start{Offset: &next}
+		ask.Start = model.Start{Offset: &next}
 	}
 	at := r.places[index]
 	got, err := r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	var missed *int64
-	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != protocol.FromNone {
+	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != model.FromNone {
 		missed = ask.Offset
 		got.Release()
-		ask.Start = protocol.Start{From: r.reset}
+		ask.Start = model.Start{From: r.reset}
 		got, err = r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	}
 	return &fetched{got, index, err, missed}

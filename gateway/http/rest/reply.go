@@ -14,9 +14,9 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // Error is the answer to a request that failed. Clients decide by the code.
@@ -71,7 +71,7 @@ func errorOf(err error, from *auth.Client) *Error {
 	if t := new(intake.Throttled); errors.As(err, &t) {
 		return &Error{Code: http.StatusTooManyRequests, Message: err.Error(), pause: t.Pause}
 	}
-	e := protocol.ErrorOf(err)
+	e := model.ErrorOf(err)
 	code := codeFailed
 	switch kerr.TypedErrorForCode(e.Code) {
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:

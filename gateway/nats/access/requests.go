@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -193,10 +194,10 @@ func (acc *account) sendError(subject []byte, kind string, err error) {
 	if conn == nil {
 		return
 	}
-	failure := protocol.ErrorOf(err)
+	failure := model.ErrorOf(err)
 	header := wire.AppendHeader(nil)
 	if kind != "" {
 		header = wire.AppendField(header, protocol.StatusHeader, kind)
 	}
-	conn.Publish(subject, wire.EndHeader(wire.AppendField(header, protocol.ErrorName, failure.Name)), failure.Payload())
+	conn.Publish(subject, wire.EndHeader(wire.AppendField(header, protocol.ErrorName, failure.Name)), protocol.ErrorPayload(failure))
 }

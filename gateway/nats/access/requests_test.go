@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -36,7 +37,7 @@ func TestFetchOfTheMaximumSizeIsPassedOnWithItsHeader(t *testing.T) {
 	const fetch = `{"offset":7}`
 	acc.receive(&wire.Message{Subject: []byte(protocol.FetchSubject("t", 0)), Reply: []byte("_INBOX.x"),
 		Payload: []byte(fetch + strings.Repeat(" ", protocol.MaxPayload-len(fetch)))})
-	var q protocol.FetchRequest
+	var q model.FetchRequest
 	if err := json.Unmarshal(passed.Payload, &q); err != nil || q.Offset == nil || *q.Offset != 7 {
 		t.Errorf("got %+v, %v, want a fetch of offset 7", q, err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -219,7 +220,7 @@ func TestCommitIsNotRetriedAfterTakeover(t *testing.T) {
 		if errors.Is(err, nats.ErrTimeout) {
 			continue
 		}
-		var answer protocol.OffsetsAnswer
+		var answer model.OffsetsAnswer
 		if err != nil || json.Unmarshal(m.Data, &answer) != nil || len(answer.Offsets) != 1 || answer.Offsets[0].Error == nil ||
 			!answer.Offsets[0].Error.Retriable {
 			t.Errorf("the commit is answered %+v, %v", answer, err)
@@ -330,7 +331,7 @@ func TestMissingLeaderIsReportedAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var answer protocol.OffsetsAnswer
+	var answer model.OffsetsAnswer
 	if err := json.Unmarshal(m.Data, &answer); err != nil {
 		t.Fatal(err)
 	}
@@ -442,7 +443,7 @@ func TestFetchFromRecreatedTopicFails(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var status protocol.FetchStatus
+		var status model.FetchStatus
 		if err := json.Unmarshal(m.Data, &status); err != nil {
 			t.Fatal(err)
 		}
@@ -475,7 +476,7 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 	defer leader.Close()
 	asked := make(chan struct{}, 100)
 	leader.Subscribe(protocol.LeaderFetchSubject("t", 0), "", func(m *wire.Message) {
-		var q protocol.FetchRequest
+		var q model.FetchRequest
 		if err := json.Unmarshal(m.Payload, &q); err != nil || q.TopicID != testTopic {
 			t.Errorf("the leader is asked for another topic: %s", m.Payload)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -24,7 +25,7 @@ func (c *Consumers) ReceiveFetchWithin(m *wire.Message, lent msg.FrameMemory) {
 	r, subject, err := c.leaderOf(string(m.Subject))
 	switch {
 	case err != nil:
-		s := protocol.FetchStatus{Error: protocol.ErrorOf(err)}
+		s := model.FetchStatus{Error: model.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &s, s.Error)
 	case r != nil:
 		r.receiveFetch(m, lent)
@@ -39,7 +40,7 @@ func SetFetchHeader(m *wire.Message, header []byte) error {
 	if m.Header = header; len(header)+len(m.Payload) <= protocol.MaxPayload {
 		return nil
 	}
-	var q protocol.FetchRequest
+	var q model.FetchRequest
 	if err := readFetch(m.Payload, &q); err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (o *outgoing) appendPlace(h []byte) []byte {
 	return h
 }
 
-// appendReply appends the reply subject, which only messages of protocol.FormatBare have.
+// appendReply appends the reply subject, which only messages of model.FormatBare have.
 func (o *outgoing) appendReply(to []byte) []byte {
 	if !o.bare {
 		return to

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -47,17 +48,17 @@ func (c *Consumers) commit(q *msg.CommitOffsets, from *Caller, reply string, oth
 	}
 	coordinateWithRetry(c, from, q.Group, kept, build, func(q *msg.CommitOffsets, err error) {
 		others.end()
-		a := protocol.OffsetsAnswer{Offsets: []protocol.Position{}, Error: protocol.ErrorOf(err)}
+		a := model.OffsetsAnswer{Offsets: []model.Position{}, Error: model.ErrorOf(err)}
 		for _, o := range slices.Concat(q.Offsets, overtaken, refused) {
-			a.Offsets = append(a.Offsets, protocol.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
-				Error: protocol.ErrorOf(o.Err)})
+			a.Offsets = append(a.Offsets, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
+				Error: model.ErrorOf(o.Err)})
 		}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &a, a.Error)
 	})
 }
 
 // commitFor commits for a member without a session on this node, or for a group without members.
-func (c *Consumers) commitFor(group string, q *protocol.CommitRequest, from *request) error {
+func (c *Consumers) commitFor(group string, q *model.CommitRequest, from *request) error {
 	if err := c.checkTransaction(from.from, q.Transaction); err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (c *Consumers) commitFor(group string, q *protocol.CommitRequest, from *req
 }
 
 // leaveFor removes a member without a session on this node from its group.
-func (c *Consumers) leaveFor(group string, q *protocol.LeaveRequest, from *request) error {
+func (c *Consumers) leaveFor(group string, q *model.LeaveRequest, from *request) error {
 	reply := from.reply
 	if q.Member == "" {
 		return unknownMember(group)
@@ -95,7 +96,7 @@ func (c *Consumers) leaveFor(group string, q *protocol.LeaveRequest, from *reque
 		return &msg.HeartbeatConsumer{Group: group, MemberID: q.Member, Epoch: -1, RebalanceTimeout: -1}
 	}
 	coordinateWithRetry(c, from.from, group, 0, build, func(_ *msg.HeartbeatConsumer, err error) {
-		s := protocol.Status{Member: q.Member, Assignment: []protocol.Partitions{}, Error: protocol.ErrorOf(err)}
+		s := model.Status{Member: q.Member, Assignment: []model.Partitions{}, Error: model.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &s, s.Error)
 	})
 	return nil
@@ -121,7 +122,7 @@ func (l *lookup) finish(offset int64, err error) {
 
 // findOffset finds the offset for a start position, on whichever node the partition's leader is. A time is left to the
 // partition's reader on this node, too: it takes a read from the log, for which other group requests must not wait.
-func (c *Consumers) findOffset(header []byte, at member.Place, start *protocol.Start, done func(offset int64, err error)) {
+func (c *Consumers) findOffset(header []byte, at member.Place, start *model.Start, done func(offset int64, err error)) {
 	topic, ok := c.o.Image().Topic(at.Topic)
 	if !ok || !topic.Has(at.Partition) {
 		done(0, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %d of %s", at.Partition, at.Topic))
@@ -148,7 +149,7 @@ func (c *Consumers) findOffset(header []byte, at member.Place, start *protocol.S
 	c.o.Clock.AfterFunc(lookupTimeout, func() {
 		l.finish(0, msg.Errorf(kerr.RequestTimedOut, "the leader of partition %d of %s did not answer in time", at.Partition, at.Topic))
 	})
-	q := &protocol.FetchRequest{TopicID: topic.ID, Start: *start, MaxRecords: -1, Format: protocol.FormatBatches}
+	q := &model.FetchRequest{TopicID: topic.ID, Start: *start, MaxRecords: -1, Format: model.FormatBatches}
 	if p == nil {
 		c.fetchElsewhere(at, q, header, 0, token)
 	} else if r := c.localReader(id); r != nil { // the connection does not receive its own messages
@@ -159,7 +160,7 @@ func (c *Consumers) findOffset(header []byte, at member.Place, start *protocol.S
 }
 
 // seekFor moves a group without members, by committing the positions. Of several for one partition, the last one counts.
-func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request) error {
+func (c *Consumers) seekFor(group string, q *model.SeekRequest, from *request) error {
 	if err := c.checkPositions(from.from, q.Positions); err != nil {
 		return err
 	}
@@ -171,10 +172,10 @@ func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request
 	if !waits.TryGrow(len(q.Positions)*rejectedOverhead + 2*len(from.payload)) {
 		return errRetrying(group, caller)
 	}
-	found, indexes := make([]protocol.Position, len(q.Positions)), map[member.Place][]int{}
+	found, indexes := make([]model.Position, len(q.Positions)), map[member.Place][]int{}
 	for i, to := range q.Positions {
 		at := member.Place{Topic: to.Topic, Partition: to.Partition}
-		found[i], indexes[at] = protocol.Position{Topic: to.Topic, Partition: to.Partition, Offset: -1}, append(indexes[at], i)
+		found[i], indexes[at] = model.Position{Topic: to.Topic, Partition: to.Partition, Offset: -1}, append(indexes[at], i)
 	}
 	var mu sync.Mutex
 	remaining := len(indexes) + 1
@@ -198,7 +199,7 @@ func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request
 		}
 		c.findOffset(header, at, &to.Start, func(offset int64, err error) {
 			for _, i := range same {
-				if found[i].Error = protocol.ErrorOf(err); err == nil {
+				if found[i].Error = model.ErrorOf(err); err == nil {
 					found[i].Offset = offset
 				}
 			}
@@ -210,8 +211,8 @@ func (c *Consumers) seekFor(group string, q *protocol.SeekRequest, from *request
 }
 
 // commitFound commits the positions whose offsets were found, and answers with the errors of the others.
-func (c *Consumers) commitFound(group string, found []protocol.Position, from *Caller, reply string) {
-	whole := slices.DeleteFunc(slices.Clone(found), func(p protocol.Position) bool { return p.Error != nil })
+func (c *Consumers) commitFound(group string, found []model.Position, from *Caller, reply string) {
+	whole := slices.DeleteFunc(slices.Clone(found), func(p model.Position) bool { return p.Error != nil })
 	build := func() *msg.CommitOffsets {
 		return &msg.CommitOffsets{Group: group, Epoch: msg.Unassigned, KnowsEpochs: true, Retention: -1, Offsets: member.Commits(whole)}
 	}
@@ -219,11 +220,11 @@ func (c *Consumers) commitFound(group string, found []protocol.Position, from *C
 		next := 0
 		for i := range found {
 			if found[i].Error == nil {
-				found[i].Error = protocol.ErrorOf(q.Offsets[next].Err)
+				found[i].Error = model.ErrorOf(q.Offsets[next].Err)
 				next++
 			}
 		}
-		a := protocol.OffsetsAnswer{Offsets: found, Error: protocol.ErrorOf(err)}
+		a := model.OffsetsAnswer{Offsets: found, Error: model.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &a, a.Error)
 	})
 }
@@ -232,8 +233,8 @@ func (c *Consumers) commitFound(group string, found []protocol.Position, from *C
 func (c *Consumers) describe(group string, from *request) {
 	reply := from.reply
 	c.describeAs(from, group, true, func(q *msg.DescribeGroup, err error) {
-		d := protocol.Description{Group: group, Members: []protocol.DescribedMember{}, Offsets: []protocol.Position{},
-			Error: protocol.ErrorOf(err)}
+		d := model.Description{Group: group, Members: []model.DescribedMember{}, Offsets: []model.Position{},
+			Error: model.ErrorOf(err)}
 		if err != nil {
 			sendStatus(c.conn, reply, protocol.StatusEnd, &d, d.Error)
 			return
@@ -246,7 +247,7 @@ func (c *Consumers) describe(group string, from *request) {
 			d.Members = append(d.Members, c.described(&q.Members[i]))
 		}
 		if err := c.checkMembers(from.from, d.Members); err != nil {
-			d.Members, d.Error = []protocol.DescribedMember{}, protocol.ErrorOf(err)
+			d.Members, d.Error = []model.DescribedMember{}, model.ErrorOf(err)
 			sendStatus(c.conn, reply, protocol.StatusEnd, &d, d.Error)
 			return
 		}
@@ -254,12 +255,12 @@ func (c *Consumers) describe(group string, from *request) {
 			return &msg.FetchOffsets{Group: group, MemberEpoch: msg.Unassigned, All: true}
 		}
 		coordinateWithRetry(c, from.from, group, 0, offsets, func(q *msg.FetchOffsets, err error) {
-			d.Error = protocol.ErrorOf(err)
+			d.Error = model.ErrorOf(err)
 			for _, o := range q.Offsets {
 				if !c.shows(from.from, o.Topic) {
 					continue
 				}
-				d.Offsets = append(d.Offsets, protocol.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
+				d.Offsets = append(d.Offsets, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
 					Metadata: o.Metadata})
 			}
 			sendStatus(c.conn, reply, protocol.StatusEnd, &d, d.Error)
@@ -280,13 +281,13 @@ func (c *Consumers) describeAs(from *request, group string, consumer bool, done 
 }
 
 // described converts a member for the answer. The assignments of classic members are opaque, and left out.
-func (c *Consumers) described(m *msg.DescribedMember) protocol.DescribedMember {
-	d := protocol.DescribedMember{Member: m.ID, Client: m.ClientID, Host: m.ClientHost, Epoch: m.Epoch, Assigned: []protocol.Partitions{}}
+func (c *Consumers) described(m *msg.DescribedMember) model.DescribedMember {
+	d := model.DescribedMember{Member: m.ID, Client: m.ClientID, Host: m.ClientHost, Epoch: m.Epoch, Assigned: []model.Partitions{}}
 	if m.InstanceID != nil {
 		d.Instance = *m.InstanceID
 	}
 	for _, t := range m.Assigned {
-		d.Assigned = append(d.Assigned, protocol.Partitions{Topic: t.Name, Partitions: t.Partitions})
+		d.Assigned = append(d.Assigned, model.Partitions{Topic: t.Name, Partitions: t.Partitions})
 	}
 	return d
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -16,7 +17,7 @@ func TestGroupWithoutMembersSeeksByTimeAtThisNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var a protocol.OffsetsAnswer
+	var a model.OffsetsAnswer
 	if err := json.Unmarshal(m.Data, &a); err != nil || len(a.Offsets) != 1 || a.Offsets[0].Error != nil || a.Offsets[0].Offset != 1 {
 		t.Errorf("got %s, want offset 1", m.Data)
 	}

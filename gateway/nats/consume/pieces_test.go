@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/member"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -20,7 +20,7 @@ type remoteSession struct {
 	now       time.Time
 	tokens    map[int32]int64 // of the last fetch, by partition
 	delivered []string
-	failures  []*protocol.Error
+	failures  []*model.Error
 }
 
 func newRemoteSession(t *testing.T) *remoteSession {
@@ -28,8 +28,8 @@ func newRemoteSession(t *testing.T) *remoteSession {
 	f.session = newSession(&Consumers{}, memberKey{"g", "m"}, nil, 1)
 	f.reset()
 	f.member = member.New(f.now, "g", "m", "")
-	f.member.Pull(f.now, &protocol.PullRequest{
-		Membership: protocol.Membership{Member: "m", Topics: []string{"t"}}, MaxBytes: protocol.MaxWindowBytes, WaitMillis: 30_000,
+	f.member.Pull(f.now, &model.PullRequest{
+		Membership: model.Membership{Member: "m", Topics: []string{"t"}}, MaxBytes: model.MaxWindowBytes, WaitMillis: 30_000,
 	}, "_INBOX.m")
 	f.executeEffects()
 	return f

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -50,7 +51,7 @@ type reader struct {
 
 // fetchRequest is a fetch that arrived over NATS, or a lookup of this node.
 type fetchRequest struct {
-	protocol.FetchRequest
+	model.FetchRequest
 	reply string
 	conn  *wire.Conn
 	// lookup, if it is set, gets the status instead of reply.
@@ -95,9 +96,9 @@ func (q *fetchRequest) Refuse(error) {
 	q.fail(errLeaderMoves)
 }
 
-func (q *fetchRequest) fail(err error) { q.end(&protocol.FetchStatus{Error: protocol.ErrorOf(err)}) }
+func (q *fetchRequest) fail(err error) { q.end(&model.FetchStatus{Error: model.ErrorOf(err)}) }
 
-func (q *fetchRequest) end(s *protocol.FetchStatus) {
+func (q *fetchRequest) end(s *model.FetchStatus) {
 	if q.waits {
 		q.slot.Release()
 		q.nodeSlot.Release()
@@ -269,17 +270,17 @@ func (r *reader) enqueue(q *fetchRequest) {
 
 // readFetch parses and validates a fetch. Since waiting fetches are kept in memory, it accepts no arbitrarily long
 // strings.
-func readFetch(payload []byte, q *protocol.FetchRequest) error {
+func readFetch(payload []byte, q *model.FetchRequest) error {
 	if err := json.Unmarshal(payload, q); err != nil {
 		return msg.Errorf(kerr.InvalidRequest, "fetching: the payload is not the JSON that it should be: %v", err)
 	}
 	switch q.Format {
-	case "", protocol.FormatRecords, protocol.FormatBare, protocol.FormatBatches:
+	case "", model.FormatRecords, model.FormatBare, model.FormatBatches:
 	default:
 		return msg.Errorf(kerr.InvalidRequest, "fetching: format %.40q: it is records, bare or batches", q.Format)
 	}
 	switch q.Isolation {
-	case "", protocol.IsolationUncommitted, protocol.IsolationCommitted:
+	case "", model.IsolationUncommitted, model.IsolationCommitted:
 	default:
 		return msg.Errorf(kerr.InvalidRequest, "fetching: isolation %.40q: it is read_uncommitted or read_committed", q.Isolation)
 	}

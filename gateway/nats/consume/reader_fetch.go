@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/member"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -16,7 +16,7 @@ import (
 // fetch answers a fetch, or keeps it until there are records.
 func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	if q.until.IsZero() {
-		q.until = now.Add(time.Duration(max(0, min(q.WaitMillis, protocol.MaxWaitMillis))) * time.Millisecond)
+		q.until = now.Add(time.Duration(max(0, min(q.WaitMillis, model.MaxWaitMillis))) * time.Millisecond)
 	}
 	p, view := r.c.ledPartition(r.id)
 	if p == nil {
@@ -32,7 +32,7 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 		return
 	}
 	isolation := msg.ReadUncommitted
-	if q.Isolation == protocol.IsolationCommitted {
+	if q.Isolation == model.IsolationCommitted {
 		isolation = msg.ReadCommitted
 	}
 	offset, end, err := offsetOf(view, &q.Start, isolation)
@@ -41,10 +41,10 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 			r.at.Topic)
 	}
 	state := view.State()
-	s := &protocol.FetchStatus{
+	s := &model.FetchStatus{
 		TopicID: r.id.Topic, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
 		LastStable: state.LastStable, End: end,
-		LeaderEpoch: state.Epoch, Error: protocol.ErrorOf(err),
+		LeaderEpoch: state.Epoch, Error: model.ErrorOf(err),
 	}
 	switch {
 	case err != nil || q.MaxRecords < 0:
@@ -52,10 +52,10 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 		if passedOn, err := r.sendRead(q, view, isolation, s); passedOn {
 			return
 		} else if err != nil {
-			s.Error = protocol.ErrorOf(err)
+			s.Error = model.ErrorOf(err)
 		}
 	case q.until.After(now) && q.mayWait():
-		q.Start = protocol.Start{Offset: &offset} // for "latest", the records committed from now on
+		q.Start = model.Start{Offset: &offset} // for "latest", the records committed from now on
 		q.seen, q.seenStable = state.HighWatermark, state.LastStable
 		r.waiting = append(r.waiting, q)
 		return
@@ -64,12 +64,12 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 }
 
 // sendRead sends the records for a fetch. passedOn means that a largeRead sends them, and ends the fetch.
-func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolation, s *protocol.FetchStatus) (passedOn bool, err error) {
+func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolation, s *model.FetchStatus) (passedOn bool, err error) {
 	room := q.MaxBytes
 	if room <= 0 {
-		room = protocol.DefaultMaxBytes
+		room = model.DefaultMaxBytes
 	}
-	room = min(room, protocol.MaxWindowBytes)
+	room = min(room, model.MaxWindowBytes)
 	read, err := r.c.read(q.principal(), q.lent, view, s.Offset, room, isolation)
 	if err != nil {
 		return false, err
@@ -81,7 +81,7 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 	defer r.out.charge(r.c.o.Quotas, q.client())
 	records := q.MaxRecords
 	if records == 0 {
-		records = protocol.MaxBatch
+		records = model.MaxBatch
 	}
 	for run, err := range member.Runs(&read, s.Offset, runBytes) {
 		if err != nil {
@@ -90,14 +90,14 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 		switch {
 		case records <= 0:
 			return false, nil
-		case q.Format == protocol.FormatBatches: // also an empty run: it has the offset to continue at
+		case q.Format == model.FormatBatches: // also an empty run: it has the offset to continue at
 			r.out.send(q.reply, &outgoing{place: r.at, run: run})
 			records -= run.Count
 			s.Next, s.Messages = run.Next, s.Messages+1
 		case len(run.Bytes) == 0:
 			s.Next = run.Next
 		default:
-			o := outgoing{place: r.at, bare: q.Format == protocol.FormatBare}
+			o := outgoing{place: r.at, bare: q.Format == model.FormatBare}
 			n, next, err := r.out.sendRecords(&run, &decoding, s.Next, records, o, q.reply)
 			records -= n
 			if s.Next, s.Messages = next, s.Messages+n; err == nil {
@@ -121,13 +121,13 @@ func (r *reader) beginStep(of auth.Principal) member.Decoding {
 }
 
 // sendLarge sends the records of a batch in the background, and then the status.
-func (r *reader) sendLarge(q *fetchRequest, b record.Batch, limit int, o outgoing, s *protocol.FetchStatus) (passedOn bool, err error) {
+func (r *reader) sendLarge(q *fetchRequest, b record.Batch, limit int, o outgoing, s *model.FetchStatus) (passedOn bool, err error) {
 	l := r.c.readLarge(q.principal(), q.from, r.at.Topic, b, func(l *largeRead) {
 		out := sender{conn: q.conn}
 		var err error
 		s.Messages, s.Next, err = l.send(&out, s.Next, limit, o, q.reply)
 		out.charge(r.c.o.Quotas, q.client())
-		s.Error = protocol.ErrorOf(err)
+		s.Error = model.ErrorOf(err)
 		q.end(s)
 	})
 	if l == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -18,8 +19,8 @@ type remoteAnswer struct {
 	token     int64
 	run       member.Run
 	continues bool
-	status    *protocol.FetchStatus // set in the last message
-	err       error                 // there is no such leader, or its answer is malformed
+	status    *model.FetchStatus // set in the last message
+	err       error              // there is no such leader, or its answer is malformed
 }
 
 // Bytes implements msg.Message.
@@ -65,7 +66,7 @@ func parseRemoteAnswer(m *wire.Message) *remoteAnswer {
 		a.run.Bytes = bytes.Clone(m.Payload)
 		return a
 	}
-	a.status = &protocol.FetchStatus{}
+	a.status = &model.FetchStatus{}
 	if err := json.Unmarshal(m.Payload, a.status); err != nil {
 		a.err = unreadable
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -87,8 +88,8 @@ func (c *Consumers) admit(q *undecodedRequest, m *wire.Message) (err error) {
 
 // requester is the part of a request that identifies the member.
 type requester struct {
-	Member      string                `json:"member"`
-	Transaction *protocol.Transaction `json:"transaction"`
+	Member      string             `json:"member"`
+	Transaction *model.Transaction `json:"transaction"`
 }
 
 // serve passes a request to the member's session, or handles it if there is none.
@@ -106,9 +107,9 @@ func (c *Consumers) serve(at protocol.Address, q *request) error {
 				err)
 		}
 	}
-	if len(from.Member) > protocol.MaxMemberID {
+	if len(from.Member) > model.MaxMemberID {
 		return msg.Errorf(kerr.InvalidRequest, "%s of group %s: the member's id has %d bytes, and may have %d", at.Verb, at.Group,
-			len(from.Member), protocol.MaxMemberID)
+			len(from.Member), model.MaxMemberID)
 	}
 	key := memberKey{at.Group, from.Member}
 	switch at.Verb {
@@ -200,11 +201,11 @@ func (c *Consumers) forget(s *session) {
 func (c *Consumers) serveWithoutSession(at protocol.Address, from *request) error {
 	switch at.Verb {
 	case protocol.VerbCommit:
-		return withBody(at, from.payload, func(q *protocol.CommitRequest) error { return c.commitFor(at.Group, q, from) })
+		return withBody(at, from.payload, func(q *model.CommitRequest) error { return c.commitFor(at.Group, q, from) })
 	case protocol.VerbSeek:
-		return withBody(at, from.payload, func(q *protocol.SeekRequest) error { return c.seekFor(at.Group, q, from) })
+		return withBody(at, from.payload, func(q *model.SeekRequest) error { return c.seekFor(at.Group, q, from) })
 	case protocol.VerbLeave:
-		return withBody(at, from.payload, func(q *protocol.LeaveRequest) error { return c.leaveFor(at.Group, q, from) })
+		return withBody(at, from.payload, func(q *model.LeaveRequest) error { return c.leaveFor(at.Group, q, from) })
 	}
 	return unknownMember(at.Group)
 }

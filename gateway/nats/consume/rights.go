@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -110,7 +111,7 @@ func (c *Consumers) checkTopics(from *Caller, topics []string) error {
 	return nil
 }
 
-func (c *Consumers) checkPositions(from *Caller, positions []protocol.SeekPosition) error {
+func (c *Consumers) checkPositions(from *Caller, positions []model.SeekPosition) error {
 	for i := range positions {
 		if err := c.checkTopic(from, positions[i].Topic); err != nil {
 			return err
@@ -119,7 +120,7 @@ func (c *Consumers) checkPositions(from *Caller, positions []protocol.SeekPositi
 	return nil
 }
 
-func (c *Consumers) checkTransaction(from *Caller, t *protocol.Transaction) error {
+func (c *Consumers) checkTransaction(from *Caller, t *model.Transaction) error {
 	if t == nil || c.allows(from, msg.WriteOperation, msg.TransactionalIDACLResource, t.TransactionalID) {
 		return nil
 	}
@@ -129,9 +130,9 @@ func (c *Consumers) checkTransaction(from *Caller, t *protocol.Transaction) erro
 
 // checkMembers returns an error if members of a group have partitions of a topic that the client may not describe, as Kafka
 // does.
-func (c *Consumers) checkMembers(from *Caller, members []protocol.DescribedMember) error {
+func (c *Consumers) checkMembers(from *Caller, members []model.DescribedMember) error {
 	for _, m := range members {
-		if slices.ContainsFunc(m.Assigned, func(p protocol.Partitions) bool {
+		if slices.ContainsFunc(m.Assigned, func(p model.Partitions) bool {
 			return !c.allows(from, msg.DescribeOperation, msg.TopicACLResource, p.Topic)
 		}) {
 			return msg.Errorf(kerr.TopicAuthorizationFailed, "the group reads topics that %s may not describe", from.Client.Principal)

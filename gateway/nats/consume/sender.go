@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -135,11 +136,11 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 const continues = protocol.ContinuesHeader + ": 1\r\n"
 
 // sendStatus sends a status or an answer.
-func (s *sender) sendStatus(subject, kind string, body any, err *protocol.Error) {
+func (s *sender) sendStatus(subject, kind string, body any, err *model.Error) {
 	sendStatus(s.conn, subject, kind, body, err)
 }
 
-func sendStatus(conn *wire.Conn, subject, kind string, body any, err *protocol.Error) {
+func sendStatus(conn *wire.Conn, subject, kind string, body any, err *model.Error) {
 	if subject == "" {
 		return
 	}
@@ -162,7 +163,7 @@ func sendStatus(conn *wire.Conn, subject, kind string, body any, err *protocol.E
 
 // refuse answers a request with an error.
 func refuse(conn *wire.Conn, subject string, err error) {
-	failure := protocol.ErrorOf(err)
+	failure := model.ErrorOf(err)
 	sendStatus(conn, subject, protocol.StatusEnd, protocol.Failure{Error: failure}, failure)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -202,7 +203,7 @@ func (s *session) request(now time.Time, q *request) {
 	var err error
 	switch q.verb {
 	case protocol.VerbPull:
-		err = withBody(at, q.payload, func(p *protocol.PullRequest) error {
+		err = withBody(at, q.payload, func(p *model.PullRequest) error {
 			if err := s.c.checkTopics(q.from, p.Topics); err != nil {
 				return err
 			}
@@ -212,7 +213,7 @@ func (s *session) request(now time.Time, q *request) {
 			return s.requireReply(q, func() { s.member.Pull(now, p, q.reply) })
 		})
 	case protocol.VerbPush:
-		err = withBody(at, q.payload, func(p *protocol.PushRequest) error {
+		err = withBody(at, q.payload, func(p *model.PushRequest) error {
 			if !isReplySubject(p.Deliver) {
 				return msg.Errorf(kerr.InvalidRequest, "pushing to %.80q: the subject is to begin with _INBOX. or deliver.", p.Deliver)
 			}
@@ -224,11 +225,11 @@ func (s *session) request(now time.Time, q *request) {
 			return nil
 		})
 	case protocol.VerbCredit:
-		err = withBody(at, q.payload, func(p *protocol.CreditRequest) error { s.member.Credit(now, p, q.reply); return nil })
+		err = withBody(at, q.payload, func(p *model.CreditRequest) error { s.member.Credit(now, p, q.reply); return nil })
 	case protocol.VerbCommit:
-		err = withBody(at, q.payload, func(p *protocol.CommitRequest) error { s.member.Commit(now, p, q.reply); return nil })
+		err = withBody(at, q.payload, func(p *model.CommitRequest) error { s.member.Commit(now, p, q.reply); return nil })
 	case protocol.VerbSeek:
-		err = withBody(at, q.payload, func(p *protocol.SeekRequest) error {
+		err = withBody(at, q.payload, func(p *model.SeekRequest) error {
 			if err := s.c.checkPositions(q.from, p.Positions); err != nil {
 				return err
 			}
@@ -236,7 +237,7 @@ func (s *session) request(now time.Time, q *request) {
 			return nil
 		})
 	case protocol.VerbLeave:
-		err = withBody(at, q.payload, func(p *protocol.LeaveRequest) error { s.member.Leave(now, p, q.reply); return nil })
+		err = withBody(at, q.payload, func(p *model.LeaveRequest) error { s.member.Leave(now, p, q.reply); return nil })
 	}
 	if err != nil {
 		refuse(q.conn, q.reply, err)

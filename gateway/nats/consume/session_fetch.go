@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -45,9 +46,9 @@ func (s *session) fetch(now time.Time, f *member.Fetch) {
 		s.member.Fetched(now, f.Token, 0, 0, member.Busy)
 		return
 	}
-	q := protocol.FetchRequest{
+	q := model.FetchRequest{
 		TopicID: f.Partition.Topic, Start: f.Start, MaxBytes: f.MaxBytes, WaitMillis: int(f.Wait.Milliseconds()),
-		Format: protocol.FormatBatches, Isolation: isolationName(f.Isolation),
+		Format: model.FormatBatches, Isolation: isolationName(f.Isolation),
 	}
 	if f.MaxBytes == 0 {
 		q.MaxRecords = -1
@@ -73,7 +74,7 @@ func (c *Consumers) ledPartition(id msg.TopicPartition) (msg.Partition, msg.View
 
 // fetchElsewhere sends a fetch to a partition's leader on another node. session and token identify the fetch in the
 // answer.
-func (c *Consumers) fetchElsewhere(at member.Place, q *protocol.FetchRequest, header []byte, session, token int64) {
+func (c *Consumers) fetchElsewhere(at member.Place, q *model.FetchRequest, header []byte, session, token int64) {
 	text, err := json.Marshal(q)
 	if err != nil {
 		panic("consume: a fetch that is no JSON: " + err.Error())
@@ -234,7 +235,7 @@ func (s *session) receiveAnswer(now time.Time, a *remoteAnswer) {
 }
 
 // offsetOf finds the offset for a start position, and the offset up to which there is something to read.
-func offsetOf(view msg.View, start *protocol.Start, isolation msg.Isolation) (offset, end int64, err error) {
+func offsetOf(view msg.View, start *model.Start, isolation msg.Isolation) (offset, end int64, err error) {
 	state := view.State()
 	end = state.HighWatermark
 	if isolation == msg.ReadCommitted {
@@ -255,9 +256,9 @@ func offsetOf(view msg.View, start *protocol.Start, isolation msg.Isolation) (of
 			return end, end, err
 		}
 		return found.Offset, end, nil
-	case start.From == protocol.FromEarliest:
+	case start.From == model.FromEarliest:
 		return state.LogStart, end, nil
-	case start.From == protocol.FromLatest:
+	case start.From == model.FromLatest:
 		return end, end, state.CheckEnd(state.HighWatermark)
 	}
 	return 0, end, msg.Errorf(kerr.InvalidRequest, "from %.40q: a place needs one of offset, from (earliest or latest) and time",
@@ -266,7 +267,7 @@ func offsetOf(view msg.View, start *protocol.Start, isolation msg.Isolation) (of
 
 func isolationName(i msg.Isolation) string {
 	if i == msg.ReadCommitted {
-		return protocol.IsolationCommitted
+		return model.IsolationCommitted
 	}
-	return protocol.IsolationUncommitted
+	return model.IsolationUncommitted
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -172,7 +173,7 @@ func (w *testNode) expectEpochs(member string, epochs ...int32) {
 }
 
 // request sends a request that is answered by a single message.
-func (w *testNode) request(verb, body string) (name string, status protocol.Status) {
+func (w *testNode) request(verb, body string) (name string, status model.Status) {
 	w.Helper()
 	m, err := w.conn.Request(protocol.GroupSubject("g", verb), []byte(body), patience)
 	if err != nil {

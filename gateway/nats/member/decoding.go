@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -67,7 +67,7 @@ func (e *DecodeLarge) Decode(reserve record.Reserve) Decoded {
 			continue
 		}
 		d.Records, d.Next = append(d.Records, rec), rec.Offset+1
-		if size += decodedSize(&rec); len(d.Records) == e.Records || size >= protocol.MaxWindowBytes {
+		if size += decodedSize(&rec); len(d.Records) == e.Records || size >= model.MaxWindowBytes {
 			return d
 		}
 	}
@@ -81,7 +81,7 @@ func (m *Member) decodeLarge(p *partition, b record.Batch) {
 	if m.decodingFrom != nil {
 		return // it is fetched again
 	}
-	m.decodingFrom, p.fetch.until = p, m.now.Add(protocol.MaxSessionMillis*time.Millisecond)
+	m.decodingFrom, p.fetch.until = p, m.now.Add(model.MaxSessionMillis*time.Millisecond)
 	m.emit(DecodeLarge{Token: p.fetch.token, Batch: b, Offset: p.position, Records: max(1, m.demand.records-m.demand.usedRecords)})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -35,10 +36,10 @@ func (d *demand) full() bool { return d.usedRecords >= d.records || d.usedBytes 
 // allow changes the limits; 0 leaves one unchanged.
 func (d *demand) allow(records, bytes int) {
 	if records != 0 {
-		d.records = clamp(records, 1, protocol.MaxBatch)
+		d.records = clamp(records, 1, model.MaxBatch)
 	}
 	if bytes != 0 {
-		d.bytes = clamp(bytes, 1, protocol.MaxWindowBytes)
+		d.bytes = clamp(bytes, 1, model.MaxWindowBytes)
 	}
 }
 
@@ -52,7 +53,7 @@ type sent struct {
 
 // begin starts a pull or push.
 func (m *Member) begin(d *demand, records, bytes int) {
-	d.records, d.bytes = protocol.DefaultBatch, protocol.DefaultMaxBytes
+	d.records, d.bytes = model.DefaultBatch, model.DefaultMaxBytes
 	d.allow(records, bytes)
 	m.demand = d
 	for _, p := range m.partitions {
@@ -78,7 +79,7 @@ func (m *Member) ownsDelivery(after int64) bool { return after >= m.first && aft
 
 // receive handles an acknowledgement. restart means that a new pull or push begins, so that everything unacknowledged
 // is sent again.
-func (m *Member) receive(q *protocol.Receipt, restart bool) {
+func (m *Member) receive(q *model.Receipt, restart bool) {
 	if q.Paused != nil {
 		m.pause(*q.Paused)
 	}
@@ -98,7 +99,7 @@ func (m *Member) receive(q *protocol.Receipt, restart bool) {
 }
 
 // giveUpRevoked gives up the revoked partitions that the client has finished with.
-func (m *Member) giveUpRevoked(named []protocol.Partitions) {
+func (m *Member) giveUpRevoked(named []model.Partitions) {
 	var gone []*partition
 	for _, p := range m.partitions {
 		if p.revoking && p.revocationSent && !m.settings.Managed {
@@ -175,7 +176,7 @@ func (m *Member) forgetDeliveries(p *partition) {
 
 // deliver sends the records of a run, within the limits.
 func (m *Member) deliver(p *partition, r Run) error {
-	if m.settings.Format == protocol.FormatBatches {
+	if m.settings.Format == model.FormatBatches {
 		r.Offset = p.position
 		m.send(p, Deliver{Run: r}, r.Next, r.Count, len(r.Bytes))
 		return nil
@@ -215,7 +216,7 @@ func (m *Member) sendRecord(p *partition, rec record.Record, epoch int32) {
 	size := sizeOf(&rec)
 	m.recordSize = (7*m.recordSize + size + recordOverhead) / 8
 	m.send(p, Deliver{Record: &rec, Run: Run{Offset: rec.Offset, Next: rec.Offset + 1, Count: 1, Epoch: epoch},
-		Bare: m.settings.Format == protocol.FormatBare}, rec.Offset+1, 1, size)
+		Bare: m.settings.Format == model.FormatBare}, rec.Offset+1, 1, size)
 }
 
 // recordOverhead is roughly the encoding overhead of a record in a batch, in bytes.

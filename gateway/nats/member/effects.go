@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -36,7 +36,7 @@ type Fetch struct {
 	Token     int64
 	Partition msg.TopicPartition
 	Place     Place
-	Start     protocol.Start
+	Start     model.Start
 	// MaxBytes is the maximum size of the records. 0 only resolves Start to an offset.
 	MaxBytes  int
 	Isolation msg.Isolation
@@ -61,7 +61,7 @@ type Deliver struct {
 	// Record is nil for batches.
 	Record *record.Record
 	Run    Run
-	// Bare is set for protocol.FormatBare.
+	// Bare is set for model.FormatBare.
 	Bare bool
 }
 
@@ -69,13 +69,13 @@ type Deliver struct {
 type SendStatus struct {
 	Subject string
 	Kind    string
-	Status  protocol.Status
+	Status  model.Status
 }
 
 // AnswerSeek answers a seek.
 type AnswerSeek struct {
 	Subject string
-	Offsets protocol.OffsetsAnswer
+	Offsets model.OffsetsAnswer
 }
 
 // Stop ends the session, which must then drop the member.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 const (
@@ -64,7 +64,7 @@ func (m *Member) fetchNext() {
 	if p := m.next(); p != nil {
 		m.lastFetched = p.place
 		at := p.position
-		m.startFetch(p, protocol.Start{Offset: &at}, m.fetchSize(), m.waitTime())
+		m.startFetch(p, model.Start{Offset: &at}, m.fetchSize(), m.waitTime())
 	}
 }
 
@@ -114,7 +114,7 @@ func (m *Member) waitTime() time.Duration {
 	return max(0, d.until.Sub(m.now))
 }
 
-func (m *Member) startFetch(p *partition, from protocol.Start, maxBytes int, wait time.Duration) {
+func (m *Member) startFetch(p *partition, from model.Start, maxBytes int, wait time.Duration) {
 	m.tokens++
 	p.fetch = &fetching{token: m.tokens, until: m.now.Add(wait + FetchGrace), resolveOnly: maxBytes == 0}
 	if wait == 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -44,17 +45,17 @@ type Member struct {
 
 	group       string
 	now         time.Time
-	settings    protocol.Membership // with defaults
+	settings    model.Membership // with defaults
 	host        string
 	lastRequest time.Time // when the client last sent a request
 
 	phase             phase
 	epoch             int32
 	heartbeatInFlight bool
-	heartbeatSent     bool                // a heartbeat was sent, so the coordinator may know the member, whatever it answered
-	heartbeatAt       time.Time           // when the next heartbeat is due
-	coordinatorErr    error               // why the last heartbeat got no answer from a coordinator
-	claims            []protocol.Position // sorted, one for each place
+	heartbeatSent     bool             // a heartbeat was sent, so the coordinator may know the member, whatever it answered
+	heartbeatAt       time.Time        // when the next heartbeat is due
+	coordinatorErr    error            // why the last heartbeat got no answer from a coordinator
+	claims            []model.Position // sorted, one for each place
 
 	partitions []*partition
 	paused     []Place // sorted
@@ -94,7 +95,7 @@ type partition struct {
 	// position is the offset of the next record to send, or -1 if it is not known. start, if set, is then the position
 	// to resolve.
 	position int64
-	start    *protocol.Start
+	start    *model.Start
 	// committed is where to begin again if the client acknowledges no delivery. done is the offset after the
 	// acknowledged records. Both are -1 if there is none.
 	committed, done int64
@@ -118,7 +119,7 @@ func (p *partition) isOf(id msg.TopicID) bool { return id == (msg.TopicID{}) || 
 func New(now time.Time, group, id, host string) *Member {
 	first := now.UnixMilli() * 1000
 	return &Member{
-		group: group, now: now, lastRequest: now, host: host, settings: protocol.Membership{Member: id}, first: first, last: first,
+		group: group, now: now, lastRequest: now, host: host, settings: model.Membership{Member: id}, first: first, last: first,
 		recordSize: 1 << 10,
 	}
 }
@@ -133,7 +134,7 @@ func (m *Member) Effects() []Effect {
 func (m *Member) emit(e Effect) { m.effects = append(m.effects, e) }
 
 // Pull requests records on reply. It ends the previous pull or push.
-func (m *Member) Pull(now time.Time, q *protocol.PullRequest, reply string) {
+func (m *Member) Pull(now time.Time, q *model.PullRequest, reply string) {
 	m.now = now
 	m.endDemand()
 	if err := m.update(&q.Membership); err != nil {
@@ -141,13 +142,13 @@ func (m *Member) Pull(now time.Time, q *protocol.PullRequest, reply string) {
 		return
 	}
 	m.receive(&q.Receipt, true)
-	wait := time.Duration(clamp(q.WaitMillis, 0, protocol.MaxWaitMillis)) * time.Millisecond
+	wait := time.Duration(clamp(q.WaitMillis, 0, model.MaxWaitMillis)) * time.Millisecond
 	m.begin(&demand{subject: reply, until: now.Add(wait)}, q.Batch, q.MaxBytes)
 	m.settle()
 }
 
 // Push requests records on a subject, for as long as there is credit. The answer goes to reply.
-func (m *Member) Push(now time.Time, q *protocol.PushRequest, reply string) {
+func (m *Member) Push(now time.Time, q *model.PushRequest, reply string) {
 	m.now = now
 	m.endDemand()
 	if err := m.update(&q.Membership); err != nil {
@@ -161,7 +162,7 @@ func (m *Member) Push(now time.Time, q *protocol.PushRequest, reply string) {
 }
 
 // Credit acknowledges deliveries, and allows a push to continue.
-func (m *Member) Credit(now time.Time, q *protocol.CreditRequest, reply string) {
+func (m *Member) Credit(now time.Time, q *model.CreditRequest, reply string) {
 	m.now, m.lastRequest = now, now
 	m.receive(&q.Receipt, false)
 	if d := m.demand; d != nil && d.push {
@@ -172,7 +173,7 @@ func (m *Member) Credit(now time.Time, q *protocol.CreditRequest, reply string) 
 }
 
 // Leave ends the membership.
-func (m *Member) Leave(now time.Time, q *protocol.LeaveRequest, reply string) {
+func (m *Member) Leave(now time.Time, q *model.LeaveRequest, reply string) {
 	m.now = now
 	m.endDemand()
 	m.leave(q.Returns, reply)
@@ -265,19 +266,19 @@ func (m *Member) settle() {
 }
 
 // update applies the description of the member in a request. If it returns an error, nothing has changed.
-func (m *Member) update(q *protocol.Membership) error {
+func (m *Member) update(q *model.Membership) error {
 	next := m.settings
 	if len(q.Topics) > 0 || q.Pattern != "" {
 		next.Topics, next.Pattern = q.Topics, q.Pattern
 	}
 	next.Instance, next.Client = cmp.Or(q.Instance, next.Instance), cmp.Or(q.Client, next.Client)
-	next.SessionMillis = cmp.Or(q.SessionMillis, next.SessionMillis, protocol.DefaultSessionMillis)
-	next.SessionMillis = clamp(next.SessionMillis, protocol.MinSessionMillis, protocol.MaxSessionMillis)
+	next.SessionMillis = cmp.Or(q.SessionMillis, next.SessionMillis, model.DefaultSessionMillis)
+	next.SessionMillis = clamp(next.SessionMillis, model.MinSessionMillis, model.MaxSessionMillis)
 	next.RebalanceMillis = cmp.Or(q.RebalanceMillis, next.RebalanceMillis)
-	next.Reset = cmp.Or(q.Reset, next.Reset, protocol.FromLatest)
+	next.Reset = cmp.Or(q.Reset, next.Reset, model.FromLatest)
 	next.OutOfRange = cmp.Or(q.OutOfRange, next.OutOfRange)
-	next.Format = cmp.Or(q.Format, next.Format, protocol.FormatRecords)
-	next.Isolation = cmp.Or(q.Isolation, next.Isolation, protocol.IsolationUncommitted)
+	next.Format = cmp.Or(q.Format, next.Format, model.FormatRecords)
+	next.Isolation = cmp.Or(q.Isolation, next.Isolation, model.IsolationUncommitted)
 	next.AutoCommit, next.Managed = q.AutoCommit, q.Managed
 	if err := check(&next); err != nil {
 		return err
@@ -296,12 +297,12 @@ func (m *Member) update(q *protocol.Membership) error {
 	return nil
 }
 
-func sortedClaims(owned []protocol.Position) []protocol.Position {
-	slices.SortStableFunc(owned, func(a, b protocol.Position) int { return compareClaim(a, Place{b.Topic, b.Partition}) })
-	return slices.CompactFunc(owned, func(a, b protocol.Position) bool { return a.Topic == b.Topic && a.Partition == b.Partition })
+func sortedClaims(owned []model.Position) []model.Position {
+	slices.SortStableFunc(owned, func(a, b model.Position) int { return compareClaim(a, Place{b.Topic, b.Partition}) })
+	return slices.CompactFunc(owned, func(a, b model.Position) bool { return a.Topic == b.Topic && a.Partition == b.Partition })
 }
 
-func compareClaim(c protocol.Position, at Place) int { return Place{c.Topic, c.Partition}.Compare(at) }
+func compareClaim(c model.Position, at Place) int { return Place{c.Topic, c.Partition}.Compare(at) }
 
 // Size returns roughly the memory that the member keeps of its client's requests.
 func (m *Member) Size() int {
@@ -324,7 +325,7 @@ func (m *Member) Size() int {
 
 // reportUnowned reports partitions as lost that the client believes to have but has not. An earlier status with them
 // may have been lost.
-func (m *Member) reportUnowned(claims []protocol.Position) {
+func (m *Member) reportUnowned(claims []model.Position) {
 	for _, c := range claims {
 		if at := (Place{c.Topic, c.Partition}); m.partition(at) == nil || !m.partition(at).isOf(c.TopicID) {
 			m.lost = append(m.lost, at)
@@ -339,7 +340,7 @@ func (m *Member) sortLost() {
 }
 
 // check validates a membership.
-func check(s *protocol.Membership) error {
+func check(s *model.Membership) error {
 	invalid := func(format string, args ...any) error { return msg.Errorf(kerr.InvalidRequest, format, args...) }
 	switch {
 	case len(s.Topics) == 0 && s.Pattern == "":
@@ -348,9 +349,9 @@ func check(s *protocol.Membership) error {
 		return invalid("reset %.40q: it is earliest, latest or none", s.Reset)
 	case s.OutOfRange != "" && !canReset(s.OutOfRange):
 		return invalid("out_of_range %.40q: it is earliest, latest or none", s.OutOfRange)
-	case !slices.Contains([]string{protocol.FormatRecords, protocol.FormatBare, protocol.FormatBatches}, s.Format):
+	case !slices.Contains([]string{model.FormatRecords, model.FormatBare, model.FormatBatches}, s.Format):
 		return invalid("format %.40q: it is records, bare or batches", s.Format)
-	case s.Isolation != protocol.IsolationUncommitted && s.Isolation != protocol.IsolationCommitted:
+	case s.Isolation != model.IsolationUncommitted && s.Isolation != model.IsolationCommitted:
 		return invalid("isolation %.40q: it is read_uncommitted or read_committed", s.Isolation)
 	}
 	for _, t := range s.Topics {
@@ -363,21 +364,21 @@ func check(s *protocol.Membership) error {
 
 func (m *Member) rebalanceTimeout() time.Duration {
 	if m.settings.RebalanceMillis == 0 {
-		return protocol.RebalanceTimeout(m.sessionTimeout())
+		return model.RebalanceTimeout(m.sessionTimeout())
 	}
-	return time.Duration(clamp(m.settings.RebalanceMillis, protocol.MinSessionMillis, protocol.MaxRebalanceMillis)) * time.Millisecond
+	return time.Duration(clamp(m.settings.RebalanceMillis, model.MinSessionMillis, model.MaxRebalanceMillis)) * time.Millisecond
 }
 
 func canReset(to string) bool {
-	return to == protocol.FromEarliest || to == protocol.FromLatest || to == protocol.FromNone
+	return to == model.FromEarliest || to == model.FromLatest || to == model.FromNone
 }
 
 func (m *Member) sessionTimeout() time.Duration {
-	return time.Duration(cmp.Or(m.settings.SessionMillis, protocol.DefaultSessionMillis)) * time.Millisecond
+	return time.Duration(cmp.Or(m.settings.SessionMillis, model.DefaultSessionMillis)) * time.Millisecond
 }
 
 func (m *Member) isolation() msg.Isolation {
-	if m.settings.Isolation == protocol.IsolationCommitted {
+	if m.settings.Isolation == model.IsolationCommitted {
 		return msg.ReadCommitted
 	}
 	return msg.ReadUncommitted
@@ -386,8 +387,8 @@ func (m *Member) isolation() msg.Isolation {
 // refuse answers a request with an error.
 func (m *Member) refuse(reply string, err error) {
 	if reply != "" {
-		m.emit(SendStatus{Subject: reply, Kind: protocol.StatusEnd, Status: protocol.Status{Member: m.settings.Member, MemberEpoch: m.epoch,
-			Delivery: m.last, Error: protocol.ErrorOf(err)}})
+		m.emit(SendStatus{Subject: reply, Kind: protocol.StatusEnd, Status: model.Status{Member: m.settings.Member, MemberEpoch: m.epoch,
+			Delivery: m.last, Error: model.ErrorOf(err)}})
 	}
 	m.settle()
 }
@@ -401,12 +402,12 @@ func (m *Member) sendStatus(subject, kind string) {
 
 // status builds the status, and marks its contents as reported.
 func (m *Member) status(subject, kind string) SendStatus {
-	s := protocol.Status{
-		Member: m.settings.Member, MemberEpoch: m.epoch, Delivery: m.last, Assignment: []protocol.Partitions{},
-		Lost: partitionsOf(m.lost), Error: protocol.ErrorOf(m.failure),
+	s := model.Status{
+		Member: m.settings.Member, MemberEpoch: m.epoch, Delivery: m.last, Assignment: []model.Partitions{},
+		Lost: partitionsOf(m.lost), Error: model.ErrorOf(m.failure),
 	}
 	if m.failure == nil && m.phase == notJoined {
-		s.Error = protocol.ErrorOf(m.coordinatorErr)
+		s.Error = model.ErrorOf(m.coordinatorErr)
 	}
 	for _, p := range m.partitions {
 		if p.revoking {
@@ -418,7 +419,7 @@ func (m *Member) status(subject, kind string) SendStatus {
 	if d := m.demand; d != nil && subject == d.subject && !d.push {
 		s.Messages, s.More = d.messages, m.canPullMore()
 		if s.Error == nil && d.messages == 0 {
-			s.Error = protocol.ErrorOf(m.stoppedBy())
+			s.Error = model.ErrorOf(m.stoppedBy())
 		}
 	}
 	m.changed, m.lost, m.failure = false, nil, nil
@@ -437,17 +438,17 @@ func (m *Member) stoppedBy() error {
 }
 
 // partitionsOf groups sorted places by topic.
-func partitionsOf(places []Place) []protocol.Partitions {
-	var all []protocol.Partitions
+func partitionsOf(places []Place) []model.Partitions {
+	var all []model.Partitions
 	for _, p := range places {
 		all = withPlace(all, p, msg.TopicID{})
 	}
 	return all
 }
 
-func withPlace(all []protocol.Partitions, p Place, id msg.TopicID) []protocol.Partitions {
+func withPlace(all []model.Partitions, p Place, id msg.TopicID) []model.Partitions {
 	if n := len(all); n == 0 || all[n-1].Topic != p.Topic || all[n-1].TopicID != id {
-		all = append(all, protocol.Partitions{Topic: p.Topic, TopicID: id})
+		all = append(all, model.Partitions{Topic: p.Topic, TopicID: id})
 	}
 	last := &all[len(all)-1]
 	last.Partitions = append(last.Partitions, p.Partition)
@@ -455,7 +456,7 @@ func withPlace(all []protocol.Partitions, p Place, id msg.TopicID) []protocol.Pa
 }
 
 // placesOf converts partitions that a client named to sorted places.
-func placesOf(named []protocol.Partitions) []Place {
+func placesOf(named []model.Partitions) []Place {
 	var all []Place
 	for _, t := range named {
 		for _, n := range t.Partitions {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // How the position of a partition is determined:
@@ -77,21 +77,21 @@ func (m *Member) applyCommitted(p *partition, o msg.CommittedOffset) {
 	m.reset(p, m.settings.Reset, "nothing is committed there")
 }
 
-// reset moves a partition to start, which is protocol.FromEarliest, FromLatest or FromNone. why is for the error of
+// reset moves a partition to start, which is model.FromEarliest, FromLatest or FromNone. why is for the error of
 // FromNone.
 func (m *Member) reset(p *partition, start, why string) {
 	p.position = -1
-	if start == protocol.FromNone {
+	if start == model.FromNone {
 		p.err = msg.Errorf(kerr.OffsetOutOfRange, "reading partition %d of %s: %s, and reset is none: seek", p.place.Partition,
 			p.place.Topic, why)
 		m.failure = p.err
 		return
 	}
-	p.start = &protocol.Start{From: start}
+	p.start = &model.Start{From: start}
 }
 
 // Commit handles a commit request.
-func (m *Member) Commit(now time.Time, q *protocol.CommitRequest, reply string) {
+func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
 	m.now, m.lastRequest = now, now
 	if q.After != nil && m.ownsDelivery(*q.After) {
 		m.acknowledge(*q.After)
@@ -103,7 +103,7 @@ func (m *Member) Commit(now time.Time, q *protocol.CommitRequest, reply string) 
 }
 
 // Commits converts offsets from the format of clients to that of the coordinator.
-func Commits(named []protocol.Position) []msg.CommittedOffset {
+func Commits(named []model.Position) []msg.CommittedOffset {
 	all := make([]msg.CommittedOffset, 0, len(named))
 	for _, o := range named {
 		c := msg.CommittedOffset{Topic: o.Topic, TopicID: o.TopicID, Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1,
@@ -117,7 +117,7 @@ func Commits(named []protocol.Position) []msg.CommittedOffset {
 }
 
 // commitAcknowledged commits the acknowledged records, and the offsets that the client named.
-func (m *Member) commitAcknowledged(reply string, named []protocol.Position) {
+func (m *Member) commitAcknowledged(reply string, named []model.Position) {
 	all := Commits(named)
 	for _, p := range m.partitions {
 		if p.done > p.committed {
@@ -148,22 +148,22 @@ func (m *Member) commit(reply string, offsets []msg.CommittedOffset) {
 // seeking is a seek that waits until the offsets of all its positions are known.
 type seeking struct {
 	reply     string
-	answer    protocol.OffsetsAnswer
+	answer    model.OffsetsAnswer
 	remaining int
 }
 
 // Seek changes the positions of partitions.
-func (m *Member) Seek(now time.Time, q *protocol.SeekRequest, reply string) {
+func (m *Member) Seek(now time.Time, q *model.SeekRequest, reply string) {
 	m.now, m.lastRequest = now, now
-	s := &seeking{reply: reply, answer: protocol.OffsetsAnswer{Offsets: make([]protocol.Position, len(q.Positions)), Delivery: m.last}}
+	s := &seeking{reply: reply, answer: model.OffsetsAnswer{Offsets: make([]model.Position, len(q.Positions)), Delivery: m.last}}
 	for i, to := range q.Positions {
 		at := Place{to.Topic, to.Partition}
 		out := &s.answer.Offsets[i]
 		out.Topic, out.Partition, out.Offset = at.Topic, at.Partition, -1
 		if err := checkStart(&to.Start); err != nil {
-			out.Error = protocol.ErrorOf(err)
+			out.Error = model.ErrorOf(err)
 		} else if p := m.partition(at); p == nil || p.revoking {
-			out.Error = protocol.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition,
+			out.Error = model.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition,
 				"seeking in partition %d of %s: the member does not have it", at.Partition, at.Topic))
 		} else {
 			m.move(p, &q.Positions[i].Start, s)
@@ -174,7 +174,7 @@ func (m *Member) Seek(now time.Time, q *protocol.SeekRequest, reply string) {
 }
 
 // checkStart validates a start position.
-func checkStart(s *protocol.Start) error {
+func checkStart(s *model.Start) error {
 	n := 0
 	for _, given := range []bool{s.Offset != nil, s.From != "", s.Time != nil} {
 		if given {
@@ -186,14 +186,14 @@ func checkStart(s *protocol.Start) error {
 		return msg.Errorf(kerr.InvalidRequest, "a place needs one of offset, from and time")
 	case s.Offset != nil && *s.Offset < 0:
 		return msg.Errorf(kerr.InvalidRequest, "offset %d: offsets begin at 0", *s.Offset)
-	case s.From != "" && s.From != protocol.FromEarliest && s.From != protocol.FromLatest:
+	case s.From != "" && s.From != model.FromEarliest && s.From != model.FromLatest:
 		return msg.Errorf(kerr.InvalidRequest, "from %.40q: it is earliest or latest", s.From)
 	}
 	return nil
 }
 
 // move changes a partition's position, and ignores its fetch and deliveries in flight.
-func (m *Member) move(p *partition, to *protocol.Start, s *seeking) {
+func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 	m.forgetFetch(p)
 	m.forgetDeliveries(p)
 	if p.seek != nil {
@@ -221,19 +221,19 @@ func (m *Member) resolved(p *partition, offset int64) {
 }
 
 // slot returns the partition's entry in the answer.
-func (s *seeking) slot(p *partition) *protocol.Position {
+func (s *seeking) slot(p *partition) *model.Position {
 	for i := range s.answer.Offsets {
 		if o := &s.answer.Offsets[i]; o.Topic == p.place.Topic && o.Partition == p.place.Partition && o.Error == nil {
 			return o
 		}
 	}
-	return &protocol.Position{}
+	return &model.Position{}
 }
 
 func (s *seeking) set(p *partition) { s.slot(p).Offset = p.position }
 
 func (s *seeking) refuse(m *Member, p *partition, err error) {
-	s.slot(p).Error = protocol.ErrorOf(err)
+	s.slot(p).Error = model.ErrorOf(err)
 	p.seek = nil
 	s.remaining--
 	s.answerIfComplete(m)
@@ -248,7 +248,7 @@ func (s *seeking) answerIfComplete(m *Member) {
 }
 
 // pause replaces the set of paused partitions.
-func (m *Member) pause(named []protocol.Partitions) {
+func (m *Member) pause(named []model.Partitions) {
 	m.paused = placesOf(named)
 	for _, p := range m.partitions {
 		_, p.paused = slices.BinarySearchFunc(m.paused, p.place, Place.Compare)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -56,7 +56,7 @@ func TestUnacknowledgedRecordsAreRedelivered(t *testing.T) {
 const credit = 7
 
 func (w *simulation) push() {
-	q := &protocol.PushRequest{Membership: protocol.Membership{Member: "m", Topics: []string{"a"}, Reset: protocol.FromEarliest},
+	q := &model.PushRequest{Membership: model.Membership{Member: "m", Topics: []string{"a"}, Reset: model.FromEarliest},
 		Deliver: "d", Credit: credit}
 	if w.counted {
 		q.After = &w.after
@@ -76,7 +76,7 @@ func (w *simulation) step() {
 	case 0:
 		w.push() // as after a lost delivery, or without a reason
 	case 1, 2:
-		w.m.Credit(w.now, &protocol.CreditRequest{Member: "m", Receipt: protocol.Receipt{After: w.acknowledged()}}, "")
+		w.m.Credit(w.now, &model.CreditRequest{Member: "m", Receipt: model.Receipt{After: w.acknowledged()}}, "")
 		w.effects()
 	case 3:
 		w.commitDone()
@@ -113,7 +113,7 @@ func (w *simulation) finish() {
 		w.m.Tick(w.now)
 		w.effects()
 		w.answer(true)
-		w.m.Credit(w.now, &protocol.CreditRequest{Member: "m", Receipt: protocol.Receipt{After: w.acknowledged()}}, "")
+		w.m.Credit(w.now, &model.CreditRequest{Member: "m", Receipt: model.Receipt{After: w.acknowledged()}}, "")
 		w.effects()
 		if w.isComplete(0) && w.isComplete(1) && w.isComplete(2) {
 			return
@@ -248,13 +248,13 @@ func (w *simulation) receiveStatus(e SendStatus) {
 }
 
 func (w *simulation) commitDone() {
-	var all []protocol.Position
+	var all []model.Position
 	for p := range int32(3) {
 		if at, has := w.next[p]; has {
 			w.commit[p] = at
-			all = append(all, protocol.Position{Topic: "a", Partition: p, Offset: at})
+			all = append(all, model.Position{Topic: "a", Partition: p, Offset: at})
 		}
 	}
-	w.m.Commit(w.now, &protocol.CommitRequest{Member: "m", Offsets: all}, "c")
+	w.m.Commit(w.now, &model.CommitRequest{Member: "m", Offsets: all}, "c")
 	w.effects()
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -52,17 +52,17 @@ func (s *script) step(d *datadriven.TestData) {
 	m := s.member
 	switch d.Cmd {
 	case "pull":
-		m.Pull(s.now, parse[protocol.PullRequest](s, d), "pull-reply")
+		m.Pull(s.now, parse[model.PullRequest](s, d), "pull-reply")
 	case "push":
-		m.Push(s.now, parse[protocol.PushRequest](s, d), "push-reply")
+		m.Push(s.now, parse[model.PushRequest](s, d), "push-reply")
 	case "credit":
-		m.Credit(s.now, parse[protocol.CreditRequest](s, d), arg(d, "reply", ""))
+		m.Credit(s.now, parse[model.CreditRequest](s, d), arg(d, "reply", ""))
 	case "commit":
-		m.Commit(s.now, parse[protocol.CommitRequest](s, d), "commit-reply")
+		m.Commit(s.now, parse[model.CommitRequest](s, d), "commit-reply")
 	case "seek":
-		m.Seek(s.now, parse[protocol.SeekRequest](s, d), "seek-reply")
+		m.Seek(s.now, parse[model.SeekRequest](s, d), "seek-reply")
 	case "leave":
-		m.Leave(s.now, parse[protocol.LeaveRequest](s, d), "leave-reply")
+		m.Leave(s.now, parse[model.LeaveRequest](s, d), "leave-reply")
 	case "taken-over":
 		m.TakenOver(s.now)
 	case "heartbeat-answered":
@@ -251,7 +251,7 @@ func (s *script) print() {
 		case Heartbeat:
 			s.heartbeat = e.Request
 			fmt.Fprintf(&s.out, "heartbeat epoch=%d topics=%v owned=%s", e.Request.Epoch, e.Request.Topics, showAssigned(e.Request.Owned))
-			if t := e.Request.RebalanceTimeout; t != protocol.DefaultRebalanceMillis*time.Millisecond {
+			if t := e.Request.RebalanceTimeout; t != model.DefaultRebalanceMillis*time.Millisecond {
 				fmt.Fprintf(&s.out, " rebalance=%v", t)
 			}
 			s.out.WriteByte('\n')
@@ -286,7 +286,7 @@ func (s *script) print() {
 }
 
 // shortened removes the ids of topics that were not recreated.
-func shortened(s protocol.Status) protocol.Status {
+func shortened(s model.Status) model.Status {
 	for i, t := range s.Assignment {
 		if t.TopicID == topicID(t.Topic) {
 			s.Assignment[i].TopicID = msg.TopicID{}

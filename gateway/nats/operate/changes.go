@@ -5,16 +5,16 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/admin"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 func (r *request) createTopics() {
-	var q protocol.NewTopics
+	var q model.NewTopics
 	if !r.read(&q) {
 		return
 	}
-	o := permit(q.Topics, func(t protocol.NewTopic) (string, error) { return t.Name, r.checkCreate(t.Name) })
+	o := permit(q.Topics, func(t model.NewTopic) (string, error) { return t.Name, r.checkCreate(t.Name) })
 	build := func() *msg.CreateTopics {
 		c := &msg.CreateTopics{ValidateOnly: q.ValidateOnly}
 		for _, t := range o.allowed {
@@ -41,7 +41,7 @@ func (r *request) createTopics() {
 		var created []msg.TopicID
 		for i, t := range c.Topics {
 			one := &o.results[o.at[i]]
-			one.Error = protocol.ErrorOf(t.Err)
+			one.Error = model.ErrorOf(t.Err)
 			if t.Err == nil {
 				one.Partitions, one.ReplicationFactor = t.Partitions, t.ReplicationFactor
 			}
@@ -50,12 +50,12 @@ func (r *request) createTopics() {
 				created = append(created, t.ID)
 			}
 		}
-		r.api.whenOpen(created, func() { r.respond(protocol.TopicResults{Topics: o.results}) })
+		r.api.whenOpen(created, func() { r.respond(model.TopicResults{Topics: o.results}) })
 	})
 }
 
 func (r *request) deleteTopics() {
-	var q protocol.Names
+	var q model.Names
 	if !r.read(&q) {
 		return
 	}
@@ -73,11 +73,11 @@ func (r *request) deleteTopics() {
 }
 
 func (r *request) createPartitions() {
-	var q protocol.NewTopics
+	var q model.NewTopics
 	if !r.read(&q) {
 		return
 	}
-	o := permit(q.Topics, func(t protocol.NewTopic) (string, error) { return t.Name, r.check(msg.AlterOperation, t.Name) })
+	o := permit(q.Topics, func(t model.NewTopic) (string, error) { return t.Name, r.check(msg.AlterOperation, t.Name) })
 	build := func() *msg.CreatePartitions {
 		c := &msg.CreatePartitions{ValidateOnly: q.ValidateOnly}
 		for _, t := range o.allowed {
@@ -91,11 +91,11 @@ func (r *request) createPartitions() {
 }
 
 func (r *request) alterConfigs() {
-	var q protocol.AlteredTopics
+	var q model.AlteredTopics
 	if !r.read(&q) {
 		return
 	}
-	o := permit(q.Topics, func(t protocol.AlteredTopic) (string, error) {
+	o := permit(q.Topics, func(t model.AlteredTopic) (string, error) {
 		return t.Name, r.check(msg.AlterConfigsOperation, t.Name)
 	})
 	build := func() *msg.AlterConfigs {
@@ -126,7 +126,7 @@ func answer[T any](r *request, o *outcome[T], whole error, of func(i int) error)
 		return
 	}
 	for i, at := range o.at {
-		o.results[at].Error = protocol.ErrorOf(of(i))
+		o.results[at].Error = model.ErrorOf(of(i))
 	}
-	r.respond(protocol.TopicResults{Topics: o.results})
+	r.respond(model.TopicResults{Topics: o.results})
 }

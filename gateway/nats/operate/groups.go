@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // groupsTimeout limits how long to wait for the group coordinators.
@@ -66,7 +66,7 @@ func (r *request) failAfter(d time.Duration) {
 }
 
 func (r *request) listGroups() {
-	out := protocol.Groups{Groups: []protocol.GroupInfo{}}
+	out := model.Groups{Groups: []model.GroupInfo{}}
 	topic, ok := r.api.o.Image().Topic(msg.OffsetsTopic)
 	if !ok {
 		r.respond(out)
@@ -79,7 +79,7 @@ func (r *request) listGroups() {
 			r.fail(failed)
 			return
 		}
-		slices.SortFunc(out.Groups, func(a, b protocol.GroupInfo) int { return strings.Compare(a.Group, b.Group) })
+		slices.SortFunc(out.Groups, func(a, b model.GroupInfo) int { return strings.Compare(a.Group, b.Group) })
 		r.respond(out)
 	}}
 	r.failAfter(groupsTimeout)
@@ -95,7 +95,7 @@ func (r *request) listGroups() {
 					if !all && !r.shows(msg.DescribeOperation, msg.GroupACLResource, g.ID) {
 						continue
 					}
-					out.Groups = append(out.Groups, protocol.GroupInfo{Group: g.ID, Type: g.Type, State: g.State})
+					out.Groups = append(out.Groups, model.GroupInfo{Group: g.ID, Type: g.Type, State: g.State})
 				}
 			})
 		})
@@ -103,11 +103,11 @@ func (r *request) listGroups() {
 }
 
 func (r *request) deleteGroups() {
-	var q protocol.Names
+	var q model.Names
 	if !r.read(&q) {
 		return
 	}
-	out := protocol.GroupResults{Groups: make([]protocol.GroupResult, len(q.Names))}
+	out := model.GroupResults{Groups: make([]model.GroupResult, len(q.Names))}
 	topic, ok := r.api.o.Image().Topic(msg.OffsetsTopic)
 	if len(q.Names) == 0 {
 		r.respond(out)
@@ -117,7 +117,7 @@ func (r *request) deleteGroups() {
 	r.failAfter(groupsTimeout)
 	for i, name := range q.Names {
 		answered := func(err error) {
-			all.finish(func() { out.Groups[i] = protocol.GroupResult{Group: name, Error: protocol.ErrorOf(err)} })
+			all.finish(func() { out.Groups[i] = model.GroupResult{Group: name, Error: model.ErrorOf(err)} })
 		}
 		if err := r.checkGroup(name); err != nil {
 			answered(err)

@@ -14,8 +14,9 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/admin"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -200,7 +201,7 @@ func (r *request) respond(body any) { r.answer(nil, body) }
 
 // fail answers with an error for the whole request.
 func (r *request) fail(err error) {
-	failure := protocol.ErrorOf(err)
+	failure := model.ErrorOf(err)
 	r.answer(wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name)), protocol.Failure{Error: failure})
 }
 
@@ -219,7 +220,7 @@ func (r *request) answer(header []byte, body any) {
 			return
 		}
 		if len(header)+len(text) > protocol.MaxPayload {
-			failure := protocol.ErrorOf(r.tooLarge())
+			failure := model.ErrorOf(r.tooLarge())
 			header = wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name))
 			text, _ = json.Marshal(protocol.Failure{Error: failure}) // it has nothing that could fail
 		}

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // A request needs the rights that the same request needs in Kafka's protocol. They are checked before anything is looked up.
@@ -65,7 +65,7 @@ func (r *request) checkTransactions(id string) bool {
 
 // outcome collects the results for the topics of a request, in its order. T is what the request has for each topic.
 type outcome[T any] struct {
-	results []protocol.TopicResult
+	results []model.TopicResult
 	// allowed are the topics that the client may change, and at their positions in results.
 	allowed []T
 	at      []int
@@ -73,10 +73,10 @@ type outcome[T any] struct {
 
 // permit refuses the topics that the client may not change.
 func permit[T any](items []T, check func(T) (topic string, err error)) *outcome[T] {
-	o := &outcome[T]{results: make([]protocol.TopicResult, len(items))}
+	o := &outcome[T]{results: make([]model.TopicResult, len(items))}
 	for i, item := range items {
 		topic, err := check(item)
-		o.results[i] = protocol.TopicResult{Name: topic, Error: protocol.ErrorOf(err)}
+		o.results[i] = model.TopicResult{Name: topic, Error: model.ErrorOf(err)}
 		if err == nil {
 			o.allowed, o.at = append(o.allowed, item), append(o.at, i)
 		}

@@ -6,12 +6,13 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
-	"github.com/troupe/troupe/gateway/admin"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 func (r *request) listTopics() {
-	out := protocol.Topics{Topics: []protocol.TopicInfo{}}
+	out := model.Topics{Topics: []model.TopicInfo{}}
 	for _, t := range r.api.o.Image().Topics() {
 		if !r.shows(msg.DescribeOperation, msg.TopicACLResource, t.Name) {
 			continue
@@ -24,7 +25,7 @@ func (r *request) listTopics() {
 // describeTopics describes topics. If the request asks for it, missing ones are created, under the rule of Kafka's
 // Metadata request.
 func (r *request) describeTopics() {
-	var q protocol.Names
+	var q model.Names
 	if !r.read(&q) {
 		return
 	}
@@ -79,7 +80,7 @@ const partitionBytes = len(`{"partition":0,"leader":0}`)
 // describe responds with the topics, except for those that are refused. It gives up once they can't fit into a message, as a request
 // may name a large topic many times.
 func (r *request) describe(names []string, refused map[string]error) {
-	out, api := protocol.Topics{Topics: []protocol.TopicInfo{}}, r.api
+	out, api := model.Topics{Topics: []model.TopicInfo{}}, r.api
 	image, size := api.o.Image(), 0
 	for _, name := range names {
 		if size > protocol.MaxPayload {
@@ -87,13 +88,13 @@ func (r *request) describe(names []string, refused map[string]error) {
 			return
 		}
 		if err := refused[name]; err != nil {
-			out.Topics = append(out.Topics, protocol.TopicInfo{Name: name, Error: protocol.ErrorOf(err)})
+			out.Topics = append(out.Topics, model.TopicInfo{Name: name, Error: model.ErrorOf(err)})
 			continue
 		}
 		t, ok := image.Topic(name)
 		if !ok {
-			err := protocol.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition, "describing %s: there is no such topic", name))
-			out.Topics = append(out.Topics, protocol.TopicInfo{Name: name, Error: err})
+			err := model.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition, "describing %s: there is no such topic", name))
+			out.Topics = append(out.Topics, model.TopicInfo{Name: name, Error: err})
 			continue
 		}
 		info := api.topicInfo(t)
@@ -114,15 +115,15 @@ func (r *request) describe(names []string, refused map[string]error) {
 	r.respond(out)
 }
 
-func (api *API) topicInfo(t *metadata.Topic) protocol.TopicInfo {
-	info := protocol.TopicInfo{Name: t.Name, ID: t.ID.String(), Internal: t.Internal,
-		Partitions: make([]protocol.PartitionInfo, len(t.Partitions))}
+func (api *API) topicInfo(t *metadata.Topic) model.TopicInfo {
+	info := model.TopicInfo{Name: t.Name, ID: t.ID.String(), Internal: t.Internal,
+		Partitions: make([]model.PartitionInfo, len(t.Partitions))}
 	for n := range t.Partitions {
 		led, known := api.o.Directory.Leadership(msg.TopicPartition{Topic: t.ID, Partition: int32(n)})
 		if !known {
 			led = msg.Leadership{Leader: msg.NoNode, Epoch: -1}
 		}
-		info.Partitions[n] = protocol.PartitionInfo{Partition: int32(n), Leader: led.Leader, LeaderEpoch: led.Epoch, InSync: led.InSync}
+		info.Partitions[n] = model.PartitionInfo{Partition: int32(n), Leader: led.Leader, LeaderEpoch: led.Epoch, InSync: led.InSync}
 		for _, replica := range t.Partitions[n].Replicas {
 			info.Partitions[n].Replicas = append(info.Partitions[n].Replicas, replica.Node)
 		}
@@ -136,9 +137,9 @@ func (r *request) describeCluster() {
 	if !known {
 		led.Leader = msg.NoNode
 	}
-	out := protocol.Cluster{ID: image.ClusterID(), Node: r.api.o.Node, Controller: led.Leader}
+	out := model.Cluster{ID: image.ClusterID(), Node: r.api.o.Node, Controller: led.Leader}
 	for _, n := range image.Nodes() {
-		out.Nodes = append(out.Nodes, protocol.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced})
+		out.Nodes = append(out.Nodes, model.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced})
 	}
 	r.respond(out)
 }
@@ -154,6 +155,6 @@ func (r *request) initProducerID() {
 				"asking for a producer id: no controller can issue one at the moment: %v; try again", err))
 			return
 		}
-		r.respond(protocol.Producer{ID: id})
+		r.respond(model.Producer{ID: id})
 	})
 }

@@ -5,14 +5,14 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // defaultTransactionTimeout is Kafka's default.
 const defaultTransactionTimeout = time.Minute
 
 func (r *request) initTransactions() {
-	var body protocol.TransactionalProducer
+	var body model.TransactionalProducer
 	if !r.read(&body) {
 		return
 	}
@@ -34,12 +34,12 @@ func (r *request) initTransactions() {
 			r.fail(err)
 			return
 		}
-		r.coordinate(body.TransactionalID, q, func() protocol.Producer { return protocol.Producer{ID: q.NewID, Epoch: q.NewEpoch} })
+		r.coordinate(body.TransactionalID, q, func() model.Producer { return model.Producer{ID: q.NewID, Epoch: q.NewEpoch} })
 	})
 }
 
 func (r *request) endTransaction() {
-	var body protocol.EndedTransaction
+	var body model.EndedTransaction
 	if !r.read(&body) {
 		return
 	}
@@ -50,11 +50,11 @@ func (r *request) endTransaction() {
 		Producer: msg.Producer{TransactionalID: body.TransactionalID, ID: body.ID, Epoch: body.Epoch},
 		Version:  msg.TransactionV2, Commit: body.Commit,
 	}
-	r.coordinate(body.TransactionalID, q, func() protocol.Producer { return protocol.Producer{ID: q.NewID, Epoch: q.NewEpoch} })
+	r.coordinate(body.TransactionalID, q, func() model.Producer { return model.Producer{ID: q.NewID, Epoch: q.NewEpoch} })
 }
 
 // coordinate sends a request to the coordinator of a transactional id, and answers with the producer's next id and epoch.
-func (r *request) coordinate(transactionalID string, q transactionRequest, next func() protocol.Producer) {
+func (r *request) coordinate(transactionalID string, q transactionRequest, next func() model.Producer) {
 	q.Slot().Done = func(err error) {
 		if err != nil {
 			r.fail(err)

@@ -2,66 +2,21 @@ package protocol
 
 import (
 	"encoding/json"
-	"errors"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
-// Error is the error format of the API. On the wire it is
+// Failure is the payload of an error answer, which also has the header ErrorName:
 //
 //	{"error":{"code":6,"name":"NOT_LEADER_OR_FOLLOWER","message":"…","retriable":true}}
-//
-// together with the header ErrorName. The answer to an administration request may also have one error per item.
-type Error struct {
-	// Code is Kafka's error code, or -1 if none fits.
-	Code int16 `json:"code"`
-	// Name is Kafka's name for the code.
-	Name string `json:"name"`
-	// Message says what failed, for which resource, and what to do about it.
-	Message string `json:"message"`
-	// Retriable means that the same request may succeed later. Message says whether this one took effect.
-	Retriable bool `json:"retriable"`
-}
-
-func (e *Error) Error() string { return e.Message + " (" + e.Name + ")" }
-
-// Unwrap makes errors.Is(err, kerr.NotLeaderForPartition) and the like work.
-func (e *Error) Unwrap() error { return kerr.TypedErrorForCode(e.Code) }
-
-// ErrorOf converts err to the format that clients receive. It returns nil for nil.
-func ErrorOf(err error) *Error {
-	if err == nil {
-		return nil
-	}
-	if own := (*Error)(nil); errors.As(err, &own) {
-		return own
-	}
-	k := kerr.TypedErrorForCode(msg.Code(err))
-	message := strings.TrimSuffix(err.Error(), " ("+k.Message+")")
-	if err == error(k) {
-		message = k.Description
-	}
-	return &Error{Code: k.Code, Name: nameOf(k), Message: message, Retriable: k.Retriable}
-}
-
-// nameOf returns Kafka's name for an error. It uses the name from KIP-392 where kerr still has the older one.
-func nameOf(k *kerr.Error) string {
-	if k == kerr.NotLeaderForPartition {
-		return "NOT_LEADER_OR_FOLLOWER"
-	}
-	return k.Message
-}
-
-// Failure is the payload of an error answer.
 type Failure struct {
-	Error *Error `json:"error"`
+	Error *model.Error `json:"error"`
 }
 
-// Payload returns the Failure with this error. A message that quotes much of a request is cut, so that the response can be sent.
-func (e *Error) Payload() []byte {
+// ErrorPayload returns the Failure with an error. A message that quotes much of a request is cut, so that the response can be sent.
+func ErrorPayload(e *model.Error) []byte {
 	short := *e
 	short.Message = e.Message[:min(len(e.Message), MaxPayload/16)] // JSON takes up to six bytes for one
 	text, _ := json.Marshal(Failure{Error: &short})                // it has nothing that could fail
@@ -70,10 +25,10 @@ func (e *Error) Payload() []byte {
 
 // ParseError decodes the payload of an answer with the header ErrorName. If that fails, it returns an
 // UNKNOWN_SERVER_ERROR with the given name.
-func ParseError(name string, payload []byte) *Error {
+func ParseError(name string, payload []byte) *model.Error {
 	var f Failure
 	if err := json.Unmarshal(payload, &f); err != nil || f.Error == nil {
-		return &Error{Code: kerr.UnknownServerError.Code, Name: name, Message: "the answer is an error that this client can't read"}
+		return &model.Error{Code: kerr.UnknownServerError.Code, Name: name, Message: "the answer is an error that this client can't read"}
 	}
 	return f.Error
 }

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
@@ -81,20 +81,8 @@ func FuzzTokens(f *testing.F) {
 	})
 }
 
-func TestPartitionOfMatchesKafkaClients(t *testing.T) {
-	kafkas := kgo.StickyKeyPartitioner(nil).ForTopic("t")
-	for _, key := range []string{"", "a", "ab", "abc", "abcd", "abcde", "21", "foobar", "a-little-bit-long-string", "ÿ\x80\xff\xfe"} {
-		for _, n := range []int{1, 2, 7, 100} {
-			want := kafkas.Partition(&kgo.Record{Key: []byte(key)}, n)
-			if got := PartitionOf([]byte(key), n); int(got) != want {
-				t.Errorf("key %q belongs to partition %d of %d, want %d", key, got, n, want)
-			}
-		}
-	}
-}
-
 func TestErrors(t *testing.T) {
-	sent := ErrorOf(msg.Errorf(kerr.NotLeaderForPartition, "appending to partition 0 of orders: look up its leader"))
+	sent := model.ErrorOf(msg.Errorf(kerr.NotLeaderForPartition, "appending to partition 0 of orders: look up its leader"))
 	body, err := json.Marshal(Failure{Error: sent})
 	if err != nil {
 		t.Fatal(err)
@@ -110,13 +98,13 @@ func TestErrors(t *testing.T) {
 	if got := ParseError("X", []byte("no")); got.Name != "X" || got.Retriable {
 		t.Errorf("what can't be read is %+v", got)
 	}
-	if got := ErrorOf(kerr.MessageTooLarge); got.Code != 10 || got.Message != kerr.MessageTooLarge.Description {
+	if got := model.ErrorOf(kerr.MessageTooLarge); got.Code != 10 || got.Message != kerr.MessageTooLarge.Description {
 		t.Errorf("a bare error is %+v", got)
 	}
-	if got := ErrorOf(errors.New("x")); got.Code != -1 || got.Name != "UNKNOWN_SERVER_ERROR" || got.Message != "x" {
+	if got := model.ErrorOf(errors.New("x")); got.Code != -1 || got.Name != "UNKNOWN_SERVER_ERROR" || got.Message != "x" {
 		t.Errorf("an error without a code is %+v", got)
 	}
-	if ErrorOf(nil) != nil {
+	if model.ErrorOf(nil) != nil {
 		t.Error("nil is an error")
 	}
 }

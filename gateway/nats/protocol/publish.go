@@ -1,15 +1,4 @@
 package protocol
 
-// Ack is the answer to a published message, sent when Acks is satisfied.
-type Ack struct {
-	Partition int32 `json:"partition"`
-	// Offset is the offset of the record, or of the first record of a batch. For a duplicate, it is the original's.
-	Offset int64 `json:"offset"`
-	// Timestamp is the stored timestamp in milliseconds: the record's own or, with LogAppendTime, the leader's.
-	Timestamp int64 `json:"timestamp"`
-	// Duplicate means that the record or batch had been stored before.
-	Duplicate bool `json:"duplicate,omitempty"`
-}
-
 // MaxPayload is the maximum size of a message, headers included, that the node's NATS server accepts.
 const MaxPayload = 1 << 20

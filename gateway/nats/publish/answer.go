@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -34,7 +35,7 @@ func (api *API) acknowledge(q *pendingAppend) {
 	})
 }
 
-// appendAck appends a protocol.Ack as JSON.
+// appendAck appends a model.Ack as JSON.
 func appendAck(to []byte, partition int32, offset, timestamp int64, duplicate bool) []byte {
 	to = strconv.AppendInt(append(to, `{"partition":`...), int64(partition), 10)
 	to = strconv.AppendInt(append(to, `,"offset":`...), offset, 10)
@@ -75,9 +76,9 @@ func (api *API) refuseTo(reply []byte, err error) {
 		return
 	}
 	api.stats.refused.Add(1)
-	failure := protocol.ErrorOf(err)
+	failure := model.ErrorOf(err)
 	header := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name))
-	api.conn.Publish(reply, header, failure.Payload())
+	api.conn.Publish(reply, header, protocol.ErrorPayload(failure))
 }
 
 // countLost counts messages without a reply subject that were not appended. The log entries are rate-limited.
@@ -88,7 +89,7 @@ func (api *API) countLost(n int, err error) {
 }
 
 func kerrCode(err error) int16 {
-	if failure := protocol.ErrorOf(err); failure != nil {
+	if failure := model.ErrorOf(err); failure != nil {
 		return failure.Code
 	}
 	return kerr.UnknownServerError.Code

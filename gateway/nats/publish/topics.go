@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -108,10 +109,10 @@ func (r *route) pick(api *API, p *parsedMessage) int32 {
 	}
 	n := len(r.topic.Partitions)
 	if p.record.Key != nil && !p.batch {
-		return protocol.PartitionOf(p.record.Key, n)
+		return model.PartitionOf(p.record.Key, n)
 	}
 	if p.id != nil { // a repeated message must reach the same partition to be recognized
-		return protocol.PartitionOf(p.id, n)
+		return model.PartitionOf(p.id, n)
 	}
 	if r.used += len(p.message.Payload) + recordOverhead; r.used > stickyBytes {
 		r.used = 0

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // A message with an id (protocol.MessageID) is not stored if a record with the same id is in the window: among the last
@@ -143,7 +143,7 @@ func (a *appender) handleKnown(p *parsedMessage, view msg.View, id messageID) (d
 }
 
 func (a *appender) undecidedError(at place) error {
-	e := protocol.ErrorOf(msg.Errorf(kerr.ConcurrentTransactions,
+	e := model.ErrorOf(msg.Errorf(kerr.ConcurrentTransactions,
 		"publishing to partition %d of %s: the record at offset %d has the same id, and the outcome of its transaction is not known yet; "+
 			"nothing was appended, try again", a.id.Partition, a.topic, at.offset))
 	e.Retriable = true

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/bench/trio"
 )
@@ -139,9 +140,9 @@ func (w *subjects) read(ctx context.Context, topic string, each func([]byte), mo
 		return err
 	}
 	defer in.Unsubscribe()
-	err = w.ask(ctx, topic, protocol.VerbPush, protocol.PushRequest{
-		Membership: protocol.Membership{Member: in.Subject, Topics: []string{topic}, Reset: protocol.FromEarliest, Format: w.format},
-		Deliver:    in.Subject, Credit: window, MaxBytes: protocol.MaxWindowBytes,
+	err = w.ask(ctx, topic, protocol.VerbPush, model.PushRequest{
+		Membership: model.Membership{Member: in.Subject, Topics: []string{topic}, Reset: model.FromEarliest, Format: w.format},
+		Deliver:    in.Subject, Credit: window, MaxBytes: model.MaxWindowBytes,
 	})
 	if err != nil {
 		return err
@@ -165,14 +166,14 @@ func (w *subjects) read(ctx context.Context, topic string, each func([]byte), mo
 			continue
 		}
 		delivery := m.Header.Get(protocol.DeliveryHeader)
-		if w.format == protocol.FormatBare {
+		if w.format == model.FormatBare {
 			delivery = m.Reply[strings.LastIndexByte(m.Reply, '.')+1:]
 		}
 		after, err := strconv.ParseInt(delivery, 10, 64)
 		if err != nil {
 			return err
 		}
-		text, err := json.Marshal(protocol.CreditRequest{Member: in.Subject, Receipt: protocol.Receipt{After: &after}})
+		text, err := json.Marshal(model.CreditRequest{Member: in.Subject, Receipt: model.Receipt{After: &after}})
 		if err != nil {
 			return err
 		}
@@ -180,7 +181,7 @@ func (w *subjects) read(ctx context.Context, topic string, each func([]byte), mo
 			return err
 		}
 	}
-	return w.ask(ctx, topic, protocol.VerbLeave, protocol.LeaveRequest{Member: in.Subject})
+	return w.ask(ctx, topic, protocol.VerbLeave, model.LeaveRequest{Member: in.Subject})
 }
 
 // ask sends a request to a group and waits for the answer.

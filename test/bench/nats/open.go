@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/test/bench/trio"
 )
 
@@ -75,10 +75,10 @@ var troupeAPIs = []struct {
 	open func(context.Context, *trio.Cluster) (api, error)
 }{
 	{"troupe nats", func(ctx context.Context, c *trio.Cluster) (api, error) {
-		return openSubjects(ctx, c, protocol.FormatRecords)
+		return openSubjects(ctx, c, model.FormatRecords)
 	}},
 	{"troupe nats, bare", func(ctx context.Context, c *trio.Cluster) (api, error) {
-		return openSubjects(ctx, c, protocol.FormatBare)
+		return openSubjects(ctx, c, model.FormatBare)
 	}},
 	{"troupe sdk", func(ctx context.Context, c *trio.Cluster) (api, error) { return openMessages(ctx, c) }},
 	{"troupe kafka", func(ctx context.Context, c *trio.Cluster) (api, error) { return openTopics(ctx, c) }},

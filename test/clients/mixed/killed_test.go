@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
@@ -57,8 +58,8 @@ func (w *worker) work() {
 
 func (w *worker) once() {
 	w.pulls.Add(1)
-	got, _, err := tryAsk[protocol.Status](w.conn, protocol.GroupSubject("workers", protocol.VerbPull), protocol.PullRequest{
-		Membership: protocol.Membership{Member: w.name, Topics: []string{"work"}, Reset: protocol.FromEarliest, SessionMillis: 3000,
+	got, _, err := tryAsk[model.Status](w.conn, protocol.GroupSubject("workers", protocol.VerbPull), model.PullRequest{
+		Membership: model.Membership{Member: w.name, Topics: []string{"work"}, Reset: model.FromEarliest, SessionMillis: 3000,
 			RebalanceMillis: 3000},
 		Batch: 50, WaitMillis: 300,
 	}, 2*time.Second)
@@ -74,13 +75,13 @@ func (w *worker) once() {
 		w.seen(int32(p), o, string(m.Data))
 		next[int32(p)] = o + 1
 	}
-	var done []protocol.Position
+	var done []model.Position
 	for p, o := range next {
-		done = append(done, protocol.Position{Topic: "work", Partition: p, Offset: o})
+		done = append(done, model.Position{Topic: "work", Partition: p, Offset: o})
 	}
 	if len(done) > 0 {
-		_, _, _ = tryAsk[protocol.OffsetsAnswer](w.conn, protocol.GroupSubject("workers", protocol.VerbCommit),
-			protocol.CommitRequest{Member: w.name, Offsets: done}, 2*time.Second)
+		_, _, _ = tryAsk[model.OffsetsAnswer](w.conn, protocol.GroupSubject("workers", protocol.VerbCommit),
+			model.CommitRequest{Member: w.name, Offsets: done}, 2*time.Second)
 	}
 }
 

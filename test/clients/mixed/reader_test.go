@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
@@ -91,7 +92,7 @@ func ask[S any](t testing.TB, conn *nats.Conn, subject string, body any, within 
 
 // again reports whether to retry the request, because the partition or the group has no leader at the moment.
 func again(err error) bool {
-	var said *protocol.Error
+	var said *model.Error
 	return errors.Is(err, nats.ErrNoResponders) || errors.As(err, &said) && said.Retriable
 }
 
@@ -146,8 +147,8 @@ func TestAnyNodeServesFetches(t *testing.T) {
 	h.produce("fetched.twice", 0, 0, 5)
 	for _, n := range h.All() {
 		conn := h.connect("nats://" + n.NATS)
-		got, status := ask[protocol.FetchStatus](t, conn, protocol.FetchSubject("fetched.twice", 0),
-			protocol.FetchRequest{Start: protocol.Start{Offset: number(1)}, MaxRecords: 3}, 30*time.Second)
+		got, status := ask[model.FetchStatus](t, conn, protocol.FetchSubject("fetched.twice", 0),
+			model.FetchRequest{Start: model.Start{Offset: number(1)}, MaxRecords: 3}, 30*time.Second)
 		if values(got) != "1 2 3" || status.Next != 4 || status.HighWatermark != 5 || status.Messages != 3 {
 			t.Fatalf("node %d: %s, %+v", n.ID, values(got), status)
 		}
@@ -158,7 +159,7 @@ func TestAnyNodeServesFetches(t *testing.T) {
 		}
 	}
 	conn := h.connect(h.NATS())
-	if _, _, err := tryAsk[protocol.FetchStatus](conn, protocol.LeaderFetchSubject("fetched.twice", 1), protocol.FetchRequest{},
+	if _, _, err := tryAsk[model.FetchStatus](conn, protocol.LeaderFetchSubject("fetched.twice", 1), model.FetchRequest{},
 		30*time.Second); err != nats.ErrNoResponders {
 		t.Errorf("the leader of a partition that is not there: %v", err)
 	}
@@ -224,21 +225,21 @@ func oneGroup(t *testing.T, next bool) {
 	conn := h.connect(h.NATS())
 	subject := protocol.GroupSubject("both protocols", protocol.VerbPull)
 	seen := map[string]int{}
-	pull := protocol.PullRequest{
-		Membership: protocol.Membership{Member: "n", Topics: []string{"shared"}, Reset: "earliest"}, Batch: 7, WaitMillis: 500,
+	pull := model.PullRequest{
+		Membership: model.Membership{Member: "n", Topics: []string{"shared"}, Reset: "earliest"}, Batch: 7, WaitMillis: 500,
 	}
-	round := func() protocol.Status {
-		got, status := ask[protocol.Status](t, conn, subject, pull, 10*time.Second)
-		var done []protocol.Position
+	round := func() model.Status {
+		got, status := ask[model.Status](t, conn, subject, pull, 10*time.Second)
+		var done []model.Position
 		for _, m := range got {
 			seen[string(m.Data)]++
 			p, _ := strconv.Atoi(m.Header.Get(protocol.PartitionHeader))
 			o, _ := strconv.ParseInt(m.Header.Get(protocol.NextHeader), 10, 64)
-			done = append(done, protocol.Position{Topic: "shared", Partition: int32(p), Offset: o})
+			done = append(done, model.Position{Topic: "shared", Partition: int32(p), Offset: o})
 		}
 		if len(done) > 0 {
-			ask[protocol.OffsetsAnswer](t, conn, protocol.GroupSubject("both protocols", protocol.VerbCommit),
-				protocol.CommitRequest{Member: "n", Offsets: done}, 10*time.Second)
+			ask[model.OffsetsAnswer](t, conn, protocol.GroupSubject("both protocols", protocol.VerbCommit),
+				model.CommitRequest{Member: "n", Offsets: done}, 10*time.Second)
 		}
 		return status
 	}
@@ -308,13 +309,13 @@ func oneGroup(t *testing.T, next bool) {
 			t.Fatal("the NATS client does not get back what the Kafka client had")
 		}
 	}
-	_, d := ask[protocol.Description](t, conn, protocol.GroupSubject("both protocols", protocol.VerbDescribe), struct{}{}, 10*time.Second)
+	_, d := ask[model.Description](t, conn, protocol.GroupSubject("both protocols", protocol.VerbDescribe), struct{}{}, 10*time.Second)
 	if d.State != "Stable" || len(d.Members) != 1 || d.Members[0].Member != "n" || len(d.Offsets) != partitions {
 		t.Errorf("described as %+v", d)
 	}
 }
 
-func count(all []protocol.Partitions) (n int) {
+func count(all []model.Partitions) (n int) {
 	for _, t := range all {
 		n += len(t.Partitions)
 	}

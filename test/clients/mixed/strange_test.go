@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/internal/franz"
@@ -37,14 +38,14 @@ func TestLargeRecordsAreDeliveredInPieces(t *testing.T) {
 	}
 	for _, n := range h.All() {
 		conn := h.connect("nats://" + n.NATS)
-		pull := protocol.PullRequest{Membership: protocol.Membership{Member: "m", Topics: []string{"large"}, Reset: protocol.FromEarliest},
+		pull := model.PullRequest{Membership: model.Membership{Member: "m", Topics: []string{"large"}, Reset: model.FromEarliest},
 			WaitMillis: 5000}
-		for _, format := range []string{protocol.FormatRecords, protocol.FormatBatches} {
+		for _, format := range []string{model.FormatRecords, model.FormatBatches} {
 			pull.Format = format
 			group := fmt.Sprintf("g-%d-%s", n.ID, format)
 			var got []*nats.Msg
 			for deadline := time.Now().Add(20 * time.Second); len(got) == 0 && time.Now().Before(deadline); {
-				got, _ = ask[protocol.Status](t, conn, protocol.GroupSubject(group, protocol.VerbPull), pull, 10*time.Second)
+				got, _ = ask[model.Status](t, conn, protocol.GroupSubject(group, protocol.VerbPull), pull, 10*time.Second)
 			}
 			if whole := join(got); !bytes.Contains(whole[0], big) || len(got) < 4 {
 				t.Errorf("node %d, %s: %d messages, the first of %d bytes", n.ID, format, len(got), len(whole[0]))
@@ -146,13 +147,13 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 		}
 	}
 	// Any client may commit and reset the offsets of a group without members, as Kafka's tools do.
-	_, moved := ask[protocol.OffsetsAnswer](t, conn, protocol.GroupSubject("idle", protocol.VerbSeek),
-		protocol.SeekRequest{Positions: []protocol.SeekPosition{{Topic: "plain", Start: protocol.Start{From: protocol.FromLatest}},
-			{Topic: "none", Start: protocol.Start{From: protocol.FromLatest}}}}, 10*time.Second)
+	_, moved := ask[model.OffsetsAnswer](t, conn, protocol.GroupSubject("idle", protocol.VerbSeek),
+		model.SeekRequest{Positions: []model.SeekPosition{{Topic: "plain", Start: model.Start{From: model.FromLatest}},
+			{Topic: "none", Start: model.Start{From: model.FromLatest}}}}, 10*time.Second)
 	if len(moved.Offsets) != 2 || moved.Offsets[0].Offset != 1 || moved.Offsets[0].Error != nil || moved.Offsets[1].Error == nil {
 		t.Errorf("%+v", moved)
 	}
-	_, d := ask[protocol.Description](t, conn, protocol.GroupSubject("idle", protocol.VerbDescribe), nil, 10*time.Second)
+	_, d := ask[model.Description](t, conn, protocol.GroupSubject("idle", protocol.VerbDescribe), nil, 10*time.Second)
 	if d.State != "Empty" || len(d.Offsets) != 1 || d.Offsets[0].Offset != 1 {
 		t.Errorf("%+v", d)
 	}
@@ -167,26 +168,26 @@ func TestSilentMemberLosesItsPartitions(t *testing.T) {
 	h.produce("taken", 0, 0, 1000)
 	h.produce("taken", 1, 0, 1000)
 	conn := h.connect(h.NATS())
-	push := protocol.PushRequest{
-		Membership: protocol.Membership{Member: "taker", Topics: []string{"taken"}, Reset: protocol.FromEarliest, SessionMillis: 2000},
+	push := model.PushRequest{
+		Membership: model.Membership{Member: "taker", Topics: []string{"taken"}, Reset: model.FromEarliest, SessionMillis: 2000},
 		Deliver:    "deliver.taker", Credit: 10,
 	}
 	sub, err := conn.SubscribeSync("deliver.taker")
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask[protocol.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPush), push, 10*time.Second)
+	ask[model.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPush), push, 10*time.Second)
 	seen := map[string]bool{}
-	pull := protocol.PullRequest{Membership: protocol.Membership{Member: "worker", Topics: []string{"taken"}, Reset: protocol.FromEarliest},
+	pull := model.PullRequest{Membership: model.Membership{Member: "worker", Topics: []string{"taken"}, Reset: model.FromEarliest},
 		Batch: 500, WaitMillis: 200}
 	for deadline := time.Now().Add(30 * time.Second); len(seen) < 2000; {
-		got, status := ask[protocol.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPull), pull, 10*time.Second)
+		got, status := ask[model.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPull), pull, 10*time.Second)
 		for _, m := range got {
 			seen[m.Header.Get(protocol.PartitionHeader)+"/"+m.Header.Get(protocol.OffsetHeader)] = true
 		}
 		pull.After = &status.Delivery
 		if time.Now().After(deadline) {
-			_, group := ask[protocol.Description](t, conn, protocol.GroupSubject("g", protocol.VerbDescribe), nil, 10*time.Second)
+			_, group := ask[model.Description](t, conn, protocol.GroupSubject("g", protocol.VerbDescribe), nil, 10*time.Second)
 			t.Fatalf("the worker was given %d records, and has %v; the group is %+v", len(seen), status.Assignment, group)
 		}
 	}

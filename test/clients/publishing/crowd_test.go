@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/long"
 )
@@ -71,7 +72,7 @@ func (h *testNode) publishBehind(topic string) {
 	h.t.Helper()
 	behind := message(protocol.PublishSubject(topic), "behind them")
 	_, err := publish(h.nats, behind)
-	for said := (*protocol.Error)(nil); errors.As(err, &said) && said.Retriable; _, err = publish(h.nats, behind) {
+	for said := (*model.Error)(nil); errors.As(err, &said) && said.Retriable; _, err = publish(h.nats, behind) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -115,14 +116,14 @@ func TestMissingIsNotZero(t *testing.T) {
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	h.publish(message("troupe.t", "a"))
-	commit := func(offset string) protocol.Position {
+	commit := func(offset string) model.Position {
 		t.Helper()
 		m, err := h.nats.Request(protocol.GroupSubject("g", protocol.VerbCommit),
 			[]byte(`{"offsets":[{"topic":"t","partition":0`+offset+`}]}`), patience)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var answer protocol.OffsetsAnswer
+		var answer model.OffsetsAnswer
 		if err := json.Unmarshal(m.Data, &answer); err != nil || len(answer.Offsets) != 1 {
 			t.Fatalf("committing%s is answered with %s", offset, m.Data)
 		}

@@ -13,21 +13,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // insist publishes a message with an id until it is acknowledged.
-func insist(t *testing.T, c *nats.Conn, m func() *nats.Msg) protocol.Ack {
+func insist(t *testing.T, c *nats.Conn, m func() *nats.Msg) model.Ack {
 	t.Helper()
-	var ack protocol.Ack
+	var ack model.Ack
 	var err error
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
 		if ack, err = publishWithin(c, m(), time.Second); err == nil {
 			return ack
 		}
-		if said := (*protocol.Error)(nil); errors.As(err, &said) && !said.Retriable {
+		if said := (*model.Error)(nil); errors.As(err, &said) && !said.Retriable {
 			t.Fatalf("an error that is not to be retried: %v", err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -79,7 +80,7 @@ func TestRecordsKeepAnyTimestamp(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var status protocol.FetchStatus
+		var status model.FetchStatus
 		if err := json.Unmarshal(answer.Data, &status); err != nil || status.Offset != want {
 			t.Errorf("the first record from time %d on is at %d, want %d: %s", from, status.Offset, want, answer.Data)
 		}
@@ -123,7 +124,7 @@ func TestKeysChoosePartitionsAsInKafka(t *testing.T) {
 	h.topic("t", 7, nil)
 	for i := range 50 {
 		key := "key" + strconv.Itoa(i)
-		if ack := h.publish(message("troupe.t", "x", protocol.Key, key)); ack.Partition != protocol.PartitionOf([]byte(key), 7) {
+		if ack := h.publish(message("troupe.t", "x", protocol.Key, key)); ack.Partition != model.PartitionOf([]byte(key), 7) {
 			t.Errorf("key %s went to partition %d", key, ack.Partition)
 		}
 	}
@@ -178,7 +179,7 @@ func TestSlowDecompressionDelaysOnlyItsPartition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var ack protocol.Ack
+		var ack model.Ack
 		_ = json.Unmarshal(m.Data, &ack) // a refusal is text
 		got = append(got, fmt.Sprintf("%s: offset %d", strings.TrimPrefix(m.Subject, inbox+"."), ack.Offset))
 	}
@@ -231,7 +232,7 @@ func TestIdempotentProducerPublishesSingleRecords(t *testing.T) {
 	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
-	send := func(sequence string) (protocol.Ack, error) {
+	send := func(sequence string) (model.Ack, error) {
 		return publish(h.nats, message("troupe.t", "x"+sequence, protocol.ProducerID, "9000", protocol.ProducerEpoch, "0",
 			protocol.Sequence, sequence))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
@@ -104,11 +105,11 @@ func message(subject, value string, headers ...string) *nats.Msg {
 }
 
 // publish publishes by request.
-func publish(c *nats.Conn, m *nats.Msg) (ack protocol.Ack, err error) {
+func publish(c *nats.Conn, m *nats.Msg) (ack model.Ack, err error) {
 	return publishWithin(c, m, patience)
 }
 
-func publishWithin(c *nats.Conn, m *nats.Msg, limit time.Duration) (ack protocol.Ack, err error) {
+func publishWithin(c *nats.Conn, m *nats.Msg, limit time.Duration) (ack model.Ack, err error) {
 	answer, err := c.RequestMsg(m, limit)
 	if err != nil {
 		return ack, err
@@ -119,7 +120,7 @@ func publishWithin(c *nats.Conn, m *nats.Msg, limit time.Duration) (ack protocol
 	return ack, json.Unmarshal(answer.Data, &ack)
 }
 
-func (h *testNode) publish(m *nats.Msg) protocol.Ack {
+func (h *testNode) publish(m *nats.Msg) model.Ack {
 	h.t.Helper()
 	ack, err := publish(h.nats, m)
 	if err != nil {

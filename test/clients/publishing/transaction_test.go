@@ -11,11 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // inTransaction returns a record with the headers of a transaction.
-func inTransaction(tx protocol.Transaction, topic, value string, sequence int) (subject, payload string, headers []string) {
+func inTransaction(tx model.Transaction, topic, value string, sequence int) (subject, payload string, headers []string) {
 	return protocol.PartitionSubject(topic, 0), value, []string{protocol.TransactionalID, tx.TransactionalID,
 		protocol.ProducerID, strconv.FormatInt(tx.ID, 10), protocol.ProducerEpoch, strconv.Itoa(int(tx.Epoch)),
 		protocol.Sequence, strconv.Itoa(sequence)}
@@ -57,14 +58,14 @@ func (h *testNode) awaitCommitted(topic string, want ...string) {
 	h.t.Errorf("committed records of %s: got %q, want %q", topic, got, want)
 }
 
-func (h *testNode) initTransactions(id string) protocol.Transaction {
+func (h *testNode) initTransactions(id string) model.Transaction {
 	h.t.Helper()
 	for late := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		producer, err := ask[protocol.Producer](h, protocol.InitTransactions, protocol.TransactionalProducer{TransactionalID: id})
+		producer, err := ask[model.Producer](h, protocol.InitTransactions, model.TransactionalProducer{TransactionalID: id})
 		if err == nil {
-			return protocol.Transaction{TransactionalID: id, Producer: producer}
+			return model.Transaction{TransactionalID: id, Producer: producer}
 		}
-		var failure *protocol.Error
+		var failure *model.Error
 		if !errors.As(err, &failure) || !failure.Retriable || time.Now().After(late) {
 			h.t.Fatal(err)
 		}
@@ -90,7 +91,7 @@ func TestNATSTransactionIsVisibleAfterCommit(t *testing.T) {
 		if slices.Contains(h.committed("debits"), value) {
 			t.Errorf("round %d: its record is visible before the end", round)
 		}
-		next, err := ask[protocol.Producer](h, protocol.EndTransaction, protocol.EndedTransaction{Transaction: tx, Commit: commit})
+		next, err := ask[model.Producer](h, protocol.EndTransaction, model.EndedTransaction{Transaction: tx, Commit: commit})
 		if err != nil {
 			t.Fatalf("round %d: ending the transaction: %v", round, err)
 		}
@@ -102,9 +103,9 @@ func TestNATSTransactionIsVisibleAfterCommit(t *testing.T) {
 }
 
 // commitOffset commits an offset of the group copies in a transaction.
-func (h *testNode) commitOffset(tx protocol.Transaction, offset int64) {
+func (h *testNode) commitOffset(tx model.Transaction, offset int64) {
 	h.t.Helper()
-	body, err := json.Marshal(protocol.CommitRequest{Transaction: &tx, Offsets: []protocol.Position{{Topic: "debits", Offset: offset}}})
+	body, err := json.Marshal(model.CommitRequest{Transaction: &tx, Offsets: []model.Position{{Topic: "debits", Offset: offset}}})
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -112,7 +113,7 @@ func (h *testNode) commitOffset(tx protocol.Transaction, offset int64) {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	var answer protocol.OffsetsAnswer
+	var answer model.OffsetsAnswer
 	if err := json.Unmarshal(m.Data, &answer); err != nil || answer.Error != nil || answer.Offsets[0].Error != nil {
 		h.t.Fatalf("committing an offset in a transaction: got %s, %v", m.Data, err)
 	}
@@ -120,13 +121,13 @@ func (h *testNode) commitOffset(tx protocol.Transaction, offset int64) {
 
 func (h *testNode) awaitGroupOffset(want int64) {
 	h.t.Helper()
-	var got protocol.Description
+	var got model.Description
 	for late := time.Now().Add(patience); time.Now().Before(late); time.Sleep(5 * time.Millisecond) {
 		m, err := h.nats.Request(protocol.GroupSubject("copies", protocol.VerbDescribe), nil, patience)
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		got = protocol.Description{}
+		got = model.Description{}
 		if err := json.Unmarshal(m.Data, &got); err != nil {
 			h.t.Fatal(err)
 		}
@@ -147,7 +148,7 @@ func TestFencedNATSPublisherIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.initTransactions("writer")
-	_, err := ask[protocol.Producer](h, protocol.EndTransaction, protocol.EndedTransaction{Transaction: old, Commit: true})
+	_, err := ask[model.Producer](h, protocol.EndTransaction, model.EndedTransaction{Transaction: old, Commit: true})
 	if !errors.Is(err, kerr.ProducerFenced) {
 		t.Errorf("committing for the earlier publisher: got %v, want PRODUCER_FENCED", err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -15,7 +16,7 @@ func TestMessageWithIDIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, pair("compression.type", "lz4"))
-	send := func(id string) protocol.Ack { return h.publish(message("troupe.t", "x"+id, protocol.MessageID, id)) }
+	send := func(id string) model.Ack { return h.publish(message("troupe.t", "x"+id, protocol.MessageID, id)) }
 	first := send("a")
 	if again := send("a"); again.Offset != first.Offset || !again.Duplicate || again.Timestamp != first.Timestamp {
 		t.Errorf("first %+v, again %+v", first, again)
@@ -71,7 +72,7 @@ func TestIDsOutsideTheWindowAreStoredAgain(t *testing.T) {
 	h.topic("few", 1, pair("message.id.window.count", "3"))
 	h.topic("short", 1, pair("message.id.window.ms", "0"))
 	h.topic("none", 1, pair("message.id.window.count", "0"))
-	send := func(topic, id string) protocol.Ack {
+	send := func(topic, id string) model.Ack {
 		return h.publish(message("troupe."+topic, "x", protocol.MessageID, id))
 	}
 	for _, topic := range []string{"short", "none"} {
@@ -97,7 +98,7 @@ func TestIDsOutsideTheWindowAreStoredAgain(t *testing.T) {
 	}
 }
 
-func passes(send func(topic, id string) protocol.Ack, topic string) bool {
+func passes(send func(topic, id string) model.Ack, topic string) bool {
 	return !send(topic, "a").Duplicate
 }
 
@@ -112,13 +113,13 @@ func TestIDInTransactionCountsOnceItIsCommitted(t *testing.T) {
 		subject, payload, headers := inTransaction(tx, "t", id, 0)
 		h.publish(message(subject, payload, append(headers, protocol.MessageID, id)...))
 		end[id] = func(commit bool) {
-			ended := protocol.EndedTransaction{Transaction: tx, Commit: commit}
-			if _, err := ask[protocol.Producer](h, protocol.EndTransaction, ended); err != nil {
+			ended := model.EndedTransaction{Transaction: tx, Commit: commit}
+			if _, err := ask[model.Producer](h, protocol.EndTransaction, ended); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	send := func(id string) (protocol.Ack, error) {
+	send := func(id string) (model.Ack, error) {
 		return publish(h.nats, message("troupe.t", id+" again", protocol.MessageID, id))
 	}
 	expect := func(id string, duplicate bool) {
@@ -132,7 +133,7 @@ func TestIDInTransactionCountsOnceItIsCommitted(t *testing.T) {
 	h.awaitCommitted("t", "committed")
 	expect("aborted", false)
 	expect("committed", true)
-	var failure *protocol.Error
+	var failure *model.Error
 	if ack, err := send("aborted later"); !errors.As(err, &failure) || !failure.Retriable || failure.Name != "CONCURRENT_TRANSACTIONS" {
 		t.Errorf("an id in an open transaction: got %+v, %v, want a retriable CONCURRENT_TRANSACTIONS", ack, err)
 	}
@@ -149,7 +150,7 @@ func TestIDOfDeletedRecordCountsUntilRestart(t *testing.T) {
 	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
-	send := func() protocol.Ack { return h.publish(message("troupe.t", "x", protocol.MessageID, "a")) }
+	send := func() model.Ack { return h.publish(message("troupe.t", "x", protocol.MessageID, "a")) }
 	send()
 	deleted, err := h.admin.DeleteRecords(t.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 1}}})
 	if err = errors.Join(err, deleted.Error()); err != nil {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -96,7 +96,7 @@ func (l *lane) send(ctx context.Context, c *chunk) bool {
 
 // backwards searches from the end, or from the lane's position.
 func (l *lane) backwards(ctx context.Context) error {
-	status, err := l.fetch(ctx, &protocol.FetchRequest{Start: protocol.Start{From: protocol.FromLatest}, MaxRecords: -1}, nil)
+	status, err := l.fetch(ctx, &model.FetchRequest{Start: model.Start{From: model.FromLatest}, MaxRecords: -1}, nil)
 	if err != nil {
 		return err
 	}
@@ -153,9 +153,9 @@ func (l *lane) newWindow(from, to int64) *window {
 }
 
 // fill adds the records of one fetch to a window.
-func (l *lane) fill(ctx context.Context, w *window, at int64) (protocol.FetchStatus, error) {
+func (l *lane) fill(ctx context.Context, w *window, at int64) (model.FetchStatus, error) {
 	add := func(r *record.Record) bool { return w.add(ctx, r) }
-	status, err := l.fetch(ctx, &protocol.FetchRequest{Start: protocol.Start{Offset: &at}}, add)
+	status, err := l.fetch(ctx, &model.FetchRequest{Start: model.Start{Offset: &at}}, add)
 	return status, cmp.Or(err, w.err)
 }
 
@@ -179,12 +179,12 @@ func (l *lane) fetchSize() int {
 func (l *lane) forwards(ctx context.Context) error {
 	start := l.Start
 	if at := positionOf(l.Positions, l.index); at >= 0 {
-		start = protocol.Start{Offset: &at}
+		start = model.Start{Offset: &at}
 	}
-	status, err := l.fetch(ctx, &protocol.FetchRequest{Start: start, MaxRecords: -1}, nil)
+	status, err := l.fetch(ctx, &model.FetchRequest{Start: start, MaxRecords: -1}, nil)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		wanted := start.Offset
-		status, err = l.fetch(ctx, &protocol.FetchRequest{Start: protocol.Start{From: protocol.FromEarliest}, MaxRecords: -1}, nil)
+		status, err = l.fetch(ctx, &model.FetchRequest{Start: model.Start{From: model.FromEarliest}, MaxRecords: -1}, nil)
 		if wanted != nil && *wanted > status.Offset {
 			status.Offset = status.End // it lies behind the end
 		}
@@ -222,15 +222,15 @@ func (l *lane) forwards(ctx context.Context) error {
 }
 
 // fetch reads from the partition when it is the lane's turn.
-func (l *lane) fetch(ctx context.Context, q *protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus, error) {
-	q.Isolation = protocol.IsolationCommitted
+func (l *lane) fetch(ctx context.Context, q *model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus, error) {
+	q.Isolation = model.IsolationCommitted
 	if q.MaxRecords == 0 {
 		q.MaxBytes, q.MaxRecords = l.fetchSize(), math.MaxInt32 // only the size counts
 	}
-	return l.retry(ctx, func() (protocol.FetchStatus, error) {
+	return l.retry(ctx, func() (model.FetchStatus, error) {
 		done, err := l.limits.turn(ctx, l.Client.Principal, l.reading)
 		if err != nil {
-			return protocol.FetchStatus{}, err
+			return model.FetchStatus{}, err
 		}
 		defer done()
 		return l.Fetch(ctx, l.partition, *q, visit)
@@ -238,13 +238,13 @@ func (l *lane) fetch(ctx context.Context, q *protocol.FetchRequest, visit func(*
 }
 
 // retry repeats a fetch while the client has used up its quota, and for a while if there is no leader.
-func (s *search) retry(ctx context.Context, fetch func() (protocol.FetchStatus, error)) (protocol.FetchStatus, error) {
+func (s *search) retry(ctx context.Context, fetch func() (model.FetchStatus, error)) (model.FetchStatus, error) {
 	for try := 1; ; try++ {
 		status, err := fetch()
 		pause := retryPause
 		if t := new(intake.Throttled); errors.As(err, &t) {
 			pause, try = min(max(t.Pause, retryPause), time.Second), 0
-		} else if err == nil || try == maxTries || !protocol.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
+		} else if err == nil || try == maxTries || !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return status, err
 		}
 		passed := make(chan struct{})

@@ -11,8 +11,8 @@ import (
 	"weak"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -23,8 +23,8 @@ func TestSearchKeepsOnlyTheBeginningsOfLargeRecords(t *testing.T) {
 	most := 0
 	o := (topic{&partition{end: records}}).options()
 	o.Newest, o.Keep = true, 100
-	o.Fetch = func(_ context.Context, _ int32, q protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus, error) {
-		s := protocol.FetchStatus{End: records}
+	o.Fetch = func(_ context.Context, _ int32, q model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus, error) {
+		s := model.FetchStatus{End: records}
 		if q.MaxRecords < 0 {
 			return s, nil
 		}
@@ -53,9 +53,9 @@ func TestSearchKeepsOnlyTheBeginningsOfLargeRecords(t *testing.T) {
 
 func TestPanicEndsThePartitionAndNotTheNode(t *testing.T) {
 	o := (topic{&partition{end: 10}}).options()
-	o.Fetch = func(_ context.Context, _ int32, q protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus, error) {
+	o.Fetch = func(_ context.Context, _ int32, q model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus, error) {
 		if q.MaxRecords < 0 {
-			return protocol.FetchStatus{End: 10}, nil
+			return model.FetchStatus{End: 10}, nil
 		}
 		panic("a decoder is broken")
 	}
@@ -122,7 +122,7 @@ func TestSearchWithoutMemoryFindsWholeRecords(t *testing.T) {
 		log.batches = append(log.batches, []record.Record{{Offset: int64(i), Timestamp: int64(1 + i), Value: make([]byte, size)}})
 	}
 	o := (topic{log}).options()
-	o.Newest, o.Keep, o.Start = false, 0, protocol.Start{From: protocol.FromEarliest}
+	o.Newest, o.Keep, o.Start = false, 0, model.Start{From: model.FromEarliest}
 	var got sizes
 	if _, err := NewLimits(memory).Run(t.Context(), o, &got); err != nil || !slices.Equal(got, want) || memory.InUse() != 0 {
 		t.Errorf("got values of %v bytes, error %v and %d bytes in use; want %v, none and 0", got, err, memory.InUse(), want)

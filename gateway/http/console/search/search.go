@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -22,7 +22,7 @@ type Options struct {
 	Partitions []int32
 	// Newest begins at the end, and finds the newest records first. Otherwise Start says where to begin.
 	Newest bool
-	Start  protocol.Start
+	Start  model.Start
 	// Positions are those that an earlier search has returned for the same partitions, or nil. One of -1 is not known.
 	Positions []int64
 	// Since are offsets before which Newest does not search, or nil.
@@ -41,12 +41,12 @@ type Options struct {
 }
 
 // Fetch reads a partition, and passes the records of whole batches to visit until that returns false. It uses the reservation of ctx.
-type Fetch func(ctx context.Context, partition int32, q protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus,
+type Fetch func(ctx context.Context, partition int32, q model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus,
 	error)
 
 // One calls found with the record at an offset, if there is one.
-func (f Fetch) One(ctx context.Context, partition int32, offset int64, found func(*record.Record)) (protocol.FetchStatus, error) {
-	q := protocol.FetchRequest{Start: protocol.Start{Offset: &offset}, MaxBytes: 1, MaxRecords: 1, Isolation: protocol.IsolationCommitted}
+func (f Fetch) One(ctx context.Context, partition int32, offset int64, found func(*record.Record)) (model.FetchStatus, error) {
+	q := model.FetchRequest{Start: model.Start{Offset: &offset}, MaxBytes: 1, MaxRecords: 1, Isolation: model.IsolationCommitted}
 	return f(ctx, partition, q, func(r *record.Record) bool {
 		if r.Offset == offset {
 			found(r)
@@ -212,7 +212,7 @@ func (s *search) pass(ctx context.Context, h *Hit, to Sink) (failed error) {
 	if !h.deferred {
 		return to.Found(h)
 	}
-	_, err := s.retry(ctx, func() (protocol.FetchStatus, error) {
+	_, err := s.retry(ctx, func() (model.FetchStatus, error) {
 		return s.Fetch.One(ctx, h.Partition, h.Offset, func(r *record.Record) {
 			whole := NewHit(h.Partition, r, s.Keep)
 			failed = to.Found(&whole)

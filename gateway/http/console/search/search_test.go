@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -26,13 +26,13 @@ type partition struct {
 
 type topic []*partition
 
-func (t topic) fetch(ctx context.Context, p int32, q protocol.FetchRequest, visit func(*record.Record) bool) (protocol.FetchStatus, error) {
+func (t topic) fetch(ctx context.Context, p int32, q model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus, error) {
 	log := t[p]
-	s := protocol.FetchStatus{LogStart: log.start, End: log.end}
+	s := model.FetchStatus{LogStart: log.start, End: log.end}
 	switch {
 	case q.Offset != nil:
 		s.Offset = *q.Offset
-	case q.From == protocol.FromEarliest:
+	case q.From == model.FromEarliest:
 		s.Offset = log.start
 	default:
 		s.Offset = log.end
@@ -153,7 +153,7 @@ func TestPagesHaveEachRecordOnceInTheOrderOfTime(t *testing.T) {
 		}
 		slices.Sort(want)
 		oldest := logs.options()
-		oldest.Start.From = protocol.FromEarliest
+		oldest.Start.From = model.FromEarliest
 		if got := all(t, oldest); !slices.Equal(got, want) {
 			t.Errorf("seed %d: got %d records with the oldest first, want all %d in order", seed, len(got), len(want))
 		}
@@ -186,7 +186,7 @@ func TestFilterFindsAllThatFit(t *testing.T) {
 		o := logs.options()
 		o.Newest, o.Filter = newest, filter
 		if !newest {
-			o.Start.From = protocol.FromEarliest
+			o.Start.From = model.FromEarliest
 		}
 		got := all(t, o)
 		slices.Sort(got)

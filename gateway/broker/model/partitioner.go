@@ -1,4 +1,4 @@
-package protocol
+package model
 
 import "encoding/binary"
 

@@ -1,0 +1,25 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/admin"
+)
+
+// openBroker creates the API on which all protocols build. The node's image must be up to date.
+func (n *Node) openBroker() error {
+	controller := n.newAdmin()
+	n.gateways.admin.Store(controller)
+	n.gateways.broker.Store(broker.New(broker.Options{
+		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.watch, At: n.actors.system.At,
+		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
+	}))
+	return nil
+}
+
+// newAdmin returns a client that sends requests to the controller.
+func (n *Node) newAdmin() *admin.Client {
+	return admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
+		Configs: n.configs(), Name: fmt.Sprintf("node-%d", n.o.ID)})
+}

@@ -1,0 +1,48 @@
+package broker
+
+import (
+	"io"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/quota"
+)
+
+// Options configure a Broker.
+type Options struct {
+	Node msg.NodeID
+	// Image returns the cluster metadata as this node knows it.
+	Image func() *metadata.Image
+	// Directory has this node's partitions, and knows the leaders of all. Leaders waits for changes of those.
+	Directory msg.Directory
+	Leaders   *leaders.Watch
+	// At finds an actor on any node.
+	At msg.Locate
+	// Admin sends requests to the controller.
+	Admin *admin.Client
+	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
+	Authority *auth.Authority
+	Quotas    *quota.Quotas
+	// Memory is the budget for what requests expand to. Nil has no limit.
+	Memory *budget.Budget
+	Clock  clock.Clock
+	Log    zerolog.Logger
+	Random io.Reader
+}
+
+// Broker serves the clients of one node. It is safe for concurrent use.
+type Broker struct {
+	o Options
+}
+
+// New creates a broker.
+func New(o Options) *Broker {
+	return &Broker{o: o}
+}

@@ -1,0 +1,209 @@
+package model
+
+import (
+	"encoding/json"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// TopicID is a topic's id. A topic that is deleted and created again gets a new one.
+type TopicID = msg.TopicID
+
+// Partitions are partitions of one topic.
+type Partitions struct {
+	Topic string `json:"topic"`
+	// TopicID is set in assignments. Clients may leave it out.
+	TopicID    TopicID `json:"topic_id,omitzero"`
+	Partitions []int32 `json:"partitions"`
+}
+
+// Position is a position in a partition. In answers, it also has the partition's error.
+type Position struct {
+	Topic string `json:"topic"`
+	// TopicID restricts the position to the topic with this id. Without it, any topic with the name matches.
+	TopicID   TopicID `json:"topic_id,omitzero"`
+	Partition int32   `json:"partition"`
+	// Offset is the offset of the next record to read.
+	Offset int64 `json:"offset"`
+	// LeaderEpoch is the leader epoch of the last record read, if known.
+	LeaderEpoch *int32 `json:"leader_epoch,omitempty"`
+	// Metadata is an arbitrary string of the client, stored with a commit.
+	Metadata string `json:"metadata,omitempty"`
+	Error    *Error `json:"error,omitempty"`
+}
+
+// UnmarshalJSON sets a missing offset to -1, because 0 is a valid offset.
+func (p *Position) UnmarshalJSON(text []byte) error {
+	type fields Position
+	read := fields{Offset: -1}
+	if err := json.Unmarshal(text, &read); err != nil {
+		return err
+	}
+	*p = Position(read)
+	return nil
+}
+
+// Membership is the part of a pull or push that describes the member. All fields but Member may be left out once the
+// node knows the member; they then keep their values, except for AutoCommit and Managed, which each request sets.
+type Membership struct {
+	// Member is an id that the client generates, such as a UUID, and keeps for as long as it is the same member.
+	Member string `json:"member"`
+	// Topics are the topics to read. Pattern is an RE2 expression that must match a topic's whole name.
+	Topics  []string `json:"topics,omitempty"`
+	Pattern string   `json:"pattern,omitempty"`
+	// Instance is the group instance id of a static member (KIP-345). Client is shown in descriptions of the group.
+	Instance string `json:"instance,omitempty"`
+	Client   string `json:"client,omitempty"`
+	// SessionMillis is how long the client may be silent before it is removed from the group. RebalanceMillis is how
+	// long it may take to give up partitions; the default is RebalanceTimeout.
+	SessionMillis   int64 `json:"session_ms,omitempty"`
+	RebalanceMillis int64 `json:"rebalance_ms,omitempty"`
+	// Reset says where to begin if nothing is committed. The default is FromLatest. With FromNone the partition is not read until
+	// the client seeks, and each pull without records ends with an error.
+	Reset string `json:"reset,omitempty"`
+	// OutOfRange says where to continue if retention has removed the member's next offset. The default is Reset, like
+	// Kafka's auto.offset.reset.
+	OutOfRange string `json:"out_of_range,omitempty"`
+	// Format and Isolation have the same meaning as in a fetch.
+	Format    string `json:"format,omitempty"`
+	Isolation string `json:"isolation,omitempty"`
+	// AutoCommit makes each request commit what After acknowledges.
+	AutoCommit bool `json:"auto_commit,omitempty"`
+	// Managed is for clients that react to assignment changes. A change ends a pull at once, no record of a new
+	// partition is delivered before a status has named the partition, and partitions are given up only when Revoked
+	// names them.
+	Managed bool `json:"managed,omitempty"`
+
+	// MemberEpoch and Owned let another node resume the membership. They are the values of the last status, with the
+	// offset to continue at for each partition, or -1 for the committed one.
+	MemberEpoch int32      `json:"member_epoch,omitempty"`
+	Owned       []Position `json:"owned,omitempty"`
+}
+
+// Receipt acknowledges what a member received.
+type Receipt struct {
+	// After is the delivery number up to which nothing is missing.
+	After *int64 `json:"after,omitempty"`
+	// Revoked are the partitions that the member has given up.
+	Revoked []Partitions `json:"revoked,omitempty"`
+	// Paused is the complete list of partitions that are to deliver no records for now. If it is left out, the list
+	// does not change.
+	Paused *[]Partitions `json:"paused,omitempty"`
+}
+
+// PullRequest is the payload of VerbPull. A member has one pull or push at a time: a new one ends the previous one.
+type PullRequest struct {
+	Membership
+	Receipt
+	// Batch is the maximum number of records, MaxBytes their maximum total size. At least one record is delivered,
+	// whatever its size. FormatBatches delivers whole batches, and so may exceed the limits.
+	Batch    int `json:"batch,omitempty"`
+	MaxBytes int `json:"max_bytes,omitempty"`
+	// WaitMillis is how long to wait for the first record, and for the first assignment, from 0 to MaxWaitMillis. The response can
+	// end up to a second later, while records of another node are on their way.
+	WaitMillis int `json:"wait_ms,omitempty"`
+}
+
+// PushRequest is the payload of VerbPush.
+type PushRequest struct {
+	Membership
+	Receipt
+	// Deliver is the subject that records are sent to.
+	Deliver string `json:"deliver"`
+	// Credit is the maximum number of unacknowledged records, MaxBytes their maximum total size. 0 is the default.
+	Credit   int `json:"credit,omitempty"`
+	MaxBytes int `json:"max_bytes,omitempty"`
+}
+
+// CreditRequest is the payload of VerbCredit. Credit is counted from After.
+type CreditRequest struct {
+	Member string `json:"member"`
+	Receipt
+	// Credit and MaxBytes have the same meaning as for a push. 0 leaves them unchanged.
+	Credit   int `json:"credit,omitempty"`
+	MaxBytes int `json:"max_bytes,omitempty"`
+}
+
+// CommitRequest is the payload of VerbCommit. It commits what After acknowledges, Offsets, or both. Without a member,
+// it commits for a group that has none.
+type CommitRequest struct {
+	Member string `json:"member,omitempty"`
+	// MemberEpoch is needed if the node does not know the member.
+	MemberEpoch int32      `json:"member_epoch,omitempty"`
+	After       *int64     `json:"after,omitempty"`
+	Offsets     []Position `json:"offsets,omitempty"`
+	// Transaction makes the offsets part of a transaction: they are committed if it is. A member has to send MemberEpoch
+	// with them, and After is not allowed.
+	Transaction *Transaction `json:"transaction,omitempty"`
+}
+
+// SeekRequest is the payload of VerbSeek. With a member, it changes where the member continues, and commits nothing.
+// Without one, the group must have no members, and the positions are committed.
+type SeekRequest struct {
+	Member    string         `json:"member,omitempty"`
+	Positions []SeekPosition `json:"positions"`
+}
+
+// SeekPosition is the new position for one partition.
+type SeekPosition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start
+}
+
+// LeaveRequest is the payload of VerbLeave.
+type LeaveRequest struct {
+	Member string `json:"member"`
+	// Returns means that a static member will be back: its partitions stay assigned to it for its session timeout.
+	Returns bool `json:"returns,omitempty"`
+}
+
+// Status is the last message of a pull, a status message of a push, and the answer to push, credit and leave.
+type Status struct {
+	Member string `json:"member"`
+	// MemberEpoch is 0 while the member has not joined.
+	MemberEpoch int32 `json:"member_epoch"`
+	// Delivery is the number of the last message sent. Messages is the number of messages that this pull delivered; a
+	// record or batch that was split counts once.
+	Delivery int64 `json:"delivery"`
+	Messages int   `json:"messages"`
+	// Assignment lists the member's partitions, Revoking those that it must give up, and Lost those that were taken
+	// away since the previous status.
+	Assignment []Partitions `json:"assignment"`
+	Revoking   []Partitions `json:"revoking,omitempty"`
+	Lost       []Partitions `json:"lost,omitempty"`
+	// More means that another pull would return records immediately.
+	More  bool   `json:"more,omitempty"`
+	Error *Error `json:"error,omitempty"`
+}
+
+// OffsetsAnswer is the answer to commit and seek.
+type OffsetsAnswer struct {
+	Offsets []Position `json:"offsets"`
+	// Delivery is the number of the last delivery before a seek. Messages up to this number are from the old position.
+	Delivery int64  `json:"delivery,omitempty"`
+	Error    *Error `json:"error,omitempty"`
+}
+
+// Description is the answer to describe.
+type Description struct {
+	Group string `json:"group"`
+	// State, Protocol and Epoch have Kafka's values, such as Stable, consumer and 3.
+	State    string `json:"state"`
+	Protocol string `json:"protocol"`
+	Epoch    int32  `json:"epoch"`
+	// Members are sorted by id, Offsets by topic and partition.
+	Members []DescribedMember `json:"members"`
+	Offsets []Position        `json:"offsets"`
+	Error   *Error            `json:"error,omitempty"`
+}
+
+// DescribedMember is a member of a group, whether it uses the Kafka protocol or NATS.
+type DescribedMember struct {
+	Member   string       `json:"member"`
+	Instance string       `json:"instance,omitempty"`
+	Client   string       `json:"client"`
+	Host     string       `json:"host"`
+	Epoch    int32        `json:"epoch"`
+	Assigned []Partitions `json:"assigned"`
+}
