@@ -158,6 +158,9 @@ type LeaveRequest struct {
 	Returns bool `json:"returns,omitempty"`
 }
 
+// The kinds of a Status: StatusEnd ends a response, and StatusIdle is sent between the records of a push.
+const StatusEnd, StatusIdle = "end", "idle"
+
 // Status is the last message of a pull, a status message of a push, and the answer to push, credit and leave.
 type Status struct {
 	Member string `json:"member"`

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/member"
+	"github.com/troupe/troupe/gateway/broker/member"
 )
 
 // commits tracks the commits of one member that are in flight. A commit that is retried may arrive after a later one.

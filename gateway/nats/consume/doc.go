@@ -8,7 +8,7 @@
 //
 // # Components
 //
-//	session   one actor per group member with a client on this node. It executes what gateway/nats/member decides:
+//	session   one actor per group member with a client on this node. It executes what gateway/broker/member decides:
 //	          it sends requests to coordinators (coordinator.go), reads local partitions from their views
 //	          (session_fetch.go), fetches others from their leaders over LeaderFetchSubject (pieces.go joins split
 //	          batches, remote_fetch.go detects leaders that are gone), and publishes to the client (sender.go,

@@ -10,8 +10,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/troupe/troupe/gateway/nats/member"
+	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/gateway/nats/member"
+	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/member"
+	"github.com/troupe/troupe/gateway/broker/member"
 )
 
 // remoteFetch is a session's fetch that waits at a leader on another node. If that leader dies there will be no answer,

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/nats/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/nats/member"
+	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )

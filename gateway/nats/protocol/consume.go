@@ -1,5 +1,7 @@
 package protocol
 
+import "github.com/troupe/troupe/gateway/broker/model"
+
 // Records arrive as messages on the reply subject of a fetch or pull, or on the subject that a push names. There are
 // three formats:
 //
@@ -53,8 +55,8 @@ const (
 // The values of StatusHeader.
 const (
 	// StatusEnd marks the last message of the answer to a fetch or pull, and the answer to any other request.
-	StatusEnd = "end"
+	StatusEnd = model.StatusEnd
 	// StatusIdle is sent to the subject of a push when the assignment changes, when something fails, and periodically
 	// while there is nothing to send, so that the client knows the node is alive.
-	StatusIdle = "idle"
+	StatusIdle = model.StatusIdle
 )

@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // Place identifies a partition by its topic's name.
@@ -157,7 +156,7 @@ func (m *Member) Push(now time.Time, q *model.PushRequest, reply string) {
 	}
 	m.receive(&q.Receipt, true)
 	m.begin(&demand{push: true, subject: q.Deliver, idleAt: now.Add(idleInterval)}, q.Credit, q.MaxBytes)
-	m.sendStatus(reply, protocol.StatusEnd)
+	m.sendStatus(reply, model.StatusEnd)
 	m.settle()
 }
 
@@ -168,7 +167,7 @@ func (m *Member) Credit(now time.Time, q *model.CreditRequest, reply string) {
 	if d := m.demand; d != nil && d.push {
 		d.allow(q.Credit, q.MaxBytes)
 	}
-	m.sendStatus(reply, protocol.StatusEnd)
+	m.sendStatus(reply, model.StatusEnd)
 	m.settle()
 }
 
@@ -183,7 +182,7 @@ func (m *Member) Leave(now time.Time, q *model.LeaveRequest, reply string) {
 func (m *Member) Exclude(now time.Time, why error) {
 	m.now, m.failure = now, why
 	if d := m.demand; d != nil && d.push {
-		m.sendStatus(d.subject, protocol.StatusIdle)
+		m.sendStatus(d.subject, model.StatusIdle)
 	}
 	m.endDemand()
 	m.leave(false, "")
@@ -387,7 +386,7 @@ func (m *Member) isolation() msg.Isolation {
 // refuse answers a request with an error.
 func (m *Member) refuse(reply string, err error) {
 	if reply != "" {
-		m.emit(SendStatus{Subject: reply, Kind: protocol.StatusEnd, Status: model.Status{Member: m.settings.Member, MemberEpoch: m.epoch,
+		m.emit(SendStatus{Subject: reply, Kind: model.StatusEnd, Status: model.Status{Member: m.settings.Member, MemberEpoch: m.epoch,
 			Delivery: m.last, Error: model.ErrorOf(err)}})
 	}
 	m.settle()

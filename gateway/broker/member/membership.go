@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 const (
@@ -242,7 +242,7 @@ func (m *Member) reportLost(p *partition) {
 
 // leave leaves the group and ends the session. The last status is sent to reply, if that is not empty.
 func (m *Member) leave(returns bool, reply string) {
-	last := m.status(reply, protocol.StatusEnd)
+	last := m.status(reply, model.StatusEnd)
 	if m.heartbeatSent || m.epoch > 0 { // also if no heartbeat was answered
 		q := &msg.HeartbeatConsumer{Group: m.group, MemberID: m.settings.Member, Epoch: leaveEpoch,
 			InstanceID: optional(m.settings.Instance), RebalanceTimeout: -1}

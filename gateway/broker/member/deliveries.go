@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -69,7 +68,7 @@ func (m *Member) begin(d *demand, records, bytes int) {
 // endDemand ends the current pull or push.
 func (m *Member) endDemand() {
 	if d := m.demand; d != nil && !d.push {
-		m.sendStatus(d.subject, protocol.StatusEnd)
+		m.sendStatus(d.subject, model.StatusEnd)
 	}
 	m.demand = nil
 }
@@ -265,7 +264,7 @@ func (m *Member) finish() {
 	case d == nil:
 	case d.push && (m.mustReport() || !m.now.Before(d.idleAt)):
 		d.idleAt = m.now.Add(idleInterval)
-		m.sendStatus(d.subject, protocol.StatusIdle)
+		m.sendStatus(d.subject, model.StatusIdle)
 		m.fetchNext()
 	case d.push:
 	case errors.Is(m.failure, kerr.TopicAuthorizationFailed) && !d.full() && m.recordsExpected():
