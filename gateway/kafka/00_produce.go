@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
@@ -148,10 +149,10 @@ func (p *produceRequest) validate(req *kmsg.ProduceRequest) {
 func (p *produceRequest) checkTransactionalID(req *kmsg.ProduceRequest) *validate.Refusal {
 	text := "the request has transactional records and no transactional id"
 	if id := req.TransactionID; id != nil {
-		if p.server.Authority.Allows(p.call.Client(), msg.WriteOperation, msg.TransactionalIDACLResource, *id) {
+		if rights.ProduceInTransaction.Allows(p.server.Authority, p.call.Client(), *id) {
 			return nil
 		}
-		text = *missing(msg.WriteOperation, "the transactional id")
+		text = *missing(rights.ProduceInTransaction, "the transactional id")
 	}
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
@@ -173,8 +174,8 @@ func (p *produceRequest) findTopic(image *metadata.Image, requested *kmsg.Produc
 		}
 		name = topic.Name
 	}
-	if !p.server.Authority.Allows(p.call.Client(), msg.WriteOperation, msg.TopicACLResource, name) {
-		return nil, validate.Refuse(kerr.TopicAuthorizationFailed, *missing(msg.WriteOperation, "the topic"))
+	if !rights.Produce.Allows(p.server.Authority, p.call.Client(), name) {
+		return nil, validate.Refuse(rights.Produce.Code(), *missing(rights.Produce, "the topic"))
 	}
 	if p.acks < -1 || p.acks > 1 {
 		return nil, validate.Refuse(kerr.InvalidRequiredAcks, "acks must be -1, 0 or 1")

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/record"
@@ -262,8 +263,8 @@ func (f *fetch) findTopic(image *metadata.Image, p *fetchPart) (t *metadata.Topi
 		}
 		name = t.Name
 	}
-	if !f.server.Authority.Allows(f.call.Client(), msg.ReadOperation, msg.TopicACLResource, name) {
-		return nil, kerr.TopicAuthorizationFailed
+	if !rights.Consume.Allows(f.server.Authority, f.call.Client(), name) {
+		return nil, rights.Consume.Code()
 	}
 	t, _ = image.Topic(name)
 	return t, nil

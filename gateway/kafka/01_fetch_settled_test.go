@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // poll sends a request of the session that waits for records of any of parts, calls act while it waits, and returns the number of
@@ -53,11 +53,11 @@ func TestSettledPartitionIsReadAgainWhenTheRightsChange(t *testing.T) {
 	env := newTestEnv(t)
 	parts := env.createTopic("topic", 1)
 	_, addr := env.startServer(env.withRights)
-	env.grant(onTopic(msg.ReadOperation), "topic")
+	env.grant(rights.Consume, "topic")
 	c := &sessionClient{client: dial(t, addr), version: 12}
 	c.expectFetch("a full request", 0, []int32{0}, nil, 0, "0")
 	c.expectFetch("nothing new", 0, nil, nil, 0, "")
-	if _, code := c.poll(parts, func() { env.revoke(onTopic(msg.ReadOperation), "topic") }); code != noTopicRight {
+	if _, code := c.poll(parts, func() { env.revoke(rights.Consume, "topic") }); code != noTopicRight {
 		t.Errorf("got error %d, want %d", code, noTopicRight)
 	}
 }

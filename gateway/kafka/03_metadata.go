@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -164,12 +165,12 @@ func (s *Server) describeMetadata(c *conn.Call, req *kmsg.MetadataRequest, refus
 		}
 	}
 	if req.IncludeClusterAuthorizedOperations {
-		resp.AuthorizedOperations = s.clusterOperations(c)
+		resp.AuthorizedOperations = rights.ClusterOperations(s.Authority, c.Client())
 	}
 	defer s.addFencedLeaders(image, resp, c.Listener)
 	if requestsAllTopics(req) {
 		for _, t := range image.Topics() {
-			if s.Authority.Shows(c.Client(), msg.DescribeOperation, msg.TopicACLResource, t.Name) {
+			if rights.ListedTopic.Shows(s.Authority, c.Client(), t.Name) {
 				resp.Topics = append(resp.Topics, s.describeTopic(c, image, req, t))
 			}
 		}
@@ -225,7 +226,7 @@ func (s *Server) describeTopic(c *conn.Call, image *metadata.Image, req *kmsg.Me
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
 	if req.IncludeTopicAuthorizedOperations {
-		out.AuthorizedOperations = s.Authority.AuthorizedOperations(c.Client(), msg.TopicACLResource, t.Name)
+		out.AuthorizedOperations = rights.TopicOperations(s.Authority, c.Client(), t.Name)
 	}
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))
 	for i := range t.Partitions {

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -30,7 +31,7 @@ func (s *Server) describeGroups(c *conn.Call, req *kmsg.DescribeGroupsRequest) {
 		out.Default()
 		out.Group, out.ErrorCode = id, kerr.CoordinatorNotAvailable.Code
 		if req.IncludeAuthorizedOperations {
-			out.AuthorizedOperations = s.Authority.AuthorizedOperations(c.Client(), msg.GroupACLResource, id)
+			out.AuthorizedOperations = rights.GroupOperations(s.Authority, c.Client(), id)
 		}
 		q := &msg.DescribeGroup{Group: id}
 		deliver := g.expect()

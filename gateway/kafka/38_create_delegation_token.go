@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -74,8 +75,8 @@ func (s *Server) createToken(c *conn.Call, req *kmsg.CreateDelegationTokenReques
 	}
 	issue := msg.IssuedToken{Owner: owner.String(), Requester: requester.String(), MaxLifetimeMillis: req.MaxLifetimeMillis}
 	err := s.checkTokenRequest(c.Client())
-	if err == nil && owner != requester && !s.Authority.Allows(c.Client(), msg.CreateTokensOperation, msg.UserACLResource, owner.String()) {
-		err = msg.Errorf(kerr.DelegationTokenAuthorizationFailed, "%s may not create tokens of %s", requester, owner)
+	if err == nil && owner != requester && !rights.CreateTokenFor.Allows(s.Authority, c.Client(), owner.String()) {
+		err = msg.Errorf(rights.CreateTokenFor.Code(), "%s may not create tokens of %s", requester, owner)
 	}
 	for _, r := range req.Renewers {
 		issue.Renewers = append(issue.Renewers, auth.Principal{Type: r.PrincipalType, Name: r.PrincipalName}.String())

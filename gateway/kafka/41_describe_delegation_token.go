@@ -8,6 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -39,22 +40,11 @@ func (s *Server) describeTokens(c *conn.Call, req *kmsg.DescribeDelegationTokenR
 	}
 	for _, t := range image.Security().Tokens() {
 		wanted := req.Owners == nil || owners[t.Owner] || slices.ContainsFunc(t.Renewers, func(r string) bool { return owners[r] })
-		if wanted && !t.OfBrowser() && s.showsToken(c.Client(), &t) {
+		if wanted && !t.OfBrowser() && rights.ShowsToken(s.Authority, c.Client(), &t) {
 			resp.TokenDetails = append(resp.TokenDetails, describedToken(&t, image.TokenHMAC(t.ID)))
 		}
 	}
 	c.Reply(resp)
-}
-
-// changesToken reports whether a principal may renew and expire a token.
-func changesToken(t *msg.DelegationToken, principal string) bool {
-	return t.Owner == principal || slices.Contains(t.Renewers, principal)
-}
-
-func (s *Server) showsToken(client *auth.Client, t *msg.DelegationToken) bool {
-	return changesToken(t, client.Principal.String()) ||
-		s.Authority.Shows(client, msg.DescribeOperation, msg.DelegationTokenACLResource, t.ID) ||
-		s.Authority.Shows(client, msg.DescribeTokensOperation, msg.UserACLResource, t.Owner)
 }
 
 func describedToken(t *msg.DelegationToken, secret []byte) kmsg.DescribeDelegationTokenResponseTokenDetail {

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -35,7 +36,7 @@ func (s *Server) describeCluster(c *conn.Call, req *kmsg.DescribeClusterRequest)
 		resp.Brokers = append(resp.Brokers, b)
 	}
 	if req.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = s.clusterOperations(c)
+		resp.ClusterAuthorizedOperations = rights.ClusterOperations(s.Authority, c.Client())
 	}
 	c.Reply(resp)
 }
@@ -55,12 +56,4 @@ func checkEndpointType(req *kmsg.DescribeClusterRequest) error {
 			brokerEndpoint)
 	}
 	return msg.Errorf(kerr.UnsupportedEndpointType, "there is no endpoint type %d", req.EndpointType)
-}
-
-// clusterOperations returns what a client may do to the cluster, as bits (KIP-430). Only who may describe it is told.
-func (s *Server) clusterOperations(c *conn.Call) int32 {
-	if !s.Authority.Shows(c.Client(), msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName) {
-		return 0
-	}
-	return s.Authority.AuthorizedOperations(c.Client(), msg.ClusterACLResource, msg.ClusterACLName)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -75,7 +76,7 @@ func (s *Server) topicsToDescribe(c *conn.Call, req *kmsg.DescribeTopicPartition
 	}
 	if len(req.Topics) == 0 {
 		for _, t := range s.Image().Topics() {
-			if s.Authority.Shows(c.Client(), msg.DescribeOperation, msg.TopicACLResource, t.Name) {
+			if rights.ListedTopic.Shows(s.Authority, c.Client(), t.Name) {
 				names = append(names, t.Name)
 			}
 		}
@@ -102,7 +103,7 @@ func (s *Server) describeTopicPage(c *conn.Call, name string, first int32, room 
 	next int32) {
 	out = kmsg.NewDescribeTopicPartitionsResponseTopic()
 	out.Topic = &name
-	out.AuthorizedOperations = s.Authority.AuthorizedOperations(c.Client(), msg.TopicACLResource, name)
+	out.AuthorizedOperations = rights.TopicOperations(s.Authority, c.Client(), name)
 	image := s.Image()
 	t, ok := image.Topic(name)
 	if !ok {

@@ -4,20 +4,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // Rights are checked before the handler of an API runs, so that handlers know nothing of them, and a refusal reveals
 // nothing. What a client may not use is taken out of its request, and added to the answer with an error. A few handlers
 // check rights themselves: Produce and Fetch, since they are the ones that must be fast, and those that describe what a
-// client may see. The table in rights_table.go has all APIs.
+// client may see. The table in rights_table.go has all APIs; gateway/broker/rights has the rules.
 
 // need is what an API needs of its clients.
 type need struct {
-	rights []right
-	// note completes the rights, for the documentation.
+	rules []*rights.Rule
+	// note completes the rules, for the documentation.
 	note string
 	// byID is the first version in which topics can be identified by their ids, or 0. There, a client without rights learns
 	// whether an id exists: the answer for one that doesn't is UNKNOWN_TOPIC_ID, as in Kafka.
@@ -25,12 +25,6 @@ type need struct {
 	// check does what can be done before the handler runs. It returns false if it has answered the call. If it is nil, the
 	// handler checks, or there is nothing to check.
 	check func(*asker) bool
-}
-
-// right is an operation on a type of resource.
-type right struct {
-	op msg.ACLOperation
-	on msg.ACLResource
 }
 
 // asker is the client of one call.
@@ -46,13 +40,10 @@ func (s *Server) checkRights(c *conn.Call, check func(*asker) bool) bool {
 }
 
 // may reports whether the client may do something to a resource that it asks for.
-func (a *asker) may(op msg.ACLOperation, t msg.ACLResource, name string) bool {
-	return a.Authority.Allows(a.client, op, t, name)
-}
+func (a *asker) may(r *rights.Rule, name string) bool { return r.Allows(a.Authority, a.client, name) }
 
-func (a *asker) mayCluster(op msg.ACLOperation) bool {
-	return a.may(op, msg.ClusterACLResource, msg.ClusterACLName)
-}
+// sees reports whether a resource that the client did not name belongs in the answer.
+func (a *asker) sees(f rights.Filter, name string) bool { return f.Shows(a.Authority, a.client, name) }
 
 // checks adapts a check to the type of its request.
 func checks[Q kmsg.Request](f func(*asker, Q) bool) func(*asker) bool {

@@ -174,7 +174,7 @@ func refusesNothing(a *api, version int16) bool {
 	case "DescribeLogDirs", "CreateDelegationToken": // the latter creates tokens for other users from v3 on
 		return version < 3
 	}
-	return len(a.need.rights) == 0
+	return len(a.need.rules) == 0
 }
 
 // A client without rights sends every version of every API, to a cluster that has what it asks for and to one that hasn't.
@@ -194,7 +194,7 @@ func TestClientsWithoutRightsLearnAndChangeNothing(t *testing.T) {
 			codes := errorCodes(reflect.ValueOf(decodeReply[kmsg.Response](t, req, got)))
 			refused := slices.ContainsFunc(codes, func(code int16) bool { return slices.Contains(refusals, code) })
 			if refused == refusesNothing(a, version) {
-				t.Errorf("%s v%d: the errors are %v, and it needs %v", a.name, version, codes, a.need.rights)
+				t.Errorf("%s v%d: the errors are %v, and it needs %q", a.name, version, codes, inWords(a.need.rules))
 			}
 		}
 	}

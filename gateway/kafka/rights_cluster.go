@@ -5,18 +5,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var noClusterRight = kerr.ClusterAuthorizationFailed.Code
 
-// needCluster is the need of an API whose whole request needs one operation on the cluster. set puts the error and its text
+// needCluster is the need of an API whose whole request has one rule about the cluster. set puts the error and its text
 // into the answer.
-func needCluster[Q kmsg.Request, P kmsg.Response](op msg.ACLOperation, set func(req Q, resp P, text *string)) need {
+func needCluster[Q kmsg.Request, P kmsg.Response](rule *rights.Rule, set func(req Q, resp P, text *string)) need {
 	return need{
-		rights: []right{{op, msg.ClusterACLResource}},
+		rules: of(rule),
 		check: checks(func(a *asker, req Q) bool {
-			return a.mayCluster(op) || refuse(a, kerr.ClusterAuthorizationFailed,
-				func(resp P) { set(req, resp, missing(op, "the cluster")) })
+			return a.may(rule, "") || refuse(a, rule.Code(),
+				func(resp P) { set(req, resp, missing(rule, "the cluster")) })
 		}),
 	}
 }

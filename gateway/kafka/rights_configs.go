@@ -4,34 +4,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
-
-// mayConfigure checks an operation on the configs of a resource. Those that belong to no topic and no group are the
-// cluster's.
-func (a *asker) mayConfigure(op msg.ACLOperation, kind kmsg.ConfigResourceType, name string) bool {
-	switch msg.ResourceType(kind) {
-	case msg.TopicResource:
-		return a.mayTopic(op, name)
-	case msg.GroupResource:
-		return a.mayGroup(op, name)
-	}
-	return a.mayCluster(op)
-}
-
-// noConfigRight is the error code for a resource whose configs are refused.
-func noConfigRight(kind kmsg.ConfigResourceType) int16 {
-	switch msg.ResourceType(kind) {
-	case msg.TopicResource:
-		return noTopicRight
-	case msg.GroupResource:
-		return noGroupRight
-	}
-	return noClusterRight
-}
 
 func checkDescribeConfigs(a *asker, req *kmsg.DescribeConfigsRequest) bool {
 	refused := withhold(&req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool {
-		return a.mayConfigure(msg.DescribeConfigsOperation, r.ResourceType, r.ResourceName)
+		return a.may(rights.DescribeConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName)
 	})
 	if len(refused) == 0 {
 		return true
@@ -40,7 +18,8 @@ func checkDescribeConfigs(a *asker, req *kmsg.DescribeConfigsRequest) bool {
 		for _, r := range refused {
 			out := kmsg.NewDescribeConfigsResponseResource()
 			out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-			out.ErrorCode, out.ErrorMessage = noConfigRight(r.ResourceType), missing(msg.DescribeConfigsOperation, "the resource")
+			rule := rights.DescribeConfigs(msg.ResourceType(r.ResourceType))
+			out.ErrorCode, out.ErrorMessage = rule.Code().Code, missing(rule, "the resource")
 			resp.Resources = append(resp.Resources, out)
 		}
 	})
@@ -48,7 +27,7 @@ func checkDescribeConfigs(a *asker, req *kmsg.DescribeConfigsRequest) bool {
 
 func checkAlterConfigs(a *asker, req *kmsg.AlterConfigsRequest) bool {
 	refused := withhold(&req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool {
-		return a.mayConfigure(msg.AlterConfigsOperation, r.ResourceType, r.ResourceName)
+		return a.may(rights.AlterConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName)
 	})
 	if len(refused) == 0 {
 		return true
@@ -57,7 +36,8 @@ func checkAlterConfigs(a *asker, req *kmsg.AlterConfigsRequest) bool {
 		for _, r := range refused {
 			out := kmsg.NewAlterConfigsResponseResource()
 			out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-			out.ErrorCode, out.ErrorMessage = noConfigRight(r.ResourceType), missing(msg.AlterConfigsOperation, "the resource")
+			rule := rights.AlterConfigs(msg.ResourceType(r.ResourceType))
+			out.ErrorCode, out.ErrorMessage = rule.Code().Code, missing(rule, "the resource")
 			resp.Resources = append(resp.Resources, out)
 		}
 	})
@@ -65,7 +45,7 @@ func checkAlterConfigs(a *asker, req *kmsg.AlterConfigsRequest) bool {
 
 func checkIncrementalAlterConfigs(a *asker, req *kmsg.IncrementalAlterConfigsRequest) bool {
 	refused := withhold(&req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool {
-		return a.mayConfigure(msg.AlterConfigsOperation, r.ResourceType, r.ResourceName)
+		return a.may(rights.AlterConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName)
 	})
 	if len(refused) == 0 {
 		return true
@@ -74,7 +54,8 @@ func checkIncrementalAlterConfigs(a *asker, req *kmsg.IncrementalAlterConfigsReq
 		for _, r := range refused {
 			out := kmsg.NewIncrementalAlterConfigsResponseResource()
 			out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-			out.ErrorCode, out.ErrorMessage = noConfigRight(r.ResourceType), missing(msg.AlterConfigsOperation, "the resource")
+			rule := rights.AlterConfigs(msg.ResourceType(r.ResourceType))
+			out.ErrorCode, out.ErrorMessage = rule.Code().Code, missing(rule, "the resource")
 			resp.Resources = append(resp.Resources, out)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var writeRights = flag.Bool("kafka.rights", false, "write the table of rights into doc.go")
@@ -29,7 +30,7 @@ func rightsInWords() string {
 	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(keys[a], keys[b]) })
 	var text strings.Builder
 	for _, name := range names {
-		line := inWords(needs[name].rights)
+		line := inWords(needs[name].rules)
 		if note := needs[name].note; line != "" && note != "" {
 			line += " (" + note + ")"
 		} else {
@@ -44,17 +45,17 @@ func rightsInWords() string {
 }
 
 // inWords lists rights, such as "Write on topic, Read on group and topic".
-func inWords(rights []right) string {
+func inWords(rules []*rights.Rule) string {
 	text := ""
-	for i, r := range rights {
-		name := auth.ResourceName(r.on)
+	for i, r := range rules {
+		name := auth.ResourceName(r.Resource())
 		switch {
 		case i == 0:
-			text = auth.OperationName(r.op) + " on " + name
-		case r.op == rights[i-1].op:
+			text = auth.OperationName(r.Operation()) + " on " + name
+		case r.Operation() == rules[i-1].Operation():
 			text += " and " + name
 		default:
-			text += ", " + auth.OperationName(r.op) + " on " + name
+			text += ", " + auth.OperationName(r.Operation()) + " on " + name
 		}
 	}
 	return text

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 func checkOffsetCommit(a *asker, req *kmsg.OffsetCommitRequest) bool {
@@ -20,14 +20,14 @@ func checkOffsetCommit(a *asker, req *kmsg.OffsetCommitRequest) bool {
 			resp.Topics = append(resp.Topics, out)
 		}
 	}
-	if !a.mayGroup(msg.ReadOperation, req.Group) {
+	if !a.may(rights.CommitOffsets, req.Group) {
 		return refuse(a, kerr.GroupAuthorizationFailed, func(r *kmsg.OffsetCommitResponse) { answer(r, req.Topics, noGroupRight) })
 	}
 	refused := withhold(&req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
 		if req.Version >= 10 {
-			return a.mayTopicByID(msg.ReadOperation, t.TopicID)
+			return a.mayTopicByID(rights.CommitTopic, t.TopicID)
 		}
-		return a.mayTopic(msg.ReadOperation, t.Topic)
+		return a.may(rights.CommitTopic, t.Topic)
 	})
 	if len(refused) == 0 {
 		return true
@@ -50,14 +50,14 @@ func checkTxnOffsetCommit(a *asker, req *kmsg.TxnOffsetCommitRequest) bool {
 		allowed bool
 		err     *kerr.Error
 	}{
-		{a.mayTransaction(msg.WriteOperation, req.TransactionalID), kerr.TransactionalIDAuthorizationFailed},
-		{a.mayGroup(msg.ReadOperation, req.Group), kerr.GroupAuthorizationFailed},
+		{a.may(rights.CommitInTransaction, req.TransactionalID), kerr.TransactionalIDAuthorizationFailed},
+		{a.may(rights.CommitOffsets, req.Group), kerr.GroupAuthorizationFailed},
 	} {
 		if !need.allowed {
 			return refuse(a, need.err, func(r *kmsg.TxnOffsetCommitResponse) { answer(r, req.Topics, need.err.Code) })
 		}
 	}
-	refused := withhold(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return a.mayTopic(msg.ReadOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return a.may(rights.CommitTopic, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}
@@ -65,10 +65,10 @@ func checkTxnOffsetCommit(a *asker, req *kmsg.TxnOffsetCommitRequest) bool {
 }
 
 func checkOffsetDelete(a *asker, req *kmsg.OffsetDeleteRequest) bool {
-	if !a.mayGroup(msg.DeleteOperation, req.Group) {
+	if !a.may(rights.DeleteOffsets, req.Group) {
 		return refuse(a, kerr.GroupAuthorizationFailed, func(r *kmsg.OffsetDeleteResponse) { r.ErrorCode = noGroupRight })
 	}
-	refused := withhold(&req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return a.mayTopic(msg.ReadOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return a.may(rights.CommitTopic, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}
@@ -92,15 +92,15 @@ func checkOffsetFetch(a *asker, req *kmsg.OffsetFetchRequest) bool {
 	if req.Version < 8 {
 		return checkOffsetFetchSingleGroup(a, req)
 	}
-	noGroup := withhold(&req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return a.mayGroup(msg.DescribeOperation, g.Group) })
+	noGroup := withhold(&req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return a.may(rights.DescribeGroup, g.Group) })
 	refused := map[string][]kmsg.OffsetFetchRequestGroupTopic{} // by group
 	for i := range req.Groups {
 		g := &req.Groups[i]
 		refused[g.Group] = withhold(&g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
 			if req.Version >= 10 {
-				return a.mayTopicByID(msg.DescribeOperation, t.TopicID)
+				return a.mayTopicByID(rights.SeeOffsets, t.TopicID)
 			}
-			return a.mayTopic(msg.DescribeOperation, t.Topic)
+			return a.may(rights.SeeOffsets, t.Topic)
 		})
 	}
 	return amend(a, len(req.Groups) > 0 || len(noGroup) == 0, func(resp *kmsg.OffsetFetchResponse) {
@@ -120,7 +120,7 @@ func checkOffsetFetch(a *asker, req *kmsg.OffsetFetchRequest) bool {
 // describable leaves out the topics that the client may not describe. They are there if it asked for all.
 func (a *asker) describable(topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
 	return slices.DeleteFunc(topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
-		return t.Topic != "" && !a.Authority.Shows(a.client, msg.DescribeOperation, msg.TopicACLResource, t.Topic)
+		return t.Topic != "" && !a.sees(rights.ListedTopic, t.Topic)
 	})
 }
 
@@ -152,20 +152,20 @@ func checkOffsetFetchSingleGroup(a *asker, req *kmsg.OffsetFetchRequest) bool {
 			resp.Topics = append(resp.Topics, out)
 		}
 	}
-	if !a.mayGroup(msg.DescribeOperation, req.Group) {
+	if !a.may(rights.DescribeGroup, req.Group) {
 		return refuse(a, kerr.GroupAuthorizationFailed, func(r *kmsg.OffsetFetchResponse) {
 			if r.ErrorCode = noGroupRight; req.Version < 2 {
 				answer(r, req.Topics, noGroupRight)
 			}
 		})
 	}
-	refused := withhold(&req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return a.mayTopic(msg.DescribeOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return a.may(rights.SeeOffsets, t.Topic) })
 	return amend(a, len(req.Topics) > 0 || len(refused) == 0, func(resp *kmsg.OffsetFetchResponse) {
 		if resp.ErrorCode != 0 {
 			return
 		}
 		resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.OffsetFetchResponseTopic) bool {
-			return !a.Authority.Shows(a.client, msg.DescribeOperation, msg.TopicACLResource, t.Topic)
+			return !a.sees(rights.ListedTopic, t.Topic)
 		})
 		answer(resp, refused, noTopicRight)
 	})

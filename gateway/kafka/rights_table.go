@@ -3,140 +3,139 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
-// needs has the rights that each API needs. An API can't be registered without being here. The table in the package's
+// needs has the rules of each API. An API can't be registered without being here. The table in the package's
 // documentation is made from it.
 var needs = map[string]need{
 	// Records.
 	"Produce": {
-		rights: []right{onTopic(msg.WriteOperation), onTransaction(msg.WriteOperation)}, byID: 13,
+		rules: of(rights.Produce, rights.ProduceInTransaction), byID: 13,
 		note: "the latter for transactional records only",
 	},
-	"Fetch":                {rights: []right{onTopic(msg.ReadOperation)}, byID: 13},
-	"ListOffsets":          {rights: []right{onTopic(msg.DescribeOperation)}, check: checks(checkListOffsets)},
-	"OffsetForLeaderEpoch": {rights: []right{onTopic(msg.DescribeOperation)}, check: checks(checkOffsetForLeaderEpoch)},
-	"DeleteRecords":        {rights: []right{onTopic(msg.DeleteOperation)}, check: checks(checkDeleteRecords)},
-	"DescribeProducers":    {rights: []right{onTopic(msg.ReadOperation)}, check: checks(checkDescribeProducers)},
+	"Fetch":                {rules: of(rights.Consume), byID: 13},
+	"ListOffsets":          {rules: of(rights.SeeOffsets), check: checks(checkListOffsets)},
+	"OffsetForLeaderEpoch": {rules: of(rights.SeeOffsets), check: checks(checkOffsetForLeaderEpoch)},
+	"DeleteRecords":        {rules: of(rights.DeleteRecords), check: checks(checkDeleteRecords)},
+	"DescribeProducers":    {rules: of(rights.DescribeProducers), check: checks(checkDescribeProducers)},
 	"InitProducerID": {
-		rights: []right{onTransaction(msg.WriteOperation)}, check: checks(checkInitProducerID),
+		rules: of(rights.Transact), check: checks(checkInitProducerID),
 		note: "without one, Write on any topic or IdempotentWrite on cluster",
 	},
 
 	// Topics.
 	"Metadata": {
-		rights: []right{onTopic(msg.DescribeOperation)}, check: checks(checkMetadata), byID: 12,
+		rules: of(rights.DescribeTopic), check: checks(checkMetadata), byID: 12,
 		note: "to create a missing topic, Create, too",
 	},
-	"DescribeTopicPartitions": {rights: []right{onTopic(msg.DescribeOperation)}, check: checks(checkDescribeTopicPartitions)},
+	"DescribeTopicPartitions": {rules: of(rights.DescribeTopic), check: checks(checkDescribeTopicPartitions)},
 	"CreateTopics": {
-		rights: []right{onTopic(msg.CreateOperation)}, check: checks(checkCreateTopics),
+		rules: of(rights.CreateTopic), check: checks(checkCreateTopics),
 		note: "or cluster; to see the configs, DescribeConfigs on topic",
 	},
 	"DeleteTopics": {
-		rights: []right{onTopic(msg.DeleteOperation)}, check: checks(checkDeleteTopics), byID: 6, note: "or All on cluster",
+		rules: of(rights.DeleteTopic), check: checks(checkDeleteTopics), byID: 6, note: "or All on cluster",
 	},
-	"CreatePartitions": {rights: []right{onTopic(msg.AlterOperation)}, check: checks(checkCreatePartitions)},
+	"CreatePartitions": {rules: of(rights.AddPartitions), check: checks(checkCreatePartitions)},
 
 	// Groups.
 	"FindCoordinator": {
-		rights: []right{onGroup(msg.DescribeOperation), onTransaction(msg.DescribeOperation)}, check: checks(checkFindCoordinator),
+		rules: of(rights.DescribeGroup, rights.DescribeTransaction), check: checks(checkFindCoordinator),
 		note: "as the key is; for share groups ClusterAction on cluster",
 	},
-	"JoinGroup":  {rights: []right{onGroup(msg.ReadOperation)}, check: checkJoinGroup},
-	"SyncGroup":  {rights: []right{onGroup(msg.ReadOperation)}, check: checkSyncGroup},
-	"Heartbeat":  {rights: []right{onGroup(msg.ReadOperation)}, check: checkHeartbeat},
-	"LeaveGroup": {rights: []right{onGroup(msg.ReadOperation)}, check: checkLeaveGroup},
+	"JoinGroup":  {rules: of(rights.JoinGroup), check: checkJoinGroup},
+	"SyncGroup":  {rules: of(rights.JoinGroup), check: checkSyncGroup},
+	"Heartbeat":  {rules: of(rights.JoinGroup), check: checkHeartbeat},
+	"LeaveGroup": {rules: of(rights.JoinGroup), check: checkLeaveGroup},
 	"ConsumerGroupHeartbeat": {
-		rights: []right{onGroup(msg.ReadOperation), onTopic(msg.DescribeOperation)}, check: checks(checkConsumerGroupHeartbeat),
+		rules: of(rights.JoinGroup, rights.Subscribe), check: checks(checkConsumerGroupHeartbeat),
 	},
 	"OffsetCommit": {
-		rights: []right{onGroup(msg.ReadOperation), onTopic(msg.ReadOperation)}, check: checks(checkOffsetCommit), byID: 10,
+		rules: of(rights.CommitOffsets, rights.CommitTopic), check: checks(checkOffsetCommit), byID: 10,
 	},
 	"OffsetFetch": {
-		rights: []right{onGroup(msg.DescribeOperation), onTopic(msg.DescribeOperation)}, check: checks(checkOffsetFetch), byID: 10,
+		rules: of(rights.DescribeGroup, rights.SeeOffsets), check: checks(checkOffsetFetch), byID: 10,
 	},
-	"OffsetDelete": {rights: []right{onGroup(msg.DeleteOperation), onTopic(msg.ReadOperation)}, check: checks(checkOffsetDelete)},
+	"OffsetDelete": {rules: of(rights.DeleteOffsets, rights.CommitTopic), check: checks(checkOffsetDelete)},
 	"ListGroups": {
-		rights: []right{onGroup(msg.DescribeOperation)}, check: checks(checkListGroups), note: "or cluster",
+		rules: of(rights.DescribeGroup), check: checks(checkListGroups), note: "or cluster",
 	},
-	"DescribeGroups": {rights: []right{onGroup(msg.DescribeOperation)}, check: checks(checkDescribeGroups)},
+	"DescribeGroups": {rules: of(rights.DescribeGroup), check: checks(checkDescribeGroups)},
 	"ConsumerGroupDescribe": {
-		rights: []right{onGroup(msg.DescribeOperation), onTopic(msg.DescribeOperation)}, check: checks(checkConsumerGroupDescribe),
+		rules: of(rights.DescribeGroup, rights.SeeAssignment), check: checks(checkConsumerGroupDescribe),
 		note: "all that are assigned",
 	},
-	"DeleteGroups": {rights: []right{onGroup(msg.DeleteOperation)}, check: checks(checkDeleteGroups)},
+	"DeleteGroups": {rules: of(rights.DeleteGroup), check: checks(checkDeleteGroups)},
 
 	// Transactions.
 	"AddPartitionsToTxn": {
-		rights: []right{onTransaction(msg.WriteOperation), onTopic(msg.WriteOperation)}, check: checks(checkAddPartitionsToTxn),
+		rules: of(rights.ProduceInTransaction, rights.Produce), check: checks(checkAddPartitionsToTxn),
 		note: "from v4 on ClusterAction on cluster",
 	},
-	"AddOffsetsToTxn": {rights: []right{onTransaction(msg.WriteOperation), onGroup(msg.ReadOperation)},
+	"AddOffsetsToTxn": {rules: of(rights.CommitInTransaction, rights.CommitOffsets),
 		check: checks(checkAddOffsetsToTxn)},
 	"TxnOffsetCommit": {
-		rights: []right{onTransaction(msg.WriteOperation), onGroup(msg.ReadOperation), onTopic(msg.ReadOperation)},
-		check:  checks(checkTxnOffsetCommit),
+		rules: of(rights.CommitInTransaction, rights.CommitOffsets, rights.CommitTopic),
+		check: checks(checkTxnOffsetCommit),
 	},
-	"EndTxn": {rights: []right{onTransaction(msg.WriteOperation)}, check: checks(checkEndTxn)},
+	"EndTxn": {rules: of(rights.Transact), check: checks(checkEndTxn)},
 	"WriteTxnMarkers": {
-		rights: []right{onCluster(msg.ClusterActionOperation)}, check: checks(checkWriteTxnMarkers), note: "or Alter",
+		rules: of(rights.WriteMarkers), check: checks(checkWriteTxnMarkers), note: "or Alter",
 	},
 	"DescribeTransactions": {
-		rights: []right{onTransaction(msg.DescribeOperation)}, check: checks(checkDescribeTransactions),
+		rules: of(rights.DescribeTransaction), check: checks(checkDescribeTransactions),
 		note: "to see its topics, on them, too",
 	},
-	"ListTransactions": {rights: []right{onTransaction(msg.DescribeOperation)}, check: checks(checkListTransactions)},
+	"ListTransactions": {rules: of(rights.DescribeTransaction), check: checks(checkListTransactions)},
 
 	// Configs and quotas.
 	"DescribeConfigs": {
-		rights: []right{onTopic(msg.DescribeConfigsOperation), onGroup(msg.DescribeConfigsOperation),
-			onCluster(msg.DescribeConfigsOperation)},
+		rules: of(rights.DescribeTopicConfigs, rights.DescribeGroupConfigs, rights.DescribeClusterConfigs),
 		check: checks(checkDescribeConfigs), note: ofResource,
 	},
 	"AlterConfigs": {
-		rights: []right{onTopic(msg.AlterConfigsOperation), onGroup(msg.AlterConfigsOperation), onCluster(msg.AlterConfigsOperation)},
-		check:  checks(checkAlterConfigs), note: ofResource,
+		rules: of(rights.AlterTopicConfigs, rights.AlterGroupConfigs, rights.AlterClusterConfigs),
+		check: checks(checkAlterConfigs), note: ofResource,
 	},
 	"IncrementalAlterConfigs": {
-		rights: []right{onTopic(msg.AlterConfigsOperation), onGroup(msg.AlterConfigsOperation), onCluster(msg.AlterConfigsOperation)},
-		check:  checks(checkIncrementalAlterConfigs), note: ofResource,
+		rules: of(rights.AlterTopicConfigs, rights.AlterGroupConfigs, rights.AlterClusterConfigs),
+		check: checks(checkIncrementalAlterConfigs), note: ofResource,
 	},
-	"ListConfigResources": needCluster(msg.DescribeConfigsOperation,
+	"ListConfigResources": needCluster(rights.DescribeClusterConfigs,
 		func(_ *kmsg.ListConfigResourcesRequest, r *kmsg.ListConfigResourcesResponse, _ *string) {
 			r.ErrorCode = noClusterRight
 		}),
-	"DescribeClientQuotas": needCluster(msg.DescribeConfigsOperation,
+	"DescribeClientQuotas": needCluster(rights.DescribeClusterConfigs,
 		func(_ *kmsg.DescribeClientQuotasRequest, r *kmsg.DescribeClientQuotasResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
-	"AlterClientQuotas": needCluster(msg.AlterConfigsOperation, refuseQuotas),
+	"AlterClientQuotas": needCluster(rights.AlterClusterConfigs, refuseQuotas),
 
 	// The cluster.
 	"ApiVersions":     {note: "nothing"},
 	"DescribeCluster": {note: "nothing; to see the authorized operations, Describe on cluster"},
-	"DescribeLogDirs": needCluster(msg.DescribeOperation,
+	"DescribeLogDirs": needCluster(rights.InspectCluster,
 		func(_ *kmsg.DescribeLogDirsRequest, r *kmsg.DescribeLogDirsResponse, _ *string) {
 			r.ErrorCode = noClusterRight
 		}),
-	"AlterReplicaLogDirs":       needCluster(msg.AlterOperation, refuseReplicaMoves),
-	"ElectLeaders":              needCluster(msg.AlterOperation, refuseElection),
-	"AlterPartitionAssignments": needCluster(msg.AlterOperation, refuseReassignments),
-	"ListPartitionReassignments": needCluster(msg.DescribeOperation,
+	"AlterReplicaLogDirs":       needCluster(rights.AdministerCluster, refuseReplicaMoves),
+	"ElectLeaders":              needCluster(rights.AdministerCluster, refuseElection),
+	"AlterPartitionAssignments": needCluster(rights.AdministerCluster, refuseReassignments),
+	"ListPartitionReassignments": needCluster(rights.InspectCluster,
 		func(_ *kmsg.ListPartitionReassignmentsRequest, r *kmsg.ListPartitionReassignmentsResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
-	"DescribeQuorum": needCluster(msg.DescribeOperation,
+	"DescribeQuorum": needCluster(rights.InspectCluster,
 		func(_ *kmsg.DescribeQuorumRequest, r *kmsg.DescribeQuorumResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
-	"UpdateFeatures": needCluster(msg.AlterOperation,
+	"UpdateFeatures": needCluster(rights.AdministerCluster,
 		func(_ *kmsg.UpdateFeaturesRequest, r *kmsg.UpdateFeaturesResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
-	"UnregisterBroker": needCluster(msg.AlterOperation,
+	"UnregisterBroker": needCluster(rights.AdministerCluster,
 		func(_ *kmsg.UnregisterBrokerRequest, r *kmsg.UnregisterBrokerResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
@@ -144,38 +143,35 @@ var needs = map[string]need{
 	// Security.
 	"SASLHandshake":    {note: "nothing"},
 	"SASLAuthenticate": {note: "nothing"},
-	"DescribeACLs": needCluster(msg.DescribeOperation,
+	"DescribeACLs": needCluster(rights.InspectCluster,
 		func(_ *kmsg.DescribeACLsRequest, r *kmsg.DescribeACLsResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
-	"CreateACLs": needCluster(msg.AlterOperation, refuseNewACLs),
-	"DeleteACLs": needCluster(msg.AlterOperation, refuseACLDeletion),
-	"DescribeUserSCRAMCredentials": needCluster(msg.DescribeOperation,
+	"CreateACLs": needCluster(rights.AdministerCluster, refuseNewACLs),
+	"DeleteACLs": needCluster(rights.AdministerCluster, refuseACLDeletion),
+	"DescribeUserSCRAMCredentials": needCluster(rights.InspectCluster,
 		func(_ *kmsg.DescribeUserSCRAMCredentialsRequest, r *kmsg.DescribeUserSCRAMCredentialsResponse, text *string) {
 			r.ErrorCode, r.ErrorMessage = noClusterRight, text
 		}),
-	"AlterUserSCRAMCredentials": needCluster(msg.AlterOperation, refuseCredentials),
-	"CreateDelegationToken":     {rights: []right{{msg.CreateTokensOperation, msg.UserACLResource}}, note: "for the token of another user"},
+	"AlterUserSCRAMCredentials": needCluster(rights.AdministerCluster, refuseCredentials),
+	"CreateDelegationToken":     {rules: of(rights.CreateTokenFor), note: "for the token of another user"},
 	"RenewDelegationToken":      {note: "to be the token's owner or one of its renewers"},
 	"ExpireDelegationToken":     {note: "to be the token's owner or one of its renewers"},
 	"DescribeDelegationToken": {
-		rights: []right{{msg.DescribeOperation, msg.DelegationTokenACLResource}},
-		note:   "or DescribeTokens on its owner; nothing for owner and renewers",
+		rules: of(rights.DescribeToken),
+		note:  "or DescribeTokens on its owner; nothing for owner and renewers",
 	},
 }
 
 const ofResource = "as the resource is"
 
-func onTopic(op msg.ACLOperation) right       { return right{op, msg.TopicACLResource} }
-func onGroup(op msg.ACLOperation) right       { return right{op, msg.GroupACLResource} }
-func onCluster(op msg.ACLOperation) right     { return right{op, msg.ClusterACLResource} }
-func onTransaction(op msg.ACLOperation) right { return right{op, msg.TransactionalIDACLResource} }
+func of(rules ...*rights.Rule) []*rights.Rule { return rules }
 
-// nameOf returns a type of resource as messages name it.
-func nameOf(t msg.ACLResource) string { return "the " + auth.ResourceName(t) }
+// nameOf returns the resource of a rule as messages name it.
+func nameOf(r *rights.Rule) string { return "the " + auth.ResourceName(r.Resource()) }
 
 // missing returns the message of a refusal.
-func missing(op msg.ACLOperation, on string) *string {
-	text := "not authorized: this needs " + auth.OperationName(op) + " on " + on
+func missing(r *rights.Rule, on string) *string {
+	text := "not authorized: this needs " + auth.OperationName(r.Operation()) + " on " + on
 	return &text
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // withRights makes a server enforce ACLs.
@@ -30,23 +31,23 @@ func (env *testEnv) withRights(o *Options) {
 	o.Authority = env.authority
 }
 
-// allow returns a rule that lets all clients do something to a resource.
-func allow(r right, name string) msg.ACL {
-	if r.on == msg.ClusterACLResource {
+// allow returns an ACL that lets all clients pass a rule for a resource.
+func allow(r *rights.Rule, name string) msg.ACL {
+	if r.Resource() == msg.ClusterACLResource {
 		name = msg.ClusterACLName
 	}
 	return msg.ACL{
-		Resource: r.on, Pattern: msg.LiteralACLPattern, Name: name, Principal: "User:*", Host: "*", Operation: r.op,
+		Resource: r.Resource(), Pattern: msg.LiteralACLPattern, Name: name, Principal: "User:*", Host: "*", Operation: r.Operation(),
 		Permission: msg.AllowPermission,
 	}
 }
 
-func (env *testEnv) grant(r right, name string) {
+func (env *testEnv) grant(r *rights.Rule, name string) {
 	env.apply(metadata.ACLCreated{ACL: allow(r, name)})
 	env.authority.Apply(env.Image())
 }
 
-func (env *testEnv) revoke(r right, name string) {
+func (env *testEnv) revoke(r *rights.Rule, name string) {
 	env.apply(metadata.ACLDeleted{ACL: allow(r, name)})
 	env.authority.Apply(env.Image())
 }
@@ -81,20 +82,20 @@ func TestAPIsNeedTheRightsOfTheTable(t *testing.T) {
 		if refusesNothing(a, a.min) {
 			continue
 		}
-		for _, r := range a.need.rights {
+		for _, r := range a.need.rules {
 			env.grant(r, secret)
 		}
 		if refused(a) {
-			t.Errorf("%s is refused with %s", a.name, inWords(a.need.rights))
+			t.Errorf("%s is refused with %s", a.name, inWords(a.need.rules))
 		}
-		for _, r := range a.need.rights {
+		for _, r := range a.need.rules {
 			env.revoke(r, secret)
 			if a.need.note == "" && !refused(a) { // a note names alternatives
-				t.Errorf("%s is allowed without %s", a.name, inWords([]right{r}))
+				t.Errorf("%s is allowed without %s", a.name, inWords(of(r)))
 			}
 			env.grant(r, secret)
 		}
-		for _, r := range a.need.rights {
+		for _, r := range a.need.rules {
 			env.revoke(r, secret)
 		}
 	}
@@ -114,13 +115,13 @@ func TestRevokedRightEndsWaitingFetch(t *testing.T) {
 	env := newTestEnv(t)
 	topic := env.createTopic("t", 1)
 	_, addr := env.startServer(env.withRights)
-	env.grant(onTopic(msg.ReadOperation), "t")
+	env.grant(rights.Consume, "t")
 	c := dial(t, addr)
 	req := newFetchRequest(12, "t", 0, 0)
 	req.MaxWaitMillis, req.MinBytes = int32(time.Hour.Milliseconds()), 1
 	id := c.send(req)
 	awaitWaiter(t, topic[0])
-	env.revoke(onTopic(msg.ReadOperation), "t")
+	env.revoke(rights.Consume, "t")
 	got, body := c.receive()
 	resp := decodeReply[*kmsg.FetchResponse](t, req, body)
 	if code := resp.Topics[0].Partitions[0].ErrorCode; got != id || code != noTopicRight {
@@ -144,8 +145,8 @@ func TestPatternMatchesOnlyTopicsThatTheClientMaySee(t *testing.T) {
 			})
 		}
 	})
-	env.grant(onGroup(msg.ReadOperation), "g")
-	env.grant(onTopic(msg.ReadOperation), "b")
+	env.grant(rights.JoinGroup, "g")
+	env.grant(rights.Consume, "b")
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	req.Version, req.Group, req.MemberID, req.SubscribedTopicRegex = 1, "g", "m", kmsg.StringPtr(".*")
 	resp := roundTrip[*kmsg.ConsumerGroupHeartbeatResponse](dial(t, addr), req)

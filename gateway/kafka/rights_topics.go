@@ -6,29 +6,26 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 var noTopicRight = kerr.TopicAuthorizationFailed.Code
 
-func (a *asker) mayTopic(op msg.ACLOperation, name string) bool {
-	return a.may(op, msg.TopicACLResource, name)
-}
-
-// mayTopicByID is mayTopic for a topic that a request identifies by its id. Rights are about names, so it has to be
+// mayTopicByID is may for a topic that a request identifies by its id. Rights are about names, so it has to be
 // looked up. An id that is unknown is left to the handler, whose answer differs from a refusal, as in Kafka.
-func (a *asker) mayTopicByID(op msg.ACLOperation, id msg.TopicID) bool {
+func (a *asker) mayTopicByID(r *rights.Rule, id msg.TopicID) bool {
 	topic, known := a.Image().TopicByID(id)
-	return !known || a.mayTopic(op, topic.Name)
+	return !known || a.may(r, topic.Name)
 }
 
 // mayTopicBy is for requests that can have a name, an id, or both.
-func (a *asker) mayTopicBy(op msg.ACLOperation, name *string, id msg.TopicID) bool {
-	return (name == nil || a.mayTopic(op, *name)) && a.mayTopicByID(op, id)
+func (a *asker) mayTopicBy(r *rights.Rule, name *string, id msg.TopicID) bool {
+	return (name == nil || a.may(r, *name)) && a.mayTopicByID(r, id)
 }
 
 func checkListOffsets(a *asker, req *kmsg.ListOffsetsRequest) bool {
-	refused := withhold(&req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return a.mayTopic(msg.DescribeOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return a.may(rights.SeeOffsets, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}
@@ -49,7 +46,7 @@ func checkListOffsets(a *asker, req *kmsg.ListOffsetsRequest) bool {
 
 func checkOffsetForLeaderEpoch(a *asker, req *kmsg.OffsetForLeaderEpochRequest) bool {
 	refused := withhold(&req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool {
-		return a.mayTopic(msg.DescribeOperation, t.Topic)
+		return a.may(rights.SeeOffsets, t.Topic)
 	})
 	if len(refused) == 0 {
 		return true
@@ -69,7 +66,7 @@ func checkOffsetForLeaderEpoch(a *asker, req *kmsg.OffsetForLeaderEpochRequest) 
 }
 
 func checkDescribeProducers(a *asker, req *kmsg.DescribeProducersRequest) bool {
-	refused := withhold(&req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool { return a.mayTopic(msg.ReadOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool { return a.may(rights.DescribeProducers, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}
@@ -79,7 +76,7 @@ func checkDescribeProducers(a *asker, req *kmsg.DescribeProducersRequest) bool {
 			topic.Topic = t.Topic
 			for _, p := range t.Partitions {
 				out := kmsg.NewDescribeProducersResponseTopicPartition()
-				out.Partition, out.ErrorCode, out.ErrorMessage = p, noTopicRight, missing(msg.ReadOperation, "the topic")
+				out.Partition, out.ErrorCode, out.ErrorMessage = p, noTopicRight, missing(rights.DescribeProducers, "the topic")
 				topic.Partitions = append(topic.Partitions, out)
 			}
 			resp.Topics = append(resp.Topics, topic)
@@ -88,7 +85,7 @@ func checkDescribeProducers(a *asker, req *kmsg.DescribeProducersRequest) bool {
 }
 
 func checkDeleteRecords(a *asker, req *kmsg.DeleteRecordsRequest) bool {
-	refused := withhold(&req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return a.mayTopic(msg.DeleteOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return a.may(rights.DeleteRecords, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}
@@ -107,14 +104,14 @@ func checkDeleteRecords(a *asker, req *kmsg.DeleteRecordsRequest) bool {
 }
 
 func checkCreatePartitions(a *asker, req *kmsg.CreatePartitionsRequest) bool {
-	refused := withhold(&req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return a.mayTopic(msg.AlterOperation, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return a.may(rights.AddPartitions, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}
 	return amend(a, len(req.Topics) > 0, func(resp *kmsg.CreatePartitionsResponse) {
 		for _, t := range refused {
 			out := kmsg.NewCreatePartitionsResponseTopic()
-			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopicRight, missing(msg.AlterOperation, "the topic")
+			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopicRight, missing(rights.AddPartitions, "the topic")
 			resp.Topics = append(resp.Topics, out)
 		}
 	})
@@ -122,17 +119,17 @@ func checkCreatePartitions(a *asker, req *kmsg.CreatePartitionsRequest) bool {
 
 // checkCreateTopics also hides the configs of new topics from clients that may not describe them.
 func checkCreateTopics(a *asker, req *kmsg.CreateTopicsRequest) bool {
-	refused := withhold(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return a.Authority.AllowsCreate(a.client, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return a.may(rights.CreateTopic, t.Topic) })
 	return amend(a, len(req.Topics) > 0 || len(refused) == 0, func(resp *kmsg.CreateTopicsResponse) {
 		for i := range resp.Topics {
 			t := &resp.Topics[i]
-			if t.ErrorCode == 0 && !a.Authority.Shows(a.client, msg.DescribeConfigsOperation, msg.TopicACLResource, t.Topic) {
+			if t.ErrorCode == 0 && !a.sees(rights.ListedConfigs, t.Topic) {
 				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs = noTopicRight, -1, -1, nil
 			}
 		}
 		for _, t := range refused {
 			out := kmsg.NewCreateTopicsResponseTopic()
-			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopicRight, missing(msg.CreateOperation, "the topic or the cluster")
+			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopicRight, missing(rights.CreateTopic, "the topic or the cluster")
 			out.NumPartitions, out.ReplicationFactor = -1, -1
 			resp.Topics = append(resp.Topics, out)
 		}
@@ -141,23 +138,20 @@ func checkCreateTopics(a *asker, req *kmsg.CreateTopicsRequest) bool {
 
 // checkDeleteTopics names a topic that was requested by its id only if the client may describe it.
 func checkDeleteTopics(a *asker, req *kmsg.DeleteTopicsRequest) bool {
-	if a.Authority.Permits(a.client, msg.DeleteOperation, msg.ClusterACLResource, msg.ClusterACLName) {
-		return true
-	}
 	var refused []kmsg.DeleteTopicsResponseTopic
 	add := func(name *string, id msg.TopicID) {
 		out := kmsg.NewDeleteTopicsResponseTopic()
-		out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = name, id, noTopicRight, missing(msg.DeleteOperation, "the topic")
+		out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = name, id, noTopicRight, missing(rights.DeleteTopic, "the topic")
 		refused = append(refused, out)
 	}
-	for _, name := range withhold(&req.TopicNames, func(name *string) bool { return a.mayTopic(msg.DeleteOperation, *name) }) {
+	for _, name := range withhold(&req.TopicNames, func(name *string) bool { return a.may(rights.DeleteTopic, *name) }) {
 		add(&name, msg.TopicID{})
 	}
 	for _, t := range withhold(&req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool {
-		return a.mayTopicBy(msg.DeleteOperation, t.Topic, t.TopicID)
+		return a.mayTopicBy(rights.DeleteTopic, t.Topic, t.TopicID)
 	}) {
 		topic, known := a.Image().TopicByID(t.TopicID)
-		if known && a.Authority.Shows(a.client, msg.DescribeOperation, msg.TopicACLResource, topic.Name) {
+		if known && a.sees(rights.ListedTopic, topic.Name) {
 			t.Topic = &topic.Name
 		}
 		add(t.Topic, t.TopicID)
@@ -172,7 +166,7 @@ func checkDeleteTopics(a *asker, req *kmsg.DeleteTopicsRequest) bool {
 
 func checkDescribeTopicPartitions(a *asker, req *kmsg.DescribeTopicPartitionsRequest) bool {
 	refused := withhold(&req.Topics, func(t *kmsg.DescribeTopicPartitionsRequestTopic) bool {
-		return a.mayTopic(msg.DescribeOperation, t.Topic)
+		return a.may(rights.DescribeTopic, t.Topic)
 	})
 	if len(refused) == 0 {
 		return true
@@ -192,7 +186,7 @@ func checkMetadata(a *asker, req *kmsg.MetadataRequest) bool {
 		return true // the request is invalid
 	}
 	refused := withhold(&req.Topics, func(t *kmsg.MetadataRequestTopic) bool {
-		return a.mayTopicBy(msg.DescribeOperation, t.Topic, t.TopicID)
+		return a.mayTopicBy(rights.DescribeTopic, t.Topic, t.TopicID)
 	})
 	if len(refused) == 0 {
 		return true
@@ -216,7 +210,7 @@ func (s *Server) withholdCreation(c *conn.Call, missing *[]string) map[string]in
 	if s.Authority.Mode() == auth.Off {
 		return refused
 	}
-	for _, name := range withhold(missing, func(name *string) bool { return s.Authority.AllowsCreate(c.Client(), *name) }) {
+	for _, name := range withhold(missing, func(name *string) bool { return rights.CreateTopic.Allows(s.Authority, c.Client(), *name) }) {
 		refused[name] = noTopicRight
 	}
 	return refused

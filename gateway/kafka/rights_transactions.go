@@ -6,24 +6,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var noTransactionRight = kerr.TransactionalIDAuthorizationFailed.Code
 
-func (a *asker) mayTransaction(op msg.ACLOperation, id string) bool {
-	return a.may(op, msg.TransactionalIDACLResource, id)
-}
-
 func checkInitProducerID(a *asker, req *kmsg.InitProducerIDRequest) bool {
-	allowed, err := a.Authority.AllowsProducerID, kerr.ClusterAuthorizationFailed
-	if id := req.TransactionalID; id != nil {
-		allowed = func(*auth.Client) bool { return a.mayTransaction(msg.WriteOperation, *id) }
-		err = kerr.TransactionalIDAuthorizationFailed
+	rule, id := rights.GetProducerID, ""
+	if req.TransactionalID != nil {
+		rule, id = rights.Transact, *req.TransactionalID
 	}
-	return allowed(a.client) || refuse(a, err, func(r *kmsg.InitProducerIDResponse) {
-		r.ErrorCode, r.ProducerID, r.ProducerEpoch = err.Code, -1, -1
+	return a.may(rule, id) || refuse(a, rule.Code(), func(r *kmsg.InitProducerIDResponse) {
+		r.ErrorCode, r.ProducerID, r.ProducerEpoch = rule.Code().Code, -1, -1
 	})
 }
 
@@ -31,7 +25,7 @@ func checkInitProducerID(a *asker, req *kmsg.InitProducerIDRequest) bool {
 // to Kafka.
 func checkAddPartitionsToTxn(a *asker, req *kmsg.AddPartitionsToTxnRequest) bool {
 	if req.Version >= 4 {
-		return a.mayCluster(msg.ClusterActionOperation) || refuse(a, kerr.ClusterAuthorizationFailed,
+		return a.may(rights.ActAsBroker, "") || refuse(a, kerr.ClusterAuthorizationFailed,
 			func(r *kmsg.AddPartitionsToTxnResponse) { r.ErrorCode = noClusterRight })
 	}
 	answer := func(code func(topic string) int16) func(*kmsg.AddPartitionsToTxnResponse) {
@@ -47,12 +41,12 @@ func checkAddPartitionsToTxn(a *asker, req *kmsg.AddPartitionsToTxnRequest) bool
 			}
 		}
 	}
-	if !a.mayTransaction(msg.WriteOperation, req.TransactionalID) {
+	if !a.may(rights.ProduceInTransaction, req.TransactionalID) {
 		return refuse(a, kerr.TransactionalIDAuthorizationFailed, answer(func(string) int16 { return noTransactionRight }))
 	}
 	refused := map[string]bool{}
 	for _, t := range req.Topics {
-		if !a.mayTopic(msg.WriteOperation, t.Topic) {
+		if !a.may(rights.Produce, t.Topic) {
 			refused[t.Topic] = true
 		}
 	}
@@ -66,22 +60,20 @@ func checkAddPartitionsToTxn(a *asker, req *kmsg.AddPartitionsToTxnRequest) bool
 
 func checkAddOffsetsToTxn(a *asker, req *kmsg.AddOffsetsToTxnRequest) bool {
 	err := kerr.TransactionalIDAuthorizationFailed
-	allowed := a.mayTransaction(msg.WriteOperation, req.TransactionalID)
+	allowed := a.may(rights.CommitInTransaction, req.TransactionalID)
 	if allowed {
-		err, allowed = kerr.GroupAuthorizationFailed, a.mayGroup(msg.ReadOperation, req.Group)
+		err, allowed = kerr.GroupAuthorizationFailed, a.may(rights.CommitOffsets, req.Group)
 	}
 	return allowed || refuse(a, err, func(r *kmsg.AddOffsetsToTxnResponse) { r.ErrorCode = err.Code })
 }
 
 func checkEndTxn(a *asker, req *kmsg.EndTxnRequest) bool {
-	return a.mayTransaction(msg.WriteOperation, req.TransactionalID) || refuse(a, kerr.TransactionalIDAuthorizationFailed,
+	return a.may(rights.Transact, req.TransactionalID) || refuse(a, kerr.TransactionalIDAuthorizationFailed,
 		func(r *kmsg.EndTxnResponse) { r.ErrorCode = noTransactionRight })
 }
 
 func checkWriteTxnMarkers(a *asker, req *kmsg.WriteTxnMarkersRequest) bool {
-	allowed := a.Authority.Permits(a.client, msg.AlterOperation, msg.ClusterACLResource, msg.ClusterACLName) ||
-		a.mayCluster(msg.ClusterActionOperation)
-	return allowed || refuse(a, kerr.ClusterAuthorizationFailed, func(r *kmsg.WriteTxnMarkersResponse) {
+	return a.may(rights.WriteMarkers, "") || refuse(a, kerr.ClusterAuthorizationFailed, func(r *kmsg.WriteTxnMarkersResponse) {
 		for _, p := range markersByPartition(req, r) {
 			for _, code := range p.codes {
 				*code = noClusterRight
@@ -92,12 +84,12 @@ func checkWriteTxnMarkers(a *asker, req *kmsg.WriteTxnMarkersRequest) bool {
 
 // checkDescribeTransactions hides the topics that the client may not describe.
 func checkDescribeTransactions(a *asker, req *kmsg.DescribeTransactionsRequest) bool {
-	refused := withhold(&req.TransactionalIDs, func(id *string) bool { return a.mayTransaction(msg.DescribeOperation, *id) })
+	refused := withhold(&req.TransactionalIDs, func(id *string) bool { return a.may(rights.DescribeTransaction, *id) })
 	return amend(a, len(req.TransactionalIDs) > 0 || len(refused) == 0, func(resp *kmsg.DescribeTransactionsResponse) {
 		for i := range resp.TransactionStates {
 			t := &resp.TransactionStates[i]
 			t.Topics = slices.DeleteFunc(t.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
-				return !a.Authority.Shows(a.client, msg.DescribeOperation, msg.TopicACLResource, t.Topic)
+				return !a.sees(rights.ListedTopic, t.Topic)
 			})
 		}
 		for _, id := range limitRepeated(refused) {
@@ -112,7 +104,7 @@ func checkDescribeTransactions(a *asker, req *kmsg.DescribeTransactionsRequest) 
 func checkListTransactions(a *asker, _ *kmsg.ListTransactionsRequest) bool {
 	return amend(a, true, func(resp *kmsg.ListTransactionsResponse) {
 		resp.TransactionStates = slices.DeleteFunc(resp.TransactionStates, func(t kmsg.ListTransactionsResponseTransactionState) bool {
-			return !a.Authority.Shows(a.client, msg.DescribeOperation, msg.TransactionalIDACLResource, t.TransactionalID)
+			return !a.sees(rights.ListedTransaction, t.TransactionalID)
 		})
 	})
 }
