@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/txn"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/invariants"
 )
@@ -33,7 +34,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	n.network.peers = newPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
 	n.actors.coordinators = group.NewCoordinators(group.Options{Directory: h}, nil, zerolog.Nop())
 	n.actors.transactions = txn.NewCoordinators(txn.Options{Directory: h}, nil, zerolog.Nop())
-	if n.network.bus, err = bus.Start(bus.Options{Node: 1, Cluster: "c"}); err != nil {
+	if n.network.bus, err = server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c"}}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.network.bus.Close)

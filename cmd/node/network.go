@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -25,7 +25,7 @@ type network struct {
 	actorLink *actorLink
 	messenger *remote.Messenger
 
-	bus     *bus.Bus
+	bus     *server.NodeServer
 	detours detours
 	// routesSecret is the secret of the route listener if TLS is required between nodes, else "".
 	routesSecret string

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/consume"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/partitions"
 )
@@ -227,17 +228,17 @@ func (n *Node) openBus(context.Context) error {
 		}
 		routesAdvertise = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
 	}
-	o := bus.Options{
-		Node: n.o.ID, Cluster: id.Cluster, Secret: id.Secret, Connections: connections, Routes: n.o.Routes,
-		RoutesAdvertise: routesAdvertise, Memory: n.o.Memory, Clock: n.o.Clock, Log: n.log,
-	}
+	o := server.Options{Connections: connections, Memory: n.o.Memory, Bus: bus.Options{
+		Node: n.o.ID, Cluster: id.Cluster, Secret: id.Secret, Routes: n.o.Routes, RoutesAdvertise: routesAdvertise,
+		Clock: n.o.Clock, Log: n.log,
+	}}
 	if n.o.natsLogin() == LoginOff { // otherwise serveLogins opens the listeners for clients
-		o.Clients, o.WebSocket, o.ClientTLS, o.Admits = n.o.NATS, n.o.NATSWebSocket, n.natsTLS(), n.admitsAnonymous
+		o.Clients, o.WebSocket, o.TLS, o.Admits = n.o.NATS, n.o.NATSWebSocket, n.natsTLS(), n.admitsAnonymous
 		o.Accepts = n.natsConnectionQuota()
 	}
-	n.setRoutes(&o)
+	n.setRoutes(&o.Bus)
 	var err error
-	if n.network.bus, err = bus.Start(o); err != nil {
+	if n.network.bus, err = server.Start(o); err != nil {
 		return fmt.Errorf("opening the NATS listeners: %w; if another process has a port, choose others with --nats, --nats-websocket "+
 			"and --nats-routes", err)
 	}

@@ -51,7 +51,7 @@ func (n *Node) setDependencies(context.Context) error {
 	return nil
 }
 
-// NATS is the embedded NATS server and the bus, as the gateway for NATS clients uses them. bus.Bus implements it.
+// NATS is the embedded NATS server and the bus, as the gateway for NATS clients uses them. server.NodeServer implements it.
 type NATS interface {
 	// Publish sends a message to all subscribers on all nodes.
 	Publish(subject string, data []byte) error

@@ -29,7 +29,8 @@ var arrows = []struct {
 	{"gateway/broker", belowProtocols},
 	{"gateway/nats/protocol", []string{"actors/msg", "wal/record", "gateway/broker/model"}},
 	{"gateway/client", []string{"wal/record", "gateway/client", "gateway/nats/protocol", "gateway/broker/model"}},
-	{"gateway/nats/wire", []string{"actors"}},
+	{"gateway/nats/wire", []string{"actors", "gateway/nats/server"}},
+	{"gateway/nats/server", []string{"actors"}},
 	{"gateway/nats", append([]string{"gateway/nats"}, belowProtocols...)},
 	{"gateway/auth", []string{"actors", "coordinator/metadata"}},
 	{"gateway/quota", []string{"actors", "coordinator/metadata", "gateway/auth"}},
@@ -55,18 +56,18 @@ var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "g
 // These packages import nothing of the repository. All code may import the first, and every test the others.
 const invariants, longTests, programs, fuzzChecks = "wal/invariants", "test/long", "test/program", "test/fuzzing"
 
-// owners name the only folder that may import a dependency, so that it can be understood and replaced in one place. The
+// owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
-var owners = map[string]string{
-	"github.com/tidwall/wal":              "wal",
-	"github.com/asynkron/protoactor-go":   "actors",
-	"go.etcd.io/raft/v3":                  "partitions",
-	"github.com/nats-io/nats-server":      "actors/network/bus",
-	"github.com/nats-io/nats.go":          "actors/network/bus",
-	"github.com/spf13/cobra":              "cmd/troupe",
-	"github.com/twmb/franz-go/pkg/kmsg":   "gateway",
-	"github.com/twmb/franz-go/pkg/kadm":   "gateway",
-	"github.com/prometheus/client_golang": "gateway",
+var owners = map[string][]string{
+	"github.com/tidwall/wal":              {"wal"},
+	"github.com/asynkron/protoactor-go":   {"actors"},
+	"go.etcd.io/raft/v3":                  {"partitions"},
+	"github.com/nats-io/nats-server":      {"actors/network/bus", "gateway/nats/server"},
+	"github.com/nats-io/nats.go":          {"actors/network/bus"},
+	"github.com/spf13/cobra":              {"cmd/troupe"},
+	"github.com/twmb/franz-go/pkg/kmsg":   {"gateway"},
+	"github.com/twmb/franz-go/pkg/kadm":   {"gateway"},
+	"github.com/prometheus/client_golang": {"gateway"},
 }
 
 // errorCodes is the package with Kafka's error codes.
@@ -126,7 +127,7 @@ func TestDependenciesHaveOneOwner(t *testing.T) {
 		}
 		for _, imp := range s.imports {
 			for dep, owner := range owners {
-				if below(imp, dep) && !below(s.pkg, owner) {
+				if below(imp, dep) && !slices.ContainsFunc(owner, func(folder string) bool { return below(s.pkg, folder) }) {
 					t.Errorf("%s imports %s, which only %s may know", s.path, imp, owner)
 				}
 			}

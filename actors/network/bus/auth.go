@@ -1,7 +1,6 @@
 package bus
 
 import (
-	"math"
 	"net"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -28,7 +27,7 @@ const busToken = "bus"
 // net.Pipe, which nothing outside the process can reach, so they need no password.
 type authenticator struct {
 	accounts func(name string) (*server.Account, error)
-	admits   func() bool // as Options.Admits
+	admit    func() (*server.Permissions, bool) // as Clients.Admit
 }
 
 var _ server.Authentication = (*authenticator)(nil)
@@ -41,9 +40,10 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	if from == nil {
 		return true // the connection was closed in the meantime
 	}
-	name, permissions := clientsAccount, clientPermissions()
+	name := clientsAccount
+	var permissions *server.Permissions
 	if from.Network() == "pipe" {
-		switch permissions = nil; c.GetOpts().Token {
+		switch c.GetOpts().Token {
 		case GatewayToken:
 			permissions = internalPermissions()
 		case RelayToken:
@@ -54,8 +54,11 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 			// later, and then all answers of the gateway would be lost.
 			return true
 		}
-	} else if d.admits != nil && !d.admits() {
-		return false
+	} else {
+		var admitted bool
+		if permissions, admitted = d.admit(); !admitted {
+			return false
+		}
 	}
 	account, err := d.accounts(name)
 	if err != nil {
@@ -63,15 +66,6 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	}
 	c.RegisterUser(&server.User{Account: account, Permissions: permissions})
 	return true
-}
-
-// clientPermissions let clients publish requests and receive what is sent to them. Clients can't answer requests or
-// send messages to each other: whatever arrives on an inbox, a tail or a delivery subject was sent by a node.
-func clientPermissions() *server.Permissions {
-	return &server.Permissions{
-		Publish:   &server.SubjectPermission{Allow: []string{"troupe.>"}, Deny: []string{"troupe.tail.>"}},
-		Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>", "troupe.tail.*", "deliver.>"}},
-	}
 }
 
 // TailSubjects matches the subjects of tails. The node's internal connections publish on them and may not subscribe to
@@ -85,23 +79,6 @@ func internalPermissions() *server.Permissions {
 // InProcessConn opens an internal connection to this node's server. A connection that logs in with GatewayToken belongs
 // to the clients' account. The method implements nats.InProcessConnProvider.
 func (b *Bus) InProcessConn() (net.Conn, error) { return b.server.InProcessConn() }
-
-// DisconnectClients disconnects all clients that Options.Admits does not let in any more.
-func (b *Bus) DisconnectClients() {
-	if b.options.Admits == nil || b.options.Admits() {
-		return
-	}
-	all, err := b.server.Connz(&server.ConnzOptions{Limit: math.MaxInt32})
-	if err != nil {
-		b.options.Log.Warn().Err(err).Msg("the NATS server does not say which clients are connected")
-		return
-	}
-	for _, c := range all.Conns {
-		if c.Port != 0 { // not an internal connection of this node
-			_ = b.server.DisconnectClientByID(c.Cid) // an error means that it has gone
-		}
-	}
-}
 
 // HasClientSubscribers reports whether a client or an internal connection, on any node, subscribes to a subject of the clients'
 // account. Subscriptions on other nodes are known with a delay.

@@ -24,7 +24,6 @@ type Bus struct {
 	server  *server.Server
 	clients *server.Account
 	conn    *nats.Conn
-	pace    *pace
 	// subscribers counts the goroutines that run the subscriptions' callbacks.
 	subscribers sync.WaitGroup
 
@@ -36,7 +35,6 @@ type Bus struct {
 	announced bool
 	presence  *presence.Presence
 	nextBeat  clock.Timer
-	slow      slowReaders
 	// shortBeatsLeft is the number of beats still to be sent at the short interval.
 	shortBeatsLeft int
 	subscriptions  []*nats.Subscription
@@ -60,9 +58,18 @@ func open(o Options) (*Bus, error) {
 	if b.clock == nil {
 		b.clock = clock.System()
 	}
-	b.pace = newPace(b.clock)
-	var err error
-	if b.server, b.options.WebSocket, err = startServer(o, b.pace, newServerLog(o)); err != nil {
+	options, err := serverOptions(o)
+	if err != nil {
+		return nil, err
+	}
+	if b.server, err = server.NewServer(options); err != nil {
+		return nil, err
+	}
+	auth := options.CustomClientAuthentication.(*authenticator)
+	if auth.accounts = b.server.LookupAccount; o.Clients != nil {
+		auth.admit = o.Clients.Admit
+	}
+	if err := StartServer(b.server, options, o.Clients, o.Log); err != nil {
 		return nil, err
 	}
 	if b.clients, err = b.server.LookupAccount(clientsAccount); err == nil {
@@ -76,11 +83,6 @@ func open(o Options) (*Bus, error) {
 		b.Close()
 		return nil, err
 	}
-	if o.Clients != "" {
-		b.slow.server, b.slow.clock, b.slow.log = b.server, b.clock, o.Log
-		b.slow.buffers.limit = bufferLimit(o.Memory)
-		b.slow.check()
-	}
 	return b, nil
 }
 
@@ -89,7 +91,7 @@ func open(o Options) (*Bus, error) {
 func (b *Bus) connect() (err error) {
 	b.conn, err = nats.Connect("",
 		nats.InProcessServer(b.server), nats.Token(busToken),
-		nats.Name(serverName(b.options)),
+		nats.Name(serverName(b.options.Node)),
 		nats.MaxReconnects(-1),
 		nats.ReconnectWait(reconnectWait),
 		nats.ReconnectBufSize(-1),
@@ -108,17 +110,6 @@ func (b *Bus) RoutesAddress() string {
 	return ""
 }
 
-// ClientsAddress returns the address of the NATS client listener, "" if there is none.
-func (b *Bus) ClientsAddress() string {
-	if b.options.Clients == "" {
-		return ""
-	}
-	return b.server.Addr().String()
-}
-
-// WebSocketAddress returns the address of the WebSocket listener, "" if there is none.
-func (b *Bus) WebSocketAddress() string { return b.options.WebSocket }
-
 // Close stops the server and closes all connections. When it returns, no subscription's callback runs any more.
 func (b *Bus) Close() {
 	b.mu.Lock()
@@ -131,7 +122,6 @@ func (b *Bus) Close() {
 		b.nextBeat.Stop()
 	}
 	b.mu.Unlock()
-	b.slow.stop()
 	b.clearPeers()
 	b.conn.Close()
 	b.subscribers.Wait()

@@ -45,8 +45,8 @@ func TestBusWithoutRoutes(t *testing.T) {
 	if got := box.next(t); got != "troupe.news.y hello" {
 		t.Errorf("heard %q", got)
 	}
-	if b.RoutesAddress() != "" || b.ClientsAddress() != "" {
-		t.Errorf("a listener is open: %q %q", b.RoutesAddress(), b.ClientsAddress())
+	if b.RoutesAddress() != "" || b.server.Addr() != nil {
+		t.Errorf("a listener is open: %q %v", b.RoutesAddress(), b.server.Addr())
 	}
 	peer(t, b, "127.0.0.1:1")
 	if b.Heard(1) {
@@ -166,13 +166,9 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 		{"no cluster", func(o *Options) { o.Cluster = "" }, "cluster's id"},
 		{"no secret", func(o *Options) { o.Secret = "" }, "secret"},
 		{"no port", func(o *Options) { o.Routes = "127.0.0.1" }, "HOST:PORT"},
-		{"a large port", func(o *Options) { o.Clients = "127.0.0.1:65536" }, "65535"},
+		{"a large port", func(o *Options) { o.Routes = "127.0.0.1:65536" }, "65535"},
 		{"a named port", func(o *Options) { o.RoutesAdvertise = "host:kafka" }, "65535"},
 		{"route port taken", func(o *Options) { o.Routes = taken.Addr().String() }, "address already in use"},
-		{"WebSocket alone", func(o *Options) { o.WebSocket = "127.0.0.1:0" }, "can't be open alone"},
-		{"WebSocket port taken", func(o *Options) { o.Clients, o.WebSocket = "127.0.0.1:0", taken.Addr().String() },
-			"address already in use"},
-		{"client port taken", func(o *Options) { o.Clients = taken.Addr().String() }, "address already in use"},
 	}
 	before, _ := busGoroutines()
 	for _, c := range cases {

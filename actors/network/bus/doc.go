@@ -1,7 +1,7 @@
 // Package bus connects the nodes of a cluster by publish and subscribe. Every node embeds a NATS server, the servers
 // are joined by routes, and all nodes receive what one of them publishes. The bus carries hints (which nodes are up,
 // which node leads a partition, how far the metadata log has come) and small requests between actors (actors/remote).
-// Replication goes over the peer links (actors/network/peerlink). The routes also carry the records that NATS and HTTP clients
+// Replication goes over the peer links (actors/network/peerlink). The routes also carry the records that NATS clients
 // exchange with a partition's leader on another node.
 //
 // A message is delivered at most once, to the subscribers of that moment, in the order in which a node published on the
@@ -19,15 +19,8 @@
 //   - CLIENTS, for NATS clients, which connect by TCP or WebSocket, and for this node's internal connections that
 //     answer them (gateway/nats).
 //
-// A client may publish requests below "troupe.", and receive answers, tails and deliveries. It can't answer for the
-// node or send messages to another client.
-//
-// pace.go slows down clients that publish faster than this node processes, through the listener of listen.go. slow.go
-// disconnects clients that read too slowly and delay others, and buffers.go those for which the server holds too much.
-// admission.go limits connections before and after authentication. bus.go holds the node's own connection, subscribe.go its
-// subscriptions.
-//
-// Clients that authenticate connect to a second embedded server (login_server.go), which has accounts of its own and no routes.
+// The listeners for clients, and what limits clients, are added by gateway/nats/server through Options.Clients. bus.go holds the node's
+// own connection, subscribe.go its subscriptions.
 //
 // # Routes
 //

@@ -2,6 +2,7 @@ package bus
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,8 +19,8 @@ type serverLog struct {
 	clients zerolog.Logger
 	// closed means that there is no client listener, so the server's error about opening one is expected.
 	closed bool
-	// logins means that a LoginServer logs refused logins itself, with the reason.
-	logins bool
+	// unlogged are texts of warnings that are dropped.
+	unlogged []string
 
 	mu    sync.Mutex
 	fatal error
@@ -30,9 +31,9 @@ var _ server.Logger = (*serverLog)(nil)
 // maxClientLines is the number of lines per second that all clients together can cause.
 const maxClientLines = 20
 
-func newServerLog(o Options) *serverLog {
-	return &serverLog{log: o.Log, clients: o.Log.Sample(&zerolog.BurstSampler{Burst: maxClientLines, Period: time.Second}),
-		closed: o.Clients == ""}
+// ClientLog returns a rate-limited log, for what clients can cause at will.
+func ClientLog(log zerolog.Logger) zerolog.Logger {
+	return log.Sample(&zerolog.BurstSampler{Burst: maxClientLines, Period: time.Second})
 }
 
 func (l *serverLog) Noticef(format string, v ...any) { l.line(l.log.Debug(), format, v) }
@@ -69,7 +70,7 @@ func (l *serverLog) warn(format string, v []any) {
 	if strings.HasPrefix(format, "Websocket not configured with TLS") {
 		return // the node itself says which of its listeners are open to everyone
 	}
-	if l.logins && strings.Contains(format, "authentication error") {
+	if slices.ContainsFunc(l.unlogged, func(text string) bool { return strings.Contains(format, text) }) {
 		return
 	}
 	if strings.Contains(format, " - cid:") || strings.Contains(format, " - wid:") {

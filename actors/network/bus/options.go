@@ -1,13 +1,12 @@
 package bus
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"strconv"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
@@ -21,19 +20,8 @@ type Options struct {
 	Cluster string
 	// Secret is shared by all nodes of the cluster and must be known to nobody else. It is required if Routes is set.
 	Secret string
-	// Clients is the address of the listener for NATS clients by TCP, WebSocket that for clients by WebSocket. "" means
-	// none; WebSocket needs Clients.
-	Clients, WebSocket string
-	// Connections is the maximum number of connected clients; 0 means 10 000.
-	Connections int
-	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
-	Memory int64
-	// ClientTLS is the configuration for clients, nil for none. Clients by TCP may do without TLS, those by WebSocket may not.
-	ClientTLS *tls.Config
-	// Admits reports whether clients may connect at the moment. Nil means that they always may.
-	Admits func() bool
-	// Accepts reports whether an address may open another connection by TCP. Nil means that every address may.
-	Accepts func(netip.Addr) bool
+	// Clients opens the server to NATS clients. Nil means that only this node connects to it.
+	Clients Clients
 	// Routes is the address of the listener for other nodes' routes. "" means none: the bus then consists of this node
 	// only.
 	Routes string
@@ -47,6 +35,17 @@ type Options struct {
 	Log   zerolog.Logger
 }
 
+// Clients adds listeners for NATS clients to the node's server. gateway/nats/server implements it.
+type Clients interface {
+	Listeners
+	// Configure adds the listeners and the limits for clients to the server's options. It is called again whenever the routes change,
+	// and must set the same values.
+	Configure(*server.Options) error
+	// Admit returns the permissions of a client that connects through a listener, or false to reject it. It is called again for
+	// all clients whenever the routes change.
+	Admit() (permissions *server.Permissions, admitted bool)
+}
+
 // check validates the options.
 func (o *Options) check() error {
 	if o.Cluster == "" {
@@ -55,12 +54,7 @@ func (o *Options) check() error {
 	if o.Routes != "" && o.Secret == "" {
 		return errors.New("routes need a secret, else anybody could join the bus")
 	}
-	if o.WebSocket != "" && o.Clients == "" {
-		return errors.New("the WebSocket listener needs the one for NATS clients by TCP: it can't be open alone")
-	}
-	for _, a := range []struct{ listener, address string }{
-		{"clients", o.Clients}, {"WebSocket", o.WebSocket}, {"routes", o.Routes}, {"advertised routes", o.RoutesAdvertise},
-	} {
+	for _, a := range []struct{ listener, address string }{{"routes", o.Routes}, {"advertised routes", o.RoutesAdvertise}} {
 		if a.address == "" {
 			continue
 		}

@@ -1,15 +1,15 @@
 package bus
 
 import (
-	"cmp"
 	"fmt"
-	"net"
 	"net/url"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 )
 
 const (
@@ -24,21 +24,10 @@ const (
 	writeDeadline = 2 * time.Second
 	// MaxPayload is the maximum size of a message in bytes, which is NATS's default.
 	MaxPayload = 1 << 20
-	// maxPending is the number of bytes that may be queued for one connection of this server before it is closed. From
+	// MaxPending is the number of bytes that may be queued for one connection of this server before it is closed. From
 	// three quarters of it on, the server slows down the connections that publish to it. Clients that publish by TCP
-	// are stopped long before that (pace.go).
-	maxPending = 16 << 20
-	// maxClients is the default for Options.Connections. ownConnections are added to it for the node's own.
-	maxClients     = 10_000
-	ownConnections = 8
-	// maxSubscriptions is the limit per connection. The server has one limit for all of them, and the node's internal
-	// connections need two subscriptions for each partition that is led here.
-	maxSubscriptions = 50_000
-	// maxSubjectTokens limits the tokens of a subject that is subscribed to. The server allocates several maps for each.
-	maxSubjectTokens = 128
-	// With clientPing and clientPingsOut a dead client is detected within a minute and a half.
-	clientPing     = 30 * time.Second
-	clientPingsOut = 2
+	// are stopped long before that (gateway/nats/server/pace.go).
+	MaxPending = 16 << 20
 	// reportEvery is the number of failed dials of a route (one a second) after which the failure is logged again.
 	reportEvery = 300
 	// Start checks every startPause, up to startTries times, whether the listeners are open.
@@ -55,118 +44,80 @@ const (
 	noPort = 1 << 16
 )
 
-// startServer starts the embedded server and waits until its listeners are open. webSocket is the address of the
-// WebSocket listener, "" if there is none.
-func startServer(o Options, p *pace, log *serverLog) (s *server.Server, webSocket string, err error) {
-	options, err := serverOptions(o)
-	if err != nil {
-		return nil, "", err
-	}
-	if s, err = server.NewServer(options); err != nil {
-		return nil, "", err
-	}
-	options.CustomClientAuthentication.(*authenticator).accounts = s.LookupAccount
-	s.SetLoggerV2(log, false, false, false)
-	if o.Clients != "" {
-		if err := listenFor(s, o.Clients, o.Accepts, paceClient(p)); err != nil {
-			return nil, "", err
+// Listeners are those of an embedded server for its clients.
+type Listeners interface {
+	// Listen is called before the server starts.
+	Listen(*server.Server) error
+	// IsListening reports whether the listeners are open.
+	IsListening() bool
+}
+
+// StartServer starts an embedded server that was made with these options, and waits until its listeners are open. clients is nil if
+// it has none for clients. Warnings of the server that contain one of the texts in unlogged are dropped.
+func StartServer(s *server.Server, options *server.Options, clients Listeners, log zerolog.Logger, unlogged ...string) error {
+	serverLog := &serverLog{log: log, clients: ClientLog(log), closed: options.Port == noPort, unlogged: unlogged}
+	routed := options.Cluster.Port != 0
+	s.SetLoggerV2(serverLog, false, false, false)
+	if clients != nil {
+		if err := clients.Listen(s); err != nil {
+			return err
 		}
 	}
 	s.Start()
-	if webSocket, err = awaitListeners(s, o, log); err != nil {
+	err := awaitListeners(serverLog, func() bool {
+		return (!routed || s.ClusterAddr() != nil) && (clients == nil || clients.IsListening())
+	})
+	if err != nil {
 		s.Shutdown()
-		return nil, "", err
 	}
-	return s, webSocket, nil
-}
-
-// listeners is what a server tells about its listeners.
-type listeners interface {
-	Addr() net.Addr
-	ClusterAddr() *net.TCPAddr
-	// PortsInfo may return nil at any time, as it does whenever its goroutine does not run within maxWait.
-	PortsInfo(maxWait time.Duration) *server.Ports
+	return err
 }
 
 // awaitListeners waits until the listeners are open, or returns an error. It uses the machine's clock, as the server
 // does.
-func awaitListeners(s listeners, o Options, log *serverLog) (webSocket string, err error) {
+func awaitListeners(log *serverLog, open func() bool) error {
 	for range startTries {
 		if err := log.startError(); err != nil {
-			return "", err
+			return err
 		}
-		if (o.Routes == "" || s.ClusterAddr() != nil) && (o.Clients == "" || s.Addr() != nil) {
-			if address, open := webSocketAddress(s, o); open {
-				return address, nil
-			}
+		if open() {
+			return nil
 		}
 		passed := make(chan struct{})
 		clock.System().AfterFunc(startPause, func() { close(passed) })
 		<-passed
 	}
-	return "", fmt.Errorf("the listeners did not open within %v", startPause*startTries)
+	return fmt.Errorf("the listeners did not open within %v", startPause*startTries)
 }
 
-// webSocketAddress returns the address of the WebSocket listener, with the actual port if port 0 was asked for. It returns false
-// if that listener is not known to be open yet.
-func webSocketAddress(s listeners, o Options) (address string, open bool) {
-	if o.WebSocket == "" {
-		return "", true
+// BaseOptions returns the options that all embedded servers of a node have. They include no listener.
+func BaseOptions(node msg.NodeID) *server.Options {
+	return &server.Options{
+		ServerName:             serverName(node),
+		NoSigs:                 true,
+		NoSystemAccount:        true,
+		DisableJetStreamBanner: true,
+		Port:                   noPort,
+		MaxPayload:             MaxPayload,
+		MaxPending:             MaxPending,
+		WriteDeadline:          writeDeadline,
+		WriteTimeout:           server.WriteTimeoutPolicyRetry,
+		MaxClosedClients:       1,
 	}
-	ports := s.PortsInfo(startPause)
-	if ports == nil || len(ports.WebSocket) == 0 {
-		return "", false
-	}
-	host, _, _ := splitAddress(o.WebSocket) // Options.check has validated it
-	at, err := url.Parse(ports.WebSocket[0])
-	if err != nil {
-		return o.WebSocket, true
-	}
-	return net.JoinHostPort(host, at.Port()), true
 }
 
 func serverOptions(o Options) (*server.Options, error) {
-	options := &server.Options{
-		ServerName:                 serverName(o),
-		NoSigs:                     true,
-		NoSystemAccount:            true,
-		DisableJetStreamBanner:     true,
-		Port:                       noPort,
-		MaxPayload:                 MaxPayload,
-		MaxPending:                 maxPending,
-		WriteDeadline:              writeDeadline,
-		WriteTimeout:               server.WriteTimeoutPolicyRetry,
-		MaxClosedClients:           1,
-		MaxConn:                    cmp.Or(o.Connections, maxClients) + ownConnections,
-		MaxSubs:                    maxSubscriptions,
-		MaxSubTokens:               maxSubjectTokens,
-		PingInterval:               clientPing,
-		MaxPingsOut:                clientPingsOut,
-		ConnectErrorReports:        reportEvery,
-		ReconnectErrorReports:      reportEvery,
-		Accounts:                   []*server.Account{server.NewAccount(busAccount), server.NewAccount(clientsAccount)},
-		TrustedKeys:                []string{trustedKey},
-		CustomClientAuthentication: &authenticator{admits: o.Admits},
-	}
-	if o.Clients != "" {
-		host, port, err := listenAddress(o.Clients)
-		if err != nil {
+	options := BaseOptions(o.Node)
+	options.ConnectErrorReports, options.ReconnectErrorReports = reportEvery, reportEvery
+	options.Accounts = []*server.Account{server.NewAccount(busAccount), server.NewAccount(clientsAccount)}
+	options.TrustedKeys, options.CustomClientAuthentication = []string{trustedKey}, &authenticator{}
+	if o.Clients != nil {
+		if err := o.Clients.Configure(options); err != nil {
 			return nil, err
 		}
-		options.Host, options.Port = host, port
-		options.TLSConfig, options.AllowNonTLS = o.ClientTLS, true
-		options.TLSTimeout = loginTimeout.Seconds()
-	}
-	if o.WebSocket != "" {
-		host, port, err := listenAddress(o.WebSocket)
-		if err != nil {
-			return nil, err
-		}
-		options.Websocket = server.WebsocketOpts{Host: host, Port: port, NoTLS: o.ClientTLS == nil, TLSConfig: o.ClientTLS,
-			Compression: true}
 	}
 	if o.Routes != "" {
-		host, port, err := listenAddress(o.Routes)
+		host, port, err := ListenAddress(o.Routes)
 		if err != nil {
 			return nil, err
 		}
@@ -175,7 +126,7 @@ func serverOptions(o Options) (*server.Options, error) {
 	return options, nil
 }
 
-func serverName(o Options) string { return fmt.Sprintf("node-%d", o.Node) }
+func serverName(node msg.NodeID) string { return fmt.Sprintf("node-%d", node) }
 
 // noHost is the route address that a server tells the others if they can't dial it. They fail to resolve it, without a
 // request to a name server.
@@ -214,8 +165,8 @@ func routePermission() *server.SubjectPermission {
 	return &server.SubjectPermission{Allow: RoutedSubjects}
 }
 
-// listenAddress splits an address, and replaces port 0 by the constant that NATS uses for a free port.
-func listenAddress(address string) (host string, port int, err error) {
+// ListenAddress splits an address, and replaces port 0 by the constant that NATS uses for a free port.
+func ListenAddress(address string) (host string, port int, err error) {
 	host, port, err = splitAddress(address)
 	if port == 0 {
 		port = server.RANDOM_PORT

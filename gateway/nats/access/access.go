@@ -15,10 +15,10 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/consume"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -27,7 +27,7 @@ import (
 type Options struct {
 	Node msg.NodeID
 	// Clients is the HOST:PORT of the listener for clients by TCP, WebSocket that for clients by WebSocket, "" for none.
-	// Origins are the web sites whose pages may connect by WebSocket (bus.LoginOptions).
+	// Origins are the web sites whose pages may connect by WebSocket (server.LoginOptions).
 	Clients, WebSocket string
 	Origins            []string
 	// TLS is the configuration of both listeners, nil for none.
@@ -75,7 +75,7 @@ const (
 // API serves NATS clients that log in. It is safe for concurrent use.
 type API struct {
 	o       Options
-	server  *bus.LoginServer
+	server  *server.LoginServer
 	sampled zerolog.Logger
 	// relay is a connection to the node's own NATS server. Answers arrive there on subjects that begin with inbox.
 	relay *wire.Conn
@@ -127,7 +127,7 @@ func Open(o Options) (*API, error) {
 	}
 	a.relay.Subscribe(a.inbox+">", "", a.receiveAnswer)
 	a.relay.Sync()
-	a.server, err = bus.StartLoginServer(bus.LoginOptions{
+	a.server, err = server.StartLoginServer(server.LoginOptions{
 		Node: o.Node, Clients: o.Clients, WebSocket: o.WebSocket, Origins: o.Origins, TLS: o.TLS,
 		AllowPlain: o.Anonymous, Login: a.login, Principal: a.principalOf, Accepts: o.Accepts, Connections: o.Connections,
 		Memory: o.Memory, Clock: o.Clock, Log: o.Log,

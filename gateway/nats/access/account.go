@@ -165,7 +165,7 @@ func (acc *account) revoked() bool {
 	return !acc.api.o.Authority.Valid(session)
 }
 
-// principalOf implements bus.LoginOptions.Principal.
+// principalOf implements server.LoginOptions.Principal.
 func (a *API) principalOf(name string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

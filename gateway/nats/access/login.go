@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/consume"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -23,16 +23,16 @@ type login struct {
 var errNoCredentials = errors.New("it sent no user, token or certificate, and this listener needs one")
 
 // login verifies a login, and puts the client into the account of its principal.
-func (a *API) login(q *bus.Login) (bus.Admission, error) {
+func (a *API) login(q *server.Login) (server.Admission, error) {
 	ctx, cancel := context.WithTimeout(q.Context, loginTimeout)
 	defer cancel()
 	session, err := a.verify(ctx, q)
 	if err != nil {
-		return bus.Admission{}, err
+		return server.Admission{}, err
 	}
 	acc, err := a.enter(&auth.Client{Principal: session.Principal, Address: q.Address, ID: consume.ClientID}, q.Dial)
 	if err != nil {
-		return bus.Admission{}, err
+		return server.Admission{}, err
 	}
 	l := &login{session: session, disconnect: q.Disconnect}
 	a.mu.Lock()
@@ -40,13 +40,13 @@ func (a *API) login(q *bus.Login) (bus.Admission, error) {
 	a.mu.Unlock()
 	if !a.o.Authority.Valid(session) { // it changed in the meantime, before the login was registered
 		a.leave(acc, l)
-		return bus.Admission{}, errors.New("the login was revoked")
+		return server.Admission{}, errors.New("the login was revoked")
 	}
-	return bus.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
+	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
 		Left: func() { a.leave(acc, l) }}, nil
 }
 
-func (a *API) verify(ctx context.Context, q *bus.Login) (auth.Session, error) {
+func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error) {
 	switch {
 	case q.Token != "":
 		return a.o.Authority.LoginWithToken(ctx, q.Token)

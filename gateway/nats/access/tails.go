@@ -60,7 +60,7 @@ func (a *API) checkTails() (accounts int) {
 	return accounts
 }
 
-// tailSubscribers returns the accounts that subscribe to each topic's tail. list is bus.LoginServer.Subscriptions.
+// tailSubscribers returns the accounts that subscribe to each topic's tail. list is server.LoginServer.Subscriptions.
 func (a *API) tailSubscribers(image *metadata.Image, list func(func(account, subject string)) error) (
 	wanted map[string]map[*account]bool, accounts int, err error) {
 	a.mu.Lock()

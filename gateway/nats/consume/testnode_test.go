@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/server"
 )
 
 // patience is the time limit for expected events.
@@ -53,7 +54,7 @@ type testNode struct {
 func newTestNode(t *testing.T, members int) *testNode {
 	w := &testNode{T: t, clock: clock.NewVirtual(time.UnixMilli(1_700_000_000_000)), notifications: make(chan []byte, 100),
 		epochs: map[string][]int32{}, committed: map[int32]int64{}, assigned: []msg.AssignedTopic{}, partition: &fakePartition{}}
-	b, err := bus.Start(bus.Options{Node: 1, Cluster: "c", Clients: "127.0.0.1:0", Log: zerolog.Nop()})
+	b, err := server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c", Log: zerolog.Nop()}, Clients: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

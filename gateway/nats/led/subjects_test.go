@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
@@ -42,7 +43,7 @@ func image(t *testing.T) *metadata.Image {
 
 // Whatever partitions the node leads, each message to one of them arrives once, and messages to others find nobody.
 func TestMessagesArriveForLedPartitions(t *testing.T) {
-	b, err := bus.Start(bus.Options{Node: 1, Cluster: "c", Clients: "127.0.0.1:0", Log: zerolog.Nop()})
+	b, err := server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c", Log: zerolog.Nop()}, Clients: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

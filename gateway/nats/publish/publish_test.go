@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/server"
 )
 
 // patience is how long a test waits for a response that must come.
@@ -59,9 +60,9 @@ func (d *damagedPartition) Post(m msg.Message) error {
 }
 
 // open starts a NATS server and the API for the topics t and p3 with a partition each, and connects a client.
-func open(t *testing.T, log *damagedPartition) (*bus.Bus, *API, *nats.Conn) {
+func open(t *testing.T, log *damagedPartition) (*server.NodeServer, *API, *nats.Conn) {
 	t.Helper()
-	b, err := bus.Start(bus.Options{Node: 1, Cluster: "c", Clients: "127.0.0.1:0", Log: zerolog.Nop()})
+	b, err := server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c", Log: zerolog.Nop()}, Clients: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
@@ -21,7 +22,7 @@ const patience = 10 * time.Second
 
 // testServer is a NATS server, with connections of a node to it and one client.
 type testServer struct {
-	bus    *bus.Bus
+	bus    *server.NodeServer
 	client *nats.Conn
 
 	mu    sync.Mutex
@@ -29,7 +30,7 @@ type testServer struct {
 }
 
 func newTestServer(t *testing.T) *testServer {
-	b, err := bus.Start(bus.Options{Node: 1, Cluster: "test", Clients: "127.0.0.1:0", Log: zerolog.Nop()})
+	b, err := server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "test", Log: zerolog.Nop()}, Clients: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

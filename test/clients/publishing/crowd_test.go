@@ -31,7 +31,7 @@ func raw(t *testing.T, h *testNode) net.Conn {
 }
 
 // A publisher that never reads its answers is disconnected. Others are delayed until then, which takes some tenths of a
-// second, and by the messages that were accepted from it. TestClientThatDoesNotReadIsDisconnected in actors/network/bus bounds
+// second, and by the messages that were accepted from it. TestClientThatDoesNotReadIsDisconnected in gateway/nats/server bounds
 // the former on the virtual clock.
 func TestPublisherThatReadsNoAnswersIsDisconnected(t *testing.T) {
 	long.Test(t)

@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"errors"
@@ -11,13 +11,14 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // It happens within half a second, earlier than the server itself would do it, as the client delays others.
 func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	t.Parallel()
 	o, virtual := node(1), clock.NewVirtual(time.Now())
-	o.Clients, o.Clock = "127.0.0.1:0", virtual
+	o.Clients, o.Bus.Clock = "127.0.0.1:0", virtual
 	b := start(t, o)
 	silent, err := net.Dial("tcp", b.ClientsAddress())
 	if err != nil {
@@ -27,7 +28,7 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	if _, err := silent.Write([]byte("CONNECT {\"verbose\":false}\r\nSUB _INBOX.silent 1\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	conn, err := nats.Connect("", nats.InProcessServer(b), nats.Token(GatewayToken))
+	conn, err := nats.Connect("", nats.InProcessServer(b), nats.Token(bus.GatewayToken))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func TestSlowInternalConnectionIsKept(t *testing.T) {
 	if _, err := conn.Read(buf); err != nil { // INFO
 		t.Fatal(err)
 	}
-	if _, err := fmt.Fprintf(conn, "CONNECT {\"verbose\":false,\"auth_token\":%q}\r\nSUB troupe.x 1\r\n", GatewayToken); err != nil {
+	if _, err := fmt.Fprintf(conn, "CONNECT {\"verbose\":false,\"auth_token\":%q}\r\nSUB troupe.x 1\r\n", bus.GatewayToken); err != nil {
 		t.Fatal(err)
 	}
 	for !b.HasClientSubscribers("troupe.x") {
@@ -92,7 +93,7 @@ func TestSlowInternalConnectionIsKept(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	pause := writeDeadline * 3 / 2 / messages
+	pause := bus.BaseOptions(1).WriteDeadline * 3 / 2 / messages
 	for heard := 0; heard < messages*len(buf); time.Sleep(pause) {
 		n, err := conn.Read(buf)
 		if heard += n; err != nil {

@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"bufio"
@@ -39,15 +39,6 @@ func loginServer(t *testing.T, change func(*LoginOptions)) *LoginServer {
 	}
 	t.Cleanup(s.Close)
 	return s
-}
-
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, patience)
-		}
-	}
 }
 
 func TestClientsOfAnAccountReachOnlyItsOwnConnection(t *testing.T) {

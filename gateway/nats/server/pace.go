@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"net"
@@ -26,7 +26,7 @@ const (
 
 // pace stops reading from clients while they send more than the native gateway processes, so that TCP flow control
 // slows them down. The server's own means are not enough: it delays a client by 10 ms for each 64 KiB, and closes the
-// gateway's internal connection when maxPending is queued for it, which many clients together soon reach. Everything
+// gateway's internal connection when bus.MaxPending is queued for it, which many clients together soon reach. Everything
 // queued would then be lost.
 //
 // All bytes that clients send are counted, as their recipient is not known before the server has parsed them.
@@ -51,7 +51,7 @@ func newPace(c clock.Clock) *pace { return &pace{clock: c, progress: make(chan s
 
 // Pace limits clients to the speed of the native gateway. flush must call done once the gateway has processed, or lost,
 // everything that had been sent to it by then.
-func (b *Bus) Pace(flush func(done func())) { b.pace.flush.Store(&flush) }
+func (s *NodeServer) Pace(flush func(done func())) { s.pace.flush.Store(&flush) }
 
 // Limit is the quota of a client. It is called with the number of bytes that the client has sent since the last call, and
 // returns for how long the client must pause now. Meanwhile only a few bytes a second are read from the client, so that it
@@ -59,7 +59,7 @@ func (b *Bus) Pace(flush func(done func())) { b.pace.flush.Store(&flush) }
 type Limit func(sent int) time.Duration
 
 // Limit sets the quota of all clients together.
-func (b *Bus) Limit(l Limit) { b.pace.limit.Store(&l) }
+func (s *NodeServer) Limit(l Limit) { s.pace.limit.Store(&l) }
 
 func (p *pace) ahead() int64 { return p.sent.Load() - p.processed.Load() }
 

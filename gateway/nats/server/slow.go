@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"sync"
@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 const (
@@ -19,10 +20,10 @@ const (
 	minRead = 1 << 20
 )
 
-// slowReaders disconnects clients that read too slowly. When three quarters of maxPending are queued for a client, the
+// slowReaders disconnects clients that read too slowly. When three quarters of bus.MaxPending are queued for a client, the
 // server delays every publisher to that client a little at each message. The publishers are this node's internal
 // connections, so all other clients that they serve are delayed, too. The server itself closes such a client only after
-// writeDeadline or when maxPending is reached, which is too late for the others.
+// writeDeadline or when bus.MaxPending is reached, which is too late for the others.
 type slowReaders struct {
 	server *server.Server
 	clock  clock.Clock
@@ -74,7 +75,7 @@ func (r *slowReaders) disconnectSlow() {
 		return
 	}
 	for _, c := range all.Conns {
-		if c.Pending <= maxPending/4*3 {
+		if c.Pending <= bus.MaxPending/4*3 {
 			break
 		}
 		if c.Port == 0 {

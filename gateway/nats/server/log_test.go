@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"strings"
@@ -11,7 +11,7 @@ func TestClientErrorsAreRateLimitedInLog(t *testing.T) {
 	const refusals = 10_000
 	var log logBuffer
 	o := node(1)
-	o.Clients, o.WebSocket, o.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
+	o.Clients, o.WebSocket, o.Bus.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
 	b := start(t, o)
 	for _, url := range []string{b.ClientsAddress(), "ws://" + b.WebSocketAddress()} {
 		conn, _ := client(t, url)
@@ -38,7 +38,7 @@ func TestClientErrorsAreRateLimitedInLog(t *testing.T) {
 func TestLogHasNoWarningOfServerAboutWebSocketWithoutTLS(t *testing.T) {
 	var log logBuffer
 	o := node(1)
-	o.Clients, o.WebSocket, o.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
+	o.Clients, o.WebSocket, o.Bus.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
 	start(t, o)
 	loginServer(t, func(o *LoginOptions) { o.Log = zerolog.New(&log) })
 	if log.has("DO NOT USE IN PRODUCTION")() {

@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // LoginServer is a NATS server for clients that log in. Each client is put into the account that its login returns. The
@@ -104,17 +105,11 @@ func (s *LoginServer) start() error {
 	if err != nil {
 		return err
 	}
-	log := newServerLog(Options{Clients: s.o.Clients, Log: s.o.Log})
-	log.logins = true
 	if s.server, err = server.NewServer(options); err != nil {
 		return err
 	}
-	s.server.SetLoggerV2(log, false, false, false)
-	if err := listenFor(s.server, s.o.Clients, s.o.Accepts, s.admit); err != nil {
-		return err
-	}
-	s.server.Start()
-	if _, err := awaitListeners(s.server, Options{Clients: s.o.Clients}, log); err != nil {
+	// Check logs refused logins itself, with the reason.
+	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, "authentication error"); err != nil {
 		return err
 	}
 	if s.o.WebSocket == "" {
@@ -123,34 +118,30 @@ func (s *LoginServer) start() error {
 	return s.webSocket.open(s)
 }
 
-const (
-	// loginTimeout is how long a client may take for each step before it is logged in: the request to upgrade to WebSocket,
-	// the TLS handshake, and CONNECT.
-	loginTimeout = 5 * time.Second
-	// maxControlLine limits a line of the protocol, such as CONNECT, which is all that a client can send before its login. It
-	// has room for a token, and for a subject of 4 KiB.
-	maxControlLine = 32 << 10
-)
+// loginListeners implements bus.Listeners.
+type loginListeners struct{ *LoginServer }
+
+func (l loginListeners) Listen(s *server.Server) error {
+	return listenFor(s, l.o.Clients, l.o.Accepts, l.admit)
+}
+func (l loginListeners) IsListening() bool { return l.server.Addr() != nil }
+
+// maxControlLine limits a line of the protocol, such as CONNECT, which is all that a client can send before its login. It
+// has room for a token, and for a subject of 4 KiB.
+const maxControlLine = 32 << 10
 
 func (s *LoginServer) admit(c net.Conn) net.Conn { return s.admission.admit(c, s.pace) }
 
 func (s *LoginServer) serverOptions() (*server.Options, error) {
-	host, port, err := listenAddress(s.o.Clients)
-	if err != nil {
+	options := bus.BaseOptions(s.o.Node)
+	var err error
+	if options.Host, options.Port, err = bus.ListenAddress(s.o.Clients); err != nil {
 		return nil, err
 	}
-	connections := cmp.Or(s.o.Connections, maxClients)
-	options := &server.Options{
-		ServerName: fmt.Sprintf("node-%d", s.o.Node), NoSigs: true, NoSystemAccount: true, DisableJetStreamBanner: true,
-		Host: host, Port: port, TLSConfig: s.o.TLS, AllowNonTLS: s.o.AllowPlain, TLSTimeout: loginTimeout.Seconds(),
-		AuthTimeout: loginTimeout.Seconds(),
-		MaxPayload:  MaxPayload, MaxPending: maxPending, MaxControlLine: maxControlLine,
-		WriteDeadline: writeDeadline, WriteTimeout: server.WriteTimeoutPolicyRetry, MaxClosedClients: 1,
-		// Each client may have an account of its own, in which there is a connection of this node.
-		MaxConn: 2*connections + maxAnonymous + ownConnections, MaxSubs: maxSubscriptions, MaxSubTokens: maxSubjectTokens,
-		PingInterval: clientPing, MaxPingsOut: clientPingsOut,
-		CustomClientAuthentication: s,
-	}
+	options.TLSConfig, options.AllowNonTLS, options.TLSTimeout = s.o.TLS, s.o.AllowPlain, loginTimeout.Seconds()
+	options.AuthTimeout, options.MaxControlLine, options.CustomClientAuthentication = loginTimeout.Seconds(), maxControlLine, s
+	// Each client may have an account of its own, in which there is a connection of this node.
+	limitClients(options, 2*cmp.Or(s.o.Connections, maxClients)+maxAnonymous)
 	if s.o.WebSocket != "" {
 		options.Websocket = s.webSocketOptions()
 	}
@@ -162,7 +153,7 @@ func (s *LoginServer) Addresses() (clients, webSocket string) {
 	return s.server.Addr().String(), s.webSocket.address()
 }
 
-// Pace limits clients to the speed at which their messages are processed. It has the contract of Bus.Pace.
+// Pace limits clients to the speed at which their messages are processed. It has the contract of NodeServer.Pace.
 func (s *LoginServer) Pace(flush func(done func())) { s.pace.flush.Store(&flush) }
 
 // InProcessConn opens a connection of the node itself. The token that it logs in with is the name of an account.

@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // webSocket is the WebSocket listener of a LoginServer. The NATS server would open its own listener, which accepts any
@@ -43,12 +45,11 @@ func (w *webSocket) open(s *LoginServer) error {
 	if err != nil {
 		return err
 	}
-	host, port, err := splitAddress(s.o.WebSocket)
-	if err != nil {
+	if _, _, err := bus.ListenAddress(s.o.WebSocket); err != nil {
 		return err
 	}
 	keepAlive := net.ListenConfig{KeepAlive: -1} // NATS has its own pings
-	l, err := keepAlive.Listen(context.Background(), "tcp", net.JoinHostPort(host, fmt.Sprint(port)))
+	l, err := keepAlive.Listen(context.Background(), "tcp", s.o.WebSocket)
 	if err != nil {
 		return fmt.Errorf("opening the WebSocket listener: %w", err)
 	}
@@ -58,7 +59,7 @@ func (w *webSocket) open(s *LoginServer) error {
 		l = tls.NewListener(l, s.o.TLS)
 	}
 	w.http = &http.Server{Handler: handler, ReadTimeout: loginTimeout, MaxHeaderBytes: maxUpgradeHeader,
-		ErrorLog: stdlog.New(handshakeLog{newServerLog(Options{Log: s.o.Log}).clients}, "", 0)}
+		ErrorLog: stdlog.New(handshakeLog{bus.ClientLog(s.o.Log)}, "", 0)}
 	w.http.SetKeepAlivesEnabled(false)
 	w.served.Go(func() {
 		if err := w.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {

@@ -1,4 +1,4 @@
-package bus
+package server
 
 import (
 	"bytes"
@@ -80,15 +80,15 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 		second, third := start(t, node(2)), start(t, node(3))
 		peer(t, b, second.RoutesAddress())
 		peer(t, b, second.RoutesAddress(), third.RoutesAddress())
-		eventually(t, hears(b, second))
-		eventually(t, hears(b, third))
+		awaitHeard(t, b, second)
+		awaitHeard(t, b, third)
 		if err := endpoint.Publish("troupe.tail.x", nil); err != nil {
 			t.Fatal(err)
 		}
 		second.Close()
 		third.Close()
 		peer(t, b)
-		eventually(t, routes(b, 0))
+		await(t, "the routes are closed", func() bool { return b.Stats().Routes == 0 })
 		for _, c := range clients {
 			if answer, err := c.conn.Request("troupe.x", nil, patience); err != nil || string(answer.Data) != "heard troupe.x" {
 				t.Fatalf("round %d, %s: a request is answered with %v, %v; closed: %v", round, c.name, answer, err, c.closed.Load())
@@ -96,7 +96,7 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 		}
 	}
 	for _, c := range clients {
-		eventually(t, func() bool { return c.heard.Load() >= rounds || c.closed.Load() })
+		await(t, "the tail arrives", func() bool { return c.heard.Load() >= rounds || c.closed.Load() })
 		if got := c.heard.Load(); got != rounds || c.closed.Load() {
 			t.Errorf("%s: heard %d messages, want %d; closed: %v", c.name, got, rounds, c.closed.Load())
 		}
@@ -108,7 +108,7 @@ func TestClientMaySendConnectAfterRoutesHaveChanged(t *testing.T) {
 	o := node(1)
 	o.Clients = "127.0.0.1:0"
 	b, other := start(t, o), start(t, node(2))
-	eventually(t, func() bool {
+	await(t, "a late CONNECT is accepted", func() bool {
 		late, err := net.Dial("tcp", b.ClientsAddress())
 		if err != nil {
 			t.Fatal(err)
@@ -128,7 +128,7 @@ func TestClientsMayDisconnectWhileRoutesChange(t *testing.T) {
 	t.Parallel()
 	const rounds, clients = 20, 200
 	o := node(1)
-	o.Clients, o.RoutesAdvertise = "127.0.0.1:0", "127.0.0.1:1" // a node dials at once those whose addresses sort behind its own
+	o.Clients, o.Bus.RoutesAdvertise = "127.0.0.1:0", "127.0.0.1:1" // a node dials at once those whose addresses sort behind its own
 	b, other := start(t, o), start(t, node(2))
 	for range rounds {
 		var leaving []net.Conn

@@ -1,0 +1,17 @@
+// Package server lets NATS clients connect, by TCP and WebSocket, and limits what they can cost the node. It knows nothing of
+// the API's requests. There are two embedded NATS servers that clients can connect to:
+//
+//   - Clients that don't authenticate connect to the node's own server, which is part of the bus (actors/network/bus) and has routes
+//     to the other nodes. node_server.go adds the listeners to it.
+//   - Clients that authenticate connect to a second server (login_server.go), which has accounts of its own and no routes.
+//     gateway/nats/access passes their requests on.
+//
+// On both, a client may publish requests below "troupe.", and receive answers, tails and deliveries. It can't answer for the
+// node or send messages to another client (limits.go).
+//
+// pace.go slows down clients that publish faster than this node processes, through the listener of listen.go. slow.go
+// disconnects clients that read too slowly and delay others, and buffers.go those for which a server holds too much.
+// admission.go limits the connections of the second server before and after authentication, also those by WebSocket (websocket.go).
+//
+// listen.go and websocket.go use private fields of the NATS server. Tests fail if another version lacks them.
+package server

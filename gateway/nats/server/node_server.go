@@ -1,0 +1,165 @@
+package server
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/netip"
+	"net/url"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/bus"
+)
+
+// Options configure a NodeServer. An address is HOST:PORT; port 0 picks a free port.
+type Options struct {
+	// Bus configures the server and its routes. Start sets its field Clients.
+	Bus bus.Options
+	// Clients is the address of the listener for NATS clients by TCP, WebSocket that for clients by WebSocket. "" means
+	// none; WebSocket needs Clients.
+	Clients, WebSocket string
+	// Connections is the maximum number of connected clients; 0 means 10 000.
+	Connections int
+	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
+	Memory int64
+	// TLS is the configuration for clients, nil for none. Clients by TCP may do without TLS, those by WebSocket may not.
+	TLS *tls.Config
+	// Admits reports whether clients may connect at the moment. Nil means that they always may.
+	Admits func() bool
+	// Accepts reports whether an address may open another connection by TCP. Nil means that every address may.
+	Accepts func(netip.Addr) bool
+}
+
+// NodeServer is the node's own NATS server: the bus, with the listeners for clients that don't authenticate.
+type NodeServer struct {
+	*bus.Bus
+	o      Options
+	server *server.Server
+	pace   *pace
+	slow   slowReaders
+	// webSocket is the address of the WebSocket listener, "" if there is none.
+	webSocket string
+}
+
+// Start starts the bus and opens the listeners. The error names the one that could not be opened; then everything is closed again.
+func Start(o Options) (*NodeServer, error) {
+	if o.Bus.Clock == nil {
+		o.Bus.Clock = clock.System()
+	}
+	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock)}
+	o.Bus.Clients = nodeClients{s}
+	var err error
+	if s.Bus, err = bus.Start(o.Bus); err != nil {
+		return nil, err
+	}
+	if o.Clients != "" {
+		s.slow.server, s.slow.clock, s.slow.log = s.server, o.Bus.Clock, o.Bus.Log
+		s.slow.buffers.limit = bufferLimit(o.Memory)
+		s.slow.check()
+	}
+	return s, nil
+}
+
+// ClientsAddress returns the address of the NATS client listener, "" if there is none.
+func (s *NodeServer) ClientsAddress() string {
+	if s.o.Clients == "" {
+		return ""
+	}
+	return s.server.Addr().String()
+}
+
+// WebSocketAddress returns the address of the WebSocket listener, "" if there is none.
+func (s *NodeServer) WebSocketAddress() string { return s.webSocket }
+
+func (s *NodeServer) admits() bool { return s.o.Admits == nil || s.o.Admits() }
+
+// DisconnectClients disconnects all clients that Options.Admits does not let in any more.
+func (s *NodeServer) DisconnectClients() {
+	if s.admits() {
+		return
+	}
+	all, err := s.server.Connz(&server.ConnzOptions{Limit: math.MaxInt32})
+	if err != nil {
+		s.o.Bus.Log.Warn().Err(err).Msg("the NATS server does not say which clients are connected")
+		return
+	}
+	for _, c := range all.Conns {
+		if c.Port != 0 { // not an internal connection of this node
+			_ = s.server.DisconnectClientByID(c.Cid) // an error means that it has gone
+		}
+	}
+}
+
+// Close disconnects all clients and closes the bus.
+func (s *NodeServer) Close() {
+	s.slow.stop()
+	s.Bus.Close()
+}
+
+// nodeClients implements bus.Clients.
+type nodeClients struct{ *NodeServer }
+
+func (c nodeClients) Admit() (*server.Permissions, bool) { return clientPermissions(), c.admits() }
+
+func (c nodeClients) Configure(options *server.Options) (err error) {
+	o := c.o
+	limitClients(options, cmp.Or(o.Connections, maxClients))
+	if o.Clients == "" {
+		if o.WebSocket != "" {
+			return errors.New("the WebSocket listener needs the one for NATS clients by TCP: it can't be open alone")
+		}
+		return nil
+	}
+	if options.Host, options.Port, err = bus.ListenAddress(o.Clients); err != nil {
+		return fmt.Errorf("the clients address: %w", err)
+	}
+	options.TLSConfig, options.AllowNonTLS, options.TLSTimeout = o.TLS, true, loginTimeout.Seconds()
+	if o.WebSocket != "" {
+		host, port, err := bus.ListenAddress(o.WebSocket)
+		if err != nil {
+			return fmt.Errorf("the WebSocket address: %w", err)
+		}
+		options.Websocket = server.WebsocketOpts{Host: host, Port: port, NoTLS: o.TLS == nil, TLSConfig: o.TLS, Compression: true}
+	}
+	return nil
+}
+
+func (c nodeClients) Listen(s *server.Server) error {
+	if c.server = s; c.o.Clients == "" {
+		return nil
+	}
+	return listenFor(s, c.o.Clients, c.o.Accepts, paceClient(c.pace))
+}
+
+func (c nodeClients) IsListening() (open bool) {
+	if c.o.Clients != "" && c.server.Addr() == nil {
+		return false
+	}
+	c.webSocket, open = webSocketAddress(c.server.PortsInfo, c.o.WebSocket)
+	return open
+}
+
+// webSocketAddress returns the address of the WebSocket listener, with the actual port if port 0 was configured. It returns false
+// if that listener is not known to be open yet. portsInfo may return nil at any time, as it does whenever its goroutine does not run
+// within maxWait.
+func webSocketAddress(portsInfo func(maxWait time.Duration) *server.Ports, configured string) (address string, open bool) {
+	if configured == "" {
+		return "", true
+	}
+	ports := portsInfo(time.Millisecond)
+	if ports == nil || len(ports.WebSocket) == 0 {
+		return "", false
+	}
+	host, _, _ := net.SplitHostPort(configured) // Configure has validated it
+	at, err := url.Parse(ports.WebSocket[0])
+	if err != nil {
+		return configured, true
+	}
+	return net.JoinHostPort(host, at.Port()), true
+}
