@@ -96,8 +96,17 @@ type Lease interface {
 	Moves() bool
 }
 
+// Leads reports whether the replica on node has the leader's role. That decides which node subscribes or announces for the partition.
+// It is no permission to respond to clients: see ServesAsLeader.
+func (s *State) Leads(node NodeID) bool { return s.Role == Leader && s.Leader == node }
+
+// ServesAsLeader reports whether node may respond as the partition's leader: it has the role, its log is usable, and its lease lasts.
+// Otherwise the response is Err, or else NOT_LEADER_OR_FOLLOWER.
+func (s *State) ServesAsLeader(node NodeID, now time.Time) bool {
+	return s.Leads(node) && s.Err == nil && !s.Expired(now)
+}
+
 // Expired reports whether the lease that the replica had as leader has ended, so that another replica may lead by now.
-// Call it before answering a client from a leader's state; if it returns true, answer NOT_LEADER_OR_FOLLOWER.
 func (s *State) Expired(now time.Time) bool { return s.Lease != nil && !now.Before(s.Lease.Until()) }
 
 // LeadershipMoves reports whether a leadership transfer from or to this replica is under way. During a transfer away

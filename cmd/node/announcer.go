@@ -63,7 +63,7 @@ func newAnnouncer(node msg.NodeID, c clock.Clock, log zerolog.Logger) *announcer
 func (a *announcer) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 	defer a.watch.Changed(id)
 	l := msg.Leadership{Leader: s.Leader, Epoch: s.Epoch, InSync: s.InSync}
-	if s.Role != msg.Leader || s.Leader != a.node {
+	if !s.Leads(a.node) {
 		known, ok := a.table.Get(id)
 		if !ok || known.Leader != a.node || s.LeadershipMoves() {
 			return // during a leadership transfer clients should stay with this node

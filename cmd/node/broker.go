@@ -5,21 +5,26 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/validate"
 )
 
 // openBroker creates the API on which all protocols build. The node's image must be up to date.
 func (n *Node) openBroker() error {
-	controller := n.newAdmin()
+	controller := n.adminClient()
 	n.gateways.admin.Store(controller)
 	n.gateways.broker.Store(broker.New(broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.watch, At: n.actors.system.At,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
+		Configs: validate.NewConfigs(n.o.ID, n.static()),
 	}))
 	return nil
 }
 
-// newAdmin returns a client that sends requests to the controller.
-func (n *Node) newAdmin() *admin.Client {
-	return admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
-		Configs: n.configs(), Name: fmt.Sprintf("node-%d", n.o.ID)})
+// adminClient returns the node's client for requests to the controller. Only the steps of the start call it, once the actors exist.
+func (n *Node) adminClient() *admin.Client {
+	if n.actors.admin == nil {
+		n.actors.admin = admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
+			Configs: n.configs(), Name: fmt.Sprintf("node-%d", n.o.ID)})
+	}
+	return n.actors.admin
 }

@@ -15,8 +15,7 @@ import (
 // membersSubject is the bus subject on which nodes report the group members that they serve.
 const membersSubject = "troupe.news.members"
 
-// serveConsumers starts the part of the NATS gateway that serves consumers. It must run after serveKafka, which
-// provides the function that creates the offsets topic.
+// serveConsumers starts the part of the NATS gateway that serves consumers.
 func (n *Node) serveConsumers(context.Context) error {
 	if !n.servesNATSRequests() {
 		return nil
@@ -24,7 +23,7 @@ func (n *Node) serveConsumers(context.Context) error {
 	c, err := consume.Open(consume.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
-		OffsetsTopic: n.gateways.kafka.Load().EnsureOffsetsTopic, Tell: n.publishMembers, Log: n.log, Random: n.o.Random,
+		OffsetsTopic: n.gateways.broker.Load().EnsureOffsetsTopic, Tell: n.publishMembers, Log: n.log, Random: n.o.Random,
 		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion,
 	})
 	if err != nil {

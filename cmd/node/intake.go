@@ -16,7 +16,7 @@ func (n *Node) openIntake(context.Context) error {
 	consumers, operators := n.gateways.consumers.Load(), n.gateways.operators
 	a, err := intake.Open(intake.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load,
-		Directory: n.actors.host, ProducerID: n.gateways.kafka.Load().TakeProducerID,
+		Directory: n.actors.host, ProducerID: n.gateways.broker.Load().TakeProducerID,
 		Group: consumers.ReceiveRequest, Fetch: consumers.ReceiveFetchWithin, Admin: operators.Receive,
 		Authority: n.authority, Quotas: n.quotas, Clock: n.o.Clock, Log: n.log, Random: n.o.Random, Memory: n.expansion,
 	})

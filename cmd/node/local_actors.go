@@ -5,6 +5,7 @@ import (
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/coordinator/txn"
+	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -19,4 +20,6 @@ type localActors struct {
 	// transactions are the transaction coordinators, with the same rule.
 	transactions     *statelog.Coordinators
 	transactionMeter txn.Meter
+	// admin sends requests to the controller. See adminClient.
+	admin *admin.Client
 }

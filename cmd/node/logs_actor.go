@@ -1,15 +1,20 @@
 package node
 
 import (
+	"time"
+
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 )
 
 // logReporter is the actor that reports the offsets of the logs that this node leads, from what the partitions have published.
-type logReporter struct{ directory msg.Directory }
+type logReporter struct {
+	node      msg.NodeID
+	directory msg.Directory
+}
 
 func (n *Node) logReporter() actors.Spec {
-	return actors.Spec{Name: msg.LogsName, New: func() actors.Actor { return logReporter{n.actors.host} }}
+	return actors.Spec{Name: msg.LogsName, New: func() actors.Actor { return logReporter{n.o.ID, n.actors.host} }}
 }
 
 func (logReporter) Started(*actors.Context) error { return nil }
@@ -23,7 +28,7 @@ func (r logReporter) Receive(c *actors.Context, m msg.Message) {
 	}
 	for _, t := range q.Logs {
 		for _, n := range t.Partitions {
-			start, end := r.offsets(msg.TopicPartition{Topic: t.Topic, Partition: n})
+			start, end := r.offsets(msg.TopicPartition{Topic: t.Topic, Partition: n}, c.Now())
 			q.Starts, q.Ends = append(q.Starts, start), append(q.Ends, end)
 		}
 	}
@@ -33,12 +38,12 @@ func (r logReporter) Receive(c *actors.Context, m msg.Message) {
 func (logReporter) Idle(*actors.Context)    {}
 func (logReporter) Stopped(*actors.Context) {}
 
-func (r logReporter) offsets(id msg.TopicPartition) (start, end int64) {
+func (r logReporter) offsets(id msg.TopicPartition, now time.Time) (start, end int64) {
 	p, hosted := r.directory.Partition(id)
 	if !hosted {
 		return -1, -1
 	}
-	if s := p.View().State(); s.Role == msg.Leader && s.Err == nil {
+	if s := p.View().State(); s.ServesAsLeader(r.node, now) {
 		return s.LogStart, s.HighWatermark
 	}
 	return -1, -1

@@ -48,7 +48,7 @@ func (n *Node) startActors(context.Context) error {
 		Frames:            n.deps.frames,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,
-		Transactions:      func(q *msg.AddToTransaction) { n.transactionRouter().Add(q) },
+		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
 		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.table.Get,
 	}, n.deps.store)
 	n.actors.replicas = &replicas{
@@ -61,7 +61,7 @@ func (n *Node) startActors(context.Context) error {
 	}
 	n.actors.coordinators = group.NewCoordinators(group.Options{
 		Node: n.o.ID, Directory: n.actors.host, Image: n.image.Load, Static: n.o.Static, Random: n.o.Random,
-		Transactions: n.transactionRouter().Add, At: n.actors.system.At, Room: n.room, Describable: n.describable,
+		Transactions: n.router().AddToTransaction, At: n.actors.system.At, Room: n.room, Describable: n.describable,
 	}, n.actors.system, n.log)
 	n.authority.OnChange(n.actors.coordinators.AccessChanged)
 	n.actors.transactions = n.newTransactionCoordinators()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
@@ -57,7 +56,7 @@ func (n *Node) clusterStatus() clusterStatus {
 	}
 	if log, ok := n.actors.host.Partition(metadataPartition); ok {
 		state := log.View().State()
-		s.isController = state.Role == msg.Leader && !state.Expired(n.o.Clock.Now())
+		s.isController = state.ServesAsLeader(n.o.ID, n.o.Clock.Now())
 		s.lag = max(0, state.HighWatermark-1-s.offset)
 	}
 	if at := n.member.leaseRenewed.Load(); at != nil && !s.isController {

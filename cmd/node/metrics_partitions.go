@@ -121,7 +121,7 @@ func (n *Node) sumPartitions() partitionSums {
 		if s.add(id, state); n.isOffline(id) {
 			s.health.offline++
 		}
-		if state.Role == msg.Leader && !state.Expired(now) {
+		if state.ServesAsLeader(n.o.ID, now) {
 			s.addFollowers(view.Members(), state.LogEnd, now)
 			s.addReplication(state, minISR)
 			s.addHeldBack(state)

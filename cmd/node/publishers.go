@@ -31,8 +31,8 @@ func (n *Node) servePublishers(context.Context) error {
 	if n.gateways.operators, err = operate.Open(operate.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, Image: n.image.Load, Directory: n.actors.host,
 		At: n.actors.system.At, Admin: n.gateways.admin.Load(), Configs: validate.NewConfigs(n.o.ID, n.static()),
-		ProducerID: n.gateways.kafka.Load().TakeProducerID, WhenOpen: d.WhenOpen, Clock: n.o.Clock, Log: n.log,
-		EnsureTransactions: n.gateways.kafka.Load().EnsureTransactionsTopic, Transactions: n.transactionRouter().Send,
+		ProducerID: n.gateways.broker.Load().TakeProducerID, WhenOpen: d.WhenOpen, Clock: n.o.Clock, Log: n.log,
+		EnsureTransactions: n.gateways.broker.Load().EnsureTransactionsTopic, Router: n.router(),
 		Authority: n.authority, Expansion: n.expansion,
 	}); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (n *Node) servesNATSRequests() bool { return n.o.NATS != "" || n.listeners.
 func (n *Node) ledPartitions() []msg.TopicPartition {
 	return slices.DeleteFunc(n.actors.host.All(), func(id msg.TopicPartition) bool {
 		p, here := n.actors.host.Partition(id)
-		return !here || p.View().State().Role != msg.Leader
+		return !here || !p.View().State().Leads(n.o.ID)
 	})
 }
 

@@ -25,11 +25,11 @@ func (n *Node) Stop(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("stopping the node: %s: %w", what, err))
 		}
 	}
-	if client := n.gateways.admin.Load(); client != nil {
-		client.Stop()
-	}
 	n.transferLeaderships(ctx)
 	n.fenceSelf(ctx)
+	if client := n.gateways.admin.Load(); client != nil {
+		client.Stop() // not earlier: requests outlast the handover of the metadata log
+	}
 	if server := n.gateways.kafka.Load(); server != nil {
 		note("answering requests in flight", server.Shutdown(ctx))
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/coordinator/txn"
+	"github.com/troupe/troupe/gateway/broker/route"
 )
 
 // newTransactionCoordinators returns the coordinators of the transactional ids that this node may lead.
@@ -16,17 +17,17 @@ func (n *Node) newTransactionCoordinators() *statelog.Coordinators {
 	}, n.actors.system, n.log)
 }
 
-// transactionRouter returns a router to the coordinators of all transactional ids in the cluster.
-func (n *Node) transactionRouter() *txn.Router {
-	return &txn.Router{Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At}
+// router returns a router to the coordinators of all nodes. Partitions need it before the broker exists.
+func (n *Node) router() route.Router {
+	return route.Router{Image: n.image.Load, Leaders: n.actors.host, At: n.actors.system.At, Clock: n.o.Clock}
 }
 
-// takeProducerID calls f with a producer id that was never used before. It fails until the node serves Kafka clients.
+// takeProducerID calls f with a producer id that was never used before. It fails until the node serves clients.
 func (n *Node) takeProducerID(f func(int64, error)) {
-	server := n.gateways.kafka.Load()
-	if server == nil {
+	b := n.gateways.broker.Load()
+	if b == nil {
 		f(-1, msg.Errorf(kerr.CoordinatorLoadInProgress, "node %d is starting", n.o.ID))
 		return
 	}
-	server.TakeProducerID(f)
+	b.TakeProducerID(f)
 }

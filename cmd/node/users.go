@@ -73,7 +73,7 @@ func (n *Node) addFirstUsers(ctx context.Context) error {
 
 // setCredentials has the controller store the credentials of one mechanism.
 func (n *Node) setCredentials(ctx context.Context, credentials []msg.ScramCredential, m msg.ScramMechanism) error {
-	client, done := n.newAdmin(), make(chan error, 1)
+	client, done := n.adminClient(), make(chan error, 1)
 	admin.Decide(client, addUsersTimeout, func() *msg.AlterUsers {
 		q := &msg.AlterUsers{}
 		for _, c := range credentials {

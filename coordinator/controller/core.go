@@ -124,7 +124,7 @@ func (c *core) takeEffects() effects {
 
 // observe updates the core from the log's published state.
 func (c *core) observe(s *msg.State) {
-	leads := s.Role == msg.Leader && s.Leader == c.node.ID && s.Err == nil && !c.standby
+	leads := s.Leads(c.node.ID) && s.Err == nil && !c.standby
 	if c.leads && (!leads || s.Epoch != c.epoch) {
 		c.refuseWaiting()
 	}

@@ -25,7 +25,7 @@ func (a *actor) state() *msg.State {
 
 // leads reports whether the replica on this node leads, in the epoch that the actor knows.
 func (a *actor) leads(s *msg.State) bool {
-	return s.Role == msg.Leader && s.Leader == a.Node && s.Err == nil && (a.phase == inactive || s.Epoch == a.epoch)
+	return s.Leads(a.Node) && s.Err == nil && (a.phase == inactive || s.Epoch == a.epoch)
 }
 
 // followLeader checks who leads the log, and starts or stops coordinating accordingly.

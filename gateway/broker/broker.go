@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/gateway/validate"
 )
 
 // Options configure a Broker.
@@ -27,6 +28,8 @@ type Options struct {
 	At msg.Locate
 	// Admin sends requests to the controller.
 	Admin *admin.Client
+	// Configs resolves the configs of this node, and of topics.
+	Configs *validate.Configs
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
@@ -39,10 +42,14 @@ type Options struct {
 
 // Broker serves the clients of one node. It is safe for concurrent use.
 type Broker struct {
-	o Options
+	o           Options
+	producerIDs producerIDs
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
 	return &Broker{o: o}
 }
+
+// Admin returns the client for requests to the controller. It authorizes nothing.
+func (b *Broker) Admin() *admin.Client { return b.o.Admin }

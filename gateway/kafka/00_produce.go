@@ -399,7 +399,7 @@ func (p *produceRequest) redirect(out *kmsg.ProduceResponseTopicPartition, err *
 	if p.call.Version < 10 || err.Code != kerr.NotLeaderForPartition.Code {
 		return
 	}
-	leadership := p.server.leadership(partition)
+	leadership := p.server.Broker.Leadership(partition)
 	out.CurrentLeader.LeaderID, out.CurrentLeader.LeaderEpoch = leadership.Leader, leadership.Epoch
 	for i := range p.resp.Brokers {
 		if p.resp.Brokers[i].NodeID == leadership.Leader {

@@ -269,7 +269,7 @@ func (a *fetchAnswer) redirect(p *fetchPart, listener string) {
 	if a.version < 16 || !stale {
 		return
 	}
-	leadership := a.server.leadership(msg.TopicPartition{Topic: p.id, Partition: p.partition})
+	leadership := a.server.Broker.Leadership(msg.TopicPartition{Topic: p.id, Partition: p.partition})
 	p.redirected, p.leaderID, p.leaderEpoch = true, leadership.Leader, leadership.Epoch
 	for _, known := range a.nodes {
 		if known.node.ID == leadership.Leader {

@@ -27,7 +27,7 @@ func supportsFollowerFetch(req *kmsg.FetchRequest) bool {
 // canRead reports whether this replica may serve the client.
 func (f *fetch) canRead(state *msg.State) bool {
 	following := state.Role == msg.Follower && state.Leader != msg.NoNode && state.Leader != f.server.Node
-	return f.server.leadsAt(state, f.now) || f.allowFollowers && following
+	return state.ServesAsLeader(f.server.Node, f.now) || f.allowFollowers && following
 }
 
 // selectsReplicas reports whether the client may be sent to a replica in its rack.
@@ -39,7 +39,7 @@ func (f *fetch) selectsReplicas() bool {
 // partition and is not in the client's rack. That replica is in sync, has the offset, and is in the client's rack; if
 // there are several, it is the one with the longest log.
 func (f *fetch) preferredReplica(image *metadata.Image, view msg.View, offset int64) (msg.NodeID, bool) {
-	if !f.selectsReplicas() || !f.server.isActiveLeader(view.State()) {
+	if !f.selectsReplicas() || !view.State().ServesAsLeader(f.server.Node, f.server.Clock.Now()) {
 		return msg.NoNode, false
 	}
 	if here, known := image.Node(f.server.Node); known && here.Rack == f.rack {

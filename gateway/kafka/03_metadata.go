@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -24,9 +24,7 @@ import (
 // Kafka.
 //
 // A topic that does not exist is created if the client and auto.create.topics.enable allow it. The answer then waits,
-// for a bounded time, until the topic has leaders, so that clients which never retry can continue. The only internal
-// topic that is created this way is the offsets topic: monitoring tools read it, possibly before the first group
-// exists.
+// for a bounded time, until the topic has leaders, so that clients which never retry can continue.
 func init() {
 	setAnswerSize(register(0, 13, (*Server).metadata), (*Server).metadataAnswerSize)
 }
@@ -40,34 +38,14 @@ func (s *Server) metadata(c *conn.Call, req *kmsg.MetadataRequest) {
 		c.Reply(metadataErrorResponse(req, kerr.InvalidRequest))
 		return
 	}
-	missing := s.topicsToCreate(req)
-	refused := s.withholdCreation(c, &missing)
-	if len(missing) == 0 {
-		image := s.Image()
-		s.awaitElections(image, requestedTopics(image, req), func() { c.Reply(s.describeMetadata(c, req, refused)) })
-		return
-	}
-	build := func() *msg.CreateTopics {
-		q := &msg.CreateTopics{}
-		for _, name := range missing {
-			q.Topics = append(q.Topics, &msg.NewTopic{Name: name, Partitions: -1, ReplicationFactor: -1})
-		}
-		return q
-	}
-	askController(s, topicCreationTimeout, build, func(q *msg.CreateTopics, err error) {
-		if err != nil {
-			c.Reply(s.describeMetadata(c, req, refused))
+	s.Broker.AutoCreate(c.Client(), topicsToCreate(req), topicCreationTimeout, func(created broker.AutoCreation) {
+		reply := func() { c.Reply(s.describeMetadata(c, req, created.Failed)) }
+		if created.Requested {
+			reply()
 			return
 		}
-		var created []msg.TopicID
-		for _, t := range q.Topics {
-			if t.Err == nil {
-				created = append(created, t.ID)
-			} else {
-				refused[t.Name] = msg.Code(t.Err)
-			}
-		}
-		s.awaitLeaders(created, func() { c.Reply(s.describeMetadata(c, req, refused)) })
+		image := s.Image()
+		s.awaitElections(image, requestedTopics(image, req), reply)
 	})
 }
 
@@ -128,30 +106,20 @@ func requestedTopics(image *metadata.Image, req *kmsg.MetadataRequest) []*metada
 	return all
 }
 
-// topicsToCreate returns the names of the topics that the request causes to be created.
-func (s *Server) topicsToCreate(req *kmsg.MetadataRequest) []string {
-	image := s.Image()
+// topicsToCreate returns the names of the topics that the client wants to be created if they are missing.
+func topicsToCreate(req *kmsg.MetadataRequest) (names []string) {
 	if req.Version >= 4 && !req.AllowAutoTopicCreation {
 		return nil
 	}
-	var missing []string
 	for i := range req.Topics {
-		name := req.Topics[i].Topic
-		if name == nil || !msg.ValidTopicName(*name) || msg.InternalTopic(*name) && *name != msg.OffsetsTopic {
-			continue
-		}
-		if _, exists := image.Topic(*name); !exists {
-			missing = append(missing, *name)
+		if name := req.Topics[i].Topic; name != nil {
+			names = append(names, *name)
 		}
 	}
-	if len(missing) == 0 || !s.configs.CreatesTopics(image) {
-		return nil
-	}
-	slices.Sort(missing)
-	return slices.Compact(missing)
+	return names
 }
 
-func (s *Server) describeMetadata(c *conn.Call, req *kmsg.MetadataRequest, refused map[string]int16) *kmsg.MetadataResponse {
+func (s *Server) describeMetadata(c *conn.Call, req *kmsg.MetadataRequest, refused map[string]error) *kmsg.MetadataResponse {
 	resp := req.ResponseKind().(*kmsg.MetadataResponse)
 	image := s.Image()
 	cluster := image.ClusterID()
@@ -196,7 +164,7 @@ func (s *Server) describeMetadata(c *conn.Call, req *kmsg.MetadataRequest, refus
 
 // describeRequestedTopic describes a topic that was requested by name or, from v12 on, by id.
 func (s *Server) describeRequestedTopic(c *conn.Call, image *metadata.Image, req *kmsg.MetadataRequest,
-	requested *kmsg.MetadataRequestTopic, refused map[string]int16) kmsg.MetadataResponseTopic {
+	requested *kmsg.MetadataRequestTopic, refused map[string]error) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID = requested.Topic, requested.TopicID
 	byID := msg.TopicID(requested.TopicID) != msg.TopicID{}
@@ -211,8 +179,8 @@ func (s *Server) describeRequestedTopic(c *conn.Call, image *metadata.Image, req
 	default:
 		topic, found = image.Topic(*requested.Topic)
 		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		if code, known := refused[*requested.Topic]; known {
-			out.ErrorCode = code
+		if err := refused[*requested.Topic]; err != nil {
+			out.ErrorCode = msg.Code(err)
 		}
 	}
 	if found {

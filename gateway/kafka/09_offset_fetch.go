@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -51,7 +52,7 @@ func (s *Server) offsetFetch(c *conn.Call, req *kmsg.OffsetFetchRequest) {
 	}
 	resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
 	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, len(req.Groups))
-	g := newGather(s, groupTimeout, func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
 	seen := map[string]bool{}
 	for i := range req.Groups {
 		requested, out := &req.Groups[i], &resp.Groups[i]
@@ -62,9 +63,8 @@ func (s *Server) offsetFetch(c *conn.Call, req *kmsg.OffsetFetchRequest) {
 		}
 		seen[requested.Group] = true
 		q, missing := s.offsetsToFetch(c, requested, req.RequireStable)
-		deliver := g.expect()
+		deliver := g.Expect()
 		s.postGroup(requested.Group, q, func(err error) {
-			err = coordinatorError(err)
 			deliver(func() {
 				if out.ErrorCode = msg.Code(err); err == nil {
 					out.Topics = s.fetchedTopics(q, missing)
@@ -77,7 +77,7 @@ func (s *Server) offsetFetch(c *conn.Call, req *kmsg.OffsetFetchRequest) {
 			})
 		})
 	}
-	g.seal()
+	g.Seal()
 }
 
 // offsetsToFetch returns the request to the coordinator for one group, and the requested topics whose id is unknown:

@@ -34,9 +34,9 @@ func (s *Server) findCoordinator(c *conn.Call, req *kmsg.FindCoordinatorRequest)
 	case kind == shareKey:
 		s.answerCoordinators(c, req, nil, msg.Errorf(kerr.CoordinatorNotAvailable, "this cluster has no coordinators for share groups"))
 	case kind == transactionKey:
-		s.EnsureTransactionsTopic(func(topic *metadata.Topic, err error) { s.answerCoordinators(c, req, topic, err) })
+		s.Broker.EnsureTransactionsTopic(func(topic *metadata.Topic, err error) { s.answerCoordinators(c, req, topic, err) })
 	default:
-		s.EnsureOffsetsTopic(func(topic *metadata.Topic, err error) { s.answerCoordinators(c, req, topic, err) })
+		s.Broker.EnsureOffsetsTopic(func(topic *metadata.Topic, err error) { s.answerCoordinators(c, req, topic, err) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker"
 )
 
 func sendFindCoordinator(c *client, version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
@@ -47,7 +48,7 @@ func TestFindCoordinatorCreatesOffsetsTopicOnce(t *testing.T) {
 	env := newTestEnv(t)
 	s, addr := env.startServer(func(o *Options) { o.Static = map[string]string{"offsets.topic.num.partitions": "7"} })
 	c := dial(t, addr)
-	if n := NewInternalTopic(msg.OffsetsTopic, s.Image(), s.configs.Node().Broker(s.Image())); n.Partitions != 7 ||
+	if n := broker.NewInternalTopic(msg.OffsetsTopic, s.Image(), s.configs.Node().Broker(s.Image())); n.Partitions != 7 ||
 		n.ReplicationFactor != -1 {
 		t.Errorf("got %d partitions with replication factor %d, want 7 with -1, the default", n.Partitions, n.ReplicationFactor)
 	}

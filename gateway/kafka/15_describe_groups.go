@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) describeGroups(c *conn.Call, req *kmsg.DescribeGroupsRequest) {
 	resp := req.ResponseKind().(*kmsg.DescribeGroupsResponse)
 	req.Groups = dedupe(req.Groups, identity)
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(req.Groups))
-	g := newGather(s, groupTimeout, func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
 	for i, id := range req.Groups {
 		out := &resp.Groups[i]
 		out.Default()
@@ -34,12 +35,12 @@ func (s *Server) describeGroups(c *conn.Call, req *kmsg.DescribeGroupsRequest) {
 			out.AuthorizedOperations = rights.GroupOperations(s.Authority, c.Client(), id)
 		}
 		q := &msg.DescribeGroup{Group: id}
-		deliver := g.expect()
+		deliver := g.Expect()
 		s.postGroup(id, q, func(err error) {
-			deliver(func() { fillGroupDescription(c, q, coordinatorError(err), out) })
+			deliver(func() { fillGroupDescription(c, q, err, out) })
 		})
 	}
-	g.seal()
+	g.Seal()
 }
 
 func fillGroupDescription(c *conn.Call, q *msg.DescribeGroup, err error, out *kmsg.DescribeGroupsResponseGroup) {

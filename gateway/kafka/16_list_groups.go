@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -29,35 +30,33 @@ const maxGroupFilters = 100
 
 func (s *Server) listGroups(c *conn.Call, req *kmsg.ListGroupsRequest) {
 	resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
-	g := newGather(s, groupTimeout, func() {
-		if c.Failed(resp.ErrorCode); resp.ErrorCode != 0 {
-			resp.Groups = nil
+	s.Broker.LocalRouter().ListGroups(false, groupTimeout, func(all []msg.ListedGroup, failures []error) {
+		if resp.ErrorCode = listErrorCode(failures); resp.ErrorCode == 0 {
+			addListedGroups(req, all, resp)
 		}
-		slices.SortFunc(resp.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
+		c.Failed(resp.ErrorCode)
 		c.Reply(resp)
 	})
-	for _, p := range s.hostedCoordinators(groupCoordinators) {
-		q := &msg.ListGroups{}
-		deliver := g.expect()
-		s.postCoordinator(groupCoordinators, p, q, func(err error) {
-			deliver(func() { addListedGroups(req, q, coordinatorError(err), resp) })
-		})
-	}
-	g.seal()
 }
 
-// addListedGroups adds the groups of one coordinator. A partition that this node does not lead coordinates none,
-// which is not an error.
-func addListedGroups(req *kmsg.ListGroupsRequest, q *msg.ListGroups, err error, resp *kmsg.ListGroupsResponse) {
-	if err != nil && msg.Code(err) != kerr.NotCoordinator.Code {
-		resp.ErrorCode = msg.Code(err)
-		return
+// listErrorCode returns the error of a list that lacks what some coordinators have, or 0 if it is complete.
+func listErrorCode(failures []error) int16 {
+	switch {
+	case len(failures) == 0:
+		return 0
+	case errors.Is(failures[0], kerr.RequestTimedOut):
+		return kerr.CoordinatorNotAvailable.Code // clients retry on this one
 	}
+	return msg.Code(failures[0])
+}
+
+// addListedGroups adds the groups that match the request's filters.
+func addListedGroups(req *kmsg.ListGroupsRequest, all []msg.ListedGroup, resp *kmsg.ListGroupsResponse) {
 	var states []string
 	for _, s := range req.StatesFilter {
 		states = append(states, strings.TrimSpace(s))
 	}
-	for _, l := range q.Groups {
+	for _, l := range all {
 		if !matchesFilter(states, l.State) || !matchesFilter(req.TypesFilter, l.Type) {
 			continue
 		}

@@ -44,7 +44,7 @@ func (s *Server) createTopics(c *conn.Call, req *kmsg.CreateTopicsRequest) {
 				created = append(created, t.ID)
 			}
 		}
-		s.awaitLeaders(created, func() { c.Reply(s.createTopicsResponse(req, q, nil)) })
+		s.Broker.AwaitLeaders(created, func() { c.Reply(s.createTopicsResponse(req, q, nil)) })
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -20,7 +21,7 @@ func init() { register(0, 2, (*Server).deleteRecords) }
 
 func (s *Server) deleteRecords(c *conn.Call, req *kmsg.DeleteRecordsRequest) {
 	resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
-	g := newGather(s, requestTimeout(req.TimeoutMillis), func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, requestTimeout(req.TimeoutMillis), func(int) { c.Reply(resp) })
 	for _, t := range req.Topics {
 		topic := kmsg.NewDeleteRecordsResponseTopic()
 		topic.Topic = t.Topic
@@ -33,10 +34,10 @@ func (s *Server) deleteRecords(c *conn.Call, req *kmsg.DeleteRecordsRequest) {
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
-	g.seal()
+	g.Seal()
 }
 
-func (s *Server) deletePartitionRecords(g *gather, topic string, partition int32, offset int64,
+func (s *Server) deletePartitionRecords(g *route.Gather, topic string, partition int32, offset int64,
 	out *kmsg.DeleteRecordsResponseTopicPartition) {
 	set := func(low int64, err error) { out.LowWatermark, out.ErrorCode = low, msg.Code(err) }
 	image := s.Image()
@@ -58,7 +59,7 @@ func (s *Server) deletePartitionRecords(g *gather, topic string, partition int32
 		set(-1, kafkaErr)
 		return
 	}
-	deliver := g.expect()
+	deliver := g.Expect()
 	q := &msg.DeleteRecords{Offset: offset, Done: func(low int64, err error) { deliver(func() { set(low, err) }) }}
 	if err := p.Post(q); err != nil {
 		q.Refuse(err)

@@ -78,8 +78,8 @@ func TestNextProducerIDBlockIsRequestedEarly(t *testing.T) {
 	c := dial(t, addr)
 	for taken := 1; taken <= 60; taken++ {
 		roundTrip[*kmsg.InitProducerIDResponse](c, kmsg.NewPtrInitProducerIDRequest())
-		if taken < 150-minFreeIDs-1 && env.controllerRequests() != 1 {
-			t.Fatalf("the controller was asked %d times for %d ids of 150", env.controllerRequests(), taken)
+		if taken < 49 && env.controllerRequests() != 1 {
+			t.Fatalf("the controller was asked %d times for %d ids of 150, want once while 100 are left", env.controllerRequests(), taken)
 		}
 	}
 	waitFor(t, "the next block", func() bool { return env.controllerRequests() == 2 })

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -30,16 +31,16 @@ func (s *Server) addPartitionsToTxn(c *conn.Call, req *kmsg.AddPartitionsToTxnRe
 		transactions = []kmsg.AddPartitionsToTxnRequestTransaction{onlyTransaction(req)}
 	}
 	results := make([]kmsg.AddPartitionsToTxnResponseTransaction, len(transactions))
-	g := newGather(s, groupTimeout, func() {
+	g := route.NewGather(s.Clock, groupTimeout, func(int) {
 		if resp.Transactions = results; c.Version < 4 {
 			resp.Topics = topicsOfOnlyTransaction(&results[0])
 		}
 		c.Reply(resp)
 	})
 	for i := range transactions {
-		s.addToTransaction(c, &transactions[i], &results[i], g.expect())
+		s.addToTransaction(c, &transactions[i], &results[i], g.Expect())
 	}
-	g.seal()
+	g.Seal()
 }
 
 // onlyTransaction returns the transaction of a request that has only one.

@@ -25,7 +25,7 @@ func (s *Server) addOffsetsToTxn(c *conn.Call, req *kmsg.AddOffsetsToTxnRequest)
 		c.Failed(resp.ErrorCode)
 		c.Reply(resp)
 	}
-	s.EnsureOffsetsTopic(func(topic *metadata.Topic, err error) {
+	s.Broker.EnsureOffsetsTopic(func(topic *metadata.Topic, err error) {
 		if err != nil {
 			answer(err)
 			return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -27,9 +28,9 @@ type partitionMarkers struct {
 
 func (s *Server) writeTxnMarkers(c *conn.Call, req *kmsg.WriteTxnMarkersRequest) {
 	resp := req.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
-	g := newGather(s, groupTimeout, func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
 	for _, p := range markersByPartition(req, resp) {
-		deliver := g.expect()
+		deliver := g.Expect()
 		s.writeMarkers(p, func(err error) {
 			deliver(func() {
 				for i, code := range p.codes {
@@ -39,7 +40,7 @@ func (s *Server) writeTxnMarkers(c *conn.Call, req *kmsg.WriteTxnMarkersRequest)
 			})
 		})
 	}
-	g.seal()
+	g.Seal()
 }
 
 // markersByPartition groups the markers of a request by partition, in the order of the request, and prepares the answer.
@@ -83,7 +84,7 @@ func (s *Server) writeMarkers(p *partitionMarkers, done func(error)) {
 		return
 	}
 	if topic.Name == msg.OffsetsTopic {
-		s.postCoordinator(groupCoordinators, p.partition, &p.request, func(err error) { done(coordinatorError(err)) })
+		s.Broker.LocalRouter().SendToPartition(route.Groups, msg.TopicPartition{Topic: topic.ID, Partition: p.partition}, &p.request, done)
 		return
 	}
 	p.request.Done = done

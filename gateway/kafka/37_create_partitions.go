@@ -28,7 +28,7 @@ func (s *Server) createPartitions(c *conn.Call, req *kmsg.CreatePartitionsReques
 			reply()
 			return
 		}
-		s.awaitLeaders(s.idsOf(q.Topics), reply)
+		s.Broker.AwaitLeaders(s.idsOf(q.Topics), reply)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -19,18 +20,17 @@ func (s *Server) deleteGroups(c *conn.Call, req *kmsg.DeleteGroupsRequest) {
 	resp := req.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	req.Groups = dedupe(req.Groups, identity)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(req.Groups))
-	g := newGather(s, groupTimeout, func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
 	for i, id := range req.Groups {
 		out := &resp.Groups[i]
 		out.Group, out.ErrorCode = id, kerr.CoordinatorNotAvailable.Code
-		deliver := g.expect()
+		deliver := g.Expect()
 		s.postGroup(id, &msg.DeleteGroup{Group: id}, func(err error) {
-			err = coordinatorError(err)
 			deliver(func() {
 				out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err)
 				c.Failed(out.ErrorCode)
 			})
 		})
 	}
-	g.seal()
+	g.Seal()
 }

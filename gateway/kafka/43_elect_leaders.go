@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -49,11 +51,11 @@ func (s *Server) electLeaders(c *conn.Call, req *kmsg.ElectLeadersRequest) {
 		req.Topics = allPartitions(e.image)
 	}
 	deadline := s.Clock.Now().Add(requestTimeout(req.TimeoutMillis))
-	g := newGather(s, requestTimeout(req.TimeoutMillis), func() { e.awaitNewLeaders(deadline, func() { e.reply(c) }) })
+	g := route.NewGather(s.Clock, requestTimeout(req.TimeoutMillis), func(int) { e.awaitNewLeaders(deadline, func() { e.reply(c) }) })
 	for i := range req.Topics {
 		e.electTopic(g, &req.Topics[i])
 	}
-	g.seal()
+	g.Seal()
 }
 
 // rejectElection rejects a whole request. v0 has no top-level error, so every partition that the request names has
@@ -85,7 +87,7 @@ func allPartitions(image *metadata.Image) []kmsg.ElectLeadersRequestTopic {
 }
 
 // electTopic starts the elections for the partitions of one topic.
-func (e *election) electTopic(g *gather, requested *kmsg.ElectLeadersRequestTopic) {
+func (e *election) electTopic(g *route.Gather, requested *kmsg.ElectLeadersRequestTopic) {
 	topic, found := e.image.Topic(requested.Topic)
 	out := kmsg.NewElectLeadersResponseTopic()
 	out.Topic, out.Partitions = requested.Topic, make([]kmsg.ElectLeadersResponseTopicPartition, len(requested.Partitions))
@@ -105,9 +107,9 @@ func (e *election) electTopic(g *gather, requested *kmsg.ElectLeadersRequestTopi
 }
 
 // elect starts the election for one partition, or sets the reason why there is none.
-func (e *election) elect(g *gather, t *metadata.Topic, number int32, set func(error)) {
+func (e *election) elect(g *route.Gather, t *metadata.Topic, number int32, set func(error)) {
 	id := msg.TopicPartition{Topic: t.ID, Partition: number}
-	leadership := e.server.leadership(id)
+	leadership := e.server.Broker.Leadership(id)
 	preferred := t.Partitions[number].Replicas[0].Node
 	switch {
 	case leadership.Leader != msg.NoNode && (e.unclean || leadership.Leader == preferred):
@@ -127,8 +129,8 @@ func (e *election) elect(g *gather, t *metadata.Topic, number int32, set func(er
 }
 
 // transfer asks the leader to transfer its leadership to another node.
-func (e *election) transfer(g *gather, id msg.TopicPartition, leader, to msg.NodeID, set func(error)) {
-	deliver := g.expect()
+func (e *election) transfer(g *route.Gather, id msg.TopicPartition, leader, to msg.NodeID, set func(error)) {
+	deliver := g.Expect()
 	q := &msg.Transfer{To: to}
 	q.Done = func(err error) {
 		deliver(func() {
@@ -143,13 +145,13 @@ func (e *election) transfer(g *gather, id msg.TopicPartition, leader, to msg.Nod
 }
 
 // awaitNewLeaders runs f when this node knows the new leaders, because the client is likely to request them from this
-// node next. It waits until deadline at most, and no longer than leadersTimeout.
+// node next. It waits until deadline at most, and no longer than broker.LeadersTimeout.
 func (e *election) awaitNewLeaders(deadline time.Time, f func()) {
-	if limit := e.server.Clock.Now().Add(leadersTimeout); limit.Before(deadline) {
+	if limit := e.server.Clock.Now().Add(broker.LeadersTimeout); limit.Before(deadline) {
 		deadline = limit
 	}
 	e.server.Leaders.Await(slices.Collect(maps.Keys(e.elected)), deadline, func(id msg.TopicPartition) bool {
-		return e.server.leadership(id).Leader == e.elected[id]
+		return e.server.Broker.Leadership(id).Leader == e.elected[id]
 	}, f)
 }
 

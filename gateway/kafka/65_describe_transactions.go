@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -28,13 +29,13 @@ func (s *Server) describeTransactions(c *conn.Call, req *kmsg.DescribeTransactio
 	resp := req.ResponseKind().(*kmsg.DescribeTransactionsResponse)
 	req.TransactionalIDs = limitRepeated(req.TransactionalIDs)
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(req.TransactionalIDs))
-	g := newGather(s, groupTimeout, func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
 	for i, id := range req.TransactionalIDs {
 		out := &resp.TransactionStates[i]
 		out.Default()
 		out.TransactionalID, out.ErrorCode = id, kerr.CoordinatorNotAvailable.Code
 		q := &msg.DescribeTransaction{TransactionalID: id}
-		deliver := g.expect()
+		deliver := g.Expect()
 		s.postTransactions(id, q, func(err error) {
 			deliver(func() {
 				if out.ErrorCode = msg.Code(err); err == nil {
@@ -44,7 +45,7 @@ func (s *Server) describeTransactions(c *conn.Call, req *kmsg.DescribeTransactio
 			})
 		})
 	}
-	g.seal()
+	g.Seal()
 }
 
 // maxRepeatedIDs bounds the answer to a short request that names a large transaction many times.

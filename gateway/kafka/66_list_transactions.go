@@ -49,29 +49,16 @@ func (s *Server) listTransactions(c *conn.Call, req *kmsg.ListTransactionsReques
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, state)
 		}
 	}
-	var all []msg.DescribedTransaction
-	// A pattern can take long, so it is matched on the connection's goroutine, and not on a coordinator's.
-	g := newGather(s, groupTimeout, func() { c.Resume(func() { replyWithTransactions(c, resp, all, matches) }) })
 	c.Interrupt(func() {
 		if c.Abandoned() {
 			c.Drop()
 		}
 	})
-	for _, p := range s.hostedCoordinators(transactionCoordinators) {
-		q := &msg.ListTransactions{}
-		deliver := g.expect()
-		s.postCoordinator(transactionCoordinators, p, q, func(err error) {
-			deliver(func() {
-				// A partition that this node does not lead coordinates no ids, which is not an error.
-				if code := msg.Code(coordinatorError(err)); code == 0 {
-					all = append(all, q.Transactions...)
-				} else if code != kerr.NotCoordinator.Code {
-					resp.ErrorCode = code
-				}
-			})
-		})
-	}
-	g.seal()
+	s.Broker.LocalRouter().ListTransactions(groupTimeout, func(all []msg.DescribedTransaction, failures []error) {
+		resp.ErrorCode = listErrorCode(failures)
+		// A pattern can take long, so it is matched on the connection's goroutine, and not on a coordinator's.
+		c.Resume(func() { replyWithTransactions(c, resp, all, matches) })
+	})
 }
 
 func replyWithTransactions(c *conn.Call, resp *kmsg.ListTransactionsResponse, all []msg.DescribedTransaction,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -23,7 +24,7 @@ func (s *Server) consumerGroupDescribe(c *conn.Call, req *kmsg.ConsumerGroupDesc
 	resp := req.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse)
 	req.Groups = dedupe(req.Groups, identity)
 	resp.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(req.Groups))
-	g := newGather(s, groupTimeout, func() { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
 	for i, id := range req.Groups {
 		out := &resp.Groups[i]
 		out.Default()
@@ -32,12 +33,12 @@ func (s *Server) consumerGroupDescribe(c *conn.Call, req *kmsg.ConsumerGroupDesc
 			out.AuthorizedOperations = rights.GroupOperations(s.Authority, c.Client(), id)
 		}
 		q := &msg.DescribeGroup{Group: id, Consumer: true}
-		deliver := g.expect()
+		deliver := g.Expect()
 		s.postGroup(id, q, func(err error) {
-			deliver(func() { fillConsumerGroupDescription(c, q, coordinatorError(err), out) })
+			deliver(func() { fillConsumerGroupDescription(c, q, err, out) })
 		})
 	}
-	g.seal()
+	g.Seal()
 }
 
 func fillConsumerGroupDescription(c *conn.Call, q *msg.DescribeGroup, err error, out *kmsg.ConsumerGroupDescribeResponseGroup) {

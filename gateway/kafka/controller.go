@@ -12,7 +12,7 @@ import (
 // askController has the controller carry out a request, on whatever node it is (admin.Decide). Kafka clients send
 // admin requests to the node that Metadata names as the controller, but any node answers them.
 func askController[Q admin.Request](s *Server, timeout time.Duration, build func() Q, answer func(Q, error)) {
-	admin.Decide(s.admin, timeout, build, answer)
+	admin.Decide(s.Broker.Admin(), timeout, build, answer)
 }
 
 // requestTimeout converts a request's timeout. It is limited to an hour, so that a client can't hold memory for

@@ -4,6 +4,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -11,13 +12,13 @@ import (
 const groupTimeout = 30 * time.Second
 
 // askGroup sends a request to the coordinator of a group on this node, like askCoordinator.
-func (s *Server) askGroup(c *conn.Call, group string, q coordinatorRequest, answer func(error)) {
-	s.askCoordinator(c, groupCoordinators, group, q, answer)
+func (s *Server) askGroup(c *conn.Call, group string, q route.Request, answer func(error)) {
+	s.askCoordinator(c, route.Groups, group, q, answer)
 }
 
-// postGroup sends a request to the coordinator of a group on this node, like postByKey.
-func (s *Server) postGroup(group string, q coordinatorRequest, done func(error)) {
-	s.postByKey(groupCoordinators, group, q, done)
+// postGroup sends a request to the coordinator of a group on this node.
+func (s *Server) postGroup(group string, q route.Request, done func(error)) {
+	s.Broker.LocalRouter().Send(route.Groups, group, q, done)
 }
 
 // clientHost returns the client's address as group descriptions show it: with a slash in front, as Java formats it.

@@ -7,48 +7,16 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
 )
 
 // This node knows the leaders of the partitions that it hosts from their views, and all others from what their
-// leaders have announced. That is a hint for clients. Whether this node itself may answer for a partition is decided
-// by serves alone.
-
-// isActiveLeader reports whether this node leads the partition with this state, and may still act as the leader:
-// after the state's deadline another replica may lead, for example if this process was paused for a while.
-func (s *Server) isActiveLeader(state *msg.State) bool {
-	return s.leadsAt(state, s.Clock.Now())
-}
-
-// leadsAt is like isActiveLeader, for callers that check many partitions at the same time.
-func (s *Server) leadsAt(state *msg.State, now time.Time) bool {
-	return state.Role == msg.Leader && state.Leader == s.Node && !state.Expired(now)
-}
-
-// leadership returns the leader of a partition, or NoNode if none is known. It returns this node only if it serves
-// the partition, so that clients are not redirected in a circle, or if leadership is moving: clients then wait here
-// until the new leader is known.
-func (s *Server) leadership(tp msg.TopicPartition) msg.Leadership {
-	l, known := s.Directory.Leadership(tp)
-	if !known {
-		return msg.Leadership{Leader: msg.NoNode, Epoch: -1}
-	}
-	if l.Leader == s.Node {
-		if p, hosted := s.Directory.Partition(tp); !hosted || !s.isActiveLeader(p.View().State()) && !p.View().State().LeadershipMoves() {
-			l.Leader = msg.NoNode
-		}
-	}
-	return l
-}
-
-// controller returns the node of the active controller, which leads the metadata log, or NoNode if it is unknown.
-func (s *Server) controller() msg.NodeID {
-	return s.leadership(msg.TopicPartition{Topic: msg.MetadataTopicID}).Leader
-}
+// leaders have announced. That is a hint for clients (broker.Broker.Leadership).
 
 // controllerID returns the controller to report to clients of a listener. It must be one of the nodes that are
 // reported to them. If the real controller is not, it returns this node, since any node accepts admin requests.
 func (s *Server) controllerID(image *metadata.Image, listener string) msg.NodeID {
-	leader := s.controller()
+	leader := s.Broker.Controller()
 	if _, _, ok := s.aliveNodeEndpoint(image, leader, listener); ok {
 		return leader
 	}
@@ -59,7 +27,7 @@ func (s *Server) controllerID(image *metadata.Image, listener string) msg.NodeID
 // it: LEADER_NOT_AVAILABLE if no leader is known, LISTENER_NOT_FOUND if the leader does not have their listener (from
 // Metadata v6 on).
 func (s *Server) advertisedLeader(image *metadata.Image, tp msg.TopicPartition, listener string) (msg.Leadership, *kerr.Error) {
-	l := s.leadership(tp)
+	l := s.Broker.Leadership(tp)
 	if s.hasEnded(l.Leader) {
 		l.Leader = msg.NoNode // clients would try to connect to it, and some would not ask again for seconds
 		return l, kerr.LeaderNotAvailable
@@ -116,34 +84,6 @@ func rackOf(n *metadata.Node) *string {
 	return &n.Rack
 }
 
-// leadersTimeout bounds how long an answer about new topics waits for their leaders. It waits because some clients ask for
-// the leaders of a new topic at once, and do not retry.
-const leadersTimeout = 2 * time.Second
-
-// awaitLeaders runs f when this node knows the leaders of all partitions of these topics, or after leadersTimeout.
-func (s *Server) awaitLeaders(topics []msg.TopicID, f func()) {
-	image := s.Image()
-	var known []*metadata.Topic
-	for _, id := range topics {
-		if t, ok := image.TopicByID(id); ok {
-			known = append(known, t)
-		}
-	}
-	s.Leaders.Await(partitionsOf(known), s.Clock.Now().Add(leadersTimeout), func(id msg.TopicPartition) bool {
-		return s.leadership(id).Leader != msg.NoNode
-	}, f)
-}
-
-// partitionsOf returns all partitions of these topics.
-func partitionsOf(topics []*metadata.Topic) (all []msg.TopicPartition) {
-	for _, t := range topics {
-		for p := range t.Partitions {
-			all = append(all, msg.TopicPartition{Topic: t.ID, Partition: int32(p)})
-		}
-	}
-	return all
-}
-
 const (
 	// electionsTimeout bounds how long after the loss of a node Metadata waits for new leaders of its partitions. A
 	// client whose connection breaks requests metadata at once. If the answer has no leader for its partition, it asks
@@ -168,8 +108,8 @@ func (s *Server) awaitElections(image *metadata.Image, topics []*metadata.Topic,
 			f()
 			return
 		}
-		s.Leaders.Await(partitionsOf(topics), deadline, func(id msg.TopicPartition) bool {
-			leader := s.leadership(id).Leader
+		s.Leaders.Await(broker.PartitionsOf(topics...), deadline, func(id msg.TopicPartition) bool {
+			leader := s.Broker.Leadership(id).Leader
 			_, lost := s.lostSince(leader)
 			return !lost && leader != msg.NoNode || s.Quiesced != nil && s.Quiesced(id)
 		}, f)

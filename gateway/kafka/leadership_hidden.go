@@ -54,7 +54,7 @@ func (s *Server) addFencedLeaders(image *metadata.Image, resp *kmsg.MetadataResp
 			leader := p.Leader
 			if p.ErrorCode == kerr.LeaderNotAvailable.Code {
 				tp := msg.TopicPartition{Topic: t.TopicID, Partition: p.Partition}
-				leader = s.suspectedLeader(image, tp, s.leadership(tp).Leader)
+				leader = s.suspectedLeader(image, tp, s.Broker.Leadership(tp).Leader)
 			}
 			if listed[leader] {
 				continue

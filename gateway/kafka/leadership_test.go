@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
 )
 
 // newFiveNodeEnv returns the environment of node 1 in a cluster of five. Node 4 is fenced, and node 5 does not have
@@ -272,8 +273,8 @@ func TestAwaitLeadersWaitsForRemoteLeaders(t *testing.T) {
 	watch := leaders.NewWatch(virtual)
 	s, _ := env.startServer(func(o *Options) { o.Clock, o.Leaders = virtual, watch })
 	known := false
-	s.awaitLeaders([]msg.TopicID{tp.Topic}, func() { known = true })
-	virtual.Advance(leadersTimeout / 2)
+	s.Broker.AwaitLeaders([]msg.TopicID{tp.Topic}, func() { known = true })
+	virtual.Advance(broker.LeadersTimeout / 2)
 	if known {
 		t.Fatal("it did not wait for the leader")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/gateway/validate"
@@ -22,11 +23,13 @@ import (
 type Options struct {
 	// Node is the id of this node.
 	Node msg.NodeID
+	// Broker has what all protocols share.
+	Broker *broker.Broker
 	// Image returns the cluster's metadata as known to this node. It must be safe to call from any goroutine.
 	Image func() *metadata.Image
 	// Directory finds the partitions that this node hosts, and the known leaders of all partitions.
 	Directory msg.Directory
-	// Leaders waits for leaders of partitions, as Directory knows them. If nil, the server has one without events.
+	// Leaders waits for leaders of partitions, as Directory knows them.
 	Leaders *leaders.Watch
 	// At locates actors on any node: partitions, and the controllers, which decide about topics, configs and producer
 	// ids.

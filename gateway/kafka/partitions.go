@@ -20,7 +20,7 @@ func (s *Server) findLocalLeader(t *metadata.Topic, partition int32) (msg.Partit
 // leader (KIP-320). Epoch -1 is not checked.
 func (s *Server) findLocalLeaderInEpoch(t *metadata.Topic, partition, epoch int32) (msg.Partition, msg.View, *kerr.Error) {
 	p, view, err := s.findLocalReplica(t, partition, epoch)
-	if err == nil && !s.isActiveLeader(view.State()) {
+	if err == nil && !view.State().ServesAsLeader(s.Node, s.Clock.Now()) {
 		return p, view, kerr.NotLeaderForPartition
 	}
 	return p, view, err
@@ -31,7 +31,7 @@ func (s *Server) findLocalLeaderInEpoch(t *metadata.Topic, partition, epoch int3
 // answer could not name the leader, and some clients wait for seconds before they ask again.
 func (s *Server) findAppendTarget(t *metadata.Topic, partition int32) (msg.Partition, msg.View, *kerr.Error) {
 	p, view, err := s.findLocalReplica(t, partition, -1)
-	if err == nil && !s.isActiveLeader(view.State()) && !view.State().LeadershipMoves() {
+	if err == nil && !view.State().ServesAsLeader(s.Node, s.Clock.Now()) && !view.State().LeadershipMoves() {
 		return p, view, kerr.NotLeaderForPartition
 	}
 	return p, view, err

@@ -5,9 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 var noTopicRight = kerr.TopicAuthorizationFailed.Code
@@ -202,16 +200,4 @@ func checkMetadata(a *asker, req *kmsg.MetadataRequest) bool {
 			resp.Topics = append(resp.Topics, out)
 		}
 	})
-}
-
-// withholdCreation takes the missing topics that a client may not create out of a list, and returns their errors.
-func (s *Server) withholdCreation(c *conn.Call, missing *[]string) map[string]int16 {
-	refused := map[string]int16{}
-	if s.Authority.Mode() == auth.Off {
-		return refused
-	}
-	for _, name := range withhold(missing, func(name *string) bool { return rights.CreateTopic.Allows(s.Authority, c.Client(), *name) }) {
-		refused[name] = noTopicRight
-	}
-	return refused
 }

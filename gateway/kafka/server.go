@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"net"
 	"sync/atomic"
@@ -10,9 +9,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/network/leaders"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/validate"
@@ -27,8 +23,6 @@ type Server struct {
 	waitingFetches *budget.Budget
 	configs        *validate.Configs
 	sessions       *sessionCache
-	producerIDs    producerIDs
-	admin          *admin.Client
 	// rightsVersion counts the changes of clients' rights.
 	rightsVersion atomic.Uint64
 
@@ -41,12 +35,6 @@ type Server struct {
 
 // New creates a server without listeners.
 func New(o Options) *Server {
-	if o.Image == nil {
-		o.Image = metadata.Empty
-	}
-	if o.Leaders == nil {
-		o.Leaders = leaders.NewWatch(o.Clock)
-	}
 	if o.Expansion == nil {
 		o.Expansion = budget.New(256 << 20)
 	}
@@ -58,8 +46,6 @@ func New(o Options) *Server {
 	s.waitingFetches = budget.New(2 * maxWaitingFetchBytes)
 	s.configs = validate.NewConfigs(o.Node, o.Static)
 	s.sessions = newSessionCache(s.Limits.FetchSessions, o.Random)
-	s.admin = admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: o.Clock,
-		Name: fmt.Sprintf("kafka-%d", o.Node)})
 	s.connections = conn.New(conn.Options{
 		APIs: s.bindAPIs(), Requests: s.requestBudget, Expansion: s.Expansion,
 		MaxConnections: s.maxConnections, MaxRequestBytes: s.Limits.MaxRequestBytes,
@@ -104,6 +90,5 @@ func (s *Server) Converse(o conn.ConversationOptions) *conn.Conversation {
 // Shutdown stops accepting connections and requests, waits until requests in flight are answered, and closes each
 // connection after that. When ctx ends, it closes the remaining connections at once, and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error {
-	s.admin.Stop()
 	return s.connections.Shutdown(ctx)
 }

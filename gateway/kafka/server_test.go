@@ -12,7 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/kafka/conn"
+	"github.com/troupe/troupe/gateway/validate"
 )
 
 // testTimeout bounds how long a test waits for something that should happen immediately.
@@ -25,6 +30,17 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 	for _, f := range change {
 		f(&o)
 	}
+	if o.Image == nil {
+		o.Image = metadata.Empty
+	}
+	if o.Leaders == nil {
+		o.Leaders = leaders.NewWatch(o.Clock)
+	}
+	o.Broker = broker.New(broker.Options{
+		Node: o.Node, Image: o.Image, Directory: o.Directory, Leaders: o.Leaders, At: o.At, Authority: o.Authority, Quotas: o.Quotas,
+		Admin:   admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: o.Clock, Name: "test"}),
+		Configs: validate.NewConfigs(o.Node, o.Static), Clock: o.Clock, Log: o.Log, Random: o.Random,
+	})
 	s := New(o)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,6 +50,7 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
+		s.Broker.Admin().Stop()
 		if err := s.Shutdown(ctx); err != nil {
 			t.Errorf("the server did not shut down: %v", err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -14,21 +15,21 @@ import (
 func hasTransactions(image *metadata.Image) bool { return image.Level() >= metadata.TransactionsLevel }
 
 // askTransactions sends a request to the coordinator of a transactional id on this node, like askCoordinator.
-func (s *Server) askTransactions(c *conn.Call, id string, q coordinatorRequest, answer func(error)) {
+func (s *Server) askTransactions(c *conn.Call, id string, q route.Request, answer func(error)) {
 	if id == "" {
 		answer(errNoTransactionalID)
 		return
 	}
-	s.askCoordinator(c, transactionCoordinators, id, q, answer)
+	s.askCoordinator(c, route.Transactions, id, q, answer)
 }
 
-// postTransactions sends a request to the coordinator of a transactional id on this node, like postByKey.
-func (s *Server) postTransactions(id string, q coordinatorRequest, done func(error)) {
+// postTransactions sends a request to the coordinator of a transactional id on this node.
+func (s *Server) postTransactions(id string, q route.Request, done func(error)) {
 	if id == "" {
 		done(errNoTransactionalID)
 		return
 	}
-	s.postByKey(transactionCoordinators, id, q, func(err error) { done(coordinatorError(err)) })
+	s.Broker.LocalRouter().Send(route.Transactions, id, q, done)
 }
 
 var errNoTransactionalID = msg.Errorf(kerr.InvalidRequest, "the transactional id is empty")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
-	"github.com/troupe/troupe/gateway/kafka"
+	"github.com/troupe/troupe/gateway/broker"
 )
 
 // Group is a consumer group whose members read the same topic. Its coordinator is the product's own. The members are
@@ -200,7 +200,7 @@ func (c *Cluster) offsetsTopic(asked *node) {
 	c.makesOffsets = true
 	image := asked.inside.Image()
 	layers := configs.Node{ID: asked.id, Static: c.static}.Broker(image)
-	q := &msg.CreateTopics{Topics: []*msg.NewTopic{kafka.NewInternalTopic(msg.OffsetsTopic, image, layers)}}
+	q := &msg.CreateTopics{Topics: []*msg.NewTopic{broker.NewInternalTopic(msg.OffsetsTopic, image, layers)}}
 	c.ask(q, func(error) { c.makesOffsets = false })
 	c.clock.AfterFunc(requestTimeout, func() { c.makesOffsets = false })
 }

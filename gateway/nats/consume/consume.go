@@ -179,8 +179,8 @@ func (c *Consumers) Lead(all ...msg.TopicPartition) { c.led.Lead(all...) }
 // LeadershipChanged is called on the partition's actor whenever the leadership of a local partition changes, or the
 // partition becomes idle or is used again.
 func (c *Consumers) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
-	switch leads := s.Role == msg.Leader && s.Leader == c.o.Node; {
-	case !leads:
+	switch {
+	case !s.Leads(c.o.Node):
 		c.led.Leave(id)
 		c.stopReader(id)
 	case s.Idle:

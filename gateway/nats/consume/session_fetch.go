@@ -65,8 +65,7 @@ func (c *Consumers) ledPartition(id msg.TopicPartition) (msg.Partition, msg.View
 		return nil, nil
 	}
 	view := p.View()
-	state := view.State()
-	if state.Role != msg.Leader || state.Leader != c.o.Node || state.Err != nil || state.Expired(c.o.Clock.Now()) {
+	if !view.State().ServesAsLeader(c.o.Node, c.o.Clock.Now()) {
 		return nil, nil
 	}
 	return p, view

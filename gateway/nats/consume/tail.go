@@ -113,7 +113,7 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 	subscribed := map[string]bool{}
 	for id, r := range c.readers {
 		p, here := c.o.Directory.Partition(id)
-		if !here || p.View().State().Role != msg.Leader {
+		if !here || !p.View().State().Leads(c.o.Node) {
 			c.o.Clock.AfterFunc(0, func() { c.stopReader(id) })
 			continue
 		}

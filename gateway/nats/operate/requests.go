@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -52,7 +53,7 @@ type Options struct {
 	// EnsureTransactions calls its argument when there are transaction coordinators, or with the reason why there are none.
 	// Transactions sends a request to the coordinator of a transactional id, on whichever node that is.
 	EnsureTransactions func(func(*metadata.Topic, error))
-	Transactions       func(transactionalID string, q msg.Request)
+	Router             route.Router
 	// WhenOpen calls its argument when a topic can be published to, or after a timeout.
 	WhenOpen func(msg.TopicID, func())
 	// Authority decides what clients that have logged in may do.

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/route"
 )
 
 // defaultTransactionTimeout is Kafka's default.
@@ -55,14 +56,13 @@ func (r *request) endTransaction() {
 
 // coordinate sends a request to the coordinator of a transactional id, and answers with the producer's next id and epoch.
 func (r *request) coordinate(transactionalID string, q transactionRequest, next func() model.Producer) {
-	q.Slot().Done = func(err error) {
+	r.api.o.Router.Send(route.Transactions, transactionalID, q, func(err error) {
 		if err != nil {
 			r.fail(err)
 			return
 		}
 		r.respond(next())
-	}
-	r.api.o.Transactions(transactionalID, q)
+	})
 }
 
 type transactionRequest interface {

@@ -52,7 +52,7 @@ func (api *API) Lead(all ...msg.TopicPartition) { api.interest.led.Lead(all...) 
 
 // LeadershipChanged is called on the partition's actor whenever the leadership of a local partition changes.
 func (api *API) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
-	if s.Role == msg.Leader && s.Leader == api.o.Node {
+	if s.Leads(api.o.Node) {
 		api.interest.led.Lead(id)
 	} else {
 		api.interest.led.Leave(id)

@@ -45,7 +45,7 @@ func (k *keeper) Receive(c *actors.Context, m msg.Message) {
 func (k *keeper) led(c *actors.Context, topic msg.TopicID) (msg.Partition, msg.View, error) {
 	if p, here := k.directory.Partition(msg.TopicPartition{Topic: topic}); here {
 		view := p.View()
-		if s := view.State(); s.Role == msg.Leader && s.Leader == k.node && s.Err == nil && !s.Expired(c.Now()) {
+		if view.State().ServesAsLeader(k.node, c.Now()) {
 			return p, view, nil
 		}
 	}

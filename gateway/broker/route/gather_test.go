@@ -1,4 +1,4 @@
-package kafka
+package route
 
 import (
 	"testing"
@@ -11,13 +11,13 @@ import (
 func TestGatherTimeoutWaitsForSeal(t *testing.T) {
 	virtual := clock.NewVirtual(time.Unix(0, 0))
 	sent := 0
-	g := newGather(&Server{Options: Options{Clock: virtual}}, 0, func() { sent++ })
-	deliver := g.expect()
+	g := NewGather(virtual, 0, func(int) { sent++ })
+	deliver := g.Expect()
 	virtual.Advance(time.Second)
 	if sent > 0 {
 		t.Error("it was sent before all of its parts were announced")
 	}
-	g.seal()
+	g.Seal()
 	if sent != 1 {
 		t.Errorf("it was sent %d times, want once, after seal", sent)
 	}

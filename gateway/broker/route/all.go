@@ -1,0 +1,71 @@
+package route
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// ListGroups asks all group coordinators for their groups, like list. detailed is that of msg.ListGroups.
+func (r Router) ListGroups(detailed bool, timeout time.Duration, done func(all []msg.ListedGroup, failures []error)) {
+	list(r, Groups, timeout, func() (Request, *[]msg.ListedGroup) {
+		q := &msg.ListGroups{Detailed: detailed}
+		return q, &q.Groups
+	}, func(all []msg.ListedGroup, failures []error) {
+		slices.SortFunc(all, func(a, b msg.ListedGroup) int { return strings.Compare(a.ID, b.ID) })
+		done(all, failures)
+	})
+}
+
+// ListTransactions asks all transaction coordinators for their transactional ids, like list.
+func (r Router) ListTransactions(timeout time.Duration, done func(all []msg.DescribedTransaction, failures []error)) {
+	list(r, Transactions, timeout, func() (Request, *[]msg.DescribedTransaction) {
+		q := &msg.ListTransactions{}
+		return q, &q.Transactions
+	}, done)
+}
+
+// list sends a request to each coordinator of a kind. build returns a new request, and where its response will be. done gets all
+// responses joined, and an error for each coordinator that has failed or not responded within the timeout. For a local router it is no
+// failure that a coordinator is on another node.
+func list[T any](r Router, kind *Kind, timeout time.Duration, build func() (Request, *[]T), done func(all []T, failures []error)) {
+	topic, exists := r.Image().Topic(kind.Topic)
+	if !exists {
+		done(nil, nil)
+		return
+	}
+	var all []T
+	var failures []error
+	g := NewGather(r.Clock, timeout, func(missing int) {
+		for range missing {
+			failures = append(failures, msg.Errorf(kerr.RequestTimedOut, "not all coordinators of %s have answered within %v; try again",
+				kind.keys, timeout))
+		}
+		done(all, failures)
+	})
+	for p := range int32(len(topic.Partitions)) {
+		id := msg.TopicPartition{Topic: topic.ID, Partition: p}
+		if r.hosted != nil {
+			if _, here := r.hosted.Partition(id); !here {
+				continue
+			}
+		}
+		q, listed := build()
+		deliver := g.Expect()
+		r.SendToPartition(kind, id, q, func(err error) {
+			deliver(func() {
+				if err == nil {
+					all = append(all, *listed...)
+				} else if r.hosted == nil || !errors.Is(err, kerr.NotCoordinator) {
+					failures = append(failures, err)
+				}
+			})
+		})
+	}
+	g.Seal()
+}
