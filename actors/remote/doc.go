@@ -34,4 +34,18 @@
 //
 // Fields may be added within a version. A node that does not know a request, or knows another version of it, answers
 // with UNSUPPORTED_VERSION.
+//
+// # Calls
+//
+// Records don't travel that way. Calls (calls.go) carry a small head and a binary body of up to 128 MiB in each direction, between
+// the brokers of two nodes, over the bulk lane and never over the bus. They have their own timeout, and can be cancelled. Release
+// 28375a93 drops their frames, so they are sent only from metadata.BrokerLevel on.
+//
+//	Send ── open: head, size ──▶ the handler reserves memory, and calls Receive
+//	     ◀─ pull ──────────────                                                  a body of less than 1 MiB comes with open
+//	     ── piece, piece ──────▶ Respond, whose body travels in the same way, after Request.Accept
+//
+// A call is delivered at most once, and calls may overtake each other. Only a window of bytes is on its way to a node at a time
+// (call_peer.go), so raft's entries neither find the lane full nor wait behind a large body, and small calls pass between its pieces.
+// The rest stays in the memory of the caller, who has reserved it. A frame that is lost fails its call, at the latest by the timeout.
 package remote

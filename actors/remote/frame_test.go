@@ -58,7 +58,11 @@ func FuzzFrame(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+	for kind := callOpen; kind <= callAck; kind++ {
+		f.Add(append((&callFrame{kind: kind, service: Service(kind % 3), size: 2, head: []byte("head")}).encode(1), 'x'))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
+		checkCallFrame(t, data)
 		// Two bytes of JSON can append a struct of up to 250 bytes to a list, whose growth allocates five times its size.
 		limit := 768*len(data) + 8<<10
 		fuzzing.CheckMemory(t, limit, func() {

@@ -14,6 +14,7 @@ func (n *Node) openBroker() error {
 	n.gateways.admin.Store(controller)
 	n.gateways.broker.Store(broker.New(broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.watch, At: n.actors.system.At,
+		Calls: n.network.calls,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()),
 	}))

@@ -24,6 +24,8 @@ type network struct {
 	transport *partitions.Peers
 	actorLink *actorLink
 	messenger *remote.Messenger
+	// calls carry the records that the broker appends and reads on other nodes.
+	calls *remote.Calls
 
 	bus     *server.NodeServer
 	detours detours

@@ -46,6 +46,7 @@ func (n *Node) openLinks(context.Context) error {
 	n.network.transport = partitions.NewPeers(n.network.relay, n.startedHost)
 	n.network.relay.Handle(peerlink.Leaders, n.network.announcer.receive)
 	n.network.actorLink = newActorLink(n.network.relay)
+	n.network.calls = remote.NewCalls(n.network.relay, n.o.Clock)
 	if n.listeners.peer != nil {
 		n.serve(n.listeners.peer, n.network.links.Serve)
 	}
@@ -157,6 +158,7 @@ func (n *Node) notifyPeerDown(peer msg.NodeID) {
 		return
 	}
 	n.network.messenger.PeerDown(peer)
+	n.network.calls.PeerDown(peer)
 	n.actors.host.PeerDown(peer)
 }
 

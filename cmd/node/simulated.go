@@ -92,6 +92,8 @@ type Environment struct {
 	Transport func(host func() *partitions.Host) partitions.Transport
 	// Actors sends frames to the actors of other nodes.
 	Actors remote.Links
+	// Calls sends frames to the brokers of other nodes.
+	Calls remote.CallLinks
 	// Announce sends a frame of leader announcements to a node, which must pass it to Simulated.HandleAnnouncements. It
 	// returns false if the frame was not sent.
 	Announce func(to msg.NodeID, frame []byte) bool
@@ -123,6 +125,7 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 	n.listeners.kafka = []kafkaListener{{name: KafkaListener, advertised: s.Kafka}}
 	n.network.announcer = newAnnouncer(o.ID, n.o.Clock, n.log)
 	n.network.announcer.send = s.Announce
+	n.network.calls = remote.NewCalls(s.Calls, n.o.Clock)
 	n.deps = dependencies{
 		store: s.Store, logs: s.Store, files: s.Files,
 		frames:    s.Frames,

@@ -151,6 +151,7 @@ func (n *Node) closeLinks() {
 		n.network.messenger.Close()
 	}
 	if n.network.links != nil {
+		n.network.calls.Close()
 		n.network.relay.Close()
 		n.network.detours.close()
 		n.network.links.Close()

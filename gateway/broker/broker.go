@@ -8,6 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -26,6 +27,8 @@ type Options struct {
 	Leaders   *leaders.Watch
 	// At finds an actor on any node.
 	At msg.Locate
+	// Calls carry records to and from the brokers of other nodes, from metadata.BrokerLevel on.
+	Calls *remote.Calls
 	// Admin sends requests to the controller.
 	Admin *admin.Client
 	// Configs resolves the configs of this node, and of topics.

@@ -19,7 +19,7 @@ var wireNames = map[string][]string{
 	"actors/network/bus":      {"presenceSubject"},
 	"actors/msg":              nil,
 	"actors/network/peerlink": {"Kind", "Lane", "noteKind"},
-	"actors/remote":           {"frameRequest", "frameAnswer"},
+	"actors/remote":           {"frameRequest", "frameAnswer", "callKind", "Service"},
 	"cmd/node":                {"leadersSubject", "membersSubject"},
 	"coordinator/bootstrap":   {"RequestKind"},
 	"coordinator/controller":  {"answersHeader"},

@@ -74,7 +74,7 @@ func (n *node) start() {
 	}, inside.Environment{
 		Cluster: "simulated", Secret: "secret", Directory: n.disk.directory, Incarnation: fmt.Sprint("start ", n.starts, " of node ", n.id),
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},
-		Frames: replicatest.PoisonedFrames{},
+		Calls: p.relay, Frames: replicatest.PoisonedFrames{},
 		Transport: func(host func() *partitions.Host) partitions.Transport {
 			return partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
 		},

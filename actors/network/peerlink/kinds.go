@@ -59,6 +59,8 @@ const (
 	// of this link has no link to (actors/network/relay).
 	Neighbours Kind = 21
 	Relayed    Kind = 22
+	// Call carries a part of a request with a binary body, or of its response (actors/remote).
+	Call Kind = 23
 )
 
 // hasChecksum reports whether payloads of this kind have checksums of their own, so that the frame does not add a
