@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -15,11 +17,12 @@ import (
 // records of aborted transactions, and for batches without records. Messages of the formats 0 and 1 are converted. A corrupt batch is an
 // error even if it looks invisible, since its header may be what is corrupt.
 func EachBatch(r *kmsg.FetchResponseTopicPartition, visit func(b record.Batch, visible bool) error) error {
-	aborted := slices.Clone(r.AbortedTransactions)
-	slices.SortFunc(aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
-		return int(a.FirstOffset - b.FirstOffset)
-	})
-	skip := map[int64]bool{}
+	aborted := make([]msg.AbortedTransaction, len(r.AbortedTransactions))
+	for i, a := range r.AbortedTransactions {
+		aborted[i] = msg.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset}
+	}
+	slices.SortFunc(aborted, func(a, b msg.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	filter := msg.NewAbortedFilter(aborted)
 	var converter record.Converter
 	for rest := r.RecordBatches; len(rest) > 0; {
 		b, after, err := converter.Next(rest)
@@ -33,14 +36,7 @@ func EachBatch(r *kmsg.FetchResponseTopicPartition, visit func(b record.Batch, v
 			return fmt.Errorf("the batch at offset %d is corrupt: %w", b.BaseOffset(), err)
 		}
 		rest = after
-		for len(aborted) > 0 && aborted[0].FirstOffset <= b.LastOffset() {
-			skip[aborted[0].ProducerID], aborted = true, aborted[1:]
-		}
-		visible := b.Count() > 0 && !b.Control() && !(b.Transactional() && skip[b.ProducerID()])
-		if b.Control() {
-			delete(skip, b.ProducerID())
-		}
-		if err := visit(b, visible); err != nil {
+		if err := visit(b, !filter.Skip(b) && b.Count() > 0); err != nil {
 			return err
 		}
 	}

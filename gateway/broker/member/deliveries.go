@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -174,7 +175,7 @@ func (m *Member) forgetDeliveries(p *partition) {
 }
 
 // deliver sends the records of a run, within the limits.
-func (m *Member) deliver(p *partition, r Run) error {
+func (m *Member) deliver(p *partition, r msg.Run) error {
 	if m.settings.Format == model.FormatBatches {
 		r.Offset = p.position
 		m.send(p, Deliver{Run: r}, r.Next, r.Count, len(r.Bytes))
@@ -214,7 +215,7 @@ func (m *Member) deliver(p *partition, r Run) error {
 func (m *Member) sendRecord(p *partition, rec record.Record, epoch int32) {
 	size := sizeOf(&rec)
 	m.recordSize = (7*m.recordSize + size + recordOverhead) / 8
-	m.send(p, Deliver{Record: &rec, Run: Run{Offset: rec.Offset, Next: rec.Offset + 1, Count: 1, Epoch: epoch},
+	m.send(p, Deliver{Record: &rec, Run: msg.Run{Offset: rec.Offset, Next: rec.Offset + 1, Count: 1, Epoch: epoch},
 		Bare: m.settings.Format == model.FormatBare}, rec.Offset+1, 1, size)
 }
 

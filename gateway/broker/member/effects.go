@@ -60,7 +60,7 @@ type Deliver struct {
 	Number  int64
 	// Record is nil for batches.
 	Record *record.Record
-	Run    Run
+	Run    msg.Run
 	// Bare is set for model.FormatBare.
 	Bare bool
 }

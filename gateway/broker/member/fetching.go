@@ -167,7 +167,7 @@ func (m *Member) Waiting(now time.Time, token int64, nothing bool) {
 
 // RunFetched delivers batches. Records that exceed the limits, or don't continue at the partition's position, are
 // fetched again later.
-func (m *Member) RunFetched(now time.Time, token int64, r Run) {
+func (m *Member) RunFetched(now time.Time, token int64, r msg.Run) {
 	m.now = now
 	p := m.fetched(token)
 	if p == nil || p == m.decodingFrom || r.Offset != p.position {

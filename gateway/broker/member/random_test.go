@@ -176,7 +176,7 @@ func (w *simulation) fetched(well bool) {
 	default:
 		count := min(end-began, int64(1+w.rng.IntN(6)))
 		base := max(0, began-int64(w.rng.IntN(3)))
-		w.m.RunFetched(w.now, f.Token, Run{Offset: began, Next: began + count, Count: int(began + count - base), Epoch: 3,
+		w.m.RunFetched(w.now, f.Token, msg.Run{Offset: began, Next: began + count, Count: int(began + count - base), Epoch: 3,
 			Bytes: batch(base, int(began+count-base))})
 		w.effects()
 		w.m.Fetched(w.now, f.Token, began, end, nil)

@@ -221,17 +221,17 @@ func (s *script) answerOffsets(d *datadriven.TestData) {
 
 // run has the arguments from=F and count=N for one batch, which begins at base, or else at F. skip=N is a run without
 // batches.
-func (s *script) run(d *datadriven.TestData) Run {
+func (s *script) run(d *datadriven.TestData) msg.Run {
 	from := number(d, "from")
 	if skip := number(d, "skip"); skip > 0 {
-		return Run{Offset: from, Next: from + skip}
+		return msg.Run{Offset: from, Next: from + skip}
 	}
 	base, count := from, number(d, "count")
 	if d.HasArg("base") {
 		base = number(d, "base")
 	}
 	b := batch(base, int(count))
-	return Run{Offset: from, Next: base + count, Count: int(count), Epoch: 3, Bytes: b}
+	return msg.Run{Offset: from, Next: base + count, Count: int(count), Epoch: 3, Bytes: b}
 }
 
 func batch(base int64, count int) record.Batch {

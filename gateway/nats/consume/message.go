@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -19,7 +20,7 @@ const maxHeader = protocol.MaxPayload / 2
 type outgoing struct {
 	place  member.Place
 	number int64 // delivery number, 0 for none
-	run    member.Run
+	run    msg.Run
 	record *record.Record // nil to send the run's batches
 	bare   bool           // the reply subject says where the record is
 	tail   bool           // several leaders publish on the subject, so the record must not be split

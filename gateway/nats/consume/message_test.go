@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"
@@ -66,13 +67,13 @@ Troupe-Leader-Epoch: 2
 			"Troupe-Timestamp: 0\nTroupe-Null: 1\nTroupe-Omitted: 524287"},
 	} {
 		o := outgoing{place: member.Place{Topic: "a.b", Partition: 3}, number: c.number, record: &c.record,
-			run: member.Run{Offset: 7, Next: 8, Epoch: 2}}
+			run: msg.Run{Offset: 7, Next: 8, Epoch: 2}}
 		if got := show(o.appendHeader(nil)); got != placed+c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", c.what, got, placed+c.want)
 		}
 	}
 	o := outgoing{place: member.Place{Topic: "a.b", Partition: 3},
-		run: member.Run{Offset: 7, Next: 8, Epoch: 2, Count: 4, Bytes: []byte("batches")}}
+		run: msg.Run{Offset: 7, Next: 8, Epoch: 2, Count: 4, Bytes: []byte("batches")}}
 	if got := show(o.appendHeader(nil)); got != placed+"Troupe-Count: 4" || string(o.payload()) != "batches" {
 		t.Errorf("batches:\n%s", got)
 	}
@@ -86,7 +87,7 @@ func TestBareRecordsHaveOnlyTheirOwnHeaders(t *testing.T) {
 		"Troupe-Omitted: 524288": {Value: []byte("v"), Key: bytes.Repeat([]byte{0xff}, maxHeader)},
 	} {
 		o := outgoing{place: member.Place{Topic: "a.b", Partition: 3}, number: 9, bare: true, record: &r,
-			run: member.Run{Offset: 7, Next: 8, Epoch: 2}}
+			run: msg.Run{Offset: 7, Next: 8, Epoch: 2}}
 		if got := show(o.appendHeader(nil)); got != want {
 			t.Errorf("got the headers %q, want %q", got, want)
 		}
@@ -100,7 +101,7 @@ func TestBareRecordsHaveOnlyTheirOwnHeaders(t *testing.T) {
 // An encoded run of batches is decoded to the same run. Malformed answers result in an error, and never in a panic.
 func TestParseRemoteAnswer(t *testing.T) {
 	o := outgoing{place: member.Place{Topic: "a", Partition: 3},
-		run: member.Run{Offset: 7, Next: 12, Epoch: 2, Count: 4, Bytes: []byte("batches")}}
+		run: msg.Run{Offset: 7, Next: 12, Epoch: 2, Count: 4, Bytes: []byte("batches")}}
 	a := parseRemoteAnswer(&wire.Message{Header: wire.EndHeader(o.appendHeader(nil)), Payload: o.payload()})
 	if a.err != nil || a.status != nil || a.continues || a.run.Offset != 7 || a.run.Next != 12 || a.run.Epoch != 2 || a.run.Count != 4 ||
 		string(a.run.Bytes) != "batches" {

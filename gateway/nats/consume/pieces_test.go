@@ -65,7 +65,7 @@ func (f *remoteSession) executeEffects() {
 func (f *remoteSession) receiveParts(token int64, batch record.Batch, pieces ...int) {
 	third := len(batch) / 3
 	for _, n := range pieces {
-		a := &remoteAnswer{token: token, continues: n < 2, run: member.Run{Next: batch.LastOffset() + 1, Count: 1}}
+		a := &remoteAnswer{token: token, continues: n < 2, run: msg.Run{Next: batch.LastOffset() + 1, Count: 1}}
 		if a.run.Bytes = batch[n*third:]; a.continues {
 			a.run.Bytes = a.run.Bytes[:third]
 		}

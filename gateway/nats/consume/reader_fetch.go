@@ -83,7 +83,7 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 	if records == 0 {
 		records = model.MaxBatch
 	}
-	for run, err := range member.Runs(&read, s.Offset, runBytes) {
+	for run, err := range msg.Runs(&read, s.Offset, runBytes) {
 		if err != nil {
 			return false, err
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -17,7 +16,7 @@ import (
 // remoteAnswer is one message of another node's answer to a fetch.
 type remoteAnswer struct {
 	token     int64
-	run       member.Run
+	run       msg.Run
 	continues bool
 	status    *model.FetchStatus // set in the last message
 	err       error              // there is no such leader, or its answer is malformed

@@ -90,7 +90,7 @@ func (s *sender) send(subject string, o *outgoing) {
 
 // sendRecords sends up to limit records of a run, one message each. It returns their number and the offset to continue
 // at. The error is a largeBatch if d gives up.
-func (s *sender) sendRecords(run *member.Run, d *member.Decoding, from int64, limit int, o outgoing, subject string) (int, int64, error) {
+func (s *sender) sendRecords(run *msg.Run, d *member.Decoding, from int64, limit int, o outgoing, subject string) (int, int64, error) {
 	total := 0
 	for b, err := range run.Batches() {
 		if err != nil {
@@ -126,7 +126,7 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 			return n, from, nil
 		}
 		from = s.record.Offset + 1
-		o.run = member.Run{Offset: s.record.Offset, Next: from, Epoch: b.LeaderEpoch()}
+		o.run = msg.Run{Offset: s.record.Offset, Next: from, Epoch: b.LeaderEpoch()}
 		s.send(subject, &o)
 		n++
 	}

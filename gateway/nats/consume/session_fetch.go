@@ -111,7 +111,7 @@ func (s *session) readHere(now time.Time, f *member.Fetch, view msg.View, offset
 	defer read.Release()
 	defer s.step.release()
 	s.member.Decoding = member.Decoding{Reserve: s.step.reserve}
-	for run, err := range member.Runs(&read, offset, runBytes) {
+	for run, err := range msg.Runs(&read, offset, runBytes) {
 		if err != nil {
 			return err
 		}

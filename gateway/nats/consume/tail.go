@@ -9,7 +9,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -199,7 +198,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	decoding := r.beginStep(tailsPrincipal)
 	defer r.step.release()
 	subject := protocol.TailSubject(r.at.Topic)
-	for run, err := range member.Runs(&read, r.tail.next, runBytes) {
+	for run, err := range msg.Runs(&read, r.tail.next, runBytes) {
 		if err == nil && len(run.Bytes) > 0 {
 			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, outgoing{place: r.at, tail: true},
 				subject)

@@ -1,9 +1,8 @@
-package member
+package msg
 
 import (
 	"iter"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -19,9 +18,9 @@ type Run struct {
 
 // Runs splits what was read into runs of at most room bytes; a larger batch gets a run of its own. An error means that
 // the log is corrupt, and ends the iteration.
-func Runs(read *msg.ReadResult, from int64, room int) iter.Seq2[Run, error] {
+func Runs(read *ReadResult, from int64, room int) iter.Seq2[Run, error] {
 	return func(yield func(Run, error) bool) {
-		aborted := abortedTransactions{open: map[int64]bool{}, list: read.Aborted}
+		aborted := NewAbortedFilter(read.Aborted)
 		run := Run{Offset: from, Next: from, Epoch: -1}
 		flush := func() bool {
 			if len(run.Bytes) == 0 {
@@ -39,7 +38,7 @@ func Runs(read *msg.ReadResult, from int64, room int) iter.Seq2[Run, error] {
 					return
 				}
 				// Compaction leaves some batches without records, and a damaged log may repeat offsets.
-				wanted := !aborted.skip(b) && b.Count() > 0 && b.LastOffset() >= run.Next
+				wanted := !aborted.Skip(b) && b.Count() > 0 && b.LastOffset() >= run.Next
 				// A batch that is left out ends the run, because the bytes after it are not adjacent to those before
 				// it.
 				if adjoins := wanted && len(run.Bytes)+len(b) <= room; len(run.Bytes) > 0 && !adjoins && !flush() {
@@ -94,24 +93,4 @@ func (r *Run) Whole() bool {
 		next = b.LastOffset() + 1
 	}
 	return next == r.Next || len(r.Bytes) == 0
-}
-
-// abortedTransactions tracks which transactions are aborted at the current batch.
-type abortedTransactions struct {
-	list []msg.AbortedTransaction // not reached yet, by first offset
-	open map[int64]bool           // by producer id
-}
-
-// skip reports whether a batch must be skipped: it is a control batch, or its transaction was aborted.
-func (a *abortedTransactions) skip(b record.Batch) bool {
-	for len(a.list) > 0 && a.list[0].FirstOffset <= b.LastOffset() {
-		a.open[a.list[0].ProducerID] = true
-		a.list = a.list[1:]
-	}
-	if b.Control() {
-		// Both kinds of markers end the producer's transaction.
-		delete(a.open, b.ProducerID())
-		return true
-	}
-	return b.Transactional() && a.open[b.ProducerID()]
 }
