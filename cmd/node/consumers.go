@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
 )
 
@@ -43,7 +43,7 @@ func (n *Node) describable(principal, host string) func(topic string) bool {
 	address, _ := netip.ParseAddr(strings.TrimPrefix(host, "/")) // clients inside the node have none
 	client := &auth.Client{Principal: who, Address: address.Unmap().WithZone("")}
 	return func(topic string) bool {
-		return err == nil && n.authority.Shows(client, msg.DescribeOperation, msg.TopicACLResource, topic)
+		return err == nil && rights.ListedTopic.Shows(n.authority, client, topic)
 	}
 }
 

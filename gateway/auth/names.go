@@ -24,3 +24,8 @@ func ResourceName(t msg.ACLResource) string {
 		msg.TransactionalIDACLResource: "transactional id", msg.DelegationTokenACLResource: "token", msg.UserACLResource: "user",
 	}[t]
 }
+
+// PermissionName names an operation on a resource with the constants of Kafka's protocol, such as "READ on TOPIC orders".
+func PermissionName(op msg.ACLOperation, t msg.ACLResource, name string) string {
+	return kmsg.ACLOperation(op).String() + " on " + kmsg.ACLResourceType(t).String() + " " + name
+}

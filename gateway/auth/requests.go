@@ -16,13 +16,6 @@ func (a *Authority) AllowsDelete(c *Client, topic string) bool {
 		a.Allows(c, msg.DeleteOperation, msg.TopicACLResource, topic)
 }
 
-// AllowsForkFrom reports whether a client may give a new topic the records of another one: if it may read the source, or for the last
-// step of a restore, a fork from the staging topic. A fork also needs AllowsCreate.
-func (a *Authority) AllowsForkFrom(c *Client, source, target string) bool {
-	restores := source == target+RestoringSuffix && a != nil && a.stages(source)
-	return restores || a.Allows(c, msg.ReadOperation, msg.TopicACLResource, source)
-}
-
 // AllowsProducerID reports whether a client may have a producer id without a transactional id: if it may write to any topic.
 func (a *Authority) AllowsProducerID(c *Client) bool {
 	return a.Permits(c, msg.IdempotentWriteOperation, msg.ClusterACLResource, msg.ClusterACLName) ||

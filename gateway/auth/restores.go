@@ -24,6 +24,11 @@ func (a *Authority) restoring(p *policy, c *Client, t msg.ACLResource, name stri
 	return p.rules.restoring(c, name)
 }
 
+// Restores reports whether a fork is the last step of a restore: its source is the staging topic of its target.
+func (a *Authority) Restores(source, target string) bool {
+	return source == target+RestoringSuffix && a != nil && a.stages(source)
+}
+
 // stages reports whether a topic is a staging topic, or could become one.
 func (a *Authority) stages(topic string) bool {
 	image := a.o.Image()

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/input"
 )
 
@@ -79,7 +80,6 @@ type administration struct {
 }
 
 func (a *administration) routes() []route {
-	describe := func(on msg.ACLResource, part string) need { return need{msg.DescribeOperation, on, part} }
 	all := []route{
 		{pattern: "POST /admin/metadata/recover-unsafe", needs: []need{alterCluster}, recovers: true,
 			answer: http.HandlerFunc(a.recoverQuorum)},
@@ -98,12 +98,12 @@ func (a *administration) routes() []route {
 		{"POST /admin/nodes/{id}/undrain", alterCluster, "", change(msg.UndrainNode)},
 		{"POST /admin/nodes/{id}/decommission", alterCluster, "", change(msg.DecommissionNode)},
 		{"POST /admin/balance", alterCluster, "", balance},
-		{"GET /admin/partitions/{topic}/{number}", describe(msg.TopicACLResource, "topic"), "", describePartition},
+		{"GET /admin/partitions/{topic}/{number}", need{rights.DescribeTopic, "topic"}, "", describePartition},
 		{"POST /admin/partitions/{topic}/{number}/recover-unsafe", alterCluster, "", recoverUnsafe},
-		{"GET /admin/groups/{group}/why", describe(msg.GroupACLResource, "group"), "and on its topics", a.explainGroup},
-		{"GET /admin/transactions/{id}/why", describe(msg.TransactionalIDACLResource, "id"), "to see its topics, on them, too",
+		{"GET /admin/groups/{group}/why", need{rights.DescribeGroup, "group"}, "and on its topics", a.explainGroup},
+		{"GET /admin/transactions/{id}/why", need{rights.DescribeTransaction, "id"}, "to see its topics, on them, too",
 			a.explainTransaction},
-		{"POST /admin/transactions/{id}/abort", need{msg.WriteOperation, msg.TransactionalIDACLResource, "id"}, "", a.abortTransaction},
+		{"POST /admin/transactions/{id}/abort", need{rights.Transact, "id"}, "", a.abortTransaction},
 		{"GET /admin/acls/refused", describeCluster, "", a.refused},
 	} {
 		one := route{pattern: r.pattern, note: r.note, answer: a.started(r.answer)}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 )
@@ -69,21 +70,6 @@ func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {
 	a.started(func(c *admin.Client, q *http.Request) (any, error) { return a.fork(c, w, q) })(w, q)
 }
 
-// authorizeFork returns an error that names the permissions which the client lacks, and no others.
-func (a *administration) authorizeFork(q *http.Request, source, target string) error {
-	var missing []string
-	if !a.access.authority.AllowsForkFrom(clientOf(q), source, target) {
-		missing = append(missing, "READ on TOPIC "+source)
-	}
-	if !a.access.authority.AllowsCreate(clientOf(q), target) {
-		missing = append(missing, "CREATE on TOPIC "+target)
-	}
-	if missing == nil {
-		return nil
-	}
-	return &missingRight{strings.Join(missing, " and "), kerr.TopicAuthorizationFailed}
-}
-
 func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Request) (any, error) {
 	source := q.PathValue("topic")
 	if a.access.isStranger(q) {
@@ -94,8 +80,8 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON of at most %d bytes: %v",
 			source, maxForkBody, err)
 	}
-	if err := a.authorizeFork(q, source, f.Topic); err != nil {
-		return nil, err
+	if lacked := rights.LackedForFork(a.access.authority, clientOf(q), source, f.Topic); lacked != nil {
+		return nil, &missingRight{strings.Join(lacked, " and "), kerr.TopicAuthorizationFailed}
 	}
 	forked, err := c.Fork(q.Context(), admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends, Configs: f.Configs,
 		OnlyConfigs:  f.OnlyConfigs,

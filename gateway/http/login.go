@@ -13,11 +13,10 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/session"
 )
 
@@ -48,13 +47,6 @@ const failedLoginDelay = 100 * time.Millisecond
 // probeLoginTimeout is how long a probe waits for the check of its credentials. Then it is answered without details: guessers must not
 // get a node restarted.
 const probeLoginTimeout = 500 * time.Millisecond
-
-// right is what a request needs.
-type right struct {
-	op   msg.ACLOperation
-	kind msg.ACLResource
-	name string
-}
 
 // enforced reports whether only rights decide, and not the address of a client.
 func (a *access) enforced() bool { return a.authority.Mode() == auth.On }
@@ -196,9 +188,8 @@ func (a *access) isStranger(q *http.Request) bool {
 func (a *access) need(all []need, answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		for _, n := range all {
-			if r := n.of(q); !a.authority.Allows(clientOf(q), r.op, r.kind, r.name) {
-				needed := fmt.Sprintf("%s on %s %s", kmsg.ACLOperation(r.op), kmsg.ACLResourceType(r.kind), r.name)
-				refuse(w, q, &missingRight{needed, codeOf(r)})
+			if name := q.PathValue(n.part); !n.rule.Allows(a.authority, clientOf(q), name) {
+				refuse(w, q, &missingRight{n.rule.Needs(name), n.rule.Code()})
 				return
 			}
 		}
@@ -240,21 +231,9 @@ func refuse(w http.ResponseWriter, q *http.Request, missing *missingRight) {
 	refuseLogin(w, fmt.Errorf("%w, and a login", missing))
 }
 
-func codeOf(r right) *kerr.Error {
-	switch r.kind {
-	case msg.TopicACLResource:
-		return kerr.TopicAuthorizationFailed
-	case msg.GroupACLResource:
-		return kerr.GroupAuthorizationFailed
-	case msg.TransactionalIDACLResource:
-		return kerr.TransactionalIDAuthorizationFailed
-	}
-	return kerr.ClusterAuthorizationFailed
-}
-
 // sees reports whether a client gets details. Unlike allows, it does not log a refusal, since probes ask all the time.
 func (a *access) sees(q *http.Request) bool {
-	return a.authority.Shows(clientOf(q), msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName)
+	return rights.ClusterDetails.Shows(a.authority, clientOf(q), "")
 }
 
 func isForwarded(q *http.Request) bool {

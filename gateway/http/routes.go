@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/console"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
@@ -35,26 +35,17 @@ type route struct {
 	recovers bool
 }
 
-// need is a right that a route needs.
+// need is a rule that the requests of a route have to pass.
 type need struct {
-	op msg.ACLOperation
-	on msg.ACLResource
+	rule *rights.Rule
 	// part is the part of the path that names the resource, "" for the cluster.
 	part string
 }
 
 var (
-	describeCluster = need{op: msg.DescribeOperation, on: msg.ClusterACLResource}
-	alterCluster    = need{op: msg.AlterOperation, on: msg.ClusterACLResource}
+	describeCluster = need{rule: rights.InspectCluster}
+	alterCluster    = need{rule: rights.AdministerCluster}
 )
-
-// of returns the right that a request needs.
-func (n need) of(q *http.Request) right {
-	if n.part == "" {
-		return right{n.op, n.on, msg.ClusterACLName}
-	}
-	return right{n.op, n.on, q.PathValue(n.part)}
-}
 
 // makeAPIs makes the APIs that are enabled. The handlers of others may use them, too.
 func (o *Options) makeAPIs() {
@@ -76,30 +67,30 @@ func (o *Options) makeAPIs() {
 
 // newHandler returns the handler of all enabled routes.
 func newHandler(o Options) http.Handler {
-	mux, rights := http.NewServeMux(), newAccess(o)
-	for _, r := range routes(o, rights) {
-		answer := rights.need(r.needs, r.answer)
+	mux, gate := http.NewServeMux(), newAccess(o)
+	for _, r := range routes(o, gate) {
+		answer := gate.need(r.needs, r.answer)
 		if r.administers || r.profiles {
-			answer = rights.authenticated(answer)
+			answer = gate.authenticated(answer)
 		}
 		if r.recovers {
-			answer = rights.recovery(o.AnonymousRecovery, r.answer, answer)
+			answer = gate.recovery(o.AnonymousRecovery, r.answer, answer)
 		}
 		if r.administers {
-			answer = rights.guard(o.AdminAnywhere, answer)
+			answer = gate.guard(o.AdminAnywhere, answer)
 		}
 		mux.Handle(r.pattern, answer)
 	}
 	if o.schemas != nil {
-		mount(mux, registry.Roots, o.knownHosts(rights.loggedIn(o.schemas)))
+		mount(mux, registry.Roots, o.knownHosts(gate.loggedIn(o.schemas)))
 	}
 	if o.rest != nil {
-		mount(mux, rest.Roots, o.knownHosts(rights.loggedIn(o.rest)))
+		mount(mux, rest.Roots, o.knownHosts(gate.loggedIn(o.rest)))
 	}
 	if o.Kafka != nil && o.Records != nil && o.Admin != nil {
-		mountConsole(mux, &o, rights)
+		mountConsole(mux, &o, gate)
 	}
-	handler := o.ownPages(rights.login(newAudit(o.Log, rights.clock).record(rights.withReservation(o.Expansion, mux))))
+	handler := o.ownPages(gate.login(newAudit(o.Log, gate.clock).record(gate.withReservation(o.Expansion, mux))))
 	if o.RequireTLS {
 		return requireTLS(handler)
 	}
@@ -107,7 +98,7 @@ func newHandler(o Options) http.Handler {
 }
 
 // mountConsole adds the console, to which browsers are led from the root.
-func mountConsole(mux *http.ServeMux, o *Options, rights *access) {
+func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 	clk := o.Clock
 	if clk == nil {
 		clk = clock.System()
@@ -115,10 +106,10 @@ func mountConsole(mux *http.ServeMux, o *Options, rights *access) {
 	pages := console.New(console.Options{
 		Kafka: o.Kafka, Admin: o.Admin, Records: o.Records, Client: clientOf, Authority: o.Authority,
 		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log,
-		Administers: func(q *http.Request) error { return rights.checkAddress(o.AdminAnywhere, q) },
+		Administers: func(q *http.Request) error { return gate.checkAddress(o.AdminAnywhere, q) },
 	})
 	mux.Handle(console.Root, o.knownHosts(afterLogin(o.Authority, pages)))
-	mux.Handle(console.Root+"api/", o.knownHosts(rights.loggedIn(pages)))
+	mux.Handle(console.Root+"api/", o.knownHosts(gate.loggedIn(pages)))
 	mux.Handle("GET "+console.LoginPath, o.knownHosts(http.HandlerFunc(console.ServeLogin)))
 	mux.Handle("GET /{$}", http.RedirectHandler(console.Root, http.StatusFound))
 }
@@ -148,21 +139,21 @@ func mount(mux *http.ServeMux, roots []string, api http.Handler) {
 const maxScrapes = 2
 
 // routes returns all enabled routes.
-func routes(o Options, rights *access) []route {
+func routes(o Options, gate *access) []route {
 	all := []route{
 		{pattern: "GET /healthz", note: "nothing", answer: http.HandlerFunc(health)},
-		{pattern: "GET /readyz", note: "nothing; for details, Describe on cluster", answer: rights.readiness(o)},
+		{pattern: "GET /readyz", note: "nothing; for details, Describe on cluster", answer: gate.readiness(o)},
 		{pattern: "GET /metrics", needs: []need{describeCluster}, answer: newBounded(maxScrapes, promhttp.HandlerFor(o.Metrics,
 			promhttp.HandlerOpts{ErrorLog: stdlog.New(complaints{o.Log}, "", 0)}))},
 	}
-	for _, r := range rights.sessions.Routes() {
+	for _, r := range gate.sessions.Routes() {
 		all = append(all, route{pattern: r.Pattern, note: "nothing", answer: r.Answer})
 	}
 	if o.Pprof {
 		all = append(all, route{pattern: "/debug/pprof/", needs: []need{alterCluster}, profiles: true, answer: profiles()})
 	}
 	if o.Admin != nil {
-		a := &administration{access: rights, client: o.Admin, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs}
+		a := &administration{access: gate, client: o.Admin, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs}
 		all = append(all, a.routes()...)
 	}
 	return all

@@ -26,7 +26,7 @@ func TestDocumentationListsTheRightsOfEveryRoute(t *testing.T) {
 	for _, r := range routes(allEnabled(nil, newController(t)), &access{}) {
 		var words []string
 		for _, n := range r.needs {
-			words = append(words, auth.OperationName(n.op)+" on "+auth.ResourceName(n.on))
+			words = append(words, auth.OperationName(n.rule.Operation())+" on "+auth.ResourceName(n.rule.Resource()))
 		}
 		line := strings.Join(words, ", ")
 		switch {

@@ -30,9 +30,12 @@ var (
 	SeeAssignment = onTopic(msg.DescribeOperation, "describing the consumers of")
 )
 
-// ShowsGroup is the Filter for a list of groups. A client that may describe the cluster sees all.
+// GroupDetails shows the members, topics and lag of a group in a list.
+var GroupDetails = Filter{DescribeGroup}
+
+// ShowsGroup is the Filter for a list of groups. A client that may describe the cluster sees the names of all.
 func ShowsGroup(a *auth.Authority, c *auth.Client, group string) bool {
-	return ClusterDetails.Shows(a, c, "") || Filter{DescribeGroup}.Shows(a, c, group)
+	return ClusterDetails.Shows(a, c, "") || GroupDetails.Shows(a, c, group)
 }
 
 // GroupOperations returns what a client may do to a group, as a bit for each operation (KIP-430).

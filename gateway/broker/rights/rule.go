@@ -11,8 +11,8 @@ import (
 type Rule struct {
 	op msg.ACLOperation
 	on msg.ACLResource
-	// orCluster is an operation on the cluster that is enough, too, or 0.
-	orCluster msg.ACLOperation
+	// other is a rule that is enough, too, or nil.
+	other *Rule
 	// anyName means that op on any resource of the type is enough, whether or not it exists.
 	anyName bool
 	code    *kerr.Error
@@ -36,15 +36,17 @@ func onCluster(op msg.ACLOperation, doing string) *Rule {
 	return &Rule{op: op, on: msg.ClusterACLResource, code: kerr.ClusterAuthorizationFailed, doing: doing}
 }
 
-func (r *Rule) orOnCluster(op msg.ACLOperation) *Rule {
-	r.orCluster = op
+func (r *Rule) or(other *Rule) *Rule {
+	r.other = other
 	return r
 }
 
-// Allows reports whether a client may do this to a resource. Of two operations that are each enough, a denial logs the narrower one.
+func (r *Rule) orOnCluster(op msg.ACLOperation) *Rule { return r.or(onCluster(op, r.doing)) }
+
+// Allows reports whether a client may do this to a resource. Of two operations that are each enough, a denial logs only Operation.
 func (r *Rule) Allows(a *auth.Authority, c *auth.Client, name string) bool {
 	switch {
-	case r.orCluster != 0 && a.Permits(c, r.orCluster, msg.ClusterACLResource, msg.ClusterACLName):
+	case r.other != nil && a.Permits(c, r.other.op, r.other.on, nameOn(r.other.on, name)):
 		return true
 	case r.anyName:
 		return a.AllowsAny(c, r.op, r.on)
@@ -55,7 +57,7 @@ func (r *Rule) Allows(a *auth.Authority, c *auth.Client, name string) bool {
 // StillAllows is Allows for a check that repeats that of the request itself, as after a wait or a change of ACLs. It logs only what is
 // really denied, so that a request does not count twice in mode record.
 func (r *Rule) StillAllows(a *auth.Authority, c *auth.Client, name string) bool {
-	return a.Shows(c, r.op, r.on, nameOn(r.on, name)) || r.Allows(a, c, name)
+	return Filter{r}.Shows(a, c, name) || r.Allows(a, c, name)
 }
 
 // Check is Allows with an error for the client.
@@ -63,7 +65,7 @@ func (r *Rule) Check(a *auth.Authority, c *auth.Client, name string) error {
 	if r.Allows(a, c, name) {
 		return nil
 	}
-	return r.denial(c, name)
+	return r.Denied(c, name)
 }
 
 // Recheck is StillAllows with an error for the client.
@@ -71,10 +73,11 @@ func (r *Rule) Recheck(a *auth.Authority, c *auth.Client, name string) error {
 	if r.StillAllows(a, c, name) {
 		return nil
 	}
-	return r.denial(c, name)
+	return r.Denied(c, name)
 }
 
-func (r *Rule) denial(c *auth.Client, name string) error {
+// Denied returns the error of Check, for a caller that has kept the result of Allows.
+func (r *Rule) Denied(c *auth.Client, name string) error {
 	if r.anyName || r.on == msg.ClusterACLResource {
 		return r.Denial(c, r.doing)
 	}
@@ -85,6 +88,9 @@ func (r *Rule) denial(c *auth.Client, name string) error {
 func (r *Rule) Denial(c *auth.Client, request string) error {
 	return msg.Errorf(r.code, "%s: %s may not do this", request, c.Principal)
 }
+
+// Needs names what a client lacks, such as "READ on TOPIC orders".
+func (r *Rule) Needs(name string) string { return auth.PermissionName(r.op, r.on, nameOn(r.on, name)) }
 
 // Code returns the Kafka error of a denial.
 func (r *Rule) Code() *kerr.Error { return r.code }
@@ -103,7 +109,8 @@ type Filter struct {
 
 // Shows reports whether a client gets to see a resource. In mode record it sees all.
 func (f Filter) Shows(a *auth.Authority, c *auth.Client, name string) bool {
-	return a.Shows(c, f.rule.op, f.rule.on, nameOn(f.rule.on, name))
+	r := f.rule
+	return a.Shows(c, r.op, r.on, nameOn(r.on, name)) || r.other != nil && Filter{r.other}.Shows(a, c, name)
 }
 
 func nameOn(t msg.ACLResource, name string) string {

@@ -20,8 +20,8 @@ var (
 )
 
 // GetProducerID gets a producer id without a transactional id. It takes no name: Write on any topic is enough.
-var GetProducerID = &Rule{op: msg.WriteOperation, on: msg.TopicACLResource, anyName: true, orCluster: msg.IdempotentWriteOperation,
-	code: kerr.ClusterAuthorizationFailed, doing: "getting a producer id"}
+var GetProducerID = (&Rule{op: msg.WriteOperation, on: msg.TopicACLResource, anyName: true, code: kerr.ClusterAuthorizationFailed,
+	doing: "getting a producer id"}).orOnCluster(msg.IdempotentWriteOperation)
 
 // Rules for the administration of topics. The name is a topic's.
 var (
@@ -51,6 +51,18 @@ func CheckAutoCreate(a *auth.Authority, c *auth.Client, topic string) error {
 		return nil
 	}
 	return msg.Errorf(CreateTopic.code, "publishing to %s: there is no such topic, and %s may not create it", topic, c.Principal)
+}
+
+// LackedForFork returns what a client lacks to give a new topic the records of another one, in the words of Needs, or nil. It has to
+// be allowed to consume the source, except in the last step of a restore, which forks the staging topic.
+func LackedForFork(a *auth.Authority, c *auth.Client, source, target string) (lacked []string) {
+	if !a.Restores(source, target) && !Consume.Allows(a, c, source) {
+		lacked = append(lacked, Consume.Needs(source))
+	}
+	if !CreateTopic.Allows(a, c, target) {
+		lacked = append(lacked, CreateTopic.Needs(target))
+	}
+	return lacked
 }
 
 // TopicOperations returns what a client may do to a topic, as a bit for each operation (KIP-430).

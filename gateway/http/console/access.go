@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var accessRoutes = slices.Concat([]route{
@@ -67,8 +68,8 @@ type Refused struct {
 
 // listRefused adds up what the rules have refused on all nodes, or would have refused.
 func listRefused(q *request) (any, error) {
-	if !q.console.o.Authority.Allows(q.client, msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName) {
-		return nil, lacks(msg.DescribeOperation)
+	if !rights.InspectCluster.Allows(q.console.o.Authority, q.client, "") {
+		return nil, lacks(rights.InspectCluster, "")
 	}
 	client := q.console.o.Admin()
 	type answer struct {
@@ -136,14 +137,16 @@ func addUp(all []msg.Refusal) []msg.Refusal {
 	return added
 }
 
-func lacks(op msg.ACLOperation) error {
-	return msg.Errorf(kerr.ClusterAuthorizationFailed, "not authorized: this needs %s on the cluster", auth.OperationName(op))
+// lacks returns the error for a client that a rule denies. name is "" for the cluster.
+func lacks(r *rights.Rule, name string) error {
+	resource := strings.TrimSuffix(auth.ResourceName(r.Resource())+" "+name, " ")
+	return msg.Errorf(r.Code(), "not authorized: this needs %s on the %s", auth.OperationName(r.Operation()), resource)
 }
 
 // naming returns err with the right that the client lacks, where kadm drops the text that names it.
-func naming(op msg.ACLOperation, err error) error {
-	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return lacks(op)
+func naming(r *rights.Rule, err error) error {
+	if errors.Is(err, r.Code()) {
+		return lacks(r, "")
 	}
 	return err
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var quotaRoutes = []route{
@@ -28,7 +28,7 @@ func listQuotas(q *request) (any, error) {
 	}
 	found, err := admin.DescribeClientQuotas(q.Context(), false, nil)
 	if err != nil {
-		return nil, naming(msg.DescribeConfigsOperation, err)
+		return nil, naming(rights.DescribeClusterConfigs, err)
 	}
 	all := []Quota{}
 	for _, f := range found {
@@ -45,7 +45,7 @@ func listQuotas(q *request) (any, error) {
 }
 
 func changeQuotas(q *request) (any, error) {
-	if err := q.require(msg.AlterConfigsOperation, msg.ClusterACLResource, msg.ClusterACLName); err != nil {
+	if err := q.require(rights.AlterClusterConfigs, ""); err != nil {
 		return nil, err
 	}
 	var change Quota

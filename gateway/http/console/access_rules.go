@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var ruleRoutes = []route{
@@ -71,7 +72,7 @@ func reasonOf(s *string) string {
 
 // changeRules adds rules, then removes others, so that nothing is refused in between.
 func changeRules(q *request) (any, error) {
-	if err := q.require(msg.AlterOperation, msg.ClusterACLResource, msg.ClusterACLName); err != nil {
+	if err := q.require(rights.AdministerCluster, ""); err != nil {
 		return nil, err
 	}
 	var change RuleChange
@@ -165,7 +166,7 @@ type RuleEffect struct {
 
 // previewRules changes nothing.
 func previewRules(q *request) (any, error) {
-	if err := q.require(msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName); err != nil {
+	if err := q.require(rights.InspectCluster, ""); err != nil {
 		return nil, err
 	}
 	var change RuleChange

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var userRoutes = []route{
@@ -37,7 +37,7 @@ func listUsers(q *request) (any, error) {
 	}
 	found, err := admin.DescribeUserSCRAMs(q.Context())
 	if err != nil {
-		return nil, naming(msg.DescribeOperation, err)
+		return nil, naming(rights.InspectCluster, err)
 	}
 	all := []User{}
 	for _, u := range found.Sorted() {
@@ -132,7 +132,7 @@ func describeUser(ctx context.Context, admin *kadm.Client, name string) (kadm.De
 	users, err := admin.DescribeUserSCRAMs(ctx, name)
 	user := users[name]
 	if err != nil {
-		return user, naming(msg.DescribeOperation, err)
+		return user, naming(rights.InspectCluster, err)
 	}
 	if !errors.Is(user.Err, kerr.ResourceNotFound) {
 		err = adminErr("looking up user "+name, user.Err, user.ErrMessage)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var changeRoutes = []route{
@@ -30,8 +31,8 @@ func (q *request) mayChange() error {
 	if err := q.console.o.Administers(q.Request); err != nil {
 		return errorAsRefusal(err)
 	}
-	if !q.console.o.Authority.Allows(q.client, msg.AlterOperation, msg.ClusterACLResource, msg.ClusterACLName) {
-		return msg.Errorf(kerr.ClusterAuthorizationFailed, "this needs the right to alter the cluster")
+	if !rights.AdministerCluster.Allows(q.console.o.Authority, q.client, "") {
+		return msg.Errorf(rights.AdministerCluster.Code(), "this needs the right to alter the cluster")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/explain"
 )
 
@@ -87,7 +88,7 @@ func showGroup(q *request) (any, error) {
 	}
 	for i := range g.Members { // in the classic protocol, assignments are opaque to the node that has answered
 		g.Members[i].Assigned = slices.DeleteFunc(g.Members[i].Assigned, func(s Share) bool {
-			return !q.console.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, s.Topic)
+			return !q.call.Shows(rights.ListedTopic, s.Topic)
 		})
 	}
 	return g, nil
@@ -169,8 +170,8 @@ type GroupEvent struct {
 
 func explainGroup(q *request) (any, error) {
 	o, name := q.console.o, q.PathValue("group")
-	if !o.Authority.Allows(q.client, msg.DescribeOperation, msg.GroupACLResource, name) {
-		return nil, msg.Errorf(kerr.GroupAuthorizationFailed, "this needs the right to describe the group %s", name)
+	if !rights.DescribeGroup.Allows(o.Authority, q.client, name) {
+		return nil, msg.Errorf(rights.DescribeGroup.Code(), "this needs the right to describe the group %s", name)
 	}
 	story, err := explain.Group(o.Admin(), o.Authority, q.client, name)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // nodeMetrics are the metrics that the pages show of each node.
@@ -27,7 +28,7 @@ func (q *request) metrics(names []string) func() map[msg.NodeID]map[string]float
 	client, sent := q.console.o.Admin(), 0
 	nodes := client.Image().Nodes()
 	answers := make(chan measured, len(nodes))
-	if !q.console.o.Authority.Shows(q.client, msg.DescribeOperation, msg.ClusterACLResource, msg.ClusterACLName) {
+	if !q.call.Shows(rights.ClusterDetails, "") {
 		nodes = nil
 	}
 	for _, n := range nodes {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // target says to where the offsets of a group are to be reset.
@@ -163,7 +163,7 @@ type NewOffset struct {
 
 // commitOffsets sets exactly the offsets that the client has seen in a preview.
 func commitOffsets(q *request) (any, error) {
-	if err := q.require(msg.ReadOperation, msg.GroupACLResource, q.PathValue("group")); err != nil {
+	if err := q.require(rights.CommitOffsets, q.PathValue("group")); err != nil {
 		return nil, err
 	}
 	var body struct {

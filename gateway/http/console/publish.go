@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/schemaid"
@@ -39,7 +39,7 @@ type published struct {
 }
 
 func publish(q *request) (any, error) {
-	if err := q.require(msg.WriteOperation, msg.TopicACLResource, q.PathValue("topic")); err != nil {
+	if err := q.require(rights.Produce, q.PathValue("topic")); err != nil {
 		return nil, err
 	}
 	var m outgoing

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/registry"
@@ -123,18 +124,11 @@ func (q *request) reserveForAllPartitions() error {
 }
 
 // require returns an error if the client lacks a permission, before a body is read or a name is looked up.
-func (q *request) require(op msg.ACLOperation, t msg.ACLResource, name string) error {
-	if q.call.Allows(op, t, name) {
+func (q *request) require(r *rights.Rule, name string) error {
+	if q.call.Recheck(r, name) == nil { // what the handler then calls checks again
 		return nil
 	}
-	code := kerr.TopicAuthorizationFailed
-	switch t {
-	case msg.ClusterACLResource:
-		return lacks(op)
-	case msg.GroupACLResource:
-		code = kerr.GroupAuthorizationFailed
-	}
-	return msg.Errorf(code, "not authorized: this needs %s on the %s %s", auth.OperationName(op), auth.ResourceName(t), name)
+	return lacks(r, name)
 }
 
 // decode reads the JSON body into v. A member that v does not have is a mistake.

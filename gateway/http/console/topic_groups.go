@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // TopicGroup is a consumer group that reads a topic.
@@ -32,7 +32,7 @@ type GroupPosition struct {
 // listTopicGroups answers with the groups that have committed offsets in a topic, or have members that read it.
 func listTopicGroups(q *request) (any, error) {
 	topic := q.PathValue("topic")
-	if err := q.require(msg.DescribeOperation, msg.TopicACLResource, topic); err != nil {
+	if err := q.require(rights.SeeOffsets, topic); err != nil {
 		return nil, err
 	}
 	admin, err := q.admin()

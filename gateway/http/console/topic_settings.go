@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // Setting is a config of a topic, as Kafka's DescribeConfigs answers it.
@@ -101,7 +102,7 @@ func sameUnit(a, b string) bool {
 // changeSettings sets configs of a topic. Those with null get the value that topics have without one of their own.
 func changeSettings(q *request) (any, error) {
 	name := q.PathValue("topic")
-	if err := q.require(msg.AlterConfigsOperation, msg.TopicACLResource, name); err != nil {
+	if err := q.require(rights.AlterTopicConfigs, name); err != nil {
 		return nil, err
 	}
 	var to map[string]*string

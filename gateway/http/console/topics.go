@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var topicRoutes = []route{
@@ -258,7 +258,7 @@ func deleteTopic(q *request) (any, error) {
 // addPartitions sets how many partitions a topic has. There can't be fewer than before.
 func addPartitions(q *request) (any, error) {
 	name := q.PathValue("topic")
-	if err := q.require(msg.AlterOperation, msg.TopicACLResource, name); err != nil {
+	if err := q.require(rights.AddPartitions, name); err != nil {
 		return nil, err
 	}
 	var to struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/explain"
 )
 
@@ -140,8 +141,8 @@ func findHeld(q *request, admin *kadm.Client, open kadm.DescribedTransactions) m
 
 func showTransaction(q *request) (any, error) {
 	o, id := q.console.o, q.PathValue("id")
-	if !o.Authority.Allows(q.client, msg.DescribeOperation, msg.TransactionalIDACLResource, id) {
-		return nil, msg.Errorf(kerr.TransactionalIDAuthorizationFailed, "this needs the right to describe the transactional id %s", id)
+	if !rights.DescribeTransaction.Allows(o.Authority, q.client, id) {
+		return nil, msg.Errorf(rights.DescribeTransaction.Code(), "this needs the right to describe the transactional id %s", id)
 	}
 	return explain.DescribeTransaction(o.Admin(), o.Authority, q.client, id)
 }
@@ -151,8 +152,8 @@ func abortTransaction(q *request) (any, error) {
 	if err := o.Administers(q.Request); err != nil {
 		return nil, errorAsRefusal(err)
 	}
-	if !o.Authority.Allows(q.client, msg.WriteOperation, msg.TransactionalIDACLResource, id) {
-		return nil, msg.Errorf(kerr.TransactionalIDAuthorizationFailed, "this needs the right to write with the transactional id %s", id)
+	if !rights.Transact.Allows(o.Authority, q.client, id) {
+		return nil, msg.Errorf(rights.Transact.Code(), "this needs the right to write with the transactional id %s", id)
 	}
 	t, err := explain.AbortTransaction(o.Admin(), o.Authority, q.client, id)
 	if errors.Is(err, kerr.InvalidTxnState) {

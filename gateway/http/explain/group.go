@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/intake"
 )
 
@@ -40,8 +41,8 @@ func Group(c *admin.Client, authority *auth.Authority, client *auth.Client, name
 		return nil, err
 	}
 	for _, p := range response.Partitions {
-		if !authority.Allows(client, msg.DescribeOperation, msg.TopicACLResource, p.Topic) {
-			return nil, msg.Errorf(kerr.TopicAuthorizationFailed, "this request needs DESCRIBE on all topics of the group")
+		if !rights.SeeAssignment.Allows(authority, client, p.Topic) {
+			return nil, msg.Errorf(rights.SeeAssignment.Code(), "this request needs DESCRIBE on all topics of the group")
 		}
 	}
 	s := &GroupStory{State: response.State, Events: append([]msg.GroupEvent{}, response.Events...), Partitions: []GroupPartition{},

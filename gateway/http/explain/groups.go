@@ -7,6 +7,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // Groups lists the groups that a client may describe, sorted by name, and of their topics those that it may describe. With Describe
@@ -25,10 +26,6 @@ func Groups(c *admin.Client, authority *auth.Authority, client *auth.Client) (al
 		}
 	}
 	errs := e.wait(askTimeout)
-	shows := func(on msg.ACLResource, name string) bool {
-		return authority.Shows(client, msg.DescribeOperation, on, name)
-	}
-	everything := shows(msg.ClusterACLResource, msg.ClusterACLName)
 	for _, q := range asked {
 		if err, answered := errs[q]; q == nil || !answered || err != nil {
 			silent++
@@ -36,12 +33,12 @@ func Groups(c *admin.Client, authority *auth.Authority, client *auth.Client) (al
 		}
 		for _, g := range q.Groups {
 			switch count := len(g.Topics); {
-			case shows(msg.GroupACLResource, g.ID):
-				g.Topics = slices.DeleteFunc(g.Topics, func(t string) bool { return !shows(msg.TopicACLResource, t) })
+			case rights.GroupDetails.Shows(authority, client, g.ID):
+				g.Topics = slices.DeleteFunc(g.Topics, func(t string) bool { return !rights.ListedTopic.Shows(authority, client, t) })
 				if len(g.Topics) < count {
 					g.Lag = -1 // it is the sum over all topics
 				}
-			case everything:
+			case rights.ShowsGroup(authority, client, g.ID):
 				g.Members, g.Topics, g.Lag = -1, nil, -1
 			default:
 				continue

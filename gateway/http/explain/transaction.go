@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // Transaction is the response to GET /admin/transactions/ID/why and POST /admin/transactions/ID/abort: a transactional id
@@ -54,7 +55,7 @@ func DescribeTransaction(c *admin.Client, authority *auth.Authority, client *aut
 	}
 	t := newTransaction(&response.Described)
 	hidden := func(topic string) bool {
-		return topic != "" && !authority.Shows(client, msg.DescribeOperation, msg.TopicACLResource, topic)
+		return topic != "" && !rights.ListedTopic.Shows(authority, client, topic)
 	}
 	t.Partitions = slices.DeleteFunc(t.Partitions, func(p TransactionPartition) bool { return hidden(p.Topic) })
 	t.WaitsFor = slices.DeleteFunc(t.WaitsFor, func(m MissingMarker) bool { return hidden(m.Topic) })

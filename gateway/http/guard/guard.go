@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/session"
 )
@@ -63,22 +64,19 @@ func (a Access) CheckRead(topics ...string) error {
 			a.client.Principal)
 	}
 	for _, topic := range topics {
-		if !a.Allows(msg.ReadOperation, msg.TopicACLResource, topic) {
-			return msg.Errorf(kerr.TopicAuthorizationFailed, "reading %s: %s may not do this", topic, a.client.Principal)
+		if err := a.Recheck(rights.Consume, topic); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// Shows reports whether the client has a permission, and logs nothing.
-func (a Access) Shows(op msg.ACLOperation, t msg.ACLResource, name string) bool {
-	return a.authority.Shows(a.client, op, t, name)
-}
+// Shows reports whether the client passes a filter.
+func (a Access) Shows(f rights.Filter, name string) bool { return f.Shows(a.authority, a.client, name) }
 
-// Allows reports whether the client has a permission. It is for checks that repeat those of the request itself, so it logs only what is
-// really denied, and nothing in the mode record.
-func (a Access) Allows(op msg.ACLOperation, t msg.ACLResource, name string) bool {
-	return a.Shows(op, t, name) || a.authority.Allows(a.client, op, t, name)
+// Recheck returns an error if the client no longer passes a rule that its request has passed.
+func (a Access) Recheck(r *rights.Rule, name string) error {
+	return r.Recheck(a.authority, a.client, name)
 }
 
 // Call is a request in progress. It is the http.ResponseWriter of the request.

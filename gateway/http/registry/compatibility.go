@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -144,7 +144,7 @@ func (r *Registry) checkVersion(q *request) (any, error) {
 }
 
 func (r *Registry) check(q *request, against func(*catalog.Catalog, string) ([]*catalog.Version, error)) (any, error) {
-	subject, err := q.authorized(msg.ReadOperation)
+	subject, err := q.authorized(rights.ReadSubject)
 	if err != nil {
 		return nil, err
 	}

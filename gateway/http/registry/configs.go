@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -48,7 +48,7 @@ type newConfig struct {
 
 func (r *Registry) setConfig(q *request) (any, error) {
 	var b newConfig
-	subject, err := q.authorized(msg.AlterOperation)
+	subject, err := q.authorized(rights.AlterSubject)
 	if err == nil {
 		err = q.body(&b)
 	}

@@ -3,7 +3,7 @@ package registry
 import (
 	"slices"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -91,7 +91,7 @@ func (q *request) checkUnused(c *catalog.Catalog, versions []*catalog.Version, p
 // deleteContext succeeds if a context has no subjects. It has ended with the last one, so there is nothing to remove.
 func (r *Registry) deleteContext(q *request) (any, error) {
 	q.context = contextNamed(q.PathValue("context"))
-	if _, err := q.authorized(msg.AlterOperation); err != nil {
+	if _, err := q.authorized(rights.AlterSubject); err != nil {
 		return nil, err
 	}
 	return noContent{}, q.view(ofAll, func(c *catalog.Catalog) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/schemaid"
@@ -24,19 +25,19 @@ type Found struct {
 	version  *catalog.Version
 }
 
-// Find returns the schema with an id for a client that has one of the given rights to at least one subject with it. As the subjects
+// Find returns the schema with an id for a client that passes a rule for at least one subject with it. As the subjects
 // T-key and T-value follow topic T, the rights to a topic suffice for the schemas of its records.
-func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID, rights ...msg.ACLOperation) (*Found, error) {
+func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID, to rights.SubjectRule) (*Found, error) {
 	f := &Found{registry: r}
 	all, err := r.lookUpID(ctx, id, &f.Topic, func(c *catalog.Catalog) []*catalog.Version { return c.Named(id) })
 	if err != nil {
 		return nil, err
 	}
-	if err := r.needForID(client, all, rights...); err != nil {
+	if err := r.needForID(client, all, to); err != nil {
 		return nil, err
 	}
 	if f.version = all[0]; slices.ContainsFunc(all, func(v *catalog.Version) bool { return v.ID != f.version.ID }) {
-		if f.version, err = r.chooseByGUID(client, all, rights); err != nil {
+		if f.version, err = r.chooseByGUID(client, all, to); err != nil {
 			return nil, err
 		}
 	}
@@ -46,10 +47,10 @@ func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID
 
 // chooseByGUID returns the first version that the client may use, of several schemas with one GUID. They can differ, as the hash has
 // no type and no separators. Its error depends on the client, so it is no *Error, which callers remember for the id.
-func (r *Registry) chooseByGUID(client *auth.Client, all []*catalog.Version, rights []msg.ACLOperation) (*catalog.Version, error) {
+func (r *Registry) chooseByGUID(client *auth.Client, all []*catalog.Version, to rights.SubjectRule) (*catalog.Version, error) {
 	var first *catalog.Version
 	for _, v := range all {
-		if !r.showsAny(client, rights, v.Subject) {
+		if !r.shows(client, to, v.Subject) {
 			continue
 		}
 		if first = cmp.Or(first, v); v.Language() != first.Language() {

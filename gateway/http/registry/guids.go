@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/schemaid"
 )
@@ -40,7 +41,7 @@ func (r *Registry) withGUID(q *request) ([]*catalog.Version, error) {
 	if visible := slices.DeleteFunc(slices.Clone(all), func(v *catalog.Version) bool { return !q.sees(v.Subject) }); len(visible) > 0 {
 		return visible, nil
 	}
-	return all[:1], r.needForID(q.client, all, msg.ReadOperation)
+	return all[:1], r.needForID(q.client, all, rights.ReadSubject)
 }
 
 func (r *Registry) getSchemaOfGUID(q *request) (any, error) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/schemaid"
@@ -42,7 +43,7 @@ func (r *Registry) withID(q *request) ([]*catalog.Version, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.needForID(q.client, all, msg.ReadOperation); err != nil {
+	if err := r.needForID(q.client, all, rights.ReadSubject); err != nil {
 		return nil, err
 	}
 	return all, q.memory.Charge(len(all) * listItemBytes)

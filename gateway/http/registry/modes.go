@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -71,7 +71,7 @@ func noMode(subject string) *Error {
 
 func (r *Registry) setMode(q *request) (any, error) {
 	var b mode
-	subject, err := q.authorized(msg.AlterOperation)
+	subject, err := q.authorized(rights.AlterSubject)
 	if err == nil {
 		err = q.body(&b)
 	}
@@ -96,7 +96,7 @@ func (r *Registry) setMode(q *request) (any, error) {
 
 // hasVersions reports whether a subject has versions, or for a context or "" any subject in it.
 func hasVersions(c *catalog.Catalog, scope string) bool {
-	if kind, _ := resourceOf(scope); kind != msg.ClusterACLResource {
+	if withoutContext(scope) != "" {
 		return len(c.Versions(scope, false)) > 0
 	}
 	return slices.ContainsFunc(c.Subjects(), func(subject string) bool {
@@ -105,12 +105,11 @@ func hasVersions(c *catalog.Catalog, scope string) bool {
 }
 
 func (r *Registry) removeMode(q *request) (any, error) {
-	subject, err := q.authorized(msg.AlterOperation)
+	subject, err := q.authorized(rights.AlterSubject)
 	if err != nil {
 		return nil, err
 	}
-	kind, _ := resourceOf(subject)
-	recursive := q.flag("recursive") && kind == msg.ClusterACLResource
+	recursive := q.flag("recursive") && withoutContext(subject) == ""
 	if recursive {
 		err = q.view(ofModes, func(*catalog.Catalog) error { return nil })
 	} else if q.flag("recursive") {
@@ -148,7 +147,7 @@ func (q *request) removeModesIn(c *catalog.Catalog, scope string) ([]record.Reco
 		if subject == scope || catalog.ContextOf(subject) != catalog.ContextOf(scope) {
 			continue
 		}
-		if !q.registry.shows(q.client, msg.AlterOperation, subject) {
+		if !q.registry.shows(q.client, rights.AlterSubject, subject) {
 			return nil, denied(q.client, "recursive=true needs ALTER on all subjects that have a mode")
 		}
 		all = append(all, c.RemoveMode(subject)...)

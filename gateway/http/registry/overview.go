@@ -3,8 +3,8 @@ package registry
 import (
 	"context"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -45,7 +45,7 @@ func (r *Registry) Overview(ctx context.Context, client *auth.Client) (*Overview
 	err := r.newWork(ctx, client).view(ofAll, func(c *catalog.Catalog) error {
 		o.Level = configOf(c, "").Level
 		for _, name := range c.Subjects() {
-			if r.shows(client, msg.ReadOperation, name) {
+			if r.shows(client, rights.ReadSubject, name) {
 				o.Subjects = append(o.Subjects, statusOf(c, name))
 			}
 		}
@@ -56,7 +56,7 @@ func (r *Registry) Overview(ctx context.Context, client *auth.Client) (*Overview
 
 // Subject describes a subject, if the client may read it. A subject that does not exist has no versions.
 func (r *Registry) Subject(ctx context.Context, client *auth.Client, name string) (s *SubjectStatus, err error) {
-	if err := r.need(client, msg.ReadOperation, name); err != nil {
+	if err := r.need(client, rights.ReadSubject, name); err != nil {
 		return nil, err
 	}
 	err = r.newWork(ctx, client).view(ofSubject(name), func(c *catalog.Catalog) error {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 )
@@ -62,7 +62,7 @@ func (w *work) prepare(subject string, b NewSchema, normalize bool) (*catalog.Ve
 		return nil, fail(invalidSchema, "the schemaType %.40q is not known: it is one of %s", b.Type, typeNames())
 	}
 	for _, used := range b.References {
-		if err := w.registry.need(w.client, msg.ReadOperation, catalog.InContext(catalog.ContextOf(subject), used.Subject)); err != nil {
+		if err := w.registry.need(w.client, rights.ReadSubject, catalog.InContext(catalog.ContextOf(subject), used.Subject)); err != nil {
 			return nil, err // what does not fit would tell what the other schema says
 		}
 	}
@@ -93,7 +93,7 @@ func (w *work) prepare(subject string, b NewSchema, normalize bool) (*catalog.Ve
 
 // register adds a schema to a subject, unless it has it already.
 func (r *Registry) register(q *request) (any, error) {
-	subject, err := q.authorized(msg.WriteOperation)
+	subject, err := q.authorized(rights.RegisterSchema)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (q *request) completeSchema(subject string, b *NewSchema) (last *catalog.Ve
 		given.Metadata == nil && given.RuleSet == nil {
 		return nil, nil
 	}
-	if err := q.need(msg.ReadOperation, subject); err != nil {
+	if err := q.need(rights.ReadSubject, subject); err != nil {
 		return nil, err
 	}
 	if err := q.view(ofSubject(subject), func(c *catalog.Catalog) error {
@@ -153,7 +153,7 @@ func (q *request) completeSchema(subject string, b *NewSchema) (last *catalog.Ve
 
 // findSchema looks a schema up in a subject.
 func (r *Registry) findSchema(q *request) (any, error) {
-	subject, err := q.authorized(msg.ReadOperation)
+	subject, err := q.authorized(rights.ReadSubject)
 	if err != nil {
 		return nil, err
 	}

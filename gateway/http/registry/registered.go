@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 	"sync"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -42,7 +42,7 @@ func (r *registered) put(key [sha256.Size]byte, v *catalog.Version) {
 // node has registered the schema before.
 func (r *Registry) Register(ctx context.Context, client *auth.Client, subject string, given NewSchema) (int, error) {
 	key := digest(subject, &given)
-	if v := r.registered.get(key); v != nil && r.shows(client, msg.WriteOperation, subject) {
+	if v := r.registered.get(key); v != nil && r.shows(client, rights.RegisterSchema, subject) {
 		current := false
 		_ = r.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
 			current = c.Version(subject, v.Version) == v // a deleted version is another value
@@ -52,7 +52,7 @@ func (r *Registry) Register(ctx context.Context, client *auth.Client, subject st
 			return v.ID, nil
 		}
 	}
-	if err := r.need(client, msg.WriteOperation, subject); err != nil {
+	if err := r.need(client, rights.RegisterSchema, subject); err != nil {
 		return 0, err
 	}
 	w := r.newWork(ctx, client)

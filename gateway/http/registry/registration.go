@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/wal/record"
@@ -121,7 +121,7 @@ func (g *registration) checkLimits(c *catalog.Catalog) error {
 
 // decide gives the schema its id and its version, or returns errUnchecked.
 func (g *registration) decide(c *catalog.Catalog) ([]record.Record, error) {
-	if err := g.stillNeed(msg.WriteOperation, g.v.Subject); err != nil {
+	if err := g.stillNeed(rights.RegisterSchema, g.v.Subject); err != nil {
 		return nil, err
 	}
 	was, now := g.basis, g.basisIn(c)
@@ -339,7 +339,7 @@ func (g *registration) checkCompatible(h history, against []*catalog.Version) er
 	if len(found) > 0 && !g.force {
 		return refusal(g.v.Subject, found)
 	} else if len(found) > 0 {
-		if err := g.registry.need(g.client, msg.AlterOperation, g.v.Subject); err != nil {
+		if err := g.registry.need(g.client, rights.AlterSubject, g.v.Subject); err != nil {
 			return err
 		}
 	}

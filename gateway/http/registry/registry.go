@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -131,7 +131,7 @@ func (r *Registry) handle(answer func(*request) (any, error), parameters []strin
 		q.readQuery(parameters)
 		v, err := answer(q)
 		if err == nil && q.reads != nil {
-			err = q.stillNeed(msg.ReadOperation, *q.reads)
+			err = q.stillNeed(rights.ReadSubject, *q.reads)
 		}
 		if err != nil {
 			q.memory.ShrinkTo(0)

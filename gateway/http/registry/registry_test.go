@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -347,9 +348,9 @@ func rule(user string, op msg.ACLOperation, topic string) metadata.Record {
 func TestRightsFollowTheTopic(t *testing.T) {
 	for subject, want := range map[string]string{
 		"orders-value": "orders", "orders-key": "orders", "shop.Order": "shop.Order", "-value": "-value", ":.test:orders-value": "orders",
-		"": "kafka-cluster", ":.test:": "kafka-cluster",
+		"": "", ":.test:": "",
 	} {
-		if _, got := resourceOf(subject); got != want {
+		if _, got := rights.ReadSubject.For(withoutContext(subject)); got != want {
 			t.Errorf("subject %q is checked as %q, want %q", subject, got, want)
 		}
 	}

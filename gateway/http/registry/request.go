@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
@@ -78,15 +78,15 @@ func (q *request) subject() (string, error) {
 }
 
 // authorized returns the subject that the path names, if the client has a permission for it.
-func (q *request) authorized(op msg.ACLOperation) (string, error) {
+func (q *request) authorized(to rights.SubjectRule) (string, error) {
 	subject, err := q.subject()
 	if err != nil {
 		return "", err
 	}
-	if op == msg.ReadOperation {
+	if to == rights.ReadSubject {
 		q.reads = &subject
 	}
-	return subject, q.need(op, subject)
+	return subject, q.need(to, subject)
 }
 
 // body reads the request's JSON into v. A member that it does not know causes a warning, as newer clients send more.

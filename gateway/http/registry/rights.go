@@ -8,61 +8,50 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 )
 
-// resourceOf returns what the rights to a subject are checked on. The subjects T-key and T-value follow topic T, others are
-// checked as a topic of their name. What concerns all subjects, or a whole context, is checked on the cluster.
-func resourceOf(subject string) (msg.ACLResource, string) {
-	name := subject
+// withoutContext returns the name of a subject in its context. It is "" for what concerns all subjects, or a whole context.
+func withoutContext(subject string) string {
 	if context := catalog.ContextOf(subject); context != catalog.DefaultContext {
-		name = strings.TrimPrefix(subject, ":"+context+":")
+		return strings.TrimPrefix(subject, ":"+context+":")
 	}
-	if name == "" {
-		return msg.ClusterACLResource, msg.ClusterACLName
-	}
-	for _, part := range []string{"-key", "-value"} {
-		if topic, ok := strings.CutSuffix(name, part); ok && topic != "" {
-			return msg.TopicACLResource, topic
-		}
-	}
-	return msg.TopicACLResource, name
+	return subject
 }
 
-// need returns an error if the client lacks a right to a subject. For the cluster, reading needs Describe.
-func (r *Registry) need(client *auth.Client, op msg.ACLOperation, subject string) error {
-	kind, name := resourceOf(subject)
-	if kind == msg.ClusterACLResource && op == msg.ReadOperation {
-		op = msg.DescribeOperation
-	}
-	if r.o.Authority.Allows(client, op, kind, name) {
+// need returns an error if the client lacks a right to a subject.
+func (r *Registry) need(client *auth.Client, to rights.SubjectRule, subject string) error {
+	rule, name := to.For(withoutContext(subject))
+	if rule.Allows(r.o.Authority, client, name) {
 		return nil
 	}
-	return denied(client, fmt.Sprintf("this request needs %s on %s %s", kmsg.ACLOperation(op), kmsg.ACLResourceType(kind), name))
+	return denied(client, "this request needs "+rule.Needs(name))
 }
 
 // stillNeed is need for a request that was authorized before, and may have waited since.
-func (w *work) stillNeed(op msg.ACLOperation, subject string) error {
-	if w.registry.shows(w.client, op, subject) { // unlike need, it does not log the request again
+func (w *work) stillNeed(to rights.SubjectRule, subject string) error {
+	if w.registry.shows(w.client, to, subject) { // unlike need, it does not log the request again
 		return nil
 	}
-	return w.registry.need(w.client, op, subject)
+	return w.registry.need(w.client, to, subject)
 }
 
-// needForID returns an error unless the client has one of the permissions for a subject that has an id. It names no subject.
-func (r *Registry) needForID(client *auth.Client, all []*catalog.Version, ops ...msg.ACLOperation) error {
-	if slices.ContainsFunc(all, func(v *catalog.Version) bool { return r.showsAny(client, ops, v.Subject) }) ||
-		r.need(client, ops[0], all[0].Subject) == nil { // which logs the denial
+// needForID returns an error unless the client passes a rule for a subject that has an id. It names no subject.
+func (r *Registry) needForID(client *auth.Client, all []*catalog.Version, to rights.SubjectRule) error {
+	if slices.ContainsFunc(all, func(v *catalog.Version) bool { return r.shows(client, to, v.Subject) }) ||
+		r.need(client, to, all[0].Subject) == nil { // which logs the denial
 		return nil
 	}
-	return denied(client, fmt.Sprintf("this request needs %s on a subject with the schema %d", kmsg.ACLOperation(ops[0]), all[0].ID))
+	rule, _ := to.For(withoutContext(all[0].Subject))
+	op := kmsg.ACLOperation(rule.Operation())
+	return denied(client, fmt.Sprintf("this request needs %s on a subject with the schema %d", op, all[0].ID))
 }
 
 // needForImport returns an error unless the client may choose ids, which all subjects share.
 func (r *Registry) needForImport(client *auth.Client) error {
-	if r.o.Authority.Allows(client, msg.AlterOperation, msg.ClusterACLResource, msg.ClusterACLName) {
+	if rights.ImportSchemas.Allows(r.o.Authority, client, "") {
 		return nil
 	}
 	return denied(client, "mode IMPORT chooses ids that all subjects share, so it needs ALTER on the cluster")
@@ -70,7 +59,7 @@ func (r *Registry) needForImport(client *auth.Client) error {
 
 // nameFor returns how an error calls the subject of a version that the request did not name.
 func (w *work) nameFor(v *catalog.Version) string {
-	if !w.registry.shows(w.client, msg.ReadOperation, v.Subject) {
+	if !w.registry.shows(w.client, rights.ReadSubject, v.Subject) {
 		return "another subject"
 	}
 	return fmt.Sprintf("version %d of subject %q", v.Version, v.Subject)
@@ -83,20 +72,15 @@ func denied(client *auth.Client, needed string) error {
 	return fail(forbidden, "%s, which %s lacks", needed, client.Principal)
 }
 
-func (q *request) need(op msg.ACLOperation, subject string) error {
-	return q.registry.need(q.client, op, subject)
+func (q *request) need(to rights.SubjectRule, subject string) error {
+	return q.registry.need(q.client, to, subject)
 }
 
 // sees reports whether the client may read a subject. It is for lists, from which the others are left out.
 func (q *request) sees(subject string) bool {
-	return q.registry.shows(q.client, msg.ReadOperation, subject)
+	return q.registry.shows(q.client, rights.ReadSubject, subject)
 }
 
-func (r *Registry) showsAny(client *auth.Client, ops []msg.ACLOperation, subject string) bool {
-	return slices.ContainsFunc(ops, func(op msg.ACLOperation) bool { return r.shows(client, op, subject) })
-}
-
-func (r *Registry) shows(client *auth.Client, op msg.ACLOperation, subject string) bool {
-	kind, name := resourceOf(subject)
-	return r.o.Authority.Shows(client, op, kind, name)
+func (r *Registry) shows(client *auth.Client, to rights.SubjectRule, subject string) bool {
+	return to.Shows(r.o.Authority, client, withoutContext(subject))
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/wal/record"
@@ -33,7 +33,7 @@ func versionOf(v *catalog.Version, withGUID bool) *version {
 
 // read answers a request about a subject from the current state.
 func (r *Registry) read(q *request, answer func(c *catalog.Catalog, subject string) error) error {
-	subject, err := q.authorized(msg.ReadOperation)
+	subject, err := q.authorized(rights.ReadSubject)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (r *Registry) read(q *request, answer func(c *catalog.Catalog, subject stri
 
 // alter changes a subject, or what concerns all of them.
 func (r *Registry) alter(q *request, decide func(c *catalog.Catalog, subject string) ([]record.Record, error)) error {
-	subject, err := q.authorized(msg.AlterOperation)
+	subject, err := q.authorized(rights.AlterSubject)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (q *request) change(subject string, decide func(c *catalog.Catalog, subject
 		return err
 	}
 	return q.write(func(c *catalog.Catalog) (records []record.Record, err error) {
-		if err := q.stillNeed(msg.AlterOperation, subject); err != nil {
+		if err := q.stillNeed(rights.AlterSubject, subject); err != nil {
 			return nil, err
 		}
 		err = q.step(func() (err error) {

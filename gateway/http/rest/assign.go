@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 var assignRoutes = []route{
@@ -24,7 +24,7 @@ func getAssignments(q *request) (any, error) {
 	}
 	defer done()
 	hidden := func(at Place) bool {
-		return c.subscribed() && !q.api.o.Authority.Shows(q.client, msg.DescribeOperation, msg.TopicACLResource, at.Topic)
+		return c.subscribed() && !q.call.Shows(rights.ListedTopic, at.Topic)
 	}
 	return Places{Partitions: slices.DeleteFunc(c.partitions(), hidden)}, nil
 }

@@ -5,9 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/intake"
 )
@@ -39,7 +37,7 @@ func (m *membership) noteReadable() {
 	defer m.mu.Unlock()
 	readable := map[string]bool{}
 	for _, t := range m.Assignment() {
-		if m.readable[t.Topic] || m.access.Shows(msg.ReadOperation, msg.TopicACLResource, t.Topic) {
+		if m.readable[t.Topic] || m.access.Shows(rights.ListedRecords, t.Topic) {
 			readable[t.Topic] = true
 		}
 	}
@@ -64,10 +62,7 @@ func (c *consumer) checkAccess(a guard.Access, topics []string) error {
 	if err := a.CheckRead(topics...); err != nil {
 		return err
 	}
-	if !a.Allows(msg.ReadOperation, msg.GroupACLResource, c.id.group) {
-		return msg.Errorf(kerr.GroupAuthorizationFailed, "reading as group %s: %s may not do this", c.id.group, c.client.Principal)
-	}
-	return nil
+	return a.Recheck(rights.JoinGroup, c.id.group)
 }
 
 // member returns the consumer's membership. It is nil before the first request for the records of a subscription, and after access

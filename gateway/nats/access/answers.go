@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -87,7 +88,7 @@ func (acc *account) reads(topic []byte) bool {
 	}
 	may, known := r.topics[string(topic)]
 	if !known {
-		may = acc.allows(msg.ReadOperation, msg.TopicACLResource, string(topic))
+		may = rights.Consume.Allows(acc.api.o.Authority, acc.client, string(topic))
 		r.topics[string(topic)] = may
 	}
 	return may

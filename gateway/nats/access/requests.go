@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -97,18 +98,18 @@ func (acc *account) decide(subject string) *grant {
 	leader, isFetch := strings.CutSuffix(subject, ".fetch")
 	if at.Kind == protocol.Nothing && isFetch {
 		if at = protocol.Parse(leader); at.Kind == protocol.Lead {
-			return &grant{pass: (*account).publish, err: acc.check(msg.ReadOperation, at.Topic), fetch: true}
+			return &grant{pass: (*account).publish, err: acc.check(rights.Consume, at.Topic), fetch: true}
 		}
 	}
 	switch at.Kind {
 	case protocol.Publish, protocol.Lead:
-		err := acc.check(msg.WriteOperation, at.Topic)
+		err := acc.check(rights.Produce, at.Topic)
 		if err == nil && at.Kind == protocol.Publish && at.Partition < 0 {
 			err = acc.checkCreation(at.Topic)
 		}
 		return &grant{pass: (*account).publish, err: err, records: true}
 	case protocol.Fetch:
-		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(msg.ReadOperation, at.Topic),
+		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(rights.Consume, at.Topic),
 			fetch: true}
 	case protocol.GroupRequest:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Group(acc.caller, m) }}
@@ -132,30 +133,17 @@ func (acc *account) idle() {
 	acc.received = false
 }
 
-func (acc *account) allows(op msg.ACLOperation, t msg.ACLResource, name string) bool {
-	return acc.api.o.Authority.Allows(acc.client, op, t, name)
-}
-
-// check returns an error if the account may not do something to a topic.
-func (acc *account) check(op msg.ACLOperation, topic string) error {
-	if acc.allows(op, msg.TopicACLResource, topic) {
-		return nil
-	}
-	verb := "publishing to"
-	if op == msg.ReadOperation {
-		verb = "reading"
-	}
-	return msg.Errorf(kerr.TopicAuthorizationFailed, "%s %s: %s may not do this", verb, topic, acc.client.Principal)
+// check returns an error if a rule denies the account a resource.
+func (acc *account) check(r *rights.Rule, name string) error {
+	return r.Check(acc.api.o.Authority, acc.client, name)
 }
 
 // checkCreation returns an error if publishing would create a topic that the account may not create.
 func (acc *account) checkCreation(topic string) error {
-	if _, exists := acc.image.Topic(topic); exists || !acc.api.o.CreatesTopics(acc.image) ||
-		acc.api.o.Authority.AllowsCreate(acc.client, topic) {
+	if _, exists := acc.image.Topic(topic); exists || !acc.api.o.CreatesTopics(acc.image) {
 		return nil
 	}
-	return msg.Errorf(kerr.TopicAuthorizationFailed, "publishing to %s: there is no such topic, and %s may not create it", topic,
-		acc.client.Principal)
+	return rights.CheckAutoCreate(acc.api.o.Authority, acc.client, topic)
 }
 
 var transactionalID = []byte(protocol.TransactionalID)
@@ -166,9 +154,10 @@ func (acc *account) checkTransaction(header []byte) error {
 		return nil
 	}
 	for f := range wire.Fields(header) {
-		if bytes.Equal(f.Name, transactionalID) && !acc.allows(msg.WriteOperation, msg.TransactionalIDACLResource, string(f.Value)) {
-			return msg.Errorf(kerr.TransactionalIDAuthorizationFailed, "publishing in a transaction of %s: %s may not do this", f.Value,
-				acc.client.Principal)
+		if bytes.Equal(f.Name, transactionalID) {
+			if err := acc.check(rights.ProduceInTransaction, string(f.Value)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

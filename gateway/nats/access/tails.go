@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -84,7 +84,7 @@ func (a *API) tailSubscribers(image *metadata.Image, list func(func(account, sub
 				return
 			}
 			_, exists := image.Topic(topic)
-			may := acc.allows(msg.ReadOperation, msg.TopicACLResource, topic)
+			may := rights.Consume.Allows(a.o.Authority, acc.client, topic)
 			if slot := idle.For(acc.client.Principal); may && exists || slot.TryGrow(1) {
 				add(acc, topic, may)
 			}
@@ -95,7 +95,7 @@ func (a *API) tailSubscribers(image *metadata.Image, list func(func(account, sub
 		}
 		wildcards[acc] = true
 		for _, topic := range image.Topics() { // the subscription has a wildcard
-			if a.o.Authority.Shows(acc.client, msg.ReadOperation, msg.TopicACLResource, topic.Name) {
+			if rights.ListedRecords.Shows(a.o.Authority, acc.client, topic.Name) {
 				add(acc, topic.Name, true)
 			}
 		}
@@ -119,7 +119,7 @@ func (a *API) serveTail(topic string, subscribers map[*account]bool) {
 	for acc, may := range subscribers {
 		some = some || may
 		if could, known := before[acc]; !may && (!known || could) {
-			acc.sendError([]byte(protocol.TailSubject(topic)), "", acc.check(msg.ReadOperation, topic))
+			acc.sendError([]byte(protocol.TailSubject(topic)), "", rights.Consume.Denied(acc.client, topic))
 		}
 	}
 	t.subscribe(a, topic, some)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
@@ -42,7 +43,7 @@ func FuzzConvert(f *testing.F) {
 	f.Add(byte(1), []byte(`[{"a":"a"},[[1]]]`))
 	f.Add(byte(2), []byte("\x00\n\x02\n\x00\x12\x02\x01\x02\x1a\x03\n\x01k\x22\x09\n\x03x/M\x12\x02\n\x00\x2a\x02\x20\x01\x32\x01\x01"))
 	f.Fuzz(func(t *testing.T, id byte, data []byte) {
-		_, codec, err := s.codec(t.Context(), nil, registry.NewMemory(t.Context()), schemaid.ID{Number: 1 + int(id%3)}, 0)
+		_, codec, err := s.codec(t.Context(), nil, registry.NewMemory(t.Context()), schemaid.ID{Number: 1 + int(id%3)}, rights.ReadSubject)
 		if err != nil {
 			t.Fatal(err)
 		}

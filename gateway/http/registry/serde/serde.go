@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/schemaid"
@@ -49,7 +49,7 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part) (De
 	}
 	m := registry.NewMemory(ctx)
 	defer m.ShrinkTo(0)
-	found, codec, err := s.codec(ctx, c, m, id, msg.ReadOperation)
+	found, codec, err := s.codec(ctx, c, m, id, rights.ReadSubject)
 	if err != nil {
 		return Decoded{}, err
 	}
@@ -96,7 +96,7 @@ func payloadOf(t schema.Type, indexes, data []byte, m *registry.Memory) ([]byte,
 func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage) ([]byte, error) {
 	m, kept := registry.NewMemory(ctx), 0
 	defer func() { m.ShrinkTo(kept) }()
-	_, codec, err := s.codec(ctx, c, m, schemaid.ID{Number: id}, msg.ReadOperation, msg.WriteOperation)
+	_, codec, err := s.codec(ctx, c, m, schemaid.ID{Number: id}, rights.EncodeWithSchema)
 	if err != nil {
 		return nil, err
 	}
@@ -128,13 +128,13 @@ func (m *Mismatch) Error() string {
 // Unwrap returns the reason.
 func (m *Mismatch) Unwrap() error { return m.Err }
 
-// codec returns what converts the values of a schema, if the client has one of the rights to it.
-func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id schemaid.ID, rights ...msg.ACLOperation,
+// codec returns what converts the values of a schema, if the client passes the rule for it.
+func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id schemaid.ID, to rights.SubjectRule,
 ) (*registry.Found, schema.Codec, error) {
 	if err := s.unknown.get(id); err != nil {
 		return nil, nil, err
 	}
-	found, err := s.registry.Find(ctx, c, id, rights...)
+	found, err := s.registry.Find(ctx, c, id, to)
 	if err != nil {
 		s.unknown.put(id, err)
 		return nil, nil, err
