@@ -1,47 +1,13 @@
 package importer
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"math"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
-
-// EachBatch calls visit for the whole batches of a partition in a read_committed fetch. visible is false for markers, for the
-// records of aborted transactions, and for batches without records. Messages of the formats 0 and 1 are converted. A corrupt batch is an
-// error even if it looks invisible, since its header may be what is corrupt.
-func EachBatch(r *kmsg.FetchResponseTopicPartition, visit func(b record.Batch, visible bool) error) error {
-	aborted := make([]msg.AbortedTransaction, len(r.AbortedTransactions))
-	for i, a := range r.AbortedTransactions {
-		aborted[i] = msg.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset}
-	}
-	slices.SortFunc(aborted, func(a, b msg.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	filter := msg.NewAbortedFilter(aborted)
-	var converter record.Converter
-	for rest := r.RecordBatches; len(rest) > 0; {
-		b, after, err := converter.Next(rest)
-		if errors.Is(err, record.ErrIncomplete) {
-			return nil // the last batch of a response may be cut off
-		}
-		if err != nil {
-			return err
-		}
-		if err := b.CheckSum(); err != nil {
-			return fmt.Errorf("the batch at offset %d is corrupt: %w", b.BaseOffset(), err)
-		}
-		rest = after
-		if err := visit(b, !filter.Skip(b) && b.Count() > 0); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // hasHole reports whether a log has lost records between an offset and the end of its next batch.
 func hasHole(b record.Batch, from int64) bool {
@@ -72,7 +38,7 @@ type chunks struct {
 func (c *chunks) addFetched(r *kmsg.FetchResponseTopicPartition) error {
 	first, end := c.next, c.next
 	c.size = len(r.RecordBatches)
-	err := EachBatch(r, func(b record.Batch, visible bool) (err error) {
+	err := kafkaclient.EachBatch(r, func(b record.Batch, visible bool) (err error) {
 		if b.LastOffset() < c.next {
 			return nil
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -111,7 +112,7 @@ func (c *cursor) fetch(ctx context.Context, end int64) error {
 		return err
 	}
 	before := c.next
-	err = EachBatch(r, func(b record.Batch, visible bool) error {
+	err = kafkaclient.EachBatch(r, func(b record.Batch, visible bool) error {
 		if b.LastOffset() < c.next {
 			return nil
 		}

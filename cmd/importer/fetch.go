@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // fetch fetches the next batches of partitions, with one request for each node of the source that leads some of them.
@@ -33,7 +35,7 @@ func (l *lane) fetch(ctx context.Context, due []*partition) []piece {
 			pieces, starved, err := l.fetchFrom(ctx, leader, led, 0)
 			if len(starved) > 0 { // a node of ours opens an idle partition only for a fetch that waits
 				var more []piece
-				more, _, err = l.fetchFrom(ctx, leader, starved, fetchWaitMillis)
+				more, _, err = l.fetchFrom(ctx, leader, starved, kafkaclient.FetchWaitMillis)
 				pieces = append(pieces, more...)
 			}
 			if ctx.Err() != nil {

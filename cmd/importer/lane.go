@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // lane copies some of the partitions. While it writes what it has fetched, it fetches more.
@@ -127,7 +129,7 @@ func (l *lane) locate(ctx context.Context, due []*partition) error {
 	for _, p := range lost {
 		end, ok := ends.Lookup(p.topic.name, p.number)
 		if !ok || end.Err != nil {
-			err = errors.Join(end.Err, errNoAnswer)
+			err = errors.Join(end.Err, kafkaclient.ErrNoPartition)
 			l.importer.refreshSoon()
 			continue
 		}
@@ -137,8 +139,6 @@ func (l *lane) locate(ctx context.Context, due []*partition) error {
 	}
 	return err
 }
-
-var errNoAnswer = errors.New("the response does not have the partition")
 
 // pace waits as the speed limit demands after bytes were read from the source.
 func (i *Importer) pace(ctx context.Context, size int) {

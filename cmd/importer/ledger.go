@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -86,7 +87,7 @@ func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
 	}
 	found := response.(*kmsg.MetadataResponse).Topics
 	if len(found) != 1 {
-		return nil, errNoAnswer
+		return nil, kafkaclient.ErrNoPartition
 	}
 	if err := kerr.ErrorForCode(found[0].ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
@@ -139,7 +140,7 @@ func (l *ledger) append(ctx context.Context, records []record.Record) error {
 		return err
 	}
 	if len(r[0].Partitions) != 1 {
-		return errNoAnswer
+		return kafkaclient.ErrNoPartition
 	}
 	return kerr.ErrorForCode(r[0].Partitions[0].ErrorCode)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // partitionLog is the log of a partition in one cluster.
@@ -32,10 +34,7 @@ type remoteLog struct {
 	pace func(context.Context, int)
 }
 
-const (
-	firstFetchBytes = 64 << 10
-	fetchWaitMillis = 500 // for a leader that has to open the log first
-)
+const firstFetchBytes = 64 << 10
 
 func (l *remoteLog) leader() int32 { return leaderOf(l.topic, l.partition) }
 
@@ -58,24 +57,16 @@ func (l *remoteLog) fetch(ctx context.Context, offset int64) (*kmsg.FetchRespons
 
 func (l *remoteLog) fetchOnce(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
 	l.size = min(max(4*l.size, firstFetchBytes), fetchBytes)
-	at := kmsg.NewFetchRequestTopicPartition()
-	at.Partition, at.FetchOffset, at.PartitionMaxBytes = l.partition, offset, l.size
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID, t.Partitions = l.topic.Topic, l.topic.ID, []kmsg.FetchRequestTopicPartition{at}
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxWaitMillis, q.Topics = fetchWaitMillis, []kmsg.FetchRequestTopic{t}
+	q := kafkaclient.NewFetch(l.topic, l.partition, offset, l.size)
 	r, err := l.cluster.fetch(ctx, l.client, l.leader(), q)
 	for err == nil && isWithheld(r) { // the client waits for the quota
 		r, err = l.cluster.fetch(ctx, l.client, l.leader(), q)
 	}
-	if err == nil && (len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1) {
-		err = errNoAnswer
-	}
 	if err != nil {
 		return nil, fmt.Errorf("fetching from %s: %w", l.cluster.name, err)
 	}
-	p := &r.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+	p, err := kafkaclient.Fetched(r)
+	if err != nil {
 		return nil, fmt.Errorf("fetching from %s: %w", l.cluster.name, l.cluster.explain(err, "Read on topic "+l.topic.Topic))
 	}
 	if l.pace != nil {
@@ -107,7 +98,7 @@ func (l *remoteLog) listOffset(ctx context.Context, timestamp int64) (int64, err
 	}
 	r := response.(*kmsg.ListOffsetsResponse)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return 0, errNoAnswer
+		return 0, kafkaclient.ErrNoPartition
 	}
 	p := &r.Topics[0].Partitions[0]
 	return p.Offset, l.cluster.explain(kerr.ErrorForCode(p.ErrorCode), "Describe on topic "+l.topic.Topic)

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // refresh creates topics and partitions that the target lacks, and has the lanes copy them. A topic that can't be copied is an error. At
@@ -191,7 +193,7 @@ func (i *Importer) trim(ctx context.Context) error {
 	for p, start := range trimmed {
 		d, ok := deleted.Lookup(p.topic.name, p.number)
 		if !ok {
-			d.Err = errNoAnswer
+			d.Err = kafkaclient.ErrNoPartition
 		}
 		// A topic that is only compacted can't be trimmed. The auditor compares its keys instead.
 		if d.Err == nil || errors.Is(d.Err, kerr.OffsetOutOfRange) || errors.Is(d.Err, kerr.PolicyViolation) {

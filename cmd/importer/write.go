@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // outcome is what has become of the write of a piece: err, or the offset after it.
@@ -78,7 +80,7 @@ func (i *Importer) produce(ctx context.Context, leader int32, topics []kmsg.Prod
 	}
 	r := response.(*kmsg.ProduceResponse)
 	if len(r.Topics) != len(topics) {
-		return nil, errNoAnswer
+		return nil, kafkaclient.ErrNoPartition
 	}
 	return r.Topics, nil
 }
@@ -87,7 +89,7 @@ func (i *Importer) produce(ctx context.Context, leader int32, topics []kmsg.Prod
 func outcomeOf(f piece, answers []kmsg.ProduceResponseTopicPartition) outcome {
 	o := outcome{p: f.p}
 	if len(answers) != len(f.chunks) {
-		o.err = errNoAnswer
+		o.err = kafkaclient.ErrNoPartition
 		return o
 	}
 	for n := range answers {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -77,7 +78,7 @@ func (s shell) aclAdd() *cobra.Command {
 				return errNoRules
 			}
 			if result.ErrorMessage != nil {
-				err = sayWhy(err, *result.ErrorMessage)
+				err = kafkaclient.SayWhy(err, *result.ErrorMessage)
 			}
 			failed = errors.Join(failed, fmt.Errorf("adding `%s`: %w", showACL(acls[i]), err))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -67,7 +68,7 @@ func setMode(ctx context.Context, cl *kgo.Client, mode string, force bool) error
 	}
 	answers, err := kadm.NewClient(cl).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: modeConfig, Value: &mode}})
 	if err == nil {
-		err = sayWhy(answers[0].Err, answers[0].ErrMessage)
+		err = kafkaclient.SayWhy(answers[0].Err, answers[0].ErrMessage)
 	}
 	if err != nil {
 		return fmt.Errorf("setting %s: %w", modeConfig, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -164,7 +165,7 @@ func fetchACLs(ctx context.Context, cl *kgo.Client) ([]msg.ACL, error) {
 			return nil, errNoRules
 		}
 		if resp.ErrorMessage != nil {
-			err = sayWhy(err, *resp.ErrorMessage)
+			err = kafkaclient.SayWhy(err, *resp.ErrorMessage)
 		}
 	}
 	if err != nil {

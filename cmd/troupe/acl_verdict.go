@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -108,7 +109,7 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 	rules := auth.NewRules(acls, everyone)
 	d := rules.Explain(who, asked.Operation, asked.Resource, asked.Name)
 	if asked.Resource == msg.TopicACLResource && strings.HasSuffix(asked.Name, auth.RestoringSuffix) {
-		configs, err := configsOfTopic(ctx, kadm.NewClient(cl), asked.Name)
+		configs, err := kafkaclient.ConfigsOfTopic(ctx, kadm.NewClient(cl), asked.Name)
 		if stored := configs["accept.stored.batches"]; errors.Is(err, kerr.UnknownTopicOrPartition) || stored.MaybeValue() == "true" {
 			d = rules.ExplainStaging(who, asked.Operation, asked.Name)
 		}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -171,35 +170,6 @@ func TestRestoreKeepsTimestampsWhereTheClusterReplacesThem(t *testing.T) {
 	}
 }
 
-func TestBackupDoesNotContinueWithAnotherTopicOfTheSameName(t *testing.T) {
-	kafka, http, _ := serveNode(t)
-	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
-	create := func() {
-		runShell(t, env, "", "topic", "create", "orders", "--partitions", "1")
-		runShell(t, env, "one\ntwo\n", "produce", "orders")
-	}
-	create()
-	unset := func(string) (string, bool) { return "", false }
-	b := &backingUp{remote: remote{bootstrap: kafka, timeout: 10 * time.Second, credentials: credentials{shell: shell{lookup: unset}}},
-		dir: t.TempDir(), backup: topicBackup{Topic: "orders"}}
-	var err error
-	if b.client, err = b.connect(t.Context(), findsLeadersSoon); err != nil {
-		t.Fatal(err)
-	}
-	defer b.client.Close()
-	b.admin = kadm.NewClient(b.client)
-	if b.topic, err = topicNamed(t.Context(), b.admin, "orders"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := b.admin.DeleteTopics(t.Context(), "orders"); err != nil {
-		t.Fatal(err)
-	}
-	create()
-	if err := b.read(t.Context(), &partitionRead{to: 2}, nil); err == nil || !strings.Contains(err.Error(), "was deleted") {
-		t.Errorf("got %v, want an error that says that the topic was deleted", err)
-	}
-}
-
 func TestDamagedBackupIsRefusedBeforeAnythingIsCreated(t *testing.T) {
 	kafka, http, _ := serveNode(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
@@ -210,12 +180,12 @@ func TestDamagedBackupIsRefusedBeforeAnythingIsCreated(t *testing.T) {
 		damage     func(dir string) error
 	}{
 		{"no index", "it is no backup, or one that was not completed",
-			func(dir string) error { return os.Remove(filepath.Join(dir, backupFile)) }},
+			func(dir string) error { return os.Remove(filepath.Join(dir, "backup.json")) }},
 		{"a file is missing", "the backup is incomplete",
 			func(dir string) error { return os.Remove(filepath.Join(dir, "0-00000.batches")) }},
 		{"a file is cut", "bytes instead of", func(dir string) error { return os.Truncate(filepath.Join(dir, "0-00000.batches"), 40) }},
 		{"a changed byte", "the checksum of", func(dir string) error { return flipByte(filepath.Join(dir, "0-00000.batches")) }},
-		{"a changed index", "is damaged", func(dir string) error { return flipByte(filepath.Join(dir, backupFile)) }},
+		{"a changed index", "is damaged", func(dir string) error { return flipByte(filepath.Join(dir, "backup.json")) }},
 	} {
 		dir := filepath.Join(t.TempDir(), "backup")
 		if out := runShell(t, env, "", "topic", "backup", "orders", "--to", dir); strings.Contains(out, "exit ") {

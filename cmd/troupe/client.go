@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -144,27 +145,11 @@ func softwareVersion() string {
 	return strings.Trim(strings.Map(keep, thisBuild().Version), "-.")
 }
 
-// topicNamed looks up a topic. If it does not exist, the error says how to create it.
-func topicNamed(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDetail, error) {
-	topics, err := admin.ListTopicsWithInternal(ctx, name)
-	if err != nil {
-		return kadm.TopicDetail{}, fmt.Errorf("looking up topic %s: %w", name, err)
-	}
-	t := topics[name]
-	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) || t.Err == nil && len(t.Partitions) == 0 {
-		return t, noTopic(name)
-	}
-	if t.Err != nil {
-		return t, fmt.Errorf("looking up topic %s: %w", name, t.Err)
-	}
-	return t, nil
-}
-
-// found is topicNamed over any protocol.
+// found is kafkaclient.TopicNamed over any protocol.
 func found(ctx context.Context, c client.Client, name string) (client.TopicInfo, error) {
 	t, err := c.Admin().Topic(ctx, name)
 	if errors.Is(err, client.ErrUnknownTopic) {
-		return t, noTopic(name)
+		return t, kafkaclient.NoTopic(name)
 	}
 	return t, err
 }
@@ -177,10 +162,6 @@ func withoutLeader(topic string, err error) error {
 	return err
 }
 
-func noTopic(name string) error {
-	return fmt.Errorf("topic %s does not exist; create it with `troupe topic create %s`", name, name)
-}
-
 // checkPartition returns an error that names the valid partitions if p is not one of the topic's n.
 func checkPartition(topic string, n int, p int32) error {
 	switch {
@@ -190,15 +171,6 @@ func checkPartition(topic string, n int, p int32) error {
 		return fmt.Errorf("topic %s has no partition %d; its only partition is 0", topic, p)
 	}
 	return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", topic, p, n-1)
-}
-
-// sayWhy replaces the general text of a Kafka error code by the broker's message, if there is one.
-func sayWhy(err error, message string) error {
-	var code *kerr.Error
-	if message == "" || !errors.As(err, &code) {
-		return err
-	}
-	return fmt.Errorf("%s (%s)", message, code.Message)
 }
 
 // topicID formats a topic id as Kafka's tools do.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	httpapi "github.com/troupe/troupe/gateway/http"
 )
 
@@ -82,7 +83,7 @@ func choose(ctx context.Context, admin *kadm.Client, args []string) ([]chosen, e
 	var all []chosen
 	for _, arg := range args {
 		name, number, one := strings.Cut(arg, ":")
-		topic, err := topicNamed(ctx, admin, name)
+		topic, err := kafkaclient.TopicNamed(ctx, admin, name)
 		if err != nil {
 			return nil, err
 		}
@@ -124,7 +125,7 @@ func (o *operator) move(ctx context.Context, client *kgo.Client, out io.Writer, 
 	for _, a := range answers.Sorted() {
 		if a.Err != nil {
 			name := fmt.Sprintf("%s:%d", a.Topic, a.Partition)
-			errs[name] = fmt.Errorf("%s: %w", name, sayWhy(a.Err, a.ErrMessage))
+			errs[name] = fmt.Errorf("%s: %w", name, kafkaclient.SayWhy(a.Err, a.ErrMessage))
 		}
 	}
 	if err := eachOf(errs); err != nil {

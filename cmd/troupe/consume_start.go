@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -65,7 +66,7 @@ type offsetRanges map[int32]offsetRange
 
 // findRanges resolves from in each of the given partitions, or in all partitions if none are given.
 func findRanges(ctx context.Context, admin *kadm.Client, topic string, partitions []int32, from startAt) (offsetRanges, error) {
-	t, err := topicNamed(ctx, admin, topic)
+	t, err := kafkaclient.TopicNamed(ctx, admin, topic)
 	if err != nil {
 		return nil, err
 	}

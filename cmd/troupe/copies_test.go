@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/gateway/auth"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -45,6 +48,7 @@ func TestCopies(t *testing.T) {
 		{"a backup has the keys that are overwritten while it runs", eagerCompaction, backUpOverwrittenKey},
 		{"a backup fails if it has missed a tombstone", eagerCompaction + " --set delete.retention.ms=0", backUpDeletedKey},
 		{"a backup has what was committed behind an open transaction", "", backUpBehindOpenTransaction},
+		{"a backup does not continue with another topic of the same name", "", backUpReplacedTopic},
 		{"a fork has a whole transaction or none", "", func(c *copyTest) { forkWithinTransaction(c, kversion.Stable()) }},
 		{"also if producers keep their epoch", "", func(c *copyTest) { forkWithinTransaction(c, kversion.V3_9_0()) }},
 		{"a fork is rejected if compaction relied on a later commit", eagerCompaction, forkBeforeCompactedCommit},
@@ -119,22 +123,34 @@ func (c *copyTest) put(cl *kgo.Client, partition int32, pair string) int64 {
 
 // records returns what a read_committed consumer gets of a partition, once no transaction is open there.
 func (c *copyTest) records(topic string, partition int32) (all []string) {
-	b := &backingUp{client: c.plain, admin: kadm.NewClient(c.plain),
-		backup: topicBackup{Topic: topic, Partitions: make([]partitionBackup, 2)}}
-	var err error
-	b.topic, err = topicNamed(c.Context(), b.admin, topic)
+	admin := kadm.NewClient(c.plain)
+	found, err := kafkaclient.TopicNamed(c.Context(), admin, topic)
 	c.must(err)
-	ends, err := b.listOffsets(c.Context(), b.admin.ListEndOffsets)
-	c.must(err)
-	read := partitionRead{partition: partition, to: ends[partition], isolation: 1}
-	c.must(b.read(c.Context(), &read, func(b record.Batch, visible bool) error {
+	ends, err := admin.ListEndOffsets(c.Context(), topic)
+	c.must(errors.Join(err, ends.Error()))
+	next, end := int64(0), ends[topic][partition].Offset
+	visit := func(b record.Batch, visible bool) error {
 		for r, err := range b.Records() {
-			if c.must(err); visible && string(r.Key) != "filler" {
+			if c.must(err); visible && r.Offset < end && string(r.Key) != "filler" {
 				all = append(all, strings.TrimSuffix(fmt.Sprintf("%s=%s", r.Key, r.Value), "="))
 			}
 		}
+		next = b.LastOffset() + 1
 		return nil
-	}))
+	}
+	for deadline := time.Now().Add(2 * time.Minute); next < end; {
+		q := kafkaclient.NewFetch(found, partition, next, 1<<20)
+		q.IsolationLevel = 1
+		r, err := q.RequestWith(c.Context(), c.plain)
+		c.must(err)
+		fetched, err := kafkaclient.Fetched(r)
+		if time.Now().After(deadline) || err != nil && !kerr.IsRetriable(err) {
+			c.Fatalf("partition %d of %s: got to offset %d and the error %v, want offset %d", partition, topic, next, err, end)
+		}
+		if err == nil {
+			c.must(kafkaclient.EachBatch(fetched, visit))
+		}
+	}
 	return all
 }
 
@@ -153,7 +169,7 @@ func (c *copyTest) awaitRemoval(partition int32, pair string, fill bool) {
 		if time.Now().After(deadline) {
 			c.Fatalf("%s was not compacted", pair)
 		}
-		c.must(pause(c.Context(), 20*time.Millisecond))
+		time.Sleep(20 * time.Millisecond)
 		if fill {
 			c.put(c.plain, partition, "filler=x")
 		}
@@ -163,12 +179,13 @@ func (c *copyTest) awaitRemoval(partition int32, pair string, fill bool) {
 // backUp makes a backup, and calls meanwhile when partition 0 is copied for the first time.
 func (c *copyTest) backUp(meanwhile func()) (dir string, err error) {
 	meanwhile = sync.OnceFunc(meanwhile)
-	b := &backingUp{remote: c.remote(), dir: filepath.Join(c.TempDir(), "backup"), says: eachLine(func(line string) {
+	r, dir := c.remote(), filepath.Join(c.TempDir(), "backup")
+	_, err = r.backUp(c.Context(), c.topic, dir, eachLine(func(line string) {
 		if strings.HasPrefix(line, "partition 0") {
 			meanwhile()
 		}
-	})}
-	return b.dir, b.run(c.Context(), c.topic)
+	}))
+	return dir, err
 }
 
 func backUpOverwrittenKey(c *copyTest) {
@@ -217,6 +234,19 @@ func backUpBehindOpenTransaction(c *copyTest) {
 	c.expect(c.topic+"-copy", []string{"debit=100", "credit=100", "plain=1"}, []string{"fee=1"})
 }
 
+func backUpReplacedTopic(c *copyTest) {
+	c.put(c.plain, 1, "ann=1")
+	_, err := c.backUp(func() {
+		_, err := kadm.NewClient(c.plain).DeleteTopic(c.Context(), c.topic)
+		c.must(err)
+		c.troupe("topic create %s --partitions 2", c.topic)
+		c.put(c.client(), 1, "bob=1")
+	})
+	if want := "was deleted, and another one has its name"; err == nil || !strings.Contains(err.Error(), want) {
+		c.Errorf("got %v, want %q", err, want)
+	}
+}
+
 // fork returns the status and the body of the response.
 func (c *copyTest) fork(name string, ends ...int64) string {
 	body, err := json.Marshal(httpapi.Fork{Topic: name, Ends: ends})
@@ -255,7 +285,7 @@ func forkBeforeCompactedCommit(c *copyTest) {
 	c.put(c.plain, 0, "ann=old")
 	cl := c.begin("w")
 	c.put(cl, 0, "ann=new")
-	c.must(pause(c.Context(), 5*time.Millisecond)) // segment.ms
+	time.Sleep(5 * time.Millisecond) // segment.ms
 	end := c.put(c.plain, 0, "filler=x")
 	c.troupe("topic alter %s --set segment.ms=3600000", c.topic) // so that compaction stays before the point
 	c.must(cl.EndTransaction(c.Context(), kgo.TryCommit))
@@ -286,31 +316,20 @@ func restoreWithLateWrite(c *copyTest) {
 		if !strings.HasPrefix(line, "partition 0") {
 			return
 		}
-		late := &restoreWriter{restoring: r}
-		c.must(eachBatchOfFile(filepath.Join(dir, "0-00000.batches"), func(b record.Batch) error { return late.add(c.Context(), b) }))
-		if _, err := late.produce(c.Context()); !errors.Is(err, kerr.OffsetOutOfRange) {
+		batches, err := os.ReadFile(filepath.Join(dir, "0-00000.batches"))
+		c.must(err)
+		staging, err := kafkaclient.TopicNamed(c.Context(), kadm.NewClient(c.plain), r.name+auth.RestoringSuffix)
+		c.must(err)
+		late := kmsg.NewPtrProduceRequest()
+		late.Acks, late.TimeoutMillis = -1, 60_000
+		late.Topics = []kmsg.ProduceRequestTopic{{Topic: staging.Topic, TopicID: staging.ID,
+			Partitions: []kmsg.ProduceRequestTopicPartition{{Records: slices.Concat([]byte(record.Position(0)), batches)}}}}
+		response, err := late.RequestWith(c.Context(), c.plain)
+		c.must(err)
+		if err := kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.OffsetOutOfRange) {
 			c.Errorf("an attempt that arrives after its retry: got %v, want OFFSET_OUT_OF_RANGE", err)
 		}
 	})
 	c.must(r.run(c.Context(), io.Discard))
 	c.expect(r.name, []string{"ann=1"})
-}
-
-func TestBackupRejectsCorruptBatch(t *testing.T) {
-	b := record.Build([]record.Record{{Value: []byte("amount:1000")}}, time.UnixMilli(1))
-	b[bytes.Index(b, []byte("1000"))] = '9'
-	read := partitionRead{to: 1}
-	err := read.visitResponse(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, func(record.Batch, bool) error { return nil })
-	if !errors.Is(err, kerr.CorruptMessage) {
-		t.Errorf("got %v, want CORRUPT_MESSAGE", err)
-	}
-}
-
-func TestBackupContinuesAfterBatchThatCrossesItsEnd(t *testing.T) {
-	b := record.Build(make([]record.Record, 3), time.UnixMilli(1))
-	read := partitionRead{to: 2}
-	err := read.visitResponse(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, func(record.Batch, bool) error { return nil })
-	if read.next != 3 || err != nil {
-		t.Errorf("got the next offset %d, %v; want 3", read.next, err)
-	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 func (s shell) partition() *cobra.Command {
@@ -101,7 +103,7 @@ func outcomesOf(results kadm.ElectLeadersResults) ([]electedPartition, error) {
 			case r.Err == kerr.ElectionNotNeeded:
 				o.Outcome = "led by its preferred replica already"
 			case r.Err != nil:
-				err := sayWhy(r.Err, r.ErrMessage)
+				err := kafkaclient.SayWhy(r.Err, r.ErrMessage)
 				o.Outcome, o.Error = "failed", err.Error()
 				errs[fmt.Sprintf("%s:%d", topic, number)] = fmt.Errorf("%s:%d: %w", topic, number, err)
 			}

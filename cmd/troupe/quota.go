@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 func (s shell) quota() *cobra.Command {
@@ -151,7 +153,7 @@ func (s shell) quotaChange(c *cobra.Command, done string, parse func(string) (ka
 		defer admin.Close()
 		answers, err := admin.AlterClientQuotas(c.Context(), []kadm.AlterClientQuotaEntry{entry})
 		if err == nil {
-			err = sayWhy(answers[0].Err, answers[0].ErrMessage)
+			err = kafkaclient.SayWhy(answers[0].Err, answers[0].ErrMessage)
 		}
 		if err != nil {
 			return fmt.Errorf("changing the quotas of %s: %w", entityText(entity), err)

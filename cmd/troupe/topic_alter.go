@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // alteredTopic is the output of topic alter.
@@ -42,7 +44,7 @@ func (s shell) topicAlter() *cobra.Command {
 			return err
 		}
 		defer admin.Close()
-		if _, err := topicNamed(c.Context(), admin, args[0]); err != nil {
+		if _, err := kafkaclient.TopicNamed(c.Context(), admin, args[0]); err != nil {
 			return err
 		}
 		if err := alterConfigs(c.Context(), admin, args[0], set, unset); err != nil {
@@ -82,7 +84,7 @@ func alterConfigs(ctx context.Context, admin *kadm.Client, topic string, set map
 	}
 	for _, a := range answers {
 		if a.Err != nil {
-			return fmt.Errorf("altering topic %s: %w", topic, sayWhy(a.Err, a.ErrMessage))
+			return fmt.Errorf("altering topic %s: %w", topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
 		}
 	}
 	return nil
@@ -99,10 +101,10 @@ func widen(ctx context.Context, admin *kadm.Client, topic string, partitions int
 	for _, a := range answers.Sorted() {
 		if errors.Is(a.Err, kerr.InvalidPartitions) {
 			return fmt.Errorf("changing topic %s to %d partitions: %w; partitions can be added, but not removed", topic, partitions,
-				sayWhy(a.Err, a.ErrMessage))
+				kafkaclient.SayWhy(a.Err, a.ErrMessage))
 		}
 		if a.Err != nil {
-			return fmt.Errorf("adding partitions to topic %s: %w", topic, sayWhy(a.Err, a.ErrMessage))
+			return fmt.Errorf("adding partitions to topic %s: %w", topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // createdTopic is the output of topic create for one topic.
@@ -44,7 +46,7 @@ func (s shell) topicCreate() *cobra.Command {
 		if validateOnly {
 			create = admin.ValidateCreateTopics
 		}
-		answers, err := create(c.Context(), partitions, replicas, pointers(configs), names...)
+		answers, err := create(c.Context(), partitions, replicas, kafkaclient.Pointers(configs), names...)
 		if err != nil {
 			return fmt.Errorf("creating topics: %w", err)
 		}
@@ -76,7 +78,7 @@ func created(answers kadm.CreateTopicResponses, ifNotExists, validateOnly bool) 
 		case ifNotExists && errors.Is(a.Err, kerr.TopicAlreadyExists):
 			made = append(made, createdTopic{Topic: a.Topic, Existed: true})
 		default:
-			failed[a.Topic] = fmt.Errorf("topic %s: %w", a.Topic, sayWhy(a.Err, a.ErrMessage))
+			failed[a.Topic] = fmt.Errorf("topic %s: %w", a.Topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
 		}
 	}
 	return made, eachOf(failed)
@@ -103,10 +105,3 @@ func printCreated(c *cobra.Command, asJSON bool, made []createdTopic) error {
 }
 
 // pointers converts a map of configs for kadm.
-func pointers(m map[string]string) map[string]*string {
-	all := make(map[string]*string, len(m))
-	for k, v := range m {
-		all[k] = &v
-	}
-	return all
-}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // deletedTopic is the output of topic delete for one topic.
@@ -46,7 +48,7 @@ func (s shell) topicDelete() *cobra.Command {
 			case unknown:
 				failed[a.Topic] = fmt.Errorf("topic %s does not exist; `troupe topic list` shows the existing topics", a.Topic)
 			default:
-				failed[a.Topic] = fmt.Errorf("topic %s: %w", a.Topic, sayWhy(a.Err, a.ErrMessage))
+				failed[a.Topic] = fmt.Errorf("topic %s: %w", a.Topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
 			}
 		}
 		return errors.Join(printDeleted(c, r.asJSON, gone), eachOf(failed))

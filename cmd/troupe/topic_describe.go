@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // describedTopic is a topic in the output of topic describe.
@@ -82,7 +84,7 @@ func (s shell) topicDescribe() *cobra.Command {
 
 // describe collects what the cluster knows about a topic.
 func describe(ctx context.Context, admin *kadm.Client, name string, allConfigs bool) (describedTopic, error) {
-	topic, err := topicNamed(ctx, admin, name)
+	topic, err := kafkaclient.TopicNamed(ctx, admin, name)
 	if err != nil {
 		return describedTopic{}, err
 	}
@@ -158,7 +160,7 @@ func topicConfigs(ctx context.Context, admin *kadm.Client, name string, all bool
 	configs := []describedConfig{}
 	for _, r := range resources {
 		if r.Err != nil {
-			return nil, fmt.Errorf("requesting the configs of %s: %w", name, sayWhy(r.Err, r.ErrMessage))
+			return nil, fmt.Errorf("requesting the configs of %s: %w", name, kafkaclient.SayWhy(r.Err, r.ErrMessage))
 		}
 		for _, c := range r.Configs {
 			if all || c.Source == kmsg.ConfigSourceDynamicTopicConfig {

@@ -4,31 +4,21 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"net/url"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/cmd/backup"
 	httpapi "github.com/troupe/troupe/gateway/http"
-	"github.com/troupe/troupe/wal/record"
 )
 
-// restoring is a restore in progress. The records are first written to a topic of their own, the staging topic. The
-// restored topic is a fork of that one, so it appears at once, with everything in it.
+// restoring has the flags of a restore, and its backup.
 type restoring struct {
 	operator
 	name     string
@@ -37,12 +27,9 @@ type restoring struct {
 	groups   bool
 	dryRun   bool
 
-	dir     string
-	backup  *topicBackup
-	client  *kgo.Client
-	cluster *kadm.Client
-	staging kadm.TopicDetail
-	says    io.Writer
+	dir    string
+	backup *backup.Backup
+	says   io.Writer
 }
 
 func (s shell) topicRestore() *cobra.Command {
@@ -73,15 +60,8 @@ func (s shell) topicRestore() *cobra.Command {
 }
 
 func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
-	if r.backup, err = readBackup(r.dir); err != nil {
+	if r.backup, err = backup.Open(r.dir); err != nil {
 		return err
-	}
-	for _, p := range r.backup.Partitions {
-		for _, f := range p.Files {
-			if err := f.check(r.dir); err != nil {
-				return err
-			}
-		}
 	}
 	if r.name == "" {
 		r.name = r.backup.Topic
@@ -97,7 +77,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	if r.asJSON {
 		return printJSON(out, struct {
 			Topic string `json:"topic"`
-			*topicBackup
+			*backup.Backup
 		}{r.name, r.backup})
 	}
 	done := "restored"
@@ -105,7 +85,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 		done = "the backup is intact and can be restored as"
 	}
 	_, err = fmt.Fprintf(out, "%s %s: %s, %d bytes\n", done, r.name, counted(int64(len(r.backup.Partitions)), "partition"),
-		r.backup.bytes())
+		r.backup.Bytes())
 	return err
 }
 
@@ -120,221 +100,25 @@ func (r *restoring) warnOfGaps() {
 	}
 }
 
-// create creates the topic. Whatever happens, the staging topic is deleted.
-func (r *restoring) create(ctx context.Context) (err error) {
-	if r.client, err = r.connect(ctx, findsLeadersSoon); err != nil {
-		return err
-	}
-	defer r.client.Close()
-	r.cluster = kadm.NewClient(r.client)
-	configs := map[string]string{}
-	for _, set := range []map[string]string{r.backup.Configs, r.configs} {
-		for key, value := range set {
-			configs[key] = value
-		}
-	}
-	checked, err := r.cluster.ValidateCreateTopics(ctx, int32(len(r.backup.Partitions)), r.replicas, pointers(configs), r.name)
-	if err == nil {
-		_, err = created(checked, false, true)
-	}
+// create connects, and creates the topic.
+func (r *restoring) create(ctx context.Context) error {
+	cl, err := r.connect(ctx, findsLeadersSoon)
 	if err != nil {
 		return err
 	}
-	staging := r.name + auth.RestoringSuffix
-	made, err := r.cluster.CreateTopics(ctx, int32(len(r.backup.Partitions)), r.replicas, pointers(map[string]string{
-		"accept.stored.batches": "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
-		"import.source":          "backup", // which makes the node check the position of each write
-		"message.timestamp.type": "CreateTime"}), staging)
-	if err == nil {
-		_, err = created(made, false, false)
-	}
-	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("topic %s exists: another restore is in progress, or was interrupted; in the second case delete it, and "+
-			"try again",
-			staging)
-	}
-	if err != nil {
-		return err
-	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.timeout)
-		defer cancel()
-		if _, derr := r.cluster.DeleteTopic(ctx, staging); derr != nil {
-			err = errors.Join(err, fmt.Errorf("topic %s could not be deleted, delete it: %w", staging, derr))
-		}
-	}()
-	if r.staging, err = topicNamed(ctx, r.cluster, staging); err != nil {
-		return err
-	}
-	if err := r.fork(ctx, configs, true); err != nil { // before anything is copied
-		return err
-	}
-	for i := range r.backup.Partitions {
-		if err := r.restorePartition(ctx, &r.backup.Partitions[i]); err != nil {
-			return fmt.Errorf("partition %d: %w; nothing was created", r.backup.Partitions[i].Partition, err)
-		}
-	}
-	if err := r.fork(ctx, configs, false); err != nil || !r.groups {
-		return err
-	}
-	return r.restoreGroups(ctx)
+	defer cl.Close()
+	return r.backup.Restore(ctx, backup.RestoreOptions{
+		Options: backup.Options{Client: cl, Dir: r.dir, Says: r.says, Quiet: r.asJSON},
+		Name:    r.name, ReplicationFactor: r.replicas, Configs: r.configs, Groups: r.groups, Timeout: r.timeout, Fork: r.fork,
+	})
 }
 
-// fork creates the restored topic, or checks that this is possible.
-func (r *restoring) fork(ctx context.Context, configs map[string]string, validateOnly bool) error {
+// fork implements backup.RestoreOptions.Fork.
+func (r *restoring) fork(ctx context.Context, staging string, configs map[string]string, validateOnly bool) error {
 	body, err := json.Marshal(httpapi.Fork{Topic: r.name, Configs: configs, OnlyConfigs: true, ValidateOnly: validateOnly})
 	if err != nil {
 		return err
 	}
 	var forked httpapi.Forked
-	return r.askWith(ctx, http.MethodPost, "/admin/topics/"+url.PathEscape(r.staging.Topic)+"/fork", bytes.NewReader(body), &forked)
-}
-
-// restoreRequestBytes is the size of the batches that one request gathers.
-const restoreRequestBytes = 1 << 20
-
-// restorePartition writes the records of a partition. Batches without records fill the gaps between offsets.
-func (r *restoring) restorePartition(ctx context.Context, p *partitionBackup) error {
-	w := &restoreWriter{restoring: r, partition: p.Partition}
-	for _, f := range p.Files {
-		add := func(b record.Batch) error { return w.add(ctx, b) }
-		if err := eachBatchOfFile(filepath.Join(r.dir, filepath.Base(f.Name)), add); err != nil {
-			return err
-		}
-	}
-	if err := w.fillGap(ctx, p.End); err != nil {
-		return err
-	}
-	if err := w.flush(ctx); err != nil {
-		return err
-	}
-	if p.Start > 0 {
-		offsets := kadm.Offsets{}
-		offsets.Add(kadm.Offset{Topic: r.staging.Topic, Partition: p.Partition, At: p.Start})
-		deleted, err := r.cluster.DeleteRecords(ctx, offsets)
-		if err == nil {
-			err = deleted.Error()
-		}
-		if err != nil {
-			return fmt.Errorf("setting the first offset to %d: %w", p.Start, err)
-		}
-	}
-	if !r.asJSON {
-		fmt.Fprintf(r.says, "partition %d: offsets %d to %d\n", p.Partition, p.Start, p.End)
-	}
-	return nil
-}
-
-// restoreWriter writes the batches of one partition to the staging topic.
-type restoreWriter struct {
-	*restoring
-	partition int32
-	buf       []byte // the position sent, and the batches from there on
-	sent      int64  // offset after the last batch that was written
-	next      int64  // offset after the last batch in buf
-}
-
-// add adds a batch, after a gap if its offset is not the next one.
-func (w *restoreWriter) add(ctx context.Context, b record.Batch) error {
-	if b.BaseOffset() < w.next {
-		return fmt.Errorf("the batch at offset %d follows offset %d", b.BaseOffset(), w.next-1)
-	}
-	if err := w.fillGap(ctx, b.BaseOffset()); err != nil {
-		return err
-	}
-	return w.append(ctx, b, int64(b.LastOffsetDelta())+1)
-}
-
-func (w *restoreWriter) fillGap(ctx context.Context, to int64) error {
-	for w.next < to {
-		n := min(to-w.next, math.MaxInt32)
-		if err := w.append(ctx, record.Gap(int32(n)), n); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (w *restoreWriter) append(ctx context.Context, b record.Batch, offsets int64) error {
-	if len(w.buf) > 0 && (len(w.buf)+len(b) > restoreRequestBytes || w.next+offsets-w.sent > math.MaxInt32) {
-		if err := w.flush(ctx); err != nil {
-			return err
-		}
-	}
-	if len(w.buf) == 0 {
-		w.buf = append(w.buf, record.Position(w.sent)...)
-	}
-	w.buf, w.next = append(w.buf, b...), w.next+offsets
-	return nil
-}
-
-// flush writes the gathered batches. An attempt whose outcome is unknown may be appended at any later time. The position lets only one
-// attempt succeed, and the end of the partition tells whether one has.
-func (w *restoreWriter) flush(ctx context.Context) error {
-	for failures := 0; w.sent < w.next; {
-		base, err := w.produce(ctx)
-		if err == nil && base != w.sent {
-			return fmt.Errorf("the records of offset %d were written at offset %d: something else writes to %s", w.sent, base,
-				w.staging.Topic)
-		}
-		if err == nil {
-			w.sent = w.next
-			break
-		}
-		appended := failures > 0 && errors.Is(err, kerr.OffsetOutOfRange) // and perhaps not committed yet
-		if failures++; failures > 40 || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) && !appended {
-			return err
-		}
-		if err := w.resume(ctx); err != nil {
-			return err
-		}
-	}
-	w.buf = w.buf[:0]
-	return nil
-}
-
-// errNotSent means that there was no response, so the outcome is unknown.
-var errNotSent = errors.New("a node did not respond")
-
-// resume finds the leader, and what it has, after a failure.
-func (w *restoreWriter) resume(ctx context.Context) error {
-	if err := pause(ctx, 250*time.Millisecond); err != nil {
-		return err
-	}
-	if staging, err := topicNamed(ctx, w.cluster, w.staging.Topic); err == nil {
-		w.staging = staging
-	}
-	ends, err := w.cluster.ListEndOffsets(ctx, w.staging.Topic)
-	if err != nil {
-		return nil // the next attempt fails, too
-	}
-	if end, _ := ends.Lookup(w.staging.Topic, w.partition); end.Err == nil && end.Offset == w.next {
-		w.sent = w.next
-	}
-	return nil
-}
-
-func (w *restoreWriter) produce(ctx context.Context) (base int64, err error) {
-	q := kmsg.NewPtrProduceRequest()
-	q.Acks, q.TimeoutMillis = -1, int32(w.timeout.Milliseconds())
-	t := kmsg.NewProduceRequestTopic()
-	t.Topic, t.TopicID = w.staging.Topic, w.staging.ID
-	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition, p.Records = w.partition, w.buf
-	t.Partitions = append(t.Partitions, p)
-	q.Topics = append(q.Topics, t)
-	answer, err := w.client.Broker(int(w.staging.Partitions[w.partition].Leader)).Request(ctx, q)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %w", errNotSent, err)
-	}
-	r := answer.(*kmsg.ProduceResponse)
-	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return 0, errors.New("the response to a write has not the partition that was requested")
-	}
-	at := &r.Topics[0].Partitions[0]
-	err = kerr.ErrorForCode(at.ErrorCode)
-	if err != nil && at.ErrorMessage != nil {
-		err = fmt.Errorf("%s: %w", *at.ErrorMessage, err) // flush needs the code
-	}
-	return at.BaseOffset, err
+	return r.askWith(ctx, http.MethodPost, "/admin/topics/"+url.PathEscape(staging)+"/fork", bytes.NewReader(body), &forked)
 }

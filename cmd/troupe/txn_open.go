@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // openTransaction is a transaction that is open in a partition.
@@ -80,7 +82,7 @@ func writtenTransactions(ctx context.Context, admin *kadm.Client, in []chosen) (
 		answer := described[p.topic].Partitions[p.partition]
 		if answer.Err != nil {
 			err = errors.Join(err, fmt.Errorf("requesting the producers of %s:%d: %w", p.topic, p.partition,
-				sayWhy(answer.Err, answer.ErrMessage)))
+				kafkaclient.SayWhy(answer.Err, answer.ErrMessage)))
 		}
 		for _, d := range answer.ActiveProducers {
 			if d.CurrentTxnStartOffset >= 0 {

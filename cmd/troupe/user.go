@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 func (s shell) user() *cobra.Command {
@@ -189,7 +191,7 @@ func describeUser(ctx context.Context, admin *kadm.Client, name string) (kadm.De
 	users, err := admin.DescribeUserSCRAMs(ctx, name)
 	user := users[name]
 	if err == nil && !errors.Is(user.Err, kerr.ResourceNotFound) {
-		err = sayWhy(user.Err, user.ErrMessage)
+		err = kafkaclient.SayWhy(user.Err, user.ErrMessage)
 	}
 	if err != nil {
 		return user, fmt.Errorf("looking up user %s: %w", name, err)
@@ -201,7 +203,7 @@ func describeUser(ctx context.Context, admin *kadm.Client, name string) (kadm.De
 func alterUser(ctx context.Context, admin *kadm.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 	answers, err := admin.AlterUserSCRAMs(ctx, remove, set)
 	if err == nil {
-		err = sayWhy(answers[name].Err, answers[name].ErrMessage)
+		err = kafkaclient.SayWhy(answers[name].Err, answers[name].ErrMessage)
 	}
 	if err != nil {
 		return fmt.Errorf("changing user %s: %w", name, err)

@@ -1,4 +1,4 @@
-package main
+package backup
 
 import (
 	"bufio"
@@ -16,8 +16,7 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// A backup is a directory with the records of one topic. Its files hold record batches in Kafka's format, as they follow
-// each other in a partition. backup.json describes them, and is written last: without it, the backup is incomplete.
+// backupFile describes the other files of a backup, and is written last.
 const backupFile = "backup.json"
 
 // backupVersion is the version of this format.
@@ -33,38 +32,40 @@ type backupIndex struct {
 	Backup  json.RawMessage `json:"backup"`
 }
 
-// topicBackup describes a backup.
-type topicBackup struct {
+// Backup describes a backup.
+type Backup struct {
 	Topic      string            `json:"topic"`
 	Created    time.Time         `json:"created"`
 	Configs    map[string]string `json:"configs"`
-	Partitions []partitionBackup `json:"partitions"`
+	Partitions []Partition       `json:"partitions"`
 	// Groups is missing in backups of earlier releases.
-	Groups []groupBackup `json:"groups,omitempty"`
+	Groups []Group `json:"groups,omitempty"`
 }
 
-// partitionBackup describes the records of a partition, which have the offsets from Start up to but not including End.
-type partitionBackup struct {
-	Partition int32        `json:"partition"`
-	Start     int64        `json:"start"`
-	End       int64        `json:"end"`
-	Records   int64        `json:"records"`
-	Files     []backedFile `json:"files"`
+// Partition describes the records of a partition, which have the offsets from Start up to but not including End.
+type Partition struct {
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"start"`
+	End       int64  `json:"end"`
+	Records   int64  `json:"records"`
+	Files     []File `json:"files"`
 }
 
-func (p *partitionBackup) clone() partitionBackup {
+func (p *Partition) clone() Partition {
 	c := *p
 	c.Files = slices.Clone(p.Files)
 	return c
 }
 
-type backedFile struct {
+// File describes a file with record batches.
+type File struct {
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
 	Sum   uint32 `json:"crc32c"`
 }
 
-func (b *topicBackup) bytes() (n int64) {
+// Bytes returns the size of the files with records.
+func (b *Backup) Bytes() (n int64) {
 	for _, p := range b.Partitions {
 		for _, f := range p.Files {
 			n += f.Bytes
@@ -76,7 +77,7 @@ func (b *topicBackup) bytes() (n int64) {
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // write writes backup.json, durably.
-func (b *topicBackup) write(dir string) error {
+func (b *Backup) write(dir string) error {
 	text, err := json.Marshal(b)
 	if err != nil {
 		return err
@@ -104,8 +105,24 @@ func (b *topicBackup) write(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
+// Open reads the description of a backup, and verifies the checksums of all its files.
+func Open(dir string) (*Backup, error) {
+	b, err := readBackup(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range b.Partitions {
+		for _, f := range p.Files {
+			if err := f.check(dir); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return b, nil
+}
+
 // readBackup reads backup.json.
-func readBackup(dir string) (*topicBackup, error) {
+func readBackup(dir string) (*Backup, error) {
 	path := filepath.Join(dir, backupFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -124,7 +141,7 @@ func readBackup(dir string) (*topicBackup, error) {
 	if crc32.Checksum(index.Backup, castagnoli) != index.Sum {
 		return nil, fmt.Errorf("%s is damaged: its checksum does not match", path)
 	}
-	var b topicBackup
+	var b Backup
 	if err := json.Unmarshal(index.Backup, &b); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
@@ -132,7 +149,7 @@ func readBackup(dir string) (*topicBackup, error) {
 }
 
 // check reads a file and compares it with what the backup says of it.
-func (f *backedFile) check(dir string) error {
+func (f *File) check(dir string) error {
 	path := filepath.Join(dir, filepath.Base(f.Name))
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -198,7 +215,7 @@ func eachBatchOfFile(path string, visit func(record.Batch) error) error {
 // backupWriter writes the files of one partition. p describes them after each write.
 type backupWriter struct {
 	dir  string
-	p    *partitionBackup
+	p    *Partition
 	file *os.File // the last one, or nil after finish
 	out  *bufio.Writer
 }
@@ -210,7 +227,7 @@ func (w *backupWriter) write(batch []byte) (err error) {
 		if err := w.finish(); err != nil {
 			return err
 		}
-		w.p.Files = append(w.p.Files, backedFile{Name: fmt.Sprintf("%d-%05d.batches", w.p.Partition, n)})
+		w.p.Files = append(w.p.Files, File{Name: fmt.Sprintf("%d-%05d.batches", w.p.Partition, n)})
 		flags |= os.O_CREATE | os.O_EXCL
 	}
 	last := &w.p.Files[len(w.p.Files)-1]
@@ -236,7 +253,7 @@ func (w *backupWriter) finish() error {
 }
 
 // revert removes what was written since the partition was like to. The last file must be closed.
-func (w *backupWriter) revert(to partitionBackup) error {
+func (w *backupWriter) revert(to Partition) error {
 	written, n := w.p.Files, len(to.Files)
 	*w.p = to.clone()
 	for _, f := range written[n:] {

@@ -1,4 +1,4 @@
-package main
+package backup
 
 import (
 	"context"
@@ -11,18 +11,6 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// A backup copies a topic in rounds. Each finds a point (actors/point), and copies what precedes it.
-//
-// Transactions: up to a last stable offset, a read_committed fetch says which are aborted. After it, the point does.
-//
-// Retention: if it deletes records that have yet to be copied, the backup fails.
-//
-// Compaction: a record may be removed before it is copied, because of one after the point. So if offsets are missing in a partition
-// that has grown, another round follows, with a later point. It copies everything after the last stable offset again, as transactions
-// that were open may be committed by then. A tombstone may be removed, too, after the value that it deletes was copied. That takes
-// delete.retention.ms. If a partition has taken nearly as long, it is read again, to find the keys whose last record in the backup
-// is gone. The next round must have a later record for each of them.
-
 // backupRounds limits the rounds of a backup.
 const backupRounds = 100
 
@@ -30,7 +18,7 @@ const backupRounds = 100
 type partitionCopy struct {
 	backupWriter
 	// stable describes the files up to the last stable offset of this round, which is its End.
-	stable partitionBackup
+	stable Partition
 	began  time.Time
 	// unverified is set if records were missing after others had been copied.
 	unverified bool
@@ -45,7 +33,7 @@ type partitionCopy struct {
 func (b *backingUp) copyRecords(ctx context.Context) error {
 	copies, filter := make([]partitionCopy, len(b.backup.Partitions)), new(record.Filter)
 	for p := range copies {
-		copies[p] = partitionCopy{backupWriter: backupWriter{dir: b.dir, p: &b.backup.Partitions[p]}, filter: filter}
+		copies[p] = partitionCopy{backupWriter: backupWriter{dir: b.Dir, p: &b.backup.Partitions[p]}, filter: filter}
 	}
 	for range backupRounds {
 		if complete, err := b.copyRound(ctx, copies); complete || err != nil {
@@ -79,16 +67,16 @@ func (b *backingUp) copyRound(ctx context.Context, copies []partitionCopy) (comp
 			return false, err
 		}
 		complete = complete && !overtaken
-		if (first || c.p.End != c.shownEnd) && !b.asJSON {
+		if (first || c.p.End != c.shownEnd) && !b.Quiet {
 			c.shownEnd = c.p.End
-			fmt.Fprintf(b.says, "partition %d: offsets %d to %d\n", p, c.p.Start, c.p.End)
+			fmt.Fprintf(b.Says, "partition %d: offsets %d to %d\n", p, c.p.Start, c.p.End)
 		}
 	}
 	if !complete {
 		return false, nil
 	}
 	if complete, err = b.verifyDeletions(ctx, copies); complete && at.warning != "" {
-		fmt.Fprintln(b.says, "warning:", at.warning)
+		fmt.Fprintln(b.Says, "warning:", at.warning)
 	}
 	return complete, err
 }
@@ -111,8 +99,9 @@ func (b *backingUp) copyPartition(ctx context.Context, c *partitionCopy, tail *p
 	c.p.End = read.next
 	c.stable = c.p.clone()
 	read.to, read.isolation = end, 0
+	aborted := tail.filter()
 	err = b.read(ctx, &read, func(batch record.Batch, visible bool) error {
-		if !visible || tail.isAborted(batch) {
+		if !visible || aborted.Skip(batch) {
 			return nil
 		}
 		return c.add(batch)
@@ -144,8 +133,12 @@ func (b *backingUp) verifyDeletions(ctx context.Context, copies []partitionCopy)
 			}
 			c.unverified, complete = false, complete && len(c.stale) == 0
 		case len(c.stale) > 0:
+			keys := "1 key"
+			if len(c.stale) > 1 {
+				keys = fmt.Sprint(len(c.stale), " keys")
+			}
 			return false, fmt.Errorf("partition %d: compaction has removed the tombstones of %s before they were copied: raise "+
-				"delete.retention.ms, or fork the topic and back up the fork", p, counted(int64(len(c.stale)), "key"))
+				"delete.retention.ms, or fork the topic and back up the fork", p, keys)
 		}
 	}
 	return complete, nil
@@ -174,7 +167,7 @@ func (b *backingUp) findStaleKeys(ctx context.Context, c *partitionCopy) error {
 		return c.noteStaleKeys(copied, source[0])
 	}
 	for _, f := range c.p.Files {
-		if err := eachBatchOfFile(filepath.Join(b.dir, f.Name), compare); err != nil {
+		if err := eachBatchOfFile(filepath.Join(b.Dir, f.Name), compare); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package backup
 
 import (
 	"context"
@@ -9,36 +9,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// groupBackup has the offsets that a consumer group had committed in the topic when the backup began.
-type groupBackup struct {
-	Group   string            `json:"group"`
-	Offsets []committedOffset `json:"offsets"`
+// Group has the offsets that a consumer group had committed in the topic when the backup began.
+type Group struct {
+	Group   string   `json:"group"`
+	Offsets []Offset `json:"offsets"`
 }
 
-type committedOffset struct {
+// Offset is the offset of a group in one partition.
+type Offset struct {
 	Partition int32  `json:"partition"`
 	At        int64  `json:"offset"`
 	Metadata  string `json:"metadata,omitempty"`
 }
 
 // groupsOf returns the committed offsets of all groups in a topic, as far as the client may see them.
-func groupsOf(ctx context.Context, admin *kadm.Client, topic string) ([]groupBackup, error) {
+func groupsOf(ctx context.Context, admin *kadm.Client, topic string) ([]Group, error) {
 	listed, err := admin.ListGroups(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing the groups: %w", err)
 	}
-	var all []groupBackup
+	var all []Group
 	for name, r := range admin.FetchManyOffsets(ctx, listed.Groups()...) {
 		if r.Err != nil {
 			return nil, fmt.Errorf("requesting the offsets of group %s: %w", name, r.Err)
 		}
-		g := groupBackup{Group: name}
+		g := Group{Group: name}
 		for _, o := range r.Fetched[topic] {
 			if o.Err != nil {
 				return nil, fmt.Errorf("requesting the offset of group %s in partition %d: %w", name, o.Partition, o.Err)
 			}
 			if o.At >= 0 {
-				g.Offsets = append(g.Offsets, committedOffset{o.Partition, o.At, o.Metadata})
+				g.Offsets = append(g.Offsets, Offset{o.Partition, o.At, o.Metadata})
 			}
 		}
 		if len(g.Offsets) > 0 {
@@ -51,7 +52,7 @@ func groupsOf(ctx context.Context, admin *kadm.Client, topic string) ([]groupBac
 }
 
 // limitGroups moves offsets that are beyond the end of the backup there.
-func (b *topicBackup) limitGroups() {
+func (b *Backup) limitGroups() {
 	for _, g := range b.Groups {
 		for i, o := range g.Offsets {
 			if int(o.Partition) < len(b.Partitions) {
@@ -67,7 +68,7 @@ func (r *restoring) restoreGroups(ctx context.Context) error {
 	for _, g := range r.backup.Groups {
 		offsets := kadm.Offsets{}
 		for _, o := range g.Offsets {
-			offsets.Add(kadm.Offset{Topic: r.name, Partition: o.Partition, At: o.At, LeaderEpoch: -1, Metadata: o.Metadata})
+			offsets.Add(kadm.Offset{Topic: r.Name, Partition: o.Partition, At: o.At, LeaderEpoch: -1, Metadata: o.Metadata})
 		}
 		committed, err := r.cluster.CommitOffsets(ctx, g.Group, offsets)
 		if err == nil {
@@ -78,7 +79,7 @@ func (r *restoring) restoreGroups(ctx context.Context) error {
 		}
 	}
 	if failed != nil {
-		return fmt.Errorf("topic %s is restored, but not all groups: %w", r.name, failed)
+		return fmt.Errorf("topic %s is restored, but not all groups: %w", r.Name, failed)
 	}
 	return nil
 }

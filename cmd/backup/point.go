@@ -1,6 +1,7 @@
-package main
+package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,25 +40,15 @@ var _ point.Topic = (*backupPoint)(nil)
 // partitionTail is the part of a partition from a last stable offset on, for which a read_committed fetch may return nothing.
 type partitionTail struct {
 	from int64
-	// aborted has the transactions that the backup leaves out, by producer, in order.
-	aborted map[int64][]msg.AbortedTransaction
+	// aborted has the transactions that the backup leaves out.
+	aborted []msg.AbortedTransaction
 }
 
-func (t *partitionTail) abort(a msg.AbortedTransaction) {
-	t.aborted[a.ProducerID] = append(t.aborted[a.ProducerID], a)
-}
+func (t *partitionTail) abort(a msg.AbortedTransaction) { t.aborted = append(t.aborted, a) }
 
-// isAborted reports whether the backup leaves out a batch. Batches must come in order.
-func (t *partitionTail) isAborted(b record.Batch) bool {
-	if !b.Transactional() {
-		return false
-	}
-	list := t.aborted[b.ProducerID()]
-	for len(list) > 0 && list[0].LastOffset < b.BaseOffset() {
-		list = list[1:]
-	}
-	t.aborted[b.ProducerID()] = list
-	return len(list) > 0 && list[0].FirstOffset <= b.BaseOffset()
+func (t *partitionTail) filter() msg.AbortedFilter {
+	slices.SortStableFunc(t.aborted, func(a, b msg.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	return msg.NewAbortedFilter(t.aborted)
 }
 
 // find returns the end of each partition, and completes tails.
@@ -158,7 +149,7 @@ func (s *backupPoint) Wait(partition int, t msg.OpenTransaction) error {
 			"says why", t.ProducerID, partition, outcomeTimeout, s.backup.Topic, partition)
 	case since > time.Second && !s.reported:
 		s.reported = true
-		fmt.Fprintf(s.says, "waiting for the transaction of producer %d in partition %d, which may be committed in another one; with "+
+		fmt.Fprintf(s.Says, "waiting for the transaction of producer %d in partition %d, which may be committed in another one; with "+
 			"the permission Describe on its transactional id, a backup waits only if it is\n", t.ProducerID, partition)
 	}
 	return pause(s.ctx, markerWait+time.Since(s.waited)/50)
@@ -167,7 +158,7 @@ func (s *backupPoint) Wait(partition int, t msg.OpenTransaction) error {
 func (s *backupPoint) Survey(surveys []msg.Survey) (found []msg.Findings, err error) {
 	s.tails = make([]partitionTail, len(surveys))
 	for p, survey := range surveys {
-		s.tails[p] = partitionTail{from: survey.From, aborted: map[int64][]msg.AbortedTransaction{}}
+		s.tails[p] = partitionTail{from: survey.From}
 		surveyor := point.NewSurveyor(survey)
 		surveyor.OnAbort = s.tails[p].abort
 		read := partitionRead{partition: int32(p), next: survey.From, to: survey.To}

@@ -1,4 +1,4 @@
-package main
+package backup
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -28,7 +28,7 @@ type partitionRead struct {
 // errNoProgress is the failure of a fetch that returned nothing, as a new leader does until it has applied its log.
 var errNoProgress = errors.New("the leader does not return the records that it has announced")
 
-// read calls visit for each batch, after it has verified the checksum. visible is as in importer.EachBatch.
+// read calls visit for each batch, after it has verified the checksum. visible is as in kafkaclient.EachBatch.
 func (b *backingUp) read(ctx context.Context, r *partitionRead, visit func(b record.Batch, visible bool) error) error {
 	for r.next < r.to {
 		if err := b.readNext(ctx, r, visit); err != nil {
@@ -65,7 +65,7 @@ func (b *backingUp) readNext(ctx context.Context, r *partitionRead, visit func(b
 
 func (r *partitionRead) visitResponse(fetched *kmsg.FetchResponseTopicPartition, visit func(record.Batch, bool) error) error {
 	from := r.next
-	return importer.EachBatch(fetched, func(b record.Batch, visible bool) error {
+	return kafkaclient.EachBatch(fetched, func(b record.Batch, visible bool) error {
 		if r.next >= r.to {
 			return nil
 		}
@@ -92,30 +92,17 @@ func lacksRecords(b record.Batch) bool {
 
 // fetch requests the next batches.
 func (b *backingUp) fetch(ctx context.Context, read *partitionRead) (*kmsg.FetchResponseTopicPartition, error) {
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel, q.SessionEpoch = 500, 1, 32<<20, read.isolation, -1
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = b.backup.Topic, b.topic.ID
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = read.partition, read.next, 16<<20
-	t.Partitions = append(t.Partitions, p)
-	q.Topics = append(q.Topics, t)
-	answer, err := b.client.Broker(int(b.topic.Partitions[read.partition].Leader)).Request(ctx, q)
+	q := kafkaclient.NewFetch(b.topic, read.partition, read.next, 16<<20)
+	q.MaxBytes, q.IsolationLevel = 32<<20, read.isolation
+	answer, err := b.Client.Broker(int(b.topic.Partitions[read.partition].Leader)).Request(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	r := answer.(*kmsg.FetchResponse)
-	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-		return nil, err
-	}
-	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the response to a fetch has not the partition that was requested")
-	}
-	at := &r.Topics[0].Partitions[0]
-	if at.ErrorCode == 0 && len(at.RecordBatches) == 0 {
+	at, err := kafkaclient.Fetched(answer.(*kmsg.FetchResponse))
+	if err == nil && len(at.RecordBatches) == 0 {
 		return nil, errNoProgress
 	}
-	return at, kerr.ErrorForCode(at.ErrorCode)
+	return at, err
 }
 
 // findLeaders looks up the partitions' leaders again, after a moment.
@@ -128,7 +115,7 @@ func (b *backingUp) findLeaders(ctx context.Context) error {
 
 // lookUpTopic looks up the topic again, and fails if it is another one.
 func (b *backingUp) lookUpTopic(ctx context.Context) error {
-	found, err := topicNamed(ctx, b.admin, b.backup.Topic)
+	found, err := kafkaclient.TopicNamed(ctx, b.admin, b.backup.Topic)
 	if err == nil && found.ID != b.topic.ID {
 		err = fmt.Errorf("topic %s was deleted, and another one has its name", b.backup.Topic)
 	}
