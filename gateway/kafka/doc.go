@@ -77,7 +77,8 @@
 //
 // If the cluster enforces ACLs (authorizer.mode), a client needs the rights below, on each resource that it names. A
 // refusal does not depend on whether the resource exists, with one exception that Kafka has, too: where topics can be
-// identified by ids, an id that does not exist has another error than one that the client may not use.
+// identified by ids, an id that does not exist has another error than one that the client may not use. The
+// rules are those of gateway/broker/rights.
 //
 //	0   Produce                        Write on topic and transactional id (the latter for transactional records only); ids from v13
 //	1   Fetch                          Read on topic; ids from v13

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -20,5 +21,16 @@ func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
 	})
 	if err != nil || !wanted["t"][acc] {
 		t.Errorf("got %v, %v, want ann's tail of t", wanted, err)
+	}
+}
+
+// An ACL can be added between the decision about a tail and the error that reports it.
+func TestDeniedTailGetsItsErrorAlthoughItIsAllowedByNow(t *testing.T) {
+	acc := annsAccount(t)
+	conn, sent := pipe(t)
+	acc.conn, acc.api.tails.topics = conn, map[string]*tail{}
+	acc.api.serveTail("t", map[*account]bool{acc: false})
+	if got, want := <-sent, "reading t: User:ann may not do this"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
