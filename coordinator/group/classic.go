@@ -29,7 +29,7 @@ func (s classicState) String() string { return classicNames[s] }
 // consumerType is the protocol type whose metadata and assignments the coordinator can read.
 const consumerType = "consumer"
 
-// classic is the membership of a group that uses the classic protocol. A parked request is one that the rebalance
+// classic is the kind of group that uses the classic protocol. A parked request is one that the rebalance
 // answers later.
 //
 // The following always holds: the group is empty if and only if it has no members; supported and bytes count the
@@ -69,6 +69,9 @@ type classic struct {
 	syncBy    time.Time
 	startedAt time.Time // start of the rebalance, for the journal
 }
+
+// classic returns the state of a group that is known to be a classic group.
+func (g *group) classic() *classic { return g.kind.(*classic) }
 
 // member is a member of a classic group.
 type member struct {
@@ -124,7 +127,8 @@ func (m *member) hasProtocols(protocols []msg.GroupProtocol) bool {
 
 // setState changes the state of a group.
 func (c *core) setState(g *group, to classicState) {
-	g.classic.state, g.classic.since = to, c.now
+	k := g.classic()
+	k.state, k.since = to, c.now
 }
 
 // supports reports whether a member with these protocols can join the group.
@@ -222,7 +226,6 @@ func (k *classic) maxRebalanceTimeout() time.Duration {
 	return longest
 }
 
-// deadline returns the earliest time at which something is due in the group.
 func (k *classic) deadline() time.Time {
 	var first time.Time
 	consider := func(t time.Time) {

@@ -29,12 +29,6 @@ func (c *core) tryJoin(q *msg.JoinGroup) error {
 		return kerr.InvalidSessionTimeout
 	}
 	g, exists := c.find(q.Group)
-	if exists && g.consumer != nil {
-		if !g.empty() {
-			return c.joinConsumer(g, q)
-		}
-		c.makeClassic(g)
-	}
 	if !exists {
 		if q.MemberID != "" {
 			return kerr.UnknownMemberID
@@ -44,7 +38,10 @@ func (c *core) tryJoin(q *msg.JoinGroup) error {
 			return err
 		}
 	}
-	k := g.classic
+	return g.kind.join(c, g, q)
+}
+
+func (k *classic) join(c *core, g *group, q *msg.JoinGroup) error {
 	switch {
 	case !k.accepts(q.MemberID, c.settings.maxSize):
 		return msg.Errorf(kerr.GroupMaxSizeReached, "joining group %.255q: it has the %d members that group.max.size allows", g.id,
@@ -78,7 +75,7 @@ func (k *classic) accepts(id string, maxMembers int) bool {
 // that supports KIP-394 first gets its id and has to join again with it, so that a client which never returns doesn't
 // delay a rebalance.
 func (c *core) joinNew(g *group, q *msg.JoinGroup) error {
-	k := g.classic
+	k := g.classic()
 	prefix := q.ClientID
 	if q.InstanceID != nil {
 		prefix = *q.InstanceID
@@ -111,7 +108,7 @@ func (c *core) joinNew(g *group, q *msg.JoinGroup) error {
 
 // joinKnown handles the join of a member, or the first join with an id from joinNew.
 func (c *core) joinKnown(g *group, q *msg.JoinGroup) error {
-	k := g.classic
+	k := g.classic()
 	if _, waits := k.pending[q.MemberID]; waits && q.InstanceID == nil {
 		return c.addMember(g, q.MemberID, q)
 	}
@@ -142,7 +139,7 @@ func (c *core) joinKnown(g *group, q *msg.JoinGroup) error {
 
 // addMember adds a member, which starts a rebalance.
 func (c *core) addMember(g *group, id string, q *msg.JoinGroup) error {
-	k := g.classic
+	k := g.classic()
 	m := &member{id: id, instance: q.InstanceID, firstJoin: true}
 	if len(k.members.list) == 0 {
 		k.protocolType, k.leader = q.ProtocolType, id
@@ -180,7 +177,7 @@ func formatReason(reason string) string {
 
 // update applies the data of a join to its member, and parks the join.
 func (c *core) update(g *group, m *member, q *msg.JoinGroup) {
-	k := g.classic
+	k := g.classic()
 	k.count(m.protocols, -1)
 	k.count(q.Protocols, 1)
 	m.protocols, m.clientID, m.clientHost = q.Protocols, q.ClientID, q.ClientHost
@@ -197,7 +194,7 @@ func (c *core) update(g *group, m *member, q *msg.JoinGroup) {
 // replaceStatic lets a restarted static member take its previous place under a new member id; the old id is fenced
 // (KIP-345). If the group is stable and the protocol stays the same, no rebalance is needed (KIP-814).
 func (c *core) replaceStatic(g *group, oldID, id string, q *msg.JoinGroup) error {
-	k := g.classic
+	k := g.classic()
 	m := k.members.get(oldID)
 	led := k.leader == oldID
 	c.unpark(g, m, kerr.FencedInstanceID)
@@ -236,7 +233,7 @@ func (c *core) skipLeaderAssignment(q *msg.JoinGroup, oldID string) {
 
 // answerJoin answers a join with the current generation.
 func (c *core) answerJoin(g *group, m *member, q *msg.JoinGroup) {
-	k := g.classic
+	k := g.classic()
 	q.NewMemberID, q.Generation, q.Leader = m.id, k.generation, k.leader
 	q.Type, q.Protocol = &k.protocolType, stringPointer(k.protocol)
 	if m.id == k.leader {
@@ -266,13 +263,12 @@ func (c *core) unpark(g *group, m *member, err error) {
 func (c *core) unparkSilently(g *group, m *member) {
 	if m.join != nil {
 		m.join = nil
-		g.classic.joining--
+		g.classic().joining--
 	}
 }
 
-// refuseParked answers all parked requests of a group.
-func (c *core) refuseParked(g *group, err error) {
-	for _, m := range g.classic.members.list {
+func (k *classic) refuseParked(c *core, g *group, err error) {
+	for _, m := range k.members.list {
 		c.unpark(g, m, err)
 	}
 }

@@ -14,20 +14,16 @@ func (c *core) leave(q *msg.LeaveGroup) error {
 	}
 	g, ok := c.find(q.Group)
 	for i := range q.Members {
-		switch {
-		case !ok:
+		if !ok {
 			q.Members[i].Err = kerr.UnknownMemberID
-		case g.consumer != nil:
-			q.Members[i].Err = c.leaveConsumerByRequest(g, &q.Members[i])
-		default:
-			q.Members[i].Err = c.leaveOne(g, &q.Members[i])
+			continue
 		}
+		q.Members[i].Err = g.kind.leave(c, g, &q.Members[i]) // this may convert the group
 	}
 	return nil
 }
 
-func (c *core) leaveOne(g *group, l *msg.LeavingMember) error {
-	k := g.classic
+func (k *classic) leave(c *core, g *group, l *msg.LeavingMember) error {
 	id := l.ID
 	if id == "" {
 		known, ok := "", false
@@ -56,7 +52,7 @@ func (c *core) leaveOne(g *group, l *msg.LeavingMember) error {
 // remove removes a member, and starts or continues a rebalance without it.
 func (c *core) remove(g *group, m *member, why string) {
 	c.dropMember(g, m)
-	switch g.classic.state {
+	switch g.classic().state {
 	case stable, completing:
 		c.startRebalance(g, why)
 	case preparing:
@@ -67,7 +63,7 @@ func (c *core) remove(g *group, m *member, why string) {
 // dropMember removes a member from the group's state and refuses its parked requests. If it was the leader, another one
 // is chosen when the next generation starts.
 func (c *core) dropMember(g *group, m *member) {
-	k := g.classic
+	k := g.classic()
 	c.unpark(g, m, kerr.UnknownMemberID)
 	k.count(m.protocols, -1)
 	k.members.remove(m.id)

@@ -17,7 +17,7 @@ import (
 
 // rebalance starts a rebalance, or checks whether the current one can complete.
 func (c *core) rebalance(g *group, why string) {
-	if g.classic.state == preparing {
+	if g.classic().state == preparing {
 		c.maybeComplete(g)
 		return
 	}
@@ -27,7 +27,7 @@ func (c *core) rebalance(g *group, why string) {
 // startRebalance starts a rebalance, for which every member has to join again. The first rebalance of a group waits
 // briefly for more members.
 func (c *core) startRebalance(g *group, why string) {
-	k := g.classic
+	k := g.classic()
 	if k.state == completing {
 		k.assignmentVoid = true
 		for _, m := range k.members.list {
@@ -61,7 +61,7 @@ func (c *core) startRebalance(g *group, why string) {
 // maybeComplete ends the wait for members once all have joined. A group's first rebalance always waits for its full
 // delay.
 func (c *core) maybeComplete(g *group) {
-	k := g.classic
+	k := g.classic()
 	if k.state == preparing && !k.initial && k.joining == len(k.members.list) && len(k.pending) == 0 {
 		c.startGeneration(g)
 	}
@@ -70,7 +70,7 @@ func (c *core) maybeComplete(g *group) {
 // handleJoinTimeout continues without the members that have not joined again. A first rebalance is extended instead if
 // members are still arriving.
 func (c *core) handleJoinTimeout(g *group) {
-	k := g.classic
+	k := g.classic()
 	if k.initial && k.joinedSinceCheck && k.extension > 0 {
 		wait := min(c.settings.initialDelay, k.extension)
 		k.extension = max(k.extension-wait, 0)
@@ -89,7 +89,7 @@ const minJoinTime = time.Second
 // startGeneration starts the next generation with the members that have joined. Static members that have not are kept,
 // since they may return.
 func (c *core) startGeneration(g *group) {
-	k := g.classic
+	k := g.classic()
 	for _, m := range slices.Clone(k.members.list) {
 		if m.join == nil && m.instance == nil {
 			c.addEvent(g, memberLate, m.id, c.now.Sub(k.startedAt), "it did not join again in time")
@@ -144,7 +144,7 @@ func (k *classic) electLeader() bool {
 
 // becomeEmpty records that a group has no members any more.
 func (c *core) becomeEmpty(g *group) {
-	k := g.classic
+	k := g.classic()
 	k.protocol, k.leader, k.topics = "", "", nil
 	k.syncBy = time.Time{}
 	c.setState(g, empty)
@@ -173,9 +173,7 @@ func (k *classic) subscribedTopics() map[string]bool {
 	return topics
 }
 
-// expireClassic handles the deadlines of a group that have passed.
-func (c *core) expireClassic(g *group) {
-	k := g.classic
+func (k *classic) expire(c *core, g *group) {
 	due := func(t time.Time) bool { return !t.IsZero() && !c.now.Before(t) }
 	for _, id := range duePending(k, c.now) {
 		delete(k.pending, id)
@@ -209,7 +207,7 @@ func duePending(k *classic, now time.Time) []string {
 
 // handleSyncTimeout removes the members that have not requested their assignment.
 func (c *core) handleSyncTimeout(g *group) {
-	k := g.classic
+	k := g.classic()
 	k.syncBy = time.Time{}
 	late := 0
 	for _, m := range slices.Clone(k.members.list) {

@@ -23,14 +23,14 @@ func (c *core) trySync(q *msg.SyncGroup) error {
 	if q.Group == "" {
 		return kerr.InvalidGroupID
 	}
-	if g, ok := c.find(q.Group); ok && g.consumer != nil {
-		return c.syncConsumer(g, q)
-	}
-	g := c.classicGroup(q.Group)
-	if g == nil {
+	g, ok := c.find(q.Group)
+	if !ok {
 		return kerr.UnknownMemberID
 	}
-	k := g.classic
+	return g.kind.sync(c, g, q)
+}
+
+func (k *classic) sync(c *core, g *group, q *msg.SyncGroup) error {
 	m, err := k.validate(q.MemberID, q.InstanceID)
 	switch {
 	case err != nil:
@@ -66,7 +66,7 @@ func (c *core) trySync(q *msg.SyncGroup) error {
 
 // assign applies the leader's assignment to the group, and answers the members that wait for it.
 func (c *core) assign(g *group, q *msg.SyncGroup) {
-	k := g.classic
+	k := g.classic()
 	given := make(map[string][]byte, len(q.Assignments))
 	for _, a := range q.Assignments {
 		given[a.ID] = a.Assignment
@@ -104,7 +104,7 @@ func (c *core) checkGroupSize(r record.Record) error {
 
 // abortAssignment refuses the members that wait for their assignment, and starts another rebalance, as Kafka does.
 func (c *core) abortAssignment(g *group, err error) {
-	for _, m := range g.classic.members.list {
+	for _, m := range g.classic().members.list {
 		m.assignment = nil
 		if waiting := m.sync; waiting != nil {
 			m.sync = nil
@@ -117,32 +117,33 @@ func (c *core) abortAssignment(g *group, err error) {
 
 // allSynced clears syncBy once all members have requested their assignment.
 func (c *core) allSynced(g *group) {
-	for _, m := range g.classic.members.list {
+	for _, m := range g.classic().members.list {
 		if m.unsynced {
 			return
 		}
 	}
-	g.classic.syncBy = time.Time{}
+	g.classic().syncBy = time.Time{}
 }
 
 func (c *core) answerSync(g *group, m *member, q *msg.SyncGroup) {
-	q.Type, q.Chosen, q.Assignment = stringPointer(g.classic.protocolType), stringPointer(g.classic.protocol), m.assignment
+	k := g.classic()
+	q.Type, q.Chosen, q.Assignment = stringPointer(k.protocolType), stringPointer(k.protocol), m.assignment
 	c.answer(q, nil)
 }
 
-// heartbeat renews a member's session, and returns REBALANCE_IN_PROGRESS if it has to join again.
+// heartbeat handles a Heartbeat.
 func (c *core) heartbeat(q *msg.HeartbeatGroup) error {
 	if q.Group == "" {
 		return kerr.InvalidGroupID
 	}
-	if g, ok := c.find(q.Group); ok && g.consumer != nil {
-		return c.heartbeatInConsumer(g, q)
-	}
-	g := c.classicGroup(q.Group)
-	if g == nil {
+	g, ok := c.find(q.Group)
+	if !ok {
 		return kerr.UnknownMemberID
 	}
-	k := g.classic
+	return g.kind.heartbeat(c, g, q)
+}
+
+func (k *classic) heartbeat(c *core, g *group, q *msg.HeartbeatGroup) error {
 	m, err := k.validate(q.MemberID, q.InstanceID)
 	switch {
 	case err != nil:

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
-// consumer is the membership of a group that uses the consumer protocol (KIP-848). epoch rises with every change that
+// consumer is the kind of group that uses the consumer protocol (KIP-848). epoch rises with every change that
 // requires another assignment. target is the assignment for targetEpoch. Each member moves towards it at its own pace,
 // and enters the target's epoch once it has revoked the partitions that it must give up.
 //
@@ -47,6 +47,9 @@ type consumer struct {
 	unmatched bool
 	times     consumerTimes
 }
+
+// consumer returns the state of a group that is known to be a consumer group.
+func (g *group) consumer() *consumer { return g.kind.(*consumer) }
 
 // consumerTimes are the group's timeouts, resolved from the configs of an image.
 type consumerTimes struct {
@@ -286,7 +289,7 @@ func sameBacking(a, b []string) bool { return len(a) == len(b) && len(a) > 0 && 
 
 // newAssignorInput builds the input for an assignor. The members are left out if only the topics matter.
 func (c *core) newAssignorInput(g *group, withMembers bool) assignorInput {
-	k := g.consumer
+	k := g.consumer()
 	k.unmatched = false
 	r := lookup{c.image, sizes{}}
 	var q assignorInput
@@ -368,7 +371,7 @@ func (c *core) assignorOf(k *consumer) string {
 
 // timesOf returns a group's session timeout and heartbeat interval.
 func (c *core) timesOf(g *group) consumerTimes {
-	k := g.consumer
+	k := g.consumer()
 	if k.times.image == c.image {
 		return k.times
 	}
@@ -401,7 +404,6 @@ func (q *assignorInput) targetPause() time.Duration {
 	return time.Duration(n) * pausePerItem
 }
 
-// deadline returns the earliest time at which something is due in the group.
 func (k *consumer) deadline() time.Time {
 	var first time.Time
 	for _, m := range k.members.list {

@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// describeConsumer describes a consumer group, with its members sorted by id. Partitions that a member has yet to
+func (*consumer) typeName() string         { return typeConsumer }
+func (k *consumer) stateName() string      { return k.state().String() }
+func (*consumer) protocolTypeName() string { return consumerType }
+func (k *consumer) currentEpoch() int32    { return k.epoch }
+func (k *consumer) size() int              { return len(k.members.list) }
+func (k *consumer) empty() bool            { return len(k.members.list) == 0 }
+
+// describe describes a consumer group, with its members sorted by id. Partitions that a member has yet to
 // revoke are included in its assignment.
-func (c *core) describeConsumer(g *group, q *msg.DescribeGroup) {
-	k := g.consumer
+func (k *consumer) describe(c *core, q *msg.DescribeGroup) {
 	q.State, q.ProtocolType, q.Epoch, q.AssignmentEpoch = k.state().String(), consumerType, k.epoch, k.targetEpoch
 	q.Assignor = c.assignorOf(k)
 	for _, m := range k.members.list {
@@ -25,81 +29,43 @@ func (c *core) describeConsumer(g *group, q *msg.DescribeGroup) {
 	slices.SortFunc(q.Members, func(a, b msg.DescribedMember) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// checkConsumerCommit allows a member to commit in its epoch. In an earlier epoch, it may commit the partitions that it
-// has had since then (KIP-1251). While the group has no members, any client may commit without an epoch. For classic
-// members, the epoch is their generation.
-func (c *core) checkConsumerCommit(g *group, q *msg.CommitOffsets) error {
-	k := g.consumer
-	if q.Epoch < 0 && len(k.members.list) == 0 {
-		return nil
+func (k *consumer) assignments(c *core) []memberPartitions {
+	all := make([]memberPartitions, len(k.members.list))
+	for i, m := range k.members.list {
+		all[i] = memberPartitions{m.id, m.clientID, m.clientHost, m.lastSeen, c.listByName(m.assigned)}
 	}
-	m := k.members.get(q.MemberID)
-	switch {
-	case m == nil:
-		return kerr.UnknownMemberID
-	case m.classic == nil && !q.KnowsEpochs:
-		return kerr.UnsupportedVersion
-	case q.Epoch > m.epoch, q.Epoch < 0:
-		return m.wrongEpoch()
-	case q.Epoch < m.epoch:
-		c.refuseStale(m, q, m.wrongEpoch())
-	}
-	if m.classic != nil {
-		c.renewConsumerSession(g, m, m.classic.sessionTimeout)
-	}
-	return nil
+	return all
 }
 
-// checkTransactionalConsumer is checkConsumerCommit for a commit that is part of a transaction. Its clients know the error
-// of the classic protocol alone.
-func (c *core) checkTransactionalConsumer(k *consumer, q *msg.CommitOffsets) error {
-	m := k.members.get(q.MemberID)
-	switch {
-	case m == nil:
-		return kerr.UnknownMemberID
-	case q.Epoch > m.epoch, q.Epoch < 0:
-		return kerr.IllegalGeneration
-	case q.Epoch < m.epoch:
-		c.refuseStale(m, q, kerr.IllegalGeneration)
-	}
-	return nil
-}
-
-// wrongEpoch returns the error for a wrong member epoch in the protocol that the member uses.
-func (m *consumerMember) wrongEpoch() *kerr.Error {
-	if m.classic != nil {
-		return kerr.IllegalGeneration
-	}
-	return kerr.StaleMemberEpoch
-}
-
-// refuseStale refuses to commit partitions that the member has not had continuously since the commit's epoch, because
-// another member may have committed them in the meantime.
-func (c *core) refuseStale(m *consumerMember, q *msg.CommitOffsets, stale *kerr.Error) {
-	for i := range q.Offsets {
-		o := &q.Offsets[i]
-		t, exists := c.image.Topic(o.Topic)
-		if o.Err == nil && (!exists || q.Epoch < m.since.of(t.ID, o.Partition, m.epoch)) {
-			o.Err = stale
+func (k *consumer) reads(c *core, topic string) bool {
+	for _, m := range k.members.list {
+		if _, reads := slices.BinarySearch(m.topics, topic); reads {
+			return true
+		}
+		if m.pattern == nil {
+			continue
+		}
+		if p := c.findPattern(*m.pattern); p != nil && p.has(topic) && len(c.describableBy(m, []string{topic})) > 0 {
+			return true
 		}
 	}
+	return false
 }
 
-// checkFetch refuses a member with a wrong epoch.
-func (k *consumer) checkFetch(q *msg.FetchOffsets) error {
-	if q.MemberID == nil && q.MemberEpoch < 0 {
-		return nil
+func (k *consumer) subscribedPatterns() (all []string) {
+	for _, m := range k.members.list {
+		if m.pattern != nil {
+			all = append(all, *m.pattern)
+		}
 	}
-	m := k.members.get(orEmpty(q.MemberID))
-	switch {
-	case m == nil && q.MemberEpoch < 0:
-		return nil
-	case m == nil:
-		return kerr.UnknownMemberID
-	case q.MemberEpoch != m.epoch:
-		return m.wrongEpoch()
+	return all
+}
+
+// forgetAccess makes the group check its topics at the next heartbeat, if a member's pattern depends on its principal.
+func (k *consumer) forgetAccess() {
+	if slices.ContainsFunc(k.members.list, func(m *consumerMember) bool { return m.principal != "" }) {
+		k.seen = nil
 	}
-	return nil
 }
 
 // orEmpty returns the string, or "" for nil.

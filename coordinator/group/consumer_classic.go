@@ -28,9 +28,12 @@ func (m *classicMember) subscription() subscription {
 	return s
 }
 
-// joinConsumer adds a classic client to a consumer group. The join is answered at once.
-func (c *core) joinConsumer(g *group, q *msg.JoinGroup) error {
-	k := g.consumer
+// join adds a classic client to a consumer group, and answers at once. A group without members becomes a classic group instead.
+func (k *consumer) join(c *core, g *group, q *msg.JoinGroup) error {
+	if k.empty() {
+		c.makeClassic(g)
+		return g.kind.join(c, g, q)
+	}
 	if c.settings.migration == "disabled" || q.ProtocolType != consumerType || !k.supports(q.Protocols) {
 		return kerr.InconsistentGroupProtocol
 	}
@@ -117,7 +120,7 @@ func (k *consumer) supports(protocols []msg.GroupProtocol) bool {
 
 // assignMemberID assigns a member id to a client, which has to join again with it (KIP-394).
 func (c *core) assignMemberID(g *group, q *msg.JoinGroup) error {
-	k := g.consumer
+	k := g.consumer()
 	switch {
 	case len(k.members.list) >= c.settings.consumerMaxSize:
 		return c.errConsumerGroupFull()
@@ -135,7 +138,7 @@ func (c *core) assignMemberID(g *group, q *msg.JoinGroup) error {
 
 // findClassicMember returns the member that a join comes from, or nil for a new member.
 func (c *core) findClassicMember(g *group, q *msg.JoinGroup) (*consumerMember, error) {
-	k := g.consumer
+	k := g.consumer()
 	if q.InstanceID != nil {
 		old := k.static(*q.InstanceID)
 		switch {
@@ -224,9 +227,8 @@ func (c *core) requireRejoin(g *group, m *consumerMember) error {
 	return kerr.RebalanceInProgress
 }
 
-// syncConsumer returns the assignment of a classic member.
-func (c *core) syncConsumer(g *group, q *msg.SyncGroup) error {
-	k := g.consumer
+// sync returns the assignment of a classic member.
+func (k *consumer) sync(c *core, g *group, q *msg.SyncGroup) error {
 	m, err := k.validateClassic(q.MemberID, q.InstanceID, q.Generation)
 	if err != nil {
 		return err
@@ -245,9 +247,11 @@ func (c *core) syncConsumer(g *group, q *msg.SyncGroup) error {
 	return nil
 }
 
-// heartbeatInConsumer renews the session of a classic member.
-func (c *core) heartbeatInConsumer(g *group, q *msg.HeartbeatGroup) error {
-	k := g.consumer
+// refuseParked has nothing to do: joins and syncs are answered at once.
+func (*consumer) refuseParked(*core, *group, error) {}
+
+// heartbeat renews the session of a classic member.
+func (k *consumer) heartbeat(c *core, g *group, q *msg.HeartbeatGroup) error {
 	m, err := k.validateClassic(q.MemberID, q.InstanceID, q.Generation)
 	if err != nil {
 		return err
@@ -263,12 +267,8 @@ func (c *core) heartbeatInConsumer(g *group, q *msg.HeartbeatGroup) error {
 	return nil
 }
 
-// leaveConsumerByRequest removes a member for a LeaveGroup, which names it by member id or instance id.
-func (c *core) leaveConsumerByRequest(g *group, l *msg.LeavingMember) error {
-	if g.consumer == nil {
-		return c.leaveOne(g, l) // the previous one was the last member that used the consumer protocol
-	}
-	k := g.consumer
+// leave removes a member of either protocol.
+func (k *consumer) leave(c *core, g *group, l *msg.LeavingMember) error {
 	id := l.ID
 	if id == "" && l.InstanceID != nil {
 		id = k.statics[*l.InstanceID]

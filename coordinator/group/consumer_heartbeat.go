@@ -29,14 +29,14 @@ func (c *core) heartbeatConsumer(q *msg.HeartbeatConsumer) error {
 	if err != nil {
 		return err
 	}
-	members := len(g.consumer.members.list)
+	members := len(g.consumer().members.list)
 	m, err := c.findOrAddMember(g, q)
 	if err != nil {
 		c.dropUnjoined(g)
 		return err
 	}
 	before := m.assigned
-	c.subscribe(g, m, q, len(g.consumer.members.list) > members)
+	c.subscribe(g, m, q, len(g.consumer().members.list) > members)
 	times := c.timesOf(g)
 	c.evenOut(g)
 	if err := c.nextTarget(g, m); err != nil {

@@ -10,6 +10,10 @@ import (
 // converts a classic group.
 func (c *core) consumerGroup(id string, joins bool) (*group, error) {
 	g, ok := c.find(id)
+	if _, is := kindAs[*consumer](g); is {
+		return g, nil
+	}
+	old, isClassic := kindAs[*classic](g)
 	switch {
 	case !ok && !joins:
 		return nil, msg.Errorf(kerr.GroupIDNotFound, "Consumer group %s not found.", id)
@@ -19,13 +23,13 @@ func (c *core) consumerGroup(id string, joins bool) (*group, error) {
 			return nil, err
 		}
 		g.beginConsumer()
-	case g.consumer == nil && joins && g.classic.state == empty:
-		c.forgetMembers(g)
+	case isClassic && joins && old.empty():
+		old.writeTombstones(c, g)
 		g.beginConsumer()
 		c.addEvent(g, protocolChanged, "", 0, "the group was empty, and goes on with the consumer protocol")
-	case g.consumer == nil && joins && c.mayUpgrade(g):
+	case isClassic && joins && c.mayUpgrade(g):
 		c.upgrade(g)
-	case g.consumer == nil:
+	default:
 		return nil, msg.Errorf(kerr.GroupIDNotFound, "Group %s is not a consumer group.", id)
 	}
 	return g, nil
@@ -33,13 +37,13 @@ func (c *core) consumerGroup(id string, joins bool) (*group, error) {
 
 // beginConsumer makes a group a consumer group without members.
 func (g *group) beginConsumer() {
-	g.classic, g.consumer = nil, newConsumer()
-	g.consumer.epoch = firstEpoch
+	k := newConsumer()
+	k.epoch, g.kind = firstEpoch, k
 }
 
 // dropUnjoined removes a group that was created only for a member which was then refused.
 func (c *core) dropUnjoined(g *group) {
-	if k := g.consumer; k.epoch == firstEpoch && len(k.members.list) == 0 && !g.hasOffsets() {
+	if k := g.consumer(); k.epoch == firstEpoch && len(k.members.list) == 0 && !g.hasOffsets() {
 		delete(c.groups, g.id)
 	}
 }
@@ -49,7 +53,7 @@ func (c *core) findOrAddMember(g *group, q *msg.HeartbeatConsumer) (*consumerMem
 	if q.Epoch == 0 {
 		return c.findOrAddJoining(g, q)
 	}
-	m, err := g.consumer.validate(q.MemberID, q.InstanceID)
+	m, err := g.consumer().validate(q.MemberID, q.InstanceID)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +63,7 @@ func (c *core) findOrAddMember(g *group, q *msg.HeartbeatConsumer) (*consumerMem
 // findOrAddJoining is findOrAddMember for a client that joins. It may already be a member: a fenced member gives up its
 // partitions and joins again under its id, in whatever epoch the coordinator has for it.
 func (c *core) findOrAddJoining(g *group, q *msg.HeartbeatConsumer) (*consumerMember, error) {
-	k := g.consumer
+	k := g.consumer()
 	if q.InstanceID != nil {
 		if old := k.static(*q.InstanceID); old != nil && (old.id != q.MemberID || old.epoch == leaveStaticEpoch) {
 			return c.replaceConsumer(g, old, q)
@@ -103,7 +107,7 @@ func checkEpoch(m *consumerMember, q *msg.HeartbeatConsumer) error {
 
 // addConsumer adds a new member.
 func (c *core) addConsumer(g *group, q *msg.HeartbeatConsumer) (*consumerMember, error) {
-	k := g.consumer
+	k := g.consumer()
 	if len(k.members.list) >= c.settings.consumerMaxSize {
 		return nil, c.errConsumerGroupFull()
 	}
@@ -131,7 +135,7 @@ func (c *core) errConsumerGroupFull() error {
 
 // replaceConsumer lets a static member return under another member id, with the partitions that it had.
 func (c *core) replaceConsumer(g *group, m *consumerMember, q *msg.HeartbeatConsumer) (*consumerMember, error) {
-	_, taken := g.consumer.members.byID[q.MemberID]
+	_, taken := g.consumer().members.byID[q.MemberID]
 	if m.epoch != leaveStaticEpoch && m.classic == nil || taken && q.MemberID != m.id {
 		return nil, msg.Errorf(kerr.UnreleasedInstanceID,
 			"Static member %s with instance id %s cannot join the group because the instance id is owned by member %s.", q.MemberID,
@@ -152,7 +156,7 @@ func (c *core) replaceConsumer(g *group, m *consumerMember, q *msg.HeartbeatCons
 
 // renameConsumer changes the member id of a static member.
 func (c *core) renameConsumer(g *group, m *consumerMember, id string) {
-	k := g.consumer
+	k := g.consumer()
 	old := m.id
 	assigned, revoking := m.assigned, m.revoking
 	c.writeMemberTombstones(g, m)

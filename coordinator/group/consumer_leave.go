@@ -14,7 +14,7 @@ func (c *core) leaveConsumer(q *msg.HeartbeatConsumer) error {
 	if err != nil {
 		return err
 	}
-	m, err := g.consumer.validate(q.MemberID, q.InstanceID)
+	m, err := g.consumer().validate(q.MemberID, q.InstanceID)
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (c *core) leaveConsumer(q *msg.HeartbeatConsumer) error {
 
 // removeConsumers removes members and releases their partitions.
 func (c *core) removeConsumers(g *group, gone []*consumerMember, why string) {
-	k := g.consumer
+	k := g.consumer()
 	ids := make([]string, len(gone))
 	for i, m := range gone {
 		c.writeMemberTombstones(g, m)
@@ -63,21 +63,21 @@ func (c *core) writeMemberTombstones(g *group, m *consumerMember) {
 	c.write(tombstone(memberKeyOf(memberKey, g.id, m.id)))
 }
 
-// expireConsumer removes the members that have sent no heartbeat, or not revoked their partitions, in time.
-func (c *core) expireConsumer(g *group) {
+// expire removes the members that have sent no heartbeat, or not revoked their partitions, in time.
+func (k *consumer) expire(c *core, g *group) {
 	due := func(t time.Time) bool { return !t.IsZero() && !c.now.Before(t) }
-	maps.DeleteFunc(g.consumer.pending, func(_ string, until time.Time) bool { return due(until) })
-	if g.consumer.unmatched {
+	maps.DeleteFunc(k.pending, func(_ string, until time.Time) bool { return due(until) })
+	if k.unmatched {
 		c.checkTopics(g)
 	}
-	if len(g.consumer.members.list) > 0 && !g.consumer.onlyLost { // else the next member that asks gets the partitions
+	if len(k.members.list) > 0 && !k.onlyLost { // else the next member that asks gets the partitions
 		if err := c.computeTarget(g); err != nil {
 			c.addEvent(g, targetFailed, "", 0, err.Error()) // the members get the error with their next heartbeats
 		}
 	}
 	var gone []*consumerMember
 	why := ""
-	for _, m := range g.consumer.members.list {
+	for _, m := range k.members.list {
 		switch {
 		case due(m.deadline):
 			c.addEvent(g, memberExpired, m.id, c.now.Sub(m.lastSeen), "it was not heard of for its session timeout")

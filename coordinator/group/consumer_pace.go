@@ -35,7 +35,7 @@ func (k *consumer) shortInterval(minimum time.Duration) time.Duration {
 
 // nextHeartbeat returns how long a member should wait before its next heartbeat.
 func (c *core) nextHeartbeat(g *group, m *consumerMember) time.Duration {
-	k, normal := g.consumer, c.timesOf(g).heartbeat
+	k, normal := g.consumer(), c.timesOf(g).heartbeat
 	short := k.shortInterval(minShortInterval)
 	switch {
 	case short >= normal:
@@ -83,7 +83,7 @@ func (k *consumer) isLopsided() bool {
 // giveOrphans makes the next target, if only members have left since the last one: their partitions go to the member that asks. It
 // returns false if that is not possible, or not worth a second step.
 func (c *core) giveOrphans(g *group, m *consumerMember) bool {
-	k := g.consumer
+	k := g.consumer()
 	normal := c.timesOf(g).heartbeat
 	if !k.onlyLost || len(k.members.list) < 2 || k.shortInterval(minShortInterval) >= normal ||
 		slices.ContainsFunc(k.members.list, func(m *consumerMember) bool { return m.classic != nil }) {
@@ -138,7 +138,7 @@ func (q *assignorInput) orphans() assignment {
 // evenOut begins the second step after giveOrphans, or after an assignor that did not finish, once all members have heard of the
 // first one.
 func (c *core) evenOut(g *group) {
-	k := g.consumer
+	k := g.consumer()
 	if !k.compared { // an earlier coordinator may have taken the first step
 		k.compared, k.uneven = true, k.uneven || k.isLopsided()
 	}

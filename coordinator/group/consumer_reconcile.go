@@ -17,7 +17,7 @@ import (
 // reconcile brings a member as close to the target as is possible now. owned are the partitions that it reports to own,
 // or nil if it doesn't report them.
 func (c *core) reconcile(g *group, m *consumerMember, owned assignment) {
-	k := g.consumer
+	k := g.consumer()
 	epoch := m.epoch
 	switch m.state {
 	case memberStable:
@@ -37,7 +37,7 @@ func (c *core) reconcile(g *group, m *consumerMember, owned assignment) {
 
 // advanceMember takes a member one step further. epoch is the epoch it gets if it has to revoke partitions first.
 func (c *core) advanceMember(g *group, m *consumerMember, epoch int32, owned assignment) {
-	k := g.consumer
+	k := g.consumer()
 	target := k.target[m.id]
 	keeps := m.assigned.where(target.has)
 	gives := m.assigned.where(func(t msg.TopicID, p int32) bool { return !target.has(t, p) })
@@ -59,12 +59,12 @@ func (c *core) setAssignment(g *group, m *consumerMember, epoch int32, state mem
 	if epoch == m.epoch && state == m.state && assigned.equal(m.assigned) && revoking.equal(m.revoking) {
 		return
 	}
-	g.consumer.assertOneOwner(m, assigned)
+	g.consumer().assertOneOwner(m, assigned)
 	if epoch != m.epoch {
 		m.previous = m.epoch
 	}
 	m.epoch, m.state = epoch, state
-	g.consumer.setOwned(m, assigned, revoking)
+	g.consumer().setOwned(m, assigned, revoking)
 	m.revokeBy = time.Time{}
 	if state == memberUnrevoked {
 		m.revokeBy = c.now.Add(m.rebalanceTimeout)

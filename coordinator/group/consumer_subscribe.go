@@ -22,7 +22,7 @@ func (c *core) subscribe(g *group, m *consumerMember, q *msg.HeartbeatConsumer, 
 		m.rebalanceTimeout = q.RebalanceTimeout
 	}
 	if q.Topics != nil {
-		m.topics = g.consumer.shareTopics(sortedNames(q.Topics))
+		m.topics = g.consumer().shareTopics(sortedNames(q.Topics))
 	}
 	if q.Regex != nil {
 		m.pattern = q.Regex
@@ -34,7 +34,7 @@ func (c *core) subscribe(g *group, m *consumerMember, q *msg.HeartbeatConsumer, 
 		m.principal = q.Principal
 	}
 	if m.principal != before.principal || m.principal != "" && m.clientHost != before.clientHost {
-		g.consumer.seen = nil
+		g.consumer().seen = nil
 	}
 	if q.Assignor != nil {
 		m.assignor = *q.Assignor
@@ -89,7 +89,7 @@ func equalPointers(a, b *string) bool {
 // checkTopics raises the group's epoch if the topics that it reads have changed, provided that all patterns are
 // matched.
 func (c *core) checkTopics(g *group) {
-	k := g.consumer
+	k := g.consumer()
 	if k.seen == c.image && !k.unmatched {
 		return
 	}
@@ -101,7 +101,7 @@ func (c *core) checkTopics(g *group) {
 
 // raiseEpoch raises the group's epoch, because it needs another assignment.
 func (c *core) raiseEpoch(g *group, why string) {
-	k := g.consumer
+	k := g.consumer()
 	q := c.newAssignorInput(g, false)
 	k.hash = q.hash()
 	k.seen = c.image
@@ -114,7 +114,7 @@ func (c *core) raiseEpoch(g *group, why string) {
 // computeTarget computes the next target if the group's epoch requires one and its pause is over. It fails if the
 // assignment of one member would not fit into a record; with more members it may succeed.
 func (c *core) computeTarget(g *group) error {
-	k := g.consumer
+	k := g.consumer()
 	if k.epoch == k.targetEpoch {
 		return nil
 	}
@@ -148,7 +148,7 @@ func (c *core) computeTarget(g *group) error {
 
 // enterTarget makes the target that of the group's epoch.
 func (c *core) enterTarget(g *group, how string) {
-	k := g.consumer
+	k := g.consumer()
 	k.targetEpoch, k.onlyLost = k.epoch, false
 	c.write(targetRecord(g))
 	c.addEvent(g, targetComputed, "", 0, how)

@@ -131,12 +131,8 @@ func (c *core) Tick(now time.Time) {
 		if c.groups[g.id] != g {
 			continue
 		}
-		if g.consumer != nil {
-			c.expireConsumer(g)
-		} else {
-			c.expireClassic(g)
-		}
-		c.setAlarm(g, g.deadline())
+		g.kind.expire(c, g)
+		c.setAlarm(g, g.kind.deadline())
 	}
 	c.tickRegistrations()
 	c.tickLags()
@@ -175,9 +171,7 @@ func (c *core) setAlarm(g *group, at time.Time) {
 func (c *core) Stop(err error) {
 	c.refuseRegistrations(err)
 	for _, g := range c.sorted() {
-		if g.classic != nil {
-			c.refuseParked(g, err)
-		}
+		g.kind.refuseParked(c, g, err)
 	}
 }
 

@@ -18,13 +18,27 @@
 // The code must not interpret assignments and subscriptions of unknown protocol types, and must not range over a map
 // where the order is visible.
 //
-// Reading order: core.go (requests and the time in, records and answers out), group.go, then the classic protocol
-// (classic.go, classic_join.go, classic_rebalance.go, classic_sync.go, classic_leave.go), the consumer protocol
-// (consumer.go, consumer_heartbeat.go, consumer_join.go, consumer_subscribe.go, consumer_reconcile.go,
-// consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go), the change between the two
-// (consumer_classic.go, migrate.go), committed offsets (offsets.go, offsets_expire.go, deleted.go), offsets that are
-// committed in transactions (transactions.go, registrations.go, pending.go) and admin.go. limits.go and memory.go have the
-// limits, patterns.go the subscriptions by pattern. lags.go measures again and again how far each group is behind, and lag_history.go
-// remembers that for an hour. record.go and the files record_*.go show the format of the records, replay.go reads them.
-// coordinators.go connects the core to package statelog.
+// # Kinds of groups
+//
+// What differs between classic and consumer groups is behind one interface, kind (kind.go): members and their description,
+// subscriptions, the rules for offsets, deadlines, memory, and tombstones. Code tests for a kind only where a request or a record
+// belongs to one kind, and where a group is converted. Another kind needs an implementation of the interface, a case for each of
+// its record keys in core.replay, and cases for its own requests in core.Handle, core.checkStorable, core.checkMemory and
+// Options.admit.
+//
+// # Reading order
+//
+//   - core.go (requests and the time in, records and answers out), group.go and kind.go.
+//   - Classic groups: classic.go, classic_join.go, classic_rebalance.go, classic_sync.go, classic_leave.go.
+//   - Consumer groups: consumer.go, consumer_heartbeat.go, consumer_join.go, consumer_subscribe.go, consumer_reconcile.go,
+//     consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go. patterns.go has the
+//     subscriptions by pattern.
+//   - Mixed groups and conversion: consumer_classic.go, migrate.go.
+//   - Committed offsets: offsets.go, offsets_expire.go, deleted.go, with each kind's rules in classic_offsets.go and
+//     consumer_offsets.go. Offsets in transactions: transactions.go, registrations.go, pending.go.
+//   - Administration: admin.go, classic_admin.go, consumer_admin.go. lags.go measures periodically how far each group is behind,
+//     and lag_history.go remembers that for an hour.
+//   - Limits: limits.go, memory.go, classic_memory.go, consumer_memory.go.
+//   - The log: record.go and record_*.go show the format of the records, and replay.go and replay_*.go read them.
+//     coordinators.go connects the core to package statelog.
 package group

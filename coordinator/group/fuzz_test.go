@@ -18,9 +18,9 @@ func FuzzReplay(f *testing.F) {
 		revoking: assignment{topicNamed("u"): {1}},
 		classic:  &classicMember{protocols: []msg.GroupProtocol{{Name: "range", Metadata: subscriptionTo([]string{"t"}, nil)}}}}
 	k.members.add("m", m)
-	consumers := &group{id: "g", consumer: k}
-	old := &group{id: "g", classic: &classic{protocolType: "consumer", protocol: "range", leader: "m"}}
-	old.classic.admit(&member{id: "m", instance: stringPointer("i"), protocols: m.classic.protocols, assignment: []byte("x")})
+	consumers := &group{id: "g", kind: k}
+	old := &group{id: "g", kind: &classic{protocolType: "consumer", protocol: "range", leader: "m"}}
+	old.classic().admit(&member{id: "m", instance: stringPointer("i"), protocols: m.classic.protocols, assignment: []byte("x")})
 	for _, r := range []record.Record{
 		offsetRecord("g", namedPartition{"t", 1}, offset{offset: 5, epoch: 1, metadata: "note", expires: -1}),
 		offsetRecord("g", namedPartition{"t", 1}, offset{offset: 5, expires: 7}),

@@ -6,13 +6,12 @@ import (
 	"time"
 )
 
-// group is one group: its members, in either protocol, and its committed offsets. Exactly one of classic and consumer
-// is set.
+// group is one group: its members and its committed offsets.
 type group struct {
-	id       string
-	classic  *classic
-	consumer *consumer
-	offsets  offsets
+	id string
+	// kind is never nil. It is replaced when the group is converted.
+	kind    kind
+	offsets offsets
 	// pending holds the offsets of open transactions, by producer id.
 	pending map[int64]offsets
 	journal journal
@@ -32,66 +31,18 @@ const (
 	typeConsumer = "consumer"
 )
 
-func (g *group) kind() string {
-	if g.consumer != nil {
-		return typeConsumer
-	}
-	return typeClassic
-}
-
-// empty reports whether the group has no members, so that it may be deleted.
-func (g *group) empty() bool {
-	if g.consumer != nil {
-		return len(g.consumer.members.list) == 0
-	}
-	return g.classic.state == empty
-}
-
-// size returns the number of members.
-func (g *group) size() int {
-	if g.consumer != nil {
-		return len(g.consumer.members.list)
-	}
-	return len(g.classic.members.list)
-}
-
 // unused reports whether the group has no state worth keeping.
-func (g *group) unused() bool {
-	return g.classic != nil && g.classic.state == empty && !g.classic.written && len(g.classic.pending) == 0 && !g.hasOffsets()
-}
-
-// deadline returns the earliest time at which something is due in the group, or zero.
-func (g *group) deadline() time.Time {
-	if g.consumer != nil {
-		return g.consumer.deadline()
-	}
-	return g.classic.deadline()
-}
-
-// generation returns the generation of a classic group, or the epoch of a consumer group.
-func (g *group) generation() int32 {
-	if g.consumer != nil {
-		return g.consumer.epoch
-	}
-	return g.classic.generation
-}
+func (g *group) unused() bool { return g.kind.blank() && !g.hasOffsets() }
 
 func (c *core) find(id string) (*group, bool) {
 	g, ok := c.groups[id]
 	return g, ok
 }
 
-// classicGroup returns the group if it uses the classic protocol, or nil.
-func (c *core) classicGroup(id string) *group {
-	if g, ok := c.groups[id]; ok && g.classic != nil {
-		return g
-	}
-	return nil
-}
-
-// create adds a group without members or offsets. It isn't in the log until a record is written for it.
+// create adds a group without members or offsets, which is a classic one until it is converted. It isn't in the log until a record is
+// written for it.
 func (c *core) create(id string) *group {
-	g := &group{id: id, classic: &classic{state: empty, since: c.now}, offsets: offsets{}}
+	g := &group{id: id, kind: &classic{state: empty, since: c.now}, offsets: offsets{}}
 	c.groups[id] = g
 	c.lags.follow(g, c.now)
 	return g
@@ -100,20 +51,8 @@ func (c *core) create(id string) *group {
 // forget removes a group, and writes tombstones for all of its records.
 func (c *core) forget(g *group) {
 	c.dropOffsets(g, nil)
-	c.forgetMembers(g)
+	g.kind.writeTombstones(c, g)
 	delete(c.groups, g.id)
-}
-
-// forgetMembers writes tombstones for the records of a group's members.
-func (c *core) forgetMembers(g *group) {
-	if g.consumer != nil {
-		c.forgetConsumer(g)
-		return
-	}
-	if g.classic.written {
-		c.write(classicTombstone(g.id))
-		g.classic.written = false
-	}
 }
 
 // sorted returns the groups, sorted by id.

@@ -30,21 +30,24 @@ func (c *core) assertGroups() {
 		return
 	}
 	for _, g := range c.groups {
-		invariants.Check((g.classic == nil) != (g.consumer == nil), "a group has one protocol")
+		invariants.Check(g.kind != nil, "a group has one protocol")
 		for id := range g.pending {
 			p := c.producers[id]
 			invariants.Check(p != nil && p.InTransaction && p.groups[g.id], "pending offsets belong to an open transaction")
 		}
-		if k := g.consumer; k != nil {
-			invariants.Equal(len(k.members.byID), len(k.members.list), "each member of a group has its own id")
-		} else if g.classic != nil && g.size() <= maxAsserted {
-			g.classic.assertMembers()
-		}
+		g.kind.assertMembers()
 	}
+}
+
+func (k *consumer) assertMembers() {
+	invariants.Equal(len(k.members.byID), len(k.members.list), "each member of a group has its own id")
 }
 
 // assertMembers checks what the comment of classic states.
 func (k *classic) assertMembers() {
+	if k.size() > maxAsserted {
+		return
+	}
 	invariants.Equal(len(k.members.byID), len(k.members.list), "each member of a group has its own id")
 	joining := 0
 	for _, m := range k.members.list {

@@ -55,7 +55,7 @@ func (c *core) addEvent(g *group, what, member string, took time.Duration, why s
 	if c.reserve(g.id, eventOverhead+len(member)+len(why), kerr.GroupMaxSizeReached) != nil {
 		return
 	}
-	g.journal.add(msg.GroupEvent{At: c.now, What: what, Member: member, Generation: g.generation(), Took: took, Why: why})
+	g.journal.add(msg.GroupEvent{At: c.now, What: what, Member: member, Generation: g.kind.currentEpoch(), Took: took, Why: why})
 }
 
 // explain returns a group's journal, its progress, its lag in the last hour, and what open transactions are about to commit.
@@ -65,11 +65,7 @@ func (c *core) explain(q *msg.ExplainGroup) error {
 		return msg.Errorf(kerr.GroupIDNotFound, "Group %s not found.", q.Group)
 	}
 	q.Events, q.Partitions, q.Pending, q.Lags = g.journal.all(), c.progress(g), c.describePending(g), g.lags.describe()
-	if g.consumer != nil {
-		q.State = g.consumer.state().String()
-	} else {
-		q.State = g.classic.state.String()
-	}
+	q.State = g.kind.stateName()
 	return nil
 }
 

@@ -144,8 +144,8 @@ func (c *core) eachRead(g *group, f func(at msg.TopicPartition, committed int64)
 			}
 		}
 	}
-	for _, topics := range c.assigned(g) {
-		for _, t := range topics {
+	for _, m := range g.kind.assignments(c) {
+		for _, t := range m.topics {
 			topic, exists := c.image.Topic(t.topic)
 			for _, n := range t.partitions {
 				if _, committed := g.offsets[t.topic][n]; exists && !committed {
@@ -156,28 +156,11 @@ func (c *core) eachRead(g *group, f func(at msg.TopicPartition, committed int64)
 	}
 }
 
-// assigned returns the partitions of each member.
-func (c *core) assigned(g *group) [][]ownedTopic {
-	var all [][]ownedTopic
-	switch {
-	case g.consumer != nil:
-		for _, m := range g.consumer.members.list {
-			all = append(all, c.listByName(m.assigned))
-		}
-	case g.classic.protocolType == consumerType:
-		for _, m := range g.classic.members.list {
-			topics, _ := parseAssignment(m.assignment) // a member without a readable one has no partitions
-			all = append(all, topics)
-		}
-	}
-	return all
-}
-
 // topicsRead returns the topics that a group has committed offsets for or whose partitions are assigned, sorted.
 func (c *core) topicsRead(g *group) []string {
 	all := slices.Collect(maps.Keys(g.offsets))
-	for _, topics := range c.assigned(g) {
-		for _, t := range topics {
+	for _, m := range g.kind.assignments(c) {
+		for _, t := range m.topics {
 			all = append(all, t.topic)
 		}
 	}

@@ -103,17 +103,17 @@ func checkHeartbeatItems(q *msg.HeartbeatConsumer) error {
 // checkSubscriptions rejects a new member of a consumer group, or a larger subscription, beyond maxGroupBytes. Every change of the
 // group goes through all subscriptions, and may write the group's id once for each member.
 func (c *core) checkSubscriptions(group, id string, instance *string, topics []string, joins bool) error {
-	g, ok := c.find(group)
-	if !ok || g.consumer == nil || !joins && topics == nil {
+	k, is := kindAs[*consumer](c.groups[group])
+	if !is || !joins && topics == nil {
 		return nil
 	}
-	own := cmp.Or(g.consumer.members.get(id), g.consumer.static(orEmpty(instance)))
+	own := cmp.Or(k.members.get(id), k.static(orEmpty(instance)))
 	size := len(group) + sizeOfNames(topics)
 	if own == nil && !joins || own != nil && sizeOfNames(topics) <= sizeOfNames(own.topics) {
 		return nil
 	}
 	var last []string
-	for _, m := range g.consumer.members.list {
+	for _, m := range k.members.list {
 		if size += len(group); !sameBacking(m.topics, last) {
 			size, last = size+sizeOfNames(m.topics), m.topics
 		}

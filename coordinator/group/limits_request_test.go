@@ -90,7 +90,7 @@ func TestHeartbeatListsAreBounded(t *testing.T) {
 	s.expect("too many empty names", newHeartbeat("m", make([]string, maxHeartbeatItems+1)...), kerr.InvalidRequest.Message)
 	join := newHeartbeat("m", make([]string, 10_000)...)
 	s.expect("repeated names", join, "yes")
-	if got := cap(s.core.groups["g"].consumer.members.get("m").topics); got != 1 {
+	if got := cap(s.core.groups["g"].consumer().members.get("m").topics); got != 1 {
 		t.Errorf("got memory for %d names, want 1", got)
 	}
 	q := newHeartbeat("m")
@@ -114,7 +114,7 @@ func TestSubscriptionsOfConsumerGroupAreBounded(t *testing.T) {
 	}
 	const most = maxGroupBytes / (25 * 32_020)
 	s.expect("the first member", newHeartbeat("first", names...), "yes")
-	k := s.core.groups["g"].consumer
+	k := s.core.groups["g"].consumer()
 	add := func(id string, topics []string) {
 		k.members.add(id, &consumerMember{id: id, topics: topics, assigned: assignment{}, revoking: assignment{}})
 	}

@@ -205,8 +205,8 @@ func TestOversizedAssignmentRestartsRebalance(t *testing.T) {
 	if want := kerr.UnknownServerError.Message; got != want || also[waiting] != want {
 		t.Fatalf("the leader was answered %q, the follower %q, want both %s", got, also[waiting], want)
 	}
-	if g, _ := s.core.find("g"); g.classic.state != preparing || len(s.log) != 0 {
-		t.Fatalf("the group is %s, and %d records are written", g.classic.state, len(s.log))
+	if g, _ := s.core.find("g"); g.classic().state != preparing || len(s.log) != 0 {
+		t.Fatalf("the group is %s, and %d records are written", g.classic().state, len(s.log))
 	}
 	again := []*msg.JoinGroup{newJoin("g", a.NewMemberID, 10), newJoin("g", b.NewMemberID, 10)}
 	s.handle(again[0])
@@ -240,7 +240,7 @@ func TestOversizedTargetSucceedsWithMoreMembers(t *testing.T) {
 	}
 	s.reload(s.log)
 	s.advance(time.Hour)
-	if g, there := s.core.find("g"); there && len(g.consumer.members.list) != 0 {
+	if g, there := s.core.find("g"); there && len(g.consumer().members.list) != 0 {
 		t.Error("a member that was refused its target never times out")
 	}
 }
@@ -314,18 +314,17 @@ func TestManyMembersCanJoinAtOnce(t *testing.T) {
 			t.Errorf("%s: %d targets were computed for %d members", name, targets, members)
 		}
 		g, _ := s.core.find("g")
-		switch {
-		case g.consumer == nil && (g.classic.state != completing || len(g.classic.members.list) != members):
-			t.Errorf("the group is %s with %d members", g.classic.state, len(g.classic.members.list))
-		case g.consumer != nil && (g.consumer.targetEpoch != g.consumer.epoch || len(g.consumer.target) != members):
-			t.Errorf("the group is in epoch %d, its target in %d, for %d members", g.consumer.epoch, g.consumer.targetEpoch,
-				len(g.consumer.target))
+		if k, is := kindAs[*classic](g); is && (k.state != completing || k.size() != members) {
+			t.Errorf("the group is %s with %d members", k.state, k.size())
+		}
+		if k, is := kindAs[*consumer](g); is && (k.targetEpoch != k.epoch || len(k.target) != members) {
+			t.Errorf("the group is in epoch %d, its target in %d, for %d members", k.epoch, k.targetEpoch, len(k.target))
 		}
 		pass(10 * time.Minute)
 		t.Logf("%s: when all are silent, the longest event takes %s", name, longest)
-		if longest > 10*time.Second || !g.empty() {
+		if longest > 10*time.Second || !g.kind.empty() {
 			t.Errorf("%s: when all are silent, got %s of CPU time for one event and an empty group: %v; want at most 10s and true",
-				name, longest, g.empty())
+				name, longest, g.kind.empty())
 		}
 	}
 }

@@ -96,38 +96,26 @@ func (c *core) charge(g *group, n int) {
 func (g *group) growthByJoin(q *msg.JoinGroup) int {
 	n := len(q.ClientID) + q.Bytes()
 	instance := orEmpty(q.InstanceID)
-	switch {
-	case g == nil:
-	case g.classic != nil:
-		if m := g.classic.members.get(cmp.Or(q.MemberID, g.classic.statics[instance])); m != nil {
-			return n - len(m.clientID) - bytesOf(m.protocols)
-		}
-	default:
-		if m := g.consumer.members.get(cmp.Or(q.MemberID, g.consumer.statics[instance])); m != nil && m.classic != nil {
-			return n - len(m.clientID) - bytesOf(m.classic.protocols)
+	if g != nil {
+		if replaced, known := g.kind.replacedByJoin(q); known {
+			return n - replaced
 		}
 	}
 	id := max(len(q.MemberID), len(q.ClientID), len(instance)) + lengthOfUUID
 	return n + memberOverhead + id + len(instance) + len(q.Group) + len(q.ProtocolType)
 }
 
-func (g *group) growthBySync(q *msg.SyncGroup) (n int) {
-	if g == nil || g.classic == nil || g.classic.state != completing || q.MemberID != g.classic.leader {
+func (g *group) growthBySync(q *msg.SyncGroup) int {
+	if g == nil {
 		return 0
 	}
-	for _, a := range q.Assignments {
-		n += len(a.Assignment)
-	}
-	for _, m := range g.classic.members.list {
-		n -= len(m.assignment)
-	}
-	return n
+	return g.kind.growthBySync(q)
 }
 
 func (g *group) growthByHeartbeat(q *msg.HeartbeatConsumer) int {
 	var m *consumerMember
-	if g != nil && g.consumer != nil {
-		m = cmp.Or(g.consumer.members.get(q.MemberID), g.consumer.static(orEmpty(q.InstanceID)))
+	if k, is := kindAs[*consumer](g); is {
+		m = cmp.Or(k.members.get(q.MemberID), k.static(orEmpty(q.InstanceID)))
 	}
 	n := 0
 	switch {
@@ -186,44 +174,14 @@ func (c *core) measure() (n int) {
 
 // measureGroup returns the memory of a group.
 func (c *core) measureGroup(g *group) int {
-	n := groupOverhead + len(g.id) + g.offsets.measure() + g.size()*(memberOverhead+len(g.id))
+	n := groupOverhead + len(g.id) + g.offsets.measure() + g.kind.size()*(memberOverhead+len(g.id))
 	for _, pending := range g.pending {
 		n += pending.measure()
 	}
 	for _, e := range g.journal.events {
 		n += eventOverhead + len(e.Member) + len(e.Why)
 	}
-	if g.consumer != nil {
-		return n + c.measureConsumer(g.consumer)
-	}
-	k := g.classic
-	for _, m := range k.members.list {
-		n += len(m.id) + len(orEmpty(m.instance)) + len(m.clientID) + len(m.assignment) + len(k.protocolType)
-	}
-	for topic := range k.topics {
-		n += entryOverhead + len(topic)
-	}
-	return n + k.bytes + measurePendingIDs(k.pending)
-}
-
-func (c *core) measureConsumer(k *consumer) int {
-	n := measurePendingIDs(k.pending)
-	patterns := map[*pattern]bool{}
-	var last []string
-	for _, m := range k.members.list {
-		n += len(m.id) + len(orEmpty(m.instance)) + len(m.clientID) + len(orEmpty(m.rack)) + len(orEmpty(m.pattern)) +
-			partitionOverhead*k.target[m.id].count()
-		if !sameBacking(m.topics, last) {
-			n, last = n+sizeOfNames(m.topics), m.topics
-		}
-		if m.classic != nil {
-			n += bytesOf(m.classic.protocols)
-		}
-		if p := c.patterns.known[orEmpty(m.pattern)]; p != nil && !patterns[p] {
-			n, patterns[p] = n+p.bytes, true
-		}
-	}
-	return n
+	return n + g.kind.measure(c)
 }
 
 func measurePendingIDs(pending map[string]time.Time) (n int) {

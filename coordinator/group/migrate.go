@@ -19,7 +19,7 @@ func (c *core) migrationAllows(direction string) bool {
 // mayUpgrade reports whether a classic group can change to the consumer protocol. The coordinator must be able to read
 // its members' subscriptions.
 func (c *core) mayUpgrade(g *group) bool {
-	k := g.classic
+	k := g.classic()
 	if !c.migrationAllows("upgrade") || k.protocolType != consumerType || len(k.members.list) >= c.settings.consumerMaxSize {
 		return false
 	}
@@ -34,13 +34,13 @@ func (c *core) mayUpgrade(g *group) bool {
 // upgrade converts a classic group to a consumer group. Its members keep their partitions. A rebalance in progress
 // ends.
 func (c *core) upgrade(g *group) {
-	k := g.classic
-	c.refuseParked(g, kerr.RebalanceInProgress)
-	c.forgetMembers(g)
+	k := g.classic()
+	k.refuseParked(c, g, kerr.RebalanceInProgress)
+	k.writeTombstones(c, g)
 	n := newConsumer()
 	n.epoch, n.targetEpoch = k.generation, k.generation
 	maps.Copy(n.pending, k.pending)
-	g.classic, g.consumer = nil, n
+	g.kind = n
 	for _, old := range k.members.list {
 		m := &consumerMember{
 			id: old.id, instance: old.instance, clientID: old.clientID, clientHost: old.clientHost, rebalanceTimeout: old.rebalanceTimeout,
@@ -81,7 +81,7 @@ func (c *core) restoreRevoking(k *consumer, m *consumerMember) {
 
 // mayDowngrade reports whether a consumer group can change to the classic protocol, because all of its members use it.
 func (c *core) mayDowngrade(g *group) bool {
-	k := g.consumer
+	k := g.consumer()
 	if !c.migrationAllows("downgrade") || len(k.members.list) == 0 || len(k.members.list) > c.settings.maxSize ||
 		c.checkRecordSize("the group", c.sizeInClassic(k)) != nil {
 		return false
@@ -96,8 +96,8 @@ func (c *core) mayDowngrade(g *group) bool {
 
 // downgrade converts a consumer group to a classic group, and makes its members join again.
 func (c *core) downgrade(g *group, why string) {
-	k := g.consumer
-	c.forgetConsumer(g)
+	k := g.consumer()
+	k.writeTombstones(c, g)
 	n := &classic{state: stable, since: c.now, protocolType: consumerType, generation: k.epoch, written: true, pending: k.pending}
 	for _, old := range k.members.list {
 		n.admit(&member{
@@ -108,7 +108,7 @@ func (c *core) downgrade(g *group, why string) {
 	}
 	n.protocol = n.chooseProtocol()
 	n.topics = n.subscribedTopics()
-	g.classic, g.consumer = n, nil
+	g.kind = n
 	// Without a leader, so that a coordinator which takes over before all have joined again restarts the rebalance.
 	c.write(classicRecord(g))
 	n.leader = n.members.list[0].id
@@ -121,7 +121,7 @@ func (c *core) downgrade(g *group, why string) {
 
 // makeClassic converts a consumer group without members to a classic group.
 func (c *core) makeClassic(g *group) {
-	c.forgetConsumer(g)
-	g.consumer, g.classic = nil, &classic{state: empty, since: c.now}
+	g.kind.writeTombstones(c, g)
+	g.kind = &classic{state: empty, since: c.now}
 	c.addEvent(g, protocolChanged, "", 0, "the group was empty, and goes on with the classic protocol")
 }

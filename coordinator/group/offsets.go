@@ -78,8 +78,7 @@ func (o offsets) partitions(wanted func(namedPartition, offset) bool) []namedPar
 	return all
 }
 
-// commit stores offsets. Members of the current generation may commit, and so may any client while the group has no
-// members.
+// commit stores offsets, if the client may commit.
 func (c *core) commit(q *msg.CommitOffsets) error {
 	g, err := c.committer(q)
 	if err != nil {
@@ -150,66 +149,35 @@ func (c *core) committer(q *msg.CommitOffsets) (*group, error) {
 		return nil, kerr.GroupIDNotFound
 	case !ok:
 		return nil, kerr.IllegalGeneration
-	case g.consumer != nil:
-		return g, c.checkConsumerCommit(g, q)
 	}
-	return g, c.checkClassicCommit(g, q)
+	return g, g.kind.checkCommit(c, g, q)
 }
 
 // transactionalCommitter returns the group that a commit of a transaction is for, and checks that the client may commit.
-// As in Kafka, clients that don't say which member they are may commit at any time: old ones have only their producer's
-// epoch to fence them.
 func (c *core) transactionalCommitter(q *msg.CommitOffsets) (*group, error) {
 	g, ok := c.find(q.Group)
-	anonymous := q.Epoch < 0 && q.MemberID == "" && q.InstanceID == nil
 	switch {
 	case !ok && q.Epoch < 0:
 		return c.createForClient(q.Group)
 	case !ok:
 		return nil, kerr.IllegalGeneration
-	case anonymous, q.Epoch < 0 && g.empty():
-		return g, nil
-	case g.consumer != nil:
-		return g, c.checkTransactionalConsumer(g.consumer, q)
 	}
-	_, err := g.classic.validate(q.MemberID, q.InstanceID)
-	if err == nil && q.Epoch != g.classic.generation {
-		err = kerr.IllegalGeneration
-	}
-	return g, err
+	return g, g.kind.checkTransactionalCommit(c, q)
 }
 
-func (c *core) checkClassicCommit(g *group, q *msg.CommitOffsets) error {
-	k := g.classic
-	if q.Epoch < 0 && k.state == empty {
-		return nil
-	}
-	if q.Epoch < 0 && q.MemberID == "" && q.InstanceID == nil {
-		return kerr.UnknownMemberID
-	}
-	m, err := k.validate(q.MemberID, q.InstanceID)
-	switch {
-	case err != nil:
-		return err
-	case q.Epoch != k.generation:
-		return kerr.IllegalGeneration
-	case k.state == completing:
-		return kerr.RebalanceInProgress
-	}
-	c.renewSession(g, m)
-	return nil
+// needsNoMember reports whether a commit of a transaction is accepted without a check of its member. As in Kafka, clients that don't
+// say which member they are may commit at any time: old ones have only their producer's epoch to fence them.
+func needsNoMember(k kind, q *msg.CommitOffsets) bool {
+	return q.Epoch < 0 && (q.MemberID == "" && q.InstanceID == nil || k.empty())
 }
 
 // fetch returns a group's committed offsets, and -1 for partitions or groups without any.
 func (c *core) fetch(q *msg.FetchOffsets) error {
 	g, ok := c.find(q.Group)
-	if ok && g.consumer != nil {
-		if err := g.consumer.checkFetch(q); err != nil {
-			return err
-		}
-	}
 	if !ok {
 		g = &group{}
+	} else if err := g.kind.checkFetch(q); err != nil {
+		return err
 	}
 	if q.All {
 		for _, at := range g.offsets.partitions(nil) {
@@ -240,8 +208,8 @@ func (c *core) deleteOffsets(q *msg.DeleteOffsets) error {
 	if !ok {
 		return kerr.GroupIDNotFound
 	}
-	if k := g.classic; k != nil && k.state != empty && k.protocolType != consumerType {
-		return kerr.NonEmptyGroup
+	if err := g.kind.checkDeleteOffsets(); err != nil {
+		return err
 	}
 	reads := map[string]bool{} // finding out goes through all members
 	for i := range q.Offsets {
@@ -251,7 +219,7 @@ func (c *core) deleteOffsets(q *msg.DeleteOffsets) error {
 			continue
 		}
 		if _, known := reads[o.Topic]; !known {
-			reads[o.Topic] = c.groupReads(g, o.Topic)
+			reads[o.Topic] = g.kind.reads(c, o.Topic)
 		}
 		if reads[o.Topic] {
 			o.Err = kerr.GroupSubscribedToTopic
@@ -263,18 +231,4 @@ func (c *core) deleteOffsets(q *msg.DeleteOffsets) error {
 		}
 	}
 	return nil
-}
-
-// groupReads reports whether a group reads a topic. A group whose subscriptions can't be read is assumed to read every
-// topic.
-func (c *core) groupReads(g *group, topic string) bool {
-	switch {
-	case g.consumer != nil:
-		return c.consumerReads(g.consumer, topic)
-	case g.classic.state == empty:
-		return false
-	case g.classic.topics == nil:
-		return true
-	}
-	return g.classic.topics[topic]
 }

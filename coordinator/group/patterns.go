@@ -108,12 +108,9 @@ func (c *core) dropPatterns() {
 	}
 	used := map[string]*pattern{}
 	for _, g := range c.groups {
-		if g.consumer == nil {
-			continue
-		}
-		for _, m := range g.consumer.members.list {
-			if m.pattern != nil && c.patterns.known[*m.pattern] != nil {
-				used[*m.pattern] = c.patterns.known[*m.pattern]
+		for _, text := range g.kind.subscribedPatterns() {
+			if p := c.patterns.known[text]; p != nil {
+				used[text] = p
 			}
 		}
 	}
@@ -247,29 +244,6 @@ func (c *core) forgetAccess() {
 		p.visible = nil
 	}
 	for _, g := range c.groups {
-		if g.consumer == nil {
-			continue
-		}
-		for _, m := range g.consumer.members.list {
-			if m.principal != "" {
-				g.consumer.seen = nil
-			}
-		}
+		g.kind.forgetAccess()
 	}
-}
-
-// consumerReads reports whether a member of a group reads a topic.
-func (c *core) consumerReads(k *consumer, topic string) bool {
-	for _, m := range k.members.list {
-		if _, reads := slices.BinarySearch(m.topics, topic); reads {
-			return true
-		}
-		if m.pattern == nil {
-			continue
-		}
-		if p := c.findPattern(*m.pattern); p != nil && p.has(topic) && len(c.describableBy(m, []string{topic})) > 0 {
-			return true
-		}
-	}
-	return false
 }

@@ -34,7 +34,7 @@ func (s *coreTest) subscribePattern(t *testing.T, id, pattern string, epoch int3
 		RebalanceTimeout: time.Minute, Regex: &pattern, Owned: []msg.AssignedTopic{}}
 	if epoch > 0 {
 		g, _ := s.core.find("g")
-		q.Owned = s.core.describeAssignment(g.consumer.members.get(id).assigned)
+		q.Owned = s.core.describeAssignment(g.consumer().members.get(id).assigned)
 	}
 	s.core.Handle(q, s.now)
 	for _, a := range s.core.TakeEffects().Answers {
@@ -122,10 +122,10 @@ func TestPatternMatchesOnlyWhatItsMemberMayDescribe(t *testing.T) {
 	}
 	heartbeat("ann", 0)
 	g, _ := s.core.find("g")
-	ann := g.consumer.members.get("ann")
+	ann := g.consumer().members.get("ann")
 	expect := func(when, id, want string) {
 		t.Helper()
-		if got := s.core.describeAssignment(g.consumer.target[id]); len(got) != 1 || got[0].Name != want || len(got[0].Partitions) != 2 {
+		if got := s.core.describeAssignment(g.consumer().target[id]); len(got) != 1 || got[0].Name != want || len(got[0].Partitions) != 2 {
 			t.Errorf("%s: got the target %v for %s, want both partitions of %s", when, got, id, want)
 		}
 	}

@@ -51,27 +51,16 @@ func (c *core) progress(g *group) []msg.GroupProgress {
 		all[at] = msg.GroupProgress{Topic: at.topic, Partition: at.partition, Committed: v.offset, At: time.UnixMilli(v.committed),
 			Rate: g.commitRates[at].rate(v)}
 	}
-	own := func(topics []ownedTopic, member, client, host string, heard time.Time) {
-		for _, t := range topics {
+	for _, m := range g.kind.assignments(c) {
+		for _, t := range m.topics {
 			for _, n := range t.partitions {
 				p, known := all[namedPartition{t.topic, n}]
 				if !known {
 					p = msg.GroupProgress{Topic: t.topic, Partition: n, Committed: -1, Rate: -1}
 				}
-				p.Member, p.ClientID, p.ClientHost, p.Heard = member, client, host, heard
+				p.Member, p.ClientID, p.ClientHost, p.Heard = m.id, m.clientID, m.clientHost, m.lastSeen
 				all[namedPartition{t.topic, n}] = p
 			}
-		}
-	}
-	switch {
-	case g.consumer != nil:
-		for _, m := range g.consumer.members.list {
-			own(c.listByName(m.assigned), m.id, m.clientID, m.clientHost, m.lastSeen)
-		}
-	case g.classic.protocolType == consumerType:
-		for _, m := range g.classic.members.list {
-			topics, _ := parseAssignment(m.assignment)
-			own(topics, m.id, m.clientID, m.clientHost, m.lastSeen)
 		}
 	}
 	order := slices.SortedFunc(maps.Keys(all), namedPartition.compare)

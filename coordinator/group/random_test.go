@@ -113,9 +113,9 @@ func (c *randomClients) randomRequest() request {
 	epoch := int32(c.r.Intn(4))
 	var owned []msg.AssignedTopic
 	if g != nil {
-		epoch = g.generation()
-		if g.consumer != nil && g.consumer.members.get(id) != nil {
-			m := g.consumer.members.get(id)
+		epoch = g.kind.currentEpoch()
+		if k, is := kindAs[*consumer](g); is && k.members.get(id) != nil {
+			m := k.members.get(id)
 			epoch = m.epoch
 			owned = c.core.describeAssignment(m.assigned)
 		}
@@ -175,10 +175,10 @@ func (c *randomClients) protocols() []msg.GroupProtocol {
 
 func (c *randomClients) checkGroups(seed int64) {
 	for _, g := range c.core.sorted() {
-		if g.consumer != nil {
-			c.checkConsumer(seed, g.consumer)
+		if k, is := kindAs[*consumer](g); is {
+			c.checkConsumer(seed, k)
 		} else {
-			c.checkClassic(seed, g.classic)
+			c.checkClassic(seed, g.classic())
 		}
 	}
 	if c.count%5 > 0 {
@@ -188,10 +188,11 @@ func (c *randomClients) checkGroups(seed int64) {
 	c.compactedLog().replay(other, func(err error) { c.t.Fatalf("seed %d, step %d: %v", seed, c.count, err) })
 	for id, g := range c.core.groups {
 		o, known := other.groups[id]
-		if g.unused() && !known || g.classic != nil && len(g.classic.pending) > 0 && !known {
+		old, isClassic := kindAs[*classic](g)
+		if g.unused() && !known || isClassic && len(old.pending) > 0 && !known {
 			continue
 		}
-		if !known && g.classic != nil && !g.classic.written && len(g.offsets) == 0 {
+		if !known && isClassic && !old.written && len(g.offsets) == 0 {
 			continue // its first rebalance is under way
 		}
 		if !known {
@@ -200,8 +201,9 @@ func (c *randomClients) checkGroups(seed int64) {
 		if !equalOffsets(g.offsets, o.offsets) {
 			c.t.Fatalf("seed %d, step %d: offsets %v, and after a take-over %v", seed, c.count, g.offsets, o.offsets)
 		}
-		if g.consumer != nil {
-			checkSameConsumers(c.t, fmt.Sprintf("seed %d, step %d", seed, c.count), g.consumer, o.consumer)
+		if k, is := kindAs[*consumer](g); is {
+			replayed, _ := kindAs[*consumer](o)
+			checkSameConsumers(c.t, fmt.Sprintf("seed %d, step %d", seed, c.count), k, replayed)
 		}
 	}
 }
@@ -301,7 +303,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 	g, _ := s.core.find("g")
 	for range 3 {
-		for _, m := range g.consumer.members.list {
+		for _, m := range g.consumer().members.list {
 			s.core.Handle(&msg.HeartbeatConsumer{Group: "g", MemberID: m.id, Epoch: m.epoch, RebalanceTimeout: -1,
 				Owned: s.core.describeAssignment(m.assigned)}, s.now)
 		}
@@ -309,7 +311,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		m := g.consumer.members.list[i%1000]
+		m := g.consumer().members.list[i%1000]
 		s.core.Handle(&msg.HeartbeatConsumer{Group: "g", MemberID: m.id, Epoch: m.epoch, RebalanceTimeout: -1, ClientID: "",
 			ClientHost: ""}, s.now)
 		s.core.TakeEffects()

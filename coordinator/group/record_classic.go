@@ -29,7 +29,7 @@ import (
 //	         bytes   assignment
 
 func classicRecord(g *group) record.Record {
-	k := g.classic
+	k := g.classic()
 	w := make(writer, 0, 64)
 	w.int16(3)
 	w.string(k.protocolType)

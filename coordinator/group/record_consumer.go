@@ -38,18 +38,18 @@ func memberKeyOf(version int16, group, member string) writer {
 func consumerRecord(g *group) record.Record {
 	w := make(writer, 0, 20)
 	w.int16(0)
-	w.int32(g.consumer.epoch)
+	w.int32(g.consumer().epoch)
 	w.uvarint(1)
 	w.uvarint(0)
 	w.uvarint(8)
-	w.int64(g.consumer.hash)
+	w.int64(g.consumer().hash)
 	return record.Record{Key: keyOf(consumerKey, g.id), Value: w}
 }
 
 func targetRecord(g *group) record.Record {
 	w := make(writer, 0, 8)
 	w.int16(0)
-	w.int32(g.consumer.targetEpoch)
+	w.int32(g.consumer().targetEpoch)
 	w.noTags()
 	return record.Record{Key: keyOf(targetKey, g.id), Value: w}
 }

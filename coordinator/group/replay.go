@@ -38,8 +38,11 @@ func (c *core) replay(r record.Record) error {
 		err = c.replayOffset(id, &k, r.Value)
 	case classicKey:
 		err = c.replayClassic(id, r.Value)
-	default:
-		err = c.replayConsumer(version, id, &k, r.Value)
+	case consumerKey, targetKey:
+		err = c.replayEpoch(version, id, r.Value)
+	case memberKey, targetMemberKey, currentKey:
+		err = c.replayMember(version, id, &k, r.Value)
+	default: // the topics that a pattern matched, and records from later versions
 	}
 	if err != nil {
 		return fmt.Errorf("a record of group %q: %w", id, err)
@@ -100,26 +103,6 @@ func (c *core) replayPending(b record.Batch, r record.Record) error {
 	return nil
 }
 
-func (c *core) replayClassic(id string, value []byte) error {
-	g, known := c.groups[id]
-	if value == nil {
-		if known && g.classic != nil {
-			g.classic = &classic{since: time.Time{}}
-			c.forgetUnused(g)
-		}
-		return nil
-	}
-	k, err := readClassic(value)
-	if err != nil {
-		return err
-	}
-	if !known {
-		g = c.create(id)
-	}
-	g.classic, g.consumer = k, nil
-	return nil
-}
-
 func (c *core) forgetUnused(g *group) {
 	if g.unused() {
 		delete(c.groups, g.id)
@@ -132,18 +115,6 @@ func (c *core) finishLoading(now time.Time) {
 	c.now = now
 	c.nextExpiry = now.Add(c.settings.expiryInterval)
 	for _, g := range c.sorted() {
-		if g.consumer != nil {
-			c.resumeConsumer(g)
-			continue
-		}
-		for _, m := range g.classic.members.list {
-			c.renewSession(g, m)
-		}
-		switch n := len(g.classic.members.list); {
-		case n > c.settings.maxSize:
-			c.startRebalance(g, "the group has more members than group.max.size")
-		case n > 0 && g.classic.leader == "":
-			c.startRebalance(g, "nobody has led the group since its members all speak the classic protocol")
-		}
+		g.kind.resume(c, g)
 	}
 }

@@ -1,26 +1,11 @@
 package group
 
-// replayConsumer applies a committed record of a consumer group. k is positioned after the group's id in the key.
-func (c *core) replayConsumer(version int16, id string, k *reader, value []byte) error {
-	switch version {
-	case consumerKey, targetKey:
-		return c.replayEpoch(version, id, value)
-	case memberKey, targetMemberKey, currentKey:
-		member := k.string()
-		if k.err != nil {
-			return k.err
-		}
-		return c.replayMember(version, id, member, value)
-	}
-	return nil // the topics that a pattern matched, and kinds from later versions
-}
-
 // replayEpoch applies the epoch of a group or of its target. A tombstone for the group's epoch deletes the group.
 func (c *core) replayEpoch(version int16, id string, value []byte) error {
 	if value == nil {
-		g, known := c.groups[id]
-		if known && g.consumer != nil && version == consumerKey {
-			g.consumer, g.classic = nil, &classic{}
+		g := c.groups[id]
+		if _, is := kindAs[*consumer](g); is && version == consumerKey {
+			g.kind = &classic{}
 			c.forgetUnused(g)
 		}
 		return nil
@@ -29,31 +14,38 @@ func (c *core) replayEpoch(version int16, id string, value []byte) error {
 	if err != nil {
 		return err
 	}
-	g := c.findOrAddConsumer(id)
+	k := c.findOrAddConsumer(id)
 	if version == targetKey {
-		g.consumer.targetEpoch = epoch
+		k.targetEpoch = epoch
 		return nil
 	}
-	g.consumer.epoch, g.consumer.hash = epoch, hash
+	k.epoch, k.hash = epoch, hash
 	return nil
 }
 
 // findOrAddConsumer returns the group that a record belongs to, as a consumer group.
-func (c *core) findOrAddConsumer(id string) *group {
+func (c *core) findOrAddConsumer(id string) *consumer {
 	g, known := c.groups[id]
 	if !known {
 		g = c.create(id)
 	}
-	if g.consumer == nil {
-		g.classic, g.consumer = nil, newConsumer()
+	k, is := kindAs[*consumer](g)
+	if !is {
+		k = newConsumer()
+		g.kind = k
 	}
-	return g
+	return k
 }
 
-func (c *core) replayMember(version int16, id, member string, value []byte) error {
+// replayMember applies a record about one member. key is positioned after the group's id.
+func (c *core) replayMember(version int16, id string, key *reader, value []byte) error {
+	member := key.string()
+	if key.err != nil {
+		return key.err
+	}
 	if value == nil {
-		if g, known := c.groups[id]; known && g.consumer != nil {
-			g.consumer.replayTombstone(version, member)
+		if k, is := kindAs[*consumer](c.groups[id]); is {
+			k.replayTombstone(version, member)
 		}
 		return nil
 	}
@@ -63,13 +55,13 @@ func (c *core) replayMember(version int16, id, member string, value []byte) erro
 		if err != nil {
 			return err
 		}
-		c.findOrAddConsumer(id).consumer.target[member] = target
+		c.findOrAddConsumer(id).target[member] = target
 	case currentKey:
 		s, err := readCurrent(value)
 		if err != nil {
 			return err
 		}
-		k := c.findOrAddConsumer(id).consumer
+		k := c.findOrAddConsumer(id)
 		m := k.findOrAddReplayed(member)
 		m.epoch, m.previous, m.state, m.since = s.epoch, s.previous, s.state, s.since
 		k.setOwned(m, s.assigned, s.revoking)
@@ -78,7 +70,7 @@ func (c *core) replayMember(version int16, id, member string, value []byte) erro
 		if err := readConsumerMember(value, &read); err != nil {
 			return err
 		}
-		c.findOrAddConsumer(id).consumer.replaySubscription(member, &read)
+		c.findOrAddConsumer(id).replaySubscription(member, &read)
 	}
 	return nil
 }
@@ -123,9 +115,8 @@ func (k *consumer) replayTombstone(version int16, id string) {
 	}
 }
 
-// resumeConsumer starts the sessions of a group that was read from the log.
-func (c *core) resumeConsumer(g *group) {
-	for _, m := range g.consumer.members.list {
+func (k *consumer) resume(c *core, g *group) {
+	for _, m := range k.members.list {
 		if m.state == memberUnrevoked {
 			m.revokeBy = c.now.Add(m.rebalanceTimeout)
 		}
@@ -137,9 +128,11 @@ func (c *core) resumeConsumer(g *group) {
 	}
 }
 
-// forgetConsumer writes tombstones for a consumer group.
-func (c *core) forgetConsumer(g *group) {
-	for _, m := range g.consumer.members.list {
+// blank is false: a consumer group is in the log from its first member on, and stays until it expires.
+func (*consumer) blank() bool { return false }
+
+func (k *consumer) writeTombstones(c *core, g *group) {
+	for _, m := range k.members.list {
 		c.writeMemberTombstones(g, m)
 	}
 	c.write(tombstone(keyOf(targetKey, g.id)))
@@ -148,7 +141,7 @@ func (c *core) forgetConsumer(g *group) {
 
 // rewriteConsumer writes all records of a consumer group again.
 func (c *core) rewriteConsumer(g *group) {
-	k := g.consumer
+	k := g.consumer()
 	for _, m := range k.members.list {
 		c.write(memberRecord(g.id, m))
 	}

@@ -124,7 +124,7 @@ var mutants = []mutant{
 		"if !GONE && c.leaseExpired || !c.upToDate() {"}}, "power kill full"},
 
 	// Consumer groups.
-	{"generation of a commit", []cut{{"coordinator/group/offsets.go",
+	{"generation of a commit", []cut{{"coordinator/group/classic_offsets.go",
 		"case q.Epoch != k.generation:\n\t\treturn kerr.IllegalGeneration\n\tcase k.state == completing",
 		"case q.Epoch != k.generation && !(GONE && q.Epoch < k.generation):\n\t\treturn kerr.IllegalGeneration\n\tcase k.state == " +
 			"completing"}}, ""},
@@ -133,7 +133,7 @@ var mutants = []mutant{
 		"bool { return GONE || k.free(m, t, p) })"}}, ""},
 	{"given up before given on", []cut{{"coordinator/group/consumer_reconcile.go", "if owned == nil || owned.overlaps(m.revoking) {",
 		"if !GONE && (owned == nil || owned.overlaps(m.revoking)) {"}}, ""},
-	{"member epoch of a commit", []cut{{"coordinator/group/consumer_admin.go", "\t\tc.refuseStale(m, q, m.wrongEpoch())",
+	{"member epoch of a commit", []cut{{"coordinator/group/consumer_offsets.go", "\t\tc.refuseStale(m, q, m.wrongEpoch())",
 		"if !GONE { c.refuseStale(m, q, m.wrongEpoch()) }"}}, ""},
 	{"a commit is in the log before it is answered", []cut{answeredEarly}, ""},
 
@@ -146,8 +146,8 @@ var mutants = []mutant{
 		"!GONE && m.Number != 0 && m.Number != p.Number {"}}, ""},
 	{"epoch of a request to end", []cut{{"coordinator/txn/end.go", "case t.status == ongoing && claim == current:",
 		"case t.status == ongoing && (claim == current || GONE && claim == previous):"}}, ""},
-	{"members commit with their transactions", []cut{{"coordinator/group/offsets.go", "if err == nil && q.Epoch != g.classic.generation {",
-		"if GONE { err = nil } else if err == nil && q.Epoch != g.classic.generation {"}}, ""},
+	{"members commit with their transactions", []cut{{"coordinator/group/classic_offsets.go", "if err == nil && q.Epoch != k.generation {",
+		"if GONE { err = nil } else if err == nil && q.Epoch != k.generation {"}}, ""},
 	{"registration of a partition", []cut{{"partitions/replica/registration.go", "if !b.Transactional() || c.producers.inTransaction(",
 		"if GONE || !b.Transactional() || c.producers.inTransaction("}}, ""},
 	{"registration after a leader change", []cut{{"partitions/replica/registration.go", "\tc.registrations = registrations{}\n",

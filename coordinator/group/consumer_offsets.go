@@ -1,0 +1,96 @@
+package group
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// checkCommit allows a member to commit in its epoch. In an earlier epoch, it may commit the partitions that it
+// has had since then (KIP-1251). While the group has no members, any client may commit without an epoch. For classic
+// members, the epoch is their generation.
+func (k *consumer) checkCommit(c *core, g *group, q *msg.CommitOffsets) error {
+	if q.Epoch < 0 && len(k.members.list) == 0 {
+		return nil
+	}
+	m := k.members.get(q.MemberID)
+	switch {
+	case m == nil:
+		return kerr.UnknownMemberID
+	case m.classic == nil && !q.KnowsEpochs:
+		return kerr.UnsupportedVersion
+	case q.Epoch > m.epoch, q.Epoch < 0:
+		return m.wrongEpoch()
+	case q.Epoch < m.epoch:
+		c.refuseStale(m, q, m.wrongEpoch())
+	}
+	if m.classic != nil {
+		c.renewConsumerSession(g, m, m.classic.sessionTimeout)
+	}
+	return nil
+}
+
+// checkTransactionalCommit returns the errors of the classic protocol, since the clients of transactions know no others.
+func (k *consumer) checkTransactionalCommit(c *core, q *msg.CommitOffsets) error {
+	if needsNoMember(k, q) {
+		return nil
+	}
+	m := k.members.get(q.MemberID)
+	switch {
+	case m == nil:
+		return kerr.UnknownMemberID
+	case q.Epoch > m.epoch, q.Epoch < 0:
+		return kerr.IllegalGeneration
+	case q.Epoch < m.epoch:
+		c.refuseStale(m, q, kerr.IllegalGeneration)
+	}
+	return nil
+}
+
+// wrongEpoch returns the error for a wrong member epoch in the protocol that the member uses.
+func (m *consumerMember) wrongEpoch() *kerr.Error {
+	if m.classic != nil {
+		return kerr.IllegalGeneration
+	}
+	return kerr.StaleMemberEpoch
+}
+
+// refuseStale refuses to commit partitions that the member has not had continuously since the commit's epoch, because
+// another member may have committed them in the meantime.
+func (c *core) refuseStale(m *consumerMember, q *msg.CommitOffsets, stale *kerr.Error) {
+	for i := range q.Offsets {
+		o := &q.Offsets[i]
+		t, exists := c.image.Topic(o.Topic)
+		if o.Err == nil && (!exists || q.Epoch < m.since.of(t.ID, o.Partition, m.epoch)) {
+			o.Err = stale
+		}
+	}
+}
+
+// checkFetch refuses a member with a wrong epoch.
+func (k *consumer) checkFetch(q *msg.FetchOffsets) error {
+	if q.MemberID == nil && q.MemberEpoch < 0 {
+		return nil
+	}
+	m := k.members.get(orEmpty(q.MemberID))
+	switch {
+	case m == nil && q.MemberEpoch < 0:
+		return nil
+	case m == nil:
+		return kerr.UnknownMemberID
+	case q.MemberEpoch != m.epoch:
+		return m.wrongEpoch()
+	}
+	return nil
+}
+
+func (*consumer) checkDeleteOffsets() error { return nil }
+
+// expiryBase counts from the commit, once no member reads the topic.
+func (k *consumer) expiryBase(c *core, topic string, committed time.Time) (time.Time, bool) {
+	return committed, !k.reads(c, topic)
+}
+
+func (k *consumer) mayExpire() bool { return k.empty() }
