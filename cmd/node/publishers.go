@@ -8,7 +8,6 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/nats/operate"
 	"github.com/troupe/troupe/gateway/nats/publish"
-	"github.com/troupe/troupe/gateway/validate"
 )
 
 // servePublishers starts the part of the NATS gateway that serves publishers, and the part for requests about the
@@ -20,8 +19,8 @@ func (n *Node) servePublishers(context.Context) error {
 	d, err := publish.Open(publish.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken,
 		HasSubscribers: n.deps.nats.HasClientSubscribers, Pace: n.pacePublishers,
-		Image: n.image.Load, Directory: n.actors.host, Admin: n.gateways.admin.Load(), Static: n.static(), Clock: n.o.Clock, Log: n.log,
-		HeldBytes: budgetsFor(n.o.Memory).publishers, Leaders: n.network.announcer.watch, Schemas: n.schemas,
+		Image: n.image.Load, Directory: n.actors.host, Broker: n.gateways.broker.Load(), Static: n.static(), Clock: n.o.Clock, Log: n.log,
+		HeldBytes: budgetsFor(n.o.Memory).publishers, Schemas: n.schemas,
 		Expansion: n.expansion,
 	})
 	if err != nil {
@@ -29,11 +28,8 @@ func (n *Node) servePublishers(context.Context) error {
 	}
 	n.gateways.publishers.Store(d)
 	if n.gateways.operators, err = operate.Open(operate.Options{
-		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, Image: n.image.Load, Directory: n.actors.host,
-		At: n.actors.system.At, Admin: n.gateways.admin.Load(), Configs: validate.NewConfigs(n.o.ID, n.static()),
-		ProducerID: n.gateways.broker.Load().TakeProducerID, WhenOpen: d.WhenOpen, Clock: n.o.Clock, Log: n.log,
-		EnsureTransactions: n.gateways.broker.Load().EnsureTransactionsTopic, Router: n.router(),
-		Authority: n.authority, Expansion: n.expansion,
+		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, Broker: n.gateways.broker.Load(), WhenOpen: d.WhenOpen,
+		Expansion: n.expansion, Clock: n.o.Clock, Log: n.log,
 	}); err != nil {
 		return err
 	}

@@ -1,15 +1,16 @@
 package broker
 
 import (
+	"errors"
+	"math"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // AutoCreates reports whether a topic is created when a client names it: it does not exist, it could, and auto.create.topics.enable is
@@ -46,11 +47,11 @@ func (b *Broker) AutoCreate(client *auth.Client, topics []string, timeout time.D
 	slices.Sort(missing)
 	out := AutoCreation{Failed: map[string]error{}}
 	missing = slices.DeleteFunc(slices.Compact(missing), func(name string) bool {
-		if b.o.Authority.AllowsCreate(client, name) {
-			return false
+		err := rights.CreateTopic.Check(b.o.Authority, client, name)
+		if err != nil {
+			out.Failed[name] = err
 		}
-		out.Failed[name] = msg.Errorf(kerr.TopicAuthorizationFailed, "creating topic %s: %s may not do this", name, client.Principal)
-		return true
+		return err != nil
 	})
 	if out.Requested = len(missing) > 0; !out.Requested {
 		done(out)
@@ -63,14 +64,46 @@ func (b *Broker) AutoCreate(client *auth.Client, topics []string, timeout time.D
 		}
 		return q
 	}
-	admin.Decide(b.o.Admin, timeout, build, func(q *msg.CreateTopics, err error) {
-		for i := 0; err == nil && i < len(q.Topics); i++ {
-			if t := q.Topics[i]; t.Err == nil {
-				out.Created = append(out.Created, t.ID)
-			} else {
-				out.Failed[t.Name] = t.Err
+	b.DecideNewTopics(timeout, build, func(q *msg.CreateTopics, err error) {
+		if err == nil {
+			out.Created = createdIDs(q)
+			for _, t := range q.Topics {
+				if t.Err != nil {
+					out.Failed[t.Name] = t.Err
+				}
 			}
 		}
-		b.AwaitLeaders(out.Created, func() { done(out) })
+		done(out)
+	})
+}
+
+// denial returns the error for a request to describe a topic, if the client may not create it.
+func (a AutoCreation) denial(client *auth.Client, topic string) error {
+	if errors.Is(a.Failed[topic], rights.CreateTopic.Code()) {
+		return rights.CreateTopic.Denial(client, describeRequest+" for "+topic)
+	}
+	return nil
+}
+
+// EnsureTopic calls done with nil when a topic exists, and first lets AutoCreate create it if it is missing. The client must be authorized
+// to use the topic. A creation takes an AdminSlot.
+func (b *Broker) EnsureTopic(client *auth.Client, topic string, done func(error)) {
+	if _, exists := b.o.Image().Topic(topic); exists {
+		done(nil)
+		return
+	}
+	slot, err := b.AdminSlot(client, describeRequest)
+	if err != nil {
+		done(err)
+		return
+	}
+	q := model.Names{Names: []string{topic}, Create: true}
+	b.DescribeTopics(client, q, math.MaxInt, func(t model.Topics, _ []msg.TopicID, _ error) {
+		slot.Release()
+		if failure := t.Topics[0].Error; failure != nil {
+			done(failure)
+			return
+		}
+		done(nil)
 	})
 }

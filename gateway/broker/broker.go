@@ -47,11 +47,13 @@ type Options struct {
 type Broker struct {
 	o           Options
 	producerIDs producerIDs
+	// administering has a slot for each administrative request in flight.
+	administering *budget.Budget
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
-	return &Broker{o: o}
+	return &Broker{o: o, administering: budget.New(2 * maxAdministering)}
 }
 
 // Admin returns the client for requests to the controller. It authorizes nothing.

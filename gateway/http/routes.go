@@ -62,7 +62,7 @@ func (o *Options) makeAPIs() {
 		clk = clock.System()
 	}
 	o.rest = rest.New(rest.Options{Records: o.Records, Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
-		Clock: clk, Log: o.Log})
+		Broker: o.Broker, Clock: clk, Log: o.Log})
 }
 
 // newHandler returns the handler of all enabled routes.

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
@@ -60,6 +61,8 @@ type Options struct {
 	SchemaLimits func() (subjects, versions, memory int)
 	SchemaServer func() registry.Server
 	Quotas       *quota.Quotas
+	// Broker returns the API below the protocols, or nil while the node is starting.
+	Broker func() *broker.Broker
 	// Records returns what publishes and reads records, or nil while the node is starting. If the function itself is nil, the
 	// REST API is disabled.
 	Records func() *intake.API

@@ -33,10 +33,11 @@ type Options struct {
 	Directory msg.Directory
 	// ProducerID calls back with the id for an idempotent producer, which was never used before.
 	ProducerID func(func(int64, error))
-	// Group, Fetch and Admin handle requests. They neither block nor keep the message.
+	// Group and Fetch handle requests. They neither block nor keep the message.
 	Group func(*consume.Caller, *wire.Message)
 	Fetch func(*wire.Message, msg.FrameMemory)
-	Admin func(*auth.Client, *wire.Message)
+	// EnsureTopic is that of the broker.
+	EnsureTopic func(*auth.Client, string, func(error))
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas

@@ -104,19 +104,19 @@ func (a *API) Prepare(ctx context.Context, c *auth.Client, topic string) error {
 	if !msg.ValidTopicName(topic) || msg.InternalTopic(topic) {
 		return msg.Errorf(kerr.InvalidTopicException, "publishing to %.300q: no topic that clients write to can have this name", topic)
 	}
-	if _, exists := a.o.Image().Topic(topic); exists {
-		return nil
+	done := make(chan error, 1)
+	a.o.EnsureTopic(c, topic, func(err error) { done <- err })
+	if len(done) > 0 {
+		return <-done
 	}
-	var found model.Topics
-	if err := a.Administer(ctx, c, protocol.DescribeTopics, model.Names{Names: []string{topic}, Create: true}, &found); err != nil {
+	select {
+	case err := <-done:
 		return err
+	case <-ctx.Done():
+		return msg.Errorf(kerr.RequestTimedOut, "publishing to %s: it was not created in time; nothing was appended, try again", topic)
+	case <-a.closing:
+		return errStopping
 	}
-	for _, t := range found.Topics {
-		if t.Error != nil {
-			return t.Error
-		}
-	}
-	return nil
 }
 
 // repeatable reports whether all records can be sent again: with ids, if the outcome of one is unknown. Otherwise only if none was appended

@@ -15,11 +15,6 @@ import (
 // requestTimeout is how long a request waits for its answer, unless its context ends sooner.
 const requestTimeout = 30 * time.Second
 
-// Administer sends a request with a verb of protocol.AdminSubject, and decodes the answer. A nil question is an empty one.
-func (a *API) Administer(ctx context.Context, c *auth.Client, verb string, question, answer any) error {
-	return a.ask(ctx, protocol.AdminSubject(verb), question, answer, func(m *wire.Message) { a.o.Admin(c, m) })
-}
-
 // AskGroup sends a request that is not from a member to a consumer group, with a verb of protocol.GroupSubject. The answer can
 // have an error of its own. The caller reserves the memory for a large question.
 func (a *API) AskGroup(ctx context.Context, c *auth.Client, group, verb string, question, answer any) error {

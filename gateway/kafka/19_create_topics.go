@@ -33,18 +33,8 @@ func (s *Server) createTopics(c *conn.Call, req *kmsg.CreateTopicsRequest) {
 		}
 		return q
 	}
-	askController(s, requestTimeout(req.TimeoutMillis), build, func(q *msg.CreateTopics, err error) {
-		if err != nil || req.ValidateOnly {
-			c.Reply(s.createTopicsResponse(req, q, err))
-			return
-		}
-		var created []msg.TopicID
-		for _, t := range q.Topics {
-			if t.Err == nil {
-				created = append(created, t.ID)
-			}
-		}
-		s.Broker.AwaitLeaders(created, func() { c.Reply(s.createTopicsResponse(req, q, nil)) })
+	s.Broker.DecideNewTopics(requestTimeout(req.TimeoutMillis), build, func(q *msg.CreateTopics, err error) {
+		c.Reply(s.createTopicsResponse(req, q, err))
 	})
 }
 

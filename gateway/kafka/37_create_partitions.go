@@ -22,17 +22,11 @@ func (s *Server) createPartitions(c *conn.Call, req *kmsg.CreatePartitionsReques
 		return
 	}
 	build := func() *msg.CreatePartitions { return createPartitionsRequest(req) }
-	askController(s, requestTimeout(req.TimeoutMillis), build, func(q *msg.CreatePartitions, err error) {
-		reply := func() { c.Reply(createPartitionsResponse(req, q, err)) }
-		if err != nil || req.ValidateOnly {
-			reply()
-			return
-		}
-		s.Broker.AwaitLeaders(s.idsOf(q.Topics), reply)
+	s.Broker.DecideNewPartitions(requestTimeout(req.TimeoutMillis), build, func(q *msg.CreatePartitions, err error) {
+		c.Reply(createPartitionsResponse(req, q, err))
 	})
 }
 
-// createPartitionsRequest returns the request to the controller.
 func createPartitionsRequest(req *kmsg.CreatePartitionsRequest) *msg.CreatePartitions {
 	q := &msg.CreatePartitions{ValidateOnly: req.ValidateOnly}
 	for _, t := range req.Topics {
@@ -43,17 +37,6 @@ func createPartitionsRequest(req *kmsg.CreatePartitionsRequest) *msg.CreateParti
 		q.Topics = append(q.Topics, topic)
 	}
 	return q
-}
-
-func (s *Server) idsOf(topics []*msg.ExpandedTopic) []msg.TopicID {
-	image := s.Image()
-	var ids []msg.TopicID
-	for _, t := range topics {
-		if found, ok := image.Topic(t.Name); ok && t.Err == nil {
-			ids = append(ids, found.ID)
-		}
-	}
-	return ids
 }
 
 func createPartitionsResponse(req *kmsg.CreatePartitionsRequest, q *msg.CreatePartitions, requestErr error) *kmsg.CreatePartitionsResponse {

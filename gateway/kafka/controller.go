@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
@@ -15,11 +16,8 @@ func askController[Q admin.Request](s *Server, timeout time.Duration, build func
 	admin.Decide(s.Broker.Admin(), timeout, build, answer)
 }
 
-// requestTimeout converts a request's timeout. It is limited to an hour, so that a client can't hold memory for
-// longer.
-func requestTimeout(ms int32) time.Duration {
-	return min(max(0, time.Duration(ms)*time.Millisecond), time.Hour)
-}
+// requestTimeout converts a request's timeout.
+func requestTimeout(ms int32) time.Duration { return broker.ChangeTimeout(int64(ms)) }
 
 // errorText returns the message for an error, or nil. It omits the name of the error code, which clients print
 // themselves.

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -81,13 +82,7 @@ func (s *Server) chargeNewTopics(c *conn.Call, req *kmsg.CreateTopicsRequest) bo
 
 func (s *Server) chargeNewPartitions(c *conn.Call, req *kmsg.CreatePartitionsRequest) bool {
 	image := s.Image()
-	count := func(t *kmsg.CreatePartitionsRequestTopic) int {
-		topic, ok := image.Topic(t.Topic)
-		if !ok {
-			return 0
-		}
-		return max(int(t.Count)-len(topic.Partitions), 0)
-	}
+	count := func(t *kmsg.CreatePartitionsRequestTopic) int { return broker.AddedPartitions(image, t.Topic, t.Count) }
 	return req.ValidateOnly || chargeMutations(s, c, 3, &req.Topics, count,
 		func(resp *kmsg.CreatePartitionsResponse, t *kmsg.CreatePartitionsRequestTopic, text *string) {
 			out := kmsg.NewCreatePartitionsResponseTopic()

@@ -137,6 +137,9 @@
 //   - Reading a partition is answered with THROTTLING_QUOTA_EXCEEDED, which tells when to try again.
 //   - A tail has gaps, if its client has logged in. Tails of other clients are not limited.
 //
+// For a client that has authenticated, creating, expanding or deleting a topic beyond controller_mutation_rate fails with
+// THROTTLING_QUOTA_EXCEEDED.
+//
 // An address that opens more connections than connection_creation_rate allows gets them closed at once. Clients that connect
 // by WebSocket without a login are limited in what they read only.
 //

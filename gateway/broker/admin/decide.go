@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/broker/route"
 )
 
 const (
@@ -33,7 +34,7 @@ type Options struct {
 	// At finds the controller of any node.
 	At msg.Locate
 	// Directory knows the leader of the metadata log.
-	Directory Directory
+	Directory route.Leaders
 	// Image returns this node's image of the cluster. It may be called from any goroutine.
 	Image func() *metadata.Image
 	// Configs resolves the configs of topics.
@@ -41,11 +42,6 @@ type Options struct {
 	Clock   clock.Clock
 	// Name is different for all clients of a cluster that exist at the same time.
 	Name string
-}
-
-// Directory is the part of msg.Directory that a client needs.
-type Directory interface {
-	Leadership(tp msg.TopicPartition) (msg.Leadership, bool)
 }
 
 // Client sends admin requests. It is safe for concurrent use.
@@ -61,6 +57,11 @@ type Client struct {
 // New creates a client.
 func New(o Options) *Client { return &Client{Options: o, created: o.Clock.Now().UnixNano()} }
 
+// Router returns the router to the coordinators of all nodes.
+func (c *Client) Router() route.Router {
+	return route.Router{Image: c.Image, Leaders: c.Directory, At: c.At, Clock: c.Clock}
+}
+
 // nameAttempt returns a name that no other request to the controller has (msg.Completion.Attempt).
 func (c *Client) nameAttempt() string {
 	return fmt.Sprintf("%s-%x-%x", c.Name, c.created, c.attempts.Add(1))
@@ -74,10 +75,7 @@ func (c *Client) Stop() {
 }
 
 // Request is a request to the controller.
-type Request interface {
-	msg.Request
-	Slot() *msg.Completion
-}
+type Request = route.Request
 
 // petition is an admin request that has not been answered.
 type petition[Q Request] struct {

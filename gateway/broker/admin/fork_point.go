@@ -102,28 +102,18 @@ func (s *forkSource) askLeader(p int, q *msg.SurveyPartition) error {
 // Committing asks all coordinators, as a producer id doesn't say which is its own. If one doesn't respond, it may be that of any
 // producer that the others don't know.
 func (s *forkSource) Committing(open []msg.OpenTransaction) (map[int64]bool, error) {
-	coordinators, _ := s.client.Image().Topic(msg.TransactionsTopic)
-	var mu sync.Mutex
-	committing := map[int64]bool{}
-	unreachable := eachPartition(coordinators, func(p int) error {
-		leader, err := s.client.leaderOf(msg.TopicPartition{Topic: coordinators.ID, Partition: int32(p)})
-		if err != nil {
-			return err
-		}
-		q := &msg.ListTransactions{}
-		if err := s.client.request(leader, msg.TransactionCoordinator(int32(p)), q); err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		for _, t := range q.Transactions {
+	committing, unreachable, listed := map[int64]bool{}, false, make(chan struct{})
+	s.client.Router().ListTransactions(forkTimeout, func(all []msg.DescribedTransaction, failures []error) {
+		for _, t := range all {
 			committing[t.ID] = t.State == "PrepareCommit"
 		}
-		return nil
+		unreachable = len(failures) > 0
+		close(listed)
 	})
+	<-listed
 	for _, o := range open {
 		if _, known := committing[o.ProducerID]; !known {
-			committing[o.ProducerID] = unreachable != nil
+			committing[o.ProducerID] = unreachable
 		}
 	}
 	return committing, nil

@@ -1,84 +1,57 @@
 package explain
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/route"
 )
 
 // askTimeout limits how long the actors of other nodes are waited for.
 const askTimeout = 10 * time.Second
 
-// askCoordinator sends a request to the coordinator of a group or a transactional id, and waits for the answer. topic is
-// the one with the coordinators' states, and actor returns the name of the coordinator for one of its partitions.
-func askCoordinator(c *admin.Client, topic *metadata.Topic, actor func(int32) string, key string, q admin.Request) error {
-	number := msg.GroupPartition(key, len(topic.Partitions))
-	led, _ := c.Directory.Leadership(msg.TopicPartition{Topic: topic.ID, Partition: number})
-	if led.Leader == msg.NoNode {
-		return msg.Errorf(kerr.CoordinatorNotAvailable, "the coordinator of %s is being elected: try again", key)
-	}
-	e := newErrands(c)
-	e.send(led.Leader, actor(number), q)
-	errs := e.wait(askTimeout)
-	if err, answered := errs[q]; answered {
-		return err
-	}
-	return msg.Errorf(kerr.RequestTimedOut, "node %d, which coordinates %s, did not answer within %s", led.Leader, key, askTimeout)
+// askCoordinator sends a request to the coordinator of a group or a transactional id, and waits for the answer. After an error the
+// request must not be read, as it may still be answered.
+func askCoordinator(c *admin.Client, kind *route.Kind, key string, q route.Request) error {
+	var result error = msg.Errorf(kerr.RequestTimedOut, "the coordinator of %s did not answer within %s", key, askTimeout)
+	await(c, func(g *route.Gather) {
+		deliver := g.Expect()
+		c.Router().Send(kind, key, q, func(err error) { deliver(func() { result = err }) })
+	})
+	return result
 }
 
-// errands is a set of requests to actors on any nodes, whose answers are awaited together.
-type errands struct {
-	client  *admin.Client
-	answers chan answered
-	sent    int
-}
-
-type answered struct {
-	q   admin.Request
-	err error
-}
-
-func newErrands(c *admin.Client) *errands {
-	return &errands{client: c, answers: make(chan answered, 16)}
-}
-
-func (e *errands) send(node msg.NodeID, actor string, q admin.Request) {
-	e.sent++
-	answers := e.answers
-	q.Slot().Done = func(err error) { go func() { answers <- answered{q, err} }() }
-	if err := e.client.At(node, actor).Post(q); err != nil {
-		q.Refuse(err)
-	}
-}
-
-// wait returns the requests that were answered within the given time, with their errors. The other requests must not
-// be read, as they may still be answered.
-func (e *errands) wait(most time.Duration) map[admin.Request]error {
-	late := make(chan struct{})
-	timer := e.client.Clock.AfterFunc(most, func() { close(late) })
-	defer timer.Stop()
-	got := map[admin.Request]error{}
-	for len(got) < e.sent {
-		select {
-		case a := <-e.answers:
-			got[a.q] = a.err
-		case <-late:
-			e.drain(e.sent - len(got))
-			return got
+// askNodes sends requests to an actor of several nodes, and returns the nodes that have answered in time and without an error. The
+// requests to the others must not be read.
+func askNodes[Q route.Request](c *admin.Client, actor string, requests map[msg.NodeID]Q) (answered []msg.NodeID) {
+	await(c, func(g *route.Gather) {
+		for node, q := range requests {
+			deliver := g.Expect()
+			q.Slot().Done = func(err error) {
+				deliver(func() {
+					if err == nil {
+						answered = append(answered, node)
+					}
+				})
+			}
+			if err := c.At(node, actor).Post(q); err != nil {
+				q.Refuse(err)
+			}
 		}
-	}
-	return got
+	})
+	slices.Sort(answered)
+	return answered
 }
 
-// drain receives late answers, so that their goroutines end.
-func (e *errands) drain(n int) {
-	go func() {
-		for range n {
-			<-e.answers
-		}
-	}()
+// await waits for the answers that send expects, for askTimeout at most.
+func await(c *admin.Client, send func(*route.Gather)) {
+	over := make(chan struct{})
+	g := route.NewGather(c.Clock, askTimeout, func(int) { close(over) })
+	send(g)
+	g.Seal()
+	<-over
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/intake"
 )
 
@@ -32,12 +33,11 @@ const rateSpan = time.Second
 // Group returns the events that a group's coordinator remembers, and explains why the group lags. The client must have the right to
 // describe the group. Like Kafka's ConsumerGroupDescribe, Group refuses those who may not describe all topics of the group.
 func Group(c *admin.Client, authority *auth.Authority, client *auth.Client, name string) (*GroupStory, error) {
-	topic, found := c.Image().Topic(msg.OffsetsTopic)
-	if !found {
+	if _, found := c.Image().Topic(msg.OffsetsTopic); !found {
 		return nil, msg.Errorf(kerr.GroupIDNotFound, "group %s does not exist: no client has used a consumer group yet", name)
 	}
 	response := &msg.ExplainGroup{Group: name}
-	if err := askCoordinator(c, topic, msg.GroupCoordinator, name, response); err != nil {
+	if err := askCoordinator(c, route.Groups, name, response); err != nil {
 		return nil, err
 	}
 	for _, p := range response.Partitions {
@@ -87,11 +87,7 @@ type logSpan struct{ start, end int64 }
 
 // logSpans asks the nodes that lead the partitions for the spans of their logs.
 func logSpans(c *admin.Client, progress []msg.GroupProgress) []logSpan {
-	type part struct {
-		asked  *msg.ReadLogs
-		places []int
-	}
-	spans, nodes := make([]logSpan, len(progress)), map[msg.NodeID]*part{}
+	spans, requests, places := make([]logSpan, len(progress)), map[msg.NodeID]*msg.ReadLogs{}, map[msg.NodeID][]int{}
 	for i, p := range progress {
 		spans[i] = logSpan{-1, -1}
 		topic, found := c.Image().Topic(p.Topic)
@@ -102,23 +98,17 @@ func logSpans(c *admin.Client, progress []msg.GroupProgress) []logSpan {
 		if led.Leader == msg.NoNode {
 			continue
 		}
-		if nodes[led.Leader] == nil {
-			nodes[led.Leader] = &part{asked: &msg.ReadLogs{}}
+		if requests[led.Leader] == nil {
+			requests[led.Leader] = &msg.ReadLogs{}
 		}
-		n := nodes[led.Leader]
-		n.asked.Logs = append(n.asked.Logs, msg.TopicPartitions{Topic: topic.ID, Partitions: []int32{p.Partition}})
-		n.places = append(n.places, i)
+		q := requests[led.Leader]
+		q.Logs = append(q.Logs, msg.TopicPartitions{Topic: topic.ID, Partitions: []int32{p.Partition}})
+		places[led.Leader] = append(places[led.Leader], i)
 	}
-	e := newErrands(c)
-	for node, n := range nodes {
-		e.send(node, msg.LogsName, n.asked)
-	}
-	errs := e.wait(askTimeout)
-	for _, n := range nodes {
-		if err, answered := errs[n.asked]; answered && err == nil {
-			for i, place := range n.places[:min(len(n.places), len(n.asked.Starts), len(n.asked.Ends))] {
-				spans[place] = logSpan{n.asked.Starts[i], n.asked.Ends[i]}
-			}
+	for _, node := range askNodes(c, msg.LogsName, requests) {
+		q := requests[node]
+		for i, place := range places[node][:min(len(places[node]), len(q.Starts), len(q.Ends))] {
+			spans[place] = logSpan{q.Starts[i], q.Ends[i]}
 		}
 	}
 	return spans
@@ -139,24 +129,17 @@ func (s *GroupStory) look(c *admin.Client, progress []msg.GroupProgress) {
 			clients = append(clients, one)
 		}
 	}
-	e := newErrands(c)
-	var asked []*msg.DescribeReaders
+	requests := map[msg.NodeID]*msg.DescribeReaders{}
 	for _, n := range c.Image().Nodes() {
 		if !n.Fenced {
-			q := &msg.DescribeReaders{Clients: clients}
-			asked = append(asked, q)
-			e.send(n.ID, msg.ReadersName, q)
+			requests[n.ID] = &msg.DescribeReaders{Clients: clients}
 		}
 	}
-	errs := e.wait(askTimeout)
-	all := true
+	answered := askNodes(c, msg.ReadersName, requests)
+	all := len(answered) == len(requests) // the member may fetch from a node that is silent
 	var readers []msg.Reader
-	for _, q := range asked {
-		if err, answered := errs[q]; !answered || err != nil {
-			all = false // the member may fetch from that node
-			continue
-		}
-		readers = append(readers, q.Readers...)
+	for _, node := range answered {
+		readers = append(readers, requests[node].Readers...)
 	}
 	for i := range s.Partitions {
 		topic, found := c.Image().Topic(progress[i].Topic)

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/broker/route"
 )
 
 // Transaction is the response to GET /admin/transactions/ID/why and POST /admin/transactions/ID/abort: a transactional id
@@ -73,11 +74,10 @@ func AbortTransaction(c *admin.Client, authority *auth.Authority, client *auth.C
 }
 
 func askTransactions(c *admin.Client, id string, q admin.Request) error {
-	topic, found := c.Image().Topic(msg.TransactionsTopic)
-	if !found {
+	if _, found := c.Image().Topic(msg.TransactionsTopic); !found {
 		return msg.Errorf(kerr.TransactionalIDNotFound, "transactional id %q does not exist: no client has used transactions yet", id)
 	}
-	return askCoordinator(c, topic, msg.TransactionCoordinator, id, q)
+	return askCoordinator(c, route.Transactions, id, q)
 }
 
 func newTransaction(d *msg.DescribedTransaction) *Transaction {

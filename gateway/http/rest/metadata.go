@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 var metadataRoutes = []route{
@@ -52,12 +51,8 @@ type Offsets struct {
 }
 
 func listBrokers(q *request) (any, error) {
-	var c model.Cluster
-	if err := q.records.Administer(q.Context(), q.client, protocol.DescribeCluster, nil, &c); err != nil {
-		return nil, err
-	}
 	all := Brokers{Brokers: []int32{}}
-	for _, n := range c.Nodes {
+	for _, n := range q.api.o.Broker().DescribeCluster().Nodes {
 		if !n.Fenced {
 			all.Brokers = append(all.Brokers, n.ID)
 		}
@@ -65,33 +60,11 @@ func listBrokers(q *request) (any, error) {
 	return all, nil
 }
 
-func listTopics(q *request) (any, error) {
-	var t model.Topics
-	if err := q.records.Administer(q.Context(), q.client, protocol.ListTopics, nil, &t); err != nil {
-		return nil, err
-	}
-	names := []string{}
-	for _, t := range t.Topics {
-		names = append(names, t.Name)
-	}
-	slices.Sort(names)
-	return names, nil
-}
+func listTopics(q *request) (any, error) { return q.api.o.Broker().TopicNames(q.client), nil }
 
 // describe returns the topic that the path names.
 func (q *request) describe() (model.TopicInfo, error) {
-	var t model.Topics
-	name := q.PathValue("topic")
-	err := q.records.Administer(q.Context(), q.client, protocol.DescribeTopics, model.Names{Names: []string{name}}, &t)
-	switch {
-	case err != nil:
-		return model.TopicInfo{}, err
-	case len(t.Topics) != 1:
-		return model.TopicInfo{}, fail(codeFailed, "topic %s could not be described", name)
-	case t.Topics[0].Error != nil:
-		return model.TopicInfo{}, t.Topics[0].Error
-	}
-	return t.Topics[0], nil
+	return q.api.o.Broker().DescribeTopic(q.client, q.PathValue("topic"))
 }
 
 func getTopic(q *request) (any, error) {

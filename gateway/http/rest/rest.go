@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
@@ -18,6 +19,8 @@ import (
 
 // Options configure an API.
 type Options struct {
+	// Broker returns the broker, which exists once Records returns something.
+	Broker func() *broker.Broker
 	// Records returns what sends requests to the cluster, or nil while the node is starting.
 	Records func() *intake.API
 	// Schemas converts keys and values with schemas. Nil disables the formats that have them.

@@ -1,10 +1,9 @@
-// Package operate answers the administration requests of NATS clients: topics, configs, groups, and producer ids
+// Package operate serves the administration requests of NATS clients: topics, configs, groups, producer ids and transactions
 // (gateway/nats/protocol, AdminSubject).
 //
-// Requests are decided in the same place as those of Kafka clients: changes by the controller (gateway/broker/admin), groups
-// by their coordinators. Each request is answered once, with Kafka's error codes, and with a separate error for each
-// item that failed. The number of requests in flight is bounded. The package must never block the reading goroutine.
+// It decodes a request, calls gateway/broker, which authorizes and carries it out, and encodes the result. Each request gets one
+// response, with Kafka's error codes, and with a separate error for each item that failed. The package must never block the reading
+// goroutine.
 //
-// Reading order: requests.go (receiving and answering), topics.go, changes.go, groups.go,
-// transactions.go.
+// requests.go receives and responds. verbs.go has the broker's method for each verb.
 package operate

@@ -6,58 +6,33 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
-	"github.com/troupe/troupe/gateway/validate"
 )
 
-const (
-	// maxInFlight is the maximum number of requests in flight of one principal. All together may have twice as many.
-	maxInFlight = 256
-	// maxPending is the maximum size of the responses that are queued for the NATS server. Above it, requests are rejected.
-	maxPending = 32 << 20
-	// defaultTimeout is the time limit for a change, maxTimeout the highest limit that a client can request.
-	defaultTimeout = 30 * time.Second
-	maxTimeout     = time.Hour
-)
+// maxPending is the maximum size of the responses that are queued for the NATS server. Above it, requests are rejected.
+const maxPending = 32 << 20
 
 // Options of an API.
 type Options struct {
 	Node msg.NodeID
 	// Dial connects to the node's own NATS server. Token authenticates the connection.
-	Dial  func() (net.Conn, error)
-	Token string
-	// Image returns the cluster metadata as this node knows it. Directory knows the leaders. At finds actors on any
-	// node.
-	Image     func() *metadata.Image
-	Directory msg.Directory
-	At        msg.Locate
-	Admin     *admin.Client
-	Configs   *validate.Configs
-	// ProducerID calls its argument with a new, unique producer id.
-	ProducerID func(func(int64, error))
-	// EnsureTransactions calls its argument when there are transaction coordinators, or with the reason why there are none.
-	// Transactions sends a request to the coordinator of a transactional id, on whichever node that is.
-	EnsureTransactions func(func(*metadata.Topic, error))
-	Router             route.Router
-	// WhenOpen calls its argument when a topic can be published to, or after a timeout.
-	WhenOpen func(msg.TopicID, func())
-	// Authority decides what clients that have logged in may do.
-	Authority *auth.Authority
+	Dial   func() (net.Conn, error)
+	Token  string
+	Broker *broker.Broker
+	// WhenOpen calls its argument when new topics can be published to, or after a timeout.
+	WhenOpen func([]msg.TopicID, func())
 	// Expansion is the node's memory for what requests expand to. If nil, it has no limit.
 	Expansion *budget.Budget
 	Clock     clock.Clock
@@ -66,16 +41,15 @@ type Options struct {
 
 // API answers administration requests. It is safe for concurrent use.
 type API struct {
-	o        Options
-	conn     *wire.Conn
-	inFlight *budget.Budget
+	o    Options
+	conn *wire.Conn
 	// turns lets few requests at a time describe topics. Principals take turns at it.
 	turns *budget.Budget
 }
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*API, error) {
-	api := &API{o: o, inFlight: budget.New(2 * maxInFlight), turns: budget.New(2)}
+	api := &API{o: o, turns: budget.New(2)}
 	var err error
 	api.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-operators", o.Node), Clock: o.Clock,
 		Log: o.Log})
@@ -98,19 +72,9 @@ type request struct {
 	reply []byte
 	body  []byte
 	once  sync.Once
-	// slot and memory are held until the response is sent.
-	slot, memory budget.Reservation
-	turn         budget.Reservation
-}
-
-// verbs maps each verb to its handler.
-var verbs = map[string]func(*request){
-	protocol.ListTopics: (*request).listTopics, protocol.DescribeTopics: (*request).describeTopics,
-	protocol.CreateTopics: (*request).createTopics, protocol.DeleteTopics: (*request).deleteTopics,
-	protocol.CreatePartitions: (*request).createPartitions, protocol.AlterConfigs: (*request).alterConfigs,
-	protocol.DescribeCluster: (*request).describeCluster, protocol.InitProducerID: (*request).initProducerID,
-	protocol.InitTransactions: (*request).initTransactions, protocol.EndTransaction: (*request).endTransaction,
-	protocol.ListGroups: (*request).listGroups, protocol.DeleteGroups: (*request).deleteGroups,
+	// slot and memory are held until the response is sent. slot is nil for a request that has got none.
+	slot         *budget.Reservation
+	memory, turn budget.Reservation
 }
 
 // Receive handles a request of a client, which is nil if it did not have to log in. Without a reply subject it does nothing,
@@ -125,15 +89,16 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 	if from != nil {
 		principal = from.Principal
 	}
-	r.slot, r.memory, r.turn = api.inFlight.For(principal), api.o.Expansion.For(principal), api.turns.For(principal)
+	r.memory, r.turn = api.o.Expansion.For(principal), api.turns.For(principal)
 	answer := verbs[r.verb]
-	switch {
-	case answer == nil:
+	if answer == nil {
 		r.fail(msg.Errorf(kerr.InvalidRequest, "asking for %q: there is no such verb", r.verb))
-	case !r.slot.TryGrow(1):
-		r.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"%s: %s has used its share of the requests in flight on this node, at most %d; nothing was done, try again", r.verb, principal,
-			maxInFlight))
+		return
+	}
+	var err error
+	switch r.slot, err = api.o.Broker.AdminSlot(from, r.verb); {
+	case err != nil:
+		r.fail(err)
 	case api.conn.Pending() > maxPending:
 		r.fail(r.tooMuchQueued())
 	default:
@@ -189,14 +154,6 @@ func (r *request) read(to any) bool {
 	return true
 }
 
-// timeout returns the time limit for a request of a client that asks for ms milliseconds.
-func (r *request) timeout(ms int64) time.Duration {
-	if ms <= 0 {
-		return defaultTimeout
-	}
-	return min(time.Duration(min(ms, maxTimeout.Milliseconds()))*time.Millisecond, maxTimeout)
-}
-
 // respond answers the request. Only the first answer is sent.
 func (r *request) respond(body any) { r.answer(nil, body) }
 
@@ -213,7 +170,9 @@ func (r *request) tooLarge() error {
 
 func (r *request) answer(header []byte, body any) {
 	r.once.Do(func() {
-		r.slot.Release()
+		if r.slot != nil {
+			r.slot.Release()
+		}
 		defer r.memory.Release()
 		text, err := json.Marshal(body)
 		if err != nil {

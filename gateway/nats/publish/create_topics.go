@@ -1,14 +1,13 @@
 package publish
 
 import (
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -33,10 +32,10 @@ func newTopicCreation() topicCreation {
 }
 
 const (
-	// createTimeout limits how long a message waits for its topic to be created, leadersTimeout for the topic's
-	// leaders.
-	createTimeout  = 2 * time.Second
-	leadersTimeout = 2 * time.Second
+	// createTimeout limits how long a message waits for the controller to create its topic, and subscriptionsTimeout for the
+	// subscriptions of the topic's leaders.
+	createTimeout        = 2 * time.Second
+	subscriptionsTimeout = 2 * time.Second
 	// subscriptionPollInterval is the interval at which a node looks for the subscriptions of the leaders' nodes, of which
 	// the NATS server does not notify it.
 	subscriptionPollInterval = 2 * time.Millisecond
@@ -47,8 +46,7 @@ const (
 	maxTopicPause = time.Second
 )
 
-// createTopic creates a topic, under the same rule as Kafka's Metadata request, and keeps the message until that is
-// done.
+// createTopic has the broker create a topic, and keeps the message until that is done. gateway/nats/access has authorized it.
 func (api *API) createTopic(topic string, p *parsedMessage) error {
 	c := &api.creating
 	if c.stalled || api.inFlight.full() {
@@ -79,46 +77,35 @@ func (api *API) createQueued() {
 }
 
 func (api *API) requestTopic(topic string) {
-	build := func() *msg.CreateTopics {
-		return &msg.CreateTopics{Topics: []*msg.NewTopic{{Name: topic, Partitions: -1, ReplicationFactor: -1}}}
-	}
-	finished := func() {
-		api.creating.done <- topic
-		api.onReader(api.resumeFinished) // needed unless the reader receives from done in throttleForTopics
-	}
-	admin.Decide(api.o.Admin, createTimeout, build, func(q *msg.CreateTopics, err error) {
-		if err != nil || q.Topics[0].Err != nil {
-			finished()
-			return
-		}
-		api.WhenOpen(q.Topics[0].ID, finished)
+	api.o.Broker.AutoCreate(nil, []string{topic}, createTimeout, func(creation broker.AutoCreation) {
+		api.WhenOpen(creation.Created, func() {
+			api.creating.done <- topic
+			api.onReader(api.resumeFinished) // needed unless the reader receives from done in throttleForTopics
+		})
 	})
 }
 
-// WhenOpen calls f when all partitions of a topic have leaders whose nodes have subscribed to them, as far as this node
-// knows, or after a timeout.
-func (api *API) WhenOpen(id msg.TopicID, f func()) {
-	topic, ok := api.o.Image().TopicByID(id)
-	if !ok || topic.Internal {
-		f()
-		return
+// WhenOpen calls f when the leaders of new topics have subscribed to their partitions, as far as this node knows, or after a timeout. The
+// broker has waited for the leaders, so partitions without one don't count.
+func (api *API) WhenOpen(topics []msg.TopicID, f func()) {
+	var subjects []string
+	for _, id := range topics {
+		topic, ok := api.o.Image().TopicByID(id)
+		if !ok || topic.Internal {
+			continue
+		}
+		for _, p := range broker.PartitionsOf(topic) {
+			if api.o.Broker.Leadership(p).Leader != msg.NoNode {
+				subjects = append(subjects, protocol.LeaderSubject(topic.Name, p.Partition))
+			}
+		}
 	}
-	var all []msg.TopicPartition
-	for n := range topic.Partitions {
-		all = append(all, msg.TopicPartition{Topic: id, Partition: int32(n)})
-	}
-	deadline := api.o.Clock.Now().Add(leadersTimeout)
-	led := func(id msg.TopicPartition) bool {
-		l, known := api.o.Directory.Leadership(id)
-		return known && l.Leader != msg.NoNode
-	}
-	api.o.Leaders.Await(all, deadline, led, func() {
-		clock.Until(api.o.Clock, deadline, subscriptionPollInterval, func() bool {
-			return !slices.ContainsFunc(all, func(id msg.TopicPartition) bool {
-				return !api.o.HasSubscribers(protocol.LeaderSubject(topic.Name, id.Partition))
-			})
-		}, f)
-	})
+	clock.Until(api.o.Clock, api.o.Clock.Now().Add(subscriptionsTimeout), subscriptionPollInterval, func() bool {
+		for len(subjects) > 0 && api.o.HasSubscribers(subjects[0]) {
+			subjects = subjects[1:]
+		}
+		return len(subjects) == 0
+	}, f)
 }
 
 // resumeFinished continues with the messages whose topics are done. It runs on the reading goroutine.

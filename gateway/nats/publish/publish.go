@@ -12,9 +12,8 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -37,9 +36,8 @@ type Options struct {
 	// all.
 	Image     func() *metadata.Image
 	Directory msg.Directory
-	// Leaders waits for leaders of partitions, as Directory knows them.
-	Leaders *leaders.Watch
-	Admin   *admin.Client
+	// Broker creates missing topics.
+	Broker *broker.Broker
 	// Static are the broker configs from flags, environment and file.
 	Static map[string]string
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.
