@@ -3,8 +3,10 @@ package node
 import (
 	"fmt"
 
+	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/gateway/validate"
 )
 
@@ -12,13 +14,33 @@ import (
 func (n *Node) openBroker() error {
 	controller := n.adminClient()
 	n.gateways.admin.Store(controller)
-	n.gateways.broker.Store(broker.New(broker.Options{
+	o := broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.watch, At: n.actors.system.At,
 		Calls: n.network.calls,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
-		Configs: validate.NewConfigs(n.o.ID, n.static()),
-	}))
+		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas,
+	}
+	if n.listeners.http != nil {
+		var err error
+		if n.gateways.previous, err = previous.Open(previous.Options{
+			Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
+		}); err != nil {
+			return err
+		}
+		o.PreviousAppender = n.gateways.previous
+	}
+	n.gateways.broker.Store(broker.New(o))
 	return nil
+}
+
+// closeBroker ends the broker's requests. The protocols have responded to theirs, as far as they wait for that.
+func (n *Node) closeBroker() {
+	if b := n.gateways.broker.Load(); b != nil {
+		b.CloseAppends()
+	}
+	if n.gateways.previous != nil {
+		n.gateways.previous.Close()
+	}
 }
 
 // adminClient returns the node's client for requests to the controller. Only the steps of the start call it, once the actors exist.

@@ -21,7 +21,6 @@ func (n *Node) servePublishers(context.Context) error {
 		HasSubscribers: n.deps.nats.HasClientSubscribers, Pace: n.pacePublishers,
 		Image: n.image.Load, Directory: n.actors.host, Broker: n.gateways.broker.Load(), Static: n.static(), Clock: n.o.Clock, Log: n.log,
 		HeldBytes: budgetsFor(n.o.Memory).publishers, Schemas: n.schemas,
-		Expansion: n.expansion,
 	})
 	if err != nil {
 		return err

@@ -36,6 +36,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.closeIntake(ctx)
 	n.closeConsumers(ctx)
 	note("answering publishers", n.closePublishers(ctx))
+	n.closeBroker()
 	if logins := n.gateways.logins.Load(); logins != nil {
 		logins.Close()
 	}

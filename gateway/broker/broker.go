@@ -12,6 +12,8 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/produce"
+	"github.com/troupe/troupe/gateway/broker/producer"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/gateway/validate"
@@ -29,10 +31,14 @@ type Options struct {
 	At msg.Locate
 	// Calls carry records to and from the brokers of other nodes, from metadata.BrokerLevel on.
 	Calls *remote.Calls
+	// PreviousAppender takes the place of Calls for appends below that level. If nil, only this node's partitions can be reached then.
+	PreviousAppender PreviousAppender
 	// Admin sends requests to the controller.
 	Admin *admin.Client
 	// Configs resolves the configs of this node, and of topics.
 	Configs *validate.Configs
+	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.
+	Schemas validate.Schemas
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
@@ -49,11 +55,15 @@ type Broker struct {
 	producerIDs producerIDs
 	// administering has a slot for each administrative request in flight.
 	administering *budget.Budget
+	queues        *produce.Queues
+	producer      *producer.Producer
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
-	return &Broker{o: o, administering: budget.New(2 * maxAdministering)}
+	b := &Broker{o: o, administering: budget.New(2 * maxAdministering)}
+	b.openAppends()
+	return b
 }
 
 // Admin returns the client for requests to the controller. It authorizes nothing.

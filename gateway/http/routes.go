@@ -104,7 +104,7 @@ func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 		clk = clock.System()
 	}
 	pages := console.New(console.Options{
-		Kafka: o.Kafka, Admin: o.Admin, Records: o.Records, Client: clientOf, Authority: o.Authority,
+		Kafka: o.Kafka, Admin: o.Admin, Records: o.Records, Broker: o.Broker, Client: clientOf, Authority: o.Authority,
 		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log,
 		Administers: func(q *http.Request) error { return gate.checkAddress(o.AdminAnywhere, q) },
 	})

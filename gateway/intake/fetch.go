@@ -182,7 +182,7 @@ func (f *Fetched) fetchOnce(ctx context.Context, credit int) error {
 		return msg.Errorf(kerr.TopicAuthorizationFailed, "reading %s: %s may not do this", f.topic, c.Principal)
 	}
 	if pause := a.o.Quotas.Pause(c, quota.Consumed); pause > 0 {
-		return &Throttled{Quota: "consumer_byte_rate", Pause: pause}
+		return &quota.Throttled{Quota: "consumer_byte_rate", Pause: pause}
 	}
 	text, err := json.Marshal(q)
 	if err != nil {

@@ -31,13 +31,9 @@ type Options struct {
 	Image func() *metadata.Image
 	// Directory knows the leaders of all partitions.
 	Directory msg.Directory
-	// ProducerID calls back with the id for an idempotent producer, which was never used before.
-	ProducerID func(func(int64, error))
 	// Group and Fetch handle requests. They neither block nor keep the message.
 	Group func(*consume.Caller, *wire.Message)
 	Fetch func(*wire.Message, msg.FrameMemory)
-	// EnsureTopic is that of the broker.
-	EnsureTopic func(*auth.Client, string, func(error))
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
@@ -49,22 +45,14 @@ type Options struct {
 	Random io.Reader
 }
 
-// maxPublishing bounds the records that are not acknowledged yet, in bytes. One principal gets half of it, and one request
-// at a time may exceed it. The others wait.
-const maxPublishing = 16 << 20
-
 // API sends requests. It is safe for concurrent use.
 type API struct {
 	o     Options
 	conn  *wire.Conn
 	inbox string // prefix of the subjects on which answers arrive
 
-	lastCall   atomic.Int64
-	calls      sync.Map // number → *call
-	publishing *budget.Budget
-	producers  producers
-	// lastKeyless counts the requests with records that have no key.
-	lastKeyless atomic.Uint32
+	lastCall atomic.Int64
+	calls    sync.Map // number → *call
 
 	closing chan struct{}
 	once    sync.Once
@@ -80,7 +68,7 @@ func Open(o Options) (*API, error) {
 	}
 	a := &API{
 		o: o, inbox: fmt.Sprintf("%shttp-%d-%s.", consume.RelayInbox, o.Node, hex.EncodeToString(random[:])),
-		publishing: budget.New(maxPublishing), closing: make(chan struct{}),
+		closing: make(chan struct{}),
 	}
 	var err error
 	a.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-http", o.Node), Lost: a.connectionLost,

@@ -274,3 +274,6 @@ func (m *Member) Leave(ctx context.Context, c *auth.Client) error {
 func (m *Member) ask(ctx context.Context, c *auth.Client, verb string, question, answer any) error {
 	return m.api.ask(ctx, protocol.GroupSubject(m.group, verb), question, answer, func(q *wire.Message) { m.api.o.Group(m.caller(c), q) })
 }
+
+// recordOverhead is what a record counts besides its fields, in bytes.
+const recordOverhead = 200

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/validate"
@@ -180,23 +181,17 @@ func (p *produceRequest) findTopic(image *metadata.Image, requested *kmsg.Produc
 	if p.acks < -1 || p.acks > 1 {
 		return nil, validate.Refuse(kerr.InvalidRequiredAcks, "acks must be -1, 0 or 1")
 	}
-	topic, found := image.Topic(name)
-	switch {
-	case !found:
-		return nil, &validate.Refusal{Code: kerr.UnknownTopicOrPartition}
-	case topic.Internal:
-		return nil, validate.Refuse(kerr.InvalidTopicException, "clients do not write to internal topics")
-	}
-	return topic, nil
+	topic, _ := image.Topic(name)
+	return topic, produce.CheckTopic(topic)
 }
 
 func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadata.Topic, requested *kmsg.ProduceRequestTopicPartition,
 	out *kmsg.ProduceResponseTopicPartition, now time.Time) {
 	partition := msg.TopicPartition{Topic: topic.ID, Partition: requested.Partition}
-	target, view, err := p.server.findAppendTarget(topic, requested.Partition)
-	if err != nil {
-		p.redirect(out, err, partition)
-		p.setError(out, &validate.Refusal{Code: err, Message: partitionErrorText(view, err)})
+	target, refusal := produce.Target(p.server.Directory, p.server.Node, topic, requested.Partition, p.server.Clock.Now())
+	if refusal != nil {
+		p.redirect(out, refusal.Code, partition)
+		p.setError(out, refusal)
 		return
 	}
 	config := p.server.configs.Topic(image, topic)
@@ -204,12 +199,9 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 		p.validateStored(partition, target, config, requested, out)
 		return
 	}
-	batch, refusal := p.validateBatch(requested.Records, config, now)
+	batch, refusal := p.validateBatch(requested.Records, image, config, now)
 	if refusal == nil {
 		refusal = p.checks.AwaitSchemas(batch, topic.Name, config, p.server.Schemas)
-	}
-	if refusal == nil && !hasTransactions(image) {
-		refusal = validate.RefuseTransaction(batch)
 	}
 	if refusal != nil {
 		p.setError(out, refusal)
@@ -247,7 +239,8 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 
 // validateBatch does the checks of a partition's records that don't depend on the partition's state, and returns the
 // batch as it is to be stored.
-func (p *produceRequest) validateBatch(records []byte, config *msg.TopicConfig, now time.Time) (record.Batch, *validate.Refusal) {
+func (p *produceRequest) validateBatch(records []byte, image *metadata.Image, config *msg.TopicConfig, now time.Time) (record.Batch,
+	*validate.Refusal) {
 	b, refusal := validate.Read(records)
 	if refusal != nil {
 		return nil, refusal
@@ -255,7 +248,7 @@ func (p *produceRequest) validateBatch(records []byte, config *msg.TopicConfig, 
 	if b.Compression() == record.Zstd && p.call.Version < 7 {
 		return nil, validate.Refuse(kerr.UnsupportedCompressionType, "zstd needs Produce version 7")
 	}
-	return p.checks.Admit(b, config, now)
+	return produce.Admit(&p.checks, b, image, config, now)
 }
 
 // post posts the batches to their partitions, in order. If a mailbox is full, it stops and is resumed later.
@@ -270,16 +263,12 @@ func (p *produceRequest) post() {
 		}
 		a := &p.appends[p.next]
 		p.frame.Retain() // until Appended
-		again, err := p.reposter.Post(a.target, &a.Append)
-		if again > 0 {
+		if again := produce.Post(&p.reposter, a.target, &a.Append); again > 0 {
 			p.frame.Release()
 			p.postAfter(again)
 			return
 		}
 		p.next++
-		if err != nil {
-			a.Refuse(err)
-		}
 	}
 	p.call.Started()
 }

@@ -26,17 +26,6 @@ func (s *Server) findLocalLeaderInEpoch(t *metadata.Topic, partition, epoch int3
 	return p, view, err
 }
 
-// findAppendTarget finds the partition to which a client's records are sent. This node leads it, or its leadership is
-// moving. In the second case the records wait there until the new leader is known. If they were rejected at once, the
-// answer could not name the leader, and some clients wait for seconds before they ask again.
-func (s *Server) findAppendTarget(t *metadata.Topic, partition int32) (msg.Partition, msg.View, *kerr.Error) {
-	p, view, err := s.findLocalReplica(t, partition, -1)
-	if err == nil && !view.State().ServesAsLeader(s.Node, s.Clock.Now()) && !view.State().LeadershipMoves() {
-		return p, view, kerr.NotLeaderForPartition
-	}
-	return p, view, err
-}
-
 // findLocalReplica is like findLocalLeaderInEpoch, but accepts any replica on this node.
 func (s *Server) findLocalReplica(t *metadata.Topic, partition, epoch int32) (msg.Partition, msg.View, *kerr.Error) {
 	if t == nil || !t.Has(partition) {

@@ -1,5 +1,25 @@
 package model
 
+import "github.com/troupe/troupe/wal/record"
+
+// Outgoing is a record to publish. Its offset is ignored, and a Timestamp of 0 stands for the time at which it arrives.
+type Outgoing struct {
+	record.Record
+	// Partition is AnyPartition if it is chosen as Kafka's producers do: by the key, if there is one.
+	Partition int32
+	// ID is a message id as NATS clients send it: a record with one that the topic has already is not stored again. It may be "".
+	ID string
+}
+
+// AnyPartition leaves the choice of a record's partition to the node.
+const AnyPartition = -1
+
+// Published says where a record is stored, or why it isn't.
+type Published struct {
+	Ack
+	Err error
+}
+
 // Ack is the answer to a published message, sent when Acks is satisfied.
 type Ack struct {
 	Partition int32 `json:"partition"`

@@ -8,6 +8,18 @@ func PartitionOf(key []byte, partitions int) int32 {
 	return int32(int(murmur2(key)&0x7fffffff) % partitions)
 }
 
+// PartitionFor returns the partition for a record with a key, or else with a message id, as its repetition must reach the same partition
+// to be recognized. decided is false for a record with neither.
+func PartitionFor(key, id []byte, partitions int) (partition int32, decided bool) {
+	switch {
+	case key != nil:
+		return PartitionOf(key, partitions), true
+	case len(id) > 0:
+		return PartitionOf(id, partitions), true
+	}
+	return 0, false
+}
+
 // murmur2 is Austin Appleby's 32-bit MurmurHash2 with Kafka's seed (org.apache.kafka.common.utils.Utils).
 func murmur2(data []byte) uint32 {
 	const seed, m, r = 0x9747b28c, 0x5bd1e995, 24

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console/search"
@@ -24,6 +25,8 @@ type Options struct {
 	Kafka   func() *inprocess.Dialer
 	Admin   func() *admin.Client
 	Records func() *intake.API
+	// Broker returns the broker, which exists once Records returns something.
+	Broker func() *broker.Broker
 	// Client returns who sent a request.
 	Client func(*http.Request) *auth.Client
 	// Authority decides what clients may do. Nil allows everything.

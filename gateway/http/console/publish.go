@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -46,7 +46,7 @@ func publish(q *request) (any, error) {
 	if err := q.decode(&m); err != nil {
 		return nil, err
 	}
-	one := intake.Outgoing{Partition: intake.AnyPartition}
+	one := model.Outgoing{Partition: model.AnyPartition}
 	if m.Partition != nil {
 		if one.Partition = *m.Partition; one.Partition < 0 {
 			return nil, fail(http.StatusUnprocessableEntity, "there is no partition %d", one.Partition)
@@ -65,7 +65,7 @@ func publish(q *request) (any, error) {
 	if err := m.checkHeaders(); err != nil {
 		return nil, err
 	}
-	all, err := q.console.o.Records().Publish(q.Context(), q.client, q.PathValue("topic"), []intake.Outgoing{one})
+	all, err := q.console.o.Broker().AwaitPublish(q.Context(), q.client, q.PathValue("topic"), []model.Outgoing{one})
 	if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func publishEvent(q *request) (any, error) {
 	if format, err := q.format(typeJSON); err != nil || format != "" && format != formatJSON {
 		return nil, fail(http.StatusUnsupportedMediaType, "an event is JSON: send it with the type %s", typeJSON)
 	}
-	if err := q.records.CheckPublish(q.client, q.PathValue("topic")); err != nil {
+	if err := q.api.o.Broker().CheckPublish(q.client, q.PathValue("topic")); err != nil {
 		return nil, err
 	}
 	text, err := q.body(guard.Cost{PerByte: produceCost.PerByte})
@@ -80,7 +80,7 @@ func publishEvent(q *request) (any, error) {
 	if err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "the body is not JSON: %v; nothing was published", err)
 	}
-	one := intake.Outgoing{Record: record.Record{Value: value}, Partition: intake.AnyPartition}
+	one := model.Outgoing{Record: record.Record{Value: value}, Partition: model.AnyPartition}
 	given := q.URL.Query()
 	if given.Has("key") {
 		one.Key = []byte(given.Get("key"))
@@ -90,15 +90,15 @@ func publishEvent(q *request) (any, error) {
 			return nil, err
 		}
 	}
-	sent := []intake.Outgoing{one}
+	sent := []model.Outgoing{one}
 	if err := q.identify(sent); err != nil {
 		return nil, err
 	}
-	all, err := q.records.Publish(q.Context(), q.client, q.PathValue("topic"), sent)
+	all, err := q.api.o.Broker().AwaitPublish(q.Context(), q.client, q.PathValue("topic"), sent)
 	if err != nil {
 		return nil, err
 	}
-	if one.Partition != intake.AnyPartition && errors.Is(all[0].Err, kerr.UnknownTopicOrPartition) {
+	if one.Partition != model.AnyPartition && errors.Is(all[0].Err, kerr.UnknownTopicOrPartition) {
 		return nil, noPartition(q.PathValue("topic"), one.Partition)
 	}
 	return Stored{Partition: all[0].Partition, Offset: all[0].Offset, Time: timeOf(all[0].Timestamp)}, all[0].Err

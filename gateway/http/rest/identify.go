@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 const (
@@ -17,7 +17,7 @@ const (
 )
 
 // identify gives the records of a request with an id of its own ids, too.
-func (q *request) identify(records []intake.Outgoing) error {
+func (q *request) identify(records []model.Outgoing) error {
 	id := strings.Join(slices.Compact(slices.Clone(q.Header.Values(idempotencyKey))), ", ") // two ids are invalid
 	if id == "" {
 		return nil

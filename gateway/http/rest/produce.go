@@ -11,7 +11,6 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -60,7 +59,7 @@ type ProducedOffset struct {
 	Error     *string `json:"error"`
 }
 
-func produce(q *request) (any, error) { return q.produce(intake.AnyPartition) }
+func produce(q *request) (any, error) { return q.produce(model.AnyPartition) }
 
 func produceToPartition(q *request) (any, error) {
 	n, err := q.partition()
@@ -70,7 +69,7 @@ func produceToPartition(q *request) (any, error) {
 	return q.produce(n)
 }
 
-// produce publishes the records of the body. partition is that of the path, or intake.AnyPartition.
+// produce publishes the records of the body. partition is that of the path, or model.AnyPartition.
 func (q *request) produce(partition int32) (any, error) {
 	format, err := q.format(typesV2...)
 	if err != nil {
@@ -80,7 +79,7 @@ func (q *request) produce(partition int32) (any, error) {
 		return nil, err
 	}
 	topic := q.PathValue("topic")
-	if err := q.records.CheckPublish(q.client, topic); err != nil {
+	if err := q.api.o.Broker().CheckPublish(q.client, topic); err != nil {
 		return nil, err
 	}
 	text, err := q.body(produceCost)
@@ -100,7 +99,7 @@ func (q *request) produce(partition int32) (any, error) {
 	key.warnOfUnused("key_schema")
 	value.warnOfUnused("value_schema")
 	if schemaFormats[format] != "" {
-		if err := q.records.Prepare(q.Context(), q.client, topic); err != nil { // before a schema is registered for it
+		if err := q.api.o.Broker().AwaitPreparePublish(q.Context(), q.client, topic); err != nil { // before a schema is registered for it
 			return nil, err
 		}
 	}
@@ -111,11 +110,11 @@ func (q *request) produce(partition int32) (any, error) {
 	if err := q.identify(records); err != nil {
 		return nil, err
 	}
-	all, err := q.records.Publish(q.Context(), q.client, topic, records)
+	all, err := q.api.o.Broker().AwaitPublish(q.Context(), q.client, topic, records)
 	if err != nil {
 		return nil, err
 	}
-	if partition != intake.AnyPartition && errors.Is(all[0].Err, kerr.UnknownTopicOrPartition) {
+	if partition != model.AnyPartition && errors.Is(all[0].Err, kerr.UnknownTopicOrPartition) {
 		return nil, noPartition(topic, partition)
 	}
 	out := newProduced(all)
@@ -162,8 +161,8 @@ func decodeProduce(response http.Header, text []byte) (*produceRequest, error) {
 }
 
 // encodeAll converts the records or the events of a body.
-func (q *request) encodeAll(body *produceRequest, keys, values *encoder, partition int32) ([]intake.Outgoing, error) {
-	all := make([]intake.Outgoing, len(body.Records)+len(body.Events))
+func (q *request) encodeAll(body *produceRequest, keys, values *encoder, partition int32) ([]model.Outgoing, error) {
+	all := make([]model.Outgoing, len(body.Records)+len(body.Events))
 	for i := range body.Records {
 		if part, err := q.encodeRecord(&all[i], &body.Records[i], keys, values, partition); err != nil {
 			return nil, badRecord(err, part, i)
@@ -178,7 +177,7 @@ func (q *request) encodeAll(body *produceRequest, keys, values *encoder, partiti
 }
 
 // encodeRecord converts a record of the body. With an error, it returns the part of the record that is invalid.
-func (q *request) encodeRecord(to *intake.Outgoing, given *newRecord, keys, values *encoder, partition int32) (part string, err error) {
+func (q *request) encodeRecord(to *model.Outgoing, given *newRecord, keys, values *encoder, partition int32) (part string, err error) {
 	if to.Key, err = keys.encode(given.Key, given.KeyEncoding); err != nil {
 		return "key", err
 	}
@@ -202,7 +201,7 @@ func (q *request) encodeRecord(to *intake.Outgoing, given *newRecord, keys, valu
 	case given.Partition == nil:
 	case *given.Partition < 0:
 		return "partition", fmt.Errorf("got %d, and partitions begin at 0", *given.Partition)
-	case partition != intake.AnyPartition && partition != *given.Partition:
+	case partition != model.AnyPartition && partition != *given.Partition:
 		return "partition", fmt.Errorf("got %d, and the path names partition %d", *given.Partition, partition)
 	default:
 		to.Partition = *given.Partition
@@ -218,7 +217,7 @@ func badRecord(err error, part string, index int) error {
 	return fail(codeBadRecord, "the %s of record %d: %v; nothing was published", part, index, err)
 }
 
-func newProduced(all []intake.Published) Produced {
+func newProduced(all []model.Published) Produced {
 	out := Produced{Offsets: make([]ProducedOffset, len(all))}
 	for i := range all {
 		p := &all[i]

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 const (
@@ -201,7 +202,7 @@ func (r *reader) close() {
 // passes waits after an error that may pass. It returns false for any other.
 func (r *reader) passes(err error) bool {
 	pause := retryInterval
-	if t := new(intake.Throttled); errors.As(err, &t) {
+	if t := new(quota.Throttled); errors.As(err, &t) {
 		pause = min(max(t.Pause, pause), time.Second)
 	} else if !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return false

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 // Error is the answer to a request that failed. Clients decide by the code.
@@ -68,7 +68,7 @@ func errorOf(err error, from *auth.Client) *Error {
 	if e := new(Error); errors.As(err, &e) {
 		return e
 	}
-	if t := new(intake.Throttled); errors.As(err, &t) {
+	if t := new(quota.Throttled); errors.As(err, &t) {
 		return &Error{Code: http.StatusTooManyRequests, Message: err.Error(), pause: t.Pause}
 	}
 	e := model.ErrorOf(err)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // newEvent is an Event to publish again. Unlike in a record of the format json, its key is text.
@@ -17,7 +17,7 @@ type newEvent struct {
 }
 
 // encodeEvent is encodeRecord for an event. As in a response, timestamp and header_list have what time and headers can't hold.
-func (q *request) encodeEvent(to *intake.Outgoing, given *newEvent, keys, values *encoder, partition int32) (part string, err error) {
+func (q *request) encodeEvent(to *model.Outgoing, given *newEvent, keys, values *encoder, partition int32) (part string, err error) {
 	r := given.newRecord
 	r.KeyEncoding, r.Headers = cmp.Or(r.KeyEncoding, asText), given.HeaderList
 	if given.Time != nil {

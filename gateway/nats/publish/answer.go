@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -46,14 +47,40 @@ func appendAck(to []byte, partition int32, offset, timestamp int64, duplicate bo
 	return append(to, '}')
 }
 
-// answerDuplicate answers a duplicate with the place of the original.
-func (api *API) answerDuplicate(reply []byte, partition int32, at place) {
-	api.stats.duplicates.Add(1)
-	if len(reply) == 0 {
+// answerEach answers messages with ids. A duplicate gets the place of the original.
+func (api *API) answerEach(q *pendingAppend) {
+	answers, from, stored := q.answers, int32(0), 0
+	for i, r := range q.Records {
+		var reply []byte
+		if len(answers) > 0 && int(answers[0].index) == i {
+			reply, from, answers = q.replies[from:answers[0].end], answers[0].end, answers[1:]
+		}
+		switch {
+		case r.Err != nil:
+			api.refuseTo(reply, produce.RecordError(r.Err))
+		case reply != nil:
+			stored++
+		}
+		if r.Duplicate {
+			api.stats.duplicates.Add(1)
+		}
+	}
+	if stored == 0 {
 		return
 	}
-	api.stats.acknowledged.Add(1)
-	api.conn.Publish(reply, nil, appendAck(nil, partition, at.offset, at.timestamp, true))
+	api.stats.acknowledged.Add(int64(stored))
+	api.conn.Send(func(out []byte) []byte {
+		var body [160]byte
+		from := int32(0)
+		for _, a := range q.answers {
+			if r := &q.Records[a.index]; r.Err == nil {
+				text := appendAck(body[:0], q.appender.id.Partition, r.Offset, r.Timestamp, r.Duplicate)
+				out = wire.AppendMessage(out, q.replies[from:a.end], nil, nil, text)
+			}
+			from = a.end
+		}
+		return out
+	})
 }
 
 // refuse sends err to the messages of an append that failed or whose outcome is unknown. Messages without a reply

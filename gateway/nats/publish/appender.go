@@ -1,19 +1,19 @@
 package publish
 
 import (
-	"sync"
-	"time"
+	"bytes"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
 
-// appender appends to one local partition. It collects messages that arrive together into one batch, and posts the
-// appends in order. Unless stated otherwise, its fields belong to the reading goroutine.
+// appender appends to one local partition. It collects messages that arrive together into one batch, and adds it to the
+// partition's queue. Except for load, its fields belong to the reading goroutine.
 type appender struct {
 	api   *API
 	id    msg.TopicPartition
@@ -21,6 +21,7 @@ type appender struct {
 	// image is the cluster metadata that config was read from.
 	image  *metadata.Image
 	config *msg.TopicConfig
+	queue  *produce.Queue
 
 	// unfinished is the append that is being assembled, records its records, and size their estimated size in bytes.
 	// dirty means that the appender is in API.dirty.
@@ -29,18 +30,7 @@ type appender struct {
 	size       int
 	dirty      bool
 
-	window window
-	// validations limits how many of the partition's messages compete for API.validations, so that a long queue of expensive ones
-	// delays other partitions by only a few batches.
-	validations chan struct{}
-
 	load
-
-	// mu guards the appends that wait for room in the partition's mailbox, or for the validation of their batches.
-	mu       sync.Mutex
-	waiting  []*pendingAppend
-	retrying bool // a retry is scheduled
-	reposter msg.Reposter
 }
 
 const (
@@ -58,17 +48,13 @@ func (a *appender) accept(p *parsedMessage) {
 	err := a.prepare()
 	switch {
 	case err != nil:
-	case a.window.reading:
-		a.parkBehind(p)
 	case p.batch:
-		err = a.acceptBatches(p)
+		a.acceptBatches(p)
 	default:
 		if bad := validate.CheckRecord(&p.record, a.config, a.api.now); bad != nil {
-			err = refusalError(a, bad)
-		} else if p.id != nil && p.producer < 0 && a.config.MessageIDCount > 0 {
-			err = a.acceptOnce(p)
+			err = produce.Rejection(a.topic, a.id.Partition, bad)
 		} else {
-			a.collect(p, p.acks, -1)
+			a.collect(p)
 		}
 	}
 	if err != nil {
@@ -84,11 +70,10 @@ func (a *appender) prepare() error {
 			return msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: there is no such topic any more", a.topic)
 		}
 		a.image, a.config = a.api.image, a.api.configs.Topic(a.api.image, topic)
+		a.queue = a.api.o.Broker.Queues().Of(topic, a.id.Partition)
 	}
 	if a.full() || a.api.inFlight.full() {
-		return msg.Errorf(kerr.ThrottlingQuotaExceeded,
-			"publishing to partition %d of %s: it does not keep up, and its queue is full; nothing was appended, try again later",
-			a.id.Partition, a.topic)
+		return a.queue.ErrFull()
 	}
 	if a.over() {
 		a.api.overloaded = &a.load
@@ -96,26 +81,41 @@ func (a *appender) prepare() error {
 	return nil
 }
 
-func refusalError(a *appender, bad *validate.Refusal) error {
-	return msg.Errorf(bad.Code, "publishing to partition %d of %s: %s", a.id.Partition, a.topic, bad.Message)
+// acceptBatches appends record batches that the client built.
+func (a *appender) acceptBatches(p *parsedMessage) {
+	a.seal() // keeps the order of messages
+	q, timestamp := a.newPending(p, p.acks), int64(record.NoTimestamp)
+	if first, _, err := record.Next(p.message.Payload); err == nil { // else the queue rejects them
+		timestamp = first.BaseTimestamp()
+	}
+	q.answerTo(p.message.Reply, 0, timestamp)
+	q.count, q.Unheard = 1, len(q.answers) == 0
+	q.charge(len(p.message.Payload) + len(p.message.Reply) + messageOverhead)
+	q.begin()
+	a.queue.AddBatches(&q.Entry, bytes.Clone(p.message.Payload), a.config, a.api.now)
 }
 
-// collect adds a record to the unfinished batch. If epoch is not -1, only a leader of that epoch may append it.
-func (a *appender) collect(p *parsedMessage, acks int16, epoch int32) *pendingAppend {
+// collect adds a record to the unfinished batch.
+func (a *appender) collect(p *parsedMessage) {
+	acks, identified := p.acks, p.id != nil && p.producer < 0 && a.config.MessageIDCount > 0
+	if identified {
+		acks = -1
+	}
 	size := recordOverhead + len(p.record.Key) + len(p.record.Value)
 	for _, h := range p.record.Headers {
 		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
 	limit := min(maxBatchBytes, a.config.MaxMessageBytes-record.HeaderSize)
-	suspect := a.isSuspect(&p.record)
-	if q := a.unfinished; q != nil && (suspect || q.alone || q.Acks != acks || q.timeout != p.timeout || q.LeaderEpoch != epoch ||
+	// A record that the topic may not accept because of its schema gets a batch of its own, so that it neither delays nor spoils others.
+	suspect := validate.CheckSchema(&p.record, a.topic, a.config, a.api.o.Schemas) != nil
+	if q := a.unfinished; q != nil && (suspect || q.alone || q.Acks != acks || q.timeout != p.timeout || q.identified() != identified ||
 		p.producer >= 0 || a.size+size > limit) {
 		a.seal()
 	}
 	q := a.unfinished
 	if q == nil {
 		q = a.newPending(p, acks)
-		q.LeaderEpoch, q.alone = epoch, suspect
+		q.alone = suspect
 		a.unfinished, a.size = q, 0
 	}
 	a.size += size
@@ -123,21 +123,23 @@ func (a *appender) collect(p *parsedMessage, acks int16, epoch int32) *pendingAp
 	q.charge(size + len(p.message.Reply) + messageOverhead)
 	q.count++
 	a.records = append(a.records, p.record)
+	if identified {
+		q.Identify(p.id, p.record.Timestamp)
+	}
 	if p.producer >= 0 {
 		a.sealForProducer(p)
-		return q
+		return
 	}
 	a.markDirty()
-	return q
 }
 
 // newPending returns an empty append with the message's timeout.
 func (a *appender) newPending(p *parsedMessage, acks int16) *pendingAppend {
-	q := &pendingAppend{appender: a, timeout: p.timeout, Append: msg.Append{Acks: acks, LeaderEpoch: -1}}
+	q := &pendingAppend{appender: a, timeout: p.timeout}
+	q.Acks, q.LeaderEpoch, q.Done = acks, -1, q
 	if p.transactionalID != "" {
 		q.Transaction = &msg.AppendTransaction{TransactionalID: p.transactionalID, Version: msg.TransactionV2}
 	}
-	q.Sink = q
 	return q
 }
 
@@ -172,74 +174,6 @@ func (a *appender) finish(b record.Batch) {
 	a.unfinished, a.size = nil, 0
 	clear(a.records)
 	a.records = a.records[:0]
-	bad := (*validate.Refusal)(nil)
-	if q.single[0], bad = validate.Admit(b, a.config, a.api.now); bad != nil {
-		q.Refuse(refusalError(a, bad))
-		return
-	}
-	q.Batches = q.single[:]
-	if bad = a.checkSchemas(q); bad != nil {
-		q.Refuse(refusalError(a, bad))
-		return
-	}
-	a.post(q)
-}
-
-// validated receives the result of an append's validation.
-func (a *appender) validated(q *pendingAppend, err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	q.validating, q.invalid = false, err
-	if !a.retrying {
-		a.drain()
-	}
-}
-
-// post queues an append for the partition.
-func (a *appender) post(q *pendingAppend) {
-	a.api.stats.appends.Add(1)
-	q.startTimeout()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.waiting = append(a.waiting, q)
-	if !a.retrying {
-		a.drain()
-	}
-}
-
-// drain posts queued appends until the partition's mailbox is full. The caller holds mu.
-func (a *appender) drain() {
-	to, hosted := a.api.o.Directory.Partition(a.id)
-	for len(a.waiting) > 0 {
-		q := a.waiting[0]
-		if q.validating {
-			return
-		}
-		again, err := time.Duration(0), msg.ErrStopped
-		if q.invalid != nil {
-			q.Refuse(q.invalid)
-			err = nil
-		} else if hosted {
-			again, err = a.reposter.Post(to, &q.Append)
-		}
-		if again > 0 {
-			a.retrying = true
-			a.api.o.Clock.AfterFunc(again, a.retryDrain)
-			return
-		}
-		a.waiting[0] = nil
-		a.waiting = a.waiting[1:]
-		if err != nil {
-			q.Refuse(msg.Errorf(kerr.NotLeaderForPartition,
-				"publishing to partition %d of %s: it has left this node; nothing was appended, try again", a.id.Partition, a.topic))
-		}
-	}
-	a.waiting = nil
-}
-
-func (a *appender) retryDrain() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.retrying = false
-	a.drain()
+	q.begin()
+	a.queue.AddBuilt(&q.Entry, b, a.config, a.api.now)
 }

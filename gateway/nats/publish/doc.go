@@ -12,15 +12,14 @@
 //
 // # The path of a message
 //
-//	wire              delivers a message; the reading goroutine does all further steps, up to the post to the partition
+//	wire              delivers a message; the reading goroutine does all further steps, up to the partition's queue
 //	interest.go       subscribes to the subjects of topics, and of the partitions that this node leads (gateway/nats/led)
 //	topics.go         picks the partition of a message that names only a topic, and forwards it if another node leads it
 //	create_topics.go  creates a missing topic, and holds its messages until it exists
 //	parse.go          parses the headers
-//	window.go         looks up the message id, if there is one; window_read.go restores the known ids from the log
-//	appender.go       collects the messages that arrived together into one batch per partition, and appends it
+//	appender.go       collects the messages that arrived together into one batch per partition, and queues it
+//	broker/produce    validates it, leaves out known message ids, and posts it
 //	forward.go        forwards messages to other leaders, no faster than their nodes process them
-//	memory.go         reserves what compressed batches expand to
 //	load.go           stops reading while too much is in flight
 //	pending.go        receives the partition's answer
 //	answer.go         answers the publishers

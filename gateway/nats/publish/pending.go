@@ -8,32 +8,22 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/wal/record"
+	"github.com/troupe/troupe/gateway/broker/produce"
 )
 
 // pendingAppend is one append with the publishers that wait for it. It belongs to the reading goroutine until it is
-// posted, and then to the partition until that answers.
+// queued, and then to the queue until it is completed.
 type pendingAppend struct {
-	msg.Append
+	produce.Entry
 	appender *appender
-	// single is the backing array of Batches for a single batch.
-	single [1]record.Batch
 	// count is the number of messages, size the bytes that they count against the limits.
 	count   int
 	size    int64
 	timeout time.Duration
 	answers []answer
 	replies []byte
-	// ids are the message ids in this append.
-	ids []identified
 	// alone means that no other record may be added.
 	alone bool
-	// validating means that the batches are still being validated; invalid is the result. Both are guarded by the
-	// appender's mu.
-	validating bool
-	invalid    error
-	// memory is held for batches that the validation has built anew. It may be nil.
-	memory *memory
 
 	mu       sync.Mutex
 	answered bool // answered, or timed out
@@ -63,8 +53,12 @@ func (q *pendingAppend) charge(n int) {
 	q.appender.api.inFlight.add(int64(n), q.appender.api.now)
 }
 
-// startTimeout starts the timeout for the publishers that wait.
-func (q *pendingAppend) startTimeout() {
+// identified reports whether the messages have ids, and so an outcome each.
+func (q *pendingAppend) identified() bool { return len(q.Records) > 0 }
+
+// begin counts an append that is about to be queued, and starts the timeout for the publishers that wait.
+func (q *pendingAppend) begin() {
+	q.appender.api.stats.appends.Add(1)
 	if len(q.answers) == 0 {
 		return
 	}
@@ -96,21 +90,17 @@ func (q *pendingAppend) markAnswered() bool {
 	return !was
 }
 
-// Appended receives the partition's answer, on the partition's actor.
-func (q *pendingAppend) Appended(*msg.Append) {
+// Completed implements produce.Sink.
+func (q *pendingAppend) Completed() {
 	api, a := q.appender.api, q.appender
-	if q.markAnswered() {
-		if q.Err != nil {
-			api.refuse(q, q.Err)
-		} else {
-			api.acknowledge(q)
-		}
-	}
-	if len(q.ids) > 0 {
-		a.window.settle(q)
-	}
-	if q.memory != nil {
-		q.memory.release()
+	switch {
+	case !q.markAnswered():
+	case q.identified():
+		api.answerEach(q)
+	case q.Err != nil:
+		api.refuse(q, q.Err)
+	default:
+		api.acknowledge(q)
 	}
 	a.remove(q.size, api.o.Clock.Now())
 	api.release(q.size)

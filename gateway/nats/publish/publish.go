@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"runtime"
 	"sync"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
-	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/validate"
@@ -36,16 +34,14 @@ type Options struct {
 	// all.
 	Image     func() *metadata.Image
 	Directory msg.Directory
-	// Broker creates missing topics.
+	// Broker has the queues of the partitions, and creates missing topics.
 	Broker *broker.Broker
 	// Static are the broker configs from flags, environment and file.
 	Static map[string]string
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.
 	Schemas validate.Schemas
-	// Expansion is the node's memory for what batches expand to. If nil, it has no limit.
-	Expansion *budget.Budget
-	Clock     clock.Clock
-	Log       zerolog.Logger
+	Clock   clock.Clock
+	Log     zerolog.Logger
 	// HeldBytes limits the size of all in-flight messages, PartitionBytes of those for one partition. The defaults are
 	// 32 and 8 MiB.
 	HeldBytes, PartitionBytes int64
@@ -87,11 +83,8 @@ type API struct {
 	inFlight load
 	released chan struct{}
 
-	closing    chan struct{}
-	background sync.WaitGroup
-	// validations limits how many batches are validated in the background at a time.
-	validations chan struct{}
-	interest    interest
+	closing  chan struct{}
+	interest interest
 }
 
 // Open connects to the NATS server and begins to accept messages.
@@ -107,7 +100,6 @@ func Open(o Options) (*API, error) {
 		image: o.Image(), now: o.Clock.Now(), inbox: fmt.Sprintf("_INBOX.way-%d-%d.", o.Node, o.Clock.Now().UnixMilli()),
 		appenders: map[msg.TopicPartition]*appender{}, routes: map[string]*route{}, creating: newTopicCreation(),
 		released: make(chan struct{}, 1), closing: make(chan struct{}),
-		validations: make(chan struct{}, runtime.GOMAXPROCS(0)),
 	}
 	api.inFlight.limit = o.HeldBytes
 	var err error
@@ -148,7 +140,6 @@ func (api *API) Close(ctx context.Context) error {
 	if api.replies != nil {
 		api.replies.Close()
 	}
-	api.background.Wait()
 	if err != nil {
 		return fmt.Errorf("closing the NATS API for publishing: %w", err)
 	}
@@ -196,8 +187,7 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 func (api *API) appender(id msg.TopicPartition, topic string) *appender {
 	a := api.appenders[id]
 	if a == nil {
-		a = &appender{api: api, id: id, topic: topic, load: load{limit: api.o.PartitionBytes},
-			validations: make(chan struct{}, cap(api.validations))}
+		a = &appender{api: api, id: id, topic: topic, load: load{limit: api.o.PartitionBytes}}
 		api.appenders[id] = a
 	}
 	return a

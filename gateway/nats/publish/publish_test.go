@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
 )
@@ -25,9 +26,7 @@ const patience = 30 * time.Second
 // damagedPartition is a partition that node 1 leads, and whose log can't be read. It accepts appends. It is also a
 // Directory that has only itself.
 type damagedPartition struct {
-	reads, appends atomic.Int64
-	// until delays reads until it is closed, if it is set.
-	until chan struct{}
+	reads atomic.Int64
 }
 
 // damagedView is the partition's view.
@@ -46,13 +45,9 @@ func (d damagedView) State() *msg.State {
 }
 func (d damagedView) Read(msg.ReadRequest) (msg.ReadResult, error) {
 	d.reads.Add(1)
-	if d.until != nil {
-		<-d.until
-	}
 	return msg.ReadResult{}, errors.New("the disk is worn out")
 }
 func (d *damagedPartition) Post(m msg.Message) error {
-	d.appends.Add(1)
 	a := m.(*msg.Append)
 	a.Base, a.AppendTime = 5, -1
 	a.Answer()
@@ -83,7 +78,8 @@ func open(t *testing.T, log *damagedPartition) (*server.NodeServer, *API, *nats.
 	}
 	image := draft.Image()
 	api, err := Open(Options{
-		Node: 1, Dial: b.InProcessConn, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers, Pace: b.Pace,
+		Broker: broker.New(broker.Options{Node: 1, Image: func() *metadata.Image { return image }, Directory: log, Clock: clock.System()}),
+		Node:   1, Dial: b.InProcessConn, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers, Pace: b.Pace,
 		Image: func() *metadata.Image { return image }, Directory: log, Static: map[string]string{},
 		Clock: clock.System(), Log: zerolog.Nop(),
 	})
@@ -120,33 +116,6 @@ func TestUnreadableWindowRefusesMessagesWithID(t *testing.T) {
 	}
 	if answer, err = c.Request("troupe.t", nil, patience); err != nil || answer.Header.Get(protocol.ErrorName) != "" {
 		t.Errorf("without an id: %v, %v", answer, err)
-	}
-}
-
-// Close may give up waiting for messages in flight. Nothing may be appended afterwards: the reading goroutine has
-// ended, so that several goroutines would append at once.
-func TestNoAppendsAfterClose(t *testing.T) {
-	log := &damagedPartition{until: make(chan struct{})}
-	_, api, c := open(t, log)
-	m := nats.NewMsg("troupe.t")
-	m.Header.Set(protocol.MessageID, "a")
-	if err := errors.Join(c.PublishMsg(m), c.Publish("troupe.t", nil), c.Flush()); err != nil {
-		t.Fatal(err)
-	}
-	for log.reads.Load() == 0 || api.inFlight.bytes.Load() < 2*messageOverhead { // both wait
-		time.Sleep(time.Millisecond)
-	}
-	go func() {
-		<-api.closing
-		close(log.until)
-	}()
-	late, cancel := context.WithCancel(context.Background())
-	cancel()
-	if err := api.Close(late); err == nil {
-		t.Error("it says that all was answered")
-	}
-	if n := log.appends.Load(); n != 0 {
-		t.Errorf("%d appends after Close, want 0", n)
 	}
 }
 

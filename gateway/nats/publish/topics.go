@@ -6,6 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -55,9 +56,9 @@ func (api *API) route(p *parsedMessage) (*route, error) {
 	}
 	topic, ok := api.image.Topic(at.Topic)
 	_, creating := api.creating.waiting[at.Topic]
-	switch {
-	case msg.InternalTopic(at.Topic):
-		return nil, msg.Errorf(kerr.InvalidTopicException, "publishing to %s: clients do not write to internal topics", at.Topic)
+	switch bad := produce.CheckName(at.Topic); {
+	case bad != nil:
+		return nil, msg.Errorf(bad.Code, "publishing to %s: %s", at.Topic, bad.Message)
 	case creating && at.Partition < 0:
 		return nil, api.createTopic(at.Topic, p) // even if the topic exists by now, earlier messages still wait and go first
 	case ok && int(at.Partition) >= len(topic.Partitions):
@@ -93,8 +94,7 @@ func (api *API) send(r *route, p *parsedMessage) {
 		r.subjects[partition] = subject
 	}
 	if !known || led.Leader == msg.NoNode || !api.o.HasSubscribers(subject) {
-		api.refuseTo(p.message.Reply, msg.Errorf(kerr.LeaderNotAvailable,
-			"publishing to partition %d of %s: it has no leader at the moment; nothing was appended, try again", partition, r.topic.Name))
+		api.refuseTo(p.message.Reply, produce.ErrNoLeader(r.topic.Name, partition))
 		return
 	}
 	if err := api.forward(led.Leader, subject, p.message); err != nil {
@@ -108,11 +108,8 @@ func (r *route) pick(api *API, p *parsedMessage) int32 {
 		return r.named
 	}
 	n := len(r.topic.Partitions)
-	if p.record.Key != nil && !p.batch {
-		return model.PartitionOf(p.record.Key, n)
-	}
-	if p.id != nil { // a repeated message must reach the same partition to be recognized
-		return model.PartitionOf(p.id, n)
+	if at, decided := model.PartitionFor(p.record.Key, p.id, n); decided && !p.batch {
+		return at
 	}
 	if r.used += len(p.message.Payload) + recordOverhead; r.used > stickyBytes {
 		r.used = 0

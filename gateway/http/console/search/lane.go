@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/intake"
+	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -242,7 +242,7 @@ func (s *search) retry(ctx context.Context, fetch func() (model.FetchStatus, err
 	for try := 1; ; try++ {
 		status, err := fetch()
 		pause := retryPause
-		if t := new(intake.Throttled); errors.As(err, &t) {
+		if t := new(quota.Throttled); errors.As(err, &t) {
 			pause, try = min(max(t.Pause, retryPause), time.Second), 0
 		} else if err == nil || try == maxTries || !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return status, err

@@ -1,4 +1,4 @@
-package publish
+package produce
 
 import (
 	"errors"
@@ -14,15 +14,15 @@ import (
 
 func TestMessageThatWaitedTooLongForValidationIsRejected(t *testing.T) {
 	now := time.UnixMilli(1_700_000_000_000)
-	api := &API{o: Options{Clock: clock.NewVirtual(now)}}
-	a := &appender{api: api, validations: make(chan struct{}, 1)}
+	all := New(Options{Clock: clock.NewVirtual(now)})
+	q := &Queue{all: all, validations: make(chan struct{}, 1)}
 	for waited, want := range map[time.Duration]error{maxValidationWait: nil, 2 * maxValidationWait: kerr.ThrottlingQuotaExceeded} {
-		q := &pendingAppend{memory: api.newMemory()}
-		if err := a.validate(q, nil, &msg.TopicConfig{}, now.Add(-waited)); err != nil {
+		e := &Entry{memory: all.newMemory(), config: &msg.TopicConfig{}, now: now.Add(-waited), Unheard: true}
+		if err := q.validate(e, nil); err != nil {
 			t.Errorf("after %v, without a reply subject: got %v, want no error", waited, err)
 		}
-		q.answerTo([]byte("_INBOX.x"), 0, 0)
-		if err := a.validate(q, nil, &msg.TopicConfig{}, now.Add(-waited)); !errors.Is(err, want) {
+		e.Unheard = false
+		if err := q.validate(e, nil); !errors.Is(err, want) {
 			t.Errorf("after %v: got %v, want %v", waited, err, want)
 		}
 	}
@@ -36,11 +36,11 @@ func (r emptyRegistry) Refresh() error          { r(); return nil }
 
 func TestMessageThatWaitsForTheRegistryHoldsNoValidationSlot(t *testing.T) {
 	now, held := time.UnixMilli(1_700_000_000_000), -1
-	a := &appender{validations: make(chan struct{}, 1)}
-	a.api = &API{o: Options{Clock: clock.NewVirtual(now), Schemas: emptyRegistry(func() { held = len(a.validations) })}}
-	q := &pendingAppend{memory: a.api.newMemory()}
-	q.Batches = []record.Batch{record.Build([]record.Record{{Value: []byte{0, 0, 0, 0, 1, 0}}}, now)}
-	if err := a.validate(q, nil, &msg.TopicConfig{ValueSchema: msg.AnySchema + 1}, now); !errors.Is(err, kerr.InvalidRecord) || held != 0 {
+	q := &Queue{validations: make(chan struct{}, 1)}
+	q.all = New(Options{Clock: clock.NewVirtual(now), Schemas: emptyRegistry(func() { held = len(q.validations) })})
+	e := &Entry{memory: q.all.newMemory(), config: &msg.TopicConfig{ValueSchema: msg.AnySchema + 1}, now: now}
+	e.Batches = []record.Batch{record.Build([]record.Record{{Value: []byte{0, 0, 0, 0, 1, 0}}}, now)}
+	if err := q.validate(e, nil); !errors.Is(err, kerr.InvalidRecord) || held != 0 {
 		t.Errorf("got %v and %d slots held during the wait, want %v and 0", err, held, kerr.InvalidRecord)
 	}
 }

@@ -1,4 +1,4 @@
-package publish
+package produce
 
 import (
 	"bytes"
@@ -11,65 +11,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
 // readBytes is how much of the log is read at a time.
 const readBytes = 1 << 20
 
-// parkUntilRead keeps a message until the window has been read, and starts reading it. The caller holds the window's
-// mu.
-func (a *appender) parkUntilRead(p *parsedMessage, view msg.View) error {
-	w := &a.window
-	if w.epoch == view.State().Epoch && len(w.inFlight) > 0 {
-		return msg.Errorf(kerr.NotEnoughReplicasAfterAppend,
-			"publishing to partition %d of %s: what became of earlier messages with an id is not known yet; nothing was appended, "+
-				"try again", a.id.Partition, a.topic)
+// beginReading reads the window in the background, while the first entry and all later ones wait. It returns the result for advance.
+func (q *Queue) beginReading(first *Entry, view msg.View) (done bool) {
+	all, config := q.all, first.config
+	if all.spawn(func() {
+		read, err := readWindow(view, config, all.o.Clock.Now(), all.newMemory())
+		all.o.Clock.AfterFunc(0, func() { q.installWindow(read, view.State().Epoch, err) }) // at a moment that a simulation can repeat
+	}) {
+		return false
 	}
-	w.parked = append(w.parked, a.api.park(p.message, func(p *parsedMessage) { a.accept(p) }))
-	w.reading = true
-	config := a.config
-	a.api.background.Go(func() {
-		read, err := readWindow(view, config, a.api.o.Clock.Now(), a.api.newMemory())
-		a.api.onReader(func() { a.installWindow(read, view.State().Epoch, err) })
-	})
-	return nil
+	first.Refuse(ErrStopping)
+	return true
 }
 
-// parkBehind keeps a message that arrived after those that wait for the window, to preserve the order.
-func (a *appender) parkBehind(p *parsedMessage) {
-	w := &a.window
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.parked = append(w.parked, a.api.park(p.message, func(p *parsedMessage) { a.accept(p) }))
-}
-
-// installWindow installs the window that was read, and continues with the parked messages. It runs on the reading
-// goroutine.
-func (a *appender) installWindow(read *window, epoch int32, err error) {
-	a.api.refresh()
-	w := &a.window
-	w.mu.Lock()
-	w.reading = false
-	parked := w.parked
-	w.parked = nil
-	if err == nil {
+// installWindow installs the window that was read, and goes on with the waiting entries.
+func (q *Queue) installWindow(read *window, epoch int32, err error) {
+	defer q.resume()
+	if w := &q.window; err == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		w.valid, w.epoch = true, epoch
-		w.places, w.order, w.inFlight = read.places, read.order, map[messageID]inFlightID{}
-	} else {
-		a.api.o.Log.Warn().Err(err).Str("topic", a.topic).Int32("partition", a.id.Partition).
-			Msg("the ids of the last messages can't be read; messages with an id are refused")
-		w.readErr = msg.Errorf(kerr.KafkaStorageError,
-			"publishing to partition %d of %s: the ids of its last messages can't be read; nothing was appended, try again", a.id.Partition,
-			a.topic)
+		w.places, w.order, w.inFlight = read.places, read.order, map[messageID]recordRef{}
+		return
 	}
-	w.mu.Unlock()
-	for _, again := range parked {
-		again()
+	q.all.o.Log.Warn().Err(err).Str("topic", q.topic).Int32("partition", q.id.Partition).
+		Msg("the ids of the last messages can't be read; messages with an id are refused")
+	err = msg.Errorf(kerr.KafkaStorageError,
+		"publishing to partition %d of %s: the ids of its last messages can't be read; nothing was appended, try again", q.id.Partition,
+		q.topic)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, e := range q.waiting { // the next entry with ids tries again
+		e.unreadable = err
 	}
-	w.readErr = nil // the next message with an id tries again
-	a.api.idle()
 }
 
 // readWindow reads the ids of a partition's last records. It treats all of them as if they had arrived now: their time
@@ -122,7 +102,7 @@ func newWindowReader(now time.Time, m *memory) *windowReader {
 	return &windowReader{window: &window{places: map[messageID]place{}}, now: now, memory: m, open: map[int64][]foundID{}}
 }
 
-var messageIDHeader = []byte(protocol.MessageID)
+var messageIDHeader = []byte(msg.MessageIDHeader)
 
 // readBatch reads the ids of a batch's records from an offset on.
 func (w *windowReader) readBatch(b record.Batch, from int64) error {
@@ -141,12 +121,11 @@ func (w *windowReader) readBatch(b record.Batch, from int64) error {
 	if err := w.memory.grow(b.DecoderMemory() + b.MaxUncompressedSize()); err != nil {
 		return err
 	}
-	_, err = w.readRecords(b, b.RecordsWithHeader(protocol.MessageID), from)
+	_, err = w.readRecords(b, b.RecordsWithHeader(msg.MessageIDHeader), from)
 	return err
 }
 
-// readRecords returns the offset after the last record that it has read. Of a record's ids the last one counts, as when it is
-// published.
+// readRecords returns the offset after the last record that it has read.
 func (w *windowReader) readRecords(b record.Batch, records iter.Seq2[record.Record, error], from int64) (next int64, err error) {
 	for r, err := range records {
 		if err != nil {
@@ -156,19 +135,27 @@ func (w *windowReader) readRecords(b record.Batch, records iter.Seq2[record.Reco
 			continue
 		}
 		from = r.Offset + 1
-		for _, h := range slices.Backward(r.Headers) {
-			if h.Key != protocol.MessageID || len(h.Value) == 0 {
-				continue
-			}
-			if id, at := idOf(h.Value), (place{offset: r.Offset, timestamp: r.Timestamp}); b.Transactional() {
-				w.open[b.ProducerID()] = append(w.open[b.ProducerID()], foundID{id, at})
-			} else {
-				w.window.add(id, at, w.now)
-			}
-			break
+		text := lastID(&r)
+		if text == nil {
+			continue
+		}
+		if id, at := idOf(text), (place{offset: r.Offset, timestamp: r.Timestamp}); b.Transactional() {
+			w.open[b.ProducerID()] = append(w.open[b.ProducerID()], foundID{id, at})
+		} else {
+			w.window.add(id, at, w.now)
 		}
 	}
 	return from, nil
+}
+
+// lastID returns the message id of a record, or nil. Of several the last one counts.
+func lastID(r *record.Record) []byte {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == msg.MessageIDHeader && len(h.Value) > 0 {
+			return h.Value
+		}
+	}
+	return nil
 }
 
 // readMarker adds the ids of a transaction that has committed, and drops those of an aborted one.

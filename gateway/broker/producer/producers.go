@@ -1,11 +1,8 @@
-package intake
+package producer
 
 import (
-	"context"
 	"math"
 	"sync"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -34,28 +31,14 @@ type producers struct {
 	idle []*producer // the last one is used first, so that partitions see few of them
 }
 
-// take returns an idle producer, or a new one. request gets an id that was never used before.
-func (all *producers) take(ctx context.Context, request func(func(int64, error))) (*producer, error) {
+// take returns an idle producer, or nil.
+func (all *producers) take() (p *producer) {
 	all.mu.Lock()
+	defer all.mu.Unlock()
 	if n := len(all.idle); n > 0 {
-		p := all.idle[n-1]
-		all.idle = all.idle[:n-1]
-		all.mu.Unlock()
-		return p, nil
+		p, all.idle = all.idle[n-1], all.idle[:n-1]
 	}
-	all.mu.Unlock()
-	type result struct {
-		id  int64
-		err error
-	}
-	got := make(chan result, 1)
-	request(func(id int64, err error) { got <- result{id, err} })
-	select {
-	case r := <-got:
-		return &producer{id: r.id, next: map[msg.TopicPartition]int32{}}, r.err
-	case <-ctx.Done():
-		return nil, msg.Errorf(kerr.CoordinatorNotAvailable, "there was no id for a producer in time; nothing was appended, try again")
-	}
+	return p
 }
 
 func (all *producers) put(p *producer) {

@@ -1,4 +1,4 @@
-package publish
+package produce
 
 import (
 	"errors"
@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
 func TestWindowKeepsOneIDForEachOfItsRecords(t *testing.T) {
-	id := func(text string) record.Header { return record.Header{Key: protocol.MessageID, Value: []byte(text)} }
+	id := func(text string) record.Header { return record.Header{Key: msg.MessageIDHeader, Value: []byte(text)} }
 	b := record.Build([]record.Record{{Headers: []record.Header{id("old")}}, {Headers: []record.Header{id("first"), id("last")}}},
 		time.UnixMilli(1))
-	r := newWindowReader(time.UnixMilli(1), new(API).newMemory())
+	r := newWindowReader(time.UnixMilli(1), new(Queues).newMemory())
 	err := r.readBatch(b, 1)
 	w := r.finish(0)
 	if err != nil || len(w.order) != 1 || w.order[0].id != idOf([]byte("last")) {
@@ -31,11 +31,11 @@ func TestWaitForMemoryEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	virtual := clock.NewVirtual(time.UnixMilli(1))
-	api := &API{o: Options{Clock: virtual, Expansion: budget.New(1 << 20)}}
-	overdraft := api.o.Expansion.For(auth.Anonymous)
+	all := &Queues{o: Options{Clock: virtual, Memory: budget.New(1 << 20)}}
+	overdraft := all.o.Memory.For(auth.Anonymous)
 	overdraft.Grow(nil, 1<<30)
 	done := make(chan error)
-	go func() { done <- newWindowReader(time.UnixMilli(1), api.newMemory()).readBatch(b, 0) }()
+	go func() { done <- newWindowReader(time.UnixMilli(1), all.newMemory()).readBatch(b, 0) }()
 	for {
 		select {
 		case err := <-done:

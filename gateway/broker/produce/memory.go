@@ -1,4 +1,4 @@
-package publish
+package produce
 
 import (
 	"time"
@@ -22,17 +22,17 @@ var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 
 // memory is what the batches of one message, or of one window, expand to.
 type memory struct {
-	api         *API
+	all         *Queues
 	reservation budget.Reservation
 	held        int
-	// validates means that its user has a slot of API.validations, which it gives up while it waits.
+	// validates means that its user has a slot of Queues.validations, which it gives up while it waits.
 	validates bool
 	// timedOut means that a wait has failed.
 	timedOut bool
 }
 
-func (api *API) newMemory() *memory {
-	return &memory{api: api, reservation: api.o.Expansion.For(publishers)}
+func (all *Queues) newMemory() *memory {
+	return &memory{all: all, reservation: all.o.Memory.For(publishers)}
 }
 
 // Reserve implements validate.Memory.
@@ -59,11 +59,11 @@ func (m *memory) release() { m.Reserve(0) }
 
 func (m *memory) await(more int) bool {
 	if m.validates {
-		<-m.api.validations
-		defer func() { m.api.validations <- struct{}{} }()
+		<-m.all.validations
+		defer func() { m.all.validations <- struct{}{} }()
 	}
 	late := make(chan struct{})
-	timer := m.api.o.Clock.AfterFunc(maxMemoryWait, func() { close(late) })
+	timer := m.all.o.Clock.AfterFunc(maxMemoryWait, func() { close(late) })
 	defer timer.Stop()
 	return m.reservation.Grow(late, more)
 }

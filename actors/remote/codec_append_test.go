@@ -1,0 +1,52 @@
+package remote
+
+import (
+	"encoding/hex"
+	"reflect"
+	"testing"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/fuzzing"
+)
+
+var (
+	exampleAppend = msg.AppendRecords{Partition: msg.TopicPartition{Topic: msg.TopicID{1}, Partition: 2}, LeaderEpoch: -1,
+		Expected: new(int64(0)), Own: true}
+	exampleRejection = msg.FromCode(87, "no")
+	exampleAppended  = msg.AppendedRecords{Base: 3, AppendTime: -1, Duplicate: true, Records: []msg.AppendedRecord{
+		{Err: exampleRejection}, {Offset: 4, Timestamp: 5, Duplicate: true}, {Err: exampleRejection}, {Err: msg.FromCode(7, "?")},
+	}}
+)
+
+// Nodes of different releases exchange these bytes.
+func TestAppendKeepsItsFormat(t *testing.T) {
+	head, body := EncodeAppend(&exampleAppend), EncodeAppended(&exampleAppended)
+	if got, want := hex.EncodeToString(head), "01000000000000000000000000000000"+"040100020200"; got != want {
+		t.Errorf("request: got %s, want %s", got, want)
+	}
+	if got, want := hex.EncodeToString(body), "06010204"+"0800576e6f"+"0600073f"+"08"+"00000002080a02000000000200000004"; got != want {
+		t.Errorf("response: got %s, want %s", got, want)
+	}
+	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, exampleAppend) {
+		t.Errorf("got %+v, %v, want %+v", got, err, exampleAppend)
+	}
+	if got, err := DecodeAppended(body); err != nil || !reflect.DeepEqual(got, exampleAppended) {
+		t.Errorf("got %+v, %v, want %+v", got, err, exampleAppended)
+	}
+	for n := range len(body) {
+		if _, err := DecodeAppended(body[:n]); msg.Code(err) != msg.Code(msg.NotAnsweredf("")) {
+			t.Errorf("a response of %d bytes: got %v, want an unknown outcome", n, err)
+		}
+	}
+}
+
+func FuzzAppend(f *testing.F) {
+	f.Add(EncodeAppend(&exampleAppend))
+	f.Add(EncodeAppended(&exampleAppended))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		fuzzing.CheckMemory(t, 4096+64*len(data), func() {
+			_, _ = DecodeAppend(data)
+			_, _ = DecodeAppended(data)
+		})
+	})
+}

@@ -1,0 +1,55 @@
+package produce
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// Entry is one append on its way through a Queue. It belongs to the queue from when it is added until it is completed.
+type Entry struct {
+	// Append has the request, except for Batches and Sink, which the queue sets. Later it has the outcome.
+	msg.Append
+	// Records has the outcome for each record instead, if the entry has message ids.
+	Records []msg.AppendedRecord
+	// Done is called once, on any goroutine, possibly before the entry's Add returns.
+	Done Sink
+	// Unheard means that nobody would learn of an error, so the entry waits for its validation without a limit.
+	Unheard bool
+
+	queue *Queue
+	// config and now are those with which the entry is validated.
+	config *msg.TopicConfig
+	now    time.Time
+	// single is the backing array of Batches for a single batch.
+	single [1]record.Batch
+	// validating means that the batches are still being validated, and is guarded by the queue's mu. invalid is the result.
+	validating bool
+	invalid    error
+	// memory is held for batches that the validation has built anew. It may be nil.
+	memory *memory
+
+	identified
+}
+
+// Sink is told that an entry has its outcome. It may run on the partition's actor, and must not block.
+type Sink interface{ Completed() }
+
+func (e *Entry) begin(q *Queue, config *msg.TopicConfig, now time.Time) {
+	e.queue, e.config, e.now, e.Sink = q, config, now, e
+}
+
+// Appended implements msg.AppendSink.
+func (e *Entry) Appended(*msg.Append) {
+	if e.memory != nil {
+		e.memory.release()
+	}
+	if len(e.ids) == 0 {
+		e.Done.Completed()
+		return
+	}
+	for _, complete := range e.queue.window.settle(e, e.queue.all.o.Clock.Now()) {
+		complete.Done.Completed()
+	}
+}

@@ -1,0 +1,9 @@
+// Package previous lets the broker reach the partitions of other nodes while these may run release 28375a93, which knows no calls
+// between brokers (actors/remote). It sends what that release's HTTP gateway sent: requests of the NATS API, on a connection to the
+// node's own NATS server.
+//
+// It is used only below the feature level metadata.BrokerLevel. Delete it when metadata.LowestLevel reaches that.
+//
+//	exchange.go   sends a request, and receives its responses
+//	append.go     appends a batch, or records with message ids
+package previous
