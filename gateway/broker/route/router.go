@@ -15,6 +15,8 @@ import (
 type Kind struct {
 	// Topic stores their state.
 	Topic string
+	// partition returns the partition of the topic that a key hashes to.
+	partition func(key string, partitions int) int32
 	// actor returns the name of the coordinator for a partition of the topic.
 	actor func(partition int32) string
 	// key names one of the things that they coordinate, and keys several, for error messages.
@@ -23,8 +25,9 @@ type Kind struct {
 
 // The kinds of coordinators.
 var (
-	Groups       = &Kind{msg.OffsetsTopic, msg.GroupCoordinator, "group %s", "groups"}
-	Transactions = &Kind{msg.TransactionsTopic, msg.TransactionCoordinator, "transactional id %q", "transactional ids"}
+	Groups       = &Kind{msg.OffsetsTopic, msg.GroupPartition, msg.GroupCoordinator, "group %s", "groups"}
+	Transactions = &Kind{msg.TransactionsTopic, msg.TransactionPartition, msg.TransactionCoordinator, "transactional id %q",
+		"transactional ids"}
 )
 
 // Request is a request to a coordinator.
@@ -65,7 +68,7 @@ func (r Router) Send(kind *Kind, key string, q Request, done func(error)) {
 	topic, exists := r.Image().Topic(kind.Topic)
 	switch {
 	case exists:
-		r.post(target{kind, topic.ID, msg.GroupPartition(key, len(topic.Partitions)), key}, q, done)
+		r.post(target{kind, topic.ID, kind.partition(key, len(topic.Partitions)), key}, q, done)
 	case r.hosted != nil:
 		done(msg.Errorf(kerr.NotCoordinator, "there is no topic %s yet: send FindCoordinator first", kind.Topic))
 	case kind == Transactions:
