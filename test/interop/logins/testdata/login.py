@@ -3,16 +3,14 @@
 #   login.py confluent-kafka|kafka-python CONFIG
 #
 # CONFIG is described in logins_test.go, as are the lines that this program prints.
-import functools, json, sys, threading, time
+import functools, json, os, sys, threading, time
 
 library, config = sys.argv[1], json.load(open(sys.argv[2]))
 ended = threading.Event()
-printing = threading.Lock()
 
 
 def say(what, login, number=""):
-    with printing:
-        print(what, f"{library}-{login}", number, flush=True)
+    os.write(1, f"{what} {library}-{login} {number}\n".encode())  # one write, since threads and processes share the pipe
 
 
 def forever(work):
@@ -25,6 +23,23 @@ def forever(work):
                 time.sleep(0.2)
 
     threading.Thread(target=run, daemon=True).start()
+
+
+def in_own_process(start):
+    """Calls start in a child that ends with this process. Call it before there are threads."""
+    parent = os.getpid()
+    if os.fork() != 0:
+        return
+    threading.Thread(target=await_end_of_input, daemon=True).start()
+    start()
+    while os.getppid() == parent:
+        time.sleep(0.2)
+    os._exit(0)
+
+
+def await_end_of_input():
+    sys.stdin.read()
+    ended.set()
 
 
 def publish(login, send):
@@ -109,13 +124,14 @@ def kafka_python(login):
     def send(value):
         producer().send(topic, value, partition=0).get(timeout=60)
 
-    publish(login, send)
-    forever(read)
+    # Clients of kafka-python 3.0 in one process race to generate the class of a response; if the one that is registered gets
+    # collected, none of them can decode that response again.
+    in_own_process(lambda: publish(login, send))
+    in_own_process(lambda: forever(read))
 
 
 for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "certificate"]:
     {"confluent-kafka": confluent, "kafka-python": kafka_python}[library](mechanism)
-sys.stdin.read()
-ended.set()
+await_end_of_input()
 while True:
     time.sleep(1)
