@@ -89,6 +89,22 @@ func (c *Cluster) command(env []string, args ...string) string {
 	return string(out)
 }
 
+// Inspect runs a command of the binary as root, and returns its output, also if it fails. It is for the message of a failed test.
+func (c *Cluster) Inspect(args ...string) string {
+	cmd := exec.CommandContext(c.t.Context(), c.binary, args...)
+	cmd.Env = append(append(os.Environ(), c.rootEnv()...), "TROUPE_OPERATOR="+c.Nodes[0].HTTP)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		out = fmt.Appendln(out, err)
+	}
+	return fmt.Sprintf("$ troupe %s\n%s", strings.Join(args, " "), out)
+}
+
+// rootEnv returns the environment variables with which the binary logs in as root.
+func (c *Cluster) rootEnv() []string {
+	return []string{"TROUPE_BOOTSTRAP=" + c.Access.TLS, "TROUPE_TLS_CA=" + c.Access.CA, "TROUPE_TLS_CERT=" + c.Path("root.pem")}
+}
+
 // makeToken writes a set of keys, and returns a token of ann that one of them has signed.
 func (c *Cluster) makeToken(keys string) string {
 	c.t.Helper()
@@ -150,7 +166,7 @@ func (c *Cluster) start() {
 // addUser makes the user ann, with a password, the right to use all topics and groups, and a delegation token.
 func (c *Cluster) addUser() {
 	c.t.Helper()
-	root := []string{"TROUPE_BOOTSTRAP=" + c.Access.TLS, "TROUPE_TLS_CA=" + c.Access.CA, "TROUPE_TLS_CERT=" + c.Path("root.pem")}
+	root := c.rootEnv()
 	c.command(append(root, "TROUPE_NEW_PASSWORD="+c.Access.Password), "user", "add", c.Access.User)
 	c.command(root, "acl", "add", c.Access.User, "all", "--topic", "*", "--group", "*")
 	ann := []string{"TROUPE_BOOTSTRAP=" + c.Access.SASL, "TROUPE_TLS_CA=" + c.Access.CA, "TROUPE_USER=ann",

@@ -125,10 +125,28 @@ func runProgram(t *testing.T, l *ledger, cmd *exec.Cmd) io.Closer {
 		cmd.Wait()
 		errors.Close()
 		if text, _ := os.ReadFile(errors.Name()); t.Failed() && len(text) > 0 {
-			t.Logf("%s said:\n%s", strings.Join(cmd.Args, " "), text[:min(len(text), 3000)])
+			t.Logf("%s said:\n%s", strings.Join(cmd.Args, " "), shorten(string(text)))
 		}
 	})
 	return in
+}
+
+// shorten leaves out the middle of a long text.
+func shorten(text string) string {
+	const kept = 6000
+	if len(text) <= 2*kept {
+		return text
+	}
+	return text[:kept] + "\n…\n" + text[len(text)-kept:]
+}
+
+// describe returns the state of a login's topic and group. NATS libraries read without a group.
+func (c *logins) describe(login string) string {
+	state := c.Inspect("topic", "describe", login)
+	if !strings.HasPrefix(login, "nats-") {
+		state += c.Inspect("group", "describe", login) + c.Inspect("group", "why", login)
+	}
+	return state
 }
 
 // javaProgram returns the program for Kafka's Java client, with a file of properties for each login.

@@ -19,7 +19,7 @@ func TestClientsStayLoggedInWhileNodesAreRestarted(t *testing.T) {
 	long.Test(t)
 	c := &logins{t, secured.Start(t)}
 	l := &ledger{t: t, acked: map[string]map[string]bool{}, read: map[string]map[string]bool{}, done: map[string]bool{},
-		errors: map[string]error{}}
+		errors: map[string]error{}, describe: c.describe}
 	end := c.startClients(l)
 	l.awaitProgress("before the first restart")
 	for i, n := range c.Nodes {
@@ -52,6 +52,8 @@ func TestClientsStayLoggedInWhileNodesAreRestarted(t *testing.T) {
 //	done LOGIN             no more records are published, since standard input has ended
 type ledger struct {
 	t *testing.T
+	// describe returns what the cluster knows of a login.
+	describe func(login string) string
 
 	mu          sync.Mutex
 	acked, read map[string]map[string]bool
@@ -114,9 +116,10 @@ func (l *ledger) await(what string, has func(login string) bool) {
 	began := time.Now()
 	for until := began.Add(3 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		l.mu.Lock()
-		var missing []string
+		var stuck, missing []string
 		for _, login := range l.logins() {
 			if !has(login) {
+				stuck = append(stuck, login)
 				missing = append(missing, fmt.Sprintf("%s: %d acknowledged, %d consumed, last error: %v", login, len(l.acked[login]),
 					len(l.read[login]), l.errors[login]))
 			}
@@ -127,6 +130,9 @@ func (l *ledger) await(what string, has func(login string) bool) {
 			return
 		}
 		if time.Now().After(until) {
+			for _, login := range stuck[:min(len(stuck), 3)] {
+				missing = append(missing, l.describe(login))
+			}
 			l.t.Fatalf("these logins fail %s:\n%s", what, strings.Join(missing, "\n"))
 		}
 	}

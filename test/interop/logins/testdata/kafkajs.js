@@ -37,6 +37,9 @@ async function run(login) {
   }
   const kafka = new Kafka(settings);
   const consumer = kafka.consumer({ groupId: topic });
+  consumer.on(consumer.events.CRASH, ({ payload }) => {
+    console.error(`the consumer of ${topic} has crashed, and ${payload.restart ? "restarts" : "stays stopped"}:`, payload.error.message);
+  });
   forever(async () => {
     await consumer.connect();
     await consumer.subscribe({ topic, fromBeginning: true });

@@ -3,7 +3,7 @@
 #   login.py confluent-kafka|kafka-python CONFIG
 #
 # CONFIG is described in logins_test.go, as are the lines that this program prints.
-import functools, json, os, sys, threading, time
+import functools, json, logging, os, sys, threading, time
 
 library, config = sys.argv[1], json.load(open(sys.argv[2]))
 ended = threading.Event()
@@ -25,11 +25,12 @@ def forever(work):
     threading.Thread(target=run, daemon=True).start()
 
 
-def in_own_process(start):
+def in_own_process(name, start):
     """Calls start in a child that ends with this process. Call it before there are threads."""
     parent = os.getpid()
     if os.fork() != 0:
         return
+    log_warnings(name)
     threading.Thread(target=await_end_of_input, daemon=True).start()
     start()
     while os.getppid() == parent:
@@ -40,6 +41,12 @@ def in_own_process(start):
 def await_end_of_input():
     sys.stdin.read()
     ended.set()
+
+
+def log_warnings(name):
+    """kafka-python reports the failures of its I/O thread only to its log."""
+    logging.basicConfig(level=logging.WARNING, format=f"%(asctime)s {name}: %(message)s")
+    logging.getLogger("kafka.net.selector").setLevel(logging.ERROR)  # it warns of each step that a busy machine delays
 
 
 def publish(login, send):
@@ -86,8 +93,11 @@ def confluent(login):
     def read():
         while True:
             m = consumer.poll(1)
-            if m is not None and m.error() is None:
-                say("read", login, m.value().decode())
+            if m is None:
+                continue
+            if m.error() is not None:
+                raise Exception(f"consuming {topic}: {m.error()}")
+            say("read", login, m.value().decode())
 
     publish(login, send)
     forever(read)
@@ -126,8 +136,8 @@ def kafka_python(login):
 
     # Clients of kafka-python 3.0 in one process race to generate the class of a response; if the one that is registered gets
     # collected, none of them can decode that response again.
-    in_own_process(lambda: publish(login, send))
-    in_own_process(lambda: forever(read))
+    in_own_process(f"producer of {topic}", lambda: publish(login, send))
+    in_own_process(f"consumer of {topic}", lambda: forever(read))
 
 
 for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "certificate"]:
