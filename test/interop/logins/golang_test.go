@@ -151,7 +151,8 @@ func (c *logins) own(protocol, login string) goClient {
 
 func (c *logins) natsGo(login string) goClient {
 	a := c.Access
-	options := []nats.Option{nats.Secure(c.TLS(login == "certificate")), nats.MaxReconnects(-1), nats.ReconnectWait(publishPause)}
+	options := []nats.Option{nats.Secure(c.TLS(login == "certificate")), nats.MaxReconnects(-1), nats.ReconnectWait(publishPause),
+		nats.Timeout(30 * time.Second)}
 	switch login {
 	case "token":
 		options = append(options, nats.Token(a.Token))

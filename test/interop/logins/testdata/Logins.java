@@ -49,6 +49,9 @@ public class Logins {
         p.putAll(login);
         p.put("key.serializer", "org.apache.kafka.common.serialization.StringSerializer");
         p.put("value.serializer", "org.apache.kafka.common.serialization.StringSerializer");
+        // By default, send fails after one or two minutes, which is before the test's deadline.
+        p.put("max.block.ms", "600000");
+        p.put("delivery.timeout.ms", "600000");
         KafkaProducer<String, String> producer = new KafkaProducer<>(p);
         for (int n = 0; !ended; n++) {
             producer.send(new ProducerRecord<>(topic, 0, null, String.valueOf(n))).get();

@@ -27,6 +27,8 @@ async function run(login) {
   const topic = `kafkajs-${login}`;
   const ssl = { ca: fs.readFileSync(config.ca) };
   const settings = { brokers: config.sasl.split(","), ssl, logLevel: logLevel.NOTHING, retry: { maxRetryTime: 500, retries: 1e6 } };
+  // By default, it abandons a TLS handshake after 1 s and a login after 10 s, which a busy machine may need each time.
+  settings.connectionTimeout = settings.authenticationTimeout = 30000;
   if (login === "certificate") {
     settings.brokers = config.tls.split(",");
     ssl.cert = ssl.key = fs.readFileSync(config.certificate);
@@ -37,14 +39,17 @@ async function run(login) {
   }
   const kafka = new Kafka(settings);
   const consumer = kafka.consumer({ groupId: topic });
-  consumer.on(consumer.events.CRASH, ({ payload }) => {
-    console.error(`the consumer of ${topic} has crashed, and ${payload.restart ? "restarts" : "stays stopped"}:`, payload.error.message);
-  });
-  forever(async () => {
+  const read = () => forever(async () => {
     await consumer.connect();
     await consumer.subscribe({ topic, fromBeginning: true });
     await consumer.run({ eachMessage: async ({ message }) => console.log("read", topic, message.value.toString()) });
   });
+  // kafkajs takes a connection that closes during the login for a refusal, and doesn't restart the consumer then.
+  consumer.on(consumer.events.CRASH, ({ payload }) => {
+    console.error(`the consumer of ${topic} has crashed:`, payload.error.message);
+    if (!payload.restart) pause(200).then(read);
+  });
+  read();
   const producer = kafka.producer();
   await forever(() => producer.connect());
   for (let n = 0; !ended; n++) {
