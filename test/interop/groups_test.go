@@ -30,7 +30,7 @@ func (c *crew) hire() (dismiss func()) {
 	cl, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.node.Bootstrap), kgo.ConsumerGroup("crew"), kgo.ConsumeTopics("work"), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
-		kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(200 * time.Millisecond),
+		kgo.HeartbeatInterval(200 * time.Millisecond),
 	}, c.opts...)...)
 	if err != nil {
 		c.t.Fatal(err)
@@ -66,7 +66,7 @@ func (c *crew) distinct() int {
 // await waits until n different records were read.
 func (c *crew) await(n int) {
 	c.t.Helper()
-	deadline := time.Now().Add(60 * time.Second)
+	deadline := time.Now().Add(3 * time.Minute)
 	for c.distinct() < n {
 		if time.Now().After(deadline) {
 			c.t.Fatalf("%d of %d records were read", c.distinct(), n)

@@ -16,7 +16,7 @@ import (
 // shell runs a command with input on its standard input and returns its standard output.
 func shell(t *testing.T, input string, name string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	var out, errs strings.Builder

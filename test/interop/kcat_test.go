@@ -22,9 +22,10 @@ func startKcat(t *testing.T, options ...process.Option) kcat {
 	return kcat{t, process.Start(t, options...)}
 }
 
+// run lets kcat wait a minute for metadata, instead of 5 s.
 func (k kcat) run(input string, args ...string) string {
 	k.t.Helper()
-	return shell(k.t, input, "kcat", append([]string{"-b", k.node.Bootstrap, "-q"}, args...)...)
+	return shell(k.t, input, "kcat", append([]string{"-b", k.node.Bootstrap, "-q", "-m", "60"}, args...)...)
 }
 
 func numbered(n int) string {

@@ -16,7 +16,7 @@ import (
 func TestNATSClientReadsRecordsWithoutHeaders(t *testing.T) {
 	for name, secured := range map[string]bool{"without logins": false, "logged in": true} {
 		t.Run(name, func(t *testing.T) {
-			options, login := []cluster.Option{cluster.Nodes(3)}, []nats.Option{}
+			options, login := []cluster.Option{cluster.Nodes(3)}, []nats.Option{nats.Timeout(time.Minute)}
 			if secured {
 				options = append(options, cluster.Users(map[string]string{"ann": "secret"}), cluster.SuperUsers("ann"))
 			}

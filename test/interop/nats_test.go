@@ -2,24 +2,13 @@ package interop
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 )
-
-// natsAddress returns a free address for NATS clients.
-func natsAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 // python runs a script with nats-py.
 func python(t *testing.T, script string, args ...string) string {
@@ -43,8 +32,9 @@ type polyglot struct {
 
 func startPolyglot(t *testing.T) polyglot {
 	t.Helper()
-	tcp, webSocket := natsAddress(t), natsAddress(t)
-	k := startKcat(t, process.Args("--nats", tcp, "--nats-websocket", webSocket))
+	free := ports.Free(t, 2)
+	tcp, webSocket := free[0], free[1]
+	k := startKcat(t, process.Args("--nats", tcp, "--nats-websocket", webSocket, "--set", "offsets.topic.num.partitions=4"))
 	return polyglot{k, "nats://" + tcp, "ws://" + webSocket}
 }
 

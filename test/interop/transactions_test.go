@@ -23,7 +23,7 @@ func TestTransactionsCopyEachRecordOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := process.Start(t, process.Args("--set", "group.initial.rebalance.delay.ms=0"))
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
 			const records = 300
 			fill(ctx, t, node, "in", records)

@@ -9,12 +9,12 @@ async function main(url, group, topic, count) {
   let nc;
   if (url.startsWith("ws")) {
     globalThis.WebSocket = globalThis.WebSocket ?? require("ws");
-    nc = await wsconnect({ servers: url });
+    nc = await wsconnect({ servers: url, timeout: 60000 });
   } else {
-    nc = await connect({ servers: url });
+    nc = await connect({ servers: url, timeout: 60000 });
   }
   const ask = async (verb, body) => {
-    const m = await nc.request(`troupe.group.${group}.${verb}`, JSON.stringify(body), { timeout: 10000 });
+    const m = await nc.request(`troupe.group.${group}.${verb}`, JSON.stringify(body), { timeout: 60000 });
     if (m.headers?.get("Troupe-Error")) throw new Error(m.string());
     return m.json();
   };

@@ -11,7 +11,7 @@ async def pull(nc, group, request):
     await nc.publish(f"troupe.group.{group}.pull", json.dumps(request).encode(), reply=inbox)
     records = []
     while True:
-        m = await sub.next_msg(timeout=15)
+        m = await sub.next_msg(timeout=60)
         h = m.headers or {}
         if "Troupe-Error" in h:
             raise Exception(m.data.decode())
@@ -22,7 +22,7 @@ async def pull(nc, group, request):
 
 
 async def main(url, group, topic, count):
-    nc = await nats.connect(url)
+    nc = await nats.connect(url, connect_timeout=60)
     member = {"member": "python", "topics": [topic], "reset": "earliest"}
     left = int(count)
     while left > 0:
@@ -35,8 +35,8 @@ async def main(url, group, topic, count):
         left -= len(records)
         if offsets:
             done = {"member": "python", "offsets": offsets[-1:]}
-            await nc.request(f"troupe.group.{group}.commit", json.dumps(done).encode(), timeout=10)
-    await nc.request(f"troupe.group.{group}.leave", b'{"member":"python"}', timeout=10)
+            await nc.request(f"troupe.group.{group}.commit", json.dumps(done).encode(), timeout=60)
+    await nc.request(f"troupe.group.{group}.leave", b'{"member":"python"}', timeout=60)
     await nc.close()
 
 

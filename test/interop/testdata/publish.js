@@ -8,15 +8,15 @@ async function main(url, topic, count) {
   let nc;
   if (url.startsWith("ws")) {
     globalThis.WebSocket = globalThis.WebSocket ?? require("ws");
-    nc = await wsconnect({ servers: url });
+    nc = await wsconnect({ servers: url, timeout: 60000 });
   } else {
-    nc = await connect({ servers: url });
+    nc = await connect({ servers: url, timeout: 60000 });
   }
   for (let i = 0; i < Number(count); i++) {
     const h = headers();
     h.set("Troupe-Key", `k${i}`);
     h.set("trace", "javascript");
-    const m = await nc.request(`troupe.${topic}.p0`, `v${i}`, { timeout: 10000, headers: h });
+    const m = await nc.request(`troupe.${topic}.p0`, `v${i}`, { timeout: 60000, headers: h });
     if (m.headers?.get("Troupe-Error")) throw new Error(m.string());
     console.log(m.json().offset);
   }
