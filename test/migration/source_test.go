@@ -32,7 +32,9 @@ func startKafka(t *testing.T) string {
 	_, port, _ := net.SplitHostPort(at[0])
 	_, controller, _ := net.SplitHostPort(at[1])
 	nodes, err := kafka.Cluster(t.Context(), jars, kafka.Node{Port: port, ControllerPort: controller, Dir: dir,
-		Properties: "log.cleaner.backoff.ms=50\noffsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4\n"})
+		Properties: "log.cleaner.backoff.ms=50\noffsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4\n" +
+			// By default, a broker that stalls for 9 s is fenced, and one that needs a minute to register ends.
+			"broker.session.timeout.ms=120000\ninitial.broker.registration.timeout.ms=240000\n"})
 	if err != nil {
 		t.Fatal(err)
 	}
