@@ -54,13 +54,15 @@ func (c *logins) startClients(l *ledger) (end func()) {
 	}
 	add("kafkajs", kafkaLogins, exec.Command("node", "testdata/kafkajs.js", config))
 	add("nats-js", natsLogins, exec.Command("node", "testdata/nats.js", config))
-	add("java", append(kafkaLogins, "delegation"), c.javaProgram())
+	// Java's start takes the most processor time. On a busy machine, it gets too little of that while the others publish.
+	c.createTopics(l, "java", append(kafkaLogins, "delegation"))
+	inputs := []io.Closer{runProgram(c.t, l, c.javaProgram())}
+	l.await("to let Java start", func(login string) bool { return !strings.HasPrefix(login, "java-") || len(l.acked[login]) > 0 })
 	ended := make(chan struct{})
 	for _, client := range c.goClients() {
 		c.createTopics(l, client.library, []string{client.login})
 		client.start(c.t, l, ended)
 	}
-	var inputs []io.Closer
 	for _, cmd := range programs {
 		inputs = append(inputs, runProgram(c.t, l, cmd))
 	}

@@ -110,11 +110,13 @@ func (l *ledger) awaitProgress(when string) {
 	})
 }
 
-// await waits until all logins have done something.
+// await waits until all logins have done something. It fails if three minutes pass in which no further login has.
 func (l *ledger) await(what string, has func(login string) bool) {
 	l.t.Helper()
+	const patience = 3 * time.Minute
 	began := time.Now()
-	for until := began.Add(3 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	var slowest []string
+	for until := began.Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		l.mu.Lock()
 		var stuck, missing []string
 		for _, login := range l.logins() {
@@ -126,8 +128,11 @@ func (l *ledger) await(what string, has func(login string) bool) {
 		}
 		l.mu.Unlock()
 		if len(missing) == 0 {
-			l.t.Logf("%s took all logins %s", what, time.Since(began).Round(time.Millisecond))
+			l.t.Logf("%s took all logins %s; the last were %v", what, time.Since(began).Round(time.Millisecond), slowest)
 			return
+		}
+		if slowest == nil || len(stuck) < len(slowest) {
+			slowest, until = stuck, time.Now().Add(patience)
 		}
 		if time.Now().After(until) {
 			for _, login := range stuck[:min(len(stuck), 3)] {
