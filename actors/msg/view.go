@@ -79,6 +79,12 @@ func (s *State) CheckEnd(offset int64) error {
 	return nil
 }
 
+// InRange reports whether a consumer's position can be at an offset. One that is not committed here yet may be at the next leader.
+func (s *State) InRange(offset int64) bool { return offset >= s.LogStart && offset <= s.LogEnd }
+
+// Latest returns the position of a consumer that skips all records, with the error of CheckEnd.
+func (s *State) Latest(i Isolation) (int64, error) { return s.Readable(i), s.CheckEnd(s.HighWatermark) }
+
 // Readable returns the offset up to which consumers of an isolation level may read.
 func (s *State) Readable(i Isolation) int64 {
 	if i == ReadCommitted {

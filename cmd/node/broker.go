@@ -20,14 +20,14 @@ func (n *Node) openBroker() error {
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas,
 	}
-	if n.listeners.http != nil {
+	if n.servesNATSRequests() && n.deps.nats != nil { // a simulation has no older nodes
 		var err error
 		if n.gateways.previous, err = previous.Open(previous.Options{
 			Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		}); err != nil {
 			return err
 		}
-		o.PreviousAppender = n.gateways.previous
+		o.PreviousAppender, o.PreviousReader = n.gateways.previous, n.gateways.previous
 	}
 	n.gateways.broker.Store(broker.New(o))
 	return nil
@@ -37,6 +37,7 @@ func (n *Node) openBroker() error {
 func (n *Node) closeBroker() {
 	if b := n.gateways.broker.Load(); b != nil {
 		b.CloseAppends()
+		b.Reader().Close()
 	}
 	if n.gateways.previous != nil {
 		n.gateways.previous.Close()

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/broker/producer"
 	"github.com/troupe/troupe/gateway/budget"
@@ -33,6 +34,8 @@ type Options struct {
 	Calls *remote.Calls
 	// PreviousAppender takes the place of Calls for appends below that level. If nil, only this node's partitions can be reached then.
 	PreviousAppender PreviousAppender
+	// PreviousReader does the same for reads.
+	PreviousReader fetch.Transport
 	// Admin sends requests to the controller.
 	Admin *admin.Client
 	// Configs resolves the configs of this node, and of topics.
@@ -57,11 +60,12 @@ type Broker struct {
 	administering *budget.Budget
 	queues        *produce.Queues
 	producer      *producer.Producer
+	reader        *fetch.Reader
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
-	b := &Broker{o: o, administering: budget.New(2 * maxAdministering)}
+	b := &Broker{o: o, administering: budget.New(2 * maxAdministering), reader: newReader(&o)}
 	b.openAppends()
 	return b
 }

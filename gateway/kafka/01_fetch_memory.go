@@ -31,7 +31,7 @@ const (
 func (f *fetch) readRecords(p *fetchPart, view msg.View, a *fetchAnswer) *kerr.Error {
 	room, first := min(f.maxBytes-a.bytes, int(p.request.maxBytes)), a.bytes == 0
 	switch state := view.State(); {
-	case p.request.offset < state.LogStart || p.request.offset > state.LogEnd:
+	case !state.InRange(p.request.offset):
 		return kerr.OffsetOutOfRange
 	case p.request.offset >= state.HighWatermark || room <= 0 && !first:
 		return nil // not committed yet, or no room

@@ -116,7 +116,8 @@ func findOffset(view msg.View, timestamp int64, isolation msg.Isolation) (msg.Ti
 	state := view.State()
 	switch timestamp {
 	case latestTimestamp:
-		return msg.TimedOffset{Offset: state.Readable(isolation), Timestamp: -1, Epoch: state.Epoch}, state.CheckEnd(state.HighWatermark)
+		offset, err := state.Latest(isolation)
+		return msg.TimedOffset{Offset: offset, Timestamp: -1, Epoch: state.Epoch}, err
 	case earliestTimestamp, earliestLocalTimestamp:
 		return msg.TimedOffset{Offset: state.LogStart, Timestamp: -1, Epoch: view.EpochAt(state.LogStart)}, nil
 	case latestTieredTimestamp, earliestPendingUploadTimestamp:

@@ -6,4 +6,5 @@
 //
 //	exchange.go   sends a request, and receives its responses
 //	append.go     appends a batch, or records with message ids
+//	read.go       reads batches, or looks up an offset
 package previous

@@ -87,8 +87,10 @@ type call struct {
 }
 
 // exchange calls send with the beginning of the request's reply subjects, each of which ends with a number. done is called once: after
-// the last response, or with the error of a timeout, a lost connection or Close. receive is not called after that. Neither may block.
-func (c *Client) exchange(timeout time.Duration, receive func(index int, m *wire.Message) bool, send func(reply string), done func(error)) {
+// the last response, or with the error of a timeout, a lost connection, cancel or Close. receive is not called after that. Neither
+// may block.
+func (c *Client) exchange(timeout time.Duration, receive func(index int, m *wire.Message) bool, send func(reply string), done func(error),
+) (cancel func()) {
 	x, number := &call{receive: receive, done: done}, c.lastCall.Add(1)
 	x.mu.Lock()
 	c.calls.Store(number, x)
@@ -96,9 +98,10 @@ func (c *Client) exchange(timeout time.Duration, receive func(index int, m *wire
 	x.mu.Unlock()
 	if c.closed.Load() {
 		c.end(number, errStopping)
-		return
+	} else {
+		send(c.inbox + strconv.FormatInt(number, 10) + ".")
 	}
-	send(c.inbox + strconv.FormatInt(number, 10) + ".")
+	return func() { c.end(number, errTimeout) }
 }
 
 // end ends a call, unless that has happened.

@@ -1,0 +1,15 @@
+// Package fetch reads any partition from any node, for every protocol. Results have whole batches, without control batches and, for
+// read_committed, without those of aborted transactions.
+//
+//	Here    local.go     reads at once, if this node leads the partition. It is for actors, which decode what they get
+//	Await   wait.go      tells such an actor when to read again
+//	Read    read.go      does both in the background, or calls the leader (remote.go), which does them there
+//	Fetch   fetched.go   waits for Read, and decodes within the memory of an HTTP request (records.go)
+//
+// A wait ends within a second when its client loses access, or the partition its leader. No read waits for memory: where there is none,
+// it fails with ErrNoMemory or returns how much it needs (memory.go), and its caller decides whether to wait. So two nodes that read
+// from each other can't deadlock.
+//
+// Kafka's Fetch reads many partitions at once and sends parts of files, so it reads the views itself, with the same checks of
+// msg.State.
+package fetch

@@ -1,0 +1,80 @@
+package fetch
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
+)
+
+// Led returns a partition that this node leads, with a view that may be used for responses, or nil.
+func (r *Reader) Led(id msg.TopicPartition) (msg.Partition, msg.View) {
+	if p, here := r.o.Directory.Partition(id); here {
+		if view := p.View(); view.State().ServesAsLeader(r.o.Node, r.o.Clock.Now()) {
+			return p, view
+		}
+	}
+	return nil, nil
+}
+
+// Here reads a partition before it returns. If this node does not lead it, it returns false, and ErrLeaderMoves in the result. The
+// caller has authorized the client, charges its quota, and releases the result before it waits for anything.
+func (r *Reader) Here(c *auth.Client, q *Request) (result Result, led bool) {
+	m := r.memoryFor(c, q)
+	if result, led = r.readLog(q, m); m.frame > 0 {
+		m.attach(&result)
+	}
+	return result, led
+}
+
+// readLog is Here, and leaves the memory of a large frame in m.
+func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
+	p, view := r.Led(q.id())
+	if p == nil {
+		return Result{Err: ErrLeaderMoves}, false
+	}
+	state := view.State()
+	offset, err := offsetOf(view, &q.Start, q.Isolation)
+	result = Result{Err: err, Status: model.FetchStatus{
+		TopicID: q.TopicID, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
+		LastStable: state.LastStable, End: state.Readable(q.Isolation), LeaderEpoch: state.Epoch,
+	}}
+	if err != nil || q.MaxBytes == 0 || result.AtEnd() {
+		return result, true
+	}
+	result.Batches, err = view.Read(msg.ReadRequest{Offset: offset, MaxBytes: q.MaxBytes, AtLeastOne: true, Isolation: q.Isolation,
+		Memory: m})
+	if err == nil && result.Batches.Bytes == 0 && m.denied {
+		err = ErrNoMemory
+	}
+	if err != nil {
+		result.fail(err)
+	}
+	return result, true
+}
+
+// offsetOf finds the offset for a start.
+func offsetOf(view msg.View, start *model.Start, isolation msg.Isolation) (int64, error) {
+	state := view.State()
+	switch {
+	case start.Offset != nil && state.CheckEnd(*start.Offset) != nil:
+		return 0, state.LostEnd
+	case start.Offset != nil && !state.InRange(*start.Offset):
+		return 0, msg.Errorf(kerr.OffsetOutOfRange, "offset %d: the log reaches from %d to %d", *start.Offset, state.LogStart,
+			state.HighWatermark)
+	case start.Offset != nil:
+		return *start.Offset, nil
+	case start.Time != nil:
+		found, err := view.OffsetForTime(*start.Time, isolation)
+		if err != nil || found.Offset < 0 {
+			return state.Readable(isolation), err
+		}
+		return found.Offset, nil
+	case start.From == model.FromEarliest:
+		return state.LogStart, nil
+	case start.From == model.FromLatest:
+		return state.Latest(isolation)
+	}
+	return 0, msg.Errorf(kerr.InvalidRequest, "from %.40q: a place needs one of offset, from (earliest or latest) and time", start.From)
+}

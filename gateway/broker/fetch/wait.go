@@ -1,0 +1,207 @@
+package fetch
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+const (
+	// maxWaitingOnNode limits a principal's reads that wait for records at the leaders of this node, and maxWaiting those at one
+	// partition. Another one gets its response at once.
+	maxWaitingOnNode = 100_000
+	maxWaiting       = 1000
+	// checkInterval is the interval of checkLeaders, and leaseGrace how long a lease may have lapsed there: it is often renewed late.
+	checkInterval = 250 * time.Millisecond
+	leaseGrace    = 500 * time.Millisecond
+)
+
+// watchKey is a partition, and the node at which reads wait for it. That is NoNode if it was not known.
+type watchKey struct {
+	id     msg.TopicPartition
+	leader msg.NodeID
+}
+
+// watched holds the waits with one key. slots is the budget for maxWaiting.
+type watched struct {
+	waits map[*Wait]struct{}
+	slots *budget.Budget
+}
+
+// Wait is a read that waits for records, or for a leader on another node. It implements msg.Waiter.
+type Wait struct {
+	reader   *Reader
+	key      watchKey
+	client   *auth.Client
+	topic    string
+	rule     *rights.Rule
+	admitted Admission
+	wake     func(error)
+	over     atomic.Bool
+
+	// Guarded by reader.mu.
+	number         uint64
+	timer          clock.Timer
+	slot, nodeSlot budget.Reservation
+}
+
+// Await calls wake once, on any goroutine and possibly before it returns: with nil when the partition has changed since a result of Here
+// with this status, or q.Wait has passed, and otherwise with the reason why the read has failed. wake must not block. Await returns
+// nil, and never calls wake, if too many of the principal's reads wait.
+func (r *Reader) Await(c *auth.Client, q *Request, seen *model.FetchStatus, wake func(error)) *Wait {
+	w := r.watch(c, q, r.o.Node, wake)
+	if w == nil {
+		return nil
+	}
+	p, here := r.o.Directory.Partition(q.id())
+	if !here || p.Post(&msg.Wait{Offset: seen.End, Isolation: q.Isolation, Epoch: seen.LeaderEpoch, Waiter: w}) != nil {
+		w.end(ErrLeaderMoves)
+	}
+	return w
+}
+
+// watch begins a wait at a leader. One at this node takes slots, and has a timer.
+func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, wake func(error)) *Wait {
+	w := &Wait{reader: r, key: watchKey{q.id(), leader}, client: c, topic: q.Topic, rule: q.rule(), admitted: q.Admitted, wake: wake}
+	r.mu.Lock()
+	closed, added := r.closed, r.add(w, q.Wait)
+	r.mu.Unlock()
+	switch {
+	case !added:
+		return nil
+	case closed:
+		w.end(errStopping)
+	default:
+		w.endIfDenied()
+	}
+	return w
+}
+
+// add registers a wait, unless it finds no slots. The caller holds mu.
+func (r *Reader) add(w *Wait, limit time.Duration) bool {
+	at := r.watched[w.key]
+	if at == nil {
+		at = &watched{waits: map[*Wait]struct{}{}, slots: budget.New(2 * maxWaiting)}
+	}
+	if w.key.leader == r.o.Node {
+		w.slot, w.nodeSlot = at.slots.For(principalOf(w.client)), r.waiting.For(principalOf(w.client))
+		if !w.slot.TryGrow(1) || !w.nodeSlot.TryGrow(1) {
+			w.slot.Release()
+			return false
+		}
+		w.timer = r.o.Clock.AfterFunc(limit, w.Wake)
+	}
+	r.lastWait++
+	r.watched[w.key], at.waits[w], w.number = at, struct{}{}, r.lastWait
+	if !r.checking {
+		r.checking = true
+		r.o.Clock.AfterFunc(checkInterval, r.checkLeaders)
+	}
+	return true
+}
+
+// Waiting returns the number of reads that wait for records at this node.
+func (r *Reader) Waiting() int { return r.waiting.InUse() }
+
+// Stop ends the wait without a call of wake. It returns false if the wait has ended before.
+func (w *Wait) Stop() bool {
+	if w.over.Swap(true) {
+		return false
+	}
+	r := w.reader
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if w.timer != nil {
+		w.timer.Stop()
+	}
+	w.slot.Release()
+	w.nodeSlot.Release()
+	at := r.watched[w.key]
+	if delete(at.waits, w); len(at.waits) == 0 {
+		delete(r.watched, w.key)
+	}
+	return true
+}
+
+// Wake implements msg.Waiter. A record that was appended after a withdrawal may come before rightsChanged, so it checks, too.
+func (w *Wait) Wake() { w.end(w.denial()) }
+
+// Expired implements msg.Waiter.
+func (w *Wait) Expired() bool { return w.over.Load() }
+
+func (w *Wait) end(err error) {
+	if w.Stop() {
+		w.wake(err)
+	}
+}
+
+// denial returns an error if the client has lost access since the read was admitted.
+func (w *Wait) denial() error {
+	if w.admitted == w.reader.Admit() {
+		return nil
+	}
+	return w.rule.Recheck(w.reader.o.Authority, w.client, w.topic)
+}
+
+func (w *Wait) endIfDenied() {
+	if err := w.denial(); err != nil {
+		w.end(err)
+	}
+}
+
+// rightsChanged ends the waits of clients that have lost access.
+func (r *Reader) rightsChanged() {
+	r.rightsChanges.Add(1)
+	r.o.Clock.AfterFunc(0, func() {
+		for _, w := range r.waits(func(watchKey) bool { return true }) {
+			w.endIfDenied()
+		}
+	})
+}
+
+// checkLeaders ends the waits at nodes that no longer lead. Neither a node that is cut off nor a lease that runs out sends a message.
+func (r *Reader) checkLeaders() {
+	for _, w := range r.waits(r.hasMoved) {
+		w.end(ErrLeaderMoves)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.checking = len(r.watched) > 0; r.checking {
+		r.o.Clock.AfterFunc(checkInterval, r.checkLeaders)
+	}
+}
+
+func (r *Reader) hasMoved(key watchKey) bool {
+	if key.leader == r.o.Node {
+		p, here := r.o.Directory.Partition(key.id)
+		return !here || !p.View().State().ServesAsLeader(r.o.Node, r.o.Clock.Now().Add(-leaseGrace))
+	}
+	led, known := r.o.Directory.Leadership(key.id)
+	return known && led.Leader != msg.NoNode && led.Leader != key.leader
+}
+
+// waits returns the waits whose keys match, oldest first. match is called without the mutex, which partitions take when they wake.
+func (r *Reader) waits(match func(watchKey) bool) (all []*Wait) {
+	r.mu.Lock()
+	keys := slices.Collect(maps.Keys(r.watched))
+	r.mu.Unlock()
+	keys = slices.DeleteFunc(keys, func(key watchKey) bool { return !match(key) })
+	r.mu.Lock()
+	for _, key := range keys {
+		if at := r.watched[key]; at != nil {
+			all = slices.AppendSeq(all, maps.Keys(at.waits))
+		}
+	}
+	r.mu.Unlock()
+	slices.SortFunc(all, func(a, b *Wait) int { return cmp.Compare(a.number, b.number) })
+	return all
+}
