@@ -7,4 +7,5 @@
 //
 // TestClientsWorkWhileNodesAreUpgraded and TestClusterGoesBackToTheEarlierRelease are for releases without transactions,
 // TestTransactionsEndWhileNodesAreUpgraded is for those with them, and TestTopicsAreCreatedWhileNodesAreUpgraded for all.
+// TestAllProtocolsWorkWhileNodesAreUpgraded needs a release with the REST API and the schema registry.
 package upgrade

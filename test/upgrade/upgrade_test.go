@@ -93,8 +93,8 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	await(t, fmt.Sprintf("the group has read all %d records", work.Count()), func() bool { return handled.count() >= work.Count() })
 }
 
-// startCluster starts three nodes that found a cluster.
-func startCluster(t *testing.T, binary string) []*process.Node {
+// startCluster starts three nodes that found a cluster. If there are options, each is for one node.
+func startCluster(t *testing.T, binary string, each ...process.Option) []*process.Node {
 	t.Helper()
 	const count = 3
 	free := ports.Free(t, 2*count)
@@ -103,10 +103,13 @@ func startCluster(t *testing.T, binary string) []*process.Node {
 	var starting sync.WaitGroup
 	for i := range nodes {
 		starting.Go(func() {
-			nodes[i] = process.Start(t, process.Binary(binary), process.Args("--node-id", fmt.Sprint(i+1), "--peer", peers[i],
-				"--nats-routes",
-				routes[i], "--seeds", strings.Join(peers, ","), "--set", "offsets.topic.num.partitions=4",
-				"--set", "transaction.state.log.num.partitions=4"))
+			options := []process.Option{process.Binary(binary), process.Args("--node-id", fmt.Sprint(i+1), "--peer", peers[i],
+				"--nats-routes", routes[i], "--seeds", strings.Join(peers, ","), "--set", "offsets.topic.num.partitions=4",
+				"--set", "transaction.state.log.num.partitions=4")}
+			if each != nil {
+				options = append(options, each[i])
+			}
+			nodes[i] = process.Start(t, options...)
 		})
 	}
 	starting.Wait()
