@@ -16,7 +16,7 @@ func (n *Node) openIntake(context.Context) error {
 	consumers := n.gateways.consumers.Load()
 	a, err := intake.Open(intake.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load,
-		Directory: n.actors.host, Group: consumers.ReceiveRequest, Fetch: consumers.ReceiveFetchWithin,
+		Directory: n.actors.host, Group: consumers.ReceiveRequest,
 		Authority: n.authority, Quotas: n.quotas, Clock: n.o.Clock, Log: n.log, Random: n.o.Random, Memory: n.expansion,
 	})
 	if err != nil {

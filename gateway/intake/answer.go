@@ -4,37 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"
 )
-
-// Record is a record that was read.
-type Record struct {
-	record.Record
-	Topic     string
-	Partition int32
-}
-
-// Size returns the bytes of the key, the value and the headers.
-func (r *Record) Size() int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += 1 + len(h.Key) + len(h.Value) // an empty one counts, too
-	}
-	return size
-}
-
-// Records passes records to visit until that returns false. A record is only valid during the call, and must be copied to be kept.
-type Records func(visit func(*Record) bool) error
 
 // run is a message with record batches.
 type run struct {
@@ -42,13 +19,12 @@ type run struct {
 	partition int32
 	offset    int64 // of the first record that was asked for
 	delivery  int64
-	// size is that of all batches, and time the base timestamp of the first.
+	// size is that of all batches.
 	size    int
-	time    int64
 	batches []byte
 }
 
-// answer collects the messages of a fetch or a pull, which ends with a status. They arrive on a goroutine that must not wait, so it
+// answer collects the messages of a pull, which ends with a status. They arrive on a goroutine that must not wait, so it
 // keeps as many runs as there is memory for at once. The others are requested again.
 type answer struct {
 	runs []run
@@ -61,7 +37,6 @@ type answer struct {
 	continues bool
 	status    []byte
 	failed    error
-	size      int
 }
 
 // creditSlack covers the batches that were appended to a run before it is requested again, in bytes.
@@ -74,12 +49,10 @@ func (a *answer) starved() bool { return len(a.runs) == 0 && a.dropped != nil }
 func (a *answer) awaitCredit(ctx context.Context) (int, error) {
 	credit := a.dropped.size + creditSlack
 	if !budget.FromContext(ctx).Grow(ctx.Done(), credit) {
-		return 0, errNoMemory
+		return 0, fetch.ErrWaitedForMemory
 	}
 	return credit, nil
 }
-
-var errNoMemory = msg.Errorf(kerr.RequestTimedOut, "the request ended while it waited for memory: try again")
 
 // giveBack shrinks the request's reservation by n.
 func giveBack(ctx context.Context, n int) {
@@ -122,19 +95,14 @@ func (a *answer) receive(_ int, m *wire.Message) bool {
 	default:
 		a.begin(r, m.Payload, continues)
 	}
-	if a.dropped == nil {
-		a.size += len(m.Header) + len(m.Payload)
-	}
 	a.continues = continues
 	return false
 }
 
 // begin keeps the first message of a run, if there is memory for the whole run.
 func (a *answer) begin(r run, first record.Batch, continues bool) {
-	if r.size = len(first); r.size >= record.HeaderSize {
-		if r.time = first.BaseTimestamp(); continues { // the rest of a large batch follows in many parts
-			r.size = max(r.size, first.Size())
-		}
+	if r.size = len(first); r.size >= record.HeaderSize && continues { // the rest of a large batch follows in many parts
+		r.size = max(r.size, first.Size())
 	}
 	if r.size <= a.credit {
 		a.credit -= r.size
@@ -152,47 +120,4 @@ func (a *answer) decode(status any) error {
 		return a.failed
 	}
 	return json.Unmarshal(a.status, status)
-}
-
-// errExpansionLimit ends a visit at a batch that needs more memory than its caller allows.
-var errExpansionLimit = errors.New("the batch expands to more than the limit")
-
-// visit passes on the records of a run from an offset on, until f returns false. It reports whether f wants more. What a batch expands
-// to, at most limit bytes, is part of the request's reservation while it is read.
-func (r *run) visit(ctx context.Context, from int64, limit int, f func(*Record) bool) (more bool, err error) {
-	held := 0
-	defer func() { giveBack(ctx, held) }()
-	reserve := func(total int) error {
-		switch {
-		case total <= held:
-		case total > limit:
-			return errExpansionLimit
-		case !budget.FromContext(ctx).Grow(ctx.Done(), total-held):
-			return errNoMemory
-		}
-		held = max(held, total)
-		return nil
-	}
-	next := Record{Topic: r.topic, Partition: r.partition} // one for all, as there can be millions
-	for rest := r.batches; len(rest) > 0; {
-		var b record.Batch
-		if b, rest, err = record.Next(rest); err != nil {
-			return false, fmt.Errorf("reading partition %d of %s at offset %d: %w", r.partition, r.topic, r.offset, err)
-		}
-		for one, err := range b.RecordsWithin(reserve) {
-			select {
-			case <-ctx.Done():
-				err = ctx.Err()
-			default:
-			}
-			if err != nil {
-				return false, fmt.Errorf("reading partition %d of %s at offset %d: %w", r.partition, r.topic, b.BaseOffset(), err)
-			}
-			if next.Record = one; one.Offset >= from && !f(&next) {
-				return false, nil
-			}
-			next.Record = record.Record{} // a large one must not outlive its reservation
-		}
-	}
-	return true, nil
 }

@@ -7,7 +7,6 @@
 // and a client that waits or reads slowly must not delay another one. Records are decompressed one at a time, within the reservation
 // of the request's context (gateway/budget).
 //
-//	fetch.go      reads a partition; answer.go keeps the batches that there is memory for
 //	member.go     represents a client in a consumer group
 //	request.go    administration, and requests about groups
 //	exchange.go   sends a request on the node's NATS connection, and receives its answers

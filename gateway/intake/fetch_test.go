@@ -9,13 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
@@ -39,11 +35,6 @@ func withLog(t *testing.T, sizes ...int) (*API, context.Context) {
 		}
 		respondWith(a, m, status)
 	}
-	a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
-		var q model.FetchRequest
-		_ = json.Unmarshal(m.Payload, &q)
-		respond(m, int(*q.Offset), model.FetchStatus{Offset: *q.Offset, Next: int64(len(sizes))})
-	}
 	a.o.Group = func(_ *consume.Caller, m *wire.Message) {
 		var q model.PullRequest
 		_ = json.Unmarshal(m.Payload, &q)
@@ -60,17 +51,9 @@ func withLog(t *testing.T, sizes ...int) (*API, context.Context) {
 // A principal's share is 512 KiB. So the second record does not fit behind the first, and the third not at all.
 func TestBatchesWithoutMemoryAreRequestedAgain(t *testing.T) {
 	want := []int{300 << 10, 301 << 10, 900 << 10, 7}
-	for name, read := range map[string]func(context.Context, *API, *Member, int64, func(*Record) bool) (next int64, err error){
-		"fetch": func(ctx context.Context, a *API, _ *Member, from int64, visit func(*Record) bool) (int64, error) {
-			f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: &from}})
-			defer f.Release()
-			if err == nil {
-				err = f.Visit(ctx, from, func() error { return nil }, visit)
-			}
-			return f.Status.Next, err
-		},
-		"pull": func(ctx context.Context, _ *API, m *Member, _ int64, visit func(*Record) bool) (int64, error) {
-			err := m.Pull(ctx, ann, model.PullRequest{}, func(records Records) bool { return records(visit) == nil })
+	for name, read := range map[string]func(context.Context, *API, *Member, int64, func(*fetch.Record) bool) (next int64, err error){
+		"pull": func(ctx context.Context, _ *API, m *Member, _ int64, visit func(*fetch.Record) bool) (int64, error) {
+			err := m.Pull(ctx, ann, model.PullRequest{}, func(records fetch.Records) bool { return records(visit) == nil })
 			return *m.after, err
 		},
 	} {
@@ -78,7 +61,7 @@ func TestBatchesWithoutMemoryAreRequestedAgain(t *testing.T) {
 		m, err := a.NewMember("g")
 		var got []int
 		for next, tries := int64(0), 0; err == nil && int(next) < len(want) && tries < len(want); tries++ {
-			next, err = read(ctx, a, m, next, func(r *Record) bool {
+			next, err = read(ctx, a, m, next, func(r *fetch.Record) bool {
 				if got = append(got, len(r.Value)); a.o.Memory.InUse() < len(r.Value) {
 					t.Errorf("%s: got %d bytes reserved, want at least the record's %d", name, a.o.Memory.InUse(), len(r.Value))
 				}
@@ -89,78 +72,6 @@ func TestBatchesWithoutMemoryAreRequestedAgain(t *testing.T) {
 			t.Errorf("%s: got %v, error %v and %d bytes in use; want %v, none and 0", name, got, err, a.o.Memory.InUse(), want)
 		}
 	}
-}
-
-func TestLargeBatchWaitsForMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, ctx := withLog(t, 900<<10)
-		other := a.o.Memory.For(auth.User("bob"))
-		other.Grow(nil, 2<<20)
-		f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: new(int64)}})
-		defer f.Release()
-		if _, found := f.First(); err != nil || !found {
-			t.Fatalf("got error %v and a batch: %v, want one", err, found)
-		}
-		visited := make(chan bool, 1)
-		go func() {
-			_ = f.Visit(ctx, 0, func() error { return nil }, func(*Record) bool { visited <- true; return true })
-		}()
-		if synctest.Wait(); a.o.Memory.Waiting() != 1 {
-			t.Errorf("got %d waiting requests, want 1", a.o.Memory.Waiting())
-		}
-		other.Release()
-		<-visited
-		synctest.Wait()
-	})
-}
-
-// The batch exceeds the share, so the request has the overdraft when it fetches again.
-func TestFetchWaitsForTheMemoryOfALargeFrame(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, ctx := withLog(t, 900<<10)
-		serve, other := a.o.Fetch, a.o.Memory.For(auth.User("bob"))
-		other.Grow(nil, 2<<20)
-		a.o.Clock = clock.System()
-		a.o.Fetch = func(m *wire.Message, lent msg.FrameMemory) {
-			frame := a.o.Memory.For(ann.Principal)
-			defer frame.Release()
-			if lent != nil && lent.ReserveFrame(5<<20) || lent == nil && frame.GrowAtOnce(5<<20) {
-				serve(m, nil)
-				return
-			}
-			other.Release()
-			h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
-			failure := model.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.NoMemory))
-			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: protocol.ErrorPayload(failure)})
-		}
-		f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: new(int64)}})
-		records := 0
-		if err == nil {
-			err = f.Visit(ctx, 0, func() error { return nil }, func(*Record) bool { records++; return true })
-		}
-		if f.Release(); err != nil || records != 1 || a.o.Memory.InUse() != 0 {
-			t.Errorf("got %d records, error %v and %d bytes in use; want 1, none and 0", records, err, a.o.Memory.InUse())
-		}
-	})
-}
-
-func TestFetchWaitsWhileTheLeadersQueueIsFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, ctx := withLog(t, 100)
-		serve := a.o.Fetch
-		a.o.Clock = clock.System()
-		a.o.Fetch = func(m *wire.Message, _ msg.FrameMemory) {
-			a.o.Fetch = serve
-			h := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.StatusHeader, protocol.StatusEnd))
-			failure := model.ErrorOf(msg.Errorf(kerr.ThrottlingQuotaExceeded, consume.QueueFull))
-			a.receive(&wire.Message{Subject: m.Reply, Header: h, Payload: protocol.ErrorPayload(failure)})
-		}
-		f, err := a.Fetch(ctx, ann, "t", 0, model.FetchRequest{Start: model.Start{Offset: new(int64)}})
-		defer f.Release()
-		if _, found := f.First(); err != nil || !found {
-			t.Errorf("got error %v and found %v, want the batch", err, found)
-		}
-	})
 }
 
 // The batch exceeds the share, so the request has the overdraft when it pulls again, and the session gets no memory of its own.
@@ -219,8 +130,8 @@ func TestSeekDoesNotAcknowledgeWhatTheClientHasNotReceived(t *testing.T) {
 
 // pullOffsets returns the offsets of a pull, whose client has received them or not.
 func pullOffsets(ctx context.Context, m *Member, received bool) (all []int64, err error) {
-	err = m.Pull(ctx, ann, model.PullRequest{}, func(records Records) bool {
-		return records(func(r *Record) bool { all = append(all, r.Offset); return true }) == nil && received
+	err = m.Pull(ctx, ann, model.PullRequest{}, func(records fetch.Records) bool {
+		return records(func(r *fetch.Record) bool { all = append(all, r.Offset); return true }) == nil && received
 	})
 	return all, err
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,9 +32,8 @@ type Options struct {
 	Image func() *metadata.Image
 	// Directory knows the leaders of all partitions.
 	Directory msg.Directory
-	// Group and Fetch handle requests. They neither block nor keep the message.
+	// Group handles requests. It neither blocks nor keeps the message.
 	Group func(*consume.Caller, *wire.Message)
-	Fetch func(*wire.Message, msg.FrameMemory)
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
@@ -58,6 +58,9 @@ type API struct {
 	once    sync.Once
 }
 
+// answerTimeout is how much longer than a client wants to wait for records the answer may take.
+const answerTimeout = 10 * time.Second
+
 var errStopping = msg.Errorf(kerr.BrokerNotAvailable, "the node is stopping: send the request to another one")
 
 // Open connects to the node's NATS server.
@@ -80,9 +83,6 @@ func Open(o Options) (*API, error) {
 	a.conn.Sync()
 	return a, nil
 }
-
-// Closing is closed when the API begins to close. Requests that wait for records end then.
-func (a *API) Closing() <-chan struct{} { return a.closing }
 
 // Close ends all requests with an error.
 func (a *API) Close() {

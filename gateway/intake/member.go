@@ -15,7 +15,9 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -78,7 +80,7 @@ const repeatWaitMillis = 5000
 
 // Pull passes the next records to send, which reports whether the client has got them all: otherwise, the next Pull returns them
 // again. q describes the member and what it wants; this method fills in the rest. A response without records is not an error.
-func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, send func(Records) bool) error {
+func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, send func(fetch.Records) bool) error {
 	m.mu.Lock()
 	failed := m.failed
 	m.failed = nil
@@ -91,10 +93,12 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, 
 	for {
 		got := &answer{memory: m.api.o.Memory.For(c.Principal), credit: credit}
 		from := m.caller(c)
-		var end func()
-		from.Lent, end = lend(ctx, credit)
+		loan := fetch.Lend(budget.FromContext(ctx), 0)
+		if credit > 0 {
+			from.Lent = loan
+		}
 		status, err := m.request(from, q, got)
-		end()
+		loan.End()
 		if err == nil && (!got.starved() || status.Error != nil) {
 			defer got.memory.Release()
 			return m.deliver(ctx, got.runs, &status, send)
@@ -141,7 +145,7 @@ func (m *Member) request(from *consume.Caller, q model.PullRequest, got *answer)
 }
 
 // deliver passes the records of a response to send, and remembers which deliveries the client has received.
-func (m *Member) deliver(ctx context.Context, runs []run, status *model.Status, send func(Records) bool) error {
+func (m *Member) deliver(ctx context.Context, runs []run, status *model.Status, send func(fetch.Records) bool) error {
 	after := status.Delivery - int64(status.Messages)
 	for i := range runs {
 		if runs[i].delivery != after+int64(i)+1 {
@@ -152,9 +156,10 @@ func (m *Member) deliver(ctx context.Context, runs []run, status *model.Status, 
 	if status.Error != nil && !slices.ContainsFunc(runs, func(r run) bool { return r.size > 0 }) {
 		return status.Error
 	}
-	if send(func(visit func(*Record) bool) error {
+	if send(func(visit func(*fetch.Record) bool) error {
 		for i, size := 0, 0; i < len(runs) && size < maxPulledBytes; i++ {
-			if more, err := runs[i].visit(ctx, runs[i].offset, math.MaxInt, func(r *Record) bool {
+			batches := fetch.Batches{Topic: runs[i].topic, Partition: runs[i].partition, Bytes: runs[i].batches}
+			if more, err := batches.Visit(ctx, runs[i].offset, math.MaxInt, func(r *fetch.Record) bool {
 				size += recordOverhead + r.Size()
 				return visit(r)
 			}); !more {

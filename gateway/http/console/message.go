@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -162,12 +162,12 @@ func (q *request) hasKeySchema(topic string) bool {
 
 // fetcher returns what reads the partitions of a topic for a search.
 func (q *request) fetcher(topic string) search.Fetch {
-	records := q.console.o.Records()
+	records := q.console.o.Broker().Reader()
 	return func(ctx context.Context, p int32, ask model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus, error) {
 		f, err := records.Fetch(ctx, q.client, topic, p, ask)
 		defer f.Release()
 		if err == nil {
-			err = f.Visit(ctx, 0, func() error { return q.call.CheckRead(topic) }, func(r *intake.Record) bool { return visit(&r.Record) })
+			err = f.Visit(ctx, 0, func() error { return q.call.CheckRead(topic) }, func(r *fetch.Record) bool { return visit(&r.Record) })
 		}
 		return f.Status, err
 	}

@@ -151,7 +151,7 @@ func (c *consumer) moveAssigned(q *request, to []model.SeekPosition) error {
 			offsets[i] = *p.Offset
 			continue
 		}
-		s, err := q.records.Status(q.Context(), q.client, p.Topic, p.Partition, p.Start, c.isolation)
+		s, err := q.reader().Status(q.Context(), q.client, p.Topic, p.Partition, p.Start, c.isolation)
 		if err != nil {
 			return err
 		}

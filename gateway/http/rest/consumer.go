@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/intake"
@@ -75,7 +76,7 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 		Batch: model.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
 	}
 	var failed error
-	err = m.Pull(q.Context(), q.client, ask, func(records intake.Records) bool {
+	err = m.Pull(q.Context(), q.client, ask, func(records fetch.Records) bool {
 		c.transferring.Store(true)
 		defer c.transferring.Store(false)
 		m.noteReadable()
@@ -129,10 +130,10 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 }
 
 // deliver responds with records, and returns the offsets behind them.
-func (c *consumer) deliver(q *request, records intake.Records) (map[Place]int64, error) {
+func (c *consumer) deliver(q *request, records fetch.Records) (map[Place]int64, error) {
 	read := map[Place]int64{}
-	if err := q.deliver(c.format, func(visit func(*intake.Record) bool) error {
-		return records(func(one *intake.Record) bool {
+	if err := q.deliver(c.format, func(visit func(*fetch.Record) bool) error {
+		return records(func(one *fetch.Record) bool {
 			read[Place{one.Topic, one.Partition}] = one.Offset + 1
 			return visit(one)
 		})

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/schemaid"
 )
 
@@ -19,7 +19,7 @@ const maxShown = 32 << 20
 
 // deliver responds with records, a ReadRecord each. Without an error the client has received them, as far as the node can know.
 // Otherwise its next request gets them again.
-func (q *request) deliver(format string, records intake.Records) error {
+func (q *request) deliver(format string, records fetch.Records) error {
 	if err := q.Context().Err(); err != nil {
 		return err // nobody reads the response
 	}
@@ -28,7 +28,7 @@ func (q *request) deliver(format string, records intake.Records) error {
 		left, separator, checked := maxShown, "", ""
 		w.EscapeHTML = true
 		w.Raw("[")
-		err := records(func(r *intake.Record) bool {
+		err := records(func(r *fetch.Record) bool {
 			if r.Topic != checked {
 				if checked, failed = r.Topic, q.call.CheckRead(r.Topic); failed != nil {
 					return false
@@ -44,7 +44,7 @@ func (q *request) deliver(format string, records intake.Records) error {
 }
 
 // writeRecord writes a ReadRecord.
-func (q *request) writeRecord(w *jsonstream.Writer, format string, r *intake.Record, left *int) error {
+func (q *request) writeRecord(w *jsonstream.Writer, format string, r *fetch.Record, left *int) error {
 	w.Raw(`{"topic":`)
 	w.String(r.Topic)
 	if err := q.writeShown(w, "key", format, schemaid.Key(&r.Record), left); err != nil {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -150,7 +150,7 @@ func readEvents(q *request) (any, error) {
 	return streamed{}, q.replyWith(func(w *jsonstream.Writer) error {
 		separator := ""
 		w.Raw(`{"events":[`)
-		err := records(func(one *intake.Record) bool {
+		err := records(func(one *fetch.Record) bool {
 			w.Raw(separator)
 			separator = ","
 			writeEvent(w, one)
@@ -184,7 +184,7 @@ func timeOf(millis int64) time.Time {
 }
 
 // writeEvent writes a record as an Event, in one line.
-func writeEvent(w *jsonstream.Writer, r *intake.Record) {
+func writeEvent(w *jsonstream.Writer, r *fetch.Record) {
 	w.Raw(`{"partition":`)
 	w.Int(int64(r.Partition))
 	w.Raw(`,"offset":`)

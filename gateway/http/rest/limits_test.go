@@ -20,6 +20,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
@@ -101,7 +102,7 @@ func eventOf(r record.Record) string {
 	var text strings.Builder
 	w := jsonstream.New(&text)
 	defer w.Release()
-	writeEvent(w, &intake.Record{Record: r})
+	writeEvent(w, &fetch.Record{Record: r})
 	_ = w.Flush() // a Builder has no errors
 	return text.String()
 }
@@ -183,12 +184,12 @@ func (e ending) Write(b []byte) (int, error) {
 }
 
 func TestRecordsThatCouldNotBeSentAreNotReceived(t *testing.T) {
-	one := intake.Record{Topic: "t", Partition: 1, Record: record.Record{Offset: 7, Key: []byte("k<"), Value: []byte(`{"a": 1}`)}}
+	one := fetch.Record{Topic: "t", Partition: 1, Record: record.Record{Offset: 7, Key: []byte("k<"), Value: []byte(`{"a": 1}`)}}
 	deliver := func(ctx context.Context, w http.ResponseWriter) error {
 		call := guard.New(nil, nil, clock.System()).Begin(w, httptest.NewRequestWithContext(ctx, "GET", "/", nil), &auth.Client{})
 		defer call.End()
 		q := &request{Request: call.Request, call: call, answerType: typeJSON}
-		return q.deliver(formatJSON, func(visit func(*intake.Record) bool) error { visit(&one); return nil })
+		return q.deliver(formatJSON, func(visit func(*fetch.Record) bool) error { visit(&one); return nil })
 	}
 	w := httptest.NewRecorder()
 	const want = `[{"topic":"t","key":"k\u003c","key_encoding":"text","value":{"a": 1},"partition":1,"offset":7}]`

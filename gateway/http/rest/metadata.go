@@ -124,7 +124,7 @@ func getOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("topic")
-	s, err := q.records.Status(q.Context(), q.client, name, n, model.Start{From: model.FromEarliest}, model.IsolationUncommitted)
+	s, err := q.reader().Status(q.Context(), q.client, name, n, model.Start{From: model.FromEarliest}, model.IsolationUncommitted)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		if _, err := q.describe(); err == nil {
 			return nil, noPartition(name, n)

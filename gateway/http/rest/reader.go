@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -54,7 +54,7 @@ type reader struct {
 
 // fetched is what one fetch has returned.
 type fetched struct {
-	*intake.Fetched
+	*fetch.Fetched
 	index int // of the partition in the reader
 	err   error
 	// missed is the offset that the log does not have, if the fetch has begun at the reader's reset instead.
@@ -217,7 +217,7 @@ func (r *reader) pause(d time.Duration) bool {
 	defer timer.Stop()
 	select {
 	case <-passed:
-	case <-r.q.records.Closing():
+	case <-r.q.reader().Closing():
 		return false
 	case <-r.ctx.Done():
 	}
@@ -233,13 +233,13 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 		ask.Start = model.Start{Offset: &next}
 	}
 	at := r.places[index]
-	got, err := r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
+	got, err := r.q.reader().Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	var missed *int64
 	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != model.FromNone {
 		missed = ask.Offset
 		got.Release()
 		ask.Start = model.Start{From: r.reset}
-		got, err = r.q.records.Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
+		got, err = r.q.reader().Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	}
 	return &fetched{got, index, err, missed}
 }
@@ -281,7 +281,7 @@ func (r *reader) gather() error {
 }
 
 // collect returns the next records, as take does. If there are none, it waits for the first.
-func (r *reader) collect(wait time.Duration, limit, maxBytes int) (intake.Records, error) {
+func (r *reader) collect(wait time.Duration, limit, maxBytes int) (fetch.Records, error) {
 	if err := r.gather(); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/intake"
@@ -44,6 +45,8 @@ type request struct {
 	// begun is set once a part of the response has been sent.
 	begun bool
 }
+
+func (q *request) reader() *fetch.Reader { return q.api.o.Broker().Reader() }
 
 // body returns the whole body, and reserves the memory for decoding it.
 func (q *request) body(cost guard.Cost) ([]byte, error) {

@@ -11,8 +11,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 const (
@@ -75,7 +75,7 @@ func (r *reader) sendNext() error {
 		return nil
 	case <-silent:
 		return r.write(": the stream is open\n\n")
-	case <-r.q.records.Closing():
+	case <-r.q.reader().Closing():
 		return errStreamEnded
 	case <-r.ctx.Done():
 		return r.ctx.Err()
@@ -87,7 +87,7 @@ func (r *reader) sendPending() error {
 	w := jsonstream.New(r.q.call)
 	defer w.Release()
 	w.EscapeHTML = true
-	err := r.take(math.MaxInt, math.MaxInt)(func(one *intake.Record) bool {
+	err := r.take(math.MaxInt, math.MaxInt)(func(one *fetch.Record) bool {
 		w.Raw("id: " + r.position() + "\ndata: ")
 		writeEvent(w, one)
 		w.Raw("\n\n")

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 const (
@@ -22,14 +22,14 @@ type allowance struct{ records, bytes int }
 
 func (a *allowance) open() bool { return a.records > 0 && a.bytes > 0 }
 
-func (a *allowance) spend(r *intake.Record) {
+func (a *allowance) spend(r *fetch.Record) {
 	a.records, a.bytes = a.records-1, a.bytes-r.Size()
 }
 
 // take returns the pending records in the order of their times, as far as the order within the partitions and their size allow it.
 // The reader is behind each record when that is visited.
-func (r *reader) take(limit, maxBytes int) intake.Records {
-	return func(visit func(*intake.Record) bool) error {
+func (r *reader) take(limit, maxBytes int) fetch.Records {
+	return func(visit func(*fetch.Record) bool) error {
 		left := allowance{limit, maxBytes}
 		if len(r.pending) == 1 {
 			return r.takeFrom(r.pending[0], left, visit)
@@ -71,12 +71,12 @@ func (r *reader) take(limit, maxBytes int) intake.Records {
 func (r *reader) check(f *fetched) error { return r.q.call.CheckRead(r.places[f.index].Topic) }
 
 // takeFrom visits records of one partition as they are decoded.
-func (r *reader) takeFrom(f *fetched, left allowance, visit func(*intake.Record) bool) error {
+func (r *reader) takeFrom(f *fetched, left allowance, visit func(*fetch.Record) bool) error {
 	more, last := true, int64(-1)
 	if r.patient {
 		last = r.lastOffset(f)
 	}
-	err := f.Visit(r.q.Context(), r.next[f.index], func() error { return r.check(f) }, func(one *intake.Record) bool {
+	err := f.Visit(r.q.Context(), r.next[f.index], func() error { return r.check(f) }, func(one *fetch.Record) bool {
 		if r.next[f.index] = one.Offset + 1; one.Offset == last {
 			r.next[f.index] = f.Status.Next
 		}
@@ -94,7 +94,7 @@ func (r *reader) takeFrom(f *fetched, left allowance, visit func(*intake.Record)
 // this record is behind the transaction markers and aborted records that follow it.
 func (r *reader) lastOffset(f *fetched) int64 {
 	last, room := int64(-1), mergeBytes
-	if !f.Peek(r.q.Context(), r.next[f.index], mergeBytes, func(one *intake.Record) bool {
+	if !f.Peek(r.q.Context(), r.next[f.index], mergeBytes, func(one *fetch.Record) bool {
 		last, room = one.Offset, room-recordBytes-len(one.Key)-len(one.Value)
 		return room >= 0
 	}) {
@@ -106,7 +106,7 @@ func (r *reader) lastOffset(f *fetched) int64 {
 // queue has copies of the first records of a result. It has none if not even the first one could be copied.
 type queue struct {
 	*fetched
-	records []intake.Record
+	records []fetch.Record
 	// complete means that these are all records.
 	complete bool
 }
@@ -123,7 +123,7 @@ func (q *queue) time() int64 {
 // copyFrom copies as many records as a response may need, within room bytes.
 func (r *reader) copyFrom(f *fetched, left allowance, room int) *queue {
 	ctx, q := r.q.Context(), &queue{fetched: f}
-	q.complete = f.Peek(ctx, r.next[f.index], mergeBytes, func(one *intake.Record) bool {
+	q.complete = f.Peek(ctx, r.next[f.index], mergeBytes, func(one *fetch.Record) bool {
 		size := recordBytes + len(one.Key) + len(one.Value)
 		for _, h := range one.Headers {
 			size += headerBytes + len(h.Key) + len(h.Value)
