@@ -174,6 +174,7 @@ func (i *Simulated) CloseNATS() {
 	cancel()
 	i.n.closeConsumers(ctx)
 	_ = i.n.closePublishers(ctx) // the error only reports that it did not wait
+	i.n.gateways.broker.Load().CloseAppends()
 }
 
 // Host returns the node's partitions.

@@ -3,6 +3,9 @@
 // It works from any node. Each call carries the client's identity, and is authorized, charged and bounded here. Calls complete by a
 // callback and never block, so actors can use them. The package knows no protocol.
 //
+// append.go appends batches to any partition, through gateway/broker/produce on its leader. publish.go publishes records to a topic,
+// through gateway/broker/producer.
+//
 // Administration is in topics.go, topic_changes.go, auto_create.go, group_admin.go and transactions.go, with its limits in administer.go.
 // leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no client: the caller
 // has authorized the request.

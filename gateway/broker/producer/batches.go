@@ -220,7 +220,8 @@ func isUnsettled(err error) bool {
 
 // isPassing reports whether nothing was appended, for a reason that usually passes soon.
 func isPassing(err error) bool {
-	return isAny(err, kerr.LeaderNotAvailable, kerr.ThrottlingQuotaExceeded, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch)
+	return isAny(err, kerr.LeaderNotAvailable, kerr.BrokerNotAvailable, kerr.ThrottlingQuotaExceeded, kerr.FencedLeaderEpoch,
+		kerr.UnknownLeaderEpoch)
 }
 
 // isForgotten reports whether a partition does not know a producer any more, so that nothing was appended.

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -49,15 +51,19 @@ func (c *Client) appendBatches(subject, batches []byte, timestamp int64, timeout
 
 // appendIdentified sends a message for each record, as only single messages can have an id.
 func (c *Client) appendIdentified(subject []byte, b record.Batch, timeout time.Duration, done func(msg.AppendedRecords, error)) {
-	var records []record.Record
+	var headers, values [][]byte
 	for r, err := range b.Records() {
+		header := headerOf(&r)
+		if err == nil && !wire.Fits(subject, nil, header, r.Value) {
+			err = msg.Errorf(kerr.MessageTooLarge, "with its id, a record takes more than %d bytes", protocol.MaxPayload)
+		}
 		if err != nil {
 			done(msg.AppendedRecords{}, err)
 			return
 		}
-		records = append(records, r)
+		headers, values = append(headers, header), append(values, r.Value)
 	}
-	all, answered, unanswered := make([]msg.AppendedRecord, len(records)), make([]bool, len(records)), len(records)
+	all, answered, unanswered := make([]msg.AppendedRecord, len(values)), make([]bool, len(values)), len(values)
 	c.exchange(timeout, func(index int, m *wire.Message) bool {
 		if index >= 0 && index < len(all) && !answered[index] {
 			all[index], answered[index] = parseAck(m), true
@@ -65,8 +71,8 @@ func (c *Client) appendIdentified(subject []byte, b record.Batch, timeout time.D
 		}
 		return unanswered == 0
 	}, func(reply string) {
-		for i := range records {
-			c.conn.PublishReply(subject, []byte(reply+strconv.Itoa(i)), headerOf(&records[i]), records[i].Value)
+		for i := range values {
+			c.conn.PublishReply(subject, []byte(reply+strconv.Itoa(i)), headers[i], values[i])
 		}
 	}, func(err error) {
 		for i := range all {
