@@ -17,12 +17,14 @@ func CheckTopic(topic *metadata.Topic) *validate.Refusal {
 	if topic == nil {
 		return &validate.Refusal{Code: kerr.UnknownTopicOrPartition}
 	}
-	return CheckName(topic.Name)
+	return rejectInternal(topic.Internal)
 }
 
 // CheckName is CheckTopic for a protocol that would create a missing topic.
-func CheckName(topic string) *validate.Refusal {
-	if msg.InternalTopic(topic) {
+func CheckName(topic string) *validate.Refusal { return rejectInternal(msg.InternalTopic(topic)) }
+
+func rejectInternal(internal bool) *validate.Refusal {
+	if internal {
 		return validate.Refuse(kerr.InvalidTopicException, "clients do not write to internal topics")
 	}
 	return nil

@@ -49,8 +49,9 @@ func newWorld(t *testing.T, script ...error) *world {
 	}
 	image, w := draft.Image(), &world{script: script}
 	w.Producer = New(Options{
-		Image: func() *metadata.Image { return image }, Leadership: func(msg.TopicPartition) msg.Leadership { return msg.Leadership{Leader: 1} },
-		Append: w.append, Configs: validate.NewConfigs(1, nil), Clock: clock.System(),
+		Image:      func() *metadata.Image { return image },
+		Leadership: func(msg.TopicPartition) msg.Leadership { return msg.Leadership{Leader: 1} },
+		Append:     w.append, Configs: validate.NewConfigs(1, nil), Clock: clock.System(),
 		ProducerID: func(f func(int64, error)) {
 			w.mu.Lock()
 			w.ids++
@@ -141,8 +142,9 @@ func TestBatchesAreRepeatedWithoutDuplicatesAndInOrder(t *testing.T) {
 		"an invalid record spoils no other": {[]error{kerr.InvalidTimestamp}, "axb", "0 INVALID_TIMESTAMP 1", "axb/1.0 ab/1.0"},
 		"a batch that is too large is halved": {
 			[]error{kerr.MessageTooLarge, kerr.MessageTooLarge}, "abc", "MESSAGE_TOO_LARGE 0 1", "abc/1.0 a/1.0 bc/1.0"},
-		"records with ids need no producer":           {[]error{errSilent, kerr.FencedLeaderEpoch}, "AC", "0 1", "AC/-1.-1 AC/-1.-1 AC/-1.-1"},
-		"a record that was overtaken is not repeated": {[]error{errFirst}, "AC", "LEADER_NOT_AVAILABLE 0", "AC/-1.-1"},
+		"records with ids need no producer": {
+			[]error{errSilent, kerr.FencedLeaderEpoch}, "AC", "0 1", "AC/-1.-1 AC/-1.-1 AC/-1.-1"},
+		"an overtaken record stays failed": {[]error{errFirst}, "AC", "LEADER_NOT_AVAILABLE 0", "AC/-1.-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -177,8 +179,9 @@ func TestRequestThatEndsKeepsNothingAndSendsNoMore(t *testing.T) {
 			outcome := <-got
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if outcome != "REQUEST_TIMED_OUT REQUEST_TIMED_OUT" || w.end != 0 || p.records != nil || w.publishing.InUse()+len(w.running) > 0 {
-				t.Errorf("%s: got %s, %d appended, %d bytes held, want two timeouts and nothing", name, outcome, w.end, w.publishing.InUse())
+			held := w.publishing.InUse()
+			if outcome != "REQUEST_TIMED_OUT REQUEST_TIMED_OUT" || w.end != 0 || p.records != nil || held+len(w.running) > 0 {
+				t.Errorf("%s: got %s, %d appended, %d bytes held, want two timeouts and nothing", name, outcome, w.end, held)
 			}
 		})
 	}

@@ -247,8 +247,8 @@ func (r *Publication) partition(topic *metadata.Topic) map[int32][]int {
 // checkRecord returns why a record can't be sent, or nil.
 func checkRecord(topic *metadata.Topic, r *model.Outgoing) error {
 	if size := sizeOf(r); size > maxRecordBytes {
-		return msg.Errorf(kerr.MessageTooLarge, "publishing to %s: a record takes %d bytes, and %d are the limit over HTTP", topic.Name, size,
-			maxRecordBytes)
+		return msg.Errorf(kerr.MessageTooLarge, "publishing to %s: a record takes %d bytes, and %d are the limit over HTTP",
+			topic.Name, size, maxRecordBytes)
 	}
 	if r.Partition != model.AnyPartition && !topic.Has(r.Partition) {
 		e := model.ErrorOf(msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic.Name, r.Partition))

@@ -24,7 +24,8 @@ func (c *Client) Append(_ msg.NodeID, topic string, q msg.AppendRecords, timeout
 	case err != nil:
 		done(msg.AppendedRecords{}, err)
 	case q.Expected != nil || q.LeaderEpoch != -1 || q.Own:
-		done(msg.AppendedRecords{}, msg.Unsupportedf("publishing to %s: such an append needs a higher feature level: finish the upgrade", topic))
+		done(msg.AppendedRecords{},
+			msg.Unsupportedf("publishing to %s: such an append needs a higher feature level: finish the upgrade", topic))
 	case q.Identified:
 		c.appendIdentified(subject, first, timeout, done)
 	default:

@@ -52,8 +52,8 @@ func Open(o Options) (*Client, error) {
 	}
 	c := &Client{o: o, inbox: fmt.Sprintf("%shttp-%d-%s.", consume.RelayInbox, o.Node, hex.EncodeToString(random[:]))}
 	var err error
-	c.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-previous", o.Node), Lost: c.connectionLost,
-		Clock: o.Clock, Log: o.Log})
+	c.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-previous", o.Node),
+		Lost: c.connectionLost, Clock: o.Clock, Log: o.Log})
 	if err != nil {
 		return nil, fmt.Errorf("connecting for requests to nodes of the previous release: %w", err)
 	}
