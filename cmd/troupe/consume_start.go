@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/overview"
 )
 
 // startAt says where to start reading. The first of its fields that is set counts; if none is, reading starts at the
@@ -59,10 +60,7 @@ func (s startAt) start() client.Start {
 	return client.Earliest()
 }
 
-// offsetRange is the log of a partition, from start to end, and the offset from which it is to be read.
-type offsetRange struct{ start, from, end int64 }
-
-type offsetRanges map[int32]offsetRange
+type offsetRanges map[int32]overview.Range
 
 // findRanges resolves from in each of the given partitions, or in all partitions if none are given.
 func findRanges(ctx context.Context, admin *kadm.Client, topic string, partitions []int32, from startAt) (offsetRanges, error) {
@@ -75,19 +73,9 @@ func findRanges(ctx context.Context, admin *kadm.Client, topic string, partition
 			return nil, err
 		}
 	}
-	starts, err := admin.ListStartOffsets(ctx, topic)
+	found, err := overview.FindRanges(ctx, admin, overview.Position{End: from.end, Offset: from.offset, Time: from.time}, topic)
 	if err != nil {
-		return nil, fmt.Errorf("requesting the start offsets of %s: %w", topic, err)
-	}
-	ends, err := admin.ListEndOffsets(ctx, topic)
-	if err != nil {
-		return nil, fmt.Errorf("requesting the end offsets of %s: %w", topic, err)
-	}
-	timed := starts
-	if from.time != nil && from.time.UnixMilli() >= 0 { // below 0 Kafka's protocol has no times; all records are looked at then
-		if timed, err = admin.ListOffsetsAfterMilli(ctx, from.time.UnixMilli(), topic); err != nil {
-			return nil, fmt.Errorf("requesting the offsets of %s at %s: %w", topic, from.time.Format(time.RFC3339), err)
-		}
+		return nil, fmt.Errorf("requesting the offsets of %s: %w", topic, err)
 	}
 	ranges := offsetRanges{}
 	var outside error
@@ -96,43 +84,19 @@ func findRanges(ctx context.Context, admin *kadm.Client, topic string, partition
 		if len(partitions) > 0 && !slices.Contains(partitions, p.Partition) {
 			continue
 		}
-		r, holds, err := findRange(topic, p.Partition, starts, ends, timed, from)
+		r, _, err := found.Of(topic, p.Partition)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("requesting the offsets of partition %d of %s: %w", p.Partition, topic, err)
 		}
 		ranges[p.Partition] = r
+		holds := from.offset == nil || r.At == *from.offset // otherwise the nearest one counts, as other partitions may have it
 		if held = held || holds; !holds {
 			outside = fmt.Errorf("partition %d of %s starts at offset %d and ends at %d; there is no offset %d", p.Partition, topic,
-				r.start, r.end, *from.offset)
+				r.Start, r.End, *from.offset)
 		}
 	}
 	if !held {
 		return nil, outside
 	}
 	return ranges, nil
-}
-
-// findRange resolves from in one partition. holds is false if from is an offset outside the partition's log. Then the
-// partition is read from the nearest offset, as other partitions may have this one.
-func findRange(topic string, p int32, starts, ends, timed kadm.ListedOffsets, from startAt) (r offsetRange, holds bool, err error) {
-	start, _ := starts.Lookup(topic, p)
-	end, _ := ends.Lookup(topic, p)
-	at, _ := timed.Lookup(topic, p)
-	if err := errors.Join(start.Err, end.Err, at.Err); err != nil {
-		return r, false, fmt.Errorf("requesting the offsets of partition %d of %s: %w", p, topic, err)
-	}
-	r = offsetRange{start: start.Offset, from: start.Offset, end: end.Offset}
-	switch {
-	case from.end:
-		r.from = r.end
-	case from.offset != nil:
-		r.from = min(max(*from.offset, r.start), r.end)
-		return r, r.from == *from.offset, nil
-	case from.time != nil:
-		r.from = at.Offset
-		if at.Offset < 0 {
-			r.from = r.end
-		}
-	}
-	return r, true, nil
 }

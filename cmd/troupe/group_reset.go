@@ -129,13 +129,13 @@ func (q *resetting) plan(ctx context.Context, admin *kadm.Client, group string, 
 			return nil, withoutLeader(topic, err)
 		}
 		for _, p := range slices.Sorted(maps.Keys(ranges)) {
-			to := ranges[p].from
+			to := ranges[p].At
 			if by {
 				o, ok := committed.Lookup(topic, p)
 				if !ok {
 					continue // --by needs a committed offset
 				}
-				to = min(max(o.At+q.by, ranges[p].start), ranges[p].end)
+				to = ranges[p].Nearest(o.At + q.by)
 			}
 			moves = append(moves, movedOffset{Topic: topic, Partition: p, To: to})
 		}
@@ -161,8 +161,7 @@ func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group stri
 	}
 	for i := range moves {
 		m := &moves[i]
-		held := ranges[m.Topic][m.Partition]
-		m.To = min(max(m.To, held.start), held.end)
+		m.To = ranges[m.Topic][m.Partition].Nearest(m.To)
 	}
 	return moves, nil
 }

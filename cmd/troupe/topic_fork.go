@@ -66,7 +66,7 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 		}
 	}
 	for p := 0; f.at != "now" && p < len(ranges); p++ {
-		q.Ends = append(q.Ends, ranges[int32(p)].from)
+		q.Ends = append(q.Ends, ranges[int32(p)].At)
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -87,9 +87,9 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 		for p := range len(ranges) {
 			r := ranges[int32(p)]
 			if p == len(forked.Partitions) {
-				forked.Partitions = append(forked.Partitions, httpapi.ForkedPartition{Partition: p, End: r.from})
+				forked.Partitions = append(forked.Partitions, httpapi.ForkedPartition{Partition: p, End: r.At})
 			}
-			forked.Partitions[p].LogStart = r.start
+			forked.Partitions[p].LogStart = r.Start
 		}
 	}
 	if f.asJSON {

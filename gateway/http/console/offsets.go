@@ -1,16 +1,17 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/overview"
 )
 
 // target says to where the offsets of a group are to be reset.
@@ -107,45 +108,33 @@ func (t *target) partitions(q *request, admin *kadm.Client) (kadm.TopicsSet, err
 
 // plan finds the new offset of each partition. Offsets outside of a log are replaced by the nearest one in it.
 func (t *target) plan(q *request, admin *kadm.Client, wanted kadm.TopicsSet, committed kadm.OffsetResponses) ([]MovedOffset, error) {
-	starts, err := admin.ListStartOffsets(q.Context(), wanted.Topics()...)
-	if err != nil {
-		return nil, adminErr("finding the starts of the logs", err, "")
-	}
-	ends, err := admin.ListEndOffsets(q.Context(), wanted.Topics()...)
-	if err != nil {
-		return nil, adminErr("finding the ends of the logs", err, "")
-	}
-	found := starts
+	at := overview.Position{End: t.to == "end"}
 	switch t.to {
-	case "end":
-		found = ends
+	case "offset":
+		at.Offset = &t.at
 	case "time":
-		if found, err = admin.ListOffsetsAfterMilli(q.Context(), max(t.at, 0), wanted.Topics()...); err != nil {
-			return nil, adminErr("finding the offsets at that time", err, "")
-		}
+		at.Time = new(time.UnixMilli(t.at))
+	}
+	ranges, err := overview.FindRanges(q.Context(), admin, at, wanted.Topics()...)
+	if err != nil {
+		return nil, adminErr("finding the offsets of the logs", err, "")
 	}
 	moves := []MovedOffset{}
 	for _, p := range wanted.Sorted() {
 		for _, n := range p.Partitions {
-			start, _ := starts.Lookup(p.Topic, n)
-			end, exists := ends.Lookup(p.Topic, n)
-			at, _ := found.Lookup(p.Topic, n)
+			r, exists, err := ranges.Of(p.Topic, n)
 			if !exists {
 				continue // the topic was deleted
 			}
-			if err := errors.Join(start.Err, end.Err, at.Err); err != nil {
-				return nil, adminErr("finding the offsets of "+p.Topic, cmp.Or(start.Err, end.Err, at.Err), "")
+			if err != nil {
+				return nil, adminErr("finding the offsets of "+p.Topic, err, "")
 			}
-			to := at.Offset
-			if t.to == "offset" {
-				to = t.at
-			}
-			m := MovedOffset{Topic: p.Topic, Partition: n, From: -1, To: min(max(to, start.Offset), end.Offset)}
+			m := MovedOffset{Topic: p.Topic, Partition: n, From: -1, To: r.At}
 			if o, ok := committed.Lookup(p.Topic, n); ok {
 				m.From = o.At
 			}
 			if m.From >= 0 {
-				from := min(max(m.From, start.Offset), end.Offset)
+				from := r.Nearest(m.From)
 				m.Skipped, m.Again = max(m.To-from, 0), max(from-m.To, 0)
 			}
 			moves = append(moves, m)
