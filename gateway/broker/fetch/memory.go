@@ -129,7 +129,7 @@ func (l *Loan) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.from != nil {
-		l.from.Correct(-l.grown)
+		giveBack(l.from, l.grown)
 		l.from = nil
 	}
 }

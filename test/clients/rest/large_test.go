@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -52,5 +53,41 @@ func TestLargeRecordIsReadBetweenSmallOnes(t *testing.T) {
 	file := h.want(http.StatusOK, "", "GET", "/console/api/topics/t/download", "").body
 	if lines := strings.Count(file, "\n") + 1; lines != len(want) || len(file) < 17<<20 {
 		t.Errorf("got a download of %d lines and %d bytes, want %d whole records", lines, len(file), len(want))
+	}
+}
+
+// The record travels in pieces, since it exceeds the window of a link.
+func TestLargeRecordIsReadAtAnotherNodeAlsoWithoutALinkToItsLeader(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(3), cluster.Set("message.max.bytes", "8388608"))
+	k := connect(t, c)
+	create(t, k, "t", 1)
+	producer, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchMaxBytes(8<<20))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	want := strings.Repeat("abcde", 1<<20)
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(want)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	info, err := k.Admin().Topic(t.Context(), "t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	leader := max(info.Partitions[0].Leader, 1) // on a slow machine there may be an election
+	other := leader%3 + 1
+	h := call(t, c.Node(other))
+	for _, link := range []string{"direct", "relayed"} {
+		got := h.send("GET", "/events/t", "")
+		for late := time.Now().Add(2 * time.Minute); !strings.Contains(got.body, want); got = h.send("GET", "/events/t", "") {
+			if time.Now().After(late) {
+				t.Fatalf("%s: got %d %.200s, want the record", link, got.status, got.body)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		c.Cut(leader, other)
 	}
 }
