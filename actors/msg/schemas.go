@@ -4,7 +4,7 @@ package msg
 const SchemasTopic = "_schemas"
 
 // SchemasName is the name of the actor that reads SchemasTopic and appends to it for other nodes. Each node has one, and
-// the one on the topic's leader answers. Any other one refuses with NOT_LEADER_OR_FOLLOWER.
+// the one on the topic's leader answers. It is used only below metadata.BrokerLevel (gateway/nats/previous).
 const SchemasName = "schemas"
 
 // ReadSchemas reads record batches of SchemasTopic. It is answered at once, also if there are none yet.

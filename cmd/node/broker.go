@@ -20,10 +20,11 @@ func (n *Node) openBroker() error {
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas,
 	}
-	if n.servesNATSRequests() && n.deps.nats != nil { // a simulation has no older nodes
+	if n.deps.nats != nil { // a simulation has no older nodes
 		var err error
 		if n.gateways.previous, err = previous.Open(previous.Options{
-			Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
+			Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, At: n.actors.system.At,
+			Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		}); err != nil {
 			return err
 		}

@@ -81,7 +81,9 @@ func newNode(o Options) (*Node, error) {
 		expansion: budget.NewMemory(expansionFor(o.Memory)),
 	}
 	n.image.Store(metadata.Empty())
-	n.schemas = registry.NewStore(&storage.Log{Admin: n.gateways.admin.Load, Node: configs.Node{ID: o.ID, Static: n.static()}}, n.log)
+	n.schemas = registry.NewStore(&storage.Log{
+		Broker: n.gateways.broker.Load, Image: n.image.Load, Clock: o.Clock, Node: configs.Node{ID: o.ID, Static: n.static()},
+	}, n.log)
 	var err error
 	n.authority, err = n.newAuthority()
 	return n, err

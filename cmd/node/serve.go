@@ -13,9 +13,9 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/http/registry"
-	"github.com/troupe/troupe/gateway/http/registry/storage"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -55,7 +55,7 @@ func (n *Node) serveKafka(context.Context) error {
 	}
 	server := n.newKafka(logDirs{n.directories})
 	n.gateways.kafka.Store(server)
-	inside := []actors.Spec{server.Readers(), server.Relay(), n.meter(), n.logReporter(), storage.Keeper(n.o.ID, n.actors.host)}
+	inside := []actors.Spec{server.Readers(), server.Relay(), n.meter(), n.logReporter(), previous.Keeper(n.gateways.broker.Load())}
 	for _, actor := range inside {
 		if _, err := n.actors.system.Spawn(actor); err != nil {
 			return err

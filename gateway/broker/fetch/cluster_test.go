@@ -36,6 +36,8 @@ type cluster struct {
 	waiters []msg.Waiter
 	leader  msg.NodeID
 	frame   int // the memory that a read reserves
+	start   int64
+	lostEnd error
 }
 
 // onBothNodes runs a test for a client of the leader, and for one of the other node.
@@ -153,7 +155,8 @@ func (c *cluster) View() msg.View {
 	defer c.mu.Unlock()
 	end := int64(len(c.log))
 	return &view{log: c.log, aborted: c.aborted, frame: c.frame,
-		state: msg.State{Role: msg.Leader, Leader: c.leader, Epoch: 1, HighWatermark: end, LastStable: end, LogEnd: end}}
+		state: msg.State{Role: msg.Leader, Leader: c.leader, Epoch: 1, LogStart: c.start, HighWatermark: end, LastStable: end, LogEnd: end,
+			LostEnd: c.lostEnd}}
 }
 
 type view struct {

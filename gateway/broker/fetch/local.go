@@ -35,7 +35,7 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 		return Result{Err: ErrLeaderMoves}, false
 	}
 	state := view.State()
-	offset, err := offsetOf(view, &q.Start, q.Isolation)
+	offset, err := offsetOf(view, q)
 	result = Result{Err: err, Status: model.FetchStatus{
 		TopicID: q.TopicID, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
 		LastStable: state.LastStable, End: state.Readable(q.Isolation), LeaderEpoch: state.Epoch,
@@ -50,14 +50,18 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	}
 	if err != nil {
 		result.fail(err)
+	} else if result.Batches.Bytes == 0 && q.Replay {
+		result.Status.Next = result.Status.End
 	}
 	return result, true
 }
 
 // offsetOf finds the offset for a start.
-func offsetOf(view msg.View, start *model.Start, isolation msg.Isolation) (int64, error) {
-	state := view.State()
+func offsetOf(view msg.View, q *Request) (int64, error) {
+	state, start, isolation := view.State(), &q.Start, q.Isolation
 	switch {
+	case start.Offset != nil && q.Replay:
+		return min(max(*start.Offset, state.LogStart), state.Readable(isolation)), state.LostEnd
 	case start.Offset != nil && state.CheckEnd(*start.Offset) != nil:
 		return 0, state.LostEnd
 	case start.Offset != nil && !state.InRange(*start.Offset):

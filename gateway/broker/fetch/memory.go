@@ -32,8 +32,17 @@ type memory struct {
 }
 
 func (r *Reader) memoryFor(c *auth.Client, q *Request) *memory {
+	if q.Replay {
+		return &memory{reader: r, lent: unlimited{}}
+	}
 	return &memory{reader: r, principal: principalOf(c), lent: q.Lent, held: q.Held}
 }
+
+// unlimited is the memory of a replay.
+type unlimited struct{}
+
+// ReserveFrame implements msg.FrameMemory.
+func (unlimited) ReserveFrame(int) bool { return true }
 
 func (m *memory) open() {
 	if !m.opened {

@@ -168,7 +168,7 @@ func TestLargeFramesBeyondTheBudgetAreReadOneAtATimeOrWithLentMemory(t *testing.
 }
 
 var exampleRequest = Request{Topic: "t", TopicID: topicID, Partition: 3, Start: at(4), Isolation: msg.ReadCommitted, MaxBytes: 5,
-	MaxRecords: 6, Wait: 7 * time.Millisecond}
+	MaxRecords: 6, Wait: 7 * time.Millisecond, Replay: true}
 
 var exampleResult = Result{Time: 7, Err: ErrNoMemory, Status: model.FetchStatus{TopicID: topicID, Offset: 1, Next: 2, LogStart: 3,
 	HighWatermark: 4, LastStable: 5, End: 6, LeaderEpoch: 8}}
@@ -177,7 +177,7 @@ var exampleResult = Result{Time: 7, Err: ErrNoMemory, Status: model.FetchStatus{
 func TestHeadsKeepTheirBytes(t *testing.T) {
 	client := &auth.Client{Principal: ann.Principal, Address: netip.MustParseAddr("10.0.0.1")}
 	request, response := encodeRequest(client, &exampleRequest), encodeResponse(&exampleResult)
-	want := "02000000000000000000000000000000" + "00000003" + "010100" + "0000000000000004" + "000000050000000600000007"
+	want := "02000000000000000000000000000000" + "00000003" + "010100" + "0000000000000004" + "000000050000000600000007" + "01"
 	if want += hex.EncodeToString([]byte("t\x00\x0010.0.0.1\x00User:ann")); hex.EncodeToString(request) != want {
 		t.Errorf("request: got %x, want %s", request, want)
 	}

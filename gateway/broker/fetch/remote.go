@@ -74,6 +74,7 @@ type requestHead struct {
 	HasOffset, HasTime               bool
 	Position                         int64
 	MaxBytes, MaxRecords, WaitMillis int32
+	Replay                           bool
 }
 
 // responseHead is the head of its response. remote.AppendError follows, and the body has the batches.
@@ -89,6 +90,7 @@ func encodeRequest(c *auth.Client, q *Request) []byte {
 		Topic: q.TopicID, Partition: q.Partition, Isolation: q.Isolation, HasOffset: q.Start.Offset != nil, HasTime: q.Start.Time != nil,
 		Position: *cmp.Or(q.Start.Offset, q.Start.Time, new(int64)), MaxBytes: int32(min(q.MaxBytes, model.MaxWindowBytes)),
 		MaxRecords: int32(min(q.MaxRecords, math.MaxInt32)), WaitMillis: int32(min(q.Wait.Milliseconds(), model.MaxWaitMillis)),
+		Replay: q.Replay,
 	}
 	from := strings.ReplaceAll(q.Start.From[:min(len(q.Start.From), 200)], "\x00", "?") // an invalid one is only quoted in the error
 	texts := []string{q.Topic, from, "", ""}
@@ -109,7 +111,7 @@ func decodeRequest(b []byte) (c *auth.Client, q Request, err error) {
 	q = Request{
 		Topic: texts[0], TopicID: h.Topic, Partition: h.Partition, Start: model.Start{From: texts[1]}, Isolation: h.Isolation,
 		MaxBytes: min(int(h.MaxBytes), model.MaxWindowBytes), MaxRecords: int(h.MaxRecords),
-		Wait: time.Duration(min(h.WaitMillis, model.MaxWaitMillis)) * time.Millisecond,
+		Wait: time.Duration(min(h.WaitMillis, model.MaxWaitMillis)) * time.Millisecond, Replay: h.Replay,
 	}
 	if h.HasOffset {
 		q.Start.Offset = &h.Position

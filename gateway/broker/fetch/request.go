@@ -26,6 +26,10 @@ type Request struct {
 	MaxRecords int
 	// Wait is how long Read and Await wait for the first record.
 	Wait time.Duration
+	// Replay marks a read with which a node rebuilds its own state from a log. Start must be an offset, and one outside of the log
+	// stands for the nearest end. A log whose end is lost is an error at any offset. The batches count in no budget, so that clients
+	// can't keep the node from reading: the caller has one such read at a time.
+	Replay bool
 
 	// Admitted is set by callers that authorize the read and charge its quota themselves, as what they send is not the batches.
 	Admitted Admission
@@ -54,6 +58,15 @@ func NewRequest(topic string, partition int32, q *model.FetchRequest) Request {
 		to.Wait = time.Duration(max(0, min(q.WaitMillis, model.MaxWaitMillis))) * time.Millisecond
 	}
 	return to
+}
+
+// replayBytes is how much a replay reads at once, unless a single batch is larger.
+const replayBytes = 512 << 10
+
+// NewReplay returns a Replay of the committed records of a topic with one partition.
+func NewReplay(topic string, id msg.TopicID, from int64) Request {
+	return Request{Topic: topic, TopicID: id, Start: model.Start{Offset: &from}, Isolation: msg.ReadCommitted, MaxBytes: replayBytes,
+		Replay: true}
 }
 
 func (q *Request) id() msg.TopicPartition {

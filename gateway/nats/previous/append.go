@@ -17,12 +17,14 @@ import (
 )
 
 // Append implements broker.PreviousAppender. The node's own NATS gateway forwards the records to the leader, no faster than that reads.
-func (c *Client) Append(_ msg.NodeID, topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
+func (c *Client) Append(to msg.NodeID, topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
 	subject := []byte(protocol.PartitionSubject(topic, q.Partition.Partition))
 	first, _, err := record.Next(q.Batches)
 	switch {
 	case err != nil:
 		done(msg.AppendedRecords{}, err)
+	case topic == msg.SchemasTopic && q.Own && q.Expected != nil:
+		c.appendSchemas(to, q, timeout, done)
 	case q.Expected != nil || q.LeaderEpoch != -1 || q.Own:
 		done(msg.AppendedRecords{},
 			msg.Unsupportedf("publishing to %s: such an append needs a higher feature level: finish the upgrade", topic))

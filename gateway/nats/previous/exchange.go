@@ -27,6 +27,8 @@ type Options struct {
 	// Dial connects to the node's own NATS server. Token authenticates the connection, which may use every subject.
 	Dial  func() (net.Conn, error)
 	Token string
+	// At finds an actor on any node.
+	At    msg.Locate
 	Clock clock.Clock
 	Log   zerolog.Logger
 	// Random is the source for a unique inbox subject.

@@ -22,8 +22,11 @@ import (
 var _ fetch.Transport = (*Client)(nil)
 
 // Read implements fetch.Transport with the leader's fetch subject. The leader does not learn of a cancellation, and waits on.
-func (c *Client) Read(from *auth.Client, q *fetch.Request, _ msg.NodeID, timeout time.Duration, keep func(int) bool,
+func (c *Client) Read(from *auth.Client, q *fetch.Request, leader msg.NodeID, timeout time.Duration, keep func(int) bool,
 	done func(fetch.Result)) (cancel func()) {
+	if q.Replay {
+		return c.replaySchemas(q, leader, timeout, done)
+	}
 	request := model.FetchRequest{
 		TopicID: q.TopicID, Start: q.Start, MaxBytes: max(q.MaxBytes, 1), MaxRecords: q.MaxRecords, WaitMillis: int(q.Wait.Milliseconds()),
 		Format: model.FormatBatches,

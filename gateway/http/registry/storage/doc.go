@@ -9,5 +9,5 @@
 // A read asks the leader of the partition, so it returns all that was acknowledged before. The topic is created by the
 // first write.
 //
-//	Log (log.go) ── msg.ReadSchemas, msg.AppendSchemas ──▶ keeper (keeper.go) on the leader's node ──▶ the partition
+// Both go through gateway/broker, as the node itself. Records of aborted transactions are left out there.
 package storage

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
-	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -23,14 +26,17 @@ const (
 	decodedBytes = 32 << 20
 	// retryInterval is the pause before a request is sent again, since the partition has no leader yet.
 	retryInterval = 20 * time.Millisecond
-	// createTimeout bounds how long a write waits for the topic to be created.
-	createTimeout = 10 * time.Second
+	// createTimeout bounds how long a write waits for the topic to be created, and appendTimeout how long for its commit.
+	createTimeout, appendTimeout = 10 * time.Second, 15 * time.Second
 )
 
 // Log reads and writes the topic from this node. It is safe for concurrent use.
 type Log struct {
-	// Admin returns the client for requests to other actors, or nil while the node is starting.
-	Admin func() *admin.Client
+	// Broker returns nil while the node is starting.
+	Broker func() *broker.Broker
+	// Image returns the cluster metadata as this node knows it.
+	Image func() *metadata.Image
+	Clock clock.Clock
 	// Node has the configs of this node.
 	Node configs.Node
 }
@@ -56,11 +62,10 @@ var errStarting = msg.Errorf(kerr.BrokerNotAvailable, "the node is starting: try
 
 // Topic returns the id of the topic, as far as this node knows. It is zero while there is none, and ok is false while the node is starting.
 func (l *Log) Topic() (id msg.TopicID, ok bool) {
-	c := l.Admin()
-	if c == nil {
+	if l.Broker() == nil {
 		return id, false
 	}
-	if topic, found := c.Image().Topic(msg.SchemasTopic); found {
+	if topic, found := l.Image().Topic(msg.SchemasTopic); found {
 		id = topic.ID
 	}
 	return id, true
@@ -68,26 +73,26 @@ func (l *Log) Topic() (id msg.TopicID, ok bool) {
 
 // Read returns the records at a position. It waits until the partition has a leader, or ctx ends.
 func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
-	c := l.Admin()
-	if c == nil {
+	b := l.Broker()
+	if b == nil {
 		return Page{}, errStarting
 	}
 	for {
-		topic, err := l.find(ctx, c)
+		topic, err := l.find(ctx, b)
 		if topic == nil || err != nil {
 			return Page{}, err
 		}
-		if err := l.check(c.Image(), topic); err != nil {
+		if err := l.check(l.Image(), topic); err != nil {
 			return Page{}, err
 		}
 		if at.Topic != topic.ID {
 			at = Position{Topic: topic.ID}
 		}
-		q := &msg.ReadSchemas{Topic: topic.ID, From: at.Offset}
-		if err = ask(ctx, c, topic.ID, q); err == nil {
-			return newPage(q, decodedBytes)
+		var f fetched
+		if f, err = replay(ctx, b, at); err == nil {
+			return newPage(at, f, decodedBytes)
 		}
-		if !pause(ctx, c) {
+		if !l.pause(ctx) {
 			return Page{}, fmt.Errorf("reading %s: %w", msg.SchemasTopic, err)
 		}
 	}
@@ -95,34 +100,54 @@ func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
 
 // find returns the topic, or nil if there is none. As this node may not have heard yet that another one has created it, it asks the
 // controller before it says so.
-func (l *Log) find(ctx context.Context, c *admin.Client) (*metadata.Topic, error) {
-	if topic, found := c.Image().Topic(msg.SchemasTopic); found {
+func (l *Log) find(ctx context.Context, b *broker.Broker) (*metadata.Topic, error) {
+	if topic, found := l.Image().Topic(msg.SchemasTopic); found {
 		return topic, nil
 	}
-	timeout := createTimeout
-	if end, limited := ctx.Deadline(); limited {
-		timeout = min(timeout, end.Sub(c.Clock.Now()))
-	}
-	if err := decideCreation(c, timeout, true); !errors.Is(err, kerr.TopicAlreadyExists) {
+	if err := decideCreation(b, l.timeout(ctx, createTimeout), true); !errors.Is(err, kerr.TopicAlreadyExists) {
 		if errors.Is(err, kerr.RequestTimedOut) {
 			return nil, fmt.Errorf("looking for the topic %s: %w", msg.SchemasTopic, err)
 		}
 		return nil, nil
 	}
 	for {
-		if topic, found := c.Image().Topic(msg.SchemasTopic); found {
+		if topic, found := l.Image().Topic(msg.SchemasTopic); found {
 			return topic, nil
 		}
-		if !pause(ctx, c) {
+		if !l.pause(ctx) {
 			return nil, msg.Errorf(kerr.RequestTimedOut, "the topic %s was created, and this node does not know it yet", msg.SchemasTopic)
 		}
 	}
 }
 
+// fetched is a copy of the batches that one read has returned. next is the offset after them, and end that after all that can be read.
+type fetched struct {
+	batches   []byte
+	next, end int64
+}
+
+// replay reads from the partition's leader, and waits for the result until ctx ends.
+func replay(ctx context.Context, b *broker.Broker, at Position) (fetched, error) {
+	var f fetched
+	done := make(chan error, 1)
+	cancel := b.Reader().Read(nil, fetch.NewReplay(msg.SchemasTopic, at.Topic, at.Offset), func(r fetch.Result) {
+		f = fetched{slices.Concat(r.Batches.Chunks...), r.Status.Next, r.Status.End}
+		r.Release()
+		done <- r.Err
+	})
+	select {
+	case err := <-done:
+		return f, err
+	case <-ctx.Done():
+		cancel()
+		return fetched{}, msg.Errorf(kerr.RequestTimedOut, "the partition's leader has not responded")
+	}
+}
+
 // newPage decodes records until they take limit bytes.
-func newPage(q *msg.ReadSchemas, limit int) (Page, error) {
-	p := Page{Next: Position{q.Topic, q.Next}, More: q.Next < q.End}
-	for rest := q.Records; len(rest) > 0; {
+func newPage(at Position, f fetched, limit int) (Page, error) {
+	p := Page{Next: Position{at.Topic, f.next}, More: f.next < f.end}
+	for rest := f.batches; len(rest) > 0; {
 		var b record.Batch
 		var err error
 		if b, rest, err = record.Next(rest); err != nil {
@@ -132,7 +157,7 @@ func newPage(q *msg.ReadSchemas, limit int) (Page, error) {
 			if err != nil {
 				return Page{}, fmt.Errorf("reading %s at offset %d: %w", msg.SchemasTopic, b.BaseOffset(), err)
 			}
-			if r.Offset < q.From {
+			if r.Offset < at.Offset {
 				continue
 			}
 			if limit <= 0 {
@@ -149,15 +174,18 @@ func newPage(q *msg.ReadSchemas, limit int) (Page, error) {
 // Append appends records together at a position, which is the end of what the caller has read. If others have written since,
 // the error is OFFSET_OUT_OF_RANGE. After any error the caller must read on to see whether the records were written.
 func (l *Log) Append(ctx context.Context, at Position, records []record.Record) error {
-	c := l.Admin()
-	if c == nil {
+	b := l.Broker()
+	if b == nil {
 		return errStarting
 	}
-	if c.Image().Overrides(msg.TopicResource, msg.SchemasTopic)["accept.stored.batches"] == "true" {
+	if l.Image().Overrides(msg.TopicResource, msg.SchemasTopic)["accept.stored.batches"] == "true" {
 		return msg.Errorf(kerr.PolicyViolation, "the topic %s is being copied from another cluster: finish that first", msg.SchemasTopic)
 	}
-	q := &msg.AppendSchemas{Topic: at.Topic, At: at.Offset, Batch: record.Build(records, c.Clock.Now())}
-	if err := ask(ctx, c, at.Topic, q); err != nil {
+	q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: at.Topic}, Batches: record.Build(records, l.Clock.Now()), LeaderEpoch: -1,
+		Expected: &at.Offset, Own: true}
+	done := make(chan error, 1)
+	b.Append(nil, q, l.timeout(ctx, appendTimeout), func(_ msg.AppendedRecords, err error) { done <- err })
+	if err := <-done; err != nil {
 		return fmt.Errorf("writing to %s: %w", msg.SchemasTopic, err)
 	}
 	return nil
@@ -165,22 +193,22 @@ func (l *Log) Append(ctx context.Context, at Position, records []record.Record) 
 
 // Create creates the topic if it does not exist.
 func (l *Log) Create() error {
-	c := l.Admin()
-	if c == nil {
+	b := l.Broker()
+	if b == nil {
 		return errStarting
 	}
-	if _, found := c.Image().Topic(msg.SchemasTopic); found {
+	if _, found := l.Image().Topic(msg.SchemasTopic); found {
 		return nil
 	}
-	err := decideCreation(c, createTimeout, false)
-	if _, found := c.Image().Topic(msg.SchemasTopic); found || err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
+	err := decideCreation(b, createTimeout, false)
+	if _, found := l.Image().Topic(msg.SchemasTopic); found || err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil // another node may have created it
 	}
 	return fmt.Errorf("creating the topic %s for the first schema: %w", msg.SchemasTopic, err)
 }
 
 // decideCreation asks the controller to create the topic, or only whether it could.
-func decideCreation(c *admin.Client, timeout time.Duration, validateOnly bool) error {
+func decideCreation(b *broker.Broker, timeout time.Duration, validateOnly bool) error {
 	set := func(v string) *string { return &v }
 	configs := map[string]*string{"cleanup.policy": set("compact"), "max.message.bytes": set(strconv.Itoa(maxRecordBytes))}
 	build := func() *msg.CreateTopics {
@@ -189,7 +217,7 @@ func decideCreation(c *admin.Client, timeout time.Duration, validateOnly bool) e
 		}}
 	}
 	done := make(chan error, 1)
-	admin.Decide(c, timeout, build, func(q *msg.CreateTopics, err error) {
+	b.DecideNewTopics(timeout, build, func(q *msg.CreateTopics, err error) {
 		if err == nil {
 			err = q.Topics[0].Err
 		}
@@ -211,29 +239,18 @@ func (l *Log) check(image *metadata.Image, topic *metadata.Topic) error {
 	return nil
 }
 
-// ask sends a request to the partition's leader and waits for the answer. If ctx ends first, the request must not be read.
-func ask(ctx context.Context, c *admin.Client, topic msg.TopicID, q admin.Request) error {
-	led, _ := c.Directory.Leadership(msg.TopicPartition{Topic: topic})
-	if led.Leader == msg.NoNode {
-		return msg.Errorf(kerr.LeaderNotAvailable, "the partition has no leader, as that needs a majority of its replicas")
+// timeout returns limit, or less if ctx ends sooner.
+func (l *Log) timeout(ctx context.Context, limit time.Duration) time.Duration {
+	if end, limited := ctx.Deadline(); limited {
+		return min(limit, end.Sub(l.Clock.Now()))
 	}
-	answered := make(chan error, 1)
-	q.Slot().Done = func(err error) { answered <- err }
-	if err := c.At(led.Leader, msg.SchemasName).Post(q); err != nil {
-		return err
-	}
-	select {
-	case err := <-answered:
-		return err
-	case <-ctx.Done():
-		return msg.Errorf(kerr.RequestTimedOut, "node %d has not answered", led.Leader)
-	}
+	return limit
 }
 
 // pause waits a moment before another attempt. It returns false if ctx has ended.
-func pause(ctx context.Context, c *admin.Client) bool {
+func (l *Log) pause(ctx context.Context) bool {
 	passed := make(chan struct{})
-	timer := c.Clock.AfterFunc(retryInterval, func() { close(passed) })
+	timer := l.Clock.AfterFunc(retryInterval, func() { close(passed) })
 	defer timer.Stop()
 	select {
 	case <-passed:

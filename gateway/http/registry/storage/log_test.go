@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -16,7 +15,7 @@ func TestLargeBatchIsReadInSeveralPages(t *testing.T) {
 		next    int64
 		more    bool
 	}{0: {2, 2, true}, 2: {1, 3, false}} {
-		p, err := newPage(&msg.ReadSchemas{From: from, Next: 3, End: 3, Records: batch}, 2000)
+		p, err := newPage(Position{Offset: from}, fetched{batch, 3, 3}, 2000)
 		if err != nil || len(p.Records) != want.records || p.Next.Offset != want.next || p.More != want.more {
 			t.Errorf("from %d: got %d records, next %d, more %v, error %v; want %+v",
 				from, len(p.Records), p.Next.Offset, p.More, err, want)
