@@ -49,7 +49,7 @@ func (n *Node) startActors(context.Context) error {
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
-		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.table.Get,
+		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.Table.Get,
 	}, n.deps.store)
 	n.actors.replicas = &replicas{
 		node: n.configs(), directory: id.Directory, host: n.actors.host, logs: n.deps.logs, log: n.log,
@@ -204,7 +204,7 @@ func (n *Node) applyTransferRate(i *metadata.Image) {
 
 // leadershipChanged is called for every partition on this node whose leadership has changed, on the partition's step.
 func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
-	n.network.announcer.leadershipChanged(id, s)
+	n.network.announcer.LeadershipChanged(id, s)
 	if d := n.gateways.publishers.Load(); d != nil {
 		d.LeadershipChanged(id, s)
 	}
@@ -216,6 +216,6 @@ func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 // forgetLeaders removes deleted topics from the table of leaders.
 func (n *Node) forgetLeaders(topics []*metadata.Topic) {
 	for _, t := range topics {
-		n.network.announcer.table.Forget(t.ID, len(t.Partitions))
+		n.network.announcer.Table.Forget(t.ID, len(t.Partitions))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -30,7 +31,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.quotas = quota.New(n.o.Clock, n.o.Static)
-	n.network.announcer = newAnnouncer(1, clock.System(), zerolog.Nop())
+	n.network.announcer = leaders.NewAnnouncer(1, clock.System(), zerolog.Nop())
 	n.network.peers = newPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
 	n.actors.coordinators = group.NewCoordinators(group.Options{Directory: h}, nil, zerolog.Nop())
 	n.actors.transactions = txn.NewCoordinators(txn.Options{Directory: h}, nil, zerolog.Nop())

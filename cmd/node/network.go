@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
@@ -18,7 +19,7 @@ type network struct {
 	peers     *peerAddresses
 	links     *peerlink.Links
 	relay     *relay.Relay
-	announcer *announcer
+	announcer *leaders.Announcer
 
 	// The relay carries frames for the partitions (transport) and for all other actors (actorLink).
 	transport *partitions.Peers
@@ -64,3 +65,8 @@ func (l *actorLink) Send(to msg.NodeID, payload ...[]byte) bool {
 
 // Handle implements remote.Links.
 func (l *actorLink) Handle(f func(from msg.NodeID, payload []byte)) { l.handler.Store(&f) }
+
+// sendLeaders returns a function that sends a frame of announcements over the links, or through a third node.
+func sendLeaders(l relay.Links) func(msg.NodeID, []byte) bool {
+	return func(to msg.NodeID, frame []byte) bool { return l.Send(to, peerlink.Urgent, peerlink.Leaders, frame) }
+}

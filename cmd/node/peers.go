@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
@@ -29,7 +30,7 @@ const addressReportInterval = 500 * time.Millisecond
 // openLinks opens the listener for other nodes. They can send requests at once, and links once this node belongs to a
 // cluster.
 func (n *Node) openLinks(context.Context) error {
-	n.network.announcer = newAnnouncer(n.o.ID, n.o.Clock, n.log)
+	n.network.announcer = leaders.NewAnnouncer(n.o.ID, n.o.Clock, n.log)
 	n.network.peers = newPeerAddresses(n.o.ID, n.log, n.connect)
 	n.network.links = peerlink.New(peerlink.Options{
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.o.Dial, Security: n.peerSecurity(),
@@ -42,9 +43,9 @@ func (n *Node) openLinks(context.Context) error {
 			n.scheduleDetour(peer)
 		},
 	})
-	n.network.announcer.send = sendLeaders(n.network.relay)
+	n.network.announcer.Send = sendLeaders(n.network.relay)
 	n.network.transport = partitions.NewPeers(n.network.relay, n.startedHost)
-	n.network.relay.Handle(peerlink.Leaders, n.network.announcer.receive)
+	n.network.relay.Handle(peerlink.Leaders, n.network.announcer.Receive)
 	n.network.actorLink = newActorLink(n.network.relay)
 	n.network.calls = remote.NewCalls(n.network.relay, n.o.Clock)
 	if n.listeners.peer != nil {
@@ -108,7 +109,7 @@ func (n *Node) linkUp(peer peerlink.Identity) {
 
 // notifyPeerUp notifies the announcer, the messenger and the partitions of a new link.
 func (n *Node) notifyPeerUp(peer msg.NodeID) {
-	n.network.announcer.peerUp(peer)
+	n.network.announcer.PeerUp(peer)
 	if n.stage() >= actorsStarted {
 		n.network.messenger.PeerUp(peer)
 		n.actors.host.PeerUp(peer)
@@ -128,11 +129,11 @@ func (n *Node) linkDown(peer msg.NodeID, why error) {
 // messenger is not notified: it uses the relay instead of the bus until there is a link.
 func (n *Node) routeUp(peer msg.NodeID) {
 	level := zerolog.DebugLevel // while nodes start, some links are not there yet
-	if _, lost := n.network.announcer.lostSince(peer); lost {
+	if _, lost := n.network.announcer.LostSince(peer); lost {
 		level = zerolog.InfoLevel
 	}
 	n.log.WithLevel(level).Int32("peer", peer).Msg("there is no link to a node; reaching it through another node")
-	n.network.announcer.peerUp(peer)
+	n.network.announcer.PeerUp(peer)
 	if n.stage() >= actorsStarted {
 		n.actors.host.PeerUp(peer)
 	}
@@ -140,7 +141,7 @@ func (n *Node) routeUp(peer msg.NodeID) {
 
 // processEnded is called after linkDown if the other node's process has ended.
 func (n *Node) processEnded(peer msg.NodeID) {
-	n.network.announcer.processEnded(peer)
+	n.network.announcer.ProcessEnded(peer)
 	n.notifyPeerGone(peer)
 }
 
@@ -153,7 +154,7 @@ func (n *Node) notifyPeerGone(peer msg.NodeID) {
 
 // notifyPeerDown notifies the announcer, the messenger and the partitions that a node can't be reached any more.
 func (n *Node) notifyPeerDown(peer msg.NodeID) {
-	n.network.announcer.peerDown(peer)
+	n.network.announcer.PeerDown(peer)
 	if n.stage() < actorsStarted {
 		return
 	}
@@ -246,8 +247,8 @@ func (n *Node) openBus(context.Context) error {
 	}
 	n.network.bus.Limit(n.quotas.Meter(consume.Anonymous, quota.Produced))
 	n.authority.OnChange(func() { n.o.Clock.AfterFunc(0, n.network.bus.DisconnectClients) })
-	n.network.announcer.setPublish(n.network.bus.Publish)
-	return n.network.bus.Subscribe(leadersSubject, n.network.announcer.receiveFromBus)
+	n.network.announcer.SetPublish(n.network.bus.Publish)
+	return n.network.bus.Subscribe(leaders.Subject, n.network.announcer.ReceiveFromBus)
 }
 
 // routesAddress returns the advertised address of the route listener, zero if it is closed.

@@ -67,7 +67,7 @@ func (n *Node) isLeaderless(id msg.TopicPartition) bool {
 	if p, here := n.actors.host.Partition(id); here && p.View().State().Leader != msg.NoNode {
 		return false
 	}
-	l, _ := n.network.announcer.table.Get(id)
+	l, _ := n.network.announcer.Table.Get(id)
 	return !n.image.Load().Alive(l.Leader)
 }
 
@@ -79,7 +79,7 @@ func (n *Node) checkReplicas(partitions []msg.TopicPartition) error {
 		if !known {
 			continue // the metadata log, which a ready node has applied, or a deleted topic
 		}
-		if l, led := n.network.announcer.table.Get(id); !led || !slices.Contains(l.InSync, n.o.ID) {
+		if l, led := n.network.announcer.Table.Get(id); !led || !slices.Contains(l.InSync, n.o.ID) {
 			behind, such = behind+1, fmt.Sprintf("%s:%d", t.Name, id.Partition)
 		}
 	}
@@ -100,13 +100,13 @@ func (n *Node) ClusterInSync(nodeLimit int) error {
 		return fmt.Errorf("the cluster has %d nodes, want at most %d: decommission the others first", nodes, nodeLimit)
 	}
 	for _, other := range image.Nodes() {
-		if other.Fenced || other.ID != n.o.ID && !n.network.announcer.reaches(other.ID) {
+		if other.Fenced || other.ID != n.o.ID && !n.network.announcer.Reaches(other.ID) {
 			return fmt.Errorf("node %d is down", other.ID)
 		}
 	}
 	for _, t := range image.Topics() {
 		for i, p := range t.Partitions {
-			l, _ := n.network.announcer.table.Get(msg.TopicPartition{Topic: t.ID, Partition: int32(i)})
+			l, _ := n.network.announcer.Table.Get(msg.TopicPartition{Topic: t.ID, Partition: int32(i)})
 			for _, r := range p.Replicas {
 				if len(p.Replicas) > 1 && !slices.Contains(l.InSync, r.Node) {
 					return fmt.Errorf("the replica of %s:%d on node %d is not in sync", t.Name, i, r.Node)

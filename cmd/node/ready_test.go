@@ -44,9 +44,9 @@ func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {
 	id := msg.TopicPartition{Topic: msg.TopicID(topic.ID)}
 	withoutFirst := func(check func() error) func() error {
 		return func() error {
-			l, _ := first.network.announcer.table.Get(id)
+			l, _ := first.network.announcer.Table.Get(id)
 			l.Leader, l.InSync = 2, []msg.NodeID{2}
-			first.network.announcer.table.Record(leaders.Announcement{Partition: id, Leadership: l})
+			first.network.announcer.Table.Record(leaders.Announcement{Partition: id, Leadership: l})
 			return check()
 		}
 	}

@@ -76,8 +76,8 @@ func (n *Node) serveKafka(context.Context) error {
 func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 	return kafka.New(kafka.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At, Clock: n.o.Clock,
-		Lost: n.network.announcer.lostSince, Reaches: n.network.announcer.reaches, Silent: n.network.announcer.silent,
-		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.watch, Quiesced: n.actors.host.Quiesced,
+		Lost: n.network.announcer.LostSince, Reaches: n.network.announcer.Reaches, Silent: n.network.announcer.Silent,
+		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.Watch, Quiesced: n.actors.host.Quiesced,
 		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion,
 		Schemas: n.schemas, Log: n.log, Random: n.o.Random, Registerer: n.registry, Limits: n.limits(),
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -123,8 +124,8 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 	})
 	n.member.incarnation = s.Incarnation
 	n.listeners.kafka = []kafkaListener{{name: KafkaListener, advertised: s.Kafka}}
-	n.network.announcer = newAnnouncer(o.ID, n.o.Clock, n.log)
-	n.network.announcer.send = s.Announce
+	n.network.announcer = leaders.NewAnnouncer(o.ID, n.o.Clock, n.log)
+	n.network.announcer.Send = s.Announce
 	n.network.calls = remote.NewCalls(s.Calls, n.o.Clock)
 	n.deps = dependencies{
 		store: s.Store, logs: s.Store, files: s.Files,
@@ -213,7 +214,7 @@ func (i *Simulated) RouteDown(peer msg.NodeID) { i.n.notifyPeerDown(peer) }
 
 // HandleAnnouncements handles a frame of leader announcements from another node.
 func (i *Simulated) HandleAnnouncements(from msg.NodeID, frame []byte) {
-	i.n.network.announcer.receive(from, frame)
+	i.n.network.announcer.Receive(from, frame)
 }
 
 // simulatedDir is the data directory of a simulated node, whose disk never fills up.

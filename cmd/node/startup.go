@@ -81,7 +81,7 @@ func (n *Node) awaitImage(ctx context.Context) error {
 func (n *Node) awaitLeaders(ctx context.Context) error {
 	settled := make(chan struct{})
 	deadline := n.o.Clock.Now().Add(n.o.LeaderTimeout)
-	n.network.announcer.watch.Await(n.establishedPartitions(), deadline, n.isSettled, func() { close(settled) })
+	n.network.announcer.Watch.Await(n.establishedPartitions(), deadline, n.isSettled, func() { close(settled) })
 	select {
 	case <-settled:
 	case <-ctx.Done():

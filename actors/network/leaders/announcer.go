@@ -1,0 +1,224 @@
+package leaders
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// Subject is the bus subject of leader announcements. A message is the announcing node's id, 4 bytes,
+// big-endian, followed by a frame of announcements.
+const Subject = "troupe.news.leaders"
+
+const (
+	// batchDelay is how long announcements are collected before they are sent. After the loss of a node, many elections
+	// follow each other.
+	batchDelay = 2 * time.Millisecond
+	// resendInterval is the pause before a peer that missed announcements is sent all of them again.
+	resendInterval = 250 * time.Millisecond
+)
+
+// Announcer announces the partitions that this node leads to the other nodes, and receives their announcements. They
+// are sent over the links and over the bus, as either may lose some. It is safe for concurrent use.
+type Announcer struct {
+	// Table has the leaders as they were announced. Watch is notified of everything that may change what this node knows about them.
+	Table *Table
+	Watch *Watch
+	// Send sends a frame to a peer, and reports whether it could. Set it before the first peer is up.
+	Send func(to msg.NodeID, frame []byte) bool
+
+	node    msg.NodeID
+	clock   clock.Clock
+	log     zerolog.Logger
+	publish func(subject string, data []byte) error
+
+	mu sync.Mutex
+	// pending holds the changes that are not announced yet. connected holds the connected peers, with true for those
+	// that have missed an announcement.
+	pending   map[msg.TopicPartition]msg.Leadership
+	connected map[msg.NodeID]bool
+	lost      map[msg.NodeID]time.Time // the peers that were connected and are not, with the time of the loss
+	ended     map[msg.NodeID]bool      // the peers in lost whose process is known to have ended
+	flushing  bool
+	resending bool
+}
+
+// NewAnnouncer returns the announcer of a node, which knows no leaders yet.
+func NewAnnouncer(node msg.NodeID, c clock.Clock, log zerolog.Logger) *Announcer {
+	return &Announcer{
+		node: node, Table: NewTable(), Watch: NewWatch(c), clock: c, log: log,
+		pending: map[msg.TopicPartition]msg.Leadership{}, connected: map[msg.NodeID]bool{},
+		lost: map[msg.NodeID]time.Time{}, ended: map[msg.NodeID]bool{},
+		Send: func(msg.NodeID, []byte) bool { return false }, publish: func(string, []byte) error { return nil },
+	}
+}
+
+// LeadershipChanged is called for every partition on this node whose leadership has changed, on the partition's step.
+func (a *Announcer) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
+	defer a.Watch.Changed(id)
+	l := msg.Leadership{Leader: s.Leader, Epoch: s.Epoch, InSync: s.InSync}
+	if !s.Leads(a.node) {
+		known, ok := a.Table.Get(id)
+		if !ok || known.Leader != a.node || s.LeadershipMoves() {
+			return // during a leadership transfer clients should stay with this node
+		}
+		l = msg.Leadership{Leader: msg.NoNode, Epoch: known.Epoch}
+	}
+	if known, ok := a.Table.Get(id); ok && len(s.Replicas) == 1 && known.Leader == l.Leader && known.Epoch == l.Epoch {
+		return // the partition becomes idle, or is used again
+	}
+	a.Table.Record(Announcement{Partition: id, Leadership: l})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.pending[id] = l
+	if !a.flushing {
+		a.flushing = true
+		a.clock.AfterFunc(batchDelay, a.flush)
+	}
+}
+
+// SetPublish sets the function that publishes on the bus.
+func (a *Announcer) SetPublish(f func(subject string, data []byte) error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.publish = f
+}
+
+// flush sends the collected changes to all nodes.
+func (a *Announcer) flush() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.flushing = false
+	var all []Announcement
+	for id, l := range a.pending {
+		all = append(all, Announcement{Partition: id, Leadership: l})
+	}
+	slices.SortFunc(all, func(a, b Announcement) int { return a.Partition.Compare(b.Partition) })
+	a.pending = map[msg.TopicPartition]msg.Leadership{} // a large map would keep its memory
+	peers := slices.Sorted(maps.Keys(a.connected))
+	for _, frame := range Encode(all) {
+		for _, peer := range peers {
+			if !a.Send(peer, frame) {
+				a.scheduleResend(peer)
+			}
+		}
+		if err := a.publish(Subject, append(binary.BigEndian.AppendUint32(nil, uint32(a.node)), frame...)); err != nil {
+			a.log.Debug().Err(err).Msg("can't announce leaders on the bus")
+		}
+	}
+}
+
+// PeerUp sends all partitions led here to a peer that can be reached from now on.
+func (a *Announcer) PeerUp(peer msg.NodeID) {
+	defer a.Watch.ChangedAll() // the peer may lead some of them
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.connected[peer] = false
+	delete(a.lost, peer)
+	delete(a.ended, peer)
+	a.sendAll(peer)
+}
+
+// PeerDown records that a peer can't be reached any more.
+func (a *Announcer) PeerDown(peer msg.NodeID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.connected, peer)
+	a.lost[peer] = a.clock.Now()
+}
+
+// LostSince returns when the connection to a peer was lost, and whether it is still lost.
+func (a *Announcer) LostSince(peer msg.NodeID) (since time.Time, lost bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	since, lost = a.lost[peer]
+	return since, lost
+}
+
+// ProcessEnded records that the process of a disconnected peer has ended. By now there may be a link to its successor.
+func (a *Announcer) ProcessEnded(peer msg.NodeID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, lost := a.lost[peer]; lost {
+		a.ended[peer] = true
+	}
+}
+
+// Reaches reports whether a peer can be reached, by a link or through another node.
+func (a *Announcer) Reaches(peer msg.NodeID) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, up := a.connected[peer]
+	return up
+}
+
+// Silent reports whether the connection to a peer is lost while its process may still run.
+func (a *Announcer) Silent(peer msg.NodeID) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, lost := a.lost[peer]
+	return lost && !a.ended[peer]
+}
+
+// sendAll sends all partitions led here to a peer. The caller holds mu.
+func (a *Announcer) sendAll(peer msg.NodeID) {
+	for _, frame := range Encode(a.Table.LedBy(a.node)) {
+		if !a.Send(peer, frame) {
+			a.scheduleResend(peer)
+			return
+		}
+	}
+}
+
+// scheduleResend schedules another sendAll for a peer. The caller holds mu.
+func (a *Announcer) scheduleResend(peer msg.NodeID) {
+	a.connected[peer] = true
+	if !a.resending {
+		a.resending = true
+		a.clock.AfterFunc(resendInterval, a.resendMissed)
+	}
+}
+
+func (a *Announcer) resendMissed() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.resending = false
+	for _, peer := range slices.Sorted(maps.Keys(a.connected)) {
+		if a.connected[peer] {
+			a.connected[peer] = false
+			a.sendAll(peer)
+		}
+	}
+}
+
+// Receive handles a frame of announcements from another node.
+func (a *Announcer) Receive(from msg.NodeID, frame []byte) {
+	all, err := Decode(frame)
+	if err != nil {
+		a.log.Warn().Err(err).Int32("from", from).Msg("ignoring an invalid announcement of leaders")
+		return
+	}
+	for _, announcement := range all {
+		if announcement.Leader == from || announcement.Leader == msg.NoNode {
+			a.Table.Record(announcement)
+			a.Watch.Changed(announcement.Partition)
+		}
+	}
+}
+
+// ReceiveFromBus handles announcements from the bus.
+func (a *Announcer) ReceiveFromBus(_ string, data []byte) {
+	if len(data) < 4 {
+		return
+	}
+	if from := msg.NodeID(binary.BigEndian.Uint32(data)); from != a.node {
+		a.Receive(from, data[4:])
+	}
+}
