@@ -52,7 +52,8 @@ func (w *workload) join(ctx context.Context, s *session, group, address string) 
 		return err
 	}
 	defer c.Close()
-	return c.Group(group, []string{orders}, client.SessionTimeout(10*time.Second)).Run(ctx, func(_ context.Context, m client.Message) error {
+	member := c.Group(group, []string{orders}, client.SessionTimeout(10*time.Second))
+	return member.Run(ctx, func(_ context.Context, m client.Message) error {
 		w.receive(s, group, strings.Trim(string(m.Value), `"`))
 		return nil
 	})
