@@ -124,11 +124,7 @@ func (p *Producer) Begin(owner auth.Principal, topic string, records []model.Out
 	return r
 }
 
-var (
-	errNotSent = msg.NotAnsweredf("the request ended before the record was sent; nothing was appended, try again")
-	errNoRoom  = msg.Errorf(kerr.ThrottlingQuotaExceeded,
-		"the node has too many records that are not acknowledged yet; nothing was appended, try again")
-)
+var errNotSent = msg.NotAnsweredf("the request ended before the record was sent; nothing was appended, try again")
 
 // Size returns what the records count towards quotas and limits, in bytes.
 func (r *Publication) Size() int { return r.size }
@@ -150,8 +146,10 @@ func (r *Publication) Send(rejection error) {
 	}
 	granted := false
 	r.whileRunning(func() {
-		r.failure = errNoRoom
-		granted = r.held.GrowThen(r.size, func() { r.o.Clock.AfterFunc(0, r.distribute) })
+		if granted = r.held.GrowThen(r.size, func() { r.o.Clock.AfterFunc(0, r.distribute) }); !granted {
+			r.failure = msg.Errorf(kerr.ThrottlingQuotaExceeded,
+				"publishing to %s: the node has too many records that are not acknowledged yet; nothing was appended, try again", r.topic)
+		}
 	})
 	if granted {
 		r.distribute()
