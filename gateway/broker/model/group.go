@@ -9,6 +9,38 @@ import (
 // TopicID is a topic's id. A topic that is deleted and created again gets a new one.
 type TopicID = msg.TopicID
 
+// The verbs of requests to a group.
+const (
+	VerbPull     = "pull"
+	VerbPush     = "push"
+	VerbCredit   = "credit"
+	VerbCommit   = "commit"
+	VerbSeek     = "seek"
+	VerbLeave    = "leave"
+	VerbDescribe = "describe"
+)
+
+// NewGroupRequest returns a pointer to an empty request of the type that a verb takes, or nil for an unknown verb.
+func NewGroupRequest(verb string) any {
+	switch verb {
+	case VerbPull:
+		return &PullRequest{}
+	case VerbPush:
+		return &PushRequest{}
+	case VerbCredit:
+		return &CreditRequest{}
+	case VerbCommit:
+		return &CommitRequest{}
+	case VerbSeek:
+		return &SeekRequest{}
+	case VerbLeave:
+		return &LeaveRequest{}
+	case VerbDescribe:
+		return &DescribeRequest{}
+	}
+	return nil
+}
+
 // Partitions are partitions of one topic.
 type Partitions struct {
 	Topic string `json:"topic"`
@@ -157,6 +189,9 @@ type LeaveRequest struct {
 	// Returns means that a static member will be back: its partitions stay assigned to it for its session timeout.
 	Returns bool `json:"returns,omitempty"`
 }
+
+// DescribeRequest is the payload of VerbDescribe.
+type DescribeRequest struct{}
 
 // The kinds of a Status: StatusEnd ends a response, and StatusIdle is sent between the records of a push.
 const StatusEnd, StatusIdle = "end", "idle"

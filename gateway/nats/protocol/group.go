@@ -1,5 +1,7 @@
 package protocol
 
+import "github.com/troupe/troupe/gateway/broker/model"
+
 // Clients act as members of a consumer group by sending requests to GroupSubject. The node that the client is connected
 // to keeps a session for each member, and represents it to the group's coordinator (KIP-848): it joins with the first
 // pull or push, sends heartbeats, fetches from the partitions' leaders, and leaves when the client asks for it or has
@@ -36,19 +38,19 @@ package protocol
 const (
 	// VerbPull requests up to one batch of records, optionally waiting for them. It takes a PullRequest; records and a
 	// Status come back.
-	VerbPull = "pull"
+	VerbPull = model.VerbPull
 	// VerbPush has records sent to a subject while there is credit. It takes a PushRequest; a Status comes back.
-	VerbPush = "push"
+	VerbPush = model.VerbPush
 	// VerbCredit acknowledges what a push delivered and grants more. It also keeps the session of a pulling member
 	// alive while it processes records. It takes a CreditRequest; a Status comes back if there is a reply subject.
-	VerbCredit = "credit"
+	VerbCredit = model.VerbCredit
 	// VerbCommit commits offsets. It takes a CommitRequest; an OffsetsAnswer comes back.
-	VerbCommit = "commit"
+	VerbCommit = model.VerbCommit
 	// VerbSeek changes the positions of a member, or of a group without members. It takes a SeekRequest; an
 	// OffsetsAnswer comes back.
-	VerbSeek = "seek"
+	VerbSeek = model.VerbSeek
 	// VerbLeave ends a membership. It takes a LeaveRequest; a Status comes back.
-	VerbLeave = "leave"
+	VerbLeave = model.VerbLeave
 	// VerbDescribe returns a group's members and committed offsets as a Description. The payload may be empty.
-	VerbDescribe = "describe"
+	VerbDescribe = model.VerbDescribe
 )
