@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
 )
@@ -20,10 +21,11 @@ func (n *Node) serveConsumers(context.Context) error {
 	if !n.servesNATSRequests() {
 		return nil
 	}
+	b := n.gateways.broker.Load()
 	c, err := consume.Open(consume.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
-		OffsetsTopic: n.gateways.broker.Load().EnsureOffsetsTopic, Tell: n.publishMembers, Log: n.log, Random: n.o.Random,
+		Broker: b, Log: n.log,
 		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion,
 	})
 	if err != nil {
@@ -31,7 +33,7 @@ func (n *Node) serveConsumers(context.Context) error {
 	}
 	n.gateways.consumers.Store(c)
 	c.Lead(n.ledPartitions()...)
-	if err := n.deps.nats.Subscribe(membersSubject, func(_ string, data []byte) { c.Hear(data) }); err != nil {
+	if err := n.deps.nats.Subscribe(membersSubject, func(_ string, data []byte) { b.Groups().Hear(data) }); err != nil {
 		return fmt.Errorf("subscribing to the group members of other nodes: %w", err)
 	}
 	return nil
@@ -53,31 +55,41 @@ func (n *Node) syncRelay() {
 	}
 }
 
-// publishMembers sends a message to the NATS gateways of other nodes. It is a hint and may be lost.
+// publishMembers sends a message to the brokers of other nodes. It is a hint and may be lost.
 func (n *Node) publishMembers(data []byte) {
 	if err := n.deps.nats.Publish(membersSubject, data); err != nil {
 		n.log.Debug().Err(err).Msg("group members could not be published to the other nodes")
 	}
 }
 
-// closeConsumers stops the consumers' part of the NATS gateway.
+// closeConsumers lets the consumers of HTTP clients leave their groups. Then it stops the sessions of all members, and the consumers' part
+// of the NATS gateway.
 func (n *Node) closeConsumers(ctx context.Context) {
+	b := n.gateways.broker.Load()
+	if b == nil {
+		return
+	}
+	if n.gateways.http != nil {
+		n.gateways.http.CloseConsumers(ctx)
+	}
+	b.CloseGroups(ctx)
 	if c := n.gateways.consumers.Load(); c != nil {
 		c.Close(ctx)
 	}
+	b.Decoder().Wait()
 }
 
-// consumerStats returns its metrics, zero if it is closed.
-func (n *Node) consumerStats() consume.Stats {
-	if c := n.gateways.consumers.Load(); c != nil {
-		return c.Stats()
+// consumerStats returns the metrics of group members, zero while the node is starting.
+func (n *Node) consumerStats() groups.Stats {
+	if b := n.gateways.broker.Load(); b != nil {
+		return b.Groups().Stats()
 	}
-	return consume.Stats{}
+	return groups.Stats{}
 }
 
-var consumerMetrics = metrics[consume.Stats]{
-	{newDesc("native", "members", "Group members that read over NATS through this node."), gauge,
-		func(s *consume.Stats) float64 { return float64(s.Members) }},
-	{newDesc("native", "delivered_total", "Messages delivered to group members over NATS."), counter,
-		func(s *consume.Stats) float64 { return float64(s.Delivered) }},
+var consumerMetrics = metrics[groups.Stats]{
+	{newDesc("native", "members", "Group members that read over NATS or HTTP through this node."), gauge,
+		func(s *groups.Stats) float64 { return float64(s.Members) }},
+	{newDesc("native", "delivered_total", "Messages delivered to group members over NATS or HTTP."), counter,
+		func(s *groups.Stats) float64 { return float64(s.Delivered) }},
 }

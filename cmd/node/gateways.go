@@ -6,7 +6,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/gateway/nats/access"
@@ -30,8 +29,6 @@ type gateways struct {
 	published atomic.Pointer[func(done func())]
 	// previous reaches nodes of the previous release for the broker. It may be nil.
 	previous *previous.Client
-	// intake sends the requests of HTTP clients.
-	intake atomic.Pointer[intake.API]
 	// inside connects parts of this node to Kafka's protocol, in the name of HTTP clients. It is set with kafka.
 	inside atomic.Pointer[inprocess.Dialer]
 }

@@ -76,7 +76,8 @@ func (n *Node) serveLogins(context.Context) error {
 		Anonymous: mode == LoginOptional, Authority: n.authority, Quotas: n.quotas, Accepts: n.natsConnectionQuota(),
 		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
-		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive, Revoked: consumers.EndRevoked,
+		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
+		Revoked:   n.gateways.broker.Load().Groups().EndRevoked,
 		Published: func(done func()) { (*n.gateways.published.Load())(done) }, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 	})
 	if err != nil {

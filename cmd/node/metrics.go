@@ -10,9 +10,9 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/access"
-	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/publish"
 	"github.com/troupe/troupe/wal"
 )
@@ -95,7 +95,7 @@ func (n *Node) registerMetrics() {
 		collector[publish.Stats]{n, publisherMetrics, func(n *Node) publish.Stats { return n.publisherStats() }},
 		collector[remote.Stats]{n, messengerMetrics, func(n *Node) remote.Stats { return n.network.messenger.Stats() }},
 		collector[access.Stats]{n, loginMetrics, func(n *Node) access.Stats { return n.loginStats() }},
-		collector[consume.Stats]{n, consumerMetrics, func(n *Node) consume.Stats { return n.consumerStats() }},
+		collector[groups.Stats]{n, consumerMetrics, func(n *Node) groups.Stats { return n.consumerStats() }},
 		collector[*budget.Budget]{n, expansionMetrics, func(n *Node) *budget.Budget { return n.expansion }},
 		linkCollector{n},
 		directoryCollector{n},

@@ -36,7 +36,8 @@ func (n *Node) servePublishers(context.Context) error {
 	return nil
 }
 
-// servesNATSRequests reports whether this node handles requests of the NATS API. Those of HTTP clients are passed on to it.
+// servesNATSRequests reports whether this node handles requests of the NATS API. A node with only an HTTP listener does, too: NATS
+// clients of other nodes reach its partitions that way, and so do the HTTP clients of nodes below metadata.BrokerLevel.
 func (n *Node) servesNATSRequests() bool { return n.o.NATS != "" || n.listeners.http != nil }
 
 // ledPartitions lists the partitions that this node leads. Later changes are reported as they happen.

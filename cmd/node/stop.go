@@ -33,7 +33,6 @@ func (n *Node) Stop(ctx context.Context) error {
 	if server := n.gateways.kafka.Load(); server != nil {
 		note("answering requests in flight", server.Shutdown(ctx))
 	}
-	n.closeIntake(ctx)
 	n.closeConsumers(ctx)
 	note("answering publishers", n.closePublishers(ctx))
 	n.closeBroker()

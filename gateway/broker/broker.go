@@ -5,6 +5,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
@@ -12,7 +13,10 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/groupclient"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/broker/producer"
 	"github.com/troupe/troupe/gateway/budget"
@@ -36,6 +40,9 @@ type Options struct {
 	PreviousAppender PreviousAppender
 	// PreviousReader does the same for reads.
 	PreviousReader fetch.Transport
+	// System runs the sessions of group members. TellMembers sends a hint to the other nodes, which pass it to Groups().Hear.
+	System      *actors.System
+	TellMembers func([]byte)
 	// Admin sends requests to the controller.
 	Admin *admin.Client
 	// Configs resolves the configs of this node, and of topics.
@@ -61,12 +68,16 @@ type Broker struct {
 	queues        *produce.Queues
 	producer      *producer.Producer
 	reader        *fetch.Reader
+	decoder       *expand.Decoder
+	groups        *groups.Groups
+	groupClient   *groupclient.Client
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
 	b := &Broker{o: o, administering: budget.New(2 * maxAdministering), reader: newReader(&o)}
 	b.openAppends()
+	b.openGroups()
 	return b
 }
 

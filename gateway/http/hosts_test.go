@@ -10,15 +10,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/rest"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 // Neither API is asked, so it needs no log and no records.
 func TestRecordsAndSchemasHaveNoForeignNames(t *testing.T) {
-	o := Options{Metrics: prometheus.NewRegistry(), Schemas: unusedSchemas(), Records: func() *intake.API { return nil }}
+	o := Options{Metrics: prometheus.NewRegistry(), Schemas: unusedSchemas(), Broker: func() *broker.Broker { return nil }}
 	o.makeAPIs()
 	handler := newHandler(o)
 	for _, root := range slices.Concat(registry.Roots, rest.Roots) {

@@ -15,8 +15,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 )
 
@@ -45,7 +45,7 @@ func TestRecordsNeedALoginOverHTTPWhereKafkaClientsNeedOne(t *testing.T) {
 		}
 		a.Apply(image)
 		o := Options{Metrics: prometheus.NewRegistry(), Authority: a, Schemas: unusedSchemas(), Log: zerolog.Nop(),
-			Admin: func() *admin.Client { return nil }, Records: func() *intake.API { return nil },
+			Admin: func() *admin.Client { return nil }, Broker: func() *broker.Broker { return nil },
 			Kafka: func() *inprocess.Dialer { return nil }}
 		o.makeAPIs()
 		handler := newHandler(o)

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/rest"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 // send sends a request with headers, each a name and a value, and returns the status and the body.
@@ -39,7 +39,7 @@ func send(t *testing.T, method, url string, headers ...string) (int, string) {
 }
 
 func TestPagesOfOtherSitesChangeNothing(t *testing.T) {
-	_, url := serve(t, Options{Schemas: unusedSchemas(), Records: func() *intake.API { return nil },
+	_, url := serve(t, Options{Schemas: unusedSchemas(), Broker: func() *broker.Broker { return nil },
 		Origins: []string{"https://console.example.com"}})
 	own := strings.TrimPrefix(url, "http://")
 	for _, tt := range []struct {
@@ -66,7 +66,7 @@ func TestPagesOfOtherSitesChangeNothing(t *testing.T) {
 }
 
 func TestPagesOfOtherSitesMoveNoConsumer(t *testing.T) {
-	_, url := serve(t, Options{Records: func() *intake.API { return nil }})
+	_, url := serve(t, Options{Broker: func() *broker.Broker { return nil }})
 	path := url + "/consumers/billing/instances/a/records"
 	if status, body := send(t, "GET", path, "Sec-Fetch-Site", "cross-site"); status != 403 {
 		t.Errorf("reading records as a consumer: got %d %s, want 403", status, body)
@@ -90,7 +90,7 @@ func TestPagesOfOtherSitesSearchNothing(t *testing.T) {
 }
 
 func TestRefusalsHaveTheFormOfTheirAPI(t *testing.T) {
-	_, url := serve(t, Options{Schemas: unusedSchemas(), Records: func() *intake.API { return nil }})
+	_, url := serve(t, Options{Schemas: unusedSchemas(), Broker: func() *broker.Broker { return nil }})
 	for path, want := range map[string]string{"/subjects/s/versions": "message", "/topics/t": "message", "/admin/balance": "error"} {
 		_, body := send(t, "POST", url+path, "Origin", "https://elsewhere.example")
 		var answer map[string]any

@@ -54,14 +54,14 @@ func (o *Options) makeAPIs() {
 			Clock: o.Clock, Limits: o.SchemaLimits, Server: o.SchemaServer})
 		o.serde = serde.New(o.schemas)
 	}
-	if o.Records == nil {
+	if o.Broker == nil {
 		return
 	}
 	clk := o.Clock
 	if clk == nil {
 		clk = clock.System()
 	}
-	o.rest = rest.New(rest.Options{Records: o.Records, Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
+	o.rest = rest.New(rest.Options{Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
 		Broker: o.Broker, Clock: clk, Log: o.Log})
 }
 
@@ -87,7 +87,7 @@ func newHandler(o Options) http.Handler {
 	if o.rest != nil {
 		mount(mux, rest.Roots, o.knownHosts(gate.loggedIn(o.rest)))
 	}
-	if o.Kafka != nil && o.Records != nil && o.Admin != nil {
+	if o.Kafka != nil && o.Broker != nil && o.Admin != nil {
 		mountConsole(mux, &o, gate)
 	}
 	handler := o.ownPages(gate.login(newAudit(o.Log, gate.clock).record(gate.withReservation(o.Expansion, mux))))
@@ -104,7 +104,7 @@ func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 		clk = clock.System()
 	}
 	pages := console.New(console.Options{
-		Kafka: o.Kafka, Admin: o.Admin, Records: o.Records, Broker: o.Broker, Client: clientOf, Authority: o.Authority,
+		Kafka: o.Kafka, Admin: o.Admin, Broker: o.Broker, Client: clientOf, Authority: o.Authority,
 		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log,
 		Administers: func(q *http.Request) error { return gate.checkAddress(o.AdminAnywhere, q) },
 	})

@@ -23,7 +23,6 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/gateway/http/session"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -61,11 +60,9 @@ type Options struct {
 	SchemaLimits func() (subjects, versions, memory int)
 	SchemaServer func() registry.Server
 	Quotas       *quota.Quotas
-	// Broker returns the API below the protocols, or nil while the node is starting.
+	// Broker returns the API below the protocols, or nil while the node is starting. If the function itself is nil, the REST API is
+	// disabled.
 	Broker func() *broker.Broker
-	// Records returns what publishes and reads records, or nil while the node is starting. If the function itself is nil, the
-	// REST API is disabled.
-	Records func() *intake.API
 	// Kafka returns what connects the console to Kafka's protocol in the name of its users, or nil while the node is starting. If
 	// the function itself is nil, there is no console.
 	Kafka func() *inprocess.Dialer

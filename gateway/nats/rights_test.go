@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -34,5 +35,17 @@ func TestDocumentationListsTheRightsOfEveryRequest(t *testing.T) {
 	}
 	if !strings.Contains(string(doc), "//\n"+table.String()+"package nats") {
 		t.Errorf("the table in doc.go is not that of protocol.Requests; replace it with\n%s", table.String())
+	}
+}
+
+func TestRightsOfGroupRequestsAreThoseOfTheBroker(t *testing.T) {
+	for _, r := range protocol.Requests() {
+		if r.Kind != protocol.GroupRequest {
+			continue
+		}
+		rule := groups.Rules[r.Verb]
+		if want := (protocol.Right{Operation: rule.Operation(), Resource: rule.Resource()}); r.Rights[0] != want {
+			t.Errorf("%s: got %v, want %v", r.Subject, r.Rights[0], want)
+		}
 	}
 }

@@ -1,6 +1,6 @@
-// Package member is the state machine of a consumer group member that reads over NATS. Its inputs are the client's
+// Package member is the state machine of a consumer group member that a node runs for its client. Its inputs are the client's
 // requests, the answers of the group's coordinator and of the partitions' leaders, and the time. Its outputs are the
-// requests and messages to send. The caller, a session in gateway/nats/consume, executes them.
+// requests and messages to send. The caller, a session in gateway/broker/groups, executes them.
 //
 // Deliveries that the client did not receive are sent again when it asks as gateway/nats/protocol describes. Never
 // more is in flight than the client allows. Records of a partition are only delivered between its assignment and its

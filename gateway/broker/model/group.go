@@ -3,6 +3,8 @@ package model
 import (
 	"encoding/json"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -37,6 +39,17 @@ func NewGroupRequest(verb string) any {
 		return &LeaveRequest{}
 	case VerbDescribe:
 		return &DescribeRequest{}
+	}
+	return nil
+}
+
+// MaxItems is the maximum number of objects and names in the lists of one request. A NATS message has room for fewer in its response.
+const MaxItems = 1 << 16
+
+// CheckItems returns an error if a request lists more than MaxItems.
+func CheckItems(items int) error {
+	if items > MaxItems {
+		return msg.Errorf(kerr.InvalidRequest, "the request lists %d items, and the limit is %d: send several requests", items, MaxItems)
 	}
 	return nil
 }

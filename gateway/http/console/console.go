@@ -15,17 +15,15 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 )
 
 // Options configure a Console.
 type Options struct {
 	// Kafka, Admin and Records return what requests are sent through, or nil while the node is starting.
-	Kafka   func() *inprocess.Dialer
-	Admin   func() *admin.Client
-	Records func() *intake.API
-	// Broker returns the broker, which exists once Records returns something.
+	Kafka func() *inprocess.Dialer
+	Admin func() *admin.Client
+	// Broker returns the broker, or nil while the node is starting.
 	Broker func() *broker.Broker
 	// Client returns who sent a request.
 	Client func(*http.Request) *auth.Client

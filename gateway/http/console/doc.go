@@ -7,7 +7,7 @@
 //
 // The API belongs to the pages of the same release and may change with them: programs should use Kafka's protocol, the REST
 // API (gateway/http/rest) or the schema registry. Its handlers act in the name of the client who has logged in: over Kafka's protocol
-// (gateway/kafka/inprocess) for administration, and through gateway/intake for records. So ACLs, quotas and messages are those of
+// (gateway/kafka/inprocess) for administration, and through gateway/broker for records. So ACLs, quotas and messages are those of
 // the other protocols. Handlers for which Kafka's protocol has no request, such as the explanations of groups and transactions, check
 // the ACLs themselves. Kafka requests within the process reserve no memory, so handlers do that for them (gateway/http/guard).
 // Records are written as they are decoded, and never held as a whole response.

@@ -65,7 +65,7 @@ func (c *Console) handle(r route) http.HandlerFunc {
 			replyError(w, fail(http.StatusUnauthorized, "this request needs authentication")) // before its body is decoded
 			return
 		}
-		if c.o.Kafka() == nil || c.o.Records() == nil {
+		if c.o.Kafka() == nil || c.o.Broker() == nil {
 			replyError(w, fail(http.StatusServiceUnavailable, "the node is starting: try again in a moment"))
 			return
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -33,7 +33,7 @@ func (c *connection) SetWriteDeadline(t time.Time) error { c.write = append(c.wr
 func TestAnswersHaveTimeLimitsOfTheirOwn(t *testing.T) {
 	c := New(Options{
 		Clock: clock.System(),
-		Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Records: func() *intake.API { return &intake.API{} },
+		Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Broker: func() *broker.Broker { return &broker.Broker{} },
 		Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.Anonymous} },
 	})
 	for name, answer := range map[string]func(*request) (any, error){
@@ -67,7 +67,7 @@ func TestBodyIsNotDecodedBeforeAuthentication(t *testing.T) {
 	for principal, want := range map[auth.Principal]int{auth.Anonymous: http.StatusUnauthorized, auth.User("ann"): http.StatusNoContent} {
 		c := New(Options{
 			Clock: clock.System(),
-			Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Records: func() *intake.API { return &intake.API{} },
+			Kafka: func() *inprocess.Dialer { return &inprocess.Dialer{} }, Broker: func() *broker.Broker { return &broker.Broker{} },
 			Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: principal} }, Authority: authority,
 		})
 		w, body := httptest.NewRecorder(), strings.NewReader("{}")

@@ -11,9 +11,9 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/groupclient"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 // GroupStory is the response to GET /admin/groups/{group}/why.
@@ -117,7 +117,7 @@ func logSpans(c *admin.Client, progress []msg.GroupProgress) []logSpan {
 // fetches reports whether the member that has a partition fetches it with Kafka's protocol. Others read through the nodes, which
 // know no host of those that use NATS.
 func fetches(p msg.GroupProgress) bool {
-	return net.ParseIP(strings.TrimPrefix(p.ClientHost, "/")) != nil && !strings.HasPrefix(p.Member, intake.MemberPrefix)
+	return net.ParseIP(strings.TrimPrefix(p.ClientHost, "/")) != nil && !strings.HasPrefix(p.Member, groupclient.MemberPrefix)
 }
 
 // look asks all nodes what the group's members fetch with Kafka's protocol.

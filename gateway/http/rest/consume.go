@@ -83,15 +83,16 @@ type Created struct {
 const maxNameBytes = 1000
 
 func createConsumer(q *request) (any, error) {
-	if err := q.records.CheckMember(q.client, q.PathValue("group")); err != nil {
+	if err := q.api.o.Broker().CheckMember(q.client, q.PathValue("group")); err != nil {
 		return nil, err
 	}
 	var given newConsumer
 	if err := q.decode(&given); err != nil {
 		return nil, err
 	}
-	c := &consumer{id: consumerName{group: strings.Clone(q.PathValue("group"))}, client: q.client, records: q.records,
-		busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(), read: map[Place]int64{}}
+	c := &consumer{id: consumerName{group: strings.Clone(q.PathValue("group"))}, client: q.client,
+		groups: q.api.o.Broker().GroupClient(),
+		busy:   make(chan struct{}, 1), used: q.api.o.Clock.Now(), read: map[Place]int64{}}
 	if err := given.configure(c); err != nil {
 		return nil, fail(codeBadConfig, "%v", err)
 	}

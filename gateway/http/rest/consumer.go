@@ -13,10 +13,9 @@ import (
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/groupclient"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/intake"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // consumer reads for a client over several requests: as a member of a group, which shares the partitions of its topics with others,
@@ -31,7 +30,7 @@ type consumer struct {
 	fallback   string
 	isolation  string
 	autoCommit bool
-	records    *intake.API
+	groups     *groupclient.Client
 	// slot is the consumer's part of maxConsumers, and kept its part of maxKeptBytes.
 	slot, kept budget.Reservation
 	// joined is the last membership of the subscription, or nil. Only the holder of busy changes it.
@@ -202,7 +201,7 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []mode
 	case len(offsets) == 0:
 		return c.commitRead(ctx, from)
 	default:
-		err = c.records.AskGroup(ctx, from, c.id.group, protocol.VerbCommit, model.CommitRequest{Offsets: offsets}, &answer)
+		answer, err = c.groups.Commit(ctx, from, c.id.group, offsets)
 	}
 	return firstError(answer, err)
 }
@@ -210,9 +209,6 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []mode
 func firstError(answer model.OffsetsAnswer, err error) error {
 	if err != nil {
 		return err
-	}
-	if answer.Error != nil {
-		return answer.Error
 	}
 	for _, o := range answer.Offsets {
 		if o.Error != nil {
@@ -224,11 +220,7 @@ func firstError(answer model.OffsetsAnswer, err error) error {
 
 // committed returns the group's committed offsets.
 func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]model.Position, error) {
-	var d model.Description
-	err := c.records.AskGroup(ctx, from, c.id.group, protocol.VerbDescribe, nil, &d)
-	if err == nil && d.Error != nil {
-		err = d.Error
-	}
+	d, err := c.groups.Describe(ctx, from, c.id.group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}

@@ -2,7 +2,7 @@
 // of any node. REST.md is the manual.
 //
 // A client has the rights and quotas that it has in the other protocols. Errors are JSON with a code and a sentence. The package
-// must not decide anything about topics, partitions or groups: it passes requests on (gateway/intake). Bodies and records count in the
+// must not decide anything about topics, partitions or groups: it passes requests on (gateway/broker). Bodies and records count in the
 // node's memory budget, and requests end when access is withdrawn (gateway/http/guard). Records are written as they are decoded, so no
 // response is in memory as a whole. A client that reads slowly, or has disappeared, must not delay others.
 //

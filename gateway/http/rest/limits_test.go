@@ -20,19 +20,19 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	"github.com/troupe/troupe/gateway/intake"
 	"github.com/troupe/troupe/wal/record"
 )
 
 // serve starts a server that allows readTimeout for receiving a request, with the consumer c of group g.
 func serve(t *testing.T, readTimeout time.Duration) (*httptest.Server, *consumer) {
 	t.Helper()
-	ann, records := &auth.Client{Principal: auth.Anonymous}, &intake.API{}
-	a := New(Options{Clock: clock.System(), Log: zerolog.Nop(), Records: func() *intake.API { return records },
+	ann, records := &auth.Client{Principal: auth.Anonymous}, &broker.Broker{}
+	a := New(Options{Clock: clock.System(), Log: zerolog.Nop(), Broker: func() *broker.Broker { return records },
 		Client: func(*http.Request) *auth.Client { return ann }})
 	c := &consumer{id: consumerName{"g", "c"}, client: ann, busy: make(chan struct{}, 1), read: map[Place]int64{}}
 	if err := a.consumers.add(c); err != nil {

@@ -5,14 +5,14 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe/troupe/gateway/broker/groupclient"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 // membership is a consumer's member of its group, with the permissions that it depends on.
 type membership struct {
-	*intake.Member
+	*groupclient.Member
 	// excluded is set when the client has lost access. It is final: the next permitted request for records gets a new membership.
 	excluded atomic.Bool
 
@@ -81,7 +81,7 @@ func (c *consumer) join(q *request) (*membership, error) {
 	}
 	m := c.member()
 	if m == nil {
-		member, err := c.records.NewMember(c.id.group)
+		member, err := c.groups.NewMember(c.id.group)
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 // maxBodyValues is the limit of the array elements and object members in a body without records.
@@ -36,10 +35,9 @@ var typesV2 = []string{typeV2, typeJSON}
 // request is a request with what its handler needs.
 type request struct {
 	*http.Request
-	api     *API
-	call    *guard.Call
-	client  *auth.Client
-	records *intake.API
+	api    *API
+	call   *guard.Call
+	client *auth.Client
 	// answerType is the content type that the client accepts.
 	answerType string
 	// begun is set once a part of the response has been sent.

@@ -14,15 +14,12 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
-	"github.com/troupe/troupe/gateway/intake"
 )
 
 // Options configure an API.
 type Options struct {
 	// Broker returns the broker, which exists once Records returns something.
 	Broker func() *broker.Broker
-	// Records returns what sends requests to the cluster, or nil while the node is starting.
-	Records func() *intake.API
 	// Schemas converts keys and values with schemas. Nil disables the formats that have them.
 	Schemas *serde.Serde
 	// Client returns who sent a request.
@@ -79,8 +76,8 @@ func (a *API) handle(r route) http.HandlerFunc {
 		client := a.o.Client(hq)
 		w := a.guard.Begin(plain, hq, client)
 		defer w.End()
-		q := &request{Request: w.Request, api: a, call: w, client: client, records: a.o.Records()}
-		if q.records == nil {
+		q := &request{Request: w.Request, api: a, call: w, client: client}
+		if a.o.Broker() == nil {
 			replyError(w, fail(codeRetriable, "the node is starting: try again"))
 			return
 		}

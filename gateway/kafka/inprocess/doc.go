@@ -3,5 +3,5 @@
 //
 // A request has the rights and quotas of that client, as if it had come over a Kafka listener. Requests for other nodes travel
 // as messages between actors (msg.AskKafka), since the node has no login for their listeners. They suit administration, whose
-// requests are small and answered within seconds. Records are read and published through gateway/intake.
+// requests are small and answered within seconds. Records are read and published through gateway/broker.
 package inprocess

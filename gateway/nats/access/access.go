@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -52,11 +53,11 @@ type Options struct {
 	Image         func() *metadata.Image
 	CreatesTopics func(*metadata.Image) bool
 	// Group, Fetch and Admin handle requests. They neither block nor keep the message.
-	Group func(*consume.Caller, *wire.Message)
+	Group func(*groups.Caller, *wire.Message)
 	Fetch func(*wire.Message)
 	Admin func(*auth.Client, *wire.Message)
-	// Revoked is called when consume.Caller.Revoked has become true as a client left. It must not block.
-	Revoked func(*consume.Caller)
+	// Revoked is called when groups.Caller.Revoked has become true as a client left. It must not block.
+	Revoked func(*groups.Caller)
 	// Published calls done when every message that was published before has been processed.
 	Published func(done func())
 	Clock     clock.Clock

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -30,7 +31,8 @@ type accountKey struct {
 type account struct {
 	api    *API
 	client *auth.Client
-	caller *consume.Caller
+	// caller has the account's inbox as its ID.
+	caller *groups.Caller
 	// fetchHeader names the client in its fetches.
 	fetchHeader []byte
 	// departed is the session of the client that left last, while the account has no clients.
@@ -84,7 +86,7 @@ func (a *API) enter(client *auth.Client, dial func() (net.Conn, error)) (*accoun
 	if first {
 		token := inboxToken(key)
 		acc = &account{api: a, client: client, name: a.newName(), opened: make(chan struct{}), grants: map[string]*grant{},
-			caller: &consume.Caller{Client: client, Inbox: a.inbox + token + "."}, fetchHeader: consume.FetchHeader(client)}
+			caller: &groups.Caller{Client: client, ID: a.inbox + token + "."}, fetchHeader: consume.FetchHeader(client)}
 		acc.caller.Revoked = acc.revoked
 		a.accounts[key], a.byName[acc.name] = acc, acc
 		a.byInbox.Store(token, acc)

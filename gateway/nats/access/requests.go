@@ -70,7 +70,7 @@ func (acc *account) receive(m *wire.Message) {
 	if !receivable(m.Reply) {
 		m.Reply = nil
 	} else {
-		acc.reply = append(append(acc.reply[:0], acc.caller.Inbox...), m.Reply...)
+		acc.reply = append(append(acc.reply[:0], acc.caller.ID...), m.Reply...)
 		m.Reply = acc.reply
 	}
 	g.pass(acc, m)

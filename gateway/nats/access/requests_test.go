@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -24,7 +25,7 @@ func annsAccount(t *testing.T) *account {
 	}
 	a := &API{o: Options{Authority: authority, Image: metadata.Empty, Clock: clock.System()}}
 	ann := &auth.Client{Principal: auth.User("ann")}
-	acc := &account{api: a, client: ann, caller: &consume.Caller{Client: ann}, fetchHeader: consume.FetchHeader(ann), name: "1",
+	acc := &account{api: a, client: ann, caller: &groups.Caller{Client: ann}, fetchHeader: consume.FetchHeader(ann), name: "1",
 		opened: make(chan struct{}), grants: map[string]*grant{}}
 	close(acc.opened)
 	a.byName = map[string]*account{acc.name: acc}

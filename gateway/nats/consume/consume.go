@@ -2,11 +2,8 @@ package consume
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net"
-	"strconv"
 	"sync"
 
 	"github.com/rs/zerolog"
@@ -16,6 +13,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/led"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -41,22 +40,15 @@ type Options struct {
 	InUse  func() []msg.TopicPartition
 	System *actors.System
 	Clock  clock.Clock
-	// OffsetsTopic calls its argument when __consumer_offsets exists and has leaders, or with the reason why it does
-	// not.
-	OffsetsTopic func(func(*metadata.Topic, error))
-	// Tell sends a notification to the other nodes, which pass it to Hear.
-	Tell func([]byte)
-	Log  zerolog.Logger
-	// Random is the source for a unique inbox subject, on which other nodes answer.
-	Random io.Reader
+	Log    zerolog.Logger
+	// Broker serves the requests to groups.
+	Broker *broker.Broker
 	// Authority decides what clients that have logged in may do.
 	Authority *auth.Authority
 	// Quotas limit what clients read. If nil, there are none.
 	Quotas *quota.Quotas
 	// Expansion is the node's memory for what requests and stored batches expand to. If nil, it has no limit.
 	Expansion *budget.Budget
-	// Members limits the number of sessions of one principal on this node. The default is 10 000.
-	Members int
 }
 
 // Consumers serves all reading clients of a node. It is safe for concurrent use.
@@ -67,49 +59,27 @@ type Consumers struct {
 	// that fall behind, and nothing else limits tails.
 	tails      *wire.Conn
 	led        *led.Subjects
-	inbox      string // prefix of the subjects on which other nodes answer
 	dispatcher actors.Ref
-	stats      counters
-	shares
-	background sync.WaitGroup // of largeReads
+	// waiting is the budget for maxWaitingOnNode.
+	waiting *budget.Budget
 
-	mu            sync.Mutex
-	closed        bool
-	sessions      map[memberKey]*session
-	byNumber      map[int64]*session
-	lastNumber    int64
-	readers       map[msg.TopicPartition]*reader
-	checkTimer    clock.Timer // checks regularly for tail subscribers
-	checksToSkip  int         // how many checks to skip; only used by runChecks
-	lookups       map[int64]*lookup
-	remoteFetches map[remoteFetchID]remoteFetch
-	largeReads    map[*largeRead]struct{}
+	mu           sync.Mutex
+	closed       bool
+	lastNumber   int64
+	readers      map[msg.TopicPartition]*reader
+	checkTimer   clock.Timer // checks regularly for tail subscribers
+	checksToSkip int         // how many checks to skip; only used by runChecks
 }
-
-// memberKey identifies a member.
-type memberKey struct{ group, member string }
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
-	if o.Members == 0 {
-		o.Members = maxMembers
-	}
-	var random [8]byte
-	if _, err := io.ReadFull(o.Random, random[:]); err != nil {
-		return nil, fmt.Errorf("creating an inbox for answers of other nodes: %w", err)
-	}
-	c := &Consumers{
-		o: o, inbox: fmt.Sprintf("%s%d-%x.", nodeInbox, o.Node, random),
-		sessions: map[memberKey]*session{}, byNumber: map[int64]*session{}, readers: map[msg.TopicPartition]*reader{},
-		lookups: map[int64]*lookup{}, remoteFetches: map[remoteFetchID]remoteFetch{},
-		shares: newShares(o.Members), largeReads: map[*largeRead]struct{}{},
-	}
+	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, waiting: budget.New(2 * maxWaitingOnNode)}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
 	var err error
-	if c.dispatcher, err = o.System.Spawn(actors.Spec{Name: "native-dispatcher", New: func() actors.Actor { return dispatcher{c} },
-		MailboxBytes: 2 * maxQueuedBytes}); err != nil {
+	if c.dispatcher, err = o.System.Spawn(actors.Spec{Name: "native-dispatcher", MailboxBytes: 2 * groups.MaxQueuedBytes,
+		New: func() actors.Actor { return dispatcher{o.Broker.Groups()} }}); err != nil {
 		c.conn.Close()
 		c.tails.Close()
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
@@ -118,9 +88,8 @@ func Open(o Options) (*Consumers, error) {
 		Conn: c.conn, Queue: leaders, Subject: protocol.LeaderFetchSubject, Image: o.Image, Clock: o.Clock,
 		Handle: func(id msg.TopicPartition, _ string, m *wire.Message) { c.receiveLeaderFetch(id, m) }, Unknown: c.refuseUnknown,
 	})
-	c.conn.Subscribe(protocol.GroupAny, wire.QueueGroup, func(m *wire.Message) { c.ReceiveRequest(nil, m) })
+	c.conn.Subscribe(protocol.GroupAny, wire.QueueGroup, func(m *wire.Message) { c.ReceiveRequest(unauthenticated, m) })
 	c.conn.Subscribe(protocol.FetchAny, wire.QueueGroup, c.ReceiveFetch)
-	c.conn.Subscribe(c.inbox+"*.*", "", c.receiveAnswer)
 	c.conn.Sync()
 	o.Authority.OnChange(c.rightsChanged)
 	c.runChecks()
@@ -139,8 +108,8 @@ func (c *Consumers) connect() (err error) {
 	return err
 }
 
-// Close stops all actors, waits for them until ctx ends, and closes the connections. Members stay in their groups until
-// their sessions time out there, so that another node can take them over.
+// Close stops all actors, waits for them until ctx ends, and closes the connections. Call it after Broker.CloseGroups,
+// whose last responses need these.
 func (c *Consumers) Close(ctx context.Context) {
 	c.mu.Lock()
 	c.closed = true
@@ -148,14 +117,8 @@ func (c *Consumers) Close(ctx context.Context) {
 		c.checkTimer.Stop()
 	}
 	all := []actors.Ref{c.dispatcher}
-	for _, s := range c.sessions {
-		all = append(all, s.ref)
-	}
 	for _, r := range c.readers {
 		all = append(all, r.ref)
-	}
-	for l := range c.largeReads {
-		l.cancel(errLeaderMoves)
 	}
 	c.mu.Unlock()
 	stopped := make(chan struct{}, len(all))
@@ -170,7 +133,6 @@ func (c *Consumers) Close(ctx context.Context) {
 	}
 	c.conn.Close()
 	c.tails.Close()
-	c.background.Wait()
 }
 
 // Lead subscribes for partitions that this node already leads.
@@ -196,64 +158,13 @@ func (c *Consumers) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
 // it.
 func (c *Consumers) Changed() { c.led.Changed() }
 
-// takeover notifies the other nodes that a member now has its session on Node.
-type takeover struct {
-	Group  string     `json:"group"`
-	Member string     `json:"member"`
-	Node   msg.NodeID `json:"node"`
-}
-
-// Hear receives a notification that another node sent with Tell.
-func (c *Consumers) Hear(data []byte) {
-	var t takeover
-	if err := json.Unmarshal(data, &t); err != nil || t.Node == c.o.Node {
-		return
-	}
-	if s := c.find(memberKey{t.Group, t.Member}); s != nil {
-		_ = s.ref.Post(takenOver{}) // an error means that the session has ended anyway
-	}
-}
-
-// find returns a member's session on this node, or nil.
-func (c *Consumers) find(k memberKey) *session {
+// rightsChanged ends the waiting fetches for which clients have lost the permission.
+func (c *Consumers) rightsChanged() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.sessions[k]
-}
-
-// receiveAnswer receives answers of other nodes to fetches and lookups. The subject ends with the session's number and
-// the fetch's token.
-func (c *Consumers) receiveAnswer(m *wire.Message) {
-	number, token, ok := numbers(string(m.Subject[len(c.inbox):]))
-	if !ok {
-		return
-	}
-	a := parseRemoteAnswer(m)
-	a.token = token
-	c.mu.Lock()
-	s, l := c.byNumber[number], c.lookups[token]
-	if a.status != nil || a.err != nil {
-		delete(c.remoteFetches, remoteFetchID{number, token})
-	}
-	c.mu.Unlock()
-	switch {
-	case number == 0 && l != nil:
-		l.receiveAnswer(a)
-	case s != nil:
-		// If the session's mailbox is full, the answer is lost, and the session fetches again after a timeout.
-		_ = s.ref.Post(a)
-	}
-}
-
-// numbers parses two numbers separated by a dot.
-func numbers(text string) (a, b int64, ok bool) {
-	for i := range len(text) {
-		if text[i] != '.' {
-			continue
+	for _, r := range c.readers {
+		if r.hasClients.Load() {
+			_ = r.ref.Post(rightsChanged{}) // an error means that the reader has stopped
 		}
-		a, bad := strconv.ParseInt(text[:i], 10, 64)
-		b, worse := strconv.ParseInt(text[i+1:], 10, 64)
-		return a, b, bad == nil && worse == nil
 	}
-	return 0, 0, false
 }

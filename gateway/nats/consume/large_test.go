@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
@@ -17,7 +18,7 @@ import (
 
 // largeKeyBatch has a record that no step may decode, between two small ones. Messages omit its key, so they are small.
 var largeKeyBatch = sync.OnceValues(func() (record.Batch, error) {
-	return record.Build([]record.Record{{Value: []byte("a")}, {Key: make([]byte, stepBytes), Value: []byte("b")}, {Value: []byte("c")}},
+	return record.Build([]record.Record{{Value: []byte("a")}, {Key: make([]byte, expand.StepBytes), Value: []byte("b")}, {Value: []byte("c")}},
 		time.UnixMilli(1)).Recompress(record.Lz4, -1)
 })
 
@@ -92,7 +93,7 @@ func TestLargeBatchWaitsForMemoryAndDelaysNoOtherReader(t *testing.T) {
 		}, "abc"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newTestNode(t, 1)
+			w := newTestNode(t)
 			release := w.exhaustMemory()
 			w.partition.append(append(record.Batch{}, batch...))
 			sub := c.read(w)
@@ -106,7 +107,7 @@ func TestLargeBatchWaitsForMemoryAndDelaysNoOtherReader(t *testing.T) {
 					t.Fatalf("got %q, want %q", m.Data, want)
 				}
 			}
-			w.await("all memory is released", func() bool { return w.api.o.Expansion.InUse()+w.api.held.InUse() == 0 })
+			w.await("all memory is released", func() bool { return w.api.o.Expansion.InUse()+w.broker.Decoder().Held.InUse() == 0 })
 		})
 	}
 }

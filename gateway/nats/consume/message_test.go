@@ -98,35 +98,6 @@ func TestBareRecordsHaveOnlyTheirOwnHeaders(t *testing.T) {
 	}
 }
 
-// An encoded run of batches is decoded to the same run. Malformed answers result in an error, and never in a panic.
-func TestParseRemoteAnswer(t *testing.T) {
-	o := outgoing{place: member.Place{Topic: "a", Partition: 3},
-		run: msg.Run{Offset: 7, Next: 12, Epoch: 2, Count: 4, Bytes: []byte("batches")}}
-	a := parseRemoteAnswer(&wire.Message{Header: wire.EndHeader(o.appendHeader(nil)), Payload: o.payload()})
-	if a.err != nil || a.status != nil || a.continues || a.run.Offset != 7 || a.run.Next != 12 || a.run.Epoch != 2 || a.run.Count != 4 ||
-		string(a.run.Bytes) != "batches" {
-		t.Errorf("%+v", a)
-	}
-	for _, c := range []struct {
-		header, payload, want string
-	}{
-		{"NATS/1.0 503\r\n\r\n", "", "no node leads the partition now"},
-		{"NATS/1.0\r\nTroupe-Offset: x\r\n\r\n", "", "can't be read"},
-		{"NATS/1.0\r\nTroupe-Offset\r\n\r\n", "", "can't be read"},
-		{"NATS/1.0\r\nTroupe-Status: end\r\n\r\n", "{", "can't be read"},
-		{"NATS/1.0\r\nTroupe-Status: end\r\n\r\n", `{"error":{"code":6,"name":"NOT_LEADER_OR_FOLLOWER","message":"it moved"}}`, "it moved"},
-	} {
-		a := parseRemoteAnswer(&wire.Message{Header: []byte(c.header), Payload: []byte(c.payload)})
-		if err := a.failure(); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%q %s: %v", c.header, c.payload, err)
-		}
-	}
-	if a := parseRemoteAnswer(&wire.Message{Header: []byte("NATS/1.0\r\nTroupe-Status: end\r\n\r\n"),
-		Payload: []byte(`{"offset":3,"end":9}`)}); a.failure() != nil || a.offset() != 3 || a.end() != 9 {
-		t.Errorf("%+v", a)
-	}
-}
-
 func TestReplySubjects(t *testing.T) {
 	for subject, want := range map[string]bool{
 		"_INBOX.x": true, "deliver.a.b": true, "": false, "_INBOX.": false, "_INBOX.*": false, "deliver.>": false, "troupe.orders": false,
@@ -135,17 +106,6 @@ func TestReplySubjects(t *testing.T) {
 	} {
 		if got := isReplySubject(subject); got != want {
 			t.Errorf("%q: %v, want %v", subject, got, want)
-		}
-	}
-}
-
-func TestNumbers(t *testing.T) {
-	if a, b, ok := numbers("12.7"); a != 12 || b != 7 || !ok {
-		t.Error(a, b, ok)
-	}
-	for _, bad := range []string{"", "1", "1.", ".1", "a.b", "1.2.3"} {
-		if _, _, ok := numbers(bad); ok {
-			t.Errorf("%q was read", bad)
 		}
 	}
 }

@@ -9,14 +9,10 @@ import (
 )
 
 func TestGroupWithoutMembersSeeksByTimeAtThisNode(t *testing.T) {
-	w := newTestNode(t, 1)
+	w := newTestNode(t)
 	w.partition.put("a")
 	w.partition.put("b")
-	m, err := w.conn.Request(protocol.GroupSubject("g", protocol.VerbSeek), []byte(`{"positions":[{"topic":"t","partition":0,"time":1}]}`),
-		patience)
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := w.next(w.send(protocol.GroupSubject("g", protocol.VerbSeek), `{"positions":[{"topic":"t","partition":0,"time":1}]}`))
 	var a model.OffsetsAnswer
 	if err := json.Unmarshal(m.Data, &a); err != nil || len(a.Offsets) != 1 || a.Offsets[0].Error != nil || a.Offsets[0].Offset != 1 {
 		t.Errorf("got %s, want offset 1", m.Data)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -17,32 +16,6 @@ const ClientID = "nats"
 
 // Anonymous stands for all clients that did not have to log in. They share their quotas.
 var Anonymous = &auth.Client{Principal: auth.Anonymous, ID: ClientID}
-
-// maxThrottle is after how long a throttled member tries again, even if its client must pause for longer: the quota may have
-// been raised.
-const maxThrottle = time.Second
-
-// client returns the client that a session's quotas are for.
-func (from *Caller) client() *auth.Client {
-	if from == nil {
-		return Anonymous
-	}
-	return from.Client
-}
-
-// throttle returns an error if the session's client has used up its quota. Otherwise it limits the fetch to what the client may
-// read at once.
-func (s *session) throttle(f *member.Fetch) error {
-	quotas, client := s.c.o.Quotas, s.from.client()
-	if !quotas.Active() || f.MaxBytes == 0 {
-		return nil
-	}
-	if pause := quotas.Pause(client, quota.Consumed); pause > 0 {
-		return member.Throttled(min(pause, maxThrottle))
-	}
-	f.MaxBytes = max(quotas.AtOnce(client, quota.Consumed, f.MaxBytes), 1)
-	return nil
-}
 
 // charge charges what was sent to a client since the last call.
 func (s *sender) charge(quotas *quota.Quotas, to *auth.Client) {
@@ -59,7 +32,7 @@ func (q *fetchRequest) client() *auth.Client {
 }
 
 const (
-	// nodeInbox begins the subjects on which the sessions of a node receive records from others.
+	// nodeInbox begins the subjects on which the sessions of a node of release 28375a93 receive records from others.
 	nodeInbox = "_INBOX.door-"
 	// RelayInbox begins the subjects on which a node receives what it passes on to clients that have logged in.
 	RelayInbox = "_INBOX.login-"

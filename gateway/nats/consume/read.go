@@ -3,10 +3,11 @@ package consume
 import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
-// read reads at least one batch for a principal. It fails with errNoMemory if that is in a large frame, for which the budget
+// read reads at least one batch for a principal. It fails with fetch.ErrNoMemory if that is in a large frame, for which the budget
 // has no room now. If lent is not nil, the memory for that frame comes from there.
 func (c *Consumers) read(of auth.Principal, lent msg.FrameMemory, view msg.View, offset int64, maxBytes int, isolation msg.Isolation) (
 	msg.ReadResult, error) {
@@ -19,7 +20,7 @@ func (c *Consumers) read(of auth.Principal, lent msg.FrameMemory, view msg.View,
 		read.Release()
 		frame.reserved.Release()
 		if err == nil && frame.denied {
-			err = errNoMemory
+			err = fetch.ErrNoMemory
 		}
 		return msg.ReadResult{Release: func() {}}, err
 	}

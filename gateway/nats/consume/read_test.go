@@ -5,9 +5,10 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/groups"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -28,8 +29,8 @@ func TestLargeFramesBeyondTheBudgetAreReadOneAtATime(t *testing.T) {
 		return c.read(auth.User("ann"), nil, largeFrameView{}, 0, 1000, msg.ReadCommitted)
 	}
 	first, err := read()
-	if _, second := read(); err != nil || second != errNoMemory {
-		t.Fatalf("got %v and %v, want no error and %v", err, second, errNoMemory)
+	if _, second := read(); err != nil || second != fetch.ErrNoMemory {
+		t.Fatalf("got %v and %v, want no error and %v", err, second, fetch.ErrNoMemory)
 	}
 	if first.Release(); c.o.Expansion.InUse() != 0 {
 		t.Errorf("got %d bytes in use after the release, want 0", c.o.Expansion.InUse())
@@ -46,7 +47,7 @@ func TestLargeFrameIsReadWithLentMemoryWhileItsLenderHasTheOverdraft(t *testing.
 }
 
 func TestPullReadsALargeFrameWithTheMemoryOfItsCaller(t *testing.T) {
-	w := newTestNode(t, 1)
+	w := newTestNode(t)
 	w.assigned = []msg.AssignedTopic{{Topic: testTopic, Name: "t", Partitions: []int32{0}}}
 	w.partition.mu.Lock()
 	w.partition.frame = 100 << 20
@@ -57,9 +58,9 @@ func TestPullReadsALargeFrameWithTheMemoryOfItsCaller(t *testing.T) {
 	if err != nil || w.conn.Flush() != nil {
 		t.Fatalf("subscribing: got %v and %v, want no error", err, w.conn.LastError())
 	}
-	w.api.ReceiveRequest(&Caller{Client: &auth.Client{Principal: auth.Anonymous}, Lent: &frameMemory{}}, &wire.Message{
-		Subject: []byte(protocol.GroupSubject("g", protocol.VerbPull)), Reply: []byte(sub.Subject),
-		Payload: []byte(`{"member":"m","topics":["t"],"reset":"earliest","wait_ms":30000}`),
+	w.broker.Groups().Serve(&groups.Request{
+		From: unauthenticated, Group: "g", Verb: model.VerbPull, Out: output{w.api}, Reply: sub.Subject, Lent: fetch.Lend(new(budget.Reservation), 0),
+		Body: &model.PullRequest{Membership: model.Membership{Member: "m", Topics: []string{"t"}, Reset: model.FromEarliest}, WaitMillis: 30_000},
 	})
 	if m := w.next(sub); string(m.Data) != "a" {
 		t.Errorf("got %q, want the record", m.Data)

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
@@ -40,7 +41,7 @@ type reader struct {
 	timer     clock.Timer
 	tail      tail
 	lastCheck tailCheck
-	step      step
+	step      expand.Step
 	// tailRetries means that the timer of retryTail is set.
 	tailRetries bool
 	// queued and slots are the budgets for maxQueuedFetchBytes and maxWaiting.
@@ -49,13 +50,11 @@ type reader struct {
 	hasClients atomic.Bool
 }
 
-// fetchRequest is a fetch that arrived over NATS, or a lookup of this node.
+// fetchRequest is a fetch that arrived over NATS.
 type fetchRequest struct {
 	model.FetchRequest
 	reply string
 	conn  *wire.Conn
-	// lookup, if it is set, gets the status instead of reply.
-	lookup *lookup
 	// lent is the argument of ReceiveFetchWithin.
 	lent msg.FrameMemory
 	// until is when to answer even without records. It is zero until the fetch is first handled.
@@ -103,10 +102,6 @@ func (q *fetchRequest) end(s *model.FetchStatus) {
 		q.slot.Release()
 		q.nodeSlot.Release()
 	}
-	if q.lookup != nil {
-		q.lookup.receiveAnswer(&remoteAnswer{status: s})
-		return
-	}
 	sendStatus(q.conn, q.reply, protocol.StatusEnd, s, s.Error)
 }
 
@@ -118,18 +113,21 @@ type (
 	fetchExpired struct{}
 	// partitionIdle means that nobody writes to the partition any more.
 	partitionIdle struct{}
+	// rightsChanged means that clients may have other rights than before.
+	rightsChanged struct{}
 )
 
 func (moreToRead) Bytes() int    { return 0 }
 func (fetchExpired) Bytes() int  { return 0 }
 func (partitionIdle) Bytes() int { return 0 }
+func (rightsChanged) Bytes() int { return 0 }
 
 // startReaders starts readers for all partitions that this node leads and that are in use, and returns those in use.
 func (c *Consumers) startReaders() (inUse map[msg.TopicPartition]bool) {
 	inUse = map[msg.TopicPartition]bool{}
 	for _, id := range c.o.InUse() {
 		inUse[id] = true
-		if p, view := c.ledPartition(id); p != nil {
+		if p, view := c.o.Broker.Reader().Led(id); p != nil {
 			c.startReader(id, view.State().HighWatermark)
 		}
 	}
@@ -180,7 +178,7 @@ func (c *Consumers) localReader(id msg.TopicPartition) *reader {
 	if r != nil {
 		return r
 	}
-	if p, view := c.ledPartition(id); p != nil {
+	if p, view := c.o.Broker.Reader().Led(id); p != nil {
 		return c.startReader(id, view.State().HighWatermark)
 	}
 	return nil
@@ -360,7 +358,7 @@ func (r *reader) awaitRecords() {
 	if r.alarm != nil {
 		return
 	}
-	p, view := r.c.ledPartition(r.id)
+	p, view := r.c.o.Broker.Reader().Led(r.id)
 	if p == nil {
 		return // the reader will be stopped
 	}

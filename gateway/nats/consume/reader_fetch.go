@@ -1,14 +1,18 @@
 package consume
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/expand"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -18,16 +22,16 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	if q.until.IsZero() {
 		q.until = now.Add(time.Duration(max(0, min(q.WaitMillis, model.MaxWaitMillis))) * time.Millisecond)
 	}
-	p, view := r.c.ledPartition(r.id)
+	p, view := r.c.o.Broker.Reader().Led(r.id)
 	if p == nil {
 		q.Refuse(msg.ErrStopped)
 		return
 	}
-	if r.c.conn.Pending() > maxPending && q.lookup == nil {
+	if r.c.conn.Pending() > maxPending {
 		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, QueueFull))
 		return
 	}
-	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 && q.lookup == nil {
+	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
 		q.fail(QuotaError(pause))
 		return
 	}
@@ -63,7 +67,7 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	q.end(s)
 }
 
-// sendRead sends the records for a fetch. passedOn means that a largeRead sends them, and ends the fetch.
+// sendRead sends the records for a fetch. passedOn means that an expand.Large sends them, and ends the fetch.
 func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolation, s *model.FetchStatus) (passedOn bool, err error) {
 	room := q.MaxBytes
 	if room <= 0 {
@@ -76,14 +80,14 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 	}
 	defer read.Release()
 	decoding := r.beginStep(q.principal())
-	defer r.step.release()
+	defer r.step.Release()
 	r.out.sent = 0
 	defer r.out.charge(r.c.o.Quotas, q.client())
 	records := q.MaxRecords
 	if records == 0 {
 		records = model.MaxBatch
 	}
-	for run, err := range msg.Runs(&read, s.Offset, runBytes) {
+	for run, err := range msg.Runs(&read, s.Offset, fetch.RunBytes) {
 		if err != nil {
 			return false, err
 		}
@@ -116,22 +120,22 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 
 // beginStep starts to decode a read with the memory of a principal. The caller releases r.step.
 func (r *reader) beginStep(of auth.Principal) member.Decoding {
-	r.step = step{memory: r.c.o.Expansion.For(of)}
-	return member.Decoding{Reserve: r.step.reserve}
+	r.step = r.c.o.Broker.Decoder().Step(of)
+	return member.Decoding{Reserve: r.step.Reserve}
 }
 
 // sendLarge sends the records of a batch in the background, and then the status.
 func (r *reader) sendLarge(q *fetchRequest, b record.Batch, limit int, o outgoing, s *model.FetchStatus) (passedOn bool, err error) {
-	l := r.c.readLarge(q.principal(), q.from, r.at.Topic, b, func(l *largeRead) {
+	l := r.c.o.Broker.Decoder().Go(q.principal(), func() error { return r.check(q) }, b, func(l *expand.Large) {
 		out := sender{conn: q.conn}
 		var err error
-		s.Messages, s.Next, err = l.send(&out, s.Next, limit, o, q.reply)
+		s.Messages, s.Next, err = r.c.sendLarge(l, &out, s.Next, limit, o, q.reply)
 		out.charge(r.c.o.Quotas, q.client())
 		s.Error = model.ErrorOf(err)
 		q.end(s)
 	})
 	if l == nil {
-		return false, errNoMemory
+		return false, fetch.ErrNoMemory
 	}
 	return true, nil
 }
@@ -156,4 +160,51 @@ func (r *reader) expire(now time.Time) {
 			r.fetch(now, q)
 		}
 	}
+}
+
+// check returns an error if the client of a fetch is known, and may not read the topic.
+func (r *reader) check(q *fetchRequest) error {
+	return rights.Consume.Check(r.c.o.Authority, q.from, r.at.Topic)
+}
+
+// recheck rejects the waiting fetches of clients that may no longer read the topic.
+func (r *reader) recheck() {
+	r.waiting = slices.DeleteFunc(r.waiting, func(q *fetchRequest) bool {
+		err := r.check(q)
+		if err != nil {
+			q.fail(err)
+		}
+		return err != nil
+	})
+}
+
+// offsetOf finds the offset for a start position, and the offset up to which there is something to read.
+func offsetOf(view msg.View, start *model.Start, isolation msg.Isolation) (offset, end int64, err error) {
+	state := view.State()
+	end = state.HighWatermark
+	if isolation == msg.ReadCommitted {
+		end = state.LastStable
+	}
+	switch {
+	case start.Offset != nil && state.CheckEnd(*start.Offset) != nil:
+		return 0, end, state.LostEnd
+	case start.Offset != nil:
+		if *start.Offset < state.LogStart || *start.Offset > state.LogEnd {
+			return 0, end, msg.Errorf(kerr.OffsetOutOfRange, "offset %d: the log reaches from %d to %d", *start.Offset, state.LogStart,
+				state.HighWatermark)
+		}
+		return *start.Offset, end, nil
+	case start.Time != nil:
+		found, err := view.OffsetForTime(*start.Time, isolation)
+		if err != nil || found.Offset < 0 {
+			return end, end, err
+		}
+		return found.Offset, end, nil
+	case start.From == model.FromEarliest:
+		return state.LogStart, end, nil
+	case start.From == model.FromLatest:
+		return end, end, state.CheckEnd(state.HighWatermark)
+	}
+	return 0, end, msg.Errorf(kerr.InvalidRequest, "from %.40q: a place needs one of offset, from (earliest or latest) and time",
+		start.From)
 }

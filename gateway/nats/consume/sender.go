@@ -136,10 +136,6 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 const continues = protocol.ContinuesHeader + ": 1\r\n"
 
 // sendStatus sends a status or an answer.
-func (s *sender) sendStatus(subject, kind string, body any, err *model.Error) {
-	sendStatus(s.conn, subject, kind, body, err)
-}
-
 func sendStatus(conn *wire.Conn, subject, kind string, body any, err *model.Error) {
 	if subject == "" {
 		return

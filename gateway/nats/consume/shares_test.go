@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
@@ -9,14 +8,13 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
-const throttled = "THROTTLING_QUOTA_EXCEEDED"
-
-func callerOf(user string) *Caller {
-	return &Caller{Client: &auth.Client{Principal: auth.User(user), Address: netip.MustParseAddr("127.0.0.1")}, Inbox: user}
+func callerOf(user string) *groups.Caller {
+	return &groups.Caller{Client: &auth.Client{Principal: auth.User(user), Address: netip.MustParseAddr("127.0.0.1")}, ID: user}
 }
 
 // inbox returns a subscription that the server knows.
@@ -41,21 +39,12 @@ func (w *testNode) requestAs(user, verb, body string) string {
 	return w.next(sub).Header.Get(protocol.ErrorName)
 }
 
-func TestUserWithAllItsMembersLeavesRoomForOthers(t *testing.T) {
-	w := newTestNode(t, 2)
-	for i, c := range []struct{ user, want string }{{"ann", ""}, {"ann", ""}, {"ann", throttled}, {"bob", ""}} {
-		if got := w.requestAs(c.user, protocol.VerbPull, fmt.Sprintf(`{"member":"m%d","topics":["t"]}`, i)); got != c.want {
-			t.Errorf("member %d, of %s: got error %q, want %q", i, c.user, got, c.want)
-		}
-	}
-}
-
 func TestUserWithAllItsWaitingFetchesLeavesRoomForOthers(t *testing.T) {
-	w := newTestNode(t, 1)
+	w := newTestNode(t)
 	ann, bob := w.inbox(), w.inbox()
 	fetch := func(user string, to *nats.Subscription) {
 		w.api.ReceiveFetch(&wire.Message{Subject: []byte(protocol.FetchSubject("t", 0)), Reply: []byte(to.Subject),
-			Header: callerOf(user).fetchHeader(), Payload: []byte(`{"offset":0,"wait_ms":60000}`)})
+			Header: FetchHeader(callerOf(user).Client), Payload: []byte(`{"offset":0,"wait_ms":60000}`)})
 	}
 	for range maxWaiting + 1 {
 		fetch("ann", ann)
@@ -70,25 +59,12 @@ func TestUserWithAllItsWaitingFetchesLeavesRoomForOthers(t *testing.T) {
 	w.await("all slots are free", func() bool { return w.api.waiting.InUse() == 0 })
 }
 
-func TestMemberThatKeepsMoreThanItsShareLeaves(t *testing.T) {
-	w := newTestNode(t, 2)
-	others := w.api.held.For(auth.User("ann"))
-	others.TryGrow(maxHeldBytes)
-	body := `{"member":"%s","topics":["t"],"wait_ms":%d,"client":"` + strings.Repeat("x", 2*uncountedBytes) + `"}`
-	if got := w.requestAs("ann", protocol.VerbPull, fmt.Sprintf(body, "a", 60_000)); got != throttled {
-		t.Errorf("ann: got error %q, want %s", got, throttled)
-	}
-	if got := w.requestAs("bob", protocol.VerbPull, fmt.Sprintf(body, "b", 0)); got != "" {
-		t.Errorf("bob: got error %q, want none", got)
-	}
-}
-
 // The NATS server closes a connection that sends too large a message, and all clients share the node's.
 func TestResponseLargerThanAMessageIsAnError(t *testing.T) {
-	w := newTestNode(t, 1)
+	w := newTestNode(t)
 	body := `{"offsets":[` + strings.Repeat("{},", 8000) + `{}]}`
 	if got, want := w.requestAs("ann", protocol.VerbCommit, body), "MESSAGE_TOO_LARGE"; got != want {
 		t.Errorf("got error %q, want %s", got, want)
 	}
-	w.await("all memory is released", func() bool { return w.api.o.Expansion.InUse()+w.api.queued.InUse()+w.api.retrying.InUse() == 0 })
+	w.await("all memory is released", func() bool { return w.api.o.Expansion.InUse() == 0 })
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/expand"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -49,12 +51,12 @@ type tail struct {
 	seen, seenStable int64
 	more             bool // there may be more to send immediately
 	// large sends the batch at next in the background, or is nil.
-	large *largeRead
+	large *expand.Large
 }
 
 // tailDecoded is the end of tail.large.
 type tailDecoded struct {
-	large *largeRead
+	large *expand.Large
 	next  int64
 	err   error
 }
@@ -69,10 +71,8 @@ type switchTail struct {
 
 func (switchTail) Bytes() int { return 0 }
 
-// runChecks regularly checks for changes without notifications: tail subscribers, partitions that came or went, and
-// leaders on other nodes.
+// runChecks regularly checks for changes without notifications: tail subscribers, and partitions that came or went.
 func (c *Consumers) runChecks() {
-	c.checkRemoteFetches()
 	if c.checksToSkip--; c.checksToSkip < 0 { // only this function uses it, and it never runs concurrently
 		inUse := c.startReaders()
 		c.checksToSkip = (c.startTails() + c.checkTails(inUse)) / maxChecksPerInterval
@@ -147,7 +147,7 @@ func (r *reader) sendTails(c *actors.Context) {
 	if !r.tail.on || r.tail.large != nil {
 		return
 	}
-	p, view := r.c.ledPartition(r.id)
+	p, view := r.c.o.Broker.Reader().Led(r.id)
 	if p == nil {
 		return
 	}
@@ -185,8 +185,8 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 		return false
 	}
 	read, err := r.c.read(tailsPrincipal, nil, view, r.tail.next, tailBytes, msg.ReadCommitted)
-	if err == errNoMemory {
-		r.retryTail(c, largeRetryDelay)
+	if err == fetch.ErrNoMemory {
+		r.retryTail(c, fetch.MemoryRetryDelay)
 		return false
 	}
 	if err != nil {
@@ -196,9 +196,9 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	}
 	defer read.Release()
 	decoding := r.beginStep(tailsPrincipal)
-	defer r.step.release()
+	defer r.step.Release()
 	subject := protocol.TailSubject(r.at.Topic)
-	for run, err := range msg.Runs(&read, r.tail.next, runBytes) {
+	for run, err := range msg.Runs(&read, r.tail.next, fetch.RunBytes) {
 		if err == nil && len(run.Bytes) > 0 {
 			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, outgoing{place: r.at, tail: true},
 				subject)
@@ -219,16 +219,16 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 // sendLargeTail sends the rest of a batch in the background. It returns false if that has to be tried again later.
 func (r *reader) sendLargeTail(c *actors.Context, b record.Batch) (started bool) {
 	from := r.tail.next
-	r.tail.large = r.c.readLarge(tailsPrincipal, nil, r.at.Topic, b, func(l *largeRead) {
-		_, next, err := l.send(&sender{conn: r.c.tails}, from, maxTailRecords, outgoing{place: r.at, tail: true},
-			protocol.TailSubject(l.topic))
-		if !errors.Is(err, errNoMemory) {
-			next = l.batch.LastOffset() + 1
+	r.tail.large = r.c.o.Broker.Decoder().Go(tailsPrincipal, nil, b, func(l *expand.Large) {
+		_, next, err := r.c.sendLarge(l, &sender{conn: r.c.tails}, from, maxTailRecords, outgoing{place: r.at, tail: true},
+			protocol.TailSubject(r.at.Topic))
+		if !errors.Is(err, fetch.ErrNoMemory) {
+			next = l.Batch.LastOffset() + 1
 		}
 		_ = r.ref.Post(tailDecoded{l, next, err}) // an error means that the reader has stopped
 	})
 	if r.tail.large == nil {
-		r.retryTail(c, largeRetryDelay)
+		r.retryTail(c, fetch.MemoryRetryDelay)
 	}
 	return r.tail.large != nil
 }
@@ -245,6 +245,6 @@ func (r *reader) tailDecoded(c *actors.Context, d tailDecoded) {
 
 func (r *reader) endLargeTail() {
 	if r.tail.large != nil {
-		r.tail.large.cancel(nil)
+		r.tail.large.Cancel(nil)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // A reader is restarted after a panic, and continues its tail.
 func TestTailSurvivesPanic(t *testing.T) {
-	w := newTestNode(t, 1)
+	w := newTestNode(t)
 	tail, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
 	if err != nil {
 		t.Fatal(err)

@@ -2,25 +2,22 @@ package consume
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/json"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/rs/zerolog"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
 )
 
@@ -30,30 +27,20 @@ const patience = 20 * time.Second
 // testNode is a node's API on a NATS server, with a fake coordinator and a virtual clock.
 type testNode struct {
 	*testing.T
-	clock         *clock.Virtual
-	api           *Consumers
-	conn          *nats.Conn
-	notifications chan []byte
-	partition     *fakePartition // for reading
+	clock  *clock.Virtual
+	api    *Consumers
+	conn   *nats.Conn
+	broker *broker.Broker
+	// elsewhere has the reads that were sent to other nodes.
+	elsewhere silentLeaders
+	partition *fakePartition // for reading
 	// assigned is the assignment of every member.
 	assigned []msg.AssignedTopic
-
-	mu sync.Mutex
-	// epochs are the member epochs that the coordinator received, by member.
-	epochs map[string][]int32
-	// lost is the number of heartbeats that get no answer.
-	lost int
-	// slow makes the coordinator store heartbeats in kept without answering.
-	slow bool
-	kept []*msg.HeartbeatConsumer
-	// refused is the number of commits to refuse. committed has the latest offsets.
-	refused   int
-	committed map[int32]int64
 }
 
-func newTestNode(t *testing.T, members int) *testNode {
-	w := &testNode{T: t, clock: clock.NewVirtual(time.UnixMilli(1_700_000_000_000)), notifications: make(chan []byte, 100),
-		epochs: map[string][]int32{}, committed: map[int32]int64{}, assigned: []msg.AssignedTopic{}, partition: &fakePartition{}}
+func newTestNode(t *testing.T) *testNode {
+	w := &testNode{T: t, clock: clock.NewVirtual(time.UnixMilli(1_700_000_000_000)), elsewhere: make(silentLeaders, 100),
+		assigned: []msg.AssignedTopic{}, partition: &fakePartition{}}
 	b, err := server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c", Log: zerolog.Nop()}, Clients: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
@@ -63,19 +50,26 @@ func newTestNode(t *testing.T, members int) *testNode {
 	if _, err := system.Spawn(actors.Spec{Name: msg.GroupCoordinator(0), New: func() actors.Actor { return coordinator{w} }}); err != nil {
 		t.Fatal(err)
 	}
-	image := imageOf(t)
+	image, memory := imageOf(t), budget.New(256<<20)
+	w.broker = broker.New(broker.Options{
+		Node: 1, Image: func() *metadata.Image { return image }, Directory: w.partition, At: system.At, System: system,
+		TellMembers: func([]byte) {}, PreviousReader: w.elsewhere, Memory: memory, Clock: w.clock, Log: zerolog.Nop(),
+	})
 	w.api, err = Open(Options{
 		Node: 1, Dial: b.InProcessConn, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
 		Image:     func() *metadata.Image { return image },
 		Directory: w.partition,
 		InUse:     func() []msg.TopicPartition { return []msg.TopicPartition{{Topic: testTopic}} }, System: system, Clock: w.clock,
-		Tell: func(data []byte) { w.notifications <- data },
-		Log:  zerolog.Nop(), Random: rand.Reader, Members: members, Expansion: budget.New(256 << 20),
+		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { w.api.Close(context.Background()) })
+	t.Cleanup(func() {
+		w.broker.CloseGroups(context.Background())
+		w.api.Close(context.Background())
+		w.broker.Decoder().Wait()
+	})
 	if w.conn, err = nats.Connect(b.ClientsAddress()); err != nil {
 		t.Fatal(err)
 	}
@@ -118,70 +112,23 @@ func (coordinator) Stopped(*actors.Context)       {}
 func (c coordinator) Receive(_ *actors.Context, m msg.Message) {
 	switch q := m.(type) {
 	case *msg.CommitOffsets:
-		c.commit(q)
-		return
+		q.Answer(nil)
 	case *msg.FetchOffsets:
 		q.Answer(nil)
-		return
-	}
-	q := m.(*msg.HeartbeatConsumer)
-	c.mu.Lock()
-	c.epochs[q.MemberID] = append(c.epochs[q.MemberID], q.Epoch)
-	c.lost--
-	unanswered := c.lost >= 0 || c.slow
-	if c.slow {
-		c.kept = append(c.kept, q)
-	}
-	c.mu.Unlock()
-	if !unanswered {
-		c.acceptHeartbeat(q)
+	case *msg.HeartbeatConsumer:
+		q.NewEpoch, q.Interval, q.Assignment = 1, 5*time.Second, &c.assigned
+		q.Answer(nil)
 	}
 }
 
-func (w *testNode) acceptHeartbeat(q *msg.HeartbeatConsumer) {
-	q.NewEpoch, q.Interval, q.Assignment = 1, 5*time.Second, &w.assigned
-	q.Answer(nil)
-}
+// silentLeaders are other nodes that never respond to a read.
+type silentLeaders chan fetch.Request
 
-func (c coordinator) commit(q *msg.CommitOffsets) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.refused--; c.refused >= 0 {
-		q.Answer(kerr.CoordinatorLoadInProgress)
-		return
+func (s silentLeaders) Read(_ *auth.Client, q *fetch.Request, leader msg.NodeID, _ time.Duration, _ func(int) bool, done func(fetch.Result),
+) (cancel func()) {
+	cancel = sync.OnceFunc(func() { done(fetch.Result{Err: fetch.NoLeader(q.Topic, q.Partition)}) })
+	if s <- *q; leader == msg.NoNode {
+		cancel()
 	}
-	for _, o := range q.Offsets {
-		c.committed[o.Partition] = o.Offset
-	}
-	q.Answer(nil)
-}
-
-// expectEpochs waits until the last epochs that a member sent to the coordinator are the given ones.
-func (w *testNode) expectEpochs(member string, epochs ...int32) {
-	w.Helper()
-	for late := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
-		w.clock.Advance(0) // fires timers that were set after the last advance and are already due
-		w.mu.Lock()
-		all := w.epochs[member]
-		w.mu.Unlock()
-		if n := len(all) - len(epochs); n >= 0 && slices.Equal(all[n:], epochs) {
-			return
-		}
-		if time.Now().After(late) {
-			w.Fatalf("member %s has said %v, and not %v", member, all, epochs)
-		}
-	}
-}
-
-// request sends a request that is answered by a single message.
-func (w *testNode) request(verb, body string) (name string, status model.Status) {
-	w.Helper()
-	m, err := w.conn.Request(protocol.GroupSubject("g", verb), []byte(body), patience)
-	if err != nil {
-		w.Fatalf("%s %s: %v", verb, body, err)
-	}
-	if err := json.Unmarshal(m.Data, &status); err != nil {
-		w.Fatal(err)
-	}
-	return m.Header.Get(protocol.ErrorName), status
+	return cancel
 }

@@ -6,11 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 )
-
-// maxItems is the maximum number of objects and names in the lists of one request. A response has room for fewer.
-const maxItems = 1 << 16
 
 const (
 	// perByte and perItem are upper estimates of the memory for decoding a request and building its response.
@@ -22,7 +20,7 @@ const (
 // Reserve grows an empty reservation by what a payload may expand to, if it passes Check. large is false if that is too little to
 // count. It is fast enough for a connection's reading goroutine.
 func Reserve(r *budget.Reservation, text []byte) (large bool, err error) {
-	items := min(bytes.Count(text, []byte(","))+1, maxItems)
+	items := min(bytes.Count(text, []byte(","))+1, model.MaxItems)
 	size := len(text)*perByte + items*perItem
 	if size <= unreserved {
 		return false, nil
@@ -36,13 +34,10 @@ func Reserve(r *budget.Reservation, text []byte) (large bool, err error) {
 
 // Check returns an error if a payload lists too much to be decoded.
 func Check(text []byte) error {
-	if len(text) <= maxItems {
+	if len(text) <= model.MaxItems {
 		return nil
 	}
-	if items := countItems(text); items > maxItems {
-		return msg.Errorf(kerr.InvalidRequest, "the request lists %d items, and the limit is %d: send several requests", items, maxItems)
-	}
-	return nil
+	return model.CheckItems(countItems(text))
 }
 
 // countItems counts the objects, strings and nulls that are elements of arrays. For invalid JSON, which is never decoded, the

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
@@ -25,11 +26,11 @@ func TestItemsAreObjectsNamesAndNullsInArrays(t *testing.T) {
 func TestOnlyLargePayloadsNeedRoomAndNoneWaits(t *testing.T) {
 	b := budget.New(1 << 20)
 	list := func(n int) []byte { return []byte("[" + strings.Repeat("{},", n-1) + "{}]") }
-	if at, beyond := Check(list(maxItems)), Check(list(maxItems+1)); at != nil || !errors.Is(beyond, kerr.InvalidRequest) {
+	if at, beyond := Check(list(model.MaxItems)), Check(list(model.MaxItems+1)); at != nil || !errors.Is(beyond, kerr.InvalidRequest) {
 		t.Errorf("got %v at the limit and %v beyond it, want no error and INVALID_REQUEST", at, beyond)
 	}
 	first := b.For(auth.Anonymous)
-	if large, err := Reserve(&first, list(maxItems)); !large || err != nil {
+	if large, err := Reserve(&first, list(model.MaxItems)); !large || err != nil {
 		t.Fatalf("the largest request, alone: got %v, %v, want a reservation", large, err)
 	}
 	for items, want := range map[int]error{100: nil, 10_000: kerr.ThrottlingQuotaExceeded} {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,6 +70,21 @@ func TestLeaderWithoutMemoryIsToldFromAQuota(t *testing.T) {
 		got := collect(messagesOf(model.FetchStatus{Error: &model.Error{Code: 89, Message: text}}), 0)
 		if got.Err == nil || errors.Is(got.Err, fetch.ErrNoMemory) != want {
 			t.Errorf("%s: got %v, want an error, and ErrNoMemory: %v", text, got.Err, want)
+		}
+	}
+}
+
+func TestMalformedResponseIsAnError(t *testing.T) {
+	for _, c := range []struct{ header, payload, want string }{
+		{"NATS/1.0 503\r\n\r\n", "", "no leader"},
+		{"NATS/1.0\r\nTroupe-Offset: x\r\n\r\n", "", "can't be read"},
+		{"NATS/1.0\r\nTroupe-Offset\r\n\r\n", "", "can't be read"},
+		{"NATS/1.0\r\nTroupe-Status: end\r\n\r\n", "{", "can't be read"},
+		{"NATS/1.0\r\nTroupe-Status: end\r\n\r\n", `{"error":{"code":6,"name":"NOT_LEADER_OR_FOLLOWER","message":"it moved"}}`, "it moved"},
+	} {
+		err := collect([]*wire.Message{{Header: []byte(c.header), Payload: []byte(c.payload)}}, 100).Err
+		if err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q %s: got %v, want an error with %q", c.header, c.payload, err, c.want)
 		}
 	}
 }

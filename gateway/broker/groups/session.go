@@ -1,6 +1,9 @@
-package consume
+package groups
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -9,30 +12,25 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/gateway/nats/wire"
+	"github.com/troupe/troupe/gateway/quota"
 )
-
-// clientHost is shown as the host of NATS members in group descriptions, because their addresses are not known here.
-const clientHost = "/nats"
 
 // session is the actor that runs one member.Member.
 type session struct {
-	c      *Consumers
-	key    memberKey
-	number int64
-	ref    actors.Ref
-	// from is the client that the session serves.
+	g   *Groups
+	key memberKey
+	ref actors.Ref
+	// from is the client that the session serves, and out takes what is sent to it.
 	from *Caller
+	out  Output
 	// latest is the caller of the last request: the same principal, perhaps with other credentials.
 	latest *Caller
-	// lent is Caller.Lent of the last pull.
+	// lent is Request.Lent of the last pull.
 	lent msg.FrameMemory
-	// fetchHeader names the client in fetches from other nodes.
-	fetchHeader []byte
 	// slot counts the member, and kept what it keeps of large requests, which is keptBytes.
 	slot, kept budget.Reservation
 	keptBytes  int
@@ -41,65 +39,37 @@ type session struct {
 	// leaveRequest is the request with which the member left its group, nil until then.
 	leaveRequest atomic.Pointer[msg.HeartbeatConsumer]
 	commits      commits
-	out          sender
-	timer        clock.Timer
-	timerAt      time.Time // when timer fires; zero if it is not set
-	// waiting are the fetches that wait at local partitions, at most one per partition.
+	sender       Sender
+	// paced is set while the records of a large batch are sent.
+	paced   bool
+	timer   clock.Timer
+	timerAt time.Time // when timer fires; zero if it is not set
+	// waiting are the fetches that wait, at most one per partition.
 	waiting map[msg.TopicPartition]*waiting
-	pieces  pieces
-	step    step
+	step    expand.Step
 	// large decodes a batch for the fetch with largeToken, or is nil. It holds its memory until largeEnded is closed.
-	large      *largeRead
+	large      *expand.Large
 	largeToken int64
 	largeEnded chan struct{}
 }
 
-func newSession(c *Consumers, key memberKey, from *Caller, number int64) *session {
+func newSession(g *Groups, key memberKey, from *Caller, out Output) *session {
 	of := from.principal()
-	return &session{c: c, key: key, from: from, latest: from, number: number, slot: c.members.For(of), kept: c.held.For(of),
-		step: step{memory: c.o.Expansion.For(of)}, fetchHeader: from.fetchHeader()}
+	return &session{g: g, key: key, from: from, out: out, latest: from, slot: g.members.For(of), kept: g.o.Decoder.Held.For(of),
+		step: g.o.Decoder.Step(of)}
 }
 
 // reset creates the actor, and recreates it after a panic. The member then joins again with its client's next
 // request.
 func (s *session) reset() actors.Actor {
 	s.member = nil
-	s.out = sender{conn: s.c.conn}
-	s.waiting, s.pieces = map[msg.TopicPartition]*waiting{}, pieces{}
+	s.sender, s.paced = s.out.NewSender(), false
+	s.waiting = map[msg.TopicPartition]*waiting{}
 	s.timer, s.timerAt = nil, time.Time{}
 	return s
 }
 
-// request is a client's request to a session.
-type request struct {
-	verb    string
-	payload []byte
-	reply   string
-	conn    *wire.Conn
-	from    *Caller
-	// queued and memory are held until the request is handled. memory is only used if the request is large.
-	queued, memory budget.Reservation
-	large          bool
-	// passedOn means that a session will release them. It belongs to the dispatcher.
-	passedOn bool
-}
-
-func (q *request) release() {
-	q.payload = nil // the request may still wait for a coordinator
-	if q.queued.Release(); q.large {
-		q.memory.Release()
-	}
-}
-
-func (q *request) Bytes() int { return len(q.payload) }
-
-// Refuse answers a request that the session can no longer handle.
-func (q *request) Refuse(error) {
-	q.release()
-	refuse(q.conn, q.reply, msg.Errorf(kerr.NotCoordinator, "the member's session at this node has ended: ask again"))
-}
-
-// Other messages to a session.
+// Messages to a session, beside requests.
 type (
 	// heartbeatAnswered and offsetsFetched are answers of the coordinator.
 	heartbeatAnswered struct {
@@ -136,7 +106,7 @@ func (s *session) Started(c *actors.Context) error {
 func (s *session) Receive(c *actors.Context, m msg.Message) {
 	now := c.Now()
 	switch m := m.(type) {
-	case *request:
+	case *Request:
 		defer m.release()
 		s.request(now, m)
 	case largeDecoded:
@@ -147,9 +117,15 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 	case offsetsFetched:
 		s.member.OffsetsFetched(now, m.request, m.err)
 	case fetchWoken:
-		s.resumeFetch(now, m.waiting)
-	case *remoteAnswer:
-		s.receiveAnswer(now, m)
+		if s.endWait(m.waiting) {
+			s.resumeFetch(now, m.waiting.fetch)
+		}
+	case *fetchedElsewhere:
+		if s.endWait(m.waiting) {
+			s.receive(now, m.waiting.fetch, &m.Result)
+		} else {
+			m.Release()
+		}
 	case takenOver:
 		s.commits.stop()
 		s.member.TakenOver(now)
@@ -162,14 +138,11 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 		c.Log().Error().Type("message", m).Msg("a member's session does not know this message")
 	}
 	s.executeEffects(now)
-	s.step.release()
+	s.step.Release()
 }
 
-// Idle implements actors.Actor. It updates the timer, and drops the parts of a batch that is no longer wanted.
+// Idle implements actors.Actor. It updates the timer, and ends the decoding of a batch that is no longer wanted.
 func (s *session) Idle(c *actors.Context) {
-	if s.pieces.token != 0 && !s.member.Wants(s.pieces.token) {
-		s.pieces = pieces{}
-	}
 	if s.large != nil && !s.member.AwaitsDecoded(s.largeToken) {
 		s.endLarge()
 	}
@@ -187,65 +160,48 @@ func (s *session) Idle(c *actors.Context) {
 
 // Stopped implements actors.Actor.
 func (s *session) Stopped(*actors.Context) {
-	for _, w := range s.waiting {
-		w.alarm.PutOff()
+	byToken := func(a, b *waiting) int { return cmp.Compare(a.fetch.Token, b.fetch.Token) }
+	for _, w := range slices.SortedFunc(maps.Values(s.waiting), byToken) { // simulations must be deterministic
+		w.stop()
 	}
 	s.endLarge()
-	s.step.release()
+	s.step.Release()
 	s.kept.Release()
 	s.keptBytes = 0
 }
 
 // request passes a client's request to the member.
-func (s *session) request(now time.Time, q *request) {
-	at := protocol.Address{Group: s.key.group, Verb: q.verb}
-	s.latest = q.from
+func (s *session) request(now time.Time, r *Request) {
+	s.latest = r.From
 	var err error
-	switch q.verb {
-	case protocol.VerbPull:
-		err = withBody(at, q.payload, func(p *model.PullRequest) error {
-			if err := s.c.checkTopics(q.from, p.Topics); err != nil {
-				return err
-			}
-			if q.from != nil {
-				s.lent = q.from.Lent
-			}
-			return s.requireReply(q, func() { s.member.Pull(now, p, q.reply) })
-		})
-	case protocol.VerbPush:
-		err = withBody(at, q.payload, func(p *model.PushRequest) error {
-			if !isReplySubject(p.Deliver) {
-				return msg.Errorf(kerr.InvalidRequest, "pushing to %.80q: the subject is to begin with _INBOX. or deliver.", p.Deliver)
-			}
-			if err := s.c.checkTopics(q.from, p.Topics); err != nil {
-				return err
-			}
-			p.Deliver = q.from.subject(p.Deliver)
-			s.member.Push(now, p, q.reply)
-			return nil
-		})
-	case protocol.VerbCredit:
-		err = withBody(at, q.payload, func(p *model.CreditRequest) error { s.member.Credit(now, p, q.reply); return nil })
-	case protocol.VerbCommit:
-		err = withBody(at, q.payload, func(p *model.CommitRequest) error { s.member.Commit(now, p, q.reply); return nil })
-	case protocol.VerbSeek:
-		err = withBody(at, q.payload, func(p *model.SeekRequest) error {
-			if err := s.c.checkPositions(q.from, p.Positions); err != nil {
-				return err
-			}
-			s.member.Seek(now, p, q.reply)
-			return nil
-		})
-	case protocol.VerbLeave:
-		err = withBody(at, q.payload, func(p *model.LeaveRequest) error { s.member.Leave(now, p, q.reply); return nil })
+	switch q := r.Body.(type) {
+	case *model.PullRequest:
+		if err = s.g.checkTopics(r.From, q.Topics); err == nil && r.Reply != "" { // without it, there is nowhere to send records
+			s.lent = r.Lent
+			s.member.Pull(now, q, r.Reply)
+		}
+	case *model.PushRequest:
+		if err = s.g.checkTopics(r.From, q.Topics); err == nil {
+			s.member.Push(now, q, r.Reply)
+		}
+	case *model.CreditRequest:
+		s.member.Credit(now, q, r.Reply)
+	case *model.CommitRequest:
+		s.member.Commit(now, q, r.Reply)
+	case *model.SeekRequest:
+		if err = s.g.checkPositions(r.From, q.Positions); err == nil {
+			s.member.Seek(now, q, r.Reply)
+		}
+	case *model.LeaveRequest:
+		s.member.Leave(now, q, r.Reply)
 	}
 	if err != nil {
-		refuse(q.conn, q.reply, err)
+		s.out.Refuse(r.Reply, err)
 	}
 	s.account(now)
 }
 
-// uncountedBytes is what a member may keep of its requests beside maxHeldBytes.
+// uncountedBytes is what a member may keep of its requests beside expand.MaxHeldBytes.
 const uncountedBytes = 4 << 10
 
 // account counts what the member keeps towards its principal's share, and ends the membership if that has no room.
@@ -260,17 +216,8 @@ func (s *session) account(now time.Time) {
 	default:
 		s.member.Exclude(now, msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"%s has used its share of the memory for the topics and partitions that members name, at most %d MiB: name fewer",
-			s.from.principal(), maxHeldBytes>>20))
+			s.from.principal(), expand.MaxHeldBytes>>20))
 	}
-}
-
-// requireReply calls f if the request has a reply subject, which pull needs.
-func (s *session) requireReply(q *request, f func()) error {
-	if q.reply == "" {
-		return nil // there is nowhere to send an error
-	}
-	f()
-	return nil
 }
 
 // executeEffects executes the member's effects.
@@ -290,32 +237,31 @@ func (s *session) execute(now time.Time, e member.Effect) {
 	switch e := e.(type) {
 	case member.Heartbeat:
 		s.addTopicIDs(e.Request)
-		if s.from != nil {
+		if !s.from.Unchecked {
 			e.Request.Principal = s.from.Client.Principal.String()
 		}
-		s.c.heartbeat(s.key.group, e.Request, s.leaveAgain,
+		s.g.heartbeat(s.key.group, e.Request, s.leaveAgain,
 			func(q *msg.HeartbeatConsumer, err error) { _ = s.ref.Post(heartbeatAnswered{q, err}) })
 	case member.Leave:
 		s.leaveRequest.Store(e.Request)
-		s.c.leave(s.key.group, e.Request, func() { sendStatus(s.c.conn, e.Then.Subject, e.Then.Kind, &e.Then.Status, e.Then.Status.Error) })
+		s.g.leave(s.key.group, e.Request, func() { s.out.Respond(e.Then.Subject, e.Then.Kind, &e.Then.Status, e.Then.Status.Error) })
 	case member.FetchOffsets:
-		s.c.coordinate(s.key.group, e.Request, func(err error) { _ = s.ref.Post(offsetsFetched{e.Request, err}) })
+		s.g.o.Coordinate(s.key.group, e.Request, func(err error) { _ = s.ref.Post(offsetsFetched{e.Request, err}) })
 	case member.Commit:
-		s.c.commit(e.Request, s.from, e.Reply, &s.commits)
+		s.g.commit(e.Request, s.from, s.out, e.Reply, &s.commits)
 	case member.Fetch:
 		s.fetch(now, &e)
 	case member.DecodeLarge:
 		s.decodeLarge(now, e)
 	case member.Deliver:
-		s.c.stats.delivered.Add(1)
-		s.out.send(e.Subject, &outgoing{place: e.Place, number: e.Number, run: e.Run, record: e.Record, bare: e.Bare})
-		s.out.charge(s.c.o.Quotas, s.from.client())
+		s.g.delivered.Add(1)
+		s.g.o.Quotas.Charge(s.from.Client, quota.Consumed, float64(s.sender.Send(e, s.paced)))
 	case member.SendStatus:
-		s.out.sendStatus(e.Subject, e.Kind, &e.Status, e.Status.Error)
+		s.out.Respond(e.Subject, e.Kind, &e.Status, e.Status.Error)
 	case member.AnswerSeek:
-		s.out.sendStatus(e.Subject, protocol.StatusEnd, &e.Offsets, e.Offsets.Error)
+		s.out.Respond(e.Subject, model.StatusEnd, &e.Offsets, e.Offsets.Error)
 	case member.Stop:
-		s.c.forget(s)
+		s.g.forget(s)
 	}
 }
 
@@ -324,19 +270,19 @@ func (s *session) execute(now time.Time, e member.Effect) {
 // unless its client has come back in a new session.
 func (s *session) leaveAgain() {
 	q := s.leaveRequest.Load()
-	if now := s.c.find(s.key); q != nil && (now == nil || now == s) {
-		s.c.leave(s.key.group, q, func() {})
+	if now := s.g.find(s.key); q != nil && (now == nil || now == s) {
+		s.g.leave(s.key.group, q, func() {})
 	}
 }
 
 // addTopicIDs adds the ids of topics that the client named without them, and removes those that are unknown or hidden from it.
 func (s *session) addTopicIDs(q *msg.HeartbeatConsumer) {
-	image := s.c.o.Image()
+	image := s.g.o.Image()
 	known := q.Owned[:0]
 	for _, t := range q.Owned {
 		if t.Topic == (msg.TopicID{}) {
 			topic, ok := image.Topic(t.Name)
-			if !ok || !s.c.shows(s.from, t.Name) {
+			if !ok || !s.g.shows(s.from, t.Name) {
 				continue
 			}
 			t.Topic = topic.ID

@@ -1,34 +1,27 @@
-package intake
+package groupclient
 
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/nats/consume"
-	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
 // Member is a member of a consumer group, in which it represents a client. It joins with the first Pull, and leaves when it has
 // sent no request for its session timeout: Touch is one, too. Its methods may be called concurrently, except for Pull.
 type Member struct {
-	api   *API
-	group string
-	id    string
+	client *Client
+	group  string
+	id     string
 
 	mu sync.Mutex
 	// after is the number of the last delivery that the client has received, nil before the first answer.
@@ -46,33 +39,29 @@ type place struct {
 	partition int32
 }
 
-// CheckMember returns an error if a client may not be a member of a group.
-func (a *API) CheckMember(c *auth.Client, group string) error {
-	if a.o.Authority.Allows(c, msg.ReadOperation, msg.GroupACLResource, group) {
-		return nil
-	}
-	return msg.Errorf(kerr.GroupAuthorizationFailed, "reading as group %s: %s may not do this", group, c.Principal)
-}
-
 // MemberPrefix begins the ids of all members that read over HTTP.
 const MemberPrefix = "http-"
 
 // NewMember returns a member that has not joined its group. Its id is unique.
-func (a *API) NewMember(group string) (*Member, error) {
+func (c *Client) NewMember(group string) (*Member, error) {
 	var id [16]byte
-	if _, err := io.ReadFull(a.o.Random, id[:]); err != nil {
+	if _, err := io.ReadFull(c.o.Random, id[:]); err != nil {
 		return nil, fmt.Errorf("creating an id for a member of group %s: %w", group, err)
 	}
-	return &Member{api: a, group: group, id: MemberPrefix + hex.EncodeToString(id[:]), sought: map[place]bool{}}, nil
-}
-
-// caller identifies the member's client. Requests that come from different addresses belong to the same member.
-func (m *Member) caller(c *auth.Client) *consume.Caller {
-	return &consume.Caller{Client: c, Inbox: m.api.inbox + m.id + ".", Reserved: true}
+	return &Member{client: c, group: group, id: MemberPrefix + hex.EncodeToString(id[:]), sought: map[place]bool{}}, nil
 }
 
 // maxPulledBytes bounds what the batches of one Pull expand to. Beyond it, the next deliveries are left for the next Pull.
 const maxPulledBytes = 64 << 20
+
+// recordOverhead is what a record counts towards maxPulledBytes beside its size.
+const recordOverhead = 200
+
+// pullGrace is how much longer than a client wants to wait for records the response may take.
+const pullGrace = 10 * time.Second
+
+// creditSlack covers the batches that were appended to a delivery before it is repeated, in bytes.
+const creditSlack = 64 << 10
 
 // repeatWaitMillis is how long a Pull that holds memory waits for deliveries to be repeated, whatever its client wants to wait. If a
 // large batch of another node took longer, no Pull would ever return it.
@@ -88,56 +77,47 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, 
 	if failed != nil {
 		return failed
 	}
-	credit := 0
-	defer func() { giveBack(ctx, credit) }()
-	for {
-		got := &answer{memory: m.api.o.Memory.For(c.Principal), credit: credit}
-		from := m.caller(c)
-		loan := fetch.Lend(budget.FromContext(ctx), 0)
+	reserved, credit := budget.FromContext(ctx), 0
+	defer func() {
 		if credit > 0 {
-			from.Lent = loan
+			reserved.Shrink(max(0, reserved.Held()-credit))
 		}
-		status, err := m.request(from, q, got)
-		loan.End()
+	}()
+	for {
+		got := &deliveries{memory: m.client.o.Memory.For(c.Principal), credit: credit}
+		status, err := m.request(c, q, got, reserved)
 		if err == nil && (!got.starved() || status.Error != nil) {
 			defer got.memory.Release()
-			return m.deliver(ctx, got.runs, &status, send)
+			return m.deliver(ctx, got.all, &status, send)
 		}
 		if got.memory.Release(); err != nil {
 			return err
 		}
-		more, err := got.awaitCredit(ctx)
-		if err != nil {
-			return err
+		if !reserved.Grow(ctx.Done(), got.dropped+creditSlack) {
+			return fetch.ErrWaitedForMemory
 		}
-		credit += more
+		credit += got.dropped + creditSlack
 		q.WaitMillis = repeatWaitMillis
 	}
 }
 
-// request sends a pull request, and collects the response.
-func (m *Member) request(from *consume.Caller, q model.PullRequest, got *answer) (status model.Status, err error) {
+// request sends a pull request, and collects the response. A reservation that has credit may be the overdraft, which the session would
+// wait for in vain. So it is lent.
+func (m *Member) request(c *auth.Client, q model.PullRequest, got *deliveries, reserved *budget.Reservation) (model.Status, error) {
 	m.mu.Lock()
 	q.Member, q.Format, q.After = m.id, model.FormatBatches, m.after
 	m.mu.Unlock()
-	// The request goes on when the client does not: only its answer says which deliveries there were.
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(q.WaitMillis)*time.Millisecond+answerTimeout)
-	defer cancel()
-	text, err := json.Marshal(&q)
-	if err != nil {
-		return status, err
+	r := m.newRequest(c, model.VerbPull, &q)
+	if got.credit > 0 {
+		loan := fetch.Lend(reserved, 0)
+		defer loan.End()
+		r.Lent = loan
 	}
-	if err := m.api.exchange(ctx, got.receive, func(reply string) {
-		m.api.o.Group(from, &wire.Message{Subject: []byte(protocol.GroupSubject(m.group, protocol.VerbPull)),
-			Reply: []byte(reply + "0"), Payload: text})
-	}); err != nil {
-		return status, err
-	}
-	if err := got.decode(&status); err != nil {
-		return status, err
-	}
-	if status.Member == "" && status.Error != nil { // the request was refused, and changed nothing
-		return status, status.Error
+	// The request goes on when the client does not: only its response says which deliveries there were.
+	reply := m.client.exchange(context.Background(), r, time.Duration(q.WaitMillis)*time.Millisecond+pullGrace, got)
+	status, served := reply.body.(model.Status)
+	if !served { // the request was refused, and changed nothing
+		return status, reply.err
 	}
 	m.forgetLost(&status)
 	m.keep(&status, status.Delivery-int64(status.Messages))
@@ -145,27 +125,20 @@ func (m *Member) request(from *consume.Caller, q model.PullRequest, got *answer)
 }
 
 // deliver passes the records of a response to send, and remembers which deliveries the client has received.
-func (m *Member) deliver(ctx context.Context, runs []run, status *model.Status, send func(fetch.Records) bool) error {
+func (m *Member) deliver(ctx context.Context, runs []delivery, status *model.Status, send func(fetch.Records) bool) error {
 	after := status.Delivery - int64(status.Messages)
-	for i := range runs {
-		if runs[i].delivery != after+int64(i)+1 {
-			runs = runs[:i] // one was lost, and is repeated
-			break
-		}
-	}
-	if status.Error != nil && !slices.ContainsFunc(runs, func(r run) bool { return r.size > 0 }) {
+	if status.Error != nil && len(runs) == 0 {
 		return status.Error
 	}
 	if send(func(visit func(*fetch.Record) bool) error {
 		for i, size := 0, 0; i < len(runs) && size < maxPulledBytes; i++ {
-			batches := fetch.Batches{Topic: runs[i].topic, Partition: runs[i].partition, Bytes: runs[i].batches}
-			if more, err := batches.Visit(ctx, runs[i].offset, math.MaxInt, func(r *fetch.Record) bool {
+			if more, err := runs[i].Visit(ctx, runs[i].offset, math.MaxInt, func(r *fetch.Record) bool {
 				size += recordOverhead + r.Size()
 				return visit(r)
 			}); !more {
 				return err
 			}
-			after = runs[i].delivery
+			after = runs[i].number
 		}
 		return nil
 	}) {
@@ -227,8 +200,8 @@ func (m *Member) Assignment() []model.Partitions {
 
 // Touch keeps the member in its group while its client processes records, and gives up the partitions that others are to have.
 func (m *Member) Touch(ctx context.Context, c *auth.Client) error {
-	var s model.Status
-	if err := m.ask(ctx, c, protocol.VerbCredit, &model.CreditRequest{Member: m.id}, &s); err != nil {
+	s, err := ask[model.Status](ctx, m.client, m.newRequest(c, model.VerbCredit, &model.CreditRequest{Member: m.id}))
+	if err != nil {
 		return err
 	}
 	m.forgetLost(&s)
@@ -247,19 +220,16 @@ func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []model.Pos
 		q.After = m.after
 	}
 	m.mu.Unlock()
-	var answer model.OffsetsAnswer
 	if len(offsets) == 0 && q.After == nil {
-		return answer, nil // it has received nothing
+		return model.OffsetsAnswer{}, nil // it has received nothing
 	}
-	err := m.ask(ctx, c, protocol.VerbCommit, &q, &answer)
-	return answer, err
+	return ask[model.OffsetsAnswer](ctx, m.client, m.newRequest(c, model.VerbCommit, &q))
 }
 
 // Seek changes where the member continues. It commits nothing, and acknowledges nothing: what the client has not received of
 // other partitions is still repeated.
 func (m *Member) Seek(ctx context.Context, c *auth.Client, to []model.SeekPosition) (model.OffsetsAnswer, error) {
-	var answer model.OffsetsAnswer
-	err := m.ask(ctx, c, protocol.VerbSeek, &model.SeekRequest{Member: m.id, Positions: to}, &answer)
+	answer, err := ask[model.OffsetsAnswer](ctx, m.client, m.newRequest(c, model.VerbSeek, &model.SeekRequest{Member: m.id, Positions: to}))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, o := range answer.Offsets {
@@ -272,13 +242,11 @@ func (m *Member) Seek(ctx context.Context, c *auth.Client, to []model.SeekPositi
 
 // Leave ends the membership. The member must not be used any more.
 func (m *Member) Leave(ctx context.Context, c *auth.Client) error {
-	var s model.Status
-	return m.ask(ctx, c, protocol.VerbLeave, &model.LeaveRequest{Member: m.id}, &s)
+	_, err := ask[model.Status](ctx, m.client, m.newRequest(c, model.VerbLeave, &model.LeaveRequest{Member: m.id}))
+	return err
 }
 
-func (m *Member) ask(ctx context.Context, c *auth.Client, verb string, question, answer any) error {
-	return m.api.ask(ctx, protocol.GroupSubject(m.group, verb), question, answer, func(q *wire.Message) { m.api.o.Group(m.caller(c), q) })
+// newRequest returns a request of the member's client. Those that come from different addresses belong to the same member.
+func (m *Member) newRequest(c *auth.Client, verb string, body any) *groups.Request {
+	return &groups.Request{From: &groups.Caller{Client: c, ID: m.id}, Group: m.group, Verb: verb, Body: body}
 }
-
-// recordOverhead is what a record counts besides its fields, in bytes.
-const recordOverhead = 200
