@@ -60,11 +60,11 @@ func (o *operation) admit() error {
 		if pause := r.o.Quotas.Pause(o.client, quota.Consumed); pause > 0 {
 			return &quota.Throttled{Quota: "consumer_byte_rate", Pause: pause}
 		}
-		if o.client != nil && (!msg.ValidTopicName(q.Topic) || msg.InternalTopic(q.Topic)) {
-			return InvalidName(q.Topic)
-		}
 	}
 	topic, ok := r.o.Image().Topic(q.Topic)
+	if o.charged && o.client != nil && (!msg.ValidTopicName(q.Topic) || msg.InternalTopic(q.Topic) || ok && topic.Internal) {
+		return InvalidName(q.Topic)
+	}
 	if !ok || !topic.Has(q.Partition) {
 		return Missing(q.Topic, q.Partition)
 	}

@@ -60,8 +60,6 @@ type Consumers struct {
 	tails      *wire.Conn
 	led        *led.Subjects
 	dispatcher actors.Ref
-	// waiting is the budget for maxWaitingOnNode.
-	waiting *budget.Budget
 
 	mu           sync.Mutex
 	closed       bool
@@ -73,7 +71,7 @@ type Consumers struct {
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
-	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, waiting: budget.New(2 * maxWaitingOnNode)}
+	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
@@ -91,7 +89,6 @@ func Open(o Options) (*Consumers, error) {
 	c.conn.Subscribe(protocol.GroupAny, wire.QueueGroup, func(m *wire.Message) { c.ReceiveRequest(unauthenticated, m) })
 	c.conn.Subscribe(protocol.FetchAny, wire.QueueGroup, c.ReceiveFetch)
 	c.conn.Sync()
-	o.Authority.OnChange(c.rightsChanged)
 	c.runChecks()
 	return c, nil
 }
@@ -157,14 +154,3 @@ func (c *Consumers) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
 // Changed must be called after every change of the cluster metadata. A new topic may have leaders before the metadata has
 // it.
 func (c *Consumers) Changed() { c.led.Changed() }
-
-// rightsChanged ends the waiting fetches for which clients have lost the permission.
-func (c *Consumers) rightsChanged() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, r := range c.readers {
-		if r.hasClients.Load() {
-			_ = r.ref.Post(rightsChanged{}) // an error means that the reader has stopped
-		}
-	}
-}

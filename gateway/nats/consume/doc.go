@@ -10,7 +10,7 @@
 //	requests  requests.go decodes the requests on GroupSubject, on one actor, and passes them to gateway/broker/groups. It encodes
 //	          what comes back as messages (sender.go, message.go)
 //	reader    one actor per partition that this node leads, except for idle ones that nobody reads. It answers
-//	          LeaderFetchSubject, and publishes the tail (tail.go)
+//	          LeaderFetchSubject, and publishes the tail (tail.go). gateway/broker/fetch reads and waits for it
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader
 //	large     large.go sends batches that expand to much, which gateway/broker/expand decodes in the background
 //	shares    shares.go has what is limited for each principal, and tells leaders whose fetch they serve

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -13,11 +14,7 @@ import (
 
 // ReceiveFetch handles a fetch on FetchSubject, and passes it to the partition's leader. It does not block, and does not keep
 // the message. The caller has checked the client's rights, and has set FetchHeader if the client is authenticated.
-func (c *Consumers) ReceiveFetch(m *wire.Message) { c.ReceiveFetchWithin(m, nil) }
-
-// ReceiveFetchWithin is ReceiveFetch for a request that holds a part of this node's budget, and may have its overdraft. If the leader is
-// on this node and lent is not nil, that provides the memory for a large frame. The caller releases it after the response.
-func (c *Consumers) ReceiveFetchWithin(m *wire.Message, lent msg.FrameMemory) {
+func (c *Consumers) ReceiveFetch(m *wire.Message) {
 	reply := string(m.Reply)
 	if !isReplySubject(reply) {
 		return
@@ -28,7 +25,7 @@ func (c *Consumers) ReceiveFetchWithin(m *wire.Message, lent msg.FrameMemory) {
 		s := model.FetchStatus{Error: model.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &s, s.Error)
 	case r != nil:
-		r.receiveFetch(m, lent)
+		r.receiveFetch(m)
 	default:
 		c.conn.PublishReply([]byte(subject), m.Reply, m.Header, m.Payload)
 	}
@@ -55,20 +52,18 @@ func SetFetchHeader(m *wire.Message, header []byte) error {
 func (c *Consumers) leaderOf(asked string) (here *reader, elsewhere string, err error) {
 	at := protocol.Parse(asked)
 	if at.Kind != protocol.Fetch || msg.InternalTopic(at.Topic) {
-		return nil, "", msg.Errorf(kerr.InvalidTopicException,
-			"reading %.300q: no topic that clients read, or no partition, can have this name", asked)
+		return nil, "", fetch.InvalidName(asked)
 	}
 	topic, ok := c.o.Image().Topic(at.Topic)
 	if !ok || !topic.Has(at.Partition) {
-		return nil, "", msg.Errorf(kerr.UnknownTopicOrPartition, "reading partition %d of %s: it is not there", at.Partition, at.Topic)
+		return nil, "", fetch.Missing(at.Topic, at.Partition)
 	}
 	if here = c.localReader(msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}); here != nil {
 		return here, "", nil
 	}
 	elsewhere = protocol.LeaderFetchSubject(at.Topic, at.Partition)
 	if !c.o.HasSubscribers(elsewhere) {
-		return nil, "", msg.Errorf(kerr.LeaderNotAvailable, "reading partition %d of %s: it has no leader at the moment; try again",
-			at.Partition, at.Topic)
+		return nil, "", fetch.NoLeader(at.Topic, at.Partition)
 	}
 	return nil, elsewhere, nil
 }

@@ -34,7 +34,7 @@ func (w *testNode) await(what string, holds func() bool) {
 
 // exhaustMemory takes the overdraft and the share of unauthenticated clients and of tails.
 func (w *testNode) exhaustMemory() (release func()) {
-	held := []budget.Reservation{w.api.o.Expansion.For(auth.Anonymous), w.api.o.Expansion.For(tailsPrincipal),
+	held := []budget.Reservation{w.api.o.Expansion.For(auth.Anonymous), w.api.o.Expansion.For(tailsClient.Principal),
 		w.api.o.Expansion.For(auth.User("other"))}
 	for held[0].TryGrow(1<<20) || held[1].TryGrow(1<<20) {
 	}

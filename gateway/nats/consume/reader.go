@@ -4,17 +4,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
-	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
@@ -25,8 +23,6 @@ import (
 // leaders is the queue group of a partition's leaders, of which there may be two during a leader change.
 const leaders = "leaders"
 
-var errLeaderMoves = msg.Errorf(kerr.NotLeaderForPartition, "the partition's leader moves: try again")
-
 // reader is the actor that reads a partition led by this node, for clients and for the sessions of other nodes.
 type reader struct {
 	c       *Consumers
@@ -36,18 +32,15 @@ type reader struct {
 	out     sender
 	tailOut sender          // for tails
 	waiting []*fetchRequest // in order of arrival
-	// alarm is registered at the partition on behalf of all waiting fetches, or nil.
+	// alarm is registered at the partition on behalf of the tail, or nil.
 	alarm     *msg.Alarm
-	timer     clock.Timer
 	tail      tail
 	lastCheck tailCheck
 	step      expand.Step
 	// tailRetries means that the timer of retryTail is set.
 	tailRetries bool
-	// queued and slots are the budgets for maxQueuedFetchBytes and maxWaiting.
-	queued, slots *budget.Budget
-	// hasClients means that an authenticated client has fetched.
-	hasClients atomic.Bool
+	// queued is the budget for maxQueuedFetchBytes.
+	queued *budget.Budget
 }
 
 // fetchRequest is a fetch that arrived over NATS.
@@ -55,18 +48,16 @@ type fetchRequest struct {
 	model.FetchRequest
 	reply string
 	conn  *wire.Conn
-	// lent is the argument of ReceiveFetchWithin.
-	lent msg.FrameMemory
+	// read is what the broker is asked for.
+	read fetch.Request
 	// until is when to answer even without records. It is zero until the fetch is first handled.
 	until time.Time
-	// seen is the high watermark at which there was nothing to read, and seenStable the last stable offset.
-	seen, seenStable int64
-	bytes            int
+	bytes int
 	// from is nil unless the fetch has a FetchHeader.
 	from *auth.Client
-	// queued is held until the fetch is first handled, and slot and nodeSlot while waits is set.
-	queued, slot, nodeSlot budget.Reservation
-	waits                  bool
+	// queued is held until the fetch is first handled.
+	queued budget.Reservation
+	wait   *fetch.Wait // the latest one, or nil
 }
 
 func (q *fetchRequest) principal() auth.Principal {
@@ -76,32 +67,18 @@ func (q *fetchRequest) principal() auth.Principal {
 	return q.from.Principal
 }
 
-// mayWait reports whether the fetch has the slots to wait for records.
-func (q *fetchRequest) mayWait() bool {
-	if !q.waits && q.slot.TryGrow(1) {
-		if q.waits = q.nodeSlot.TryGrow(1); !q.waits {
-			q.slot.Release()
-		}
-	}
-	return q.waits
-}
-
 // Bytes implements msg.Message.
 func (q *fetchRequest) Bytes() int { return q.bytes }
 
 // Refuse answers a fetch that the reader can no longer handle.
 func (q *fetchRequest) Refuse(error) {
 	q.queued.Release()
-	q.fail(errLeaderMoves)
+	q.fail(fetch.ErrLeaderMoves)
 }
 
 func (q *fetchRequest) fail(err error) { q.end(&model.FetchStatus{Error: model.ErrorOf(err)}) }
 
 func (q *fetchRequest) end(s *model.FetchStatus) {
-	if q.waits {
-		q.slot.Release()
-		q.nodeSlot.Release()
-	}
 	sendStatus(q.conn, q.reply, protocol.StatusEnd, s, s.Error)
 }
 
@@ -109,18 +86,18 @@ func (q *fetchRequest) end(s *model.FetchStatus) {
 type (
 	// moreToRead means that there may be more to read. alarm is the one that fired, or nil.
 	moreToRead struct{ alarm *msg.Alarm }
-	// fetchExpired means that a fetch has reached its time limit.
-	fetchExpired struct{}
+	// fetchWoken means that the wait of a fetch has ended, with the error of fetch.Reader.Await.
+	fetchWoken struct {
+		fetch *fetchRequest
+		err   error
+	}
 	// partitionIdle means that nobody writes to the partition any more.
 	partitionIdle struct{}
-	// rightsChanged means that clients may have other rights than before.
-	rightsChanged struct{}
 )
 
 func (moreToRead) Bytes() int    { return 0 }
-func (fetchExpired) Bytes() int  { return 0 }
+func (fetchWoken) Bytes() int    { return 0 }
 func (partitionIdle) Bytes() int { return 0 }
-func (rightsChanged) Bytes() int { return 0 }
 
 // startReaders starts readers for all partitions that this node leads and that are in use, and returns those in use.
 func (c *Consumers) startReaders() (inUse map[msg.TopicPartition]bool) {
@@ -148,7 +125,7 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 	}
 	c.lastNumber++
 	r := &reader{c: c, id: id, at: member.Place{Topic: topic.Name, Partition: id.Partition},
-		lastCheck: tailCheck{highWatermark: highWatermark}, queued: budget.New(2 * maxQueuedFetchBytes), slots: budget.New(2 * maxWaiting)}
+		lastCheck: tailCheck{highWatermark: highWatermark}, queued: budget.New(2 * maxQueuedFetchBytes)}
 	ref, err := c.o.System.Spawn(actors.Spec{Name: fmt.Sprintf("native-reader-%d", c.lastNumber), New: r.reset,
 		MailboxBytes: 2 * maxQueuedFetchBytes})
 	if err != nil {
@@ -164,7 +141,7 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 // receiveLeaderFetch receives a fetch for a partition that this node leads, or has led a moment ago.
 func (c *Consumers) receiveLeaderFetch(id msg.TopicPartition, m *wire.Message) {
 	if r := c.localReader(id); r != nil {
-		r.receiveFetch(m, nil)
+		r.receiveFetch(m)
 	} else if isReplySubject(string(m.Reply)) {
 		(&fetchRequest{reply: string(m.Reply), conn: c.conn}).Refuse(msg.ErrStopped)
 	}
@@ -235,8 +212,8 @@ func (c *Consumers) stopReader(id msg.TopicPartition) {
 const fetchOverhead = 64
 
 // receiveFetch receives a fetch, on the connection's reading goroutine.
-func (r *reader) receiveFetch(m *wire.Message, lent msg.FrameMemory) {
-	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, lent: lent, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
+func (r *reader) receiveFetch(m *wire.Message) {
+	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
 	if !isReplySubject(q.reply) {
 		return
 	}
@@ -249,17 +226,15 @@ func (r *reader) receiveFetch(m *wire.Message, lent msg.FrameMemory) {
 
 // enqueue passes a fetch to the actor, or rejects it.
 func (r *reader) enqueue(q *fetchRequest) {
-	of := q.principal()
+	q.read = fetch.NewRequest(r.at.Topic, r.at.Partition, &q.FetchRequest)
+	q.read.TopicID, q.read.Admitted = r.id.Topic, r.c.o.Broker.Reader().Admit()
 	q.bytes += len(q.From) + fetchOverhead
-	q.queued, q.slot, q.nodeSlot = r.queued.For(of), r.slots.For(of), r.c.waiting.For(of)
+	q.queued = r.queued.For(q.principal())
 	if !q.queued.TryGrow(q.bytes) {
 		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"reading partition %d of %s: the client has used its share of the queued fetches, at most %d MiB: try again", r.at.Partition,
 			r.at.Topic, maxQueuedFetchBytes>>20))
 		return
-	}
-	if q.from != nil {
-		r.hasClients.Store(true)
 	}
 	if err := r.ref.Post(q); err != nil {
 		q.Refuse(err)
@@ -289,7 +264,7 @@ func readFetch(payload []byte, q *model.FetchRequest) error {
 // then continues at the end of the log.
 func (r *reader) reset() actors.Actor {
 	r.out, r.tailOut = sender{conn: r.c.conn}, sender{conn: r.c.tails}
-	r.waiting, r.alarm, r.timer, r.tail = nil, nil, nil, tail{on: r.tail.on, atEnd: true}
+	r.waiting, r.alarm, r.tail = nil, nil, tail{on: r.tail.on, atEnd: true}
 	r.tailRetries = false
 	return r
 }
@@ -308,8 +283,8 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 	case *fetchRequest:
 		m.queued.Release()
 		r.fetch(c.Now(), m)
-	case rightsChanged:
-		r.recheck()
+	case fetchWoken:
+		r.resume(c.Now(), m)
 	case tailDecoded:
 		r.tailDecoded(c, m)
 	case tailRetry:
@@ -318,10 +293,6 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 		if r.alarm == m.alarm {
 			r.alarm = nil
 		}
-		r.retryWaiting(c.Now())
-	case fetchExpired:
-		r.timer = nil
-		r.expire(c.Now())
 	case switchTail:
 		r.switchTail(m)
 	case partitionIdle:
@@ -332,19 +303,15 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 // Idle implements actors.Actor.
 func (r *reader) Idle(c *actors.Context) {
 	r.sendTails(c)
-	if len(r.waiting) > 0 || r.tail.on && !r.tail.more {
+	if r.tail.on && !r.tail.more {
 		r.awaitRecords()
 	}
-	if len(r.waiting) == 0 || r.timer != nil {
-		return
-	}
-	first := slices.MinFunc(r.waiting, func(a, b *fetchRequest) int { return a.until.Compare(b.until) })
-	r.timer = c.After(max(0, first.until.Sub(c.Now())), fetchExpired{})
 }
 
 // Stopped implements actors.Actor. It refuses the waiting fetches, so that clients look for the new leader.
 func (r *reader) Stopped(*actors.Context) {
 	for _, q := range r.waiting {
+		q.wait.Stop()
 		q.Refuse(msg.ErrStopped)
 	}
 	if r.alarm != nil {
@@ -353,7 +320,7 @@ func (r *reader) Stopped(*actors.Context) {
 	r.endLargeTail()
 }
 
-// awaitRecords registers at the partition to be notified of new records.
+// awaitRecords registers at the partition to be notified of new records for the tail.
 func (r *reader) awaitRecords() {
 	if r.alarm != nil {
 		return
@@ -365,13 +332,7 @@ func (r *reader) awaitRecords() {
 	r.alarm = &msg.Alarm{To: r.ref}
 	r.alarm.With = moreToRead{r.alarm}
 	state := view.State()
-	seen, stable := state.HighWatermark, state.LastStable
-	if r.tail.on {
-		seen, stable = min(seen, r.tail.seen), min(stable, r.tail.seenStable)
-	}
-	for _, q := range r.waiting {
-		seen, stable = min(seen, q.seen), min(stable, q.seenStable)
-	}
+	seen, stable := min(state.HighWatermark, r.tail.seen), min(state.LastStable, r.tail.seenStable)
 	err := p.Post(&msg.Wait{Offset: seen, Epoch: state.Epoch, Waiter: r.alarm})
 	if err == nil && stable < seen { // the end of a transaction makes more readable, too
 		err = p.Post(&msg.Wait{Offset: stable, Isolation: msg.ReadCommitted, Epoch: state.Epoch, Waiter: r.alarm})

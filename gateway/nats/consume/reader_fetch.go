@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -20,65 +21,75 @@ import (
 // fetch answers a fetch, or keeps it until there are records.
 func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	if q.until.IsZero() {
-		q.until = now.Add(time.Duration(max(0, min(q.WaitMillis, model.MaxWaitMillis))) * time.Millisecond)
+		q.until = now.Add(q.read.Wait)
 	}
-	p, view := r.c.o.Broker.Reader().Led(r.id)
-	if p == nil {
-		q.Refuse(msg.ErrStopped)
+	reads := r.c.o.Broker.Reader()
+	if err := r.admit(q); err != nil {
+		q.fail(err)
 		return
 	}
-	if r.c.conn.Pending() > maxPending {
-		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded, QueueFull))
-		return
+	recreated := q.read.CheckTopicID(q.TopicID)
+	if recreated != nil {
+		q.read.MaxBytes = 0 // the client gets the offsets of the new topic
 	}
-	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
-		q.fail(QuotaError(pause))
-		return
+	result, _ := reads.Here(q.from, &q.read) // it has an error if the leader has just moved
+	s, err, passedOn := &result.Status, cmp.Or(recreated, result.Err), false
+	switch q.read.Wait = q.until.Sub(now); {
+	case err != nil || q.read.MaxBytes == 0:
+	case !result.AtEnd():
+		passedOn, err = r.sendRead(q, &result)
+	case q.read.Wait > 0:
+		passedOn = r.await(q, s)
 	}
-	isolation := msg.ReadUncommitted
-	if q.Isolation == model.IsolationCommitted {
-		isolation = msg.ReadCommitted
+	if !passedOn {
+		s.Error = model.ErrorOf(err)
+		q.end(s)
 	}
-	offset, end, err := offsetOf(view, &q.Start, isolation)
-	if q.TopicID != (msg.TopicID{}) && q.TopicID != r.id.Topic {
-		err = msg.Errorf(kerr.UnknownTopicID, "reading partition %d of %s: the topic was deleted and created again", r.at.Partition,
-			r.at.Topic)
-	}
-	state := view.State()
-	s := &model.FetchStatus{
-		TopicID: r.id.Topic, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
-		LastStable: state.LastStable, End: end,
-		LeaderEpoch: state.Epoch, Error: model.ErrorOf(err),
-	}
-	switch {
-	case err != nil || q.MaxRecords < 0:
-	case offset < end:
-		if passedOn, err := r.sendRead(q, view, isolation, s); passedOn {
-			return
-		} else if err != nil {
-			s.Error = model.ErrorOf(err)
-		}
-	case q.until.After(now) && q.mayWait():
-		q.Start = model.Start{Offset: &offset} // for "latest", the records committed from now on
-		q.seen, q.seenStable = state.HighWatermark, state.LastStable
-		r.waiting = append(r.waiting, q)
-		return
-	}
-	q.end(s)
 }
 
-// sendRead sends the records for a fetch. passedOn means that an expand.Large sends them, and ends the fetch.
-func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolation, s *model.FetchStatus) (passedOn bool, err error) {
-	room := q.MaxBytes
-	if room <= 0 {
-		room = model.DefaultMaxBytes
+// admit returns why a fetch can't be served now.
+func (r *reader) admit(q *fetchRequest) error {
+	if p, _ := r.c.o.Broker.Reader().Led(r.id); p == nil {
+		return fetch.ErrLeaderMoves
 	}
-	room = min(room, model.MaxWindowBytes)
-	read, err := r.c.read(q.principal(), q.lent, view, s.Offset, room, isolation)
-	if err != nil {
-		return false, err
+	if r.c.conn.Pending() > maxPending {
+		return msg.Errorf(kerr.ThrottlingQuotaExceeded, QueueFull)
 	}
-	defer read.Release()
+	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
+		return QuotaError(pause)
+	}
+	return nil
+}
+
+// await keeps a fetch until the broker ends its wait. It returns false if too many wait.
+func (r *reader) await(q *fetchRequest, seen *model.FetchStatus) bool {
+	q.read.Start = model.Start{Offset: &seen.Offset} // for "latest", the records committed from now on
+	q.wait = r.c.o.Broker.Reader().Await(q.from, &q.read, seen, func(err error) {
+		_ = r.ref.Post(fetchWoken{q, err}) // an error means that the reader has stopped, and rejects the fetch
+	})
+	if q.wait != nil {
+		r.waiting = append(r.waiting, q)
+	}
+	return q.wait != nil
+}
+
+// resume goes on with a fetch whose wait has ended.
+func (r *reader) resume(now time.Time, w fetchWoken) {
+	i := slices.Index(r.waiting, w.fetch)
+	if i < 0 {
+		return // the reader was restarted
+	}
+	if r.waiting = slices.Delete(r.waiting, i, i+1); w.err != nil {
+		w.fetch.fail(w.err)
+	} else {
+		r.fetch(now, w.fetch)
+	}
+}
+
+// sendRead sends and releases the records for a fetch. passedOn means that an expand.Large sends them, and ends the fetch.
+func (r *reader) sendRead(q *fetchRequest, result *fetch.Result) (passedOn bool, err error) {
+	defer result.Release()
+	s := &result.Status
 	decoding := r.beginStep(q.principal())
 	defer r.step.Release()
 	r.out.sent = 0
@@ -87,7 +98,7 @@ func (r *reader) sendRead(q *fetchRequest, view msg.View, isolation msg.Isolatio
 	if records == 0 {
 		records = model.MaxBatch
 	}
-	for run, err := range msg.Runs(&read, s.Offset, fetch.RunBytes) {
+	for run, err := range msg.Runs(&result.Batches, s.Offset, fetch.RunBytes) {
 		if err != nil {
 			return false, err
 		}
@@ -140,71 +151,7 @@ func (r *reader) sendLarge(q *fetchRequest, b record.Batch, limit int, o outgoin
 	return true, nil
 }
 
-// retryWaiting retries all waiting fetches.
-func (r *reader) retryWaiting(now time.Time) {
-	all := r.waiting
-	r.waiting = nil
-	for _, q := range all {
-		r.fetch(now, q)
-	}
-}
-
-// expire answers the fetches that have reached their time limits.
-func (r *reader) expire(now time.Time) {
-	all := r.waiting
-	r.waiting = nil
-	for _, q := range all {
-		if q.until.After(now) {
-			r.waiting = append(r.waiting, q)
-		} else {
-			r.fetch(now, q)
-		}
-	}
-}
-
 // check returns an error if the client of a fetch is known, and may not read the topic.
 func (r *reader) check(q *fetchRequest) error {
 	return rights.Consume.Check(r.c.o.Authority, q.from, r.at.Topic)
-}
-
-// recheck rejects the waiting fetches of clients that may no longer read the topic.
-func (r *reader) recheck() {
-	r.waiting = slices.DeleteFunc(r.waiting, func(q *fetchRequest) bool {
-		err := r.check(q)
-		if err != nil {
-			q.fail(err)
-		}
-		return err != nil
-	})
-}
-
-// offsetOf finds the offset for a start position, and the offset up to which there is something to read.
-func offsetOf(view msg.View, start *model.Start, isolation msg.Isolation) (offset, end int64, err error) {
-	state := view.State()
-	end = state.HighWatermark
-	if isolation == msg.ReadCommitted {
-		end = state.LastStable
-	}
-	switch {
-	case start.Offset != nil && state.CheckEnd(*start.Offset) != nil:
-		return 0, end, state.LostEnd
-	case start.Offset != nil:
-		if *start.Offset < state.LogStart || *start.Offset > state.LogEnd {
-			return 0, end, msg.Errorf(kerr.OffsetOutOfRange, "offset %d: the log reaches from %d to %d", *start.Offset, state.LogStart,
-				state.HighWatermark)
-		}
-		return *start.Offset, end, nil
-	case start.Time != nil:
-		found, err := view.OffsetForTime(*start.Time, isolation)
-		if err != nil || found.Offset < 0 {
-			return end, end, err
-		}
-		return found.Offset, end, nil
-	case start.From == model.FromEarliest:
-		return state.LogStart, end, nil
-	case start.From == model.FromLatest:
-		return end, end, state.CheckEnd(state.HighWatermark)
-	}
-	return 0, end, msg.Errorf(kerr.InvalidRequest, "from %.40q: a place needs one of offset, from (earliest or latest) and time",
-		start.From)
 }

@@ -9,15 +9,9 @@ import (
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
-// Limits for one principal on a node. All principals together may have twice as much, and each gets a share of that.
-const (
-	// maxWaitingOnNode limits the fetches that wait for records, and maxWaiting those at one partition. Another one gets its
-	// response at once.
-	maxWaitingOnNode = 100_000
-	maxWaiting       = 1000
-	// maxQueuedFetchBytes limits the fetches for one partition that are not handled yet. Another one is rejected.
-	maxQueuedFetchBytes = 1 << 20
-)
+// maxQueuedFetchBytes limits a principal's fetches for one partition that are not handled yet. Another one is rejected. All principals
+// together may have twice as much, and each gets a share of that.
+const maxQueuedFetchBytes = 1 << 20
 
 // clientField tells a partition's leader whose fetch it is: the principal in base64, a space, and the address. It selects a share and
 // ends waits, and never grants access. Release 28375a93 ignores it.

@@ -46,17 +46,18 @@ func TestUserWithAllItsWaitingFetchesLeavesRoomForOthers(t *testing.T) {
 		w.api.ReceiveFetch(&wire.Message{Subject: []byte(protocol.FetchSubject("t", 0)), Reply: []byte(to.Subject),
 			Header: FetchHeader(callerOf(user).Client), Payload: []byte(`{"offset":0,"wait_ms":60000}`)})
 	}
+	const maxWaiting = 1000 // of gateway/broker/fetch
 	for range maxWaiting + 1 {
 		fetch("ann", ann)
 	}
 	w.next(ann)
 	fetch("bob", bob)
-	w.await("bob's fetch waits", func() bool { return w.api.waiting.InUse() == maxWaiting+1 })
+	w.await("bob's fetch waits", func() bool { return w.broker.Reader().Waiting() == maxWaiting+1 })
 	w.partition.put("a")
 	if m := w.next(bob); string(m.Data) != "a" {
 		t.Errorf("got %s, want the record", m.Data)
 	}
-	w.await("all slots are free", func() bool { return w.api.waiting.InUse() == 0 })
+	w.await("all slots are free", func() bool { return w.broker.Reader().Waiting() == 0 })
 }
 
 // The NATS server closes a connection that sends too large a message, and all clients share the node's.

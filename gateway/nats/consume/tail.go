@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -33,8 +34,8 @@ const (
 	maxTailRecords = 1 << 20
 )
 
-// tailsPrincipal has the share of memory for all tails, as one may serve many principals.
-var tailsPrincipal = auth.Principal{Type: "Node", Name: "tails"}
+// tailsClient has the share of memory for all tails, as one may serve many principals.
+var tailsClient = &auth.Client{Principal: auth.Principal{Type: "Node", Name: "tails"}}
 
 // tailCheck is the result of a check: whether the tail had subscribers, and the high watermark.
 type tailCheck struct {
@@ -184,21 +185,25 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	if r.tail.next >= state.LastStable {
 		return false
 	}
-	read, err := r.c.read(tailsPrincipal, nil, view, r.tail.next, tailBytes, msg.ReadCommitted)
-	if err == fetch.ErrNoMemory {
+	read, led := r.c.o.Broker.Reader().Here(tailsClient, &fetch.Request{Topic: r.at.Topic, TopicID: r.id.Topic, Partition: r.id.Partition,
+		Start: model.Start{Offset: &r.tail.next}, Isolation: msg.ReadCommitted, MaxBytes: tailBytes})
+	if !led {
+		return false
+	}
+	if read.Err == fetch.ErrNoMemory {
 		r.retryTail(c, fetch.MemoryRetryDelay)
 		return false
 	}
-	if err != nil {
-		c.Log().Warn().Err(err).Msg("a tail can't be read, and goes on at its end")
+	if read.Err != nil {
+		c.Log().Warn().Err(read.Err).Msg("a tail can't be read, and goes on at its end")
 		r.tail.next = state.LastStable
 		return false
 	}
 	defer read.Release()
-	decoding := r.beginStep(tailsPrincipal)
+	decoding := r.beginStep(tailsClient.Principal)
 	defer r.step.Release()
 	subject := protocol.TailSubject(r.at.Topic)
-	for run, err := range msg.Runs(&read, r.tail.next, fetch.RunBytes) {
+	for run, err := range read.Runs() {
 		if err == nil && len(run.Bytes) > 0 {
 			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, outgoing{place: r.at, tail: true},
 				subject)
@@ -219,7 +224,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 // sendLargeTail sends the rest of a batch in the background. It returns false if that has to be tried again later.
 func (r *reader) sendLargeTail(c *actors.Context, b record.Batch) (started bool) {
 	from := r.tail.next
-	r.tail.large = r.c.o.Broker.Decoder().Go(tailsPrincipal, nil, b, func(l *expand.Large) {
+	r.tail.large = r.c.o.Broker.Decoder().Go(tailsClient.Principal, nil, b, func(l *expand.Large) {
 		_, next, err := r.c.sendLarge(l, &sender{conn: r.c.tails}, from, maxTailRecords, outgoing{place: r.at, tail: true},
 			protocol.TailSubject(r.at.Topic))
 		if !errors.Is(err, fetch.ErrNoMemory) {
