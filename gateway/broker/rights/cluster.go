@@ -64,13 +64,9 @@ var (
 		doing: "describing token"}
 )
 
-// ChangesToken reports whether a principal may renew and expire a token. No ACL allows that.
-func ChangesToken(t *msg.DelegationToken, principal string) bool {
-	return t.Owner == principal || slices.Contains(t.Renewers, principal)
-}
-
-// ShowsToken is the Filter for a list of delegation tokens. c must not be nil.
+// ShowsToken is the Filter for a list of delegation tokens. Their owners and renewers need no ACL. c must not be nil.
 func ShowsToken(a *auth.Authority, c *auth.Client, t *msg.DelegationToken) bool {
-	return ChangesToken(t, c.Principal.String()) || Filter{DescribeToken}.Shows(a, c, t.ID) ||
+	principal := c.Principal.String()
+	return t.Owner == principal || slices.Contains(t.Renewers, principal) || Filter{DescribeToken}.Shows(a, c, t.ID) ||
 		a.Shows(c, msg.DescribeTokensOperation, msg.UserACLResource, t.Owner)
 }

@@ -74,7 +74,7 @@ func TestEitherOfTwoPermissionsIsEnoughAndCountsAsNoDenial(t *testing.T) {
 		{EncodeWithSchema.one, allow(msg.DescribeOperation, topic, "t"), false},
 	} {
 		on, recording := newAuthority(t, auth.On, c.acl), newAuthority(t, auth.Record, c.acl)
-		if got, again := c.rule.Allows(on, ann, "t"), c.rule.StillAllows(on, ann, "t"); got != c.want || again != c.want {
+		if got, again := c.rule.Allows(on, ann, "t"), c.rule.Recheck(on, ann, "t") == nil; got != c.want || again != c.want {
 			t.Errorf("%s with %+v: got %v, then %v, want %v", c.rule.doing, c.acl, got, again, c.want)
 		}
 		if allowed := c.rule.Allows(recording, ann, "t"); !allowed || (denials(recording) == 0) != c.want {
@@ -85,17 +85,18 @@ func TestEitherOfTwoPermissionsIsEnoughAndCountsAsNoDenial(t *testing.T) {
 }
 
 func TestFiltersCountNoDenialAndRepeatedChecksOnlyRealOnes(t *testing.T) {
+	recheck := func(a *auth.Authority, c *auth.Client, topic string) bool { return Consume.Recheck(a, c, topic) == nil }
 	for mode, want := range map[auth.Mode][]int64{auth.Off: {0, 0, 0}, auth.Record: {0, 0, 1}, auth.On: {0, 1, 2}} {
 		a := newAuthority(t, mode)
 		var got []int64
-		for _, check := range []func(*auth.Authority, *auth.Client, string) bool{ListedRecords.Shows, Consume.StillAllows, Consume.Allows} {
+		for _, check := range []func(*auth.Authority, *auth.Client, string) bool{ListedRecords.Shows, recheck, Consume.Allows} {
 			if allowed := check(a, ann, "t"); allowed != (mode != auth.On) {
 				t.Errorf("mode %s, check %d: got %v, want %v", mode, len(got), allowed, !allowed)
 			}
 			got = append(got, denials(a))
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("mode %s: got %v denials after Shows, StillAllows and Allows, want %v", mode, got, want)
+			t.Errorf("mode %s: got %v denials after Shows, Recheck and Allows, want %v", mode, got, want)
 		}
 	}
 }

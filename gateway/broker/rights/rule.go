@@ -54,12 +54,6 @@ func (r *Rule) Allows(a *auth.Authority, c *auth.Client, name string) bool {
 	return a.Allows(c, r.op, r.on, nameOn(r.on, name))
 }
 
-// StillAllows is Allows for a check that repeats that of the request itself, as after a wait or a change of ACLs. It logs only what is
-// really denied, so that a request does not count twice in mode record.
-func (r *Rule) StillAllows(a *auth.Authority, c *auth.Client, name string) bool {
-	return Filter{r}.Shows(a, c, name) || r.Allows(a, c, name)
-}
-
 // Check is Allows with an error for the client.
 func (r *Rule) Check(a *auth.Authority, c *auth.Client, name string) error {
 	if r.Allows(a, c, name) {
@@ -68,12 +62,13 @@ func (r *Rule) Check(a *auth.Authority, c *auth.Client, name string) error {
 	return r.Denied(c, name)
 }
 
-// Recheck is StillAllows with an error for the client.
+// Recheck is Check for a request that is checked more than once, as after a wait or a change of ACLs. It logs only what is really
+// denied, so that a request does not count twice in mode record.
 func (r *Rule) Recheck(a *auth.Authority, c *auth.Client, name string) error {
-	if r.StillAllows(a, c, name) {
+	if (Filter{r}).Shows(a, c, name) {
 		return nil
 	}
-	return r.Denied(c, name)
+	return r.Check(a, c, name)
 }
 
 // Denied returns the error of Check, for a caller that has kept the result of Allows.
