@@ -49,7 +49,8 @@ func onBothNodes(t *testing.T, test func(t *testing.T, c *cluster, r *Reader)) {
 				test(t, c, c.nodes[i+1])
 				synctest.Wait()
 				for _, r := range c.nodes[1:] {
-					if n := r.o.Memory.InUse() + r.transit.InUse() + r.Waiting() + len(r.waits(func(watchKey) bool { return true })); n != 0 {
+					waits := r.waits(func(watchKey) bool { return true })
+					if n := r.o.Memory.InUse() + r.transit.InUse() + r.Waiting() + len(waits); n != 0 {
 						t.Errorf("node %d: got %d bytes, slots and waits in use at the end, want 0", r.o.Node, n)
 					}
 				}

@@ -61,7 +61,7 @@ func TestReadEndsBeforeWhatIsLostOrHasNoMemory(t *testing.T) {
 }
 
 // The texts are those of release 28375a93.
-func TestLeaderWithoutMemoryIsToldFromAQuota(t *testing.T) {
+func TestLackOfMemoryAtTheLeaderIsNoQuotaError(t *testing.T) {
 	for text, want := range map[string]bool{
 		"the node's memory for large records is in use (--memory): try again":     true,
 		"the leader has more than 8 MiB of records queued for sending: try again": true,
