@@ -4,7 +4,7 @@
 // callback and never block, so actors can use them. The package knows no protocol.
 //
 // append.go appends batches to any partition, through gateway/broker/produce on its leader. publish.go publishes records to a topic,
-// through gateway/broker/producer.
+// through gateway/broker/producer. groups.go runs the members of consumer groups for clients, through gateway/broker/groups.
 //
 // Administration is in topics.go, topic_changes.go, auto_create.go, group_admin.go and transactions.go, with its limits in administer.go.
 // leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no client: the caller

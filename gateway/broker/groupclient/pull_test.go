@@ -26,7 +26,8 @@ var ann = &auth.Client{Principal: auth.User("ann")}
 
 // withLog returns a member on a node with 1 MiB of memory, whose pulls get records of these sizes, a delivery each.
 func withLog(t *testing.T, sizes ...int) (*Member, *Options, context.Context) {
-	c := New(Options{Memory: budget.New(1 << 20), Clock: clock.NewVirtual(time.UnixMilli(1)), Random: strings.NewReader(strings.Repeat("x", 16))})
+	c := New(Options{Memory: budget.New(1 << 20), Clock: clock.NewVirtual(time.UnixMilli(1)),
+		Random: strings.NewReader(strings.Repeat("x", 16))})
 	c.o.Serve = func(r *groups.Request) {
 		from := 0
 		if after := r.Body.(*model.PullRequest).After; after != nil {

@@ -30,8 +30,9 @@ func (s *session) hideTopics(q *msg.HeartbeatConsumer) {
 
 // Rules has what each verb needs on the group.
 var Rules = map[string]*rights.Rule{
-	model.VerbPull: rights.JoinGroup, model.VerbPush: rights.JoinGroup, model.VerbCredit: rights.JoinGroup, model.VerbLeave: rights.JoinGroup,
-	model.VerbCommit: rights.CommitOffsets, model.VerbSeek: rights.CommitOffsets, model.VerbDescribe: rights.DescribeGroup,
+	model.VerbPull: rights.JoinGroup, model.VerbPush: rights.JoinGroup, model.VerbCredit: rights.JoinGroup,
+	model.VerbLeave: rights.JoinGroup, model.VerbCommit: rights.CommitOffsets, model.VerbSeek: rights.CommitOffsets,
+	model.VerbDescribe: rights.DescribeGroup,
 }
 
 // Authorize returns an error if the client may not send a request with this verb to the group. Serve does that, too, unless a protocol

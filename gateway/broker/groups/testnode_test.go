@@ -54,7 +54,8 @@ func newTestNode(t *testing.T, members int) *testNode {
 		epochs: map[string][]int32{}, committed: map[int32]int64{}}
 	image := imageOf(t)
 	w.groups = New(Options{
-		Node: 1, Image: func() *metadata.Image { return image }, Coordinate: w.coordinate, Tell: func(data []byte) { w.notifications <- data },
+		Node: 1, Image: func() *metadata.Image { return image }, Coordinate: w.coordinate,
+		Tell:    func(data []byte) { w.notifications <- data },
 		System:  actors.NewSystem(actors.Options{Node: 1, Clock: w.clock, Log: zerolog.Nop()}),
 		Decoder: expand.NewDecoder(nil, nil, w.clock), Members: members, Clock: w.clock,
 	})

@@ -18,8 +18,8 @@ import (
 
 // largeKeyBatch has a record that no step may decode, between two small ones. Messages omit its key, so they are small.
 var largeKeyBatch = sync.OnceValues(func() (record.Batch, error) {
-	return record.Build([]record.Record{{Value: []byte("a")}, {Key: make([]byte, expand.StepBytes), Value: []byte("b")}, {Value: []byte("c")}},
-		time.UnixMilli(1)).Recompress(record.Lz4, -1)
+	return record.Build([]record.Record{{Value: []byte("a")}, {Key: make([]byte, expand.StepBytes), Value: []byte("b")},
+		{Value: []byte("c")}}, time.UnixMilli(1)).Recompress(record.Lz4, -1)
 })
 
 // await advances the clock in small steps until a condition holds.

@@ -24,8 +24,10 @@ func TestPullReadsALargeFrameWithTheMemoryOfItsCaller(t *testing.T) {
 		t.Fatalf("subscribing: got %v and %v, want no error", err, w.conn.LastError())
 	}
 	w.broker.Groups().Serve(&groups.Request{
-		From: unauthenticated, Group: "g", Verb: model.VerbPull, Out: output{w.api}, Reply: sub.Subject, Lent: fetch.Lend(new(budget.Reservation), 0),
-		Body: &model.PullRequest{Membership: model.Membership{Member: "m", Topics: []string{"t"}, Reset: model.FromEarliest}, WaitMillis: 30_000},
+		From: unauthenticated, Group: "g", Verb: model.VerbPull, Out: output{w.api}, Reply: sub.Subject,
+		Lent: fetch.Lend(new(budget.Reservation), 0),
+		Body: &model.PullRequest{Membership: model.Membership{Member: "m", Topics: []string{"t"}, Reset: model.FromEarliest},
+			WaitMillis: 30_000},
 	})
 	if m := w.next(sub); string(m.Data) != "a" {
 		t.Errorf("got %q, want the record", m.Data)
