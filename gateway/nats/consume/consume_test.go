@@ -129,14 +129,9 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 		t.Errorf("got a fetch for topic %v, want %v", q.TopicID, testTopic)
 	}
 	w.partition.moveTo(3)
-	for moved := w.clock.Now(); ; w.clock.Advance(tailCheckInterval) {
-		select {
-		case <-w.elsewhere:
-			if after := w.clock.Now().Sub(moved); after > time.Second {
-				t.Errorf("the next leader is asked after %v", after)
-			}
-			return
-		case <-time.After(20 * time.Millisecond):
-		}
+	moved := w.clock.Now()
+	w.await("the next leader is asked", func() bool { return len(w.elsewhere) > 0 })
+	if after := w.clock.Now().Sub(moved); after > time.Second {
+		t.Errorf("got the fetch from the next leader after %v, want it within a second", after)
 	}
 }
