@@ -43,11 +43,6 @@ func Read(p []byte) (record.Batch, *Refusal) {
 	return b, nil
 }
 
-// Admit is Request.Admit for a batch that the node has built, which expands to nothing.
-func Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {
-	return new(Request).Admit(b, config, now)
-}
-
 // Admit checks a batch against its topic's configs, as far as that is possible without the partition's state. It
 // returns the batch as it is to be stored.
 func (q *Request) Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {

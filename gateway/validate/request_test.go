@@ -60,7 +60,7 @@ func TestRewrittenBatchesAreReservedAndBoundedTogether(t *testing.T) {
 func TestRecompressionEndsAtMaxMessageBytes(t *testing.T) {
 	config := topicWith(record.None)
 	config.TrustCompressed = true
-	_, bad := Admit(gzipped(t, record.Record{Value: make([]byte, 2<<20)}), config, requestTime)
+	_, bad := new(Request).Admit(gzipped(t, record.Record{Value: make([]byte, 2<<20)}), config, requestTime)
 	wantRefusal(t, bad, kerr.MessageTooLarge, "max.message.bytes")
 }
 

@@ -69,12 +69,7 @@ func CheckSchema(r *record.Record, topic string, config *msg.TopicConfig, known 
 	return nil
 }
 
-// AwaitSchemas is CheckSchemas with the latest state of the schema registry. It can block for seconds.
-func AwaitSchemas(b record.Batch, topic string, config *msg.TopicConfig, known Schemas) *Refusal {
-	return new(Request).AwaitSchemas(b, topic, config, known)
-}
-
-// AwaitSchemas is the function of that name for a client's batch, which may be compressed.
+// AwaitSchemas is CheckSchemas with the latest state of the schema registry, for a batch that may be compressed. It can block for seconds.
 func (q *Request) AwaitSchemas(b record.Batch, topic string, config *msg.TopicConfig, known Schemas) (bad *Refusal) {
 	defer func() { q.finishBatch(bad) }()
 	bad, unsure := q.checkSchemas(b, topic, config, known)

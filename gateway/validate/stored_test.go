@@ -26,7 +26,7 @@ func TestImportedBatchesComeWithTheirOffset(t *testing.T) {
 	if _, bad := Read(slices.Concat(record.Position(0), plain)); bad == nil {
 		t.Error("a topic that is not being imported takes batches of an import")
 	}
-	if _, bad := Admit(plain, &msg.TopicConfig{StoredBatches: true, MaxMessageBytes: 1 << 20}, time.UnixMilli(5)); bad == nil {
+	if _, bad := new(Request).Admit(plain, &msg.TopicConfig{StoredBatches: true, MaxMessageBytes: 1 << 20}, time.UnixMilli(5)); bad == nil {
 		t.Error("a topic that is being imported takes records of a producer")
 	}
 }
