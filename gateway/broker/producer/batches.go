@@ -19,8 +19,9 @@ const (
 	maxBatchBytes = 512 << 10
 	// attemptTimeout is how long an attempt to append a batch waits for its response, which is lost if the leader's node dies.
 	attemptTimeout = 5 * time.Second
-	// retryInterval is the pause before a batch is sent again.
-	retryInterval = 50 * time.Millisecond
+	// retryInterval is the pause before a batch is sent again. While the leader has no room it doubles, up to maxRetryInterval, since each
+	// attempt takes the whole batch over the link that raft needs to catch up.
+	retryInterval, maxRetryInterval = 50 * time.Millisecond, time.Second
 )
 
 // lane appends the records of one partition, one batch at a time. Each of its steps starts the next, so its own fields need no lock.
@@ -37,6 +38,8 @@ type lane struct {
 	producer *producer
 	// unsure means that an earlier attempt may have appended the batch, or still may.
 	unsure bool
+	// pause is the last one before a retry of the batch.
+	pause time.Duration
 }
 
 // split divides records into batches. The caller holds mu.
@@ -57,7 +60,7 @@ func (r *Publication) split(group []int) (batches [][]int) {
 // next begins with the next batch.
 func (l *lane) next() {
 	l.batch, l.batches = l.batches[0], l.batches[1:]
-	l.now, l.unsure = l.o.Clock.Now().UnixMilli(), false
+	l.now, l.unsure, l.pause = l.o.Clock.Now().UnixMilli(), false, 0
 	if l.identified {
 		l.attempt()
 	} else {
@@ -166,8 +169,11 @@ func (l *lane) appended(a msg.AppendedRecords, err error) {
 	repeat, wasUnsure := false, l.unsure
 	running := l.whileRunning(func() { failed, invalid, repeat = l.note(&a, err) })
 	if running && repeat {
-		l.batch = failed
-		l.o.Clock.AfterFunc(retryInterval, l.attempt)
+		if !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
+			l.pause = 0
+		}
+		l.batch, l.pause = failed, min(max(2*l.pause, retryInterval), maxRetryInterval)
+		l.o.Clock.AfterFunc(l.pause, l.attempt)
 		return
 	}
 	l.putProducer(err == nil || !wasUnsure && (isAboutRecords(err) || isPassing(err) || errors.Is(err, kerr.NotEnoughReplicas)))

@@ -3,6 +3,7 @@ package producer
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -163,6 +164,27 @@ func TestBatchesAreRepeatedWithoutDuplicatesAndInOrder(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLeaderWithoutRoomGetsFewAttempts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, slices.Repeat([]error{kerr.ThrottlingQuotaExceeded}, 1000)...)
+		if _, got := w.begin("a"); <-got != "THROTTLING_QUOTA_EXCEEDED" || len(w.attempts) < 30 || len(w.attempts) > 40 {
+			t.Errorf("got %d attempts in 30 s, want a throttled request after about one a second", len(w.attempts))
+		}
+	})
+}
+
+func TestBatchForATopicThatIsImportedIsNotHalved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, kerr.InvalidRecord)
+		image := w.o.Image()
+		topic, _ := image.Topic("t")
+		w.o.Configs.Topic(image, topic).StoredBatches = true
+		if _, got := w.begin("ab"); <-got != "INVALID_RECORD INVALID_RECORD" || len(w.attempts) != 1 {
+			t.Errorf("got attempts %v, want one, which is rejected", w.attempts)
+		}
+	})
 }
 
 func TestRequestThatEndsKeepsNothingAndSendsNoMore(t *testing.T) {

@@ -18,6 +18,10 @@ func (l *lane) sift(rejected []int) {
 		return
 	}
 	config := l.o.Configs.Topic(image, topic)
+	if config.StoredBatches { // an import accepts no record, and halves would end in an attempt for each
+		l.proceed()
+		return
+	}
 	if !validate.NeedsSchemas(config) || l.o.Schemas == nil {
 		l.siftBy(rejected, config, nil)
 		return
