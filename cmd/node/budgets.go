@@ -9,7 +9,7 @@ type budgets struct {
 	tails      int64 // write buffers of logs
 	requests   int64 // requests of one principal's Kafka clients that are not answered yet
 	fetches    int64 // records read for them that are not sent yet
-	publishers int64 // messages of NATS clients that are not appended yet
+	publishers int64 // messages of NATS clients that are not appended yet, and as much for HTTP clients
 }
 
 var defaultBudgets = budgets{tails: 48 << 20, requests: 32 << 20, fetches: 32 << 20, publishers: 32 << 20}

@@ -52,6 +52,8 @@ type Options struct {
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
+	// AppendBytes is produce.Options.HeldBytes.
+	AppendBytes int
 	// Memory is the budget for what requests expand to. Nil has no limit.
 	Memory *budget.Budget
 	Clock  clock.Clock

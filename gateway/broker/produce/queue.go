@@ -25,6 +25,8 @@ type Options struct {
 	Configs   *validate.Configs
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.
 	Schemas validate.Schemas
+	// HeldBytes replaces maxHeldBytes on a node with little memory, unless it is 0.
+	HeldBytes int
 	// Memory is the budget for what batches expand to. Nil has no limit.
 	Memory *budget.Budget
 	Clock  clock.Clock

@@ -254,6 +254,26 @@ func TestLeaderBoundsWhatItAccepts(t *testing.T) {
 	want(t, "a follower has no leader to offer", errors.Is(accept(0, false), kerr.LeaderNotAvailable), true)
 }
 
+func TestLeaderWithLittleMemoryAcceptsLess(t *testing.T) {
+	l := newLeader(t)
+	l.all.o.HeldBytes = 1 << 10
+	q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: msg.TopicID{1}}}
+	for _, code := range []int16{0, kerr.ThrottlingQuotaExceeded.Code} {
+		_, err := l.all.Accept(q, 1<<10)
+		want(t, "error code", msg.Code(err), code)
+	}
+}
+
+func TestOnlyTheLeaderRespondsWithTheErrorOfItsLog(t *testing.T) {
+	l := newLeader(t)
+	l.state.Err = msg.Errorf(kerr.KafkaStorageError, "the log is corrupt")
+	for role, code := range map[msg.Role]*kerr.Error{msg.Leader: kerr.KafkaStorageError, msg.Follower: kerr.LeaderNotAvailable} {
+		l.state.Role = role
+		_, err := l.all.Accept(msg.AppendRecords{Partition: msg.TopicPartition{Topic: msg.TopicID{1}}}, 1)
+		want(t, fmt.Sprint("error code as ", role), msg.Code(err), code.Code)
+	}
+}
+
 func TestTransactionalBatchNeedsItsFeatureLevel(t *testing.T) {
 	l := newLeader(t)
 	image := l.all.o.Image()

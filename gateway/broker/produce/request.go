@@ -39,6 +39,9 @@ func (all *Queues) Accept(given msg.AppendRecords, size int) (*Request, error) {
 		return nil, Rejection(topic.Name, at.Partition, bad)
 	}
 	if _, bad := Target(all.o.Directory, all.o.Node, topic, at.Partition, now); bad != nil {
+		if all.leadsUnusable(at) {
+			return nil, Rejection(topic.Name, at.Partition, bad)
+		}
 		return nil, msg.Errorf(kerr.LeaderNotAvailable, "publishing to partition %d of %s: on node %d, %s; nothing was appended, try again",
 			at.Partition, topic.Name, all.o.Node, cmp.Or(bad.Message, "it is not led at the moment"))
 	}
@@ -48,11 +51,21 @@ func (all *Queues) Accept(given msg.AppendRecords, size int) (*Request, error) {
 	r.begin(q, all.o.Configs.Topic(image, topic), now)
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if q.held >= maxPartitionBytes || all.held >= maxHeldBytes && !given.Own {
+	if q.held >= maxPartitionBytes || all.held >= cmp.Or(all.o.HeldBytes, maxHeldBytes) && !given.Own {
 		return nil, q.ErrFull()
 	}
 	r.hold(size + requestOverhead)
 	return r, nil
+}
+
+// leadsUnusable reports whether this node leads a partition whose log is corrupt, so that no other leader is to be looked for.
+func (all *Queues) leadsUnusable(at msg.TopicPartition) bool {
+	p, hosted := all.o.Directory.Partition(at)
+	if !hosted {
+		return false
+	}
+	s := p.View().State()
+	return s.Leads(all.o.Node) && s.Err != nil
 }
 
 // ErrFull returns the error for records that a user of the queue has no room for.
