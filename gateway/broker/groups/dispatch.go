@@ -19,6 +19,8 @@ const sessionMailbox = 8 << 20
 // these calls.
 func (g *Groups) Serve(q *Request) {
 	switch passedOn, err := g.serve(q); {
+	case errors.Is(err, msg.ErrStopped):
+		q.Refuse(err)
 	case err != nil:
 		q.Reject(err)
 	case !passedOn:

@@ -113,6 +113,16 @@ func TestFullSessionRefusesRequests(t *testing.T) {
 	w.expect("ann", model.VerbCommit, `{"member":"a"}`, throttled)
 }
 
+// Protocols still pass requests on while the node stops.
+func TestRequestToAStoppedSessionIsToBeSentAgain(t *testing.T) {
+	w := newTestNode(t, 10)
+	w.request(model.VerbPull, `{"member":"a","topics":["t"]}`)
+	w.groups.Close(t.Context())
+	for _, verb := range []string{model.VerbPull, model.VerbCredit, model.VerbCommit, model.VerbSeek, model.VerbLeave} {
+		w.expect("ann", verb, `{"member":"a"}`, "NOT_COORDINATOR")
+	}
+}
+
 // A commit that is retried because the coordinator was moving must not undo a later commit.
 func TestRetriedCommitKeepsLaterOffsets(t *testing.T) {
 	w := newTestNode(t, 10)
