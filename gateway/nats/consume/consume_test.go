@@ -129,9 +129,14 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 		t.Errorf("got a fetch for topic %v, want %v", q.TopicID, testTopic)
 	}
 	w.partition.moveTo(3)
-	moved := w.clock.Now()
-	w.await("the next leader is asked", func() bool { return len(w.elsewhere) > 0 })
-	if after := w.clock.Now().Sub(moved); after > time.Second {
-		t.Errorf("got the fetch from the next leader after %v, want it within a second", after)
+	for moved := w.clock.Now(); len(w.elsewhere) == 0; {
+		if after := w.clock.Now().Sub(moved); after > time.Second {
+			t.Fatalf("got no fetch from the next leader after %v, want one within a second", after)
+		}
+		w.clock.Advance(100 * time.Millisecond)
+		// The session responds after the messages of the timers, so the speed of the machine does not matter.
+		if _, err := w.conn.Request(protocol.GroupSubject("g", protocol.VerbCredit), []byte(`{"member":"m"}`), patience); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
