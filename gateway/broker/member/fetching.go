@@ -16,8 +16,8 @@ import (
 const (
 	// pushWait is how long a push waits at a leader before it fetches again.
 	pushWait = 10 * time.Second
-	// FetchGrace is how much longer than its wait a fetch may take.
-	FetchGrace = 5 * time.Second
+	// fetchGrace is how much longer than its wait a fetch may take.
+	fetchGrace = 5 * time.Second
 	// fetchRetryDelay is the delay before fetching again from a leader that could not answer, busyRetryDelay the delay
 	// after Busy.
 	fetchRetryDelay = 50 * time.Millisecond
@@ -116,7 +116,7 @@ func (m *Member) waitTime() time.Duration {
 
 func (m *Member) startFetch(p *partition, from model.Start, maxBytes int, wait time.Duration) {
 	m.tokens++
-	p.fetch = &fetching{token: m.tokens, until: m.now.Add(wait + FetchGrace), resolveOnly: maxBytes == 0}
+	p.fetch = &fetching{token: m.tokens, until: m.now.Add(wait + fetchGrace), resolveOnly: maxBytes == 0}
 	if wait == 0 {
 		p.fetch.grace = remoteAnswerTimeout
 	} else if p.hasMore {

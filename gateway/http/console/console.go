@@ -20,7 +20,7 @@ import (
 
 // Options configure a Console.
 type Options struct {
-	// Kafka, Admin and Records return what requests are sent through, or nil while the node is starting.
+	// Kafka and Admin return what requests are sent through, or nil while the node is starting.
 	Kafka func() *inprocess.Dialer
 	Admin func() *admin.Client
 	// Broker returns the broker, or nil while the node is starting.

@@ -18,7 +18,7 @@ import (
 
 // Options configure an API.
 type Options struct {
-	// Broker returns the broker, which exists once Records returns something.
+	// Broker returns the broker, or nil while the node is starting.
 	Broker func() *broker.Broker
 	// Schemas converts keys and values with schemas. Nil disables the formats that have them.
 	Schemas *serde.Serde
