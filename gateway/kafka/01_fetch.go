@@ -290,6 +290,9 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 		return kerr.UnsupportedCompressionType
 	}
 	state := view.State()
+	if err := state.CheckEnd(p.request.offset); err != nil { // before the epochs, by which it would look like a truncation
+		return kerr.TypedErrorForCode(msg.Code(err))
+	}
 	p.setOffsets(hosted, state)
 	p.readCommitted = f.isolation == msg.ReadCommitted
 	if p.request.lastFetchedEpoch >= 0 {

@@ -70,6 +70,9 @@ func TestFetchErrors(t *testing.T) {
 	p.state.LogStart = 1
 	env.createTopic("follower", 1)[0].state.Role = msg.Follower
 	env.createTopic("broken", 1)[0].state.Err = kerr.KafkaStorageError
+	lost := env.createTopic("lost", 1)[0]
+	lost.append("a", "b")
+	lost.state.LostEnd = msg.Errorf(kerr.KafkaStorageError, "rot")
 	env.createTopic("zstd", 1, "compression.type=zstd")[0].append("a")
 	_, addr := env.startServer()
 	c := dial(t, addr)
@@ -96,6 +99,10 @@ func TestFetchErrors(t *testing.T) {
 		{"not the leader", 12, "follower", 0, 0, -1, -1, kerr.NotLeaderForPartition},
 		{"not the leader, and older", 12, "follower", 0, 0, 2, -1, kerr.FencedLeaderEpoch},
 		{"a damaged log", 12, "broken", 0, 0, -1, -1, kerr.KafkaStorageError},
+		{"before a lost end", 12, "lost", 0, 1, 3, 3, nil},
+		{"at a lost end", 12, "lost", 0, 2, -1, -1, kerr.KafkaStorageError},
+		{"behind a lost end", 12, "lost", 0, 9, -1, -1, kerr.KafkaStorageError},
+		{"behind a lost end, which is no truncation", 12, "lost", 0, 9, 3, 3, kerr.KafkaStorageError},
 		{"zstd before v10", 9, "zstd", 0, 0, -1, -1, kerr.UnsupportedCompressionType},
 		{"zstd in v10", 10, "zstd", 0, 0, -1, -1, nil},
 	} {
