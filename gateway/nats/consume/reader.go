@@ -229,6 +229,7 @@ func (r *reader) enqueue(q *fetchRequest) {
 	q.read = fetch.NewRequest(r.at.Topic, r.at.Partition, &q.FetchRequest)
 	q.read.TopicID, q.read.Admitted = r.id.Topic, r.c.o.Broker.Reader().Admit()
 	q.bytes += len(q.From) + fetchOverhead
+	q.Start = model.Start{} // From can be long, and counts only while the fetch is queued
 	q.queued = r.queued.For(q.principal())
 	if !q.queued.TryGrow(q.bytes) {
 		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,

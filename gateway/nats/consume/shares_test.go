@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -68,4 +69,18 @@ func TestResponseLargerThanAMessageIsAnError(t *testing.T) {
 		t.Errorf("got error %q, want %s", got, want)
 	}
 	w.await("all memory is released", func() bool { return w.api.o.Expansion.InUse() == 0 })
+}
+
+// Nothing counts the bytes of a fetch that waits, and "from" is not validated beside an offset.
+func TestWaitingFetchKeepsNoTextOfItsStart(t *testing.T) {
+	w := newTestNode(t)
+	q := &fetchRequest{reply: w.inbox().Subject, conn: w.api.conn}
+	if err := readFetch([]byte(`{"offset":0,"from":"up to a MiB","wait_ms":60000}`), &q.FetchRequest); err != nil {
+		t.Fatal(err)
+	}
+	w.api.localReader(msg.TopicPartition{Topic: testTopic}).enqueue(q)
+	w.await("the fetch waits", func() bool { return w.broker.Reader().Waiting() == 1 })
+	if got := q.From + q.read.Start.From; got != "" {
+		t.Errorf("got the text %q in the waiting fetch, want none", got)
+	}
 }
