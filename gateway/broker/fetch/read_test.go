@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -122,6 +124,20 @@ func TestUserWithAllItsWaitsLeavesRoomForOthers(t *testing.T) {
 		c.append(1, 0)
 		if got, want := describe(<-excess)+", "+describe(<-other), "0 [] 0, 0 [0] 1"; got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
+// A partition without traffic keeps its waiters, and a client can leave maxWaiting of them at one partition after the other.
+func TestPartitionKeepsNothingOfAWaitThatHasEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, client := newCluster(t), &auth.Client{Principal: ann.Principal}
+		kept := weak.Make(client)
+		c.nodes[1].Await(client, &Request{Topic: "t", TopicID: topicID, Wait: time.Second}, &model.FetchStatus{}, func(error) {})
+		time.Sleep(time.Minute)
+		runtime.GC()
+		if got := kept.Value(); got != nil || len(c.waiters) != 1 {
+			t.Errorf("got client %v and %d waiters, want no client and 1", got, len(c.waiters))
 		}
 	})
 }

@@ -37,7 +37,7 @@ type watched struct {
 	slots *budget.Budget
 }
 
-// Wait is a read that waits for records, or for a leader on another node. It implements msg.Waiter.
+// Wait is a read that waits for records, or for a leader on another node.
 type Wait struct {
 	reader   *Reader
 	key      watchKey
@@ -46,13 +46,25 @@ type Wait struct {
 	rule     *rights.Rule
 	admitted Admission
 	wake     func(error)
-	over     atomic.Bool
+	waiter   *waiter
 
 	// Guarded by reader.mu.
 	number         uint64
 	timer          clock.Timer
 	slot, nodeSlot budget.Reservation
 }
+
+// waiter implements msg.Waiter. It points to nothing once its wait has ended, as a partition without traffic may keep it.
+type waiter struct{ atomic.Pointer[Wait] }
+
+// Wake checks access, too: a record that was appended after a withdrawal may come before rightsChanged.
+func (of *waiter) Wake() {
+	if w := of.Load(); w != nil {
+		w.end(w.denial())
+	}
+}
+
+func (of *waiter) Expired() bool { return of.Load() == nil }
 
 // Await calls wake once, on any goroutine and possibly before it returns: with nil when the partition has changed since a result of Here
 // with this status, or q.Wait has passed, and otherwise with the reason why the read has failed. wake must not block. Await returns
@@ -63,7 +75,7 @@ func (r *Reader) Await(c *auth.Client, q *Request, seen *model.FetchStatus, wake
 		return nil
 	}
 	p, here := r.o.Directory.Partition(q.id())
-	if !here || p.Post(&msg.Wait{Offset: seen.End, Isolation: q.Isolation, Epoch: seen.LeaderEpoch, Waiter: w}) != nil {
+	if !here || p.Post(&msg.Wait{Offset: seen.End, Isolation: q.Isolation, Epoch: seen.LeaderEpoch, Waiter: w.waiter}) != nil {
 		w.end(ErrLeaderMoves)
 	}
 	return w
@@ -71,7 +83,9 @@ func (r *Reader) Await(c *auth.Client, q *Request, seen *model.FetchStatus, wake
 
 // watch begins a wait at a leader. One at this node takes slots, and has a timer.
 func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, wake func(error)) *Wait {
-	w := &Wait{reader: r, key: watchKey{q.id(), leader}, client: c, topic: q.Topic, rule: q.rule(), admitted: q.Admitted, wake: wake}
+	w := &Wait{reader: r, key: watchKey{q.id(), leader}, client: c, topic: q.Topic, rule: q.rule(), admitted: q.Admitted, wake: wake,
+		waiter: &waiter{}}
+	w.waiter.Store(w)
 	r.mu.Lock()
 	closed, added := r.closed, r.add(w, q.Wait)
 	r.mu.Unlock()
@@ -98,7 +112,7 @@ func (r *Reader) add(w *Wait, limit time.Duration) bool {
 			w.slot.Release()
 			return false
 		}
-		w.timer = r.o.Clock.AfterFunc(limit, w.Wake)
+		w.timer = r.o.Clock.AfterFunc(limit, w.waiter.Wake)
 	}
 	r.lastWait++
 	r.watched[w.key], at.waits[w], w.number = at, struct{}{}, r.lastWait
@@ -114,7 +128,7 @@ func (r *Reader) Waiting() int { return r.waiting.InUse() }
 
 // Stop ends the wait without a call of wake. It returns false if the wait has ended before.
 func (w *Wait) Stop() bool {
-	if w.over.Swap(true) {
+	if w.waiter.Swap(nil) == nil {
 		return false
 	}
 	r := w.reader
@@ -131,12 +145,6 @@ func (w *Wait) Stop() bool {
 	}
 	return true
 }
-
-// Wake implements msg.Waiter. A record that was appended after a withdrawal may come before rightsChanged, so it checks, too.
-func (w *Wait) Wake() { w.end(w.denial()) }
-
-// Expired implements msg.Waiter.
-func (w *Wait) Expired() bool { return w.over.Load() }
 
 func (w *Wait) end(err error) {
 	if w.Stop() {

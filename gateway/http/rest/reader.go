@@ -23,7 +23,7 @@ const (
 	maxPartitions = 100
 	// fetchBytes is the size of one fetch, of which there can be one in memory for each partition.
 	fetchBytes = 32 << 10
-	// fetchWait is how long one fetch waits for records. It is also how long one is left when its client has gone.
+	// fetchWait is how long one fetch waits for records.
 	fetchWait = 10 * time.Second
 	// retryInterval is the pause of a stream after an error that may pass.
 	retryInterval = 200 * time.Millisecond
