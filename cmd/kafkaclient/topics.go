@@ -57,11 +57,20 @@ func Pointers(m map[string]string) map[string]*string {
 	return all
 }
 
-// SayWhy replaces the general text of a Kafka error code by the broker's message, if there is one.
+// SayWhy replaces the general text of a Kafka error code by the broker's message, if there is one. The result wraps err.
 func SayWhy(err error, message string) error {
 	var code *kerr.Error
 	if message == "" || !errors.As(err, &code) {
 		return err
 	}
-	return fmt.Errorf("%s (%s)", message, code.Message)
+	return explained{fmt.Sprintf("%s (%s)", message, code.Message), err}
 }
+
+// explained wraps an error without repeating its text.
+type explained struct {
+	text  string
+	cause error
+}
+
+func (e explained) Error() string { return e.text }
+func (e explained) Unwrap() error { return e.cause }

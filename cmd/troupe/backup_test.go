@@ -249,7 +249,9 @@ func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
 		{"creator", "topic restore " + backup + " --as copy", ""},
 		{"admin", "topic create copy-restoring --partitions 1", ""}, // which belongs to somebody else
 		{"admin", "acl test creator write --topic copy-restoring", "no rule allows it"},
-		{"creator", "topic delete copy-restoring", "TOPIC_AUTHORIZATION_FAILED"},
+		{"creator", "topic delete copy-restoring", "(TOPIC_AUTHORIZATION_FAILED)\n! an administrator can allow it"},
+		{"admin", "topic delete copy", ""},
+		{"admin", "topic restore " + backup + " --as copy", "topic copy-restoring exists: another restore is in progress"},
 		{"admin", "topic delete copy-restoring", ""},
 		{"admin", "topic create copy-restoring --partitions 1 --set accept.stored.batches=true", ""},
 		{"admin", "acl test creator write --topic copy-restoring", ""},

@@ -103,5 +103,3 @@ func printCreated(c *cobra.Command, asJSON bool, made []createdTopic) error {
 	}
 	return nil
 }
-
-// pointers converts a map of configs for kadm.
