@@ -7,20 +7,27 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
-// AutoCreates reports whether a topic is created when a client names it: it does not exist, it could, and auto.create.topics.enable is
-// set. The only internal topic that is created this way is the offsets topic: monitoring tools read it, possibly before the first group
-// exists.
-func (b *Broker) AutoCreates(image *metadata.Image, topic string) bool {
-	if _, exists := image.Topic(topic); exists {
-		return false
+// creatable returns those of the topics that are created when a client names them: they do not exist, they could, and
+// auto.create.topics.enable is set. The only internal topic that is created this way is the offsets topic: monitoring tools read it,
+// possibly before the first group exists.
+func (b *Broker) creatable(topics []string) (missing []string) {
+	image := b.o.Image()
+	for _, name := range topics {
+		_, exists := image.Topic(name)
+		if !exists && msg.ValidTopicName(name) && (!msg.InternalTopic(name) || name == msg.OffsetsTopic) {
+			missing = append(missing, name)
+		}
 	}
-	return msg.ValidTopicName(topic) && (!msg.InternalTopic(topic) || topic == msg.OffsetsTopic) && b.o.Configs.CreatesTopics(image)
+	if len(missing) == 0 || !b.o.Configs.CreatesTopics(image) {
+		return nil
+	}
+	slices.Sort(missing)
+	return slices.Compact(missing)
 }
 
 // AutoCreation is the outcome of AutoCreate. A topic that is in neither field was not to be created, or the controller has not
@@ -33,20 +40,12 @@ type AutoCreation struct {
 	Requested bool
 }
 
-// AutoCreate creates those of the topics that AutoCreates reports, with the cluster's defaults. The client must be authorized to
+// AutoCreate creates those of the topics that are creatable, with the cluster's defaults. The client must be authorized to
 // describe them. timeout bounds the wait for the controller. done is called when the new topics have leaders, as by AwaitLeaders, and at
 // once if there is nothing to create.
 func (b *Broker) AutoCreate(client *auth.Client, topics []string, timeout time.Duration, done func(AutoCreation)) {
-	image := b.o.Image()
-	var missing []string
-	for _, name := range topics {
-		if b.AutoCreates(image, name) {
-			missing = append(missing, name)
-		}
-	}
-	slices.Sort(missing)
 	out := AutoCreation{Failed: map[string]error{}}
-	missing = slices.DeleteFunc(slices.Compact(missing), func(name string) bool {
+	missing := slices.DeleteFunc(b.creatable(topics), func(name string) bool {
 		err := rights.CreateTopic.Check(b.o.Authority, client, name)
 		if err != nil {
 			out.Failed[name] = err
