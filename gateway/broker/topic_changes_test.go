@@ -33,13 +33,15 @@ func (c *mutedController) Post(m msg.Message) error {
 	return nil
 }
 
-// newAdministeredBroker returns a broker in a cluster without topics, in which users may change one partition per second.
-func newAdministeredBroker(t *testing.T) (*Broker, *mutedController) {
+// newAdministeredBroker returns a broker in a cluster with these records, in which users may change one partition per second.
+func newAdministeredBroker(t *testing.T, records ...metadata.Record) (*Broker, *mutedController) {
 	t.Helper()
 	draft := metadata.Empty().Draft()
 	limit := metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: "controller_mutation_rate", Value: 1}
-	if err := draft.Apply(limit); err != nil {
-		t.Fatal(err)
+	for _, r := range append(records, limit) {
+		if err := draft.Apply(r); err != nil {
+			t.Fatal(err)
+		}
 	}
 	image, virtual, c := draft.Image(), clock.NewVirtual(time.Unix(1000, 0)), &mutedController{}
 	o := Options{Node: 1, Image: func() *metadata.Image { return image }, Directory: c, Leaders: leaders.NewWatch(virtual), Clock: virtual,
@@ -61,6 +63,45 @@ func TestNewTopicsAreChargedToTheMutationQuota(t *testing.T) {
 		got[1].Error.Code != kerr.ThrottlingQuotaExceeded.Code {
 		t.Errorf("the controller got %d topics, and the client %+v; want 1, and THROTTLING_QUOTA_EXCEEDED for the second", len(sent.Topics),
 			got)
+	}
+}
+
+func TestChangedPartitionsAreChargedToTheMutationQuota(t *testing.T) {
+	const partitions = 100
+	records := []metadata.Record{
+		metadata.ClusterFounded{ClusterID: "c", Level: 1},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
+		metadata.RaftIDsIssued{Next: partitions + 1},
+		metadata.TopicCreated{ID: msg.TopicID{2}, Name: "t"},
+	}
+	for p := range int32(partitions) {
+		records = append(records, metadata.PartitionCreated{Topic: msg.TopicID{2}, Number: p,
+			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: uint64(p + 1)}}})
+	}
+	b, controller := newAdministeredBroker(t, records...)
+	var got []model.TopicResult
+	done := func(r model.TopicResults, _ error) { got = r.Topics }
+	grow := func(validateOnly bool) func(*auth.Client) {
+		q := model.NewTopics{Topics: []model.NewTopic{{Name: "t", Partitions: 2 * partitions}}, ValidateOnly: validateOnly}
+		return func(c *auth.Client) { b.CreatePartitions(c, q, done) }
+	}
+	for _, test := range []struct {
+		name    string
+		send    func(*auth.Client)
+		charged bool
+	}{
+		{"deleting", func(c *auth.Client) { b.DeleteTopics(c, model.Names{Names: []string{"t"}}, done) }, true},
+		{"adding", grow(false), true},
+		{"validating", grow(true), false},
+	} {
+		for attempt, want := range []bool{false, test.charged} {
+			got = nil
+			test.send(&auth.Client{Principal: auth.User(test.name)})
+			controller.requests[len(controller.requests)-1].Slot().Answer(nil)
+			if len(got) != 1 || (got[0].Error != nil) != want || want && got[0].Error.Code != kerr.ThrottlingQuotaExceeded.Code {
+				t.Errorf("%s, attempt %d: got %+v, want THROTTLING_QUOTA_EXCEEDED: %v", test.name, attempt+1, got, want)
+			}
+		}
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // case, and the filter by state also ignores surrounding spaces.
 //
 // While one of the node's coordinators is loading, the list would be incomplete, and the request fails with
-// COORDINATOR_LOAD_IN_PROGRESS.
+// COORDINATOR_LOAD_IN_PROGRESS. If one does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE.
 func init() {
 	a := register(0, 5, (*Server).listGroups)
 	a.maxElements = maxGroupFilters

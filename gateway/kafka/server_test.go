@@ -36,11 +36,9 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 	if o.Leaders == nil {
 		o.Leaders = leaders.NewWatch(o.Clock)
 	}
-	o.Broker = broker.New(broker.Options{
-		Node: o.Node, Image: o.Image, Directory: o.Directory, Leaders: o.Leaders, At: o.At, Authority: o.Authority, Quotas: o.Quotas,
-		Admin:   admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: o.Clock, Name: "test"}),
-		Configs: validate.NewConfigs(o.Node, o.Static), Clock: o.Clock, Log: o.Log, Random: o.Random,
-	})
+	if o.Broker == nil {
+		o.Broker = newBroker(&o, o.Clock)
+	}
 	s := New(o)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -65,6 +63,14 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 		}
 	})
 	return s, l.Addr().String()
+}
+
+func newBroker(o *Options, c clock.Clock) *broker.Broker {
+	return broker.New(broker.Options{
+		Node: o.Node, Image: o.Image, Directory: o.Directory, Leaders: o.Leaders, At: o.At, Authority: o.Authority, Quotas: o.Quotas,
+		Admin:   admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: c, Name: "test"}),
+		Configs: validate.NewConfigs(o.Node, o.Static), Clock: c, Log: o.Log, Random: o.Random,
+	})
 }
 
 // failOnErrorLog is a log writer that fails the test on every error, such as a recovered panic.

@@ -1,0 +1,53 @@
+package kafka
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// A client would take a partial list for the whole one.
+func TestListsFailIfCoordinatorIsSilent(t *testing.T) {
+	env, virtual := newTestEnv(t), clock.NewVirtual(time.Unix(0, 0))
+	env.apply(metadata.LevelRaised{Level: metadata.TransactionsLevel})
+	env.createTopic(msg.OffsetsTopic, 2)
+	env.createTopic(msg.TransactionsTopic, 2)
+	responding := fakeCoordinator(func(m msg.Message) error {
+		switch q := m.(type) {
+		case *msg.ListGroups:
+			q.Groups = []msg.ListedGroup{{ID: "g"}}
+			q.Answer(nil)
+		case *msg.ListTransactions:
+			q.Transactions = make([]msg.DescribedTransaction, 1)
+			q.Answer(nil)
+		}
+		return nil
+	})
+	silent := fakeCoordinator(func(msg.Message) error {
+		virtual.Advance(groupTimeout)
+		return nil
+	})
+	_, addr := env.startServer(func(o *Options) {
+		o.At = func(_ msg.NodeID, name string) msg.Target {
+			if name == msg.GroupCoordinator(0) || name == msg.TransactionCoordinator(0) {
+				return responding
+			}
+			return silent
+		}
+		o.Broker = newBroker(o, virtual)
+	})
+	c, want := dial(t, addr), kerr.CoordinatorNotAvailable
+	if r := roundTrip[*kmsg.ListGroupsResponse](c, kmsg.NewPtrListGroupsRequest()); r.ErrorCode != want.Code || len(r.Groups) > 0 {
+		t.Errorf("ListGroups: got %+v, want only %s", r, want.Message)
+	}
+	r := roundTrip[*kmsg.ListTransactionsResponse](c, kmsg.NewPtrListTransactionsRequest())
+	if r.ErrorCode != want.Code || len(r.TransactionStates) > 0 {
+		t.Errorf("ListTransactions: got %+v, want only %s", r, want.Message)
+	}
+}
