@@ -100,7 +100,7 @@ func (c *Calls) Send(q Request) (cancel func(), err error) {
 	x := p.begin(callKey{c.epoch, p.lastID, false}, q.Timeout)
 	x.service, x.accept = q.Service, q.Accept
 	x.received = func(body []byte, err error) { q.Done(x.head, body, err) }
-	x.open(q.Head, q.Body, size, uint32(q.Timeout.Milliseconds()))
+	x.open(q.Head, q.Body, size, uint32(max(q.Timeout, 0).Milliseconds()))
 	return func() { c.clock.AfterFunc(0, func() { x.giveUp("had not responded when the request was cancelled") }) }, nil
 }
 
