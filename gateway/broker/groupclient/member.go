@@ -200,11 +200,14 @@ func (m *Member) Assignment() []model.Partitions {
 
 // Touch keeps the member in its group while its client processes records, and gives up the partitions that others are to have.
 func (m *Member) Touch(ctx context.Context, c *auth.Client) error {
-	s, err := ask[model.Status](ctx, m.client, m.newRequest(c, model.VerbCredit, &model.CreditRequest{Member: m.id}))
-	if err != nil {
-		return err
+	reply := m.client.exchange(ctx, m.newRequest(c, model.VerbCredit, &model.CreditRequest{Member: m.id}), requestTimeout, nil)
+	s, served := reply.body.(model.Status)
+	if served { // also with an error, as a loss is reported only once
+		m.forgetLost(&s)
 	}
-	m.forgetLost(&s)
+	if reply.err != nil {
+		return reply.err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status = s
@@ -229,9 +232,14 @@ func (m *Member) Commit(ctx context.Context, c *auth.Client, offsets []model.Pos
 // Seek changes where the member continues. It commits nothing, and acknowledges nothing: what the client has not received of
 // other partitions is still repeated.
 func (m *Member) Seek(ctx context.Context, c *auth.Client, to []model.SeekPosition) (model.OffsetsAnswer, error) {
-	answer, err := ask[model.OffsetsAnswer](ctx, m.client, m.newRequest(c, model.VerbSeek, &model.SeekRequest{Member: m.id, Positions: to}))
+	q := &model.SeekRequest{Member: m.id, Positions: to, OnlyLaterLosses: true}
+	answer, err := ask[model.OffsetsAnswer](ctx, m.client, m.newRequest(c, model.VerbSeek, q))
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if err == nil && answer.Delivery != m.status.Delivery { // a status that was missed voids only earlier positions
+		clear(m.sought)
+		m.status.Delivery = answer.Delivery
+	}
 	for _, o := range answer.Offsets {
 		if o.Error == nil {
 			m.sought[place{o.Topic, o.Partition}] = true

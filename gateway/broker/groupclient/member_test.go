@@ -3,6 +3,7 @@ package groupclient
 import (
 	"testing"
 
+	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
@@ -21,5 +22,28 @@ func TestSeekLastsOnlyWhileTheMemberKeepsItsPartition(t *testing.T) {
 		if m.forgetLost(&c.status); m.KeptSinceSeek("t", 0) != c.want {
 			t.Errorf("%s: got %v, want %v", name, !c.want, c.want)
 		}
+	}
+}
+
+func TestSeekOutlastsOnlyEarlierLosses(t *testing.T) {
+	m, o, ctx := withLog(t)
+	own := []model.Partitions{{Topic: "t", Partitions: []int32{0}}}
+	status := model.Status{Delivery: 5, Assignment: own} // the member has missed these deliveries
+	o.Serve = func(r *groups.Request) {
+		if q, seeks := r.Body.(*model.SeekRequest); seeks && q.OnlyLaterLosses {
+			respond(r, &model.OffsetsAnswer{Delivery: 5, Offsets: []model.Position{{Topic: "t"}}})
+		} else {
+			r.Out.Respond(r.Reply, model.StatusEnd, &status, status.Error)
+		}
+	}
+	if _, err := m.Seek(ctx, ann, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Touch(ctx, ann); err != nil || !m.KeptSinceSeek("t", 0) {
+		t.Errorf("got error %v or a void position, want neither", err)
+	}
+	status.Lost, status.Error = own, model.ErrorOf(errTimeout)
+	if err := m.Touch(ctx, ann); err == nil || m.KeptSinceSeek("t", 0) {
+		t.Errorf("after a loss with an error: got error %v and a kept position: %v; want an error and false", err, m.KeptSinceSeek("t", 0))
 	}
 }

@@ -167,6 +167,9 @@ func (m *Member) Seek(now time.Time, q *model.SeekRequest, reply string) {
 				"seeking in partition %d of %s: the member does not have it", at.Partition, at.Topic))
 		} else {
 			m.move(p, &q.Positions[i].Start, s)
+			if q.OnlyLaterLosses {
+				p.assignmentSent, m.lost = true, slices.DeleteFunc(m.lost, func(lost Place) bool { return lost == at })
+			}
 		}
 	}
 	s.answerIfComplete(m)

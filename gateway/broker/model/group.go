@@ -187,6 +187,9 @@ type CommitRequest struct {
 type SeekRequest struct {
 	Member    string         `json:"member,omitempty"`
 	Positions []SeekPosition `json:"positions"`
+	// OnlyLaterLosses makes statuses report the loss of a moved partition only, and always, if it comes after the seek. It is for callers
+	// inside the node that have to know whether a position still holds.
+	OnlyLaterLosses bool `json:"-"`
 }
 
 // SeekPosition is the new position for one partition.

@@ -1,8 +1,11 @@
 package rest
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"net/http"
+	"slices"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 )
@@ -39,7 +42,7 @@ func commitOffsets(q *request) (any, error) {
 	}
 	defer done()
 	if given.Offsets == nil {
-		if err := c.commitGiven(q, c.movedPositions()); err != nil {
+		if err := c.commitGiven(q, c.movedPositions(q)); err != nil {
 			return nil, err
 		}
 		return nil, c.commit(q.Context(), q.client, nil)
@@ -72,15 +75,28 @@ func (c *consumer) commitGiven(q *request, offsets []model.Position) error {
 	return nil
 }
 
-// movedPositions returns the positions that the client has set in partitions that the consumer has had ever since.
-func (c *consumer) movedPositions() (all []model.Position) {
+// movedPositions returns the positions that the client has set in partitions that the consumer has had ever since. It drops the others,
+// with a warning. The last known assignment does not decide, as a seek may be newer.
+func (c *consumer) movedPositions(q *request) (all []model.Position) {
 	m := c.member()
-	for _, at := range c.partitions() {
-		if offset, ok := c.moved[at]; ok && (m == nil || m.KeptSinceSeek(at.Topic, at.Partition)) {
-			all = append(all, model.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
+	var void []Place
+	for _, at := range slices.SortedFunc(maps.Keys(c.moved), comparePlaces) {
+		if slices.Contains(c.assigned, at) || m != nil && m.KeptSinceSeek(at.Topic, at.Partition) {
+			all = append(all, model.Position{Topic: at.Topic, Partition: at.Partition, Offset: c.moved[at]})
+		} else {
+			void = append(void, at)
+			delete(c.moved, at)
 		}
 	}
+	if len(void) > 0 {
+		q.warn("did not commit %d of the positions that were set, such as in partition %d of %s: the consumer may have lost the "+
+			"partition since; set them again", len(void), void[0].Partition, void[0].Topic)
+	}
 	return all
+}
+
+func comparePlaces(a, b Place) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 func getCommitted(q *request) (any, error) {
