@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -142,5 +143,16 @@ func TestPreviewCutsHeaders(t *testing.T) {
 	if h := NewHit(0, r, 4); len(h.Headers) != maxShownHeaders || h.MoreHeaders != 7 || h.Headers[0].Key != "long" {
 		t.Errorf("got %d headers like %q and %d more, want %d like long and 7", len(h.Headers), h.Headers[0].Key, h.MoreHeaders,
 			maxShownHeaders)
+	}
+}
+
+func TestPreviewKeepsTheHeadersThatNameSchemas(t *testing.T) {
+	named := func(key, value string) record.Header { return record.Header{Key: key, Value: []byte(value)} }
+	r := &record.Record{Key: []byte{}, Value: []byte{}, Headers: append(make([]record.Header, maxShownHeaders),
+		named(schemaid.KeyHeader, "k"), named(schemaid.ValueHeader, "overridden"), named(schemaid.ValueHeader, "v"), named("other", ""))}
+	h := NewHit(0, r, 100)
+	if key, value := schemaid.Key(&h.Record).Header, schemaid.Value(&h.Record).Header; string(key) != "k" || string(value) != "v" ||
+		h.MoreHeaders != 2 {
+		t.Errorf("got the schemas %q and %q, and %d more headers; want k, v and 2", key, value, h.MoreHeaders)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -123,11 +124,21 @@ func shownHeaders(r *record.Record, keep int) []record.Header {
 	size := 0
 	for i, h := range r.Headers {
 		if i == maxShownHeaders || size >= maxShownHeaderBytes {
-			return r.Headers[:i]
+			return append(r.Headers[:i:i], schemaHeaders(r.Headers[i:])...)
 		}
 		size += cut(len(h.Key), keep) + cut(len(h.Value), keep)
 	}
 	return r.Headers
+}
+
+// schemaHeaders returns the headers that decide how the key and the value are decoded: the last one of each name.
+func schemaHeaders(all []record.Header) (found []record.Header) {
+	for _, h := range slices.Backward(all) {
+		if (h.Key == schemaid.KeyHeader || h.Key == schemaid.ValueHeader) && (len(found) == 0 || len(found) == 1 && found[0].Key != h.Key) {
+			found = slices.Insert(found, 0, h)
+		}
+	}
+	return found
 }
 
 // hits returns what was kept, in the order of the search.
