@@ -35,9 +35,15 @@ func (c *Client) Append(to msg.NodeID, topic string, q msg.AppendRecords, timeou
 	}
 }
 
+var errTooLarge = msg.Errorf(kerr.MessageTooLarge, "with its id, a record takes more than %d bytes", protocol.MaxPayload)
+
 // appendBatches sends batches in one message. timestamp is that of their first record.
 func (c *Client) appendBatches(subject, batches []byte, timestamp int64, timeout time.Duration, done func(msg.AppendedRecords, error)) {
 	header := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.Batch, protocol.BatchMagic))
+	if !wire.Fits(subject, nil, header, batches) { // the connection would drop it
+		done(msg.AppendedRecords{}, errTooLarge)
+		return
+	}
 	var ack msg.AppendedRecord
 	c.exchange(timeout, func(_ int, m *wire.Message) bool {
 		ack = parseAck(m)
@@ -58,7 +64,7 @@ func (c *Client) appendIdentified(subject []byte, b record.Batch, timeout time.D
 	for r, err := range b.Records() {
 		header := headerOf(&r)
 		if err == nil && !wire.Fits(subject, nil, header, r.Value) {
-			err = msg.Errorf(kerr.MessageTooLarge, "with its id, a record takes more than %d bytes", protocol.MaxPayload)
+			err = errTooLarge
 		}
 		if err != nil {
 			done(msg.AppendedRecords{}, err)
