@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -28,7 +29,7 @@ func (i *Importer) sourceLacks(ctx context.Context, topic string) (bool, error) 
 	return errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition), nil
 }
 
-// unmatched returns those of Requested for which the source lists no topic, except for the denied ones, which the error names.
+// unmatched returns those of Requested for which the source lists no topic to copy, except for the denied ones, which the error names.
 func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error) {
 	if len(i.Requested) == 0 {
 		return nil, nil
@@ -37,10 +38,8 @@ func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error
 	if err != nil {
 		return nil, fmt.Errorf("listing the topics of the source: %w", err)
 	}
-	names := listed.Names()
 	for _, requested := range i.Requested {
-		matches := func(name string) bool { ok, _ := path.Match(requested, name); return ok && !isInternal(listed[name]) }
-		if slices.ContainsFunc(names, matches) {
+		if i.matchesAny(requested, listed) {
 			continue
 		}
 		if !isPattern(requested) {
@@ -57,8 +56,18 @@ func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error
 	return absent, failed
 }
 
+// matchesAny reports whether a name or a pattern matches a topic that is to be copied.
+func (i *Importer) matchesAny(requested string, listed kadm.TopicDetails) bool {
+	for name, t := range listed {
+		if ok, _ := path.Match(requested, name); ok && i.selects(t) {
+			return true
+		}
+	}
+	return false
+}
+
 func describeUnmatched(requested string) string {
-	return fmt.Sprintf("--topic %s: the source lists no such topic that can be copied", requested)
+	return fmt.Sprintf("--topic %s: the source lists no such topic that can be copied and is not excluded", requested)
 }
 
 // checkRequested returns an error if a requested topic is denied. One that is absent may be created later, unless the import is to
