@@ -31,6 +31,8 @@ func (o *operator) refusal(who *access, status int, f httpapi.Failure) error {
 		return refusedRight{errors.New(f.Error)}
 	case status != http.StatusUnauthorized:
 		return errors.New(f.Error)
+	case strings.Contains(f.Error, "--anonymous-recovery"): // the node can't check credentials, and says what to do instead
+		return fmt.Errorf("%s: %s", o.http, f.Error)
 	case who.user != "":
 		return fmt.Errorf("%s refused the login of user %s: %s", o.http, who.user, f.Error)
 	case who.tokenFile != "":

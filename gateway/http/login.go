@@ -205,6 +205,9 @@ func (a *access) recovery(anonymous bool, answer, checked http.Handler) http.Han
 		switch unknown := !a.authority.KnowsUsers(); {
 		case unknown && anonymous && fromHere(q) && !isForwarded(q):
 			answer.ServeHTTP(w, q)
+		case unknown && anonymous && a.isStranger(q):
+			refuseLogin(w, errors.New("the node does not know its users yet, and --anonymous-recovery applies only to its own machine: "+
+				"send the request from there, to a loopback address, and not through a proxy"))
 		case unknown && a.isStranger(q):
 			refuseLogin(w, errors.New("the node does not know its users yet: to recover the metadata without credentials, start it "+
 				"with --anonymous-recovery, and send the request from its own machine"))

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httptrace"
 	"strings"
 	"testing"
@@ -200,6 +201,11 @@ func TestNodeThatStartsAnswersNoStranger(t *testing.T) {
 	_, url = serve(t, o)
 	if got := status("POST", "/admin/metadata/recover-unsafe"); got != http.StatusOK || !recovered {
 		t.Errorf("recovery from this machine: got %d, want 200", got)
+	}
+	elsewhere := httptest.NewRecorder()
+	(&access{authority: a}).recovery(true, nil, nil).ServeHTTP(elsewhere, httptest.NewRequest("POST", "/", nil))
+	if got := elsewhere.Body.String(); !strings.Contains(got, "only to its own machine") {
+		t.Errorf("recovery from another machine: got %s, want where to send it from", got)
 	}
 	draft := image.Draft()
 	if err := draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: 1}); err != nil {

@@ -1,0 +1,18 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	httpapi "github.com/troupe/troupe/gateway/http"
+)
+
+func TestCredentialsAreSuggestedOnlyWhereTheNodeCanCheckThem(t *testing.T) {
+	for text, want := range map[string]bool{"this request needs a login": true, "start it with --anonymous-recovery": false} {
+		err := new(operator).refusal(&access{}, http.StatusUnauthorized, httpapi.Failure{Error: text})
+		if strings.Contains(err.Error(), "give --user") != want {
+			t.Errorf("got %q, want that it suggests credentials: %v", err, want)
+		}
+	}
+}
