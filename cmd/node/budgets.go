@@ -14,8 +14,8 @@ type budgets struct {
 
 var defaultBudgets = budgets{tails: 48 << 20, requests: 32 << 20, fetches: 32 << 20, publishers: 32 << 20}
 
-// sum counts the budgets of one principal twice, as all principals together have that much.
-func (b budgets) sum() int64 { return b.tails + 2*b.requests + 2*b.fetches + b.publishers }
+// sum counts the budgets of one principal twice, as all principals together have that much, and publishers for NATS and for HTTP.
+func (b budgets) sum() int64 { return b.tails + 2*b.requests + 2*b.fetches + 2*b.publishers }
 
 // budgetsFor returns the usual budgets. They are reduced in proportion if they would exceed half of the memory
 // available to the process; 0 means that this is unknown.

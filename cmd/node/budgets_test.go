@@ -7,7 +7,7 @@ import (
 func TestBudgetsTakeAtMostHalfOfTheMemory(t *testing.T) {
 	const mib = 1 << 20
 	for _, tt := range []struct{ memory, sum int64 }{
-		{0, 208 * mib}, {16384 * mib, 208 * mib}, {416 * mib, 208 * mib}, {128 * mib, 64 * mib}, {64 * mib, 32 * mib},
+		{0, 240 * mib}, {16384 * mib, 240 * mib}, {480 * mib, 240 * mib}, {128 * mib, 64 * mib}, {64 * mib, 32 * mib},
 	} {
 		b := budgetsFor(tt.memory)
 		if got := b.sum(); got > tt.sum || got < tt.sum-8 {
