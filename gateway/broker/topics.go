@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/budget"
 )
 
 // ListTopics returns the topics that a client may describe, without their configs. It takes time in proportion to their partitions.
@@ -24,14 +26,36 @@ func (b *Broker) ListTopics(client *auth.Client) model.Topics {
 	return out
 }
 
-// TopicNames returns the sorted names of the topics that a client may describe.
-func (b *Broker) TopicNames(client *auth.Client) []string {
+// The memory for the parts of a response: here, in the protocol's form, and in a growing buffer of JSON.
+const (
+	nameMemory, nameByteMemory     = 64, 4
+	topicMemory                    = 16 << 10
+	partitionMemory, replicaMemory = 512, 256
+)
+
+// reserveResponse grows the reservation of a request that can wait, which holds it until the response is sent.
+func reserveResponse(ctx context.Context, bytes int) error {
+	if !budget.FromContext(ctx).Grow(ctx.Done(), bytes) {
+		return msg.Errorf(kerr.RequestTimedOut, "the request ended while it waited for %d bytes of memory: try again", bytes)
+	}
+	return nil
+}
+
+// AwaitTopicNames returns the sorted names of the topics that a client may describe. It first waits for the response's memory.
+func (b *Broker) AwaitTopicNames(ctx context.Context, client *auth.Client) ([]string, error) {
+	size := 0
+	for _, t := range b.o.Image().Topics() {
+		size += nameMemory + nameByteMemory*len(t.Name)
+	}
+	if err := reserveResponse(ctx, size); err != nil {
+		return nil, err
+	}
 	names := []string{}
 	for _, t := range b.listedTopics(client) {
 		names = append(names, t.Name)
 	}
 	slices.Sort(names)
-	return names
+	return names, nil
 }
 
 func (b *Broker) listedTopics(client *auth.Client) []*metadata.Topic {
@@ -43,9 +67,36 @@ func (b *Broker) listedTopics(client *auth.Client) []*metadata.Topic {
 // describeRequest names the request in errors.
 const describeRequest = "describe-topics"
 
-// DescribeTopic describes a topic, with its configs if the client may describe these.
-func (b *Broker) DescribeTopic(client *auth.Client, name string) (model.TopicInfo, error) {
+// Topic looks up a topic that the client may describe. It copies nothing, so the result must not be changed.
+func (b *Broker) Topic(client *auth.Client, name string) (*metadata.Topic, error) {
 	if err := b.authorize(rights.DescribeTopic, client, describeRequest, name); err != nil {
+		return nil, err
+	}
+	t, ok := b.o.Image().Topic(name)
+	if !ok {
+		return nil, errNoTopic(name)
+	}
+	return t, nil
+}
+
+func errNoTopic(name string) error {
+	return msg.Errorf(kerr.UnknownTopicOrPartition, "describing %s: there is no such topic", name)
+}
+
+// AwaitDescribeTopic describes a topic, with its configs if the client may describe these. It first waits for the response's memory.
+func (b *Broker) AwaitDescribeTopic(ctx context.Context, client *auth.Client, name string) (model.TopicInfo, error) {
+	t, err := b.Topic(client, name)
+	if err != nil {
+		return model.TopicInfo{}, err
+	}
+	size := topicMemory
+	for n := range t.Partitions {
+		size += partitionMemory + replicaMemory*len(t.Partitions[n].Replicas)
+	}
+	if err := reserveResponse(ctx, size); err != nil {
+		return model.TopicInfo{}, err
+	}
+	if err := rights.DescribeTopic.Recheck(b.o.Authority, client, name); err != nil { // the wait may have been long
 		return model.TopicInfo{}, err
 	}
 	return b.describeTopic(client, b.o.Image(), name)
@@ -57,7 +108,7 @@ var ErrTooLarge = errors.New("the response is too large; request less at a time"
 // partitionBytes is the least that a partition adds to a response in JSON.
 const partitionBytes = len(`{"partition":0,"leader":0}`)
 
-// DescribeTopics describes topics like DescribeTopic. If the request asks for it, missing ones are created first, by AutoCreate. It fails
+// DescribeTopics describes topics with their configs. If the request asks for it, missing ones are created first, by AutoCreate. It fails
 // with ErrTooLarge once the response can't fit into maxBytes of JSON, as a request may name a large topic many times.
 func (b *Broker) DescribeTopics(client *auth.Client, q model.Names, maxBytes int,
 	done func(_ model.Topics, created []msg.TopicID, _ error)) {
@@ -94,7 +145,7 @@ func (b *Broker) DescribeTopics(client *auth.Client, q model.Names, maxBytes int
 func (b *Broker) describeTopic(client *auth.Client, image *metadata.Image, name string) (model.TopicInfo, error) {
 	t, ok := image.Topic(name)
 	if !ok {
-		return model.TopicInfo{Name: name}, msg.Errorf(kerr.UnknownTopicOrPartition, "describing %s: there is no such topic", name)
+		return model.TopicInfo{Name: name}, errNoTopic(name)
 	}
 	info := b.topicInfo(t)
 	if rights.ListedConfigs.Shows(b.o.Authority, client, name) {

@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -48,6 +49,8 @@ type Console struct {
 	guard  *guard.Guard
 	// searches is what the searches of all users share.
 	searches *search.Limits
+	// peakGroups is the length of the longest list of groups so far.
+	peakGroups atomic.Int64
 }
 
 // Root is the path below which a Console serves everything.

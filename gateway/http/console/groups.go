@@ -42,7 +42,13 @@ type ListedGroup struct {
 }
 
 func listGroups(q *request) (any, error) {
+	if err := q.reserveForGroups(0); err != nil {
+		return nil, err
+	}
 	all, silent := explain.Groups(q.console.o.Admin(), q.console.o.Authority, q.client)
+	if err := q.reserveForGroups(len(all)); err != nil {
+		return nil, err
+	}
 	answer := Groups{Groups: []ListedGroup{}, Silent: silent}
 	for _, g := range all {
 		answer.Groups = append(answer.Groups,

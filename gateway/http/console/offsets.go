@@ -77,6 +77,13 @@ func previewOffsets(q *request) (any, error) {
 		return nil, adminErr("reading the committed offsets of group "+name, err, "")
 	}
 	wanted := committed.Partitions()
+	topics := wanted.Topics()
+	if t.topic != "" {
+		topics = []string{t.topic}
+	}
+	if err := q.reserveForTopics(topics...); err != nil {
+		return nil, err
+	}
 	if t.topic != "" {
 		if wanted, err = t.partitions(q, admin); err != nil {
 			return nil, err

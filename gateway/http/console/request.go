@@ -37,6 +37,8 @@ const (
 	// topicBytes and partitionBytes are the memory for what Kafka's responses and the page say about a topic and a partition.
 	topicBytes     = 20 << 10
 	partitionBytes = 4 << 10
+	// groupBytes is the same for a group in a list.
+	groupBytes = 2 << 10
 )
 
 func (r route) method() string { method, _, _ := strings.Cut(r.pattern, " "); return method }
@@ -50,6 +52,8 @@ type request struct {
 	client  *auth.Client
 	// connected is the client over Kafka's protocol, once the handler has asked for it.
 	connected *kgo.Client
+	// reservedGroups is for how many groups reserveForGroups has reserved.
+	reservedGroups int
 	// undecoded is why a search could not use the schema of a record, the first time that this happened.
 	undecoded atomic.Pointer[registry.Error]
 }
@@ -121,6 +125,29 @@ func (q *request) close() {
 func (q *request) reserveForAllPartitions() error {
 	image := q.console.o.Admin().Image()
 	return guard.Reserve(q.Context(), topicBytes*len(image.Topics())+partitionBytes*image.Partitions())
+}
+
+// reserveForTopics is the same for some topics. Those that are hidden from the client are in no response.
+func (q *request) reserveForTopics(names ...string) error {
+	image, size := q.console.o.Admin().Image(), 0
+	for _, name := range names {
+		if t, exists := image.Topic(name); exists && q.call.Shows(rights.ListedTopic, name) {
+			size += topicBytes + partitionBytes*len(t.Partitions)
+		}
+	}
+	return guard.Reserve(q.Context(), size)
+}
+
+// reserveForGroups reserves the memory for a list of groups. Only the coordinators know how many there are, so call it with 0 before
+// they are asked, which reserves for the longest list so far, and then with their number.
+func (q *request) reserveForGroups(listed int) error {
+	peak := &q.console.peakGroups
+	for known := peak.Load(); int64(listed) > known && !peak.CompareAndSwap(known, int64(listed)); {
+		known = peak.Load()
+	}
+	more := int(peak.Load()) - q.reservedGroups
+	q.reservedGroups += more
+	return guard.Reserve(q.Context(), groupBytes*more)
 }
 
 // require returns an error if the client lacks a permission, before a body is read or a name is looked up.

@@ -35,6 +35,12 @@ func listTopicGroups(q *request) (any, error) {
 	if err := q.require(rights.SeeOffsets, topic); err != nil {
 		return nil, err
 	}
+	if err := q.reserveForTopics(topic); err != nil {
+		return nil, err
+	}
+	if err := q.reserveForGroups(0); err != nil {
+		return nil, err
+	}
 	admin, err := q.admin()
 	if err != nil {
 		return nil, err
@@ -44,6 +50,9 @@ func listTopicGroups(q *request) (any, error) {
 	listed, err := admin.ListGroups(ctx)
 	if err != nil && len(listed) == 0 {
 		return nil, adminErr("listing the groups", err, "")
+	}
+	if err := q.reserveForGroups(len(listed)); err != nil {
+		return nil, err
 	}
 	list := []TopicGroup{}
 	if len(listed) == 0 {

@@ -77,6 +77,9 @@ func listTopics(q *request) (any, error) {
 }
 
 func showTopic(q *request) (any, error) {
+	if err := q.reserveForTopics(q.PathValue("topic")); err != nil {
+		return nil, err
+	}
 	all, err := q.describeTopics(q.PathValue("topic"))
 	if err != nil {
 		return nil, err

@@ -119,7 +119,7 @@ func findHeld(q *request, admin *kadm.Client, open kadm.DescribedTransactions) m
 	for _, t := range open {
 		t.Topics.Each(func(topic string, p int32) { wanted.Add(topic, p) })
 	}
-	if len(wanted) == 0 {
+	if len(wanted) == 0 || q.reserveForTopics(wanted.Topics()...) != nil {
 		return held
 	}
 	ends, _ := admin.ListEndOffsets(q.Context(), wanted.Topics()...)

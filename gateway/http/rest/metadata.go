@@ -60,11 +60,13 @@ func listBrokers(q *request) (any, error) {
 	return all, nil
 }
 
-func listTopics(q *request) (any, error) { return q.api.o.Broker().TopicNames(q.client), nil }
+func listTopics(q *request) (any, error) {
+	return q.api.o.Broker().AwaitTopicNames(q.Context(), q.client)
+}
 
 // describe returns the topic that the path names.
 func (q *request) describe() (model.TopicInfo, error) {
-	return q.api.o.Broker().DescribeTopic(q.client, q.PathValue("topic"))
+	return q.api.o.Broker().AwaitDescribeTopic(q.Context(), q.client, q.PathValue("topic"))
 }
 
 func getTopic(q *request) (any, error) {
@@ -79,7 +81,7 @@ func getTopic(q *request) (any, error) {
 }
 
 func partitionsOf(t *model.TopicInfo) []Partition {
-	all := []Partition{}
+	all := make([]Partition, 0, len(t.Partitions))
 	for _, p := range t.Partitions {
 		one := Partition{Partition: p.Partition, Leader: p.Leader, Replicas: []Replica{}}
 		for _, node := range p.Replicas {
@@ -111,7 +113,8 @@ func getPartition(q *request) (any, error) {
 	if int(n) >= len(t.Partitions) {
 		return nil, noPartition(t.Name, n)
 	}
-	return partitionsOf(&t)[n], nil
+	t.Partitions = t.Partitions[n : n+1]
+	return partitionsOf(&t)[0], nil
 }
 
 func noPartition(topic string, n int32) error {
@@ -126,7 +129,7 @@ func getOffsets(q *request) (any, error) {
 	name := q.PathValue("topic")
 	s, err := q.reader().Status(q.Context(), q.client, name, n, model.Start{From: model.FromEarliest}, model.IsolationUncommitted)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		if _, err := q.describe(); err == nil {
+		if _, err := q.api.o.Broker().Topic(q.client, name); err == nil {
 			return nil, noPartition(name, n)
 		}
 	}

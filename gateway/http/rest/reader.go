@@ -70,7 +70,7 @@ func newReader(q *request) (*reader, error) {
 		return nil, err
 	}
 	given := q.URL.Query()
-	t, err := q.describe()
+	t, err := q.api.o.Broker().Topic(q.client, q.PathValue("topic"))
 	if err != nil {
 		return nil, err
 	}
@@ -85,13 +85,13 @@ func newReader(q *request) (*reader, error) {
 		}
 		r.places = []Place{{t.Name, n}}
 	} else {
-		for n := range t.Partitions {
+		for n := range min(len(t.Partitions), maxPartitions+1) {
 			r.places = append(r.places, Place{t.Name, int32(n)})
 		}
 	}
 	if len(r.places) > maxPartitions {
 		return nil, fail(http.StatusUnprocessableEntity, "topic %s has %d partitions, and a request reads at most %d: choose one "+
-			"with ?partition=", t.Name, len(r.places), maxPartitions)
+			"with ?partition=", t.Name, len(t.Partitions), maxPartitions)
 	}
 	if err := r.startFrom(given.Get("from")); err != nil {
 		return nil, err

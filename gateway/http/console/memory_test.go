@@ -1,0 +1,58 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+func TestDescriptionsWaitForMemory(t *testing.T) {
+	draft, id := metadata.Empty().Draft(), msg.TopicID{2}
+	for _, r := range []metadata.Record{
+		metadata.ClusterFounded{ClusterID: "c", Level: 1},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
+		metadata.RaftIDsIssued{Next: 2},
+		metadata.TopicCreated{ID: id, Name: "t"},
+		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
+	} {
+		if err := draft.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	image := draft.Image()
+	controller := admin.New(admin.Options{Image: func() *metadata.Image { return image }, Clock: clock.System()})
+	c := New(Options{Clock: clock.System(), Admin: func() *admin.Client { return controller }})
+	memory := budget.New(1 << 30)
+	share, overdraft, own := memory.For(auth.Anonymous), memory.For(auth.Anonymous), memory.For(auth.Anonymous)
+	share.Grow(nil, 1<<29)
+	overdraft.Grow(nil, 1<<30)
+	ctx, cancel := context.WithCancel(budget.NewContext(t.Context(), &own))
+	cancel()
+	hq, client := httptest.NewRequestWithContext(ctx, "GET", "/", nil), &auth.Client{Principal: auth.Anonymous}
+	hq.SetPathValue("topic", "t")
+	call := c.guard.Begin(httptest.NewRecorder(), hq, client)
+	defer call.End()
+	for _, step := range []struct {
+		answer func(*request) (any, error)
+		bytes  int
+	}{
+		{showTopic, topicBytes + partitionBytes},
+		{listTopicGroups, topicBytes + partitionBytes},
+		{func(q *request) (any, error) { return nil, q.reserveForGroups(7) }, 7 * groupBytes},
+		{listGroups, 7 * groupBytes},
+	} {
+		_, err := step.answer(&request{Request: call.Request, console: c, call: call, client: client})
+		if want := fmt.Sprintf("waited for %d bytes", step.bytes); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want that it has %s", err, want)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+func TestDescriptionsWaitForMemory(t *testing.T) {
+	draft, id := metadata.Empty().Draft(), msg.TopicID{2}
+	for _, r := range []metadata.Record{
+		metadata.ClusterFounded{ClusterID: "c", Level: 1},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
+		metadata.RaftIDsIssued{Next: 2},
+		metadata.TopicCreated{ID: id, Name: "t"},
+		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
+	} {
+		if err := draft.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	image := draft.Image()
+	b := broker.New(broker.Options{Image: func() *metadata.Image { return image }, Clock: clock.System()})
+	a := New(Options{Clock: clock.System(), Broker: func() *broker.Broker { return b },
+		Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.Anonymous} }})
+	memory := budget.New(1 << 30)
+	share, overdraft, own := memory.For(auth.Anonymous), memory.For(auth.Anonymous), memory.For(auth.Anonymous)
+	share.Grow(nil, 1<<29)
+	overdraft.Grow(nil, 1<<30)
+	ctx, cancel := context.WithCancel(budget.NewContext(t.Context(), &own))
+	cancel()
+	for _, path := range []string{"/topics", "/topics/t", "/topics/t/partitions", "/topics/t/partitions/0"} {
+		w := httptest.NewRecorder()
+		if a.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", path, nil)); !strings.Contains(w.Body.String(), "bytes of memory") {
+			t.Errorf("%s: got %d %s, want that it has waited for memory", path, w.Code, w.Body)
+		}
+	}
+}
