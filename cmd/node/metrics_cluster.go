@@ -18,6 +18,8 @@ type clusterStatus struct {
 	// nodes counts all nodes of the cluster, fenced those that are fenced, draining those that are drained or
 	// decommissioned.
 	nodes, fenced, draining int
+	// level is the feature level.
+	level int
 	// offset is the offset of the last applied metadata record. lag is the number of committed ones that are not
 	// applied yet.
 	offset, lag int64
@@ -36,6 +38,8 @@ var clusterMetrics = metrics[clusterStatus]{
 	{newDesc("controller", "lease_age_seconds",
 		"Time since the controller renewed this node's lease; 0 at the controller. A node is fenced after 6 s."), gauge,
 		func(s *clusterStatus) float64 { return s.leaseAge.Seconds() }},
+	{newDesc("cluster", "feature_level", "The cluster's feature level, as this node knows it. It rises when all nodes run a new release."),
+		gauge, func(s *clusterStatus) float64 { return float64(s.level) }},
 	{newDesc("cluster", "nodes", "Registered nodes."), gauge, func(s *clusterStatus) float64 { return float64(s.nodes) }},
 	{newDesc("cluster", "nodes_fenced", "Fenced nodes: they have stopped, or the controller does not hear from them."), gauge,
 		func(s *clusterStatus) float64 { return float64(s.fenced) }},
@@ -45,7 +49,7 @@ var clusterMetrics = metrics[clusterStatus]{
 
 func (n *Node) clusterStatus() clusterStatus {
 	image := n.image.Load()
-	s := clusterStatus{nodes: len(image.Nodes()), offset: image.Offset()}
+	s := clusterStatus{nodes: len(image.Nodes()), level: image.Level(), offset: image.Offset()}
 	for _, other := range image.Nodes() {
 		if other.Fenced {
 			s.fenced++

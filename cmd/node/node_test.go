@@ -17,6 +17,8 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // options are those of a node on free loopback ports.
@@ -298,6 +300,7 @@ func TestHTTPListenerServesHealthAndMetrics(t *testing.T) {
 			"\ntroupe_partitions_offline 0\n", "\ntroupe_partitions_under_replicated 0\n",
 			"\ntroupe_partitions_leaderships_taken_total 4\n",
 			"\ntroupe_controller_leads 1\n", "\ntroupe_controller_image_lag_records 0\n", "\ntroupe_cluster_nodes 1\n",
+			fmt.Sprintf("\ntroupe_cluster_feature_level %d\n", metadata.FeatureLevel),
 			"\ntroupe_bus_routes 0\n", "\ntroupe_fabric_pending 0\n", "\ntroupe_transfers_running 0\n",
 		},
 	} {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
@@ -61,6 +62,14 @@ func TestAllProtocolsWorkWhileNodesAreUpgraded(t *testing.T) {
 		n.Restart()
 		w.awaitProgress(fmt.Sprintf("after the upgrade of %d nodes", i+1))
 	}
+	w.await(func() error {
+		for i, n := range nodes {
+			if countMetric(n, "troupe_cluster_feature_level", metadata.FeatureLevel) != 1 {
+				return fmt.Errorf("node %d reports another feature level or none, want %d", i+1, metadata.FeatureLevel)
+			}
+		}
+		return nil
+	})
 	w.awaitProgress("at the new feature level")
 	stopWriters()
 	w.checkRecords()
