@@ -2,6 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { node, open, publish } from './browser.mjs';
 
+// allIsWell waits until the page warns of nothing, or only of the space on this machine's disk, which the test can't choose.
+function allIsWell(page) {
+  const onlyDisk = page.getByRole('status').filter({ hasText: /^(\s*Node \d+ has only [\d.,]+\s\w+ of disk space left\.)+\s*$/ });
+  return page.getByText('All partitions have a leader and all their replicas.').or(onlyDisk).waitFor();
+}
+
 test('the root of the node leads to the console', async () => {
   const answer = await fetch(node + '/');
   assert.equal(answer.url, node + '/console/');
@@ -10,7 +16,7 @@ test('the root of the node leads to the console', async () => {
 test('the first page shows the nodes and says that all is well', async (t) => {
   await publish('orders', { id: 1 });
   const page = await open(t, '/');
-  await page.getByText('All partitions have a leader and all their replicas.').waitFor();
+  await allIsWell(page);
   assert.equal(await page.getByRole('row').count(), 1 + 3, 'rows of the table of nodes');
   await page.getByText('controller', { exact: true }).waitFor();
 });
@@ -39,7 +45,7 @@ test('a node is drained, and leads again afterwards', async (t) => {
   await page.getByRole('button', { name: 'Change node 3' }).click();
   await dialog.getByRole('radio', { name: /^Let it lead again/ }).check();
   await dialog.getByRole('button', { name: 'Change node' }).click();
-  await page.getByText('All partitions have a leader and all their replicas.').waitFor();
+  await allIsWell(page);
 });
 
 test('balancing and electing leaders ask first', async (t) => {
