@@ -81,10 +81,19 @@ func (c caller) send(method, path, body string, headers ...string) answer {
 func (c caller) want(status int, text, method, path, body string, headers ...string) answer {
 	c.Helper()
 	a := c.send(method, path, body, headers...)
+	for until := time.Now().Add(2 * time.Minute); a.status != status && a.lacksCoordinator() && time.Now().Before(until); {
+		a = c.send(method, path, body, headers...)
+	}
 	if a.status != status || !strings.Contains(a.body, text) {
 		c.Fatalf("%s %s %.200s: got %d %.500s, want %d with %s", method, path, body, a.status, a.body, status, text)
 	}
 	return a
+}
+
+// lacksCoordinator reports whether the client is to try again because a group's coordinator is being elected, moves or loads. On a busy
+// machine, that can outlast the first requests of a new cluster.
+func (a answer) lacksCoordinator() bool {
+	return a.status == http.StatusServiceUnavailable && strings.Contains(a.body, "coordinator")
 }
 
 // decode decodes the answer's JSON.
