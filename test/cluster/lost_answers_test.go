@@ -106,7 +106,8 @@ func TestChangesSucceedWhileControllersDie(t *testing.T) {
 // changeTopicsWhile lets administrators change topics through a node before and after an event.
 func changeTopicsWhile(t *testing.T, prefix string, through *Node, event func()) {
 	t.Helper()
-	cl, err := franz.NewClient(kgo.SeedBrokers(through.Kafka))
+	// IncrementalAlterConfigs has no timeout of its own, and the administrators' requests wait for each other on one connection.
+	cl, err := franz.NewClient(kgo.SeedBrokers(through.Kafka), kgo.RequestTimeoutOverhead(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -95,7 +95,7 @@ type petition[Q Request] struct {
 	sent    *sentRequest
 	missing bool
 	lost    error
-	// patience ends when the answer to the last attempt takes long.
+	// patience ends when the answer to the last attempt, or to the search for it, takes long.
 	patience clock.Timer
 }
 
@@ -157,17 +157,23 @@ func (p *petition[Q]) newAttempt(epoch int32) Request {
 	q.Slot().Attempt, q.Slot().AttemptEpoch = a.name, epoch
 	q.Slot().Done = func(err error) { p.answered(q, a, err) }
 	p.sent, p.lost = a, nil
+	p.whenLate(func() { p.search(a) })
+	return q
+}
+
+// whenLate runs f unless something else is sent within answerPatience. The caller holds mu.
+func (p *petition[Q]) whenLate(f func()) {
 	if p.patience != nil {
 		p.patience.Stop()
 	}
-	p.patience = p.client.Clock.AfterFunc(answerPatience, func() { p.search(a) })
-	return q
+	p.patience = p.client.Clock.AfterFunc(answerPatience, f)
 }
 
 // newSearch returns the request that looks for the answer to the last attempt. The caller holds mu.
 func (p *petition[Q]) newSearch() Request {
 	find, turn := &msg.FindAnswer{Of: p.sent.name, After: p.sent.after}, p.turn
 	find.Done = func(err error) { p.found(find, turn, err) }
+	p.whenLate(func() { p.repeatSearch(turn) })
 	return find
 }
 
@@ -222,6 +228,22 @@ func (p *petition[Q]) search(a *sentRequest) {
 	}
 }
 
+// repeatSearch sends a search again that takes long: it follows a lost connection, so it is easily lost with the next. The turn stays,
+// so that a slow controller's answer to the first still counts.
+func (p *petition[Q]) repeatSearch(turn int) {
+	led, _ := p.client.Directory.Leadership(msg.TopicPartition{Topic: msg.MetadataTopicID})
+	p.mu.Lock()
+	if p.over || p.turn != turn || !p.missing {
+		p.mu.Unlock()
+		return
+	}
+	find := p.newSearch()
+	p.mu.Unlock()
+	if led.Leader != msg.NoNode {
+		_ = p.client.At(led.Leader, msg.ControllerName).Post(find) // the first search is still answered, at the latest by its timeout
+	}
+}
+
 // answered handles the answer of a controller. If that node was not the leader, or has stopped, nothing was changed,
 // and the request is tried again. If the answer was lost, the next controller is asked for it.
 func (p *petition[Q]) answered(q Q, a *sentRequest, err error) {
@@ -248,7 +270,7 @@ func (p *petition[Q]) answered(q Q, a *sentRequest, err error) {
 func (p *petition[Q]) found(find *msg.FindAnswer, turn int, err error) {
 	unknown := errors.Is(err, kerr.UnsupportedVersion) || err == nil && find.Outcome == msg.OutcomeUnknown
 	p.mu.Lock()
-	current, lost := !p.over && p.turn == turn, p.lost
+	current, lost := !p.over && p.turn == turn && p.missing, p.lost
 	if current && (unknown || err == nil) {
 		p.missing = false
 	}

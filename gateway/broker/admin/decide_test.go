@@ -214,6 +214,52 @@ func TestLateAnswerIsLookedFor(t *testing.T) {
 	}
 }
 
+// A search can be lost without a sign, too. It is repeated, and the first response to either counts.
+func TestLateSearchIsRepeated(t *testing.T) {
+	lost, silent := attempt{answer: msg.NotAnsweredf("node 2 was lost before it answered")}, attempt{none: true}
+	absent := func(m msg.Message) {
+		find := m.(*msg.FindAnswer)
+		find.Outcome = msg.NothingChanged
+		find.Slot().Answer(nil)
+	}
+	for name, order := range map[string][2]int{"the first is late": {1, 2}, "the second overtakes it": {2, 1}} {
+		t.Run(name, func(t *testing.T) {
+			script := &scriptedController{attempts: []attempt{lost, silent, silent, {}}}
+			s := newStage(script)
+			var answers []error
+			build := func() *msg.CreateTopics { return &msg.CreateTopics{} }
+			Decide(s.Client, time.Minute, build, func(_ *msg.CreateTopics, err error) { answers = append(answers, err) })
+			s.clock.Advance(controllerAgain)
+			s.clock.Advance(answerPatience)
+			checkSent(t, script.seen, "cff")
+			if t.Failed() {
+				return
+			}
+			absent(script.seen[order[0]])
+			s.clock.Advance(controllerAgain)
+			absent(script.seen[order[1]])
+			s.clock.Advance(time.Minute)
+			checkSent(t, script.seen, "cffc")
+			if len(answers) != 1 || answers[0] != nil {
+				t.Errorf("got the answers %v, want one without an error", answers)
+			}
+		})
+	}
+}
+
+// While the first attempt may still be carried out, a search that fails must not cause a second one.
+func TestFailedSearchDoesNotRepeatTheRequest(t *testing.T) {
+	silent := attempt{none: true}
+	script := &scriptedController{attempts: []attempt{silent, silent, {answer: kerr.UnsupportedVersion}, silent}}
+	s := newStage(script)
+	Decide(s.Client, time.Minute, func() *msg.CreateTopics { return &msg.CreateTopics{} }, func(*msg.CreateTopics, error) {})
+	s.clock.Advance(answerPatience)
+	s.clock.Advance(answerPatience)
+	script.seen[1].(Request).Slot().Answer(msg.NotAnsweredf("node 2 did not answer"))
+	s.clock.Advance(answerPatience)
+	checkSent(t, script.seen, "cff")
+}
+
 // checkSent checks which requests a controller got, and that each one to create a topic has a name of its own, under which
 // its answer is looked for.
 func checkSent(t *testing.T, seen []msg.Message, want string) {
