@@ -41,7 +41,7 @@ func appendWith(t *testing.T, f appendFunc, q msg.AppendRecords) (outcome string
 
 func appendThrough(n *Node) appendFunc {
 	return func(q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
-		n.gateways.broker.Load().Append(nil, q, timeout, done)
+		n.gateways.broker.Load().Append("t", q, timeout, done)
 	}
 }
 

@@ -10,9 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/produce"
-	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // PreviousAppender appends on another node while the cluster's feature level is below metadata.BrokerLevel.
@@ -24,45 +22,42 @@ type PreviousAppender interface {
 // Queues returns the queues of this node's partitions, for a protocol that gathers records itself. They authorize nothing.
 func (b *Broker) Queues() *produce.Queues { return b.queues }
 
-// Append makes one attempt to append to a partition, on whichever node leads it. It keeps the batches, also beyond a timeout. done is
-// called once, on any goroutine, possibly before Append returns, and must not block.
+// Append makes one attempt to append to a partition of topic, on whichever node leads it. It authorizes and charges nothing: clients
+// use Publish. It keeps the batches, also beyond a timeout. done is called once, on any goroutine, possibly before Append returns, and
+// must not block.
 //
-// After LEADER_NOT_AVAILABLE and THROTTLING_QUOTA_EXCEEDED nothing was appended, and a later attempt may succeed. After
-// REQUEST_TIMED_OUT, NOT_LEADER_OR_FOLLOWER and NETWORK_EXCEPTION the outcome is unknown. Appends that are in flight together may
-// overtake each other.
-func (b *Broker) Append(c *auth.Client, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
-	if err := b.beginAppend(c, q, timeout, done); err != nil {
-		done(msg.AppendedRecords{}, err)
+// Errors name the partition. After LEADER_NOT_AVAILABLE and THROTTLING_QUOTA_EXCEEDED nothing was appended, and a later attempt may
+// succeed. After REQUEST_TIMED_OUT, NOT_LEADER_OR_FOLLOWER and NETWORK_EXCEPTION the outcome is unknown. Appends that are in flight
+// together may overtake each other.
+func (b *Broker) Append(topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
+	partition := q.Partition.Partition // finish must not keep the batches
+	finish := func(a msg.AppendedRecords, err error) {
+		for i := range a.Records {
+			a.Records[i].Err = produce.InPartition(topic, partition, a.Records[i].Err)
+		}
+		done(a, produce.InPartition(topic, partition, err))
+	}
+	if err := b.beginAppend(topic, q, timeout, finish); err != nil {
+		finish(msg.AppendedRecords{}, err)
 	}
 }
 
 // beginAppend returns an error if it has sent nothing.
-func (b *Broker) beginAppend(c *auth.Client, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) error {
+func (b *Broker) beginAppend(topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) error {
 	image := b.o.Image()
-	topic, exists := image.TopicByID(q.Partition.Topic)
-	if !exists {
-		return msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to partition %s: there is no such topic any more", q.Partition)
+	if t, exists := image.TopicByID(q.Partition.Topic); !exists || !t.Has(q.Partition.Partition) {
+		return msg.Errorf(kerr.UnknownTopicOrPartition, "there is no such partition, or its topic was deleted")
 	}
-	if err := rights.Produce.Check(b.o.Authority, c, topic.Name); err != nil {
-		return err
-	}
-	if !topic.Has(q.Partition.Partition) {
-		return msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic.Name, q.Partition.Partition)
-	}
-	if err := b.chargeProduced(c, len(q.Batches)); err != nil {
-		return err
-	}
-	q.Own = q.Own && c == nil
 	switch leader := b.Leadership(q.Partition).Leader; {
 	case leader == b.o.Node:
 		return b.appendHere(q, timeout, done)
 	case leader != msg.NoNode && image.Level() >= metadata.BrokerLevel:
 		return b.appendThere(leader, q, timeout, done)
 	case leader != msg.NoNode && b.o.PreviousAppender != nil:
-		b.o.PreviousAppender.Append(leader, topic.Name, q, timeout, done)
+		b.o.PreviousAppender.Append(leader, topic, q, timeout, done)
 		return nil
 	}
-	return produce.ErrNoLeader(topic.Name, q.Partition.Partition)
+	return produce.ErrNoLeader(topic, q.Partition.Partition)
 }
 
 func (b *Broker) appendHere(q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) error {

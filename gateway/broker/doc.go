@@ -3,10 +3,11 @@
 // It works from any node. Each call carries the client's identity, and is authorized, charged and bounded here. Calls complete by a
 // callback and never block, so actors can use them. The package knows no protocol.
 //
-// append.go appends batches to any partition, through gateway/broker/produce on its leader. publish.go publishes records to a topic,
-// through gateway/broker/producer. groups.go runs the members of consumer groups for clients, through gateway/broker/groups.
+// publish.go publishes a client's records to a topic, through gateway/broker/producer. append.go takes their batches, and the node's own,
+// to any partition, through gateway/broker/produce on its leader. read.go reads any partition, through gateway/broker/fetch. groups.go
+// runs the members of consumer groups for clients, through gateway/broker/groups.
 //
 // Administration is in topics.go, topic_changes.go, auto_create.go, group_admin.go and transactions.go, with its limits in administer.go.
-// leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no client: the caller
-// has authorized the request.
+// leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no client, nor
+// does Append: the caller has authorized the request.
 package broker

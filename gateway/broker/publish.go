@@ -28,9 +28,7 @@ func (b *Broker) openAppends() {
 	})
 	b.producer = producer.New(producer.Options{
 		Image: o.Image, Leadership: b.Leadership, ProducerID: b.TakeProducerID, Configs: o.Configs, Schemas: o.Schemas, Clock: o.Clock,
-		Append: func(q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
-			b.Append(nil, q, timeout, done)
-		},
+		Append: b.Append,
 	})
 	if o.Calls != nil {
 		o.Calls.Serve(remote.Append, b.serveAppend)

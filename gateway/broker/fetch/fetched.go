@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"errors"
 	"math"
 	"sync"
 	"time"
@@ -50,10 +51,12 @@ func (f *Fetched) read(ctx context.Context) {
 // fetch calls read, and again while there is no memory for the records.
 func (f *Fetched) fetch(ctx context.Context, read func(context.Context)) error {
 	for waited := time.Duration(0); ; waited += MemoryRetryDelay {
-		if read(ctx); f.Status.TopicID != (msg.TopicID{}) && (f.Err == ErrNoMemory || f.Needs > 0) {
+		read(ctx)
+		noMemory := errors.Is(f.Err, ErrNoMemory)
+		if f.Status.TopicID != (msg.TopicID{}) && (noMemory || f.Needs > 0) {
 			f.request.Start, f.request.Wait = model.Start{Offset: new(f.Status.Offset)}, 0 // there are records
 		}
-		if f.Err != ErrNoMemory || waited >= memoryTimeout {
+		if !noMemory || waited >= memoryTimeout {
 			return f.Err
 		}
 		elapsed := make(chan struct{})
@@ -61,9 +64,9 @@ func (f *Fetched) fetch(ctx context.Context, read func(context.Context)) error {
 		select {
 		case <-elapsed:
 		case <-ctx.Done():
-			return ErrWaitedForMemory
+			return f.request.inPartition(ErrWaitedForMemory)
 		case <-f.reader.closing:
-			return errStopping
+			return f.request.inPartition(errStopping)
 		}
 	}
 }
@@ -95,7 +98,7 @@ func (f *Fetched) Visit(ctx context.Context, from int64, check func() error, vis
 func (f *Fetched) readWithin(ctx context.Context, needs int) (release func()) {
 	reserved := budget.FromContext(ctx)
 	if !reserved.Grow(ctx.Done(), needs) {
-		f.Result = Result{Err: ErrWaitedForMemory}
+		f.Result = Result{Err: f.request.inPartition(ErrWaitedForMemory)}
 		return func() {}
 	}
 	loan := Lend(reserved, needs)

@@ -36,9 +36,14 @@ type operation struct {
 }
 
 // Read reads from the leader of a partition, on any node, and waits for records up to q.Wait. It does not block. done is called once,
-// on any goroutine and possibly before Read or cancel returns, and must not block. cancel makes that happen soon.
+// on any goroutine and possibly before Read or cancel returns, and must not block. cancel makes that happen soon. An error names the
+// partition, unless it is about the client or the whole topic.
 func (r *Reader) Read(c *auth.Client, q Request, done func(Result)) (cancel func()) {
-	o := &operation{reader: r, client: c, q: q, charged: q.Admitted == 0, done: done}
+	o := &operation{reader: r, client: c, q: q, charged: q.Admitted == 0}
+	o.done = func(result Result) {
+		result.Err = o.q.inPartition(result.Err)
+		done(result)
+	}
 	if err := o.admit(); err != nil {
 		done(Result{Status: model.FetchStatus{TopicID: o.q.TopicID}, Err: err})
 	} else if p, _ := r.Led(o.q.id()); p != nil {

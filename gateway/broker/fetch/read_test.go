@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,6 +111,21 @@ func TestWaitEndsWithinASecondOfItsReason(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestErrorsNameTheirPartitionOnce(t *testing.T) {
+	onBothNodes(t, func(t *testing.T, c *cluster, r *Reader) {
+		outOfRange, _ := begin(r, ann, Request{Start: at(5)})
+		recreated, _ := begin(r, ann, Request{Start: at(0), TopicID: msg.TopicID{9}})
+		moved, _ := begin(r, ann, Request{Start: at(0), MaxBytes: 1, Wait: time.Minute})
+		c.change(func() { c.leader = 3 })
+		unreachable, _ := begin(r, ann, Request{Start: at(0)})
+		for i, result := range []chan Result{outOfRange, recreated, moved, unreachable} {
+			if got := <-result; strings.Count(fmt.Sprint(got.Err), "partition 0 of t") != 1 {
+				t.Errorf("read %d: got %v, want an error that names partition 0 of t once", i, got.Err)
+			}
+		}
+	})
 }
 
 func TestUserWithAllItsWaitsLeavesRoomForOthers(t *testing.T) {

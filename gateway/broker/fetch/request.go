@@ -73,6 +73,11 @@ func (q *Request) id() msg.TopicPartition {
 	return msg.TopicPartition{Topic: q.TopicID, Partition: q.Partition}
 }
 
+// inPartition is model.InPartition for the error of this read.
+func (q *Request) inPartition(err error) error {
+	return model.InPartition("reading", q.Topic, q.Partition, err)
+}
+
 func (q *Request) isLookup() bool { return q.MaxBytes == 0 && q.Wait <= 0 }
 
 func (q *Request) rule() *rights.Rule {

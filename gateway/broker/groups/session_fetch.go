@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"errors"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -83,7 +84,7 @@ func (s *session) readHere(f *member.Fetch, q fetch.Request) fetch.Result {
 func (s *session) receive(now time.Time, f *member.Fetch, result *fetch.Result) {
 	defer result.Release()
 	err := result.Err
-	if err == fetch.ErrNoMemory {
+	if errors.Is(err, fetch.ErrNoMemory) {
 		err = member.Throttled(fetch.MemoryRetryDelay)
 	} else if err == nil && f.MaxBytes > 0 && !result.AtEnd() && s.member.Wants(f.Token) {
 		err = s.deliver(now, f.Token, result)

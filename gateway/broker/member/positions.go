@@ -82,8 +82,8 @@ func (m *Member) applyCommitted(p *partition, o msg.CommittedOffset) {
 func (m *Member) reset(p *partition, start, why string) {
 	p.position = -1
 	if start == model.FromNone {
-		p.err = msg.Errorf(kerr.OffsetOutOfRange, "reading partition %d of %s: %s, and reset is none: seek", p.place.Partition,
-			p.place.Topic, why)
+		p.err = model.InPartition("reading", p.place.Topic, p.place.Partition,
+			msg.Errorf(kerr.OffsetOutOfRange, "%s, and reset is none: seek", why))
 		m.failure = p.err
 		return
 	}

@@ -2,6 +2,7 @@ package model
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,6 +41,27 @@ func ErrorOf(err error) *Error {
 		message = k.Description
 	}
 	return &Error{Code: k.Code, Name: nameOf(k), Message: message, Retriable: k.Retriable}
+}
+
+// InPartition puts the operation, such as "reading", and the partition in front of an error's message. It keeps the code, and returns nil
+// for nil. It leaves an error that names the partition already, or is about the whole topic. Only the text can show that, since errors
+// come from other nodes, too.
+func InPartition(doing, topic string, partition int32, err error) error {
+	if err == nil {
+		return nil
+	}
+	text, at := err.Error(), fmt.Sprintf("%d of %s", partition, topic)
+	named := strings.Contains(text, "partition "+at) || strings.Contains(text, "-"+at) // a replica puts the topic's id before the number
+	if named || strings.HasPrefix(text, doing+" "+topic+":") {
+		return err
+	}
+	prefix := doing + " partition " + at + ": "
+	if own, ok := errors.AsType[*Error](err); ok { // ErrorOf would drop a wrapper
+		e := *own
+		e.Message = prefix + e.Message
+		return &e
+	}
+	return fmt.Errorf("%s%w", prefix, err)
 }
 
 // nameOf returns Kafka's name for an error. It uses the name from KIP-392 where kerr still has the older one.

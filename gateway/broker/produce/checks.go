@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -74,6 +75,11 @@ func Post(r *msg.Reposter, to msg.Partition, a *msg.Append) (again time.Duration
 		a.Refuse(errLeft)
 	}
 	return again
+}
+
+// InPartition is model.InPartition for the error of an append.
+func InPartition(topic string, partition int32, err error) error {
+	return model.InPartition("publishing to", topic, partition, err)
 }
 
 // Rejection returns the error for records that a partition does not accept.

@@ -27,23 +27,22 @@ type Request struct {
 }
 
 // Accept reserves room for a request whose batches have size bytes, and may not have arrived yet. After an error nothing is appended:
-// LEADER_NOT_AVAILABLE means that the sender has to look for the leader again.
+// LEADER_NOT_AVAILABLE means that the sender has to look for the leader again. The sender adds the partition's name to errors.
 func (all *Queues) Accept(given msg.AppendRecords, size int) (*Request, error) {
 	image, now, at := all.o.Image(), all.o.Clock.Now(), given.Partition
 	topic, known := image.TopicByID(at.Topic)
 	if !known || all.closed.Load() {
-		return nil, msg.Errorf(kerr.LeaderNotAvailable,
-			"publishing to partition %s: node %d does not serve its topic; nothing was appended, try again", at, all.o.Node)
+		return nil, msg.Errorf(kerr.LeaderNotAvailable, "node %d does not serve the topic; nothing was appended, try again", all.o.Node)
 	}
 	if bad := CheckTopic(topic); bad != nil {
 		return nil, Rejection(topic.Name, at.Partition, bad)
 	}
 	if _, bad := Target(all.o.Directory, all.o.Node, topic, at.Partition, now); bad != nil {
 		if all.leadsUnusable(at) {
-			return nil, Rejection(topic.Name, at.Partition, bad)
+			return nil, msg.Errorf(bad.Code, "%s", bad.Message)
 		}
-		return nil, msg.Errorf(kerr.LeaderNotAvailable, "publishing to partition %d of %s: on node %d, %s; nothing was appended, try again",
-			at.Partition, topic.Name, all.o.Node, cmp.Or(bad.Message, "it is not led at the moment"))
+		return nil, msg.Errorf(kerr.LeaderNotAvailable, "on node %d, %s; nothing was appended, try again", all.o.Node,
+			cmp.Or(bad.Message, "it is not led at the moment"))
 	}
 	q := all.Of(topic, at.Partition)
 	r := &Request{given: given}

@@ -91,12 +91,12 @@ func (l *lane) takeProducer() {
 		l.attempt()
 		return
 	}
-	if !l.whileRunning(func() { l.setError(errNoProducerID) }) {
+	if !l.whileRunning(func() { l.setError(l.batch, errNoProducerID) }) {
 		return
 	}
 	l.o.ProducerID(func(id int64, err error) {
 		if err != nil {
-			l.whileRunning(func() { l.setError(err) })
+			l.whileRunning(func() { l.setError(l.batch, err) })
 			l.proceed()
 			return
 		}
@@ -105,9 +105,10 @@ func (l *lane) takeProducer() {
 	})
 }
 
-// setError sets the outcome of the batch's records. The caller holds mu.
-func (l *lane) setError(err error) {
-	for _, index := range l.batch {
+// setError sets the outcome of some of the partition's records. The caller holds mu.
+func (l *lane) setError(records []int, err error) {
+	err = produce.InPartition(l.topic, l.at.Partition, err)
+	for _, index := range records {
 		l.outcomes[index].Err = err
 	}
 }
@@ -123,7 +124,7 @@ func (l *lane) attempt() {
 			records[i] = l.record(index)
 		}
 		b = record.BuildTimed(records)
-		l.setError(errInFlight)
+		l.setError(l.batch, errInFlight)
 	}) {
 		l.putProducer(!l.unsure)
 		return
@@ -131,7 +132,8 @@ func (l *lane) attempt() {
 	if l.producer != nil {
 		b.StampProducer(l.producer.id, 0, l.producer.next[l.at])
 	}
-	l.o.Append(msg.AppendRecords{Partition: l.at, Batches: b, LeaderEpoch: -1, Identified: l.identified}, attemptTimeout, l.appended)
+	q := msg.AppendRecords{Partition: l.at, Batches: b, LeaderEpoch: -1, Identified: l.identified}
+	l.o.Append(l.topic, q, attemptTimeout, l.appended)
 }
 
 // record returns a record as it is stored. The caller holds mu.
@@ -163,7 +165,8 @@ func (l *lane) appended(a msg.AppendedRecords, err error) {
 		l.producer.advance(l.at, len(l.batch))
 	}
 	if n := len(a.Records); n > 0 && n != len(l.batch) {
-		err = msg.NotAnsweredf("the leader has responded for %d of %d records; whether they were appended is unknown", n, len(l.batch))
+		err = produce.InPartition(l.topic, l.at.Partition,
+			msg.NotAnsweredf("the leader has responded for %d of %d records; whether they were appended is unknown", n, len(l.batch)))
 	}
 	var failed, invalid []int
 	repeat, wasUnsure := false, l.unsure

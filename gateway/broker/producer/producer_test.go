@@ -64,7 +64,7 @@ func newWorld(t *testing.T, script ...error) *world {
 	return w
 }
 
-func (w *world) append(q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
+func (w *world) append(_ string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
 	b, values := record.Batch(q.Batches), ""
 	for r := range b.Records() {
 		values += string(r.Value[:1])
@@ -207,6 +207,24 @@ func TestRequestThatEndsKeepsNothingAndSendsNoMore(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRecordsWithoutAnOutcomeNameTheirPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		one := model.Outgoing{Record: record.Record{Value: make([]byte, maxBatchBytes)}}
+		var got []model.Published
+		p := newWorld(t, errSilent).Begin(auth.Anonymous, "t", []model.Outgoing{one, one}, time.Minute,
+			func(all []model.Published, _ error) { got = all })
+		p.Send(nil)
+		synctest.Wait()
+		p.Cancel()
+		for i, cause := range []error{errInFlight, errNotSent} {
+			if want := "publishing to partition 0 of t: " + cause.Error(); fmt.Sprint(got[i].Err) != want {
+				t.Errorf("record %d: got %v, want %s", i, got[i].Err, want)
+			}
+		}
+		time.Sleep(time.Minute) // until the attempt has timed out
+	})
 }
 
 func TestRequestWaitsForRoomAmongTheUnacknowledged(t *testing.T) {

@@ -36,7 +36,7 @@ type Options struct {
 	Image      func() *metadata.Image
 	Leadership func(msg.TopicPartition) msg.Leadership
 	// Append makes one attempt, as broker.Broker.Append does.
-	Append func(q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error))
+	Append func(topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error))
 	// ProducerID calls back with the id for an idempotent producer, which was never used before.
 	ProducerID func(func(int64, error))
 	// Configs and Schemas tell which records of a rejected batch are invalid. Schemas may be nil.
@@ -205,8 +205,9 @@ func (r *Publication) distribute() {
 		r.identified = len(r.records) > 0 && r.records[0].ID != "" && r.o.Configs.Topic(image, topic).MessageIDCount > 0
 		groups := r.partition(topic)
 		for _, partition := range slices.Sorted(maps.Keys(groups)) {
-			lanes = append(lanes, &lane{Publication: r, at: msg.TopicPartition{Topic: topic.ID, Partition: partition},
-				batches: r.split(groups[partition])})
+			l := &lane{Publication: r, at: msg.TopicPartition{Topic: topic.ID, Partition: partition}, batches: r.split(groups[partition])}
+			l.setError(groups[partition], errNotSent)
+			lanes = append(lanes, l)
 		}
 		r.lanes = len(lanes)
 	})
@@ -237,7 +238,7 @@ func (r *Publication) partition(topic *metadata.Topic) map[int32][]int {
 			}
 			at = keyless
 		}
-		groups[at], r.outcomes[i].Err = append(groups[at], i), errNotSent
+		groups[at] = append(groups[at], i)
 	}
 	return groups
 }

@@ -48,9 +48,10 @@ func (l *lane) siftBy(rejected []int, config *msg.TopicConfig, known validate.Sc
 			if bad != nil {
 				l.outcomes[index].Err = produce.Rejection(l.topic, l.at.Partition, bad)
 			} else {
-				kept, l.outcomes[index].Err = append(kept, index), errNotSent
+				kept = append(kept, index)
 			}
 		}
+		l.setError(kept, errNotSent)
 	}) {
 		return
 	}

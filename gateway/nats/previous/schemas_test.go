@@ -89,7 +89,7 @@ func TestRegistryReachesTheLeadersKeeperBelowBrokerLevel(t *testing.T) {
 		q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: id}, LeaderEpoch: -1, Expected: &c.at, Own: true,
 			Batches: record.Build([]record.Record{{Key: []byte("k")}}, virtual.Now())}
 		got := errors.New("no response")
-		other.Append(nil, q, time.Second, func(_ msg.AppendedRecords, err error) { got = err })
+		other.Append(msg.SchemasTopic, q, time.Second, func(_ msg.AppendedRecords, err error) { got = err })
 		if !errors.Is(got, c.want) {
 			t.Fatalf("appending at offset %d: got %v, want %v", c.at, got, c.want)
 		}

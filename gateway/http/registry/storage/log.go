@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -93,7 +94,7 @@ func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
 			return newPage(at, f, decodedBytes)
 		}
 		if !l.pause(ctx) {
-			return Page{}, fmt.Errorf("reading %s: %w", msg.SchemasTopic, err)
+			return Page{}, model.InPartition("reading", msg.SchemasTopic, 0, err)
 		}
 	}
 }
@@ -184,11 +185,8 @@ func (l *Log) Append(ctx context.Context, at Position, records []record.Record) 
 	q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: at.Topic}, Batches: record.Build(records, l.Clock.Now()), LeaderEpoch: -1,
 		Expected: &at.Offset, Own: true}
 	done := make(chan error, 1)
-	b.Append(nil, q, l.timeout(ctx, appendTimeout), func(_ msg.AppendedRecords, err error) { done <- err })
-	if err := <-done; err != nil {
-		return fmt.Errorf("writing to %s: %w", msg.SchemasTopic, err)
-	}
-	return nil
+	b.Append(msg.SchemasTopic, q, l.timeout(ctx, appendTimeout), func(_ msg.AppendedRecords, err error) { done <- err })
+	return <-done
 }
 
 // Create creates the topic if it does not exist.

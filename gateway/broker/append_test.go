@@ -1,0 +1,59 @@
+package broker
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
+)
+
+// deadLinks reach no node.
+type deadLinks struct{}
+
+func (deadLinks) Handle(peerlink.Kind, func(msg.NodeID, []byte)) {}
+
+func (deadLinks) Send(msg.NodeID, peerlink.Lane, peerlink.Kind, ...[]byte) bool { return false }
+
+// failingAppender fails the only record of each append.
+type failingAppender struct{}
+
+func (failingAppender) Append(_ msg.NodeID, _ string, _ msg.AppendRecords, _ time.Duration, done func(msg.AppendedRecords, error)) {
+	done(msg.AppendedRecords{Records: []msg.AppendedRecord{{Err: msg.NotAnsweredf("there was no response")}}}, nil)
+}
+
+func TestErrorsOfAppendNameTheirPartition(t *testing.T) {
+	for _, c := range []struct {
+		previous bool
+		topic    msg.TopicID
+		want     string
+	}{
+		{false, msg.TopicID{2}, "node 2, which leads the partition, can't be reached"},
+		{false, msg.TopicID{9}, "there is no such partition"},
+		{true, msg.TopicID{2}, "there was no response"},
+	} {
+		founded := metadata.ClusterFounded{ClusterID: "c", Level: metadata.BrokerLevel}
+		if c.previous {
+			founded.Level--
+		}
+		b, _ := newAdministeredBroker(t, founded,
+			metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", MinLevel: 1, MaxLevel: metadata.BrokerLevel}},
+			metadata.RaftIDsIssued{Next: 2},
+			metadata.TopicCreated{ID: msg.TopicID{2}, Name: "t"},
+			metadata.PartitionCreated{Topic: msg.TopicID{2}, Replicas: []metadata.Replica{{Node: 2, Directory: "d", RaftID: 1}}})
+		b.o.Calls, b.o.PreviousAppender = remote.NewCalls(deadLinks{}, b.o.Clock), failingAppender{}
+		got, q := &model.Error{}, msg.AppendRecords{Partition: msg.TopicPartition{Topic: c.topic}}
+		b.Append("t", q, time.Second, func(a msg.AppendedRecords, err error) {
+			got = model.ErrorOf(append(a.Records, msg.AppendedRecord{Err: err})[0].Err)
+		})
+		b.o.Clock.(*clock.Virtual).Advance(time.Minute)
+		if want := "publishing to partition 0 of t: " + c.want; got == nil || !strings.HasPrefix(got.Message, want) {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+}
