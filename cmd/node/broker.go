@@ -13,7 +13,6 @@ import (
 // openBroker creates the API on which all protocols build. The node's image must be up to date.
 func (n *Node) openBroker() error {
 	controller := n.adminClient()
-	n.gateways.admin.Store(controller)
 	o := broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.Watch, At: n.actors.system.At,
 		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers,
@@ -31,6 +30,7 @@ func (n *Node) openBroker() error {
 		o.PreviousAppender, o.PreviousReader = n.gateways.previous, n.gateways.previous
 	}
 	n.gateways.broker.Store(broker.New(o))
+	n.gateways.admin.Store(controller) // last: it opens /admin, whose forks use the broker
 	return nil
 }
 

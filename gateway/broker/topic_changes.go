@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -76,6 +77,17 @@ func createdIDs(q *msg.CreateTopics) (ids []msg.TopicID) {
 		}
 	}
 	return ids
+}
+
+// AwaitFork is admin.Client.Fork for an authorized request. It also waits for the new topic's leaders, like AwaitLeaders.
+func (b *Broker) AwaitFork(ctx context.Context, q admin.ForkTopic) (*admin.ForkedTopic, error) {
+	forked, err := b.o.Admin.Fork(ctx, q)
+	if err == nil && !q.ValidateOnly {
+		led := make(chan struct{})
+		b.AwaitLeaders([]msg.TopicID{forked.ID}, func() { close(led) })
+		<-led
+	}
+	return forked, err
 }
 
 // DeleteTopics deletes topics. done gets the outcome for each, or an error for the whole request.

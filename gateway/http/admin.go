@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/input"
@@ -73,8 +74,9 @@ type Failure struct {
 // administration handles the requests below /admin.
 type administration struct {
 	access *access
-	// client returns nil while the node is starting.
+	// client returns nil while the node is starting. After that broker has a result, too.
 	client          func() *admin.Client
+	broker          func() *broker.Broker
 	recoverMetadata func(context.Context) error
 	verifyLogs      func(ctx context.Context, rate int64, report func(Verified)) error
 }

@@ -67,10 +67,10 @@ func readFork(w http.ResponseWriter, q *http.Request) (f Fork, err error) {
 }
 
 func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {
-	a.started(func(c *admin.Client, q *http.Request) (any, error) { return a.fork(c, w, q) })(w, q)
+	a.started(func(_ *admin.Client, q *http.Request) (any, error) { return a.fork(w, q) })(w, q)
 }
 
-func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Request) (any, error) {
+func (a *administration) fork(w http.ResponseWriter, q *http.Request) (any, error) {
 	source := q.PathValue("topic")
 	if a.access.isStranger(q) {
 		return nil, &missingRight{"READ on TOPIC " + source + " and CREATE on the new one", kerr.TopicAuthorizationFailed}
@@ -83,9 +83,8 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 	if lacked := rights.LackedForFork(a.access.authority, clientOf(q), source, f.Topic); lacked != nil {
 		return nil, &missingRight{strings.Join(lacked, " and "), kerr.TopicAuthorizationFailed}
 	}
-	forked, err := c.Fork(q.Context(), admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends, Configs: f.Configs,
-		OnlyConfigs:  f.OnlyConfigs,
-		ValidateOnly: f.ValidateOnly})
+	forked, err := a.broker().AwaitFork(q.Context(), admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends, Configs: f.Configs,
+		OnlyConfigs: f.OnlyConfigs, ValidateOnly: f.ValidateOnly})
 	if err != nil {
 		return nil, err
 	}

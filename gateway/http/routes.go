@@ -153,7 +153,7 @@ func routes(o Options, gate *access) []route {
 		all = append(all, route{pattern: "/debug/pprof/", needs: []need{alterCluster}, profiles: true, answer: profiles()})
 	}
 	if o.Admin != nil {
-		a := &administration{access: gate, client: o.Admin, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs}
+		a := &administration{access: gate, client: o.Admin, broker: o.Broker, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs}
 		all = append(all, a.routes()...)
 	}
 	return all

@@ -43,7 +43,7 @@ type Options struct {
 	Limitations func() []string
 	// Metrics provides the metrics for /metrics.
 	Metrics prometheus.Gatherer
-	// Admin returns the client for requests to the controller, or nil while the node is starting. If the function
+	// Admin returns the client for requests to the controller, or nil as long as Broker does. If the function
 	// itself is nil, /admin is disabled. AdminAnywhere accepts admin requests from other machines, too.
 	Admin         func() *admin.Client
 	AdminAnywhere bool

@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -66,7 +65,7 @@ const (
 )
 
 // Fork creates a topic that shares the records of another one. Either the whole topic is created, or nothing. It blocks
-// until the new partitions have leaders. ctx ends only the search for the point, which may read the whole source.
+// until then. ctx ends only the search for the point, which may read the whole source.
 func (c *Client) Fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	for attempt := 1; ; attempt++ {
 		forked, err := c.fork(ctx, q)
@@ -123,7 +122,6 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
 	}
 	forked.Warnings = warnings
-	c.awaitLeaders(forked)
 	return forked, nil
 }
 
@@ -293,19 +291,4 @@ func (f *partitionFork) prepare() (p msg.PreparedPartition, err error) {
 func (f *partitionFork) ask(node msg.NodeID, answers chan<- preparedReplica) {
 	q := f.request
 	go func() { answers <- preparedReplica{node, &q, f.client.request(node, msg.PartitionName(f.of), &q)} }()
-}
-
-// awaitLeaders waits until the partitions of a new topic have leaders, for imageWait at most.
-func (c *Client) awaitLeaders(t *ForkedTopic) {
-	led := func() bool {
-		for p := range t.Partitions {
-			if at, _ := c.Directory.Leadership(msg.TopicPartition{Topic: t.ID, Partition: int32(p)}); at.Leader == msg.NoNode {
-				return false
-			}
-		}
-		return true
-	}
-	done := make(chan struct{})
-	clock.Until(c.Clock, c.Clock.Now().Add(imageWait), imageAgain, led, func() { close(done) })
-	<-done
 }

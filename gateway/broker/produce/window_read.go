@@ -54,6 +54,10 @@ func (q *Queue) installWindow(read *window, epoch int32, err error) {
 
 // readWindow reads the ids of a partition's last records. It treats all of them as if they had arrived now: their time
 // of arrival is not known, because records may have timestamps of their own.
+//
+// It does not use package fetch, which drops markers and takes a transaction for committed unless it is listed as aborted. Here an id
+// counts only with its commit marker, or a message could be dropped as the duplicate of an aborted record. The ids of open transactions
+// are needed, too, and all must come from the one view whose epoch the window gets.
 func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory) (*window, error) {
 	r := newWindowReader(now, m)
 	s := view.State()
