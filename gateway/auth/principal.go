@@ -38,3 +38,11 @@ type Client struct {
 	// Mechanism and TokenID are those of the client's Session. Mechanism is "" if the client has not logged in.
 	Mechanism, TokenID string
 }
+
+// PrincipalOf returns whose share of a limit a client uses. A nil client uses that of Anonymous.
+func PrincipalOf(c *Client) Principal {
+	if c == nil {
+		return Anonymous
+	}
+	return c.Principal
+}

@@ -24,10 +24,7 @@ const (
 // AdminSlot reserves a place among the administrative requests in flight. A protocol whose connections don't bound their requests takes
 // one before it decodes a request, and releases it with the response. request names the request in the error.
 func (b *Broker) AdminSlot(client *auth.Client, request string) (*budget.Reservation, error) {
-	principal := auth.Anonymous
-	if client != nil {
-		principal = client.Principal
-	}
+	principal := auth.PrincipalOf(client)
 	slot := b.administering.For(principal)
 	if !slot.TryGrow(1) {
 		return nil, msg.Errorf(kerr.ThrottlingQuotaExceeded,

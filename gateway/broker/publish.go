@@ -62,11 +62,7 @@ func (b *Broker) PreparePublish(c *auth.Client, topic string, done func(error)) 
 // Publish appends records to a topic as a producer.Publication, after PreparePublish. The records must not be changed until done
 // is called, which happens once, on any goroutine. cancel makes that happen at once, with what is known by then.
 func (b *Broker) Publish(c *auth.Client, topic string, records []model.Outgoing, done func([]model.Published, error)) (cancel func()) {
-	owner := auth.Anonymous
-	if c != nil {
-		owner = c.Principal
-	}
-	p := b.producer.Begin(owner, topic, records, publishTimeout, done)
+	p := b.producer.Begin(auth.PrincipalOf(c), topic, records, publishTimeout, done)
 	b.PreparePublish(c, topic, func(err error) {
 		if err == nil {
 			err = b.chargeProduced(c, p.Size())

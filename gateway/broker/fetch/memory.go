@@ -35,7 +35,7 @@ func (r *Reader) memoryFor(c *auth.Client, q *Request) *memory {
 	if q.Replay {
 		return &memory{reader: r, lent: unlimited{}}
 	}
-	return &memory{reader: r, principal: principalOf(c), lent: q.Lent, held: q.Held}
+	return &memory{reader: r, principal: auth.PrincipalOf(c), lent: q.Lent, held: q.Held}
 }
 
 // unlimited is the memory of a replay.

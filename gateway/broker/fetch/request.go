@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/wal/record"
@@ -85,13 +84,6 @@ func (q *Request) rule() *rights.Rule {
 		return rights.SeeOffsets
 	}
 	return rights.Consume
-}
-
-func principalOf(c *auth.Client) auth.Principal {
-	if c == nil {
-		return auth.Anonymous
-	}
-	return c.Principal
 }
 
 // Result is what a read has found. It must be released.

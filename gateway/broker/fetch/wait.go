@@ -107,7 +107,7 @@ func (r *Reader) add(w *Wait, limit time.Duration) bool {
 		at = &watched{waits: map[*Wait]struct{}{}, slots: budget.New(2 * maxWaiting)}
 	}
 	if w.key.leader == r.o.Node {
-		w.slot, w.nodeSlot = at.slots.For(principalOf(w.client)), r.waiting.For(principalOf(w.client))
+		w.slot, w.nodeSlot = at.slots.For(auth.PrincipalOf(w.client)), r.waiting.For(auth.PrincipalOf(w.client))
 		if !w.slot.TryGrow(1) || !w.nodeSlot.TryGrow(1) {
 			w.slot.Release()
 			return false

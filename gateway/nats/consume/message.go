@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"cmp"
 	"encoding/base64"
 	"strconv"
 	"unicode/utf8"
@@ -104,18 +103,9 @@ func appendText(h []byte, r *record.Record) []byte {
 			h = wire.AppendField(h, f.Key, string(f.Value))
 			continue
 		}
-		text := encoded([]byte(f.Key))
-		if f.Value != nil {
-			text += " " + encoded(f.Value)
-		}
-		h = wire.AppendField(h, protocol.EncodedHeader, text)
+		h = wire.AppendField(h, protocol.EncodedHeader, protocol.EncodeHeader(f.Key, f.Value))
 	}
 	return h
-}
-
-// encoded encodes a name or a value for protocol.EncodedHeader.
-func encoded(b []byte) string {
-	return cmp.Or(base64.StdEncoding.EncodeToString(b), protocol.EncodedNothing)
 }
 
 // printable reports whether bytes can be sent unchanged as a header value: UTF-8 without control characters or outer

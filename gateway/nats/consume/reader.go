@@ -60,12 +60,7 @@ type fetchRequest struct {
 	wait   *fetch.Wait // the latest one, or nil
 }
 
-func (q *fetchRequest) principal() auth.Principal {
-	if q.from == nil {
-		return auth.Anonymous
-	}
-	return q.from.Principal
-}
+func (q *fetchRequest) principal() auth.Principal { return auth.PrincipalOf(q.from) }
 
 // Bytes implements msg.Message.
 func (q *fetchRequest) Bytes() int { return q.bytes }

@@ -85,10 +85,7 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 	}
 	r := &request{api: api, from: from, verb: protocol.Parse(string(m.Subject)).Verb, reply: bytes.Clone(m.Reply),
 		body: bytes.Clone(m.Payload)}
-	principal := auth.Anonymous
-	if from != nil {
-		principal = from.Principal
-	}
+	principal := auth.PrincipalOf(from)
 	r.memory, r.turn = api.o.Expansion.For(principal), api.turns.For(principal)
 	answer := verbs[r.verb]
 	if answer == nil {

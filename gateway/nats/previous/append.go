@@ -104,7 +104,6 @@ func parseAck(m *wire.Message) msg.AppendedRecord {
 
 // headerOf returns the header of the message for a record whose last header is its id.
 func headerOf(r *record.Record) []byte {
-	encode := func(b []byte) string { return cmp.Or(base64.StdEncoding.EncodeToString(b), protocol.EncodedNothing) }
 	h := wire.AppendField(wire.AppendHeader(nil), protocol.Timestamp, strconv.FormatInt(r.Timestamp, 10))
 	if r.Key != nil {
 		h = wire.AppendField(h, protocol.KeyBase64, base64.StdEncoding.EncodeToString(r.Key))
@@ -117,11 +116,7 @@ func headerOf(r *record.Record) []byte {
 			h = wire.AppendField(h, protocol.MessageID, string(f.Value))
 			break
 		}
-		text := encode([]byte(f.Key))
-		if f.Value != nil {
-			text += " " + encode(f.Value)
-		}
-		h = wire.AppendField(h, protocol.EncodedHeader, text)
+		h = wire.AppendField(h, protocol.EncodedHeader, protocol.EncodeHeader(f.Key, f.Value))
 	}
 	return wire.EndHeader(h)
 }

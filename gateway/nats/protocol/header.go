@@ -1,6 +1,8 @@
 package protocol
 
 import (
+	"cmp"
+	"encoding/base64"
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -39,6 +41,15 @@ const (
 	// ErrorName marks an error answer. It has the error's name; the payload has the Error as JSON.
 	ErrorName = "Troupe-Error"
 )
+
+// EncodeHeader returns the value of EncodedHeader for a record header.
+func EncodeHeader(name string, value []byte) string {
+	text := cmp.Or(base64.StdEncoding.EncodeToString([]byte(name)), EncodedNothing)
+	if value != nil {
+		text += " " + cmp.Or(base64.StdEncoding.EncodeToString(value), EncodedNothing)
+	}
+	return text
+}
 
 // Reserved reports whether a header name belongs to this protocol or to NATS, so that such a header is not stored with
 // the record. Callers make an exception for MessageID, which is stored.
