@@ -168,14 +168,17 @@ func (l *lane) appended(a msg.AppendedRecords, err error) {
 		err = produce.InPartition(l.topic, l.at.Partition,
 			msg.NotAnsweredf("the leader has responded for %d of %d records; whether they were appended is unknown", n, len(l.batch)))
 	}
-	var failed, invalid []int
-	repeat, wasUnsure := false, l.unsure
-	running := l.whileRunning(func() { failed, invalid, repeat = l.note(&a, err) })
-	if running && repeat {
+	var repeat, invalid []int
+	wasUnsure := l.unsure
+	running := l.whileRunning(func() { repeat, invalid = l.note(&a, err) })
+	if len(repeat) > 0 {
+		if len(invalid) > 0 { // they are sifted as a batch of their own, whose outcome is certain
+			l.batches = slices.Insert(l.batches, 0, invalid)
+		}
 		if !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
 			l.pause = 0
 		}
-		l.batch, l.pause = failed, min(max(2*l.pause, retryInterval), maxRetryInterval)
+		l.batch, l.pause = repeat, min(max(2*l.pause, retryInterval), maxRetryInterval)
 		l.o.Clock.AfterFunc(l.pause, l.attempt)
 		return
 	}
@@ -189,9 +192,9 @@ func (l *lane) appended(a msg.AppendedRecords, err error) {
 	}
 }
 
-// note sets the outcomes of the batch's records. It returns those that have failed, those among them that may be invalid, and whether
-// to send the failed ones again. That must not put one behind a later record. The caller holds mu.
-func (l *lane) note(a *msg.AppendedRecords, err error) (failed, invalid []int, repeat bool) {
+// note sets the outcomes of the batch's records. Of those that have failed, it returns the ones to send again, unless that would
+// put one behind a later record, and the ones that may be invalid. The caller holds mu.
+func (l *lane) note(a *msg.AppendedRecords, err error) (repeat, invalid []int) {
 	wasUnsure, overtaken := l.unsure, false
 	for i, index := range l.batch {
 		one := msg.AppendedRecord{Offset: a.Base + int64(i), Timestamp: a.AppendTime, Duplicate: a.Duplicate, Err: err}
@@ -204,22 +207,27 @@ func (l *lane) note(a *msg.AppendedRecords, err error) (failed, invalid []int, r
 		if one.Err == nil {
 			*out = model.Published{Ack: model.Ack{Partition: l.at.Partition, Offset: one.Offset, Timestamp: one.Timestamp,
 				Duplicate: one.Duplicate}}
-			overtaken = overtaken || len(failed) > 0 && !one.Duplicate
+			overtaken = overtaken || len(repeat) > 0 && !one.Duplicate
 			continue
 		}
-		failed, out.Err = append(failed, index), produce.RecordError(one.Err)
+		out.Err = produce.RecordError(one.Err)
 		switch {
 		case isUnsettled(one.Err):
-			l.unsure, repeat = true, true
+			l.unsure, repeat = true, append(repeat, index)
 			continue
 		case wasUnsure && !errors.Is(one.Err, kerr.UnknownTopicOrPartition):
 			out.Err = msg.NotAnsweredf("whether an earlier attempt has appended the record is unknown; the last one failed: %v", one.Err)
 		case isAboutRecords(one.Err):
 			invalid = append(invalid, index)
 		}
-		repeat = repeat || isPassing(one.Err)
+		if isPassing(one.Err) {
+			repeat = append(repeat, index)
+		}
 	}
-	return failed, invalid, repeat && !overtaken
+	if overtaken {
+		return nil, invalid
+	}
+	return repeat, invalid
 }
 
 // isUnsettled reports whether a batch may have been appended, or may still be, although there was an error.

@@ -32,8 +32,13 @@ type world struct {
 	ids, end int64
 }
 
-// errSilent in a script means that the response is lost, and errFirst that only the first record fails, without being appended.
-var errSilent, errFirst = errors.New("silent"), errors.New("first")
+// errSilent in a script means that the response is lost.
+var errSilent = errors.New("silent")
+
+// errEach in a script has an error for each record. Those with nil are appended.
+type errEach []error
+
+func (errEach) Error() string { return "each" }
 
 func newWorld(t *testing.T, script ...error) *world {
 	draft := metadata.Empty().Draft()
@@ -78,17 +83,20 @@ func (w *world) append(_ string, q msg.AppendRecords, timeout time.Duration, don
 	if err == nil {
 		w.end += int64(b.Count())
 	}
-	w.mu.Unlock()
-	switch err {
-	case errSilent:
-		time.AfterFunc(timeout, func() { done(a, kerr.RequestTimedOut) })
-	case errFirst:
-		a.Records = make([]msg.AppendedRecord, b.Count())
-		a.Records[0].Err = kerr.LeaderNotAvailable
-		done(a, nil)
-	default:
-		done(a, err)
+	if each, is := err.(errEach); is {
+		for _, err := range each {
+			if a.Records = append(a.Records, msg.AppendedRecord{Offset: w.end, Err: err}); err == nil {
+				w.end++
+			}
+		}
+		err = nil
 	}
+	w.mu.Unlock()
+	if err == errSilent {
+		time.AfterFunc(timeout, func() { done(a, kerr.RequestTimedOut) })
+		return
+	}
+	done(a, err)
 }
 
 // begin publishes a record for each letter. In capitals they have ids, B is as large as a batch, and x is from the distant future.
@@ -145,7 +153,10 @@ func TestBatchesAreRepeatedWithoutDuplicatesAndInOrder(t *testing.T) {
 			[]error{kerr.MessageTooLarge, kerr.MessageTooLarge}, "abc", "MESSAGE_TOO_LARGE 0 1", "abc/1.0 a/1.0 bc/1.0"},
 		"records with ids need no producer": {
 			[]error{errSilent, kerr.FencedLeaderEpoch}, "AC", "0 1", "AC/-1.-1 AC/-1.-1 AC/-1.-1"},
-		"an overtaken record stays failed": {[]error{errFirst}, "AC", "LEADER_NOT_AVAILABLE 0", "AC/-1.-1"},
+		"an overtaken record stays failed": {[]error{errEach{kerr.LeaderNotAvailable, nil}}, "AC", "LEADER_NOT_AVAILABLE 0", "AC/-1.-1"},
+		"an invalid record that is overtaken prevents no retry of later ones": {
+			[]error{errEach{kerr.MessageTooLarge, nil, kerr.NotEnoughReplicasAfterAppend}, nil, errEach{kerr.MessageTooLarge}},
+			"ACD", "MESSAGE_TOO_LARGE 0 1", "ACD/-1.-1 D/-1.-1 A/-1.-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
