@@ -36,9 +36,11 @@ func (n *Node) servePublishers(context.Context) error {
 	return nil
 }
 
-// servesNATSRequests reports whether this node handles requests of the NATS API. A node with only an HTTP listener does, too: NATS
-// clients of other nodes reach its partitions that way, and so do the HTTP clients of nodes below metadata.BrokerLevel.
-func (n *Node) servesNATSRequests() bool { return n.o.NATS != "" || n.listeners.http != nil }
+// servesNATSRequests reports whether this node handles requests of the NATS API. A node without a listener for NATS clients does if it
+// has routes: NATS clients of other nodes reach its partitions that way, and so do their HTTP clients below metadata.BrokerLevel.
+func (n *Node) servesNATSRequests() bool {
+	return n.o.NATS != "" || n.o.Routes != "" || n.listeners.http != nil
+}
 
 // ledPartitions lists the partitions that this node leads. Later changes are reported as they happen.
 func (n *Node) ledPartitions() []msg.TopicPartition {

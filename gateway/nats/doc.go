@@ -7,8 +7,10 @@
 // access lets clients log in, and checks their rights; wire speaks the NATS protocol to the NATS server that runs in each
 // node; payload bounds what JSON requests expand to.
 //
-// A client that is connected to any node reaches every partition and every group. Errors have Kafka's codes and names.
-// One client must never block another.
+// A client that is connected to any node reaches every partition and every group, also on nodes without a listener for NATS
+// clients. That needs the routes between the nodes: if the client's node or a partition's leader runs with --nats-routes off, publishing
+// and fetching fail with LEADER_NOT_AVAILABLE, and a tail lacks that partition. Errors have Kafka's codes and names. One client must
+// never block another.
 //
 // # Connect
 //

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/led"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -58,12 +59,16 @@ func (c *Consumers) leaderOf(asked string) (here *reader, elsewhere string, err 
 	if !ok || !topic.Has(at.Partition) {
 		return nil, "", fetch.Missing(at.Topic, at.Partition)
 	}
-	if here = c.localReader(msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}); here != nil {
+	id := msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}
+	if here = c.localReader(id); here != nil {
 		return here, "", nil
 	}
 	elsewhere = protocol.LeaderFetchSubject(at.Topic, at.Partition)
-	if !c.o.HasSubscribers(elsewhere) {
-		return nil, "", fetch.NoLeader(at.Topic, at.Partition)
+	if c.o.HasSubscribers(elsewhere) {
+		return nil, elsewhere, nil
 	}
-	return nil, elsewhere, nil
+	if why := led.MissingRoute(c.o.Image(), c.o.Node, c.o.Broker.Leadership(id).Leader); why != "" {
+		return nil, "", msg.Errorf(kerr.LeaderNotAvailable, "reading partition %d of %s: %s", at.Partition, at.Topic, why)
+	}
+	return nil, "", fetch.NoLeader(at.Topic, at.Partition)
 }

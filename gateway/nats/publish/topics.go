@@ -7,6 +7,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/produce"
+	"github.com/troupe/troupe/gateway/nats/led"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -83,8 +84,8 @@ func (api *API) route(p *parsedMessage) (*route, error) {
 func (api *API) send(r *route, p *parsedMessage) {
 	partition := r.pick(api, p)
 	id := msg.TopicPartition{Topic: r.topic.ID, Partition: partition}
-	led, known := api.o.Directory.Leadership(id)
-	if known && led.Leader == api.o.Node {
+	at, known := api.o.Directory.Leadership(id)
+	if known && at.Leader == api.o.Node {
 		api.appender(id, r.topic.Name).accept(p)
 		return
 	}
@@ -93,13 +94,21 @@ func (api *API) send(r *route, p *parsedMessage) {
 		subject = protocol.LeaderSubject(r.topic.Name, partition)
 		r.subjects[partition] = subject
 	}
-	if !known || led.Leader == msg.NoNode || !api.o.HasSubscribers(subject) {
-		api.refuseTo(p.message.Reply, produce.ErrNoLeader(r.topic.Name, partition))
+	if !known || at.Leader == msg.NoNode || !api.o.HasSubscribers(subject) {
+		api.refuseTo(p.message.Reply, api.errUnreachable(r.topic.Name, id))
 		return
 	}
-	if err := api.forward(led.Leader, subject, p.message); err != nil {
+	if err := api.forward(at.Leader, subject, p.message); err != nil {
 		api.refuseTo(p.message.Reply, err)
 	}
+}
+
+// errUnreachable returns the error for a partition to whose subject no leader subscribes.
+func (api *API) errUnreachable(topic string, id msg.TopicPartition) error {
+	if why := led.MissingRoute(api.image, api.o.Node, api.o.Broker.Leadership(id).Leader); why != "" {
+		return msg.Errorf(kerr.LeaderNotAvailable, "publishing to partition %d of %s: nothing was appended; %s", id.Partition, topic, why)
+	}
+	return produce.ErrNoLeader(topic, id.Partition)
 }
 
 // pick returns the partition for a message.

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// Node 1 has the NATS client. Nodes 2 and 3 serve only Kafka clients, and lead partitions 0 and 1. Node 3 has no routes.
+func TestNATSClientsReachEveryLeaderThatHasRoutes(t *testing.T) {
+	o := withPeers(options(t, t.TempDir()))
+	o.NATS, o.Routes = "127.0.0.1:0", "127.0.0.1:0"
+	first := start(t, o)
+	for i, routes := range []string{"127.0.0.1:0", ""} {
+		o = withPeers(options(t, t.TempDir()), first.PeerAddr())
+		o.ID, o.HTTP, o.Routes = msg.NodeID(i+2), "", routes
+		start(t, o)
+	}
+	created := make(chan error, 1)
+	admin.Decide(first.gateways.admin.Load(), time.Minute, func() *msg.CreateTopics {
+		return &msg.CreateTopics{Topics: []*msg.NewTopic{
+			{Name: "t", Partitions: -1, ReplicationFactor: -1, Assignment: [][]msg.NodeID{{2}, {3}}},
+		}}
+	}, func(_ *msg.CreateTopics, err error) { created <- err })
+	if err := <-created; err != nil {
+		t.Fatal(err)
+	}
+	c, err := nats.Connect(first.NATSAddr(), nats.Timeout(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	const remedy = "restart node 3 with --nats-routes"
+	for _, q := range []struct{ subject, body, response, failure string }{
+		{subject: "troupe.t.p0", body: "apples", response: `"offset":0,`},
+		{subject: "troupe.fetch.t.p0", body: `{"offset":0}`, response: "apples"},
+		{subject: "troupe.t.p1", body: "pears", failure: remedy},
+		{subject: "troupe.fetch.t.p1", body: `{"offset":0}`, failure: remedy},
+	} {
+		awaitReason(t, q.subject, func() error { // a response is lost while the route is being set up
+			m, err := c.RequestMsg(&nats.Msg{Subject: q.subject, Header: nats.Header{msg.MessageIDHeader: {"a"}}, Data: []byte(q.body)},
+				10*time.Second)
+			if err == nil && (m.Header.Get(protocol.ErrorName) != "" || !strings.Contains(string(m.Data), q.response)) {
+				return errors.New(string(m.Data))
+			}
+			return err
+		}, q.failure)
+	}
+}
