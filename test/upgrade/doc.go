@@ -3,7 +3,7 @@
 // The earlier release's binary is built from its commit:
 //
 //	git worktree add /tmp/earlier COMMIT && (cd /tmp/earlier && go build -o /tmp/troupe-earlier ./cmd/troupe)
-//	go test ./test/upgrade -v -upgrade.from /tmp/troupe-earlier
+//	go test ./test/upgrade -v -timeout 30m -upgrade.from /tmp/troupe-earlier
 //
 // TestClientsWorkWhileNodesAreUpgraded and TestClusterGoesBackToTheEarlierRelease are for releases without transactions,
 // TestTransactionsEndWhileNodesAreUpgraded is for those with them, and TestTopicsAreCreatedWhileNodesAreUpgraded for all.

@@ -22,7 +22,8 @@ import (
 
 // TestAllProtocolsWorkWhileNodesAreUpgraded gives each of three nodes clients of Kafka's protocol, NATS, the REST API and the schema
 // registry, and upgrades one node after the other. The feature level rises with the last one, while the others have requests in flight.
-// After each step all clients make progress. Every acknowledged record is stored once and reaches every reader, and an id names one schema.
+// While the releases are mixed, a leader of each is killed and restarted. After each step the clients of all running nodes make progress.
+// Every acknowledged record is stored once and reaches every reader, and an id names one schema.
 func TestAllProtocolsWorkWhileNodesAreUpgraded(t *testing.T) {
 	if *from == "" {
 		t.Skip("needs -upgrade.from, the binary of an earlier release")
@@ -52,7 +53,7 @@ func TestAllProtocolsWorkWhileNodesAreUpgraded(t *testing.T) {
 		"Kafka member": w.joinKafka, "NATS member": w.joinNATS, "REST member": w.joinREST, "REST reader": w.fetchREST,
 	})()
 
-	w.awaitProgress("before the upgrade")
+	w.awaitProgress("before the upgrade", noNode)
 	for i, n := range nodes {
 		awaitReplicas(t, bootstrap, len(nodes))
 		if err := n.Stop(); err != nil {
@@ -60,7 +61,18 @@ func TestAllProtocolsWorkWhileNodesAreUpgraded(t *testing.T) {
 		}
 		current(n)
 		n.Restart()
-		w.awaitProgress(fmt.Sprintf("after the upgrade of %d nodes", i+1))
+		w.awaitProgress(fmt.Sprintf("after the upgrade of %d nodes", i+1), noNode)
+		if i+1 == len(nodes) {
+			break
+		}
+		for _, victim := range []int{i, i + 1} { // of this release, and of the earlier one
+			awaitReplicas(t, bootstrap, len(nodes))
+			w.awaitLeadership(kadm.NewClient(cl), victim)
+			nodes[victim].Kill()
+			w.awaitProgress(fmt.Sprintf("with %d nodes upgraded and node %d killed", i+1, victim+1), victim)
+			nodes[victim].Restart()
+			w.awaitProgress(fmt.Sprintf("with %d nodes upgraded and node %d restarted", i+1, victim+1), noNode)
+		}
 	}
 	w.await(func() error {
 		for i, n := range nodes {
@@ -70,7 +82,7 @@ func TestAllProtocolsWorkWhileNodesAreUpgraded(t *testing.T) {
 		}
 		return nil
 	})
-	w.awaitProgress("at the new feature level")
+	w.awaitProgress("at the new feature level", noNode)
 	stopWriters()
 	w.checkRecords()
 	w.checkSchemas()
@@ -80,6 +92,8 @@ const (
 	orders = "orders"
 	// patience is how long all clients may take to make progress. A group may first have to give up a member of a restarted node.
 	patience = 3 * time.Minute
+	// noNode is the index of no node.
+	noNode = -1
 )
 
 // endpoints are the URLs of a node.
@@ -168,7 +182,26 @@ func (w *workload) await(check func() error) {
 	}
 }
 
-func (w *workload) awaitProgress(when string) {
+// awaitLeadership elects the preferred leaders until a node leads a partition of the topic.
+func (w *workload) awaitLeadership(admin *kadm.Client, node int) {
+	w.Helper()
+	w.await(func() error {
+		topics, err := admin.ListTopicsWithInternal(w.Context())
+		if err != nil {
+			return err
+		}
+		for _, p := range topics[orders].Partitions {
+			if int(p.Leader) == node+1 {
+				return nil
+			}
+		}
+		_, err = admin.ElectLeaders(w.Context(), kadm.ElectPreferredReplica, topics.TopicsSet())
+		return fmt.Errorf("node %d leads no partition of %s, want at least one; the last election's error: %v", node+1, orders, err)
+	})
+}
+
+// awaitProgress waits for all clients but those of the node that is down.
+func (w *workload) awaitProgress(when string, down int) {
 	w.Helper()
 	var before []int64
 	for _, s := range w.clients {
@@ -176,13 +209,13 @@ func (w *workload) awaitProgress(when string) {
 	}
 	w.await(func() error {
 		for i, s := range w.clients {
-			if got := s.successes.Load() - before[i]; got < 30 {
+			if got := s.successes.Load() - before[i]; got < 30 && s.node != down {
 				return fmt.Errorf("%s, the %s has had %d successes, want 30; its last error: %v", when, s.name, got, s.lastError.Load())
 			}
 		}
 		return nil
 	})
-	w.Logf("%s, all %d clients make progress; %d values were sent", when, len(w.clients), w.values.Load())
+	w.Logf("%s, the clients make progress; %d values were sent", when, w.values.Load())
 }
 
 // checkRecords waits until all readers have all acknowledged records. fetchREST, which reads the whole topic, reports duplicates.
