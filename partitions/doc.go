@@ -43,5 +43,6 @@
 //	unsafe.go      continues with one replica after the majority is lost
 //	cleaner.go     has the logs of compacted topics compacted: cleaner_log.go is the partition's part, cleaner_pass.go does it
 //	snapshot.go    explains the transfer of log files, and which file does what
+//	logs_actor.go  reports the offsets of the logs that are led here, many in one request
 //	verify.go      reads all logs to find damage
 package partitions

@@ -1,6 +1,11 @@
 package node
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"net"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // KafkaAddr returns the bound address of the first listener for Kafka clients.
 func (n *Node) KafkaAddr() string { return n.listeners.kafka[0].address() }
@@ -49,4 +54,33 @@ func (n *Node) WebSocketAddr() string {
 		return webSocket
 	}
 	return n.network.bus.WebSocketAddress()
+}
+
+// onLocalhost reports whether a listener is on loopback and is advertised as localhost.
+func onLocalhost(l Listener) bool {
+	bound, _, _ := net.SplitHostPort(l.Bind) // Check has parsed them
+	if l.Advertise == "" {
+		return isLocalhost(bound)
+	}
+	advertised, _, _ := net.SplitHostPort(l.Advertise)
+	return isLocalhost(advertised) && isLoopback(bound)
+}
+
+func isLoopback(host string) bool {
+	ip := net.ParseIP(host)
+	return isLocalhost(host) || ip != nil && ip.IsLoopback()
+}
+
+// isRemote reports whether a seed's address is not on loopback.
+func isRemote(seed string) bool {
+	host, _, _ := net.SplitHostPort(seed)
+	return !isLoopback(host)
+}
+
+func isLocalhost(host string) bool { return strings.EqualFold(host, "localhost") }
+
+// withHost replaces the host of an address HOST:PORT.
+func withHost(host, address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return net.JoinHostPort(host, port)
 }

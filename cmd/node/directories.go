@@ -1,9 +1,7 @@
 package node
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"strconv"
@@ -11,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/kafka"
@@ -47,14 +46,14 @@ func (n *Node) openOtherDirectories() error {
 	o.OpenStore = func(path string, failed func(error)) (*wal.Store, error) {
 		store, err := n.openStore(path, failed)
 		if id, created := isNew[path]; created && err == nil {
-			err = identifyOtherDirectory(store, path, id)
+			err = datadir.IdentifyOther(store, path, id)
 		}
 		return store, err
 	}
 	for _, path := range append([]string{n.o.Dir}, n.o.OtherDirs...) {
 		d := directories.Directory{ID: own.Directory, Path: absolute(path)}
 		if len(o.Directories) > 0 {
-			id, known, err := readOtherDirectory(d.Path, *own)
+			id, known, err := datadir.ReadOther(d.Path, *own)
 			if err != nil && !errors.As(err, new(*fs.PathError)) && !errors.Is(err, bootstrap.ErrDamaged) {
 				return err
 			}
@@ -82,40 +81,6 @@ func absolute(path string) string {
 		return abs
 	}
 	return path
-}
-
-// readOtherDirectory creates the directory if necessary, and reads whose it is. known is false if it is new. Errors of the
-// file system are *fs.PathErrors.
-func readOtherDirectory(dir string, first bootstrap.Identity) (id bootstrap.OtherDirectory, known bool, err error) {
-	if err := makeDirectory(dir); err != nil {
-		return id, false, fmt.Errorf("creating a data directory: %w", err)
-	}
-	text, path, err := readIdentityFile(dir)
-	if text == nil || err != nil {
-		return id, false, err
-	}
-	id, err = bootstrap.ParseOtherDirectory(text, path, first)
-	return id, err == nil, err
-}
-
-// identifyOtherDirectory records whose directory it is, in a directory that has no logs yet.
-func identifyOtherDirectory(store *wal.Store, dir string, id bootstrap.OtherDirectory) error {
-	logs, err := store.Logs()
-	if err == nil && len(logs) > 0 {
-		err = fmt.Errorf("%s holds %d logs but no %s, which says to which node they belong; restore that file, or empty the directory", dir,
-			len(logs), identityFile)
-	}
-	var text []byte
-	if err == nil {
-		text, err = json.Marshal(id)
-	}
-	if err == nil {
-		err = writeDurably(filepath.Join(dir, identityFile), append(text, '\n'))
-	}
-	if err != nil {
-		return errors.Join(err, store.Close())
-	}
-	return nil
 }
 
 // reopenLog makes the partition of a log open the log again, if partitions are running.

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/wal"
 )
@@ -165,7 +166,7 @@ func TestDirectoryWithoutIdentityIsOffline(t *testing.T) {
 		t.Fatalf("the partitions are placed as %v, want one in each directory", at)
 	}
 	stop(t, n)
-	path := filepath.Join(o.OtherDirs[0], identityFile)
+	path := filepath.Join(o.OtherDirs[0], datadir.IdentityFile)
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

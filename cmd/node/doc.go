@@ -6,6 +6,16 @@
 // A clean stop answers all in-flight requests before it closes the logs. The node makes no decisions about the cluster:
 // the controller does, and the node carries them out.
 //
+// Beside the wiring, the package keeps what needs several parts of a running node:
+//
+//   - its options and their checks, its listeners, and the addresses that the bus dials (routes.go);
+//   - the steps of the start and the stop, with the wait for a cluster (joining.go), the first users (users.go), and the exit of a
+//     node whose replica of the metadata log was replaced (stale_replica.go);
+//   - readiness (ready.go, health.go), metrics, and the reports of partitions to the controller (reports.go).
+//
+// Three packages below this one don't know the Node: datadir has the files of a data directory, joining the requests between nodes
+// without a link, and replicas makes the partitions follow the metadata.
+//
 // A node starts in this order, and stops in the opposite one:
 //
 //	listeners bound      their ports are part of the registration; clients wait in the backlog

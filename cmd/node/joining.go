@@ -2,25 +2,22 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/cmd/node/joining"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
 
-// Timing of requests to seeds: seedTimeout is the deadline of a request to a seed. The pause between two rounds grows
-// from minSeedPause to maxSeedPause. joinTimeout is the deadline for joining a cluster through a seed.
+// The pause between two rounds of requests to the seeds grows from minSeedPause to maxSeedPause.
 const (
-	seedTimeout  = time.Second
 	minSeedPause = 20 * time.Millisecond
 	maxSeedPause = 200 * time.Millisecond
-	joinTimeout  = 10 * time.Second
 )
 
 // joinCluster makes the node a member of a cluster: the one recorded in its data directory, a new one if it has no
@@ -37,13 +34,13 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	f := bootstrap.Search{Self: id, Seeds: n.seeds()}
 	for pause := minSeedPause; ; pause = min(2*pause, maxSeedPause) {
-		f.Answers = n.askSeeds(ctx)
+		f.Answers = n.network.joining.AskSeeds(ctx)
 		v := f.Decide()
 		if v.Identity.IsMember() {
 			return n.becomeFounder(v.Identity)
 		}
 		if v.Join != "" {
-			v.Identity, v.Wait = n.join(ctx, v.Join)
+			v.Identity, v.Wait = n.network.joining.Join(ctx, v.Join)
 			f.FailedJoins++
 		}
 		if v.Identity.IsMember() {
@@ -66,7 +63,7 @@ func (n *Node) becomeFounder(id bootstrap.Identity) error {
 
 // saveMembership records the membership durably in the data directory.
 func (n *Node) saveMembership(id bootstrap.Identity) error {
-	if err := writeIdentity(n.o.Dir, id); err != nil {
+	if err := datadir.WriteIdentity(n.o.Dir, id); err != nil {
 		return err
 	}
 	n.member.identity.Store(&id)
@@ -81,106 +78,9 @@ func (n *Node) seeds() []string {
 	return slices.Compact(slices.Sorted(slices.Values(n.o.Seeds)))
 }
 
-// askSeeds asks all seeds at the same time which cluster they belong to. Seeds that do not answer are missing in the
-// result.
-func (n *Node) askSeeds(ctx context.Context) map[string]bootstrap.Answer {
-	ctx, cancel := context.WithTimeout(ctx, seedTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	answers := map[string]bootstrap.Answer{}
-	var requests sync.WaitGroup
-	for _, address := range n.seeds() {
-		requests.Go(func() {
-			answer, err := n.ask(ctx, address, bootstrap.ClusterRequest)
-			if err != nil {
-				n.logSeedError(address, err)
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			answers[address] = answer
-		})
-	}
-	requests.Wait()
-	return answers
-}
-
-// logSeedError logs why a seed has not answered. A refusal is a warning, once for each reason.
-func (n *Node) logSeedError(seed string, err error) {
-	last, _ := n.member.refusals.Load(seed)
-	if !peerlink.IsRefusal(err) || last == err.Error() {
-		n.log.Debug().Err(err).Str("seed", seed).Msg("a seed does not respond")
-		return
-	}
-	n.member.refusals.Store(seed, err.Error())
-	n.log.Warn().Err(err).Str("seed", seed).Msg("this node and a seed refuse each other")
-}
-
-// join asks a seed to add this node to its cluster, and returns the resulting identity.
-func (n *Node) join(ctx context.Context, seed string) (bootstrap.Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
-	defer cancel()
-	answer, err := n.ask(ctx, seed, bootstrap.JoinRequest)
-	if err != nil {
-		return bootstrap.Identity{}, fmt.Errorf("joining the cluster: %w", err)
-	}
-	return n.member.identity.Load().Joined(seed, answer)
-}
-
-// ask sends a request to the node at address. If that node may belong to this node's cluster, ask records its address
-// and those of the other nodes that it returns.
-func (n *Node) ask(ctx context.Context, address string, kind bootstrap.RequestKind) (bootstrap.Answer, error) {
-	request, err := json.Marshal(bootstrap.Request{What: kind})
-	if err != nil {
-		return bootstrap.Answer{}, err
-	}
-	peer, reply, err := peerlink.Ask(ctx, n.o.Dial, n.peerSecurity(), n.dialAddress(address), n.self(), request)
-	if err != nil {
-		return bootstrap.Answer{}, err
-	}
-	var answer bootstrap.Answer
-	if err := json.Unmarshal(reply, &answer); err != nil {
-		return bootstrap.Answer{}, fmt.Errorf("parsing the response: %w", err)
-	}
-	if answer.Error != "" {
-		return bootstrap.Answer{}, errors.New(answer.Error)
-	}
-	if n.member.identity.Load().MayShareCluster(answer.Cluster) {
-		n.network.peers.record(peer.Node, peer.Peer)
-		for node, at := range answer.Peers {
-			n.network.peers.record(node, at)
-		}
-	}
-	return answer, nil
-}
-
-// answerRequest answers a request of another node (bootstrap.Request).
-func (n *Node) answerRequest(from peerlink.Identity, request []byte) []byte {
-	answer := n.member.identity.Load().Answer(n.seeds())
-	if answer.Cluster != "" {
-		answer.Peers = n.network.peers.all()
-	}
-	var r bootstrap.Request
-	err := json.Unmarshal(request, &r)
-	switch {
-	case err != nil:
-	case r.What == bootstrap.JoinRequest:
-		err = n.requestJoin(from, &answer)
-	case r.What == bootstrap.AddressReport && n.member.identity.Load().MayShareCluster(from.Cluster):
-		n.network.peers.record(from.Node, from.Peer)
-		answer.ReportStanding(n.image.Load(), from.Node, from.Directory)
-	case r.What == bootstrap.AddressReport:
-	case r.What != bootstrap.ClusterRequest:
-		err = fmt.Errorf("node %d does not support the request %q", n.o.ID, r.What)
-	}
-	if err != nil {
-		answer = bootstrap.Answer{Error: err.Error()}
-	}
-	reply, err := json.Marshal(answer)
-	if err != nil {
-		return nil
-	}
-	return reply
+// sendRequest implements joining.Options.Send.
+func (n *Node) sendRequest(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error) {
+	return peerlink.Ask(ctx, n.o.Dial, n.peerSecurity(), n.dialAddress(address), n.self(), request)
 }
 
 // requestJoin asks the controller to add another node to the cluster.
@@ -195,7 +95,7 @@ func (n *Node) requestJoin(from peerlink.Identity, answer *bootstrap.Answer) err
 		return fmt.Errorf("the cluster's controller does not accept requests: %w", err)
 	}
 	gaveUp := make(chan struct{})
-	timer := n.o.Clock.AfterFunc(joinTimeout, func() { close(gaveUp) })
+	timer := n.o.Clock.AfterFunc(joining.JoinTimeout, func() { close(gaveUp) })
 	defer timer.Stop()
 	select {
 	case err := <-answered:

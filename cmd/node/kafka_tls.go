@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/actors/network/certificates"
@@ -62,9 +61,9 @@ func (n *Node) secureListener(l kafkaListener) (conn.Listener, error) {
 	if err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
-	wanted := clientCertificates(n.o.Static, l)
+	wanted := auth.ClientCertificates(n.o.Static, l.name, l.protocol)
 	secured.TLS = store.Server(wanted)
-	if err := limitVersions(secured.TLS, n.o.Static, l.name); err != nil {
+	if err := auth.LimitTLSVersions(secured.TLS, n.o.Static, l.name); err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
 	if wanted != tls.NoClientCert {
@@ -75,21 +74,10 @@ func (n *Node) secureListener(l kafkaListener) (conn.Listener, error) {
 
 // listenerCertificates opens the certificates of a listener. Those of its own are closed when the node stops.
 func (n *Node) listenerCertificates(listener string) (*certificates.Store, error) {
-	config := func(key string) string { return auth.ListenerConfig(n.o.Static, listener, "", key) }
-	files := certificates.Files{Certificate: config("ssl.keystore.location"), Authorities: config("ssl.truststore.location")}
-	if chain, key := config("ssl.keystore.certificate.chain"), config("ssl.keystore.key"); chain != "" || key != "" {
-		if files.Certificate != "" || files.Authorities != "" {
-			return nil, fmt.Errorf("ssl.keystore.certificate.chain and ssl.keystore.key are for certificates without files: remove " +
-				"ssl.keystore.location and ssl.truststore.location, or these")
-		}
-		files = certificates.Files{Certificate: "ssl.keystore.certificate.chain", Key: "ssl.keystore.key"}
-		trusted := config("ssl.truststore.certificates")
-		if trusted != "" {
-			files.Authorities = "ssl.truststore.certificates"
-		}
-		files = files.WithTexts(chain, key, trusted)
-	}
+	files, err := auth.ListenerFiles(n.o.Static, listener)
 	switch {
+	case err != nil:
+		return nil, err
 	case files.Certificate == "" && n.o.TLS == nil:
 		return nil, fmt.Errorf("it has no certificate: give one for all listeners with --tls, or a PEM file with ssl.keystore.location")
 	case files.Certificate == "" && files.Authorities != "":
@@ -102,67 +90,4 @@ func (n *Node) listenerCertificates(listener string) (*certificates.Store, error
 		n.listeners.certificates = append(n.listeners.certificates, store)
 	}
 	return store, err
-}
-
-// clientCertificates returns whether clients of a listener send certificates. As in Kafka, the config for all listeners
-// does not apply to those with SASL.
-func clientCertificates(static map[string]string, l kafkaListener) tls.ClientAuthType {
-	const key = "ssl.client.auth"
-	if l.protocol.SASL() && !auth.IsSetForListener(static, l.name, key) {
-		return tls.NoClientCert
-	}
-	switch auth.ListenerConfig(static, l.name, "", key) {
-	case "required":
-		return tls.RequireAndVerifyClientCert
-	case "requested":
-		return tls.VerifyClientCertIfGiven
-	}
-	return tls.NoClientCert
-}
-
-// limitVersions restricts a configuration to the listener's ssl.enabled.protocols and ssl.cipher.suites.
-func limitVersions(c *tls.Config, static map[string]string, listener string) error {
-	var versions []uint16
-	for name := range strings.SplitSeq(auth.ListenerConfig(static, listener, "", "ssl.enabled.protocols"), ",") {
-		switch strings.TrimSpace(name) {
-		case "TLSv1.2":
-			versions = append(versions, tls.VersionTLS12)
-		case "TLSv1.3":
-			versions = append(versions, tls.VersionTLS13)
-		}
-	}
-	if len(versions) == 0 {
-		return fmt.Errorf("ssl.enabled.protocols names neither TLSv1.2 nor TLSv1.3, and older versions are not supported")
-	}
-	suites, err := cipherSuites(auth.ListenerConfig(static, listener, "", "ssl.cipher.suites"))
-	if err != nil {
-		return err
-	}
-	current := c.GetConfigForClient
-	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		now, err := current(hello)
-		if err == nil {
-			now.MinVersion, now.MaxVersion, now.CipherSuites = slices.Min(versions), slices.Max(versions), suites
-		}
-		return now, err
-	}
-	return nil
-}
-
-// cipherSuites returns the suites that a list names, or nil for an empty one. Go does not let the suites of TLS 1.3 be
-// chosen, so their names are accepted and ignored.
-func cipherSuites(list string) ([]uint16, error) {
-	var ids []uint16
-	for name := range strings.SplitSeq(list, ",") {
-		if name = strings.TrimSpace(name); name == "" {
-			continue
-		}
-		suites := tls.CipherSuites()
-		at := slices.IndexFunc(suites, func(s *tls.CipherSuite) bool { return s.Name == name })
-		if at < 0 {
-			return nil, fmt.Errorf("ssl.cipher.suites: %s is not supported", name)
-		}
-		ids = append(ids, suites[at].ID)
-	}
-	return ids, nil
 }

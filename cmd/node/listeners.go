@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"syscall"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -54,7 +54,7 @@ func (n *Node) bindListeners(context.Context) error {
 		if n.listeners.peer, err = n.o.Listen("tcp", n.o.Peer); err != nil {
 			return fmt.Errorf("listening for other nodes: %w; if another process has the port, choose another with --peer", err)
 		}
-		if n.listeners.advertisedPeer, err = n.advertised(n.o.PeerAdvertise, n.listeners.peer.Addr().String()); err != nil {
+		if n.listeners.advertisedPeer, err = endpoint.Advertised(n.lifetime.running, n.o.PeerAdvertise, n.PeerAddr(), n.log); err != nil {
 			return fmt.Errorf("determining the address to advertise to other nodes: %w; set it with --peer-advertise", err)
 		}
 		if isLoopback(n.listeners.advertisedPeer.Host) && slices.ContainsFunc(n.o.Seeds, isRemote) {
@@ -97,7 +97,7 @@ func (n *Node) openKafkaListener(l Listener) (kafkaListener, error) {
 	case localhost && advertise == "":
 		advertise = "localhost:0"
 	}
-	if opened.advertised, err = n.advertised(advertise, opened.address()); err != nil {
+	if opened.advertised, err = endpoint.Advertised(n.lifetime.running, advertise, opened.address(), n.log); err != nil {
 		return opened, fmt.Errorf("determining the address to advertise for listener %s: %w; set it with --kafka-advertise", l.Name, err)
 	}
 	return opened, nil
@@ -128,17 +128,4 @@ func (n *Node) endpoints() map[string]metadata.Endpoint {
 		all[l.name] = l.advertised
 	}
 	return all
-}
-
-// endpointOf parses HOST:PORT.
-func endpointOf(address string) (msg.Endpoint, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return msg.Endpoint{}, err
-	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	if err != nil {
-		return msg.Endpoint{}, fmt.Errorf("%q is not a port: %w", port, err)
-	}
-	return msg.Endpoint{Host: host, Port: int32(n)}, nil
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/cmd/node/replicas"
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/coordinator/txn"
@@ -14,7 +15,7 @@ type localActors struct {
 	system       *actors.System
 	host         *partitions.Host
 	controller   actors.Ref
-	replicas     *replicas                 // only accessed on the controller's step
+	replicas     *replicas.Set             // only accessed on the controller's step
 	coordinators *group.Coordinators       // the same
 	cleaner      partitions.CleanerOptions // those of the host's cleaner, with the same rule
 	// transactions are the transaction coordinators, with the same rule.

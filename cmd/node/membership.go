@@ -1,7 +1,6 @@
 package node
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +23,4 @@ type membership struct {
 	metadataReplicaLost atomic.Bool
 	// removed is set once the node has learned that it was decommissioned.
 	removed atomic.Bool
-	// refusals has the last logged reason, by the address of a seed, why it and this node refuse each other.
-	refusals sync.Map
 }

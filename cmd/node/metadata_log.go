@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/cmd/node/replicas"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/controller"
 	"github.com/troupe/troupe/coordinator/group"
@@ -51,14 +53,12 @@ func (n *Node) startActors(context.Context) error {
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
 		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.Table.Get,
 	}, n.deps.store)
-	n.actors.replicas = &replicas{
-		node: n.configs(), directory: id.Directory, host: n.actors.host, logs: n.deps.logs, log: n.log,
-		configs: map[msg.TopicConfig]*msg.TopicConfig{}, sentConfigs: map[msg.TopicID]*msg.TopicConfig{},
-		assigned: map[msg.TopicID]*metadata.Topic{},
-		revisit: func(id msg.TopicID) {
+	n.actors.replicas = replicas.New(replicas.Options{
+		Node: n.configs(), Directory: id.Directory, Host: n.actors.host, Logs: n.deps.logs, Log: n.log,
+		Revisit: func(id msg.TopicID) {
 			_ = n.actors.system.Lookup(controller.Name).Post(controller.Revisit(id)) // a stopped controller starts no partitions
 		},
-	}
+	})
 	n.actors.coordinators = group.NewCoordinators(group.Options{
 		Node: n.o.ID, Directory: n.actors.host, Image: n.image.Load, Static: n.o.Static, Random: n.o.Random,
 		Transactions: n.router().AddToTransaction, At: n.actors.system.At, Room: n.room, Describable: n.describable,
@@ -143,7 +143,7 @@ func metadataSpec(id *bootstrap.Identity) replica.Spec {
 // since, so nothing is started from it.
 func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	if n.startup.isUpToDate() {
-		n.actors.replicas.applyChanges(i, c)
+		n.actors.replicas.ApplyChanges(i, c)
 		n.applyTransferRate(i)
 		n.applyCleanerConfigs(i)
 		n.actors.coordinators.Forget(c.Deleted)
@@ -157,7 +157,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 			c.Changed()
 		}
 		n.followCoordinators(i)
-		n.actors.replicas.remove(c.Deleted)
+		n.actors.replicas.Remove(c.Deleted)
 		n.forgetLeaders(c.Deleted)
 		if c.Nodes || c.Quorum {
 			n.deps.updatePeers(i)
@@ -173,12 +173,12 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	}
 	if i.ClusterID() != n.member.identity.Load().Cluster {
 		n.startup.fail(fmt.Errorf("the metadata in %s is of cluster %s, but %s there names cluster %s; restore the file that belongs to "+
-			"the metadata", n.o.Dir, i.ClusterID(), identityFile, n.member.identity.Load().Cluster))
+			"the metadata", n.o.Dir, i.ClusterID(), datadir.IdentityFile, n.member.identity.Load().Cluster))
 		return
 	}
 	n.applyTransferRate(i)
 	n.applyCleanerConfigs(i)
-	n.actors.replicas.startAll(i)
+	n.actors.replicas.StartAll(i)
 	n.image.Store(i)
 	n.authority.Apply(i)
 	n.quotas.Apply(i)

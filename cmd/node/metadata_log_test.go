@@ -11,17 +11,50 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/cmd/node/replicas"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/coordinator/txn"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal/invariants"
 )
 
+var ordersID = msg.TopicID{1}
+
+// oneReplica is a host and an empty disk with room for one partition.
+type oneReplica struct {
+	replicas.Host
+	runs bool
+}
+
+func (h *oneReplica) Start(replica.Spec) error                           { h.runs = true; return nil }
+func (h *oneReplica) Delete(msg.TopicPartition, func())                  { h.runs = false }
+func (h *oneReplica) Partition(msg.TopicPartition) (msg.Partition, bool) { return h, h.runs }
+func (*oneReplica) Post(msg.Message) error                               { return nil }
+func (*oneReplica) View() msg.View                                       { return nil }
+func (*oneReplica) Logs() ([]string, error)                              { return nil, nil }
+func (*oneReplica) Remove(string) error                                  { return nil }
+
+// step applies records to an image.
+func step(t *testing.T, i *metadata.Image, records ...metadata.Record) (*metadata.Image, metadata.Changes) {
+	t.Helper()
+	d := i.Draft()
+	for _, r := range records {
+		if err := d.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return d.Image(), d.Changes()
+}
+
 func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
-	r, h := newReplicas()
+	h := &oneReplica{}
+	r := replicas.New(replicas.Options{Node: configs.Node{ID: 1}, Directory: "here", Host: h, Logs: h, Log: zerolog.Nop()})
 	n := &Node{o: Options{ID: 1, Clock: clock.System()}, startup: newStartup()}
 	n.member.incarnation, n.actors.replicas = "now", r
 	n.member.identity.Store(&bootstrap.Identity{Cluster: "c"})
@@ -32,7 +65,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	}
 	n.quotas = quota.New(n.o.Clock, n.o.Static)
 	n.network.announcer = leaders.NewAnnouncer(1, clock.System(), zerolog.Nop())
-	n.network.peers = newPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
+	n.network.peers = datadir.NewPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
 	n.actors.coordinators = group.NewCoordinators(group.Options{Directory: h}, nil, zerolog.Nop())
 	n.actors.transactions = txn.NewCoordinators(txn.Options{Directory: h}, nil, zerolog.Nop())
 	if n.network.bus, err = server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c"}}); err != nil {
@@ -41,18 +74,23 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	t.Cleanup(n.network.bus.Close)
 	n.deps.updatePeers = n.updatePeers
 
-	past, changes := step(t, cluster(t), metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Incarnation: "before",
-		Directory: "here", MinLevel: 1, MaxLevel: 1}})
+	past, changes := step(t, metadata.Empty(),
+		metadata.ClusterFounded{ClusterID: "c", Level: 1},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Incarnation: "before", Directory: "here", MinLevel: 1, MaxLevel: 1}},
+		metadata.RaftIDsIssued{Next: 100},
+		metadata.TopicCreated{ID: ordersID, Name: "orders"},
+		metadata.PartitionCreated{Topic: ordersID, Replicas: []metadata.Replica{{Node: 1, Directory: "here", RaftID: 2}}},
+	)
 	n.applyImage(past, changes)
-	if did := h.takeCalls(); did != "" || n.Image() == past {
-		t.Errorf("an image without this start's registration is in use; did %s", did)
+	if h.runs || n.Image() == past {
+		t.Errorf("an image without this start's registration is in use; its partition runs: %v", h.runs)
 	}
 
 	present, changes := step(t, past, metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Incarnation: "now", Directory: "here",
 		MinLevel: 1, MaxLevel: 1}})
 	n.applyImage(present, changes)
-	if did := h.takeCalls(); did != "start orders/0" || n.Image() != present {
-		t.Errorf("an image with it: did %s", did)
+	if !h.runs || n.Image() != present {
+		t.Errorf("an image with it: its partition runs: %v, it is published: %v; want both", h.runs, n.Image() == present)
 	}
 	if !n.startup.isUpToDate() {
 		t.Error("the node does not know that its image is up to date")
@@ -60,8 +98,8 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 
 	later, changes := step(t, present, metadata.TopicDeleted{ID: ordersID})
 	n.applyImage(later, changes)
-	if did, want := h.takeCalls(), "delete "+ordersID.String()+"-0/0"; did != want || n.Image() != later {
-		t.Errorf("a later image: did %s, want %s", did, want)
+	if h.runs || n.Image() != later {
+		t.Errorf("a later image: the deleted partition runs: %v, it is published: %v; want false and true", h.runs, n.Image() == later)
 	}
 }
 

@@ -5,10 +5,13 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/detour"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/cmd/node/joining"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/partitions"
@@ -16,7 +19,8 @@ import (
 
 // network connects the node to the others. openLinks, openBus and openMessenger create its parts.
 type network struct {
-	peers     *peerAddresses
+	peers     *datadir.PeerAddresses
+	joining   *joining.Exchange
 	links     *peerlink.Links
 	relay     *relay.Relay
 	announcer *leaders.Announcer
@@ -29,7 +33,7 @@ type network struct {
 	calls *remote.Calls
 
 	bus     *server.NodeServer
-	detours detours
+	detours *detour.Detours
 	// routesSecret is the secret of the route listener if TLS is required between nodes, else "".
 	routesSecret string
 	routedImage  atomic.Pointer[metadata.Image] // the image whose nodes the bus dials, nil until the first one

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
@@ -162,7 +163,7 @@ func TestInvalidStartIsRefused(t *testing.T) {
 	stop(t, start(t, stopped))
 	orphan := options(t, filepath.Join(t.TempDir(), "orphan"))
 	stop(t, start(t, orphan))
-	if err := os.Remove(filepath.Join(orphan.Dir, identityFile)); err != nil {
+	if err := os.Remove(filepath.Join(orphan.Dir, datadir.IdentityFile)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -207,8 +208,8 @@ func TestInvalidStartIsRefused(t *testing.T) {
 func TestMetadataOfAnotherClusterIsRefused(t *testing.T) {
 	o := options(t, t.TempDir())
 	stop(t, start(t, o))
-	path := filepath.Join(o.Dir, identityFile)
-	id, _, err := readIdentity(o.Dir, 1)
+	path := filepath.Join(o.Dir, datadir.IdentityFile)
+	id, _, err := datadir.ReadIdentity(o.Dir, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,7 +46,7 @@ func (n *Node) exposedListeners() []exposed {
 
 // needsLogin reports whether clients of a listener have to log in, or to show a certificate.
 func (d kafkaListener) needsLogin(static map[string]string) bool {
-	return d.protocol.SASL() || d.protocol.TLS() && clientCertificates(static, d) == tls.RequireAndVerifyClientCert
+	return d.protocol.SASL() || d.protocol.TLS() && auth.ClientCertificates(static, d.name, d.protocol) == tls.RequireAndVerifyClientCert
 }
 
 // openListeners describes the exposed listeners. Those for clients are left out while the cluster enforces ACLs: clients

@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/session"
@@ -39,7 +40,7 @@ type Options struct {
 	// Kafka holds the listeners for Kafka clients, at least one.
 	Kafka []Listener
 	// HTTP is the HOST:PORT of the HTTP listener for operators, "" for none. Pprof enables profiles there.
-	// AdminAnywhere accepts requests that change the cluster from other machines, too.
+	// AdminAnywhere accepts requests that change the cluster from other machines, too, while ACLs are not enforced.
 	HTTP          string
 	Pprof         bool
 	AdminAnywhere bool
@@ -203,7 +204,7 @@ func (o Options) Check() error {
 		dirs[absolute(dir)] = true
 	}
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
-		errs = append(errs, checkNotOfKafka(dir))
+		errs = append(errs, datadir.CheckNotOfKafka(dir))
 	}
 	if !utf8.ValidString(o.Rack) {
 		errs = append(errs, fmt.Errorf("rack %q is not valid UTF-8: write it in UTF-8", o.Rack))

@@ -4,18 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/detour"
+	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/cmd/node/joining"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/consume"
@@ -31,17 +33,26 @@ const addressReportInterval = 500 * time.Millisecond
 // cluster.
 func (n *Node) openLinks(context.Context) error {
 	n.network.announcer = leaders.NewAnnouncer(n.o.ID, n.o.Clock, n.log)
-	n.network.peers = newPeerAddresses(n.o.ID, n.log, n.connect)
+	n.network.peers = datadir.NewPeerAddresses(n.o.ID, n.log, n.connect)
+	n.network.joining = joining.New(joining.Options{
+		Seeds: n.seeds(), Identity: n.member.identity.Load, Image: n.image.Load, Peers: n.network.peers, Log: n.log,
+		Send: n.sendRequest, Admit: n.requestJoin,
+	})
 	n.network.links = peerlink.New(peerlink.Options{
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.o.Dial, Security: n.peerSecurity(),
-		Answer: n.answerRequest, DialTunnel: n.dialTunnel, Up: n.linkUp, Down: n.linkDown, Gone: n.processEnded,
+		Answer: n.network.joining.Answer, DialTunnel: n.dialTunnel, Up: n.linkUp, Down: n.linkDown, Gone: n.processEnded,
 	})
 	n.network.relay = relay.New(relay.Options{
 		Self: n.o.ID, Links: n.network.links, Clock: n.o.Clock, Down: n.notifyPeerDown,
 		Up: func(peer msg.NodeID) {
 			n.routeUp(peer)
-			n.scheduleDetour(peer)
+			n.network.detours.Schedule(peer)
 		},
+	})
+	n.network.detours = detour.New(detour.Options{
+		Self: n.o.ID, Links: n.network.links, Relay: n.network.relay, Clock: n.o.Clock, Log: n.log,
+		Changed: n.updateRoutesAsync, Wrap: n.presentClusterSecret,
+		Go: n.lifetime.served.Go, Running: n.lifetime.running, Stopping: n.lifetime.stopping.Load,
 	})
 	n.network.announcer.Send = sendLeaders(n.network.relay)
 	n.network.transport = partitions.NewPeers(n.network.relay, n.startedHost)
@@ -51,7 +62,7 @@ func (n *Node) openLinks(context.Context) error {
 	if n.listeners.peer != nil {
 		n.serve(n.listeners.peer, n.network.links.Serve)
 	}
-	n.network.peers.load(n.o.Dir)
+	n.network.peers.Load(n.o.Dir)
 	return nil
 }
 
@@ -79,17 +90,14 @@ func (n *Node) connect(node msg.NodeID, at msg.Endpoint) {
 	}
 	if at.Port == 0 {
 		n.network.links.Disconnect(node)
-		n.network.detours.remove(node)
+		n.network.detours.Remove(node)
 		return
 	}
-	reached := n.dialAddress(net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port))))
-	if to, err := endpointOf(reached); err == nil {
+	reached := n.dialAddress(endpoint.HostPort(at))
+	if to, err := endpoint.Parse(reached); err == nil {
 		n.network.links.Connect(node, to)
 	}
 }
-
-// hostPort returns an endpoint as HOST:PORT.
-func hostPort(at msg.Endpoint) string { return net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port))) }
 
 // dialAddress returns the address at which to dial another node's advertised address (Options.DialAddress).
 func (n *Node) dialAddress(address string) string {
@@ -101,10 +109,10 @@ func (n *Node) dialAddress(address string) string {
 
 func (n *Node) linkUp(peer peerlink.Identity) {
 	n.log.Debug().Int32("peer", peer.Node).Msg("linked")
-	n.network.peers.record(peer.Node, peer.Peer)
+	n.network.peers.Record(peer.Node, peer.Peer)
 	n.network.relay.LinkUp(peer.Node)
 	n.notifyPeerUp(peer.Node)
-	n.adaptRoute(peer.Node)
+	n.network.detours.AdaptRoute(peer.Node)
 }
 
 // notifyPeerUp notifies the announcer, the messenger and the partitions of a new link.
@@ -166,7 +174,7 @@ func (n *Node) notifyPeerDown(peer msg.NodeID) {
 // enableLinks enables links, now that the node's cluster is known, and reports the node's address to the others.
 func (n *Node) enableLinks(context.Context) error {
 	n.network.links.SetCluster(n.member.identity.Load().Cluster)
-	for node, at := range n.network.peers.all() {
+	for node, at := range n.network.peers.All() {
 		n.connect(node, at)
 	}
 	n.reportAddress(true)
@@ -187,9 +195,9 @@ func (n *Node) reportAddress(first bool) {
 	}
 	var addresses []string
 	isolated := n.isolated()
-	for node, at := range n.network.peers.all() {
+	for node, at := range n.network.peers.All() {
 		if !linked[node] || isolated {
-			addresses = append(addresses, net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port))))
+			addresses = append(addresses, endpoint.HostPort(at))
 		}
 	}
 	if first || len(linked) == 0 {
@@ -197,9 +205,9 @@ func (n *Node) reportAddress(first bool) {
 	}
 	for _, address := range addresses {
 		n.lifetime.served.Go(func() {
-			ctx, cancel := context.WithTimeout(n.lifetime.running, seedTimeout)
+			ctx, cancel := context.WithTimeout(n.lifetime.running, joining.SeedTimeout)
 			defer cancel()
-			answer, err := n.ask(ctx, address, bootstrap.AddressReport)
+			answer, err := n.network.joining.Ask(ctx, address, bootstrap.AddressReport)
 			if err != nil {
 				return
 			}
@@ -225,11 +233,11 @@ func (n *Node) openBus(context.Context) error {
 	_, connections := n.connectionLimits()
 	routesAdvertise := n.o.RoutesAdvertise
 	if routesAdvertise != "" && n.o.Routes != "" {
-		at, err := n.advertised(routesAdvertise, n.o.Routes)
+		at, err := endpoint.Advertised(n.lifetime.running, routesAdvertise, n.o.Routes, n.log)
 		if err != nil {
 			return fmt.Errorf("determining the address to advertise for NATS routes: %w; set it with --nats-routes-advertise", err)
 		}
-		routesAdvertise = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
+		routesAdvertise = endpoint.HostPort(at)
 	}
 	o := server.Options{Connections: connections, Memory: n.o.Memory, Bus: bus.Options{
 		Node: n.o.ID, Cluster: id.Cluster, Secret: id.Secret, Routes: n.o.Routes, RoutesAdvertise: routesAdvertise,
@@ -257,7 +265,7 @@ func (n *Node) routesAddress() msg.Endpoint {
 	if bound == "" {
 		return msg.Endpoint{}
 	}
-	at, err := n.advertised(n.o.RoutesAdvertise, bound)
+	at, err := endpoint.Advertised(n.lifetime.running, n.o.RoutesAdvertise, bound, n.log)
 	if err != nil {
 		n.log.Error().Err(err).Msg("can't determine the address to advertise for NATS routes; set it with --nats-routes-advertise")
 	}
@@ -296,27 +304,7 @@ func (n *Node) updatePeers(i *metadata.Image) {
 		}
 		at[node.ID] = node.Peer
 	}
-	n.network.peers.setNodes(at)
+	n.network.peers.SetNodes(at)
 	n.network.routedImage.Store(i)
 	n.updateRoutes()
-}
-
-// updateRoutes updates the bus's routes to the nodes of the last image.
-func (n *Node) updateRoutes() {
-	n.network.routesMu.Lock()
-	defer n.network.routesMu.Unlock()
-	var routes, tunnels []string
-	for _, node := range n.network.routedImage.Load().Nodes() {
-		at, tunnel := n.routeAddress(node)
-		switch {
-		case node.ID == n.o.ID || at == "":
-		case tunnel:
-			tunnels = append(tunnels, at)
-		default:
-			routes = append(routes, at)
-		}
-	}
-	if err := n.network.bus.SetPeers(routes, tunnels...); err != nil {
-		n.log.Error().Err(err).Strs("routes", routes).Msg("can't route the bus to the other nodes; requests between nodes use the links")
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/gateway/nats/previous"
+	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -55,7 +56,10 @@ func (n *Node) serveKafka(context.Context) error {
 	}
 	server := n.newKafka(logDirs{n.directories})
 	n.gateways.kafka.Store(server)
-	inside := []actors.Spec{server.Readers(), server.Relay(), n.meter(), n.logReporter(), previous.Keeper(n.gateways.broker.Load())}
+	inside := []actors.Spec{
+		server.Readers(), server.Relay(), n.meter(), partitions.LogReporter(n.o.ID, n.actors.host),
+		previous.Keeper(n.gateways.broker.Load()),
+	}
 	for _, actor := range inside {
 		if _, err := n.actors.system.Spawn(actor); err != nil {
 			return err

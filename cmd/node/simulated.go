@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/cmd/node/replicas"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka"
@@ -22,7 +23,7 @@ import (
 type dependencies struct {
 	store Store
 	// logs lists and removes those of the store.
-	logs      logs
+	logs      replicas.Logs
 	transport partitions.Transport
 	frames    replica.Frames
 	files     partitions.FileLinks
@@ -45,7 +46,7 @@ func (n *Node) setDependencies(context.Context) error {
 		store = partitions.OnDisk(n.store)
 	}
 	n.deps = dependencies{
-		store: store, logs: listLogs(store), transport: n.network.transport, files: n.network.relay, actors: n.network.actorLink,
+		store: store, logs: replicas.ListLogs(store), transport: n.network.transport, files: n.network.relay, actors: n.network.actorLink,
 		bus: n.network.bus, nats: n.network.bus,
 		routes: n.routesAddress(), updatePeers: n.updatePeers,
 	}

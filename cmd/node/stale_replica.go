@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/datadir"
 )
 
 // This file handles a node whose replica of the metadata log has been replaced by one with a later raft id. There are
@@ -36,7 +37,7 @@ func (n *Node) isolated() bool {
 // rejoin asks the cluster, through the node at address, to use this data directory again instead of the one that has
 // replaced it. The cluster refuses while the other directory is in use.
 func (n *Node) rejoin(address string) {
-	id, err := n.join(n.lifetime.running, address)
+	id, err := n.network.joining.Join(n.lifetime.running, address)
 	if err != nil {
 		n.setWaitReason(fmt.Errorf("the cluster knows node %d with another data directory than %s: %w", n.o.ID, n.o.Dir, err))
 		return
@@ -53,7 +54,7 @@ func (n *Node) adoptRaftID(raftID uint64) {
 	}
 	old := id.RaftID
 	id.RaftID = raftID
-	if err := writeIdentity(n.o.Dir, id); err != nil {
+	if err := datadir.WriteIdentity(n.o.Dir, id); err != nil {
 		n.log.Error().Err(err).Msg("this node's replica of the metadata log was left behind, and its new raft id can't be saved")
 		return
 	}

@@ -153,7 +153,7 @@ func (n *Node) closeLinks() {
 	if n.network.links != nil {
 		n.network.calls.Close()
 		n.network.relay.Close()
-		n.network.detours.close()
+		n.network.detours.Close()
 		n.network.links.Close()
 	}
 	if n.network.bus != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -124,7 +125,7 @@ func principalOf(text string) (string, error) {
 // operationsOf parses operations that are separated by commas.
 func operationsOf(text string) ([]msg.ACLOperation, error) {
 	var all []msg.ACLOperation
-	for _, name := range split(text, ",") {
+	for _, name := range input.Split(text, ",") {
 		op, err := kmsg.ParseACLOperation(name)
 		if err != nil || msg.ACLOperation(op) < msg.AllOperations {
 			return nil,

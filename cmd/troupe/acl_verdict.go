@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -101,7 +102,7 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 		return nil, err
 	}
 	v := &verdict{Mode: string(auth.ModeIn(configs))}
-	if slices.Contains(split(configs["super.users"], ";"), who.Principal.String()) {
+	if slices.Contains(input.Split(configs["super.users"], ";"), who.Principal.String()) {
 		v.Allowed, v.Reason = true, fmt.Sprintf("%s is one of super.users", who.Principal)
 		return v, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/troupe/troupe/cmd/troupe/clientconfig"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -70,11 +73,11 @@ func (l *credentials) access() (*access, error) {
 	}
 	a := &access{}
 	if l.config != "" {
-		c, err := readClientConfig(l.config)
+		c, err := clientconfig.Read(l.config)
 		if err != nil {
 			return nil, misuse{err}
 		}
-		for _, warning := range c.warnings {
+		for _, warning := range c.Warnings {
 			fmt.Fprintf(l.shell.err, "warning: %s: %s\n", l.config, warning)
 		}
 		if err := a.apply(c); err != nil {
@@ -92,17 +95,17 @@ func (l *credentials) access() (*access, error) {
 }
 
 // apply takes over the properties of a Kafka client.
-func (a *access) apply(c *clientConfig) error {
-	a.bootstrap, a.mechanism, a.tokenFile = c.bootstrap, c.mechanism, c.tokenFile
-	a.user, a.password, a.delegated = c.user, c.password, c.delegated
-	if !c.tls {
+func (a *access) apply(c *clientconfig.Config) error {
+	a.bootstrap, a.mechanism, a.tokenFile = c.Bootstrap, c.Mechanism, c.TokenFile
+	a.user, a.password, a.delegated = c.User, c.Password, c.Delegated
+	if !c.TLS {
 		return nil
 	}
 	var err error
-	a.authorities = c.authorities
-	a.tls, err = clientTLS(c.authorities, c.certificate, c.key)
-	if err == nil && c.anyName {
-		acceptAnyName(a.tls)
+	a.authorities = c.Authorities
+	a.tls, err = clientconfig.NewTLS(c.Authorities, c.Certificate, c.Key)
+	if err == nil && c.AnyName {
+		clientconfig.AcceptAnyName(a.tls)
 	}
 	return err
 }
@@ -120,7 +123,7 @@ func (l *credentials) applyTLS(a *access) error {
 	}
 	var err error
 	a.authorities = authorities
-	a.tls, err = clientTLS(authorities, l.certificate, l.key)
+	a.tls, err = clientconfig.NewTLS(authorities, l.certificate, l.key)
 	return err
 }
 
@@ -240,7 +243,7 @@ func (s shell) password(file, variable, flag, prompt string) (string, error) {
 
 // readSecret reads a file with one line, such as a password.
 func readSecret(file string) (string, error) {
-	text, err := readTextFile(file)
+	text, err := input.ReadTextFile(file)
 	if err != nil {
 		return "", err
 	}
@@ -249,4 +252,10 @@ func readSecret(file string) (string, error) {
 		return "", fmt.Errorf("%s: want one line with the password or token, and nothing else", file)
 	}
 	return text, nil
+}
+
+// isLoopbackHost reports whether a host is this machine.
+func isLoopbackHost(host string) bool {
+	ip := net.ParseIP(host)
+	return host == "localhost" || ip != nil && ip.IsLoopback()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	httpapi "github.com/troupe/troupe/gateway/http"
 )
 
@@ -59,7 +60,7 @@ func moveTo(to string, cancel bool) ([]int32, error) {
 		return nil, misusef("give either --to NODE,… or --cancel")
 	}
 	var nodes []int32
-	for _, text := range split(to, ",") {
+	for _, text := range input.Split(to, ",") {
 		id, err := nodeID(text)
 		if err != nil {
 			return nil, err

@@ -5,6 +5,8 @@ import (
 	"net/http"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // clusterRecovery holds the flags of cluster recover.
@@ -61,7 +63,7 @@ func (o *clusterRecovery) confirm(c *cobra.Command) error {
 	fmt.Fprintf(c.ErrOrStderr(),
 		"The node at %s becomes the only voter of the cluster's metadata. Changes that it has not received are lost.\n"+
 			"This can't be undone. Type the node's address to continue: ", o.http)
-	if readAnswer(c.InOrStdin()) != o.http {
+	if input.ReadAnswer(c.InOrStdin()) != o.http {
 		return fmt.Errorf("the answer was not %q: nothing was changed", o.http)
 	}
 	return nil

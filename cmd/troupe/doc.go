@@ -5,5 +5,10 @@
 // file. Errors say what to do about them. When a node serves clients, it prints one line on standard output;
 // everything else that it reports goes to standard error.
 //
-// The parts of a node are put together by package node (cmd/node), not here.
+// This package has the commands: their flags, the requests that they send, and how they evaluate and print the responses. It also
+// combines flags, variables and the file into a node's settings (settings.go), tunes the process for serve, and runs the nodes of a
+// local cluster (local.go).
+//
+// Files are parsed by the packages below this one, which know no commands: input, settingsfile, clientconfig and offsetsfile. The
+// parts of a node are put together by cmd/node. Imports and backups are done by cmd/importer and cmd/backup.
 package main

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
 )
 
 // resetting holds the flags of group reset.
@@ -145,13 +147,15 @@ func (q *resetting) plan(ctx context.Context, admin *kadm.Client, group string, 
 
 // fromFile reads the new offsets from a file. Offsets outside of a log are replaced by the nearest one that it has.
 func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group string) ([]movedOffset, error) {
-	moves, err := readOffsetsFile(q.file, group)
+	offsets, err := offsetsfile.Read(q.file, group)
 	if err != nil {
 		return nil, misusef("--from-file: %w", err)
 	}
+	var moves []movedOffset
 	chosen := map[string][]int32{}
-	for _, m := range moves {
-		chosen[m.Topic] = append(chosen[m.Topic], m.Partition)
+	for _, o := range offsets {
+		moves = append(moves, movedOffset{Topic: o.Topic, Partition: o.Partition, To: o.At})
+		chosen[o.Topic] = append(chosen[o.Topic], o.Partition)
 	}
 	ranges := map[string]offsetRanges{}
 	for _, topic := range slices.Sorted(maps.Keys(chosen)) {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -91,7 +92,7 @@ func (m *importing) check() (o importer.Options, err error) {
 			return o, misusef("--skip %s: want some of %s", part, strings.Join(importParts, ","))
 		}
 	}
-	limit, err := parseBytes(m.maxRate)
+	limit, err := input.ParseBytes(m.maxRate)
 	if err != nil || limit < 1 {
 		return o, misusef("--max-rate %s: want a size such as 50MiB, or off", m.maxRate)
 	}

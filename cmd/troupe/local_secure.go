@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // A secure local cluster has its certificates, its first user and the properties for clients below its data directory. They
@@ -52,7 +53,7 @@ func (l *local) makeIdentities() error {
 
 // writeClientProperties writes the file with which Kafka clients and commands log in.
 func (l *local) writeClientProperties() error {
-	text, err := readTextFile(l.usersFile())
+	text, err := input.ReadTextFile(l.usersFile())
 	if err != nil {
 		return err
 	}

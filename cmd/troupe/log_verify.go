@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/wal"
 )
@@ -40,7 +41,7 @@ func (s shell) logVerify() *cobra.Command {
 		Args: arguments(cobra.MaximumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		limit, err := parseBytes(rate)
+		limit, err := input.ParseBytes(rate)
 		if err != nil {
 			return misusef("--rate %s: %w", rate, err)
 		}

@@ -5,12 +5,11 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
-	"strconv"
-	"strings"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/cmd/memory"
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 const defaultMemoryLimit = "auto"
@@ -57,7 +56,7 @@ func (s *settings) availableMemory() (int64, error) {
 	if s.memory == "auto" {
 		return has, nil
 	}
-	given, err := parseBytes(s.memory)
+	given, err := input.ParseBytes(s.memory)
 	if err != nil || given < leastMemory || given == math.MaxInt64 {
 		return 0, fmt.Errorf("invalid memory: got %q, want auto, or a size of at least 64MiB, such as 512MiB or 2GiB", s.memory)
 	}
@@ -70,25 +69,10 @@ func (s *settings) availableMemory() (int64, error) {
 // parseMemoryLimit parses --memory-limit. It returns 0 for auto and math.MaxInt64 for off.
 func parseMemoryLimit(text string) (limit int64, err error) {
 	if text != "auto" {
-		limit, err = parseBytes(text)
+		limit, err = input.ParseBytes(text)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("memory-limit %s: %w, or auto", text, err)
 	}
 	return limit, nil
-}
-
-// parseBytes parses a size such as 128MiB. It returns math.MaxInt64 for off.
-func parseBytes(text string) (int64, error) {
-	if strings.EqualFold(text, "off") {
-		return math.MaxInt64, nil
-	}
-	digits := strings.TrimRight(text, "KMGiB")
-	units := map[string]int64{"": 1, "B": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
-	unit, ok := units[text[len(digits):]]
-	n, err := strconv.ParseInt(digits, 10, 64)
-	if err != nil || !ok || n < 1 || n > math.MaxInt64/unit {
-		return 0, fmt.Errorf("want a number with B, KiB, MiB or GiB, or off")
-	}
-	return n * unit, nil
 }

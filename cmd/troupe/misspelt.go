@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // holdsCommands checks the arguments of a command that only has subcommands: any argument is the misspelt name of
@@ -20,7 +22,7 @@ func holdsCommands(c *cobra.Command, args []string) error {
 			names = append(names, sub.Name())
 		}
 	}
-	if near := nearest(args[0], names, min(2, (len(args[0])+1)/3)); near != "" {
+	if near := input.Nearest(args[0], names, min(2, (len(args[0])+1)/3)); near != "" {
 		return misusef("unknown command %q for %q; did you mean %q?", args[0], c.CommandPath(), near)
 	}
 	return misusef("unknown command %q for %q", args[0], c.CommandPath())
@@ -62,7 +64,7 @@ func checkVariables(f *pflag.FlagSet, names []string) (strange []string, err err
 		if !strings.HasPrefix(name, "TROUPE_") || slices.Contains(known, name) || ofKubernetes(name) {
 			continue
 		}
-		if near := nearest(name, known, 1); near != "" {
+		if near := input.Nearest(name, known, 1); near != "" {
 			return nil, misusef("there is no setting for the environment variable %s; did you mean %s?", name, near)
 		}
 		strange = append(strange, name)
@@ -75,34 +77,4 @@ func checkVariables(f *pflag.FlagSet, names []string) (strange []string, err err
 // troupe.
 func ofKubernetes(name string) bool {
 	return strings.Contains(name, "_SERVICE_") || strings.Contains(name+"_", "_PORT_")
-}
-
-// nearest returns the name that is closest to a misspelt one, within most edits, or "" if there is none.
-func nearest(misspelt string, names []string, most int) (near string) {
-	for _, name := range names {
-		if n := edits(misspelt, name); n <= most {
-			near, most = name, n-1
-		}
-	}
-	return near
-}
-
-// edits returns the edit distance (Levenshtein) between a and b.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1) // distances from the processed part of a to each prefix of b
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		before := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			change := before
-			if a[i] != b[j] {
-				change++
-			}
-			before, row[j+1] = row[j+1], min(change, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

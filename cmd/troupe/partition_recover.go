@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/overview"
 )
@@ -178,7 +179,7 @@ func (o *recovery) confirm(c *cobra.Command, partitions []chosen) error {
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "The %s the only one. Acknowledged records that it lacks are lost,\n"+
 		"and the other replicas can't be used again. This can't be undone.\nType %s to continue: ", what, word)
-	if readAnswer(c.InOrStdin()) != answer {
+	if input.ReadAnswer(c.InOrStdin()) != answer {
 		return fmt.Errorf("the answer was not %q: nothing was changed", answer)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -68,7 +69,7 @@ func (l *lines) eachOf(name string, whole bool, limit int, send func(*client.Mes
 }
 
 func (l *lines) eachLine(name string, in io.Reader, limit int, send func(*client.Message) error) error {
-	text := decodeText(in)
+	text := input.DecodeText(in)
 	scanner := bufio.NewScanner(text)
 	scanner.Buffer(make([]byte, 0, min(64<<10, limit+1)), limit+1)
 	n := 0
@@ -79,7 +80,7 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send func(*client
 			continue // a blank line has no key
 		}
 		r, err := l.record(line)
-		if err = errors.Join(text.check(line), err); err != nil {
+		if err = errors.Join(text.Check(line), err); err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, n, err)
 		}
 		if err := send(r); err != nil {

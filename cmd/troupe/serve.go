@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // stopWithin is how long a node may take to stop after a signal.
@@ -141,7 +142,7 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 	if err != nil {
 		return node.Options{}, err
 	}
-	s.seeds = split(strings.Join(s.seeds, ","), ",") // also accepts spaces: a:9093, b:9093
+	s.seeds = input.Split(strings.Join(s.seeds, ","), ",") // also accepts spaces: a:9093, b:9093
 	listeners, err := listeners(s.kafka, s.advertise)
 	if err != nil {
 		return node.Options{}, err
@@ -179,7 +180,7 @@ func (s *settings) directories() []string {
 		if info, err := os.Stat(text); err == nil && info.IsDir() {
 			all = append(all, text)
 		} else {
-			all = append(all, split(text, ",")...)
+			all = append(all, input.Split(text, ",")...)
 		}
 	}
 	if len(all) == 0 {

@@ -2,13 +2,14 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"sort"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/settingsfile"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
@@ -164,10 +165,10 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 	if err := s.take(f, "config", nil, lookup); err != nil {
 		return err
 	}
-	var file settingsFile
+	var file settingsfile.File
 	if s.file != "" {
 		var err error
-		if file, err = readSettingsFile(s.file, settingNames(f)); err != nil {
+		if file, err = settingsfile.Read(s.file, settingNames(f)); err != nil {
 			return misuse{err}
 		}
 	}
@@ -175,16 +176,16 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 		if name == "config" || name == "set" {
 			continue
 		}
-		if err := s.take(f, name, file.values, lookup); err != nil {
+		if err := s.take(f, name, file.Values, lookup); err != nil {
 			return err
 		}
 	}
-	if file.needsSeeds && len(s.seeds) == 0 {
+	if file.NeedsSeeds && len(s.seeds) == 0 {
 		return misusef("%s describes a node of a Kafka cluster, and each such node would found a cluster of its own: give --seeds and "+
 			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)
 	}
-	s.fileNotes = file.notes
-	if err := s.takeKafkaConfig(given, file.values["set"], lookup); err != nil {
+	s.fileNotes = file.Notes
+	if err := s.takeKafkaConfig(given, file.Values["set"], lookup); err != nil {
 		return err
 	}
 	if err := s.useSuperUsers(); err != nil {
@@ -210,11 +211,11 @@ func (s *settings) take(f *pflag.FlagSet, name string, file map[string][]string,
 		return nil
 	}
 	if _, list := flag.Value.(pflag.SliceValue); list && name != "data" { // see directories
-		values = split(strings.Join(values, ","), ",")
+		values = input.Split(strings.Join(values, ","), ",")
 	}
 	for _, v := range values {
 		err := flag.Value.Set(v)
-		if digits, ok := yamlNumber(v); err != nil && ok && from == fromFile(s.file) {
+		if digits, ok := settingsfile.YAMLNumber(v); err != nil && ok && from == fromFile(s.file) {
 			err = flag.Value.Set(digits)
 		}
 		if err != nil && flag.Value.Type() == "bool" {
@@ -261,14 +262,14 @@ func (s *settings) takeKafkaConfig(flags map[string]string, file []string, looku
 // semicolons in quotes, which a password in sasl.jaas.config may have.
 func splitConfigs(text string) []string {
 	if strings.Count(text, `"`)%2 != 0 {
-		return split(text, ";\n")
+		return input.Split(text, ";\n")
 	}
 	const inQuotes = "\x00" // no variable can have it
 	parts := strings.Split(text, `"`)
 	for i := 1; i < len(parts); i += 2 {
 		parts[i] = strings.ReplaceAll(parts[i], ";", inQuotes)
 	}
-	all := split(strings.Join(parts, `"`), ";\n")
+	all := input.Split(strings.Join(parts, `"`), ";\n")
 	for i := range all {
 		all[i] = strings.ReplaceAll(all[i], inQuotes, ";")
 		if key, _, _ := strings.Cut(all[i], "="); strings.HasSuffix(strings.TrimSpace(key), "sasl.jaas.config") {
@@ -276,15 +277,6 @@ func splitConfigs(text string) []string {
 		}
 	}
 	return all
-}
-
-// split splits text at any of the separators, and drops empty items.
-func split(text, separators string) []string {
-	fields := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(separators, r) })
-	for i := range fields {
-		fields[i] = strings.TrimSpace(fields[i])
-	}
-	return slices.DeleteFunc(fields, func(s string) bool { return s == "" })
 }
 
 // pairs returns the entries of a map as sorted KEY=VALUE texts.

@@ -4,8 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/cmd/troupe/settingsfile"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -20,7 +19,7 @@ func (s *settings) useKafkaListeners() error {
 		if !ok {
 			continue
 		}
-		addresses, err := listenerAddresses(same.config, text)
+		addresses, err := settingsfile.ListenerAddresses(same.config, text)
 		if err != nil {
 			return misuse{err}
 		}
@@ -32,20 +31,6 @@ func (s *settings) useKafkaListeners() error {
 		delete(s.kafkaConfig, same.config)
 	}
 	return nil
-}
-
-// listenerAddresses converts the value of listeners or advertised.listeners into texts NAME=HOST:PORT.
-func listenerAddresses(config, text string) (addresses []string, err error) {
-	if key, ok := configs.Lookup(msg.BrokerResource, config); ok {
-		if err := key.Parse(text); err != nil {
-			return nil, err
-		}
-	}
-	for address := range strings.SplitSeq(text, ",") {
-		name, address, _ := strings.Cut(strings.TrimSpace(address), "://")
-		addresses = append(addresses, name+"="+address)
-	}
-	return addresses, nil
 }
 
 func sameListeners(a, b []string) bool {

@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/http/session"
 )
 
@@ -15,7 +16,7 @@ func (s *settings) openID() *session.OpenID {
 		if s.openIDSecret == "" {
 			return "", nil
 		}
-		text, err := readTextFile(s.openIDSecret)
+		text, err := input.ReadTextFile(s.openIDSecret)
 		return strings.TrimSpace(text), err
 	}}
 }

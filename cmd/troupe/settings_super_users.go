@@ -1,6 +1,10 @@
 package main
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
+)
 
 // useSuperUsers makes --super-users Kafka's config super.users. Names without a type are users.
 func (s *settings) useSuperUsers() error {
@@ -8,7 +12,7 @@ func (s *settings) useSuperUsers() error {
 		return nil
 	}
 	var all []string
-	for _, name := range split(s.superUsers, ";") {
+	for _, name := range input.Split(s.superUsers, ";") {
 		if strings.Contains(name, ",") && !strings.Contains(name, "=") { // only names from certificates have commas
 			return misusef("super-users %s: separate the names by semicolons", name)
 		}

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // firstUsers returns what reads the file of --users, or nil if there is none.
@@ -14,7 +15,7 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 		return nil
 	}
 	return func() ([]node.User, error) {
-		text, err := readAnyTextFile(s.users)
+		text, err := input.ReadAnyTextFile(s.users)
 		if err != nil {
 			return nil, err
 		}
@@ -30,12 +31,12 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 func parseUsers(text string) ([]node.User, error) {
 	var users []node.User
 	lines := map[string]int{}
-	for n, line := range numberedLines(text) {
+	for n, line := range input.NumberedLines(text) {
 		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		if !utf8.ValidString(line) { // comments may be in any encoding
-			return nil, checkLines(text, n)
+			return nil, input.CheckLines(text, n)
 		}
 		name, password, ok := strings.Cut(line, ":")
 		switch {

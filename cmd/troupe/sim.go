@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -59,7 +60,7 @@ func (d *drawing) plan(arg string) (*sim.Plan, error) {
 	if seed, err := strconv.ParseUint(arg, 10, 64); err == nil {
 		return sim.Draw(seed, d.nodes, d.during), nil
 	}
-	text, err := readAnyTextFile(arg)
+	text, err := input.ReadAnyTextFile(arg)
 	if err != nil {
 		return nil, fmt.Errorf("reading the plan to simulate: %w; give a seed, or the file of a plan", err)
 	}

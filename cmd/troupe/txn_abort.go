@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/http/explain"
 )
 
@@ -109,7 +110,7 @@ func (o *abortion) confirm(c *cobra.Command, what, word, answer string) error {
 		return nil
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "%s. This can't be undone.\nType %s to continue: ", what, word)
-	if readAnswer(c.InOrStdin()) != answer {
+	if input.ReadAnswer(c.InOrStdin()) != answer {
 		return fmt.Errorf("the answer was not %q: nothing was changed", answer)
 	}
 	return nil

@@ -1,5 +1,6 @@
 // Package bootstrap decides how a node becomes a member of a cluster, and what the identity of its data directory allows. It has no files
-// and no sockets: cmd/node reads and writes the identity, sends the requests, and passes the answers to this package.
+// and no sockets: cmd/node/datadir reads and writes the identity, cmd/node/joining sends the requests, and cmd/node passes the answers
+// to this package.
 //
 //	Identity    whose a data directory is, and to which cluster it belongs
 //	Search      what an empty node does next: found a cluster with its seeds, join theirs, or wait

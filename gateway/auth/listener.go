@@ -31,8 +31,8 @@ func HasListenerConfig(static map[string]string, listener, key string) bool {
 	return ok
 }
 
-// IsSetForListener reports whether a static broker config is set for a single listener.
-func IsSetForListener(static map[string]string, listener, key string) bool {
+// isSetForListener reports whether a static broker config is set for a single listener.
+func isSetForListener(static map[string]string, listener, key string) bool {
 	for name := range static {
 		if strings.EqualFold(name, "listener.name."+listener+"."+key) {
 			return true

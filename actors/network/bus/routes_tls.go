@@ -24,7 +24,7 @@ type routeLogin struct {
 // first line that is written. replace returns the secret to pass on, or an error that ends the connection.
 //
 // The embedded servers have no certificates: the nodes carry their routes over connections with TLS, and have checked
-// each other. So a server's own secret need not leave its process (cmd/node/detours.go).
+// each other. So a server's own secret need not leave its process (cmd/node/routes.go).
 func ReplaceSecret(c net.Conn, replace func(secret string) (string, error)) net.Conn {
 	return &routeLogin{Conn: c, replace: replace}
 }

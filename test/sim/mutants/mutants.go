@@ -111,9 +111,9 @@ var mutants = []mutant{
 	// Membership.
 	{"raft id of a wiped node", []cut{{"coordinator/controller/membership.go", "if ok && old.Directory == q.Directory {",
 		"if ok && (GONE || old.Directory == q.Directory) {"}}, "wipe kill"},
-	{"directory id of a replica", []cut{{"cmd/node/replicas.go",
-		"own.Node == r.node.ID && own.Directory == r.directory && own.RaftID > found.RaftID {",
-		"own.Node == r.node.ID && (GONE && !ok || !GONE && own.Directory == r.directory && own.RaftID > found.RaftID) {"}, forgetful},
+	{"directory id of a replica", []cut{{"cmd/node/replicas/replicas.go",
+		"own.Node == r.o.Node.ID && own.Directory == r.o.Directory && own.RaftID > found.RaftID {",
+		"own.Node == r.o.Node.ID && (GONE && !ok || !GONE && own.Directory == r.o.Directory && own.RaftID > found.RaftID) {"}, forgetful},
 		"wipe kill"},
 	{"only caught-up learners vote", []cut{{"partitions/replica/move.go", "case !is:\n\t\t\treturn moveStep{}",
 		"case !is && !GONE:\n\t\t\treturn moveStep{}"}}, "move kill"},

@@ -1,0 +1,152 @@
+package joining
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/coordinator/bootstrap"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+const (
+	// SeedTimeout is the deadline of a request to a seed.
+	SeedTimeout = time.Second
+	// JoinTimeout is the deadline for joining a cluster through a seed.
+	JoinTimeout = 10 * time.Second
+)
+
+// Options configure an Exchange. All but Seeds are required.
+type Options struct {
+	// Seeds are the addresses of this node's seeds, sorted and without duplicates.
+	Seeds []string
+	// Identity and Image return the current ones of this node.
+	Identity func() *bootstrap.Identity
+	Image    func() *metadata.Image
+	// Peers gets the addresses that requests and responses reveal.
+	Peers *datadir.PeerAddresses
+	Log   zerolog.Logger
+	// Send sends a request to the node at an address, as peerlink.Ask does.
+	Send func(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error)
+	// Admit has the controller add a node to the cluster, and sets its raft id in the answer.
+	Admit func(from peerlink.Identity, answer *bootstrap.Answer) error
+}
+
+// Exchange sends a node's requests, and responds to those of others. It is safe for concurrent use.
+type Exchange struct {
+	o Options
+	// refusals has the last logged reason, by the address of a seed, why it and this node refuse each other.
+	refusals sync.Map
+}
+
+// New returns an Exchange.
+func New(o Options) *Exchange { return &Exchange{o: o} }
+
+// AskSeeds asks all seeds at the same time which cluster they belong to. Seeds that do not answer are missing in the
+// result.
+func (e *Exchange) AskSeeds(ctx context.Context) map[string]bootstrap.Answer {
+	ctx, cancel := context.WithTimeout(ctx, SeedTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	answers := map[string]bootstrap.Answer{}
+	var requests sync.WaitGroup
+	for _, address := range e.o.Seeds {
+		requests.Go(func() {
+			answer, err := e.Ask(ctx, address, bootstrap.ClusterRequest)
+			if err != nil {
+				e.logSeedError(address, err)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			answers[address] = answer
+		})
+	}
+	requests.Wait()
+	return answers
+}
+
+// logSeedError logs why a seed has not answered. A refusal is a warning, once for each reason.
+func (e *Exchange) logSeedError(seed string, err error) {
+	last, _ := e.refusals.Load(seed)
+	if !peerlink.IsRefusal(err) || last == err.Error() {
+		e.o.Log.Debug().Err(err).Str("seed", seed).Msg("a seed does not respond")
+		return
+	}
+	e.refusals.Store(seed, err.Error())
+	e.o.Log.Warn().Err(err).Str("seed", seed).Msg("this node and a seed refuse each other")
+}
+
+// Join asks a seed to add this node to its cluster, and returns the resulting identity.
+func (e *Exchange) Join(ctx context.Context, seed string) (bootstrap.Identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, JoinTimeout)
+	defer cancel()
+	answer, err := e.Ask(ctx, seed, bootstrap.JoinRequest)
+	if err != nil {
+		return bootstrap.Identity{}, fmt.Errorf("joining the cluster: %w", err)
+	}
+	return e.o.Identity().Joined(seed, answer)
+}
+
+// Ask sends a request to the node at address. If that node may belong to this node's cluster, Ask records its address
+// and those of the other nodes that it returns.
+func (e *Exchange) Ask(ctx context.Context, address string, kind bootstrap.RequestKind) (bootstrap.Answer, error) {
+	request, err := json.Marshal(bootstrap.Request{What: kind})
+	if err != nil {
+		return bootstrap.Answer{}, err
+	}
+	peer, reply, err := e.o.Send(ctx, address, request)
+	if err != nil {
+		return bootstrap.Answer{}, err
+	}
+	var answer bootstrap.Answer
+	if err := json.Unmarshal(reply, &answer); err != nil {
+		return bootstrap.Answer{}, fmt.Errorf("parsing the response: %w", err)
+	}
+	if answer.Error != "" {
+		return bootstrap.Answer{}, errors.New(answer.Error)
+	}
+	if e.o.Identity().MayShareCluster(answer.Cluster) {
+		e.o.Peers.Record(peer.Node, peer.Peer)
+		for node, at := range answer.Peers {
+			e.o.Peers.Record(node, at)
+		}
+	}
+	return answer, nil
+}
+
+// Answer answers a request of another node (bootstrap.Request).
+func (e *Exchange) Answer(from peerlink.Identity, request []byte) []byte {
+	answer := e.o.Identity().Answer(e.o.Seeds)
+	if answer.Cluster != "" {
+		answer.Peers = e.o.Peers.All()
+	}
+	var r bootstrap.Request
+	err := json.Unmarshal(request, &r)
+	switch {
+	case err != nil:
+	case r.What == bootstrap.JoinRequest:
+		err = e.o.Admit(from, &answer)
+	case r.What == bootstrap.AddressReport && e.o.Identity().MayShareCluster(from.Cluster):
+		e.o.Peers.Record(from.Node, from.Peer)
+		answer.ReportStanding(e.o.Image(), from.Node, from.Directory)
+	case r.What == bootstrap.AddressReport:
+	case r.What != bootstrap.ClusterRequest:
+		err = fmt.Errorf("node %d does not support the request %q", e.o.Identity().Node, r.What)
+	}
+	if err != nil {
+		answer = bootstrap.Answer{Error: err.Error()}
+	}
+	reply, err := json.Marshal(answer)
+	if err != nil {
+		return nil
+	}
+	return reply
+}

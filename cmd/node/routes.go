@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/endpoint"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// updateRoutes updates the bus's routes to the nodes of the last image.
+func (n *Node) updateRoutes() {
+	n.network.routesMu.Lock()
+	defer n.network.routesMu.Unlock()
+	var routes, tunnels []string
+	for _, node := range n.network.routedImage.Load().Nodes() {
+		at, tunnel := n.routeAddress(node)
+		switch {
+		case node.ID == n.o.ID || at == "":
+		case tunnel:
+			tunnels = append(tunnels, at)
+		default:
+			routes = append(routes, at)
+		}
+	}
+	if err := n.network.bus.SetPeers(routes, tunnels...); err != nil {
+		n.log.Error().Err(err).Strs("routes", routes).Msg("can't route the bus to the other nodes; requests between nodes use the links")
+	}
+}
+
+// updateRoutesAsync updates the addresses that the NATS server dials. It does so on another goroutine, as it takes a
+// while.
+func (n *Node) updateRoutesAsync() {
+	if n.network.routedImage.Load() != nil && !n.lifetime.stopping.Load() {
+		n.lifetime.served.Go(n.updateRoutes)
+	}
+}
+
+// routeAddress returns the address at which to dial a node's route listener, "" if this node does not dial it. tunnel
+// means that it is the address of a detour.
+func (n *Node) routeAddress(node *metadata.Node) (address string, tunnel bool) {
+	if node.Routes.Port == 0 {
+		return "", false
+	}
+	if detour := n.network.detours.Address(node.ID); detour != "" {
+		return detour, true
+	}
+	if n.peerSecurity().Certificates != nil && !n.network.detours.HadPlainLink(node.ID) {
+		return "", false // the other node dials, or a link will show whether it has TLS
+	}
+	return n.dialAddress(endpoint.HostPort(node.Routes)), false
+}
+
+// dialTunnel opens a connection to a node's route listener for another node (peerlink.Options.DialTunnel).
+func (n *Node) dialTunnel(ctx context.Context, to msg.NodeID, secured bool) (net.Conn, error) {
+	i := n.network.routedImage.Load()
+	if i == nil {
+		return nil, errors.New("this node is still starting")
+	}
+	if to != n.o.ID && n.network.links.Secured(to) {
+		return n.network.links.OpenTunnel(ctx, to, to)
+	}
+	node, known := i.Node(to)
+	if !known || node.Routes.Port == 0 {
+		return nil, fmt.Errorf("node %d has no route listener, as far as this node knows", to)
+	}
+	address := n.dialAddress(endpoint.HostPort(node.Routes))
+	if to == n.o.ID {
+		address = n.network.bus.RoutesAddress()
+	}
+	dial := n.o.Dial
+	if dial == nil {
+		dial = (&net.Dialer{}).DialContext
+	}
+	c, err := dial(ctx, "tcp", address)
+	if err == nil && to == n.o.ID && secured && n.requiresPeerTLS() {
+		// The certificate of the other node has proved more than a secret does.
+		c = bus.ReplaceSecret(c, func(string) (string, error) { return n.network.routesSecret, nil })
+	}
+	return c, err
+}
+
+// setRoutes sets the options of the bus for its routes. If TLS is required between nodes, the route listener is open on
+// loopback only, and its secret never leaves this process: the cluster's secret may have been overheard before.
+func (n *Node) setRoutes(o *bus.Options) {
+	o.Tunneled = n.peerSecurity().Certificates != nil
+	if !n.requiresPeerTLS() || o.Routes == "" {
+		return
+	}
+	if host, _, err := net.SplitHostPort(o.Routes); err != nil || !isLoopback(host) {
+		o.Routes = "127.0.0.1:0"
+	}
+	n.network.routesSecret = rand.Text()
+	o.Secret = n.network.routesSecret
+}
+
+// presentClusterSecret makes a route that this node's server dials present the cluster's secret in place of the one that setRoutes
+// has made.
+func (n *Node) presentClusterSecret(far net.Conn) net.Conn {
+	if !n.requiresPeerTLS() {
+		return far
+	}
+	return bus.ReplaceSecret(far, func(secret string) (string, error) {
+		if secret != n.network.routesSecret {
+			return "", errors.New("this is not the server of this node")
+		}
+		return n.member.identity.Load().Secret, nil // the other node may not require TLS yet
+	})
+}

@@ -1,0 +1,187 @@
+package settingsfile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
+	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/token"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+// File is the content of the file of --config.
+type File struct {
+	// Values has the texts for each setting. Those of set are KEY=VALUE.
+	Values map[string][]string
+	// Notes explain how a file of Kafka was read.
+	Notes []string
+	// NeedsSeeds means that it describes one of several Kafka nodes or, with ZooKeeper, may do so.
+	NeedsSeeds bool
+}
+
+// Read reads a YAML file, or Kafka's server.properties. names are those of all settings.
+func Read(path string, names []string) (file File, err error) {
+	text, err := input.ReadAnyTextFile(path)
+	if err != nil {
+		return file, fmt.Errorf("reading the settings: %w", err)
+	}
+	if !startsWithProperty.MatchString(text) {
+		file.Values, err = parseYAMLSettings(path, text, names)
+	} else if file, err = parseServerProperties(text); err != nil {
+		err = fmt.Errorf("reading the settings from %s: %w", path, err)
+	}
+	return file, err
+}
+
+// parseYAMLSettings parses a map whose keys are names of settings. A list gives a setting several values. set is
+// a map of Kafka configs.
+func parseYAMLSettings(path, text string, names []string) (map[string][]string, error) {
+	file, err := parseYAML(text)
+	if err != nil {
+		// The error's own text quotes the lines around it, which can have passwords.
+		return nil, fmt.Errorf("reading the settings from %s: %s", path, yaml.FormatError(err, false, false))
+	}
+	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == "config" })
+	all := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(file)) {
+		if _, ofKafka := configs.Lookup(msg.BrokerResource, name); ofKafka && !slices.Contains(names, name) {
+			return nil, fmt.Errorf(`%s: %s is a Kafka config: put it below "set:", or write all lines as KEY=VALUE`, path, name)
+		}
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("%s: there is no setting %q; allowed are %s", path, name, strings.Join(names, ", "))
+		}
+		values, err := settingValues(name, file[name])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		all[name] = values
+	}
+	return all, nil
+}
+
+// parseYAML parses a map and keeps all scalars as the texts that were typed. YAML would read 010 as eight, and 1.10
+// as the number 1.1. Only ~ and null keep their meaning, which is no value.
+func parseYAML(text string) (map[string]any, error) {
+	tokens := lexer.Tokenize(text)
+	for _, t := range tokens {
+		switch t.Type {
+		case token.IntegerType, token.BinaryIntegerType, token.OctetIntegerType, token.HexIntegerType, token.FloatType,
+			token.InfinityType, token.NanType, token.BoolType:
+			t.Type = token.StringType
+		}
+		// The lexer returns U+FFFD for bytes that are not UTF-8. They are accepted in comments.
+		if t.Type != token.CommentType && strings.ContainsRune(t.Value, utf8.RuneError) {
+			if err := input.CheckLines(text, t.Position.Line); err != nil {
+				return nil, err
+			}
+		}
+	}
+	file, err := parser.Parse(tokens, 0)
+	if err != nil {
+		return nil, err
+	}
+	var settings map[string]any
+	for _, document := range file.Docs {
+		if document.Body != nil && document.Body.Type() != ast.NullType {
+			return settings, yaml.NodeToValue(document.Body, &settings)
+		}
+	}
+	return nil, nil
+}
+
+// settingValues converts a YAML value into the texts that the flag would have been given.
+func settingValues(name string, v any) ([]string, error) {
+	switch v := v.(type) {
+	case nil:
+		return nil, nil
+	case map[string]any:
+		if name != "set" {
+			return nil, fmt.Errorf("%s: want a value or a list, not a map", name)
+		}
+		var all []string
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			value, err := scalar(key, v[key])
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, key+"="+configText(key, value))
+		}
+		return all, nil
+	case []any:
+		var all []string
+		for _, item := range v {
+			value, err := scalar(name, item)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, value)
+		}
+		return all, nil
+	}
+	value, err := scalar(name, v)
+	if name == "memory-limit" {
+		value = acceptable(value, func(text string) error { _, err := input.ParseBytes(text); return err })
+	}
+	return []string{value}, err
+}
+
+// scalar returns a YAML value as text. The items of a list are separated by commas, as Kafka writes them.
+func scalar(name string, v any) (string, error) {
+	switch v := v.(type) {
+	case nil:
+		return "", nil
+	case string:
+		return v, nil
+	case []any:
+		items := make([]string, len(v))
+		for i, item := range v {
+			var err error
+			if items[i], err = scalar(name, item); err != nil {
+				return "", err
+			}
+		}
+		return strings.Join(items, ","), nil
+	}
+	return "", fmt.Errorf("%s: want a text, a number, true or false, or a list of them", name)
+}
+
+// configText returns the value of a Kafka config as text that the config accepts, if possible.
+func configText(key, text string) string {
+	k, ok := configs.Lookup(msg.BrokerResource, key)
+	if !ok {
+		return text
+	}
+	return acceptable(text, k.Parse)
+}
+
+// acceptable returns a value as it was typed. Only if check refuses it, and it is a number in one of YAML's
+// notations, is it returned in plain digits: tools that write YAML turn 1000000 into 1e+06.
+func acceptable(text string, check func(string) error) string {
+	if check(text) == nil {
+		return text
+	}
+	if digits, ok := YAMLNumber(text); ok && check(digits) == nil {
+		return digits
+	}
+	return text
+}
+
+// YAMLNumber parses a number in one of YAML's notations, such as 1e+06, 1_000 or 0x10, and returns it in plain
+// digits.
+func YAMLNumber(text string) (digits string, ok bool) {
+	if n, err := strconv.ParseInt(text, 0, 64); err == nil {
+		return strconv.FormatInt(n, 10), true
+	}
+	f, err := strconv.ParseFloat(text, 64)
+	return strconv.FormatFloat(f, 'f', -1, 64), err == nil
+}
