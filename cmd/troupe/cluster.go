@@ -44,8 +44,8 @@ func (s shell) operatorFlags(c *cobra.Command, o *operator) {
 		address = text
 	}
 	c.Flags().StringVar(&o.http, "operator", address,
-		"the HTTP listener of a node, `HOST:PORT` (TROUPE_OPERATOR); it accepts requests only from its own machine, unless the node runs "+
-			"with --admin-anywhere")
+		"the HTTP listener of a node, `HOST:PORT` (TROUPE_OPERATOR); while ACLs are not enforced, it accepts requests only from its "+
+			"own machine, unless the node runs with --admin-anywhere")
 }
 
 // detachFlag adds --detach, which lets a command return before the cluster has carried out its request.

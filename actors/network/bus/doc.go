@@ -1,8 +1,11 @@
 // Package bus connects the nodes of a cluster by publish and subscribe. Every node embeds a NATS server, the servers
 // are joined by routes, and all nodes receive what one of them publishes. The bus carries hints (which nodes are up,
-// which node leads a partition, how far the metadata log has come) and small requests between actors (actors/remote).
+// which node leads a partition, which group members a node serves) and small requests between actors (actors/remote).
 // Replication goes over the peer links (actors/network/peerlink). The routes also carry the records that NATS clients
 // exchange with a partition's leader on another node.
+//
+// A node whose NATS clients authenticate runs a second NATS server for them (gateway/nats/server). That one has no routes and is no
+// part of the bus: gateway/nats/access passes its clients' requests on.
 //
 // A message is delivered at most once, to the subscribers of that moment, in the order in which a node published on the
 // subject. Messages can be lost: a subscriber that can't keep up loses messages, which are counted, and delays no other
@@ -16,8 +19,8 @@
 // auth.go authenticates connections and puts each into one of two accounts, which share no subjects:
 //
 //   - BUS, for the node's own connection, which is made in memory and not through a socket;
-//   - CLIENTS, for NATS clients, which connect by TCP or WebSocket, and for this node's internal connections that
-//     answer them (gateway/nats).
+//   - CLIENTS, for NATS clients that connect by TCP or WebSocket without authentication, and for this node's internal
+//     connections that answer them or relay for the second server (gateway/nats).
 //
 // The listeners for clients, and what limits clients, are added by gateway/nats/server through Options.Clients. bus.go holds the node's
 // own connection, subscribe.go its subscriptions.
@@ -29,7 +32,7 @@
 // knows all. A silent route is closed after three pings, a second apart, and redialled every second. What a route
 // queues for a stalled peer has no limit of its own, but the route is closed soon.
 //
-// A message crosses one route only. If the connection between two nodes is broken, cmd/node/detours.go gives their
+// A message crosses one route only. If the connection between two nodes is broken, actors/network/detour gives their
 // servers another address to reach each other.
 //
 // # Subjects

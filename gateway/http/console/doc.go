@@ -9,8 +9,8 @@
 // API (gateway/http/rest) or the schema registry. Its handlers act in the name of the client who has logged in: over Kafka's protocol
 // (gateway/kafka/inprocess) for administration, and through gateway/broker for records. So ACLs, quotas and messages are those of
 // the other protocols. Handlers for which Kafka's protocol has no request, such as the explanations of groups and transactions, check
-// the ACLs themselves. Kafka requests within the process reserve no memory, so handlers do that for them (gateway/http/guard).
-// Records are written as they are decoded, and never held as a whole response.
+// the rules of gateway/broker/rights themselves. Kafka requests within the process reserve no memory, so handlers do that for them
+// (gateway/http/guard). Records are written as they are decoded, and never held as a whole response.
 //
 // Reading order: console.go, request.go, assets.go, then a file for each subject, and search, which finds messages; in assets
 // main.js, page.js and ui.js, then the pages.
