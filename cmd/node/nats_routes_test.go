@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -17,10 +18,11 @@ import (
 func TestNATSClientsReachEveryLeaderThatHasRoutes(t *testing.T) {
 	o := withPeers(options(t, t.TempDir()))
 	o.NATS, o.Routes = "127.0.0.1:0", "127.0.0.1:0"
+	o.Log = zerolog.Nop() // a NATS server may log about a closing route after the test has ended
 	first := start(t, o)
 	for i, routes := range []string{"127.0.0.1:0", ""} {
 		o = withPeers(options(t, t.TempDir()), first.PeerAddr())
-		o.ID, o.HTTP, o.Routes = msg.NodeID(i+2), "", routes
+		o.ID, o.HTTP, o.Routes, o.Log = msg.NodeID(i+2), "", routes, zerolog.Nop()
 		start(t, o)
 	}
 	created := make(chan error, 1)
