@@ -27,7 +27,9 @@ type operation struct {
 	until  time.Time
 	// charged means that the client's quota is charged for the batches.
 	charged bool
-	done    func(Result)
+	// known means that this node knew the topic when the read began. One that serves another node may be behind that one.
+	known bool
+	done  func(Result)
 
 	mu sync.Mutex
 	// cause is why the operation was cancelled, or nil. interrupt ends what it waits for at the moment, or is nil.
@@ -74,7 +76,7 @@ func (o *operation) admit() error {
 		return Missing(q.Topic, q.Partition)
 	}
 	wanted := q.TopicID
-	q.TopicID = topic.ID
+	q.TopicID, o.known = topic.ID, true
 	return q.CheckTopicID(wanted)
 }
 
@@ -99,6 +101,20 @@ func (q *Request) CheckTopicID(wanted msg.TopicID) error {
 		return nil
 	}
 	return msg.Errorf(kerr.UnknownTopicID, "reading partition %d of %s: the topic was deleted and created again", q.Partition, q.Topic)
+}
+
+// Explain returns the error for a read of a topic that this node has known. If that was deleted, it replaces a retriable error, such as
+// that of a leader which has stopped.
+func (r *Reader) Explain(q *Request, err error) error {
+	if err == nil || r.knowsTopic(q) || !model.ErrorOf(err).Retriable {
+		return err
+	}
+	return msg.Errorf(kerr.UnknownTopicOrPartition, "reading partition %d of %s: the topic was deleted", q.Partition, q.Topic)
+}
+
+func (r *Reader) knowsTopic(q *Request) bool {
+	topic, ok := r.o.Image().Topic(q.Topic)
+	return ok && topic.ID == q.TopicID
 }
 
 func (o *operation) cancel(cause error) {
@@ -235,6 +251,9 @@ func (r *Reader) route(q *Request) (_ Transport, leader msg.NodeID, _ error) {
 func (o *operation) finish(m *memory, result Result) {
 	if result.Needs > 0 && (!o.q.Held || o.q.Lent != nil) {
 		result.fail(ErrNoMemory)
+	}
+	if o.known {
+		result.Err = o.reader.Explain(&o.q, result.Err)
 	}
 	if m.attach(&result); o.charged {
 		o.reader.o.Quotas.Charge(o.client, quota.Consumed, float64(result.Batches.Bytes))

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -124,6 +125,33 @@ func TestErrorsNameTheirPartitionOnce(t *testing.T) {
 			if got := <-result; strings.Count(fmt.Sprint(got.Err), "partition 0 of t") != 1 {
 				t.Errorf("read %d: got %v, want an error that names partition 0 of t once", i, got.Err)
 			}
+		}
+	})
+}
+
+// The other node still has the topic in its metadata.
+func TestWaitEndsWithTheDeletionOfItsTopic(t *testing.T) {
+	onBothNodes(t, func(t *testing.T, c *cluster, r *Reader) {
+		var image atomic.Pointer[metadata.Image]
+		image.Store(imageWith(t))
+		c.nodes[1].o.Image = image.Load
+		result, _ := begin(r, ann, Request{Start: at(0), MaxBytes: 1, Wait: time.Minute})
+		image.Store(metadata.Empty())
+		c.change(func() { c.leader = msg.NoNode })
+		if got, want := describe(<-result), "UNKNOWN_TOPIC_OR_PARTITION"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
+func TestLeaderThatIsBehindDoesNotReportADeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.nodes[1].o.Image = metadata.Empty
+		result, _ := begin(c.nodes[2], ann, Request{Start: at(0), MaxBytes: 1, Wait: time.Minute})
+		c.change(func() { c.leader = msg.NoNode })
+		if got, want := describe(<-result), "NOT_LEADER_OR_FOLLOWER"; got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	})
 }

@@ -53,7 +53,7 @@ func (r *Reader) serve(in *remote.Incoming) {
 		return
 	}
 	q.Admitted = r.Admit()
-	o := &operation{reader: r, client: c, q: q, done: func(result Result) {
+	o := &operation{reader: r, client: c, q: q, known: r.knowsTopic(&q), done: func(result Result) {
 		if result.Err == errStopping {
 			result.Err = ErrLeaderMoves // the client's own node goes on
 		}

@@ -308,7 +308,7 @@ func (r *reader) Idle(c *actors.Context) {
 func (r *reader) Stopped(*actors.Context) {
 	for _, q := range r.waiting {
 		q.wait.Stop()
-		q.Refuse(msg.ErrStopped)
+		r.fail(q, fetch.ErrLeaderMoves)
 	}
 	if r.alarm != nil {
 		r.alarm.PutOff()

@@ -25,7 +25,7 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	}
 	reads := r.c.o.Broker.Reader()
 	if err := r.admit(q); err != nil {
-		q.fail(err)
+		r.fail(q, err)
 		return
 	}
 	recreated := q.read.CheckTopicID(q.TopicID)
@@ -45,6 +45,11 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 		s.Error = model.ErrorOf(err)
 		q.end(s)
 	}
+}
+
+// fail ends a fetch with an error, or with the deletion of its topic if that is the cause.
+func (r *reader) fail(q *fetchRequest, err error) {
+	q.fail(r.c.o.Broker.Reader().Explain(&q.read, err))
 }
 
 // admit returns why a fetch can't be served now.
@@ -80,7 +85,7 @@ func (r *reader) resume(now time.Time, w fetchWoken) {
 		return // the reader was restarted
 	}
 	if r.waiting = slices.Delete(r.waiting, i, i+1); w.err != nil {
-		w.fetch.fail(w.err)
+		r.fail(w.fetch, w.err)
 	} else {
 		r.fetch(now, w.fetch)
 	}
