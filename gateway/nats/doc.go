@@ -155,6 +155,9 @@
 // exceeds the maximum size of a NATS message is split over several, of which all but the last have Troupe-Continues. A
 // key that is not plain text is in Troupe-Key-Base64; headers that are not are in Troupe-Header-Base64.
 //
+// Offsets belong to one topic. Send the status's "topic_id" with the next fetch: if the topic was deleted and created again, that
+// fails with UNKNOWN_TOPIC_ID instead of skipping records. A fetch that waits while its topic is deleted gets UNKNOWN_TOPIC_OR_PARTITION.
+//
 // Seven headers cost clients more than a short value. With "format":"bare", the reply subject says the same, and a record without a
 // key and headers has no headers at all:
 //
@@ -227,6 +230,25 @@
 // A tail delivers records as they are committed while it has subscribers, beginning up to a quarter of a second before
 // the subscription. It keeps no position: NATS disconnects a subscriber that is too slow, and records may be missing
 // when a leader changes.
+//
+// # Administration
+//
+//	troupe.admin.create-topics      {"topics":[{"name":"orders","partitions":3,"replication_factor":3,"configs":{"retention.ms":"9000"}}]}
+//	troupe.admin.create-partitions  {"topics":[{"name":"orders","partitions":6}]}
+//	troupe.admin.alter-configs      {"topics":[{"name":"orders","set":{"cleanup.policy":"compact"},"delete":["retention.ms"]}]}
+//	troupe.admin.describe-topics    {"names":["orders"]}
+//	troupe.admin.delete-topics      {"names":["orders"]}
+//	troupe.admin.delete-groups      {"names":["billing"]}
+//
+// list-topics, list-groups, describe-cluster and init-producer-id take no payload. A new topic needs only its name. For create-partitions,
+// "partitions" is the new total. The first three take "validate_only":true. With "create":true, describe-topics creates missing topics if
+// auto.create.topics.enable allows it. "timeout_ms" limits the wait for a change of topics; the default is 30000.
+//
+// The response has an entry for each name, in "topics" or "groups". Check each for "error": Troupe-Error is set only if the whole
+// request has failed.
+//
+// An unknown member in place of "topics", "names", or both "set" and "delete" is INVALID_REQUEST, as it is in place of the offsets of
+// a commit or the positions of a seek. Other unknown members are ignored.
 //
 // # Rights
 //

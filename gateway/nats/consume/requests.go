@@ -2,7 +2,6 @@ package consume
 
 import (
 	"bytes"
-	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -95,7 +94,7 @@ func (q undecodedRequest) decode() error {
 	if len(q.payload) == 0 && q.Verb == protocol.VerbDescribe {
 		return nil
 	}
-	if err := json.Unmarshal(q.payload, q.Body); err != nil {
+	if err := payload.Decode(q.payload, q.Body); err != nil {
 		return msg.Errorf(kerr.InvalidRequest, "%s of group %s: the payload is not the JSON that it should be: %v", q.Verb, q.Group, err)
 	}
 	if push, is := q.Body.(*model.PushRequest); is {

@@ -144,7 +144,7 @@ func (r *request) read(to any) bool {
 		r.fail(err)
 		return false
 	}
-	if err := json.Unmarshal(body, to); err != nil {
+	if err := payload.Decode(body, to); err != nil {
 		r.fail(msg.Errorf(kerr.InvalidRequest, "asking for %s: the payload is not the JSON that it takes: %v", r.verb, err))
 		return false
 	}

@@ -137,6 +137,15 @@ func TestMissingIsNotZero(t *testing.T) {
 	if p := commit(`,"offset":0`); p.Error != nil || p.Offset != 0 {
 		t.Errorf("a commit of offset 0 is answered with %+v", p)
 	}
+	for _, subject := range []string{protocol.AdminSubject(protocol.DeleteTopics), protocol.GroupSubject("g", protocol.VerbCommit)} {
+		m, err := h.nats.Request(subject, []byte(`{"topics":["t"]}`), patience)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := m.Header.Get(protocol.ErrorName); got != "INVALID_REQUEST" {
+			t.Errorf("%s with a misnamed list: got the error %q and %s, want INVALID_REQUEST", subject, got, m.Data)
+		}
+	}
 	for verb, body := range map[string]string{
 		protocol.CreateTopics: `{"topics":[{"name":"u","configs":{"cleanup.policy":null}}]}`,
 		protocol.AlterConfigs: `{"topics":[{"name":"t","set":{"cleanup.policy":null}}]}`,

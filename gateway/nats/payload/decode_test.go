@@ -1,0 +1,36 @@
+package payload
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+)
+
+func TestUnknownMemberIsAnErrorOnlyInPlaceOfTheMainOne(t *testing.T) {
+	for _, c := range []struct {
+		request    any
+		text, want string
+	}{
+		{&model.Names{}, `{"timeout_ms":1,"topics":["t"]}`, `"topics", want names`},
+		{&model.Names{}, `{"note":1,"Names":["t"]}`, "<nil>"},
+		{&model.Names{}, `{"note":1,"names":[]}`, "<nil>"},
+		{&model.Names{}, `{"note":1,"NAMES":null}`, "<nil>"},
+		{&model.Names{}, `{"timeout_ms":1}`, "<nil>"},
+		{&model.Names{}, `null`, "<nil>"},
+		{&model.NewTopics{}, ` {"name":"t"}`, `"name", want topics`},
+		{&model.NewTopics{}, `{"topics":[{"name":"t","note":1}]}`, "<nil>"},
+		{&model.AlteredTopics{}, `{"topic":"t","set":{"a":"b"}}`, `"topic", want topics`},
+		{&model.AlteredTopics{}, `{"topics":[{"name":"t","set":{}},{"name":"u","configs":{"a":"b"}}]}`, `"configs", want set or delete`},
+		{&model.AlteredTopics{}, `{"note":1,"topics":[{"name":"t"},null,{"name":"u","note":1,"delete":["a"]}]}`, "<nil>"},
+		{&model.CommitRequest{}, `{"member":"m","offset":3}`, `"offset", want offsets or after`},
+		{&model.CommitRequest{}, `{"member":"m","note":1,"after":null}`, "<nil>"},
+		{&model.CommitRequest{}, `{"member":"m","member_epoch":1}`, "<nil>"},
+		{&model.SeekRequest{}, `{"offsets":[{"topic":"t"}]}`, `"offsets", want positions`},
+	} {
+		if got := fmt.Sprint(Decode([]byte(c.text), c.request)); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got the error %s, want %s", c.text, got, c.want)
+		}
+	}
+}
