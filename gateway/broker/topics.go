@@ -79,6 +79,14 @@ func (b *Broker) Topic(client *auth.Client, name string) (*metadata.Topic, error
 	return t, nil
 }
 
+// Identify returns the id of a topic and the number of its partitions, or zeros if there is none. It authorizes nothing.
+func (b *Broker) Identify(topic string) (id model.TopicID, partitions int) {
+	if t, ok := b.o.Image().Topic(topic); ok {
+		return t.ID, len(t.Partitions)
+	}
+	return id, 0
+}
+
 func errNoTopic(name string) error {
 	return msg.Errorf(kerr.UnknownTopicOrPartition, "describing %s: there is no such topic", name)
 }

@@ -44,6 +44,7 @@ func assign(q *request) (any, error) {
 		return nil, fail(http.StatusUnprocessableEntity, "these are %d partitions, and a consumer reads at most %d", len(given.Partitions),
 			maxPartitions)
 	}
+	ids := c.identifyTopics(given.Partitions) // first, so that no offset is taken for one of a later topic
 	committed, err := c.committed(q.Context(), q.client)
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func assign(q *request) (any, error) {
 	if err := c.keep(size); err != nil {
 		return nil, err
 	}
-	c.assigned, c.next, c.moved = slices.Clone(given.Partitions), next, nil
+	c.assigned, c.next, c.moved, c.topicIDs, c.deleted = slices.Clone(given.Partitions), next, nil, ids, ""
 	return nil, nil
 }
 
@@ -134,8 +135,10 @@ func (q *request) seek(given any, positions func(*consumer) []model.SeekPosition
 				c.noteMove(Place{o.Topic, o.Partition}, o.Offset)
 			}
 		}
-		return nil, firstError(answer, err)
+		c.noteAssignment(m)
+		return nil, c.firstError(answer, err)
 	}
+	c.forgetDeleted()
 	return nil, c.moveAssigned(q, to)
 }
 
@@ -153,7 +156,7 @@ func (c *consumer) moveAssigned(q *request, to []model.SeekPosition) error {
 		}
 		s, err := q.reader().Status(q.Context(), q.client, p.Topic, p.Partition, p.Start, c.isolation)
 		if err != nil {
-			return err
+			return blamePartition(c.broker, c.assigned[i], err)
 		}
 		offsets[i] = s.Offset
 	}

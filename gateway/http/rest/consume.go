@@ -91,7 +91,7 @@ func createConsumer(q *request) (any, error) {
 		return nil, err
 	}
 	c := &consumer{id: consumerName{group: strings.Clone(q.PathValue("group"))}, client: q.client,
-		groups: q.api.o.Broker().GroupClient(),
+		broker: q.api.o.Broker(),
 		busy:   make(chan struct{}, 1), used: q.api.o.Clock.Now(), read: map[Place]int64{}}
 	if err := given.configure(c); err != nil {
 		return nil, fail(codeBadConfig, "%v", err)

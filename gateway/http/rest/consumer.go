@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/fetch"
-	"github.com/troupe/troupe/gateway/broker/groupclient"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 )
@@ -30,7 +30,7 @@ type consumer struct {
 	fallback   string
 	isolation  string
 	autoCommit bool
-	groups     *groupclient.Client
+	broker     *broker.Broker
 	// slot is the consumer's part of maxConsumers, and kept its part of maxKeptBytes.
 	slot, kept budget.Reservation
 	// joined is the last membership of the subscription, or nil. Only the holder of busy changes it.
@@ -52,6 +52,10 @@ type consumer struct {
 	read     map[Place]int64
 	// moved are the positions that the client has set, and from which it has neither read nor committed since.
 	moved map[Place]int64
+	// topicIDs are those of the topics to which these offsets, and those that the client has got, belong.
+	topicIDs map[string]model.TopicID
+	// deleted is a topic whose offsets were dropped since the last response with records, or "".
+	deleted string
 }
 
 // subscribed reports whether the consumer is to read as a member of its group.
@@ -85,7 +89,10 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 	if m.noteReadable(); m.excluded.Load() { // the request may have joined the group again after the member had left
 		c.leave(m)
 	}
-	return cmp.Or(err, failed)
+	if err = cmp.Or(err, failed); err == nil {
+		c.noteAssignment(m)
+	}
+	return err
 }
 
 // fetch answers with the next records of the assigned partitions.
@@ -107,8 +114,10 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		return q.Context().Err()
 	}
 	defer slots.Release()
+	c.forgetDeleted()
+	c.warnOfDeleted(q)
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: model.Start{From: c.reset}, reset: c.fallback,
-		isolation: c.isolation}
+		isolation: c.isolation, topicIDs: c.topicIDs}
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
 	if err != nil {
@@ -118,7 +127,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	if err != nil {
 		return err
 	}
-	c.next = r.next
+	c.next, c.deleted = r.next, ""
 	maps.Copy(c.read, read)
 	for i, at := range c.assigned {
 		if _, ok := c.moved[at]; ok {
@@ -174,7 +183,7 @@ func (c *consumer) keep(size int) error {
 
 // commitRead commits what was read of the assigned partitions.
 func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
-	if len(c.read) == 0 {
+	if c.forgetDeleted(); len(c.read) == 0 {
 		return nil
 	}
 	var all []model.Position
@@ -190,6 +199,9 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 
 // commit commits offsets or, without any, what the client has received.
 func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []model.Position) error {
+	if err := c.bindToTopics(offsets); err != nil {
+		return err
+	}
 	var answer model.OffsetsAnswer
 	var err error
 	switch m := c.joined.Load(); {
@@ -201,18 +213,18 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []mode
 	case len(offsets) == 0:
 		return c.commitRead(ctx, from)
 	default:
-		answer, err = c.groups.Commit(ctx, from, c.id.group, offsets)
+		answer, err = c.broker.GroupClient().Commit(ctx, from, c.id.group, offsets)
 	}
-	return firstError(answer, err)
+	return c.firstError(answer, err)
 }
 
-func firstError(answer model.OffsetsAnswer, err error) error {
+func (c *consumer) firstError(answer model.OffsetsAnswer, err error) error {
 	if err != nil {
 		return err
 	}
 	for _, o := range answer.Offsets {
 		if o.Error != nil {
-			return o.Error
+			return blamePartition(c.broker, Place{o.Topic, o.Partition}, o.Error)
 		}
 	}
 	return nil
@@ -220,7 +232,7 @@ func firstError(answer model.OffsetsAnswer, err error) error {
 
 // committed returns the group's committed offsets.
 func (c *consumer) committed(ctx context.Context, from *auth.Client) (map[Place]model.Position, error) {
-	d, err := c.groups.Describe(ctx, from, c.id.group)
+	d, err := c.broker.GroupClient().Describe(ctx, from, c.id.group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
@@ -244,6 +256,7 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 	}
 	c.joined.Store(nil)
 	c.topics, c.pattern, c.assigned, c.next, c.read, c.moved = nil, "", nil, nil, map[Place]int64{}, nil
+	c.topicIDs, c.deleted = nil, ""
 	return cmp.Or(err, c.keep(0))
 }
 

@@ -11,6 +11,7 @@
 //	metadata.go, produce.go         the REST Proxy v2: topics, and publishing
 //	consumers.go, consumer.go       its consumers, which live on one node; consume.go, offsets.go and assign.go have their requests
 //	membership.go                   a consumer's place in its group, which ends when its client loses access
+//	deleted.go                      keeps a consumer's offsets in a deleted topic from applying to a new one
 //	events.go, reader.go, stream.go plain JSON, and Server-Sent Events
 //	republish.go                    publishes events in the shape in which they were read
 //	take.go, deliver.go             choose the records of a response, and write those of a consumer

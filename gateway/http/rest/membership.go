@@ -81,7 +81,7 @@ func (c *consumer) join(q *request) (*membership, error) {
 	}
 	m := c.member()
 	if m == nil {
-		member, err := c.groups.NewMember(c.id.group)
+		member, err := c.broker.GroupClient().NewMember(c.id.group)
 		if err != nil {
 			return nil, err
 		}

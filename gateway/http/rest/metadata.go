@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
@@ -121,6 +122,17 @@ func noPartition(topic string, n int32) error {
 	return fail(codeNoPartition, "topic %s has no partition %d", topic, n)
 }
 
+// blamePartition returns the error of an authorized request for a partition. Kafka has one code for a missing topic and a missing
+// partition, and the REST Proxy has two.
+func blamePartition(b *broker.Broker, at Place, err error) error {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if _, n := b.Identify(at.Topic); n > 0 && (at.Partition < 0 || int(at.Partition) >= n) {
+			return noPartition(at.Topic, at.Partition)
+		}
+	}
+	return err
+}
+
 func getOffsets(q *request) (any, error) {
 	n, err := q.partition()
 	if err != nil {
@@ -128,13 +140,8 @@ func getOffsets(q *request) (any, error) {
 	}
 	name := q.PathValue("topic")
 	s, err := q.reader().Status(q.Context(), q.client, name, n, model.Start{From: model.FromEarliest}, model.IsolationUncommitted)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		if _, err := q.api.o.Broker().Topic(q.client, name); err == nil {
-			return nil, noPartition(name, n)
-		}
-	}
 	if err != nil {
-		return nil, err
+		return nil, blamePartition(q.api.o.Broker(), Place{name, n}, err)
 	}
 	return Offsets{BeginningOffset: s.LogStart, EndOffset: s.HighWatermark}, nil
 }

@@ -15,8 +15,9 @@ import (
 	"github.com/troupe/troupe/gateway/budget"
 )
 
-func TestDescriptionsWaitForMemory(t *testing.T) {
-	draft, id := metadata.Empty().Draft(), msg.TopicID{2}
+// imageWithTopic returns metadata with the topic t, which has one partition.
+func imageWithTopic(t *testing.T, id msg.TopicID) *metadata.Image {
+	draft := metadata.Empty().Draft()
 	for _, r := range []metadata.Record{
 		metadata.ClusterFounded{ClusterID: "c", Level: 1},
 		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
@@ -28,7 +29,11 @@ func TestDescriptionsWaitForMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	image := draft.Image()
+	return draft.Image()
+}
+
+func TestDescriptionsWaitForMemory(t *testing.T) {
+	image := imageWithTopic(t, msg.TopicID{2})
 	b := broker.New(broker.Options{Image: func() *metadata.Image { return image }, Clock: clock.System()})
 	a := New(Options{Clock: clock.System(), Broker: func() *broker.Broker { return b },
 		Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.Anonymous} }})

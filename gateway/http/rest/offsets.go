@@ -42,6 +42,8 @@ func commitOffsets(q *request) (any, error) {
 	}
 	defer done()
 	if given.Offsets == nil {
+		c.forgetDeleted()
+		c.warnOfDeleted(q)
 		if err := c.commitGiven(q, c.movedPositions(q)); err != nil {
 			return nil, err
 		}

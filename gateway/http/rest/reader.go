@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,6 +35,8 @@ type reader struct {
 	q         *request
 	places    []Place
 	isolation string
+	// topicIDs makes a fetch fail if its topic was deleted and created again.
+	topicIDs map[string]model.TopicID
 	// start is where to begin in the partitions that have no position yet, which is -1 in next.
 	start model.Start
 	next  []int64
@@ -41,6 +44,10 @@ type reader struct {
 	reset string
 	// patient means that the reader goes on after errors that may pass.
 	patient bool
+	// failures has, for each partition of a patient reader, why its last fetch has failed, or nil.
+	failures []atomic.Pointer[model.Error]
+	// open means that the headers of a stream were sent.
+	open bool
 
 	// results has room for one result of each partition, which is fetched again only after that was received.
 	results  chan *fetched
@@ -74,7 +81,8 @@ func newReader(q *request) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{q: q, patient: q.answerType == typeStream, isolation: model.IsolationCommitted, reset: model.FromEarliest}
+	r := &reader{q: q, patient: q.answerType == typeStream, isolation: model.IsolationCommitted, reset: model.FromEarliest,
+		topicIDs: map[string]model.TopicID{t.Name: t.ID}}
 	if given.Has("partition") {
 		n, err := partitionNumber(given.Get("partition"))
 		if err == nil && int(n) >= len(t.Partitions) {
@@ -162,6 +170,9 @@ func (r *reader) follow(index int, wait time.Duration) {
 		for r.ctx.Err() == nil {
 			began := r.q.api.o.Clock.Now()
 			f := r.fetch(index, next, wait)
+			if r.patient {
+				r.failures[index].Store(model.ErrorOf(f.err))
+			}
 			_, found := f.First()
 			if f.err == nil && (found || wait == 0) || f.err != nil && !(r.patient && r.passes(f.err)) {
 				r.results <- f
@@ -204,7 +215,7 @@ func (r *reader) passes(err error) bool {
 	pause := retryInterval
 	if t := new(quota.Throttled); errors.As(err, &t) {
 		pause = min(max(t.Pause, pause), time.Second)
-	} else if !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
+	} else if !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
 		return false
 	}
 	return r.pause(pause)
@@ -227,12 +238,12 @@ func (r *reader) pause(d time.Duration) bool {
 // fetch reads a partition from an offset on or, if it is negative, from the reader's start. If the log does not have the offset, it
 // continues at the reader's reset.
 func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
-	ask := model.FetchRequest{Start: r.start, MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
+	at := r.places[index]
+	ask := model.FetchRequest{Start: r.start, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
 		Isolation: r.isolation}
 	if next >= 0 {
 		ask.Start = model.Start{Offset: &next}
 	}
-	at := r.places[index]
 	got, err := r.q.reader().Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	var missed *int64
 	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != model.FromNone {
@@ -241,13 +252,13 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 		ask.Start = model.Start{From: r.reset}
 		got, err = r.q.reader().Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
 	}
-	return &fetched{got, index, err, missed}
+	return &fetched{got, index, blamePartition(r.q.api.o.Broker(), at, err), missed}
 }
 
 // receive moves the reader to the beginning of a result, and keeps the result if it has batches. It returns the result's error.
 func (r *reader) receive(f *fetched) error {
 	if at := r.places[f.index]; f.missed != nil && f.err == nil {
-		r.q.warn("partition %d of %s has no offset %d: continued at the %s one, %d", at.Partition, at.Topic, *f.missed, r.reset,
+		r.warn("partition %d of %s has no offset %d: continued at the %s one, %d", at.Partition, at.Topic, *f.missed, r.reset,
 			f.Status.Offset)
 	}
 	if _, found := f.First(); found && f.err == nil {
@@ -260,13 +271,18 @@ func (r *reader) receive(f *fetched) error {
 	return f.err
 }
 
-// gather receives what each partition has now.
-func (r *reader) gather() error {
+// begin fetches what each partition has now.
+func (r *reader) begin() {
 	r.ctx, r.stop = context.WithCancel(r.q.Context())
 	r.results = make(chan *fetched, len(r.places))
 	for i := range r.places {
 		r.follow(i, 0)
 	}
+}
+
+// gather receives what each partition has now.
+func (r *reader) gather() error {
+	r.begin()
 	for range r.places {
 		select {
 		case f := <-r.results:

@@ -9,31 +9,34 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 )
 
 const (
 	// pingInterval is how long a stream may be silent, so that proxies keep it open and a client that has gone is noticed.
 	pingInterval = 15 * time.Second
+	// openTimeout is how long a stream may be silent before its headers. It outlasts a failover, as a client may take the headers for
+	// the sign that its position is set.
+	openTimeout = 5 * time.Second
 	// writeTimeout is how long a client may read nothing before its stream ends. It can resume.
 	writeTimeout = 30 * time.Second
 )
 
 // stream sends events until the client goes: Server-Sent Events, whose ids are positions to resume from.
 func (r *reader) stream() error {
-	if err := r.gather(); err != nil {
+	err := r.awaitPosition()
+	if err != nil && !r.open {
 		return err
 	}
-	h := r.q.call.Header()
-	h.Set("Content-Type", typeStream)
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no") // a proxy must not hold events back
-	r.q.call.Stream(writeTimeout)
-	r.q.call.WriteHeader(http.StatusOK)
-	err := r.write("id: " + r.position() + "\n\n") // from where to resume if there is no event
+	if err == nil {
+		err = r.write("id: " + r.position() + "\n\n") // from where to resume if there is no event
+	}
 	if err == nil {
 		err = r.sendPending()
 	}
@@ -46,40 +49,99 @@ func (r *reader) stream() error {
 		err = r.sendNext()
 	}
 	if err = r.q.call.Cause(err); !errors.Is(err, errStreamEnded) && !errors.Is(err, context.Canceled) {
-		if text, invalid := json.Marshal(errorOf(err, r.q.client)); invalid == nil {
-			_ = r.write(fmt.Sprintf("event: failure\ndata: %s\n\n", text)) // fails if the client has gone
-		}
+		r.sendFailure(errorOf(err, r.q.client))
 	}
 	return nil
 }
 
 // errStreamEnded ends a stream without a last event: the client has gone, or the node stops.
-var errStreamEnded = errors.New("the stream has ended")
+var errStreamEnded = fail(codeRetriable, "the node is stopping: send the request to another one")
+
+// awaitPosition is gather for a stream, which it opens if that takes long. An error status would keep a browser from connecting again.
+func (r *reader) awaitPosition() error {
+	r.failures = make([]atomic.Pointer[model.Error], len(r.places))
+	r.begin()
+	for left := len(r.places); left > 0; {
+		f, err := r.await()
+		if err != nil {
+			return err
+		}
+		if f != nil {
+			left--
+		}
+	}
+	return nil
+}
 
 // sendNext waits for the next records, and sends them or a ping.
 func (r *reader) sendNext() error {
 	if len(r.results) == 0 {
 		r.q.call.Idle()
 	}
-	silent := make(chan struct{})
-	defer r.q.api.o.Clock.AfterFunc(pingInterval, func() { close(silent) }).Stop()
+	f, err := r.await()
+	if f == nil || err != nil {
+		return err
+	}
+	if err := r.sendPending(); err != nil {
+		return err
+	}
+	r.follow(f.index, fetchWait)
+	return nil
+}
+
+// await receives the next result. If none comes for a while, it sends a ping and returns nil.
+func (r *reader) await() (*fetched, error) {
+	silent, limit := make(chan struct{}), pingInterval
+	if !r.open {
+		limit = openTimeout
+	}
+	defer r.q.api.o.Clock.AfterFunc(limit, func() { close(silent) }).Stop()
 	select {
 	case f := <-r.results:
 		if err := r.receive(f); err != nil {
-			return cmp.Or(r.ctx.Err(), err)
+			return nil, cmp.Or(r.ctx.Err(), err)
 		}
-		if err := r.sendPending(); err != nil {
-			return err
-		}
-		r.follow(f.index, fetchWait)
-		return nil
+		return f, nil
 	case <-silent:
-		return r.write(": the stream is open\n\n")
+		return nil, r.ping()
 	case <-r.q.reader().Closing():
-		return errStreamEnded
+		return nil, errStreamEnded
 	case <-r.ctx.Done():
-		return r.ctx.Err()
+		return nil, r.ctx.Err()
 	}
+}
+
+// ping sends a comment, which names a partition that can't be read if there is one.
+func (r *reader) ping() error {
+	for i := range r.failures {
+		if e := r.failures[i].Load(); e != nil {
+			return r.comment(fmt.Sprintf("waiting for partition %d: %s", r.places[i].Partition, e.Message))
+		}
+	}
+	return r.comment("the stream is open")
+}
+
+// warn adds a warning to the response. In a stream that has sent its headers, it is a comment.
+func (r *reader) warn(format string, args ...any) {
+	if r.open {
+		_ = r.comment(fmt.Sprintf(format, args...)) // the next write fails, too
+	} else {
+		r.q.warn(format, args...)
+	}
+}
+
+func (r *reader) comment(text string) error {
+	return r.write(": " + strings.Join(strings.Fields(text), " ") + "\n\n") // a line break would end it
+}
+
+// sendFailure sends the last event. If the topic was deleted, its id is the beginning of a new one, which a browser then resumes from.
+func (r *reader) sendFailure(e *Error) {
+	id := ""
+	if e.Code == codeNoTopic || e.Code == codeNoPartition {
+		id = "id: 0\n"
+	}
+	text, _ := json.Marshal(e)                                           // it has nothing that could fail
+	_ = r.write(fmt.Sprintf("%sevent: failure\ndata: %s\n\n", id, text)) // fails if the client has gone
 }
 
 // sendPending sends pending records, and releases their memory. What it does not send is fetched again.
@@ -103,7 +165,17 @@ func (r *reader) sendPending() error {
 	return nil
 }
 
+// write sends text, after the headers if it is the first.
 func (r *reader) write(text string) error {
+	if !r.open {
+		r.open = true
+		h := r.q.call.Header()
+		h.Set("Content-Type", typeStream)
+		h.Set("Cache-Control", "no-store")
+		h.Set("X-Accel-Buffering", "no") // a proxy must not hold events back
+		r.q.call.Stream(writeTimeout)
+		r.q.call.WriteHeader(http.StatusOK)
+	}
 	if _, err := io.WriteString(r.q.call, text); err != nil || r.q.call.FlushError() != nil {
 		return errStreamEnded
 	}

@@ -87,7 +87,7 @@ func checkMissingPartition(h caller, k client.Client) {
 	}
 	h.want(http.StatusNotFound, "40402", "POST", "/events/narrow?partition=1", "1", "Content-Type", "application/json")
 	c := h.reading("narrow", "narrow", "assignments", "")
-	c.want(http.StatusNotFound, "no such partition", "POST", c.path+"/offsets", `{"offsets":[{"topic":"narrow","partition":1,"offset":0}]}`)
+	c.want(http.StatusNotFound, "40402", "POST", c.path+"/offsets", `{"offsets":[{"topic":"narrow","partition":1,"offset":0}]}`)
 }
 
 // A position must not undo what the group has committed while the consumer did not have the partition.
