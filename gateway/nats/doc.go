@@ -248,7 +248,7 @@
 // request has failed.
 //
 // An unknown member in place of "topics", "names", or both "set" and "delete" is INVALID_REQUEST, as it is in place of the offsets of
-// a commit or the positions of a seek. Other unknown members are ignored.
+// a commit or the positions of a seek. So is a misspelled "validate_only" or "commit" that is true. Other unknown members are ignored.
 //
 // # Rights
 //

@@ -1,6 +1,7 @@
 package payload
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -13,7 +14,8 @@ import (
 )
 
 // Decode is json.Unmarshal for a payload that has passed Check. It also fails if the request asks for nothing because an unknown member
-// stands in place of the one that says what to do. Other unknown members are ignored, as clients send them.
+// stands in place of the one that says what to do, or if a misspelled member would make it do the opposite. Other unknown members are
+// ignored, as clients send them.
 func Decode(text []byte, request any) error {
 	if err := json.Unmarshal(text, request); err != nil {
 		return err
@@ -24,11 +26,13 @@ func Decode(text []byte, request any) error {
 			return checkObject[model.Names](gjson.ParseBytes(text), "names")
 		}
 	case *model.NewTopics:
-		if q.Topics == nil {
-			return checkObject[model.NewTopics](gjson.ParseBytes(text), "topics")
-		}
+		object := gjson.ParseBytes(text)
+		return cmp.Or(checkObject[model.NewTopics](object, "topics"), checkSpelling(object, "validate_only"))
 	case *model.AlteredTopics:
-		return checkAlteredTopics(gjson.ParseBytes(text))
+		object := gjson.ParseBytes(text)
+		return cmp.Or(checkAlteredTopics(object), checkSpelling(object, "validate_only"))
+	case *model.EndedTransaction:
+		return checkSpelling(gjson.ParseBytes(text), "commit")
 	case *model.CommitRequest:
 		if q.Offsets == nil && q.After == nil {
 			return checkObject[model.CommitRequest](gjson.ParseBytes(text), "offsets", "after")
@@ -73,6 +77,20 @@ func checkObject[T any](object gjson.Result, main ...string) error {
 		return fmt.Errorf("got the unknown member %.40q, want %s; nothing was done", unknown, strings.Join(main, " or "))
 	}
 	return nil
+}
+
+// checkSpelling returns an error if an object lacks a member, and has one that is true and begins with the same three letters.
+func checkSpelling(object gjson.Result, want string) error {
+	var err error
+	for name, value := range object.ForEach {
+		if strings.EqualFold(name.Str, want) {
+			return nil
+		}
+		if value.Type == gjson.True && len(name.Str) >= 3 && strings.EqualFold(name.Str[:3], want[:3]) {
+			err = fmt.Errorf("got the unknown member %.40q, want %s; nothing was done", name.Str, want)
+		}
+	}
+	return err
 }
 
 // hasMember reports whether encoding/json decodes a member into a struct, all of whose fields have tags.

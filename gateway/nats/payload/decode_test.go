@@ -27,6 +27,12 @@ func TestUnknownMemberIsAnErrorOnlyInPlaceOfTheMainOne(t *testing.T) {
 		{&model.CommitRequest{}, `{"member":"m","offset":3}`, `"offset", want offsets or after`},
 		{&model.CommitRequest{}, `{"member":"m","note":1,"after":null}`, "<nil>"},
 		{&model.CommitRequest{}, `{"member":"m","member_epoch":1}`, "<nil>"},
+		{&model.NewTopics{}, `{"topics":[{"name":"t"}],"validateOnly":true}`, `"validateOnly", want validate_only`},
+		{&model.NewTopics{}, `{"topics":[{"name":"t"}],"validateOnly":false,"if_not_exists":true}`, "<nil>"},
+		{&model.AlteredTopics{}, `{"topics":[],"validate-only":true}`, `"validate-only", want validate_only`},
+		{&model.EndedTransaction{}, `{"transactional_id":"x","comit":true}`, `"comit", want commit`},
+		{&model.EndedTransaction{}, `{"transactional_id":"x","complete":true,"commit":false}`, "<nil>"},
+		{&model.EndedTransaction{}, `{"transactional_id":"x","abort":true}`, "<nil>"},
 		{&model.SeekRequest{}, `{"offsets":[{"topic":"t"}]}`, `"offsets", want positions`},
 	} {
 		if got := fmt.Sprint(Decode([]byte(c.text), c.request)); !strings.Contains(got, c.want) {
