@@ -12,7 +12,9 @@ import (
 	"io"
 	"math/big"
 	"net"
+	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -74,7 +76,7 @@ var onLoopback = []net.IP{net.IPv4(127, 0, 0, 1)}
 func serveNATS(t *testing.T, settings *tls.Config) string {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true,
-		Username: "ann", Password: "hunter2", TLSConfig: settings, TLSTimeout: 5})
+		Username: "ann", Password: "hunter2", TLSConfig: settings, TLSTimeout: 60, AuthTimeout: 60})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,6 +172,27 @@ func TestLoginOverNATS(t *testing.T) {
 	if err := c.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+// silentConn times out at once, as a connection to a busy server does after a while.
+type silentConn struct{ net.Conn }
+
+func (silentConn) Read([]byte) (int, error) { return 0, os.ErrDeadlineExceeded }
+
+func TestConnectOverNATSIsRepeatedAfterATimeout(t *testing.T) {
+	var dials atomic.Int32
+	dial := WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err == nil && dials.Add(1) == 1 {
+			conn = silentConn{conn}
+		}
+		return conn, err
+	})
+	c, err := Connect(t.Context(), "nats://"+serveNATS(t, nil), dial, WithPassword("ann", "hunter2"), WithTimeout(time.Minute))
+	if err != nil {
+		t.Fatalf("got %v, want a connection at the second attempt", err)
+	}
+	c.Close()
 }
 
 func TestIncompleteLoginsAreRefused(t *testing.T) {

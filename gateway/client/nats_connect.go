@@ -63,13 +63,26 @@ func connectNATS(ctx context.Context, scheme string, hosts []string, cfg *config
 	if err != nil {
 		return nil, err
 	}
-	if b.nc, err = nats.Connect(strings.Join(urls, ","), append(b.options(ctx), login...)...); err != nil {
+	if b.nc, err = b.connect(ctx, strings.Join(urls, ","), append(b.options(ctx), login...)); err != nil {
 		if explained := b.explain(err); explained != nil {
 			return nil, fmt.Errorf("connecting to %s: %w", strings.Join(urls, ","), explained)
 		}
 		return nil, fmt.Errorf("connecting to %s: %w; does a node listen there? (--nats)", strings.Join(urls, ","), err)
 	}
 	return b, nil
+}
+
+// connect tries the servers again after a timeout, while ctx leaves time for that. Each attempt is short, so that a dead server does
+// not delay the next one, but a busy server may miss it.
+func (b *natsBackend) connect(ctx context.Context, urls string, options []nats.Option) (*nats.Conn, error) {
+	deadline, _ := ctx.Deadline()
+	for n := 0; ; n++ {
+		nc, err := nats.Connect(urls, options...)
+		var netErr net.Error
+		if !errors.As(err, &netErr) || !netErr.Timeout() || time.Until(deadline) < nats.DefaultTimeout || b.backOff(ctx, n) != nil {
+			return nc, err
+		}
+	}
 }
 
 func (b *natsBackend) options(ctx context.Context) []nats.Option {
