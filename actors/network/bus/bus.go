@@ -15,6 +15,9 @@ import (
 // reconnectWait is the pause before the node's own connection is restored, in case the server ever closes it.
 const reconnectWait = 50 * time.Millisecond
 
+// connectTimeout limits how long the server may take to accept that connection. The node fails to start after it.
+const connectTimeout = 30 * time.Second
+
 // Bus is one node's access to the bus. It is safe for concurrent use.
 type Bus struct {
 	options         Options
@@ -92,6 +95,7 @@ func (b *Bus) connect() (err error) {
 	b.conn, err = nats.Connect("",
 		nats.InProcessServer(b.server), nats.Token(busToken),
 		nats.Name(serverName(b.options.Node)),
+		nats.Timeout(connectTimeout),
 		nats.MaxReconnects(-1),
 		nats.ReconnectWait(reconnectWait),
 		nats.ReconnectBufSize(-1),

@@ -27,6 +27,7 @@ const (
 func limitClients(options *server.Options, connections int) {
 	options.MaxConn, options.MaxSubs, options.MaxSubTokens = connections+ownConnections, maxSubscriptions, maxSubjectTokens
 	options.PingInterval, options.MaxPingsOut = clientPing, clientPingsOut
+	options.TLSTimeout, options.AuthTimeout = loginTimeout.Seconds(), loginTimeout.Seconds()
 }
 
 // clientPermissions let clients publish requests and receive what is sent to them. Clients can't answer requests or

@@ -138,8 +138,8 @@ func (s *LoginServer) serverOptions() (*server.Options, error) {
 	if options.Host, options.Port, err = bus.ListenAddress(s.o.Clients); err != nil {
 		return nil, err
 	}
-	options.TLSConfig, options.AllowNonTLS, options.TLSTimeout = s.o.TLS, s.o.AllowPlain, loginTimeout.Seconds()
-	options.AuthTimeout, options.MaxControlLine, options.CustomClientAuthentication = loginTimeout.Seconds(), maxControlLine, s
+	options.TLSConfig, options.AllowNonTLS = s.o.TLS, s.o.AllowPlain
+	options.MaxControlLine, options.CustomClientAuthentication = maxControlLine, s
 	// Each client may have an account of its own, in which there is a connection of this node.
 	limitClients(options, 2*cmp.Or(s.o.Connections, maxClients)+maxAnonymous)
 	if s.o.WebSocket != "" {

@@ -119,7 +119,7 @@ func (c nodeClients) Configure(options *server.Options) (err error) {
 	if options.Host, options.Port, err = bus.ListenAddress(o.Clients); err != nil {
 		return fmt.Errorf("the clients address: %w", err)
 	}
-	options.TLSConfig, options.AllowNonTLS, options.TLSTimeout = o.TLS, true, loginTimeout.Seconds()
+	options.TLSConfig, options.AllowNonTLS = o.TLS, true
 	if o.WebSocket != "" {
 		host, port, err := bus.ListenAddress(o.WebSocket)
 		if err != nil {
