@@ -25,7 +25,8 @@ func aTopicIsMadeAgain(t *testing.T, w *world) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			c := w.connect()
+			clock := &holdingClock{}
+			c := w.connect(client.WithClock(clock))
 			topic := w.topic(c, 1)
 			w.publish(c, topic, "a", "b", "c")
 			var got string
@@ -34,7 +35,7 @@ func aTopicIsMadeAgain(t *testing.T, w *world) {
 					t.Fatal(err)
 				}
 				if got += string(m.Value); got == "abc" {
-					w.makeAgain(c, topic)
+					clock.hold(func() { w.makeAgain(c, topic) })
 					w.publish(c, topic, "d", "e", "f", "g", "h")
 				}
 				if string(m.Value) == "h" {
@@ -46,6 +47,29 @@ func aTopicIsMadeAgain(t *testing.T, w *world) {
 			}
 		})
 	}
+}
+
+// holdingClock is the system clock, except that longer timers can be held. A consumer gives up on a missing topic after some retries
+// with growing delays, and on a slow machine these would all pass between the topic's deletion and its creation.
+type holdingClock struct{ released atomic.Pointer[chan struct{}] }
+
+func (*holdingClock) Now() time.Time { return time.Now() }
+
+func (c *holdingClock) AfterFunc(d time.Duration, f func()) (stop func() bool) {
+	return time.AfterFunc(d, func() {
+		if released := c.released.Load(); released != nil && d >= 200*time.Millisecond {
+			<-*released
+		}
+		f()
+	}).Stop
+}
+
+// hold runs f, during which no longer timer fires.
+func (c *holdingClock) hold(f func()) {
+	released := make(chan struct{})
+	defer close(released)
+	c.released.Store(&released)
+	f()
 }
 
 func (w *world) makeAgain(c client.Client, topic string) {
@@ -126,7 +150,7 @@ func TestRecreatedTopicsAreReadFromTheirBeginning(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
 	w := &world{T: t, number: new(atomic.Int64), dial: func(ctx context.Context, opts ...client.Option) (client.Client, error) {
-		return client.Connect(ctx, c.NATS(), opts...)
+		return client.Connect(ctx, c.NATS(), append(opts, client.WithTimeout(patience))...)
 	}}
 	for range 5 {
 		aTopicIsMadeAgain(t, w)

@@ -282,9 +282,15 @@ func membersShareTheWork(t *testing.T, w *world) {
 // eventually polls until the condition holds.
 func (w *world) eventually(what string, so func() bool) {
 	w.Helper()
-	for late := time.Now().Add(patience); !so(); time.Sleep(5 * time.Millisecond) {
+	w.within(patience, what, so)
+}
+
+// within is eventually for a condition that something else would make true after the limit.
+func (w *world) within(limit time.Duration, what string, so func() bool) {
+	w.Helper()
+	for late := time.Now().Add(limit); !so(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(late) {
-			w.Fatalf("not within %v: %s", patience, what)
+			w.Fatalf("not within %v: %s", limit, what)
 		}
 	}
 }

@@ -45,10 +45,10 @@ func TestClientsLoseNothingWhenNodesDie(t *testing.T) {
 
 func killNodesUnderClients(t *testing.T, c *cluster.Cluster, url string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute+faultTime())
+	ctx, cancel := context.WithTimeout(context.Background(), 5*patience+faultTime())
 	defer cancel()
 	l := newLedger()
-	main, err := client.Connect(ctx, url)
+	main, err := client.Connect(ctx, url, client.WithTimeout(patience))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -266,7 +266,7 @@ func (l *ledger) allHandled() bool {
 // await waits until it is so.
 func (l *ledger) await(t *testing.T, what string, so func() bool) {
 	t.Helper()
-	late := time.After(time.Minute)
+	late := time.After(patience)
 	for {
 		l.mu.Lock()
 		ok, acked, handled := so(), len(l.acked), l.handled
@@ -277,7 +277,7 @@ func (l *ledger) await(t *testing.T, what string, so func() bool) {
 		select {
 		case <-l.changed:
 		case <-late:
-			t.Fatalf("not within a minute: %s; %d messages are acknowledged, %d handled", what, acked, handled)
+			t.Fatalf("not within %v: %s; %d messages are acknowledged, %d handled", patience, what, acked, handled)
 		}
 	}
 }

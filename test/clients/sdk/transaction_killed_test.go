@@ -33,7 +33,7 @@ func killNodesUnderTransactions(t *testing.T, url func(*cluster.Cluster) string)
 	t.Helper()
 	nodes := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"),
 		cluster.Set("group.initial.rebalance.delay.ms", "0"))
-	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
 	defer cancel()
 	c, err := client.Connect(ctx, url(nodes))
 	if err != nil {
@@ -110,6 +110,21 @@ func killNodesUnderTransactions(t *testing.T, url func(*cluster.Cluster) string)
 // checkCopies checks that each message was copied once, and that those of a partition are in order.
 func checkCopies(ctx context.Context, t *testing.T, c client.Client, published int) {
 	t.Helper()
+	copies := readCopies(ctx, t, c)
+	// The markers of the last transactions may reach the group before they reach the topic.
+	for late := time.Now().Add(patience); len(copies) < published && time.Now().Before(late); time.Sleep(20 * time.Millisecond) {
+		copies = readCopies(ctx, t, c)
+	}
+	for i := range published {
+		if n := copies[fmt.Sprintf("%06d", i)]; n != 1 {
+			t.Errorf("message %06d: got %d copies, want 1", i, n)
+		}
+	}
+}
+
+// readCopies counts the committed copies of each message, and checks their order.
+func readCopies(ctx context.Context, t *testing.T, c client.Client) map[string]int {
+	t.Helper()
 	copies, last := map[string]int{}, map[int32]string{}
 	for m, err := range c.Consumer("to", client.ReadCommitted(), client.UntilEnd()).Messages(ctx) {
 		if err != nil {
@@ -122,9 +137,5 @@ func checkCopies(ctx context.Context, t *testing.T, c client.Client, published i
 		last[m.Partition] = value
 		copies[value]++
 	}
-	for i := range published {
-		if n := copies[fmt.Sprintf("%06d", i)]; n != 1 {
-			t.Errorf("message %06d: got %d copies, want 1", i, n)
-		}
-	}
+	return copies
 }

@@ -151,7 +151,7 @@ func aTransactionThatTakesTooLongIsAborted(t *testing.T, w *world) {
 	if _, err := tx.Publish(w.ctx(), message(topic, "late")); err != nil {
 		t.Fatal(err)
 	}
-	w.eventually("the transaction has ended", func() bool {
+	w.within(30*time.Second, "the transaction has ended", func() bool { // the default timeout
 		_, err := tx.Publish(w.ctx(), message(topic, "later"))
 		return err != nil
 	})

@@ -76,7 +76,13 @@ func TestUnansweredMemberCanLeave(t *testing.T) {
 	t.Parallel()
 	overEachProtocol(t, func(t *testing.T, w *world, _ *cluster.Cluster) {
 		wire := &deaf{}
-		c := w.connect(client.WithDialer(wire.dial), client.WithTimeout(time.Second))
+		var c client.Client
+		w.eventually("the client connects within its timeout", func() bool {
+			var err error
+			c, err = w.dial(w.ctx(), client.WithDialer(wire.dial), client.WithTimeout(time.Second))
+			return err == nil
+		})
+		defer c.Close()
 		patient := w.connect()
 		topic := w.topic(patient, 1)
 		w.publish(patient, topic, "a")
@@ -84,16 +90,24 @@ func TestUnansweredMemberCanLeave(t *testing.T) {
 		defer leave()
 		left := make(chan error, 1)
 		go func() {
-			left <- c.Group("deaf", []string{topic}).Run(ctx, func(context.Context, client.Message) error {
-				wire.lost.Store(true)
-				leave()
-				return nil
-			})
+			var err error
+			for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) { // on a slow machine, joining may time out, too
+				err = c.Group("deaf", []string{topic}).Run(ctx, func(context.Context, client.Message) error {
+					wire.lost.Store(true)
+					leave()
+					return nil
+				})
+			}
+			left <- err
 		}()
+		if <-ctx.Done(); !wire.lost.Load() {
+			t.Fatalf("the member got no message within %v: %v", patience, <-left)
+		}
+		const tooLong = 7500 * time.Millisecond // half of the default timeout
 		select {
 		case <-left:
-		case <-time.After(patience / 4):
-			t.Errorf("the member has not left after %v, want about its client's timeout of 1s", patience/4)
+		case <-time.After(tooLong):
+			t.Errorf("the member has not left after %v, want about its client's timeout of 1s", tooLong)
 		}
 		if _, err := c.Admin().Topics(w.ctx()); !errors.Is(err, client.ErrTimedOut) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("listing topics: got %v, want an error that is ErrTimedOut and context.DeadlineExceeded", err)

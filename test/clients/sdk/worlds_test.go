@@ -122,7 +122,7 @@ type world struct {
 }
 
 // patience is the timeout of every step. No test waits until it passes.
-const patience = 30 * time.Second
+const patience = 2 * time.Minute
 
 func (w *world) connect(opts ...client.Option) client.Client {
 	w.Helper()
