@@ -18,7 +18,7 @@ func TestSessionHoldsOnAllNodesUntilItsLogout(t *testing.T) {
 	}
 	ann.login(c.Node(1), "ann", "first")
 	for _, n := range c.All() {
-		if s := ann.session(n); s.Principal != "User:ann" || s.LoginNeeded || s.Expires == nil {
+		if s := ann.freshSession(n); s.Principal != "User:ann" || s.LoginNeeded || s.Expires == nil {
 			t.Errorf("node %d after the login: got %+v, want User:ann", n.ID, s)
 		}
 		if status, body := ann.send(n, "GET", "/topics", ""); status != http.StatusOK || body != "[\"orders\"]\n" {

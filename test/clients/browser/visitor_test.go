@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/gateway/http/session"
@@ -57,7 +58,7 @@ func (v *visitor) send(n *cluster.Node, method, path, body string) (int, string)
 	return a.StatusCode, string(text)
 }
 
-// login logs in, which may need a moment after a change of the user.
+// login logs in at a node that knows the user.
 func (v *visitor) login(n *cluster.Node, user, password string) {
 	v.Helper()
 	status, body := v.send(n, "POST", "/console/api/login", `{"user":"`+user+`","password":"`+password+`"}`)
@@ -74,6 +75,18 @@ func (v *visitor) session(n *cluster.Node) (s session.Session) {
 		v.Fatalf("asking for the session: got %d %s, %v", status, body, err)
 	}
 	return s
+}
+
+// freshSession is session for one that another node has just begun. A node waits a second to learn of it, which may be too short on
+// a slow machine. An earlier response is final.
+func (v *visitor) freshSession(n *cluster.Node) session.Session {
+	v.Helper()
+	for {
+		waited := time.Now().Add(time.Second)
+		if s := v.session(n); s.Principal != "User:ANONYMOUS" || time.Now().Before(waited) {
+			return s
+		}
+	}
 }
 
 // awaitAnonymous waits until a node does not know the visitor any more, and returns for how long.
@@ -147,7 +160,26 @@ func start(t *testing.T, options ...cluster.Option) (*cluster.Cluster, *kadm.Cli
 	if _, err := admin.CreateTopic(t.Context(), 1, -1, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
+	for _, n := range c.All() {
+		awaitTopic(t, client, n, "orders") // and so the user and the ACL
+	}
 	return c, admin
+}
+
+// awaitTopic waits until a node knows a topic.
+func awaitTopic(t *testing.T, client *kgo.Client, n *cluster.Node, topic string) {
+	t.Helper()
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	for late := time.Now().Add(2 * time.Minute); ; time.Sleep(5 * time.Millisecond) {
+		r, err := q.RequestWith(t.Context(), client.Broker(int(n.ID)))
+		if err == nil && len(r.Topics) == 1 && len(r.Topics[0].Partitions) > 0 {
+			return
+		}
+		if time.Now().After(late) {
+			t.Fatalf("node %d: got %+v, %v, want the topic %s", n.ID, r, err, topic)
+		}
+	}
 }
 
 func setPassword(t *testing.T, admin *kadm.Client, user, password string) {

@@ -42,7 +42,8 @@ func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 		t.Fatalf("got %s, want two ACLs and a topic", got)
 	}
 	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), kgo.ConsumerGroup("g"),
-		kgo.SASL(plain.Auth{User: "ops", Pass: "secret"}.AsMechanism()), kgo.ConsumeTopics("hidden"), kgo.TransactionalID("g"))
+		kgo.SASL(plain.Auth{User: "ops", Pass: "secret"}.AsMechanism()), kgo.ConsumeTopics("hidden"), kgo.TransactionalID("g"),
+		kgo.TransactionTimeout(10*time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,12 @@ func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"groups/g", "groups/g/why", "transactions", "transactions/g"} {
-		if got := send("ops", "GET", path, ""); !strings.Contains(got, "hidden") {
+		got := send("ops", "GET", path, "")
+		for late := time.Now().Add(2 * time.Minute); !strings.Contains(got, "hidden") && time.Now().Before(late); {
+			time.Sleep(20 * time.Millisecond) // some coordinators may still be elected
+			got = send("ops", "GET", path, "")
+		}
+		if !strings.Contains(got, "hidden") {
 			t.Errorf("%s as ops: got %s, want the topic", path, got)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,7 +39,12 @@ func TestMessagesNeedTheRightToReadTheirTopic(t *testing.T) {
 	if status, text := send("ops", "POST", "/secrets/messages", `{"value":{"text":"plan"}}`); status != http.StatusOK {
 		t.Fatalf("publishing: got status %d: %s", status, text)
 	}
-	if status, text := send("ops", "GET", "/secrets/messages", ""); status != http.StatusOK || !strings.Contains(text, "plan") {
+	status, text := send("ops", "GET", "/secrets/messages", "")
+	for late := time.Now().Add(2 * time.Minute); !strings.Contains(text, "plan") && time.Now().Before(late); {
+		time.Sleep(20 * time.Millisecond) // the leader may be changing
+		status, text = send("ops", "GET", "/secrets/messages", "")
+	}
+	if status != http.StatusOK || !strings.Contains(text, "plan") {
 		t.Errorf("reading as ops: got status %d: %s", status, text)
 	}
 	for _, path := range []string{"/messages", "/messages/0/0", "/messages/0/0/value", "/download"} {
@@ -60,10 +66,12 @@ func TestMessagesNeedTheRightToReadTheirTopic(t *testing.T) {
 func TestPagesShowWhatTheirUserMaySee(t *testing.T) {
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
-	for user, sees := range map[string]struct {
-		sizes   bool
-		partial bool
-	}{"ops": {sizes: true}, "eve": {partial: true}} {
+	type node struct{ Bytes int64 }
+	type page struct {
+		Partial bool
+		Nodes   []node
+	}
+	show := func(user string) (got page, status int, err error) {
 		q, err := http.NewRequest("GET", "https://"+c.Node(2).HTTP+"/console/api/cluster", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -73,14 +81,24 @@ func TestPagesShowWhatTheirUserMaySee(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var got struct {
-			Partial bool
-			Nodes   []struct{ Bytes int64 }
-		}
+		defer a.Body.Close()
 		err = json.NewDecoder(a.Body).Decode(&got)
-		_ = a.Body.Close() // it has been read
+		return got, a.StatusCode, err
+	}
+	for user, sees := range map[string]struct {
+		sizes   bool
+		partial bool
+	}{"ops": {sizes: true}, "eve": {partial: true}} {
+		got, status, err := show(user)
+		// A node that has just started may not know all others yet, or have no link to them.
+		for late := time.Now().Add(2 * time.Minute); time.Now().Before(late); got, status, err = show(user) {
+			if len(got.Nodes) == 3 && !(sees.sizes && slices.ContainsFunc(got.Nodes, func(n node) bool { return n.Bytes < 0 })) {
+				break
+			}
+			time.Sleep(20 * time.Millisecond)
+		}
 		if err != nil || len(got.Nodes) != 3 {
-			t.Fatalf("%s: got status %d, %d nodes and error %v, want 3 nodes", user, a.StatusCode, len(got.Nodes), err)
+			t.Fatalf("%s: got status %d, %d nodes and error %v, want 3 nodes", user, status, len(got.Nodes), err)
 		}
 		if got.Partial != sees.partial {
 			t.Errorf("%s: got partial %v, want %v", user, got.Partial, sees.partial)

@@ -2,6 +2,7 @@ package console
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -20,7 +21,7 @@ func openTransaction(t *testing.T, c *cluster.Cluster) {
 		t.Cleanup(cl.Close)
 		return cl
 	}
-	producer := connect(kgo.TransactionalID("mover"))
+	producer := connect(kgo.TransactionalID("mover"), kgo.TransactionTimeout(10*time.Minute)) // longer than a browser takes to start
 	if err := producer.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}

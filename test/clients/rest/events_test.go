@@ -136,6 +136,7 @@ func TestStreamsResumeAfterTheLastEvent(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
 	create(t, connect(t, c), "t", 4)
+	awaitTopic(t, c, "t", 4)
 	publish := func(n int) {
 		for i := range 8 {
 			call(t, c.Node(2)).want(http.StatusOK, "", "POST", fmt.Sprintf("/events/t?partition=%d", i%4), fmt.Sprint(n+i),

@@ -63,6 +63,7 @@ func TestLargeRecordIsReadAtAnotherNodeAlsoWithoutALinkToItsLeader(t *testing.T)
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Set("message.max.bytes", "8388608"))
 	k := connect(t, c)
 	create(t, k, "t", 1)
+	awaitTopic(t, c, "t", 1)
 	producer, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(8<<20))
 	if err != nil {

@@ -15,6 +15,7 @@ func TestKafkaClientsReadWhatIsPublishedOverHTTP(t *testing.T) {
 	c := cluster.Start(t, cluster.Nodes(3))
 	k := connect(t, c)
 	create(t, k, "orders", 6)
+	awaitTopic(t, c, "orders", 6)
 	want := map[string]string{}
 	for _, n := range c.All() {
 		h := call(t, n)

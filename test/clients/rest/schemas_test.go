@@ -26,6 +26,7 @@ func TestRecordsWithSchemasAreReadAsTheyWereSent(t *testing.T) {
 		"protobuf":   {`syntax = "proto3"; message U { int32 n = 1; }`, `{"n":5}`, "\x00\x08\x05"},
 	} {
 		create(t, k, format, 1)
+		awaitTopic(t, c, format, 1)
 		schema, err := json.Marshal(s.schema)
 		if err != nil {
 			t.Fatal(err)

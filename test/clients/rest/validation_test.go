@@ -23,6 +23,7 @@ func TestTopicsAcceptOnlyRegisteredSchemasIfTheyAskForIt(t *testing.T) {
 	if err := k.Admin().CreateTopic(t.Context(), "t", config); err != nil {
 		t.Fatal(err)
 	}
+	awaitTopic(t, c, "t", 3)
 	ways := map[string]func(value []byte, partition int32) error{}
 	for i, n := range c.All() {
 		nats, err := client.Connect(t.Context(), "nats://"+n.NATS)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -81,7 +82,7 @@ func (c caller) send(method, path, body string, headers ...string) answer {
 func (c caller) want(status int, text, method, path, body string, headers ...string) answer {
 	c.Helper()
 	a := c.send(method, path, body, headers...)
-	for until := time.Now().Add(2 * time.Minute); a.status != status && a.lacksCoordinator() && time.Now().Before(until); {
+	for until := time.Now().Add(2 * time.Minute); a.status != status && a.isTransient(method) && time.Now().Before(until); {
 		a = c.send(method, path, body, headers...)
 	}
 	if a.status != status || !strings.Contains(a.body, text) {
@@ -90,10 +91,11 @@ func (c caller) want(status int, text, method, path, body string, headers ...str
 	return a
 }
 
-// lacksCoordinator reports whether the client is to try again because a group's coordinator is being elected, moves or loads. On a busy
-// machine, that can outlast the first requests of a new cluster.
-func (a answer) lacksCoordinator() bool {
-	return a.status == http.StatusServiceUnavailable && strings.Contains(a.body, "coordinator")
+// isTransient reports whether the client is to try again, because a leader or a group's coordinator is being elected, moves or loads.
+// On a busy machine, that can outlast the first requests of a new cluster. Records that may have been appended are not sent again.
+func (a answer) isTransient(method string) bool {
+	return a.status == http.StatusServiceUnavailable &&
+		(method == http.MethodGet || strings.Contains(a.body, "coordinator") || strings.Contains(a.body, "the schema registry's topic"))
 }
 
 // decode decodes the answer's JSON.
@@ -110,7 +112,7 @@ func connect(t *testing.T, c *cluster.Cluster) client.Client {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	k, err := client.Connect(ctx, "kafka://"+strings.Join(c.Bootstrap(), ","))
+	k, err := client.Connect(ctx, "kafka://"+strings.Join(c.Bootstrap(), ","), client.WithTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,6 +125,26 @@ func create(t *testing.T, k client.Client, topic string, partitions int32) {
 	t.Helper()
 	if err := k.Admin().CreateTopic(context.Background(), topic, client.TopicConfig{Partitions: partitions}); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// awaitTopic waits until every node knows a new topic and reaches its leaders. Its creation waits only for one node, and not for long.
+func awaitTopic(t *testing.T, c *cluster.Cluster, topic string, partitions int32) {
+	t.Helper()
+	for _, n := range c.All() {
+		h := call(t, n)
+		for p := range partitions {
+			path := fmt.Sprintf("/topics/%s/partitions/%d/offsets", topic, p)
+			for late := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
+				a := h.send("GET", path, "")
+				if a.status == http.StatusOK {
+					break
+				}
+				if time.Now().After(late) {
+					t.Fatalf("node %d, GET %s: got %d %s, want 200", n.ID, path, a.status, a.body)
+				}
+			}
+		}
 	}
 }
 

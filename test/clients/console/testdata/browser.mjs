@@ -1,6 +1,7 @@
 // Opens pages of the console in Chromium.
 import { createRequire } from 'node:module';
 import { after } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 
 const { chromium } = createRequire(process.env.NODE_PATH + '/')('playwright-core');
 
@@ -38,4 +39,15 @@ export async function publish(topic, value, query = '') {
   });
   if (!answer.ok) throw new Error(`publishing to ${topic}: ${answer.status} ${await answer.text()}`);
   return answer.json();
+}
+
+const type = { 'Content-Type': 'application/vnd.kafka.v2+json', Accept: 'application/vnd.kafka.json.v2+json' };
+
+/** Sends a request of a consumer, and repeats it while the coordinator of the group is being elected. */
+export async function ask(method, url, body, tries = 300) {
+  const answer = await fetch(url, { method, headers: type, body: body && JSON.stringify(body) });
+  const text = await answer.text();
+  if (answer.status === 503 && tries > 1) return setTimeout(200).then(() => ask(method, url, body, tries - 1));
+  if (!answer.ok) throw new Error(`${method} ${url}: ${answer.status} ${text}`);
+  return text && JSON.parse(text);
 }

@@ -1,18 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
-import { node, open, publish } from './browser.mjs';
-
-const type = { 'Content-Type': 'application/vnd.kafka.v2+json', Accept: 'application/vnd.kafka.json.v2+json' };
-
-/** Sends a request, and repeats it while the coordinator of the group is being elected. */
-async function ask(method, url, body, tries = 300) {
-  const answer = await fetch(url, { method, headers: type, body: body && JSON.stringify(body) });
-  const text = await answer.text();
-  if (answer.status === 503 && tries > 1) return setTimeout(200).then(() => ask(method, url, body, tries - 1));
-  if (!answer.ok) throw new Error(`${method} ${url}: ${answer.status} ${text}`);
-  return text && JSON.parse(text);
-}
+import { ask, node, open, publish } from './browser.mjs';
 
 /** Publishes records, and lets a member of a group read and commit some of them. Returns the URL of the member. */
 async function consume(group, topic, { published, read }) {

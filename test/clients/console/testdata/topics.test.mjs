@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { node, open, publish } from './browser.mjs';
+import { setTimeout } from 'node:timers/promises';
+import { ask, node, open, publish } from './browser.mjs';
 
 /** Creates a topic as a person does, and waits for its page. */
 async function create(page, name, fill = async () => {}) {
@@ -15,6 +16,14 @@ async function create(page, name, fill = async () => {}) {
 
 /** The cells of the row that contains a text, as texts. */
 const row = async (page, text) => (await page.getByRole('row').filter({ hasText: text }).getByRole('cell').allInnerTexts()).map((t) => t.trim());
+
+/** Waits until a row begins with these cells. Some are unknown while a leader is elected, until the page loads its data again. */
+async function expectRow(page, want) {
+  const cells = async () => (await row(page, want[0])).slice(0, want.length);
+  let got = await cells();
+  for (const late = Date.now() + 120_000; `${got}` !== `${want}` && Date.now() < late; got = await cells()) await setTimeout(200);
+  assert.deepEqual(got, want);
+}
 
 test('a topic is created with what was filled in, and listed', async (t) => {
   const page = await open(t, '/topics');
@@ -31,7 +40,7 @@ test('a topic is created with what was filled in, and listed', async (t) => {
   await page.getByRole('link', { name: 'Topics', exact: true }).last().click();
   await page.getByPlaceholder('Search topics').fill('voic');
   await page.getByText('1 of ').waitFor();
-  assert.deepEqual((await row(page, 'invoices')).slice(0, 4), ['invoices', '4', '3', '0']);
+  await expectRow(page, ['invoices', '4', '3', '0']);
 });
 
 test('a name that Kafka refuses is explained, and the dialog stays', async (t) => {
@@ -104,7 +113,7 @@ test('the groups that read a topic are shown with their lag', async (t) => {
   for (let id = 2; id < 5; id++) await publish('watched', { id });
   const page = await open(t, '/topics/watched/groups');
   await page.getByRole('link', { name: 'auditors' }).waitFor();
-  assert.deepEqual((await row(page, 'auditors')).slice(0, 4), ['auditors', 'empty', '0', '3']);
+  await expectRow(page, ['auditors', 'empty', '0', '3']);
 });
 
 test('a topic that does not exist is explained', async (t) => {
@@ -114,17 +123,9 @@ test('a topic that does not exist is explained', async (t) => {
 
 /** Reads a topic to its end as a member of a group, commits that, and leaves. */
 async function read(group, topic) {
-  const send = async (method, url, body) => {
-    const answer = await fetch(url, {
-      method, headers: { 'Content-Type': 'application/vnd.kafka.v2+json', Accept: 'application/vnd.kafka.json.v2+json' },
-      body: body && JSON.stringify(body),
-    });
-    if (!answer.ok) throw new Error(`${method} ${url}: ${answer.status} ${await answer.text()}`);
-    return answer.status === 204 ? undefined : answer.json();
-  };
-  const { base_uri: at } = await send('POST', `${node}/consumers/${group}`, { format: 'json', 'auto.offset.reset': 'earliest' });
-  await send('POST', at + '/subscription', { topics: [topic] });
-  while ((await send('GET', at + '/records?timeout=1000')).length === 0);
-  await send('POST', at + '/offsets');
-  await send('DELETE', at);
+  const { base_uri: at } = await ask('POST', `${node}/consumers/${group}`, { format: 'json', 'auto.offset.reset': 'earliest' });
+  await ask('POST', at + '/subscription', { topics: [topic] });
+  while ((await ask('GET', at + '/records?timeout=1000')).length === 0);
+  await ask('POST', at + '/offsets');
+  await ask('DELETE', at);
 }
