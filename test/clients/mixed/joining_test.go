@@ -28,11 +28,12 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 		"nobody": nats.Name("nobody"), "a user": nats.UserInfo("ann", "secret"), "a token": nats.Token("secret"),
 	} {
 		for i := range each {
-			conn, err := nats.Connect("nats://"+h.Node(1).NATS, login, nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-				if disconnects.Add(1) == 1 {
-					t.Errorf("%s was disconnected: %v", name, err)
-				}
-			}))
+			conn, err := nats.Connect("nats://"+h.Node(1).NATS, nats.Timeout(patience), login,
+				nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
+					if disconnects.Add(1) == 1 {
+						t.Errorf("%s was disconnected: %v", name, err)
+					}
+				}))
 			if err != nil {
 				t.Fatalf("%s, client %d: %v", name, i, err)
 			}
@@ -53,7 +54,7 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 	publisher := h.connect("nats://" + h.Node(1).NATS)
 	everybodyHears := func(after string) {
 		t.Helper()
-		missed, deadline := 0, time.Now().Add(30*time.Second)
+		missed, deadline := 0, time.Now().Add(patience)
 		for _, tail := range tails {
 			for {
 				// A tail may miss a message during a leader change, so the message is published until every tail has

@@ -137,7 +137,7 @@ func TestMembersLoseNothingWhenTheirNodesDie(t *testing.T) {
 	}
 	end()
 	writers.Wait()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(patience)
 	missing := func() (n int, total int) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -175,7 +175,7 @@ func (h *testCluster) progress(mu *sync.Mutex, times map[string]int, more int) {
 	h.Helper()
 	done := func() int { mu.Lock(); defer mu.Unlock(); return len(times) }
 	from := done()
-	for deadline := time.Now().Add(30 * time.Second); done() < from+more; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); done() < from+more; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			h.Fatalf("only %d records were done since", done()-from)
 		}

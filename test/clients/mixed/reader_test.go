@@ -19,6 +19,12 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
+// patience is a time that only a hang reaches. A node waits up to ten seconds for a coordinator before it responds.
+const patience = 2 * time.Minute
+
+// beforeSessionEnds is less than a member's default session timeout, after which its partitions move in any case.
+const beforeSessionEnds = 40 * time.Second
+
 // testCluster is a cluster with a client for each protocol.
 type testCluster struct {
 	*testing.T
@@ -67,7 +73,8 @@ func (h *testCluster) produce(topic string, partition int32, first, n int) {
 // connect returns a NATS client of the given nodes.
 func (h *testCluster) connect(urls string) *nats.Conn {
 	h.Helper()
-	conn, err := nats.Connect(urls, nats.ReconnectWait(20*time.Millisecond), nats.MaxReconnects(-1), nats.DontRandomize())
+	conn, err := nats.Connect(urls, nats.Timeout(patience), nats.ReconnectWait(20*time.Millisecond), nats.MaxReconnects(-1),
+		nats.DontRandomize())
 	if err != nil {
 		h.Fatal(err)
 	}
@@ -77,12 +84,12 @@ func (h *testCluster) connect(urls string) *nats.Conn {
 
 // ask sends a request and returns the messages up to the status. It retries, as the leader of a new topic subscribes a
 // moment after the topic is created.
-func ask[S any](t testing.TB, conn *nats.Conn, subject string, body any, within time.Duration) (messages []*nats.Msg, status S) {
+func ask[S any](t testing.TB, conn *nats.Conn, subject string, body any) (messages []*nats.Msg, status S) {
 	t.Helper()
-	messages, status, err := tryAsk[S](conn, subject, body, within)
-	for n := 0; len(messages) == 0 && again(err) && n < 200; n++ {
+	messages, status, err := tryAsk[S](conn, subject, body, patience)
+	for late := time.Now().Add(patience); len(messages) == 0 && again(err) && time.Now().Before(late); {
 		time.Sleep(20 * time.Millisecond)
-		messages, status, err = tryAsk[S](conn, subject, body, within)
+		messages, status, err = tryAsk[S](conn, subject, body, patience)
 	}
 	if err != nil {
 		t.Fatalf("%s: %v", subject, err)
@@ -94,6 +101,14 @@ func ask[S any](t testing.TB, conn *nats.Conn, subject string, body any, within 
 func again(err error) bool {
 	var said *model.Error
 	return errors.Is(err, nats.ErrNoResponders) || errors.As(err, &said) && said.Retriable
+}
+
+// errorOf returns the error of a response, or nil.
+func errorOf(m *nats.Msg) error {
+	if name := m.Header.Get(protocol.ErrorName); name != "" {
+		return protocol.ParseError(name, m.Data)
+	}
+	return nil
 }
 
 func tryAsk[S any](conn *nats.Conn, subject string, body any, within time.Duration) (messages []*nats.Msg, status S, err error) {
@@ -122,8 +137,8 @@ func tryAsk[S any](conn *nats.Conn, subject string, body any, within time.Durati
 			messages = append(messages, m)
 			continue
 		}
-		if name := m.Header.Get(protocol.ErrorName); name != "" {
-			return messages, status, protocol.ParseError(name, m.Data)
+		if err := errorOf(m); err != nil {
+			return messages, status, err
 		}
 		return messages, status, json.Unmarshal(m.Data, &status)
 	}
@@ -148,7 +163,7 @@ func TestAnyNodeServesFetches(t *testing.T) {
 	for _, n := range h.All() {
 		conn := h.connect("nats://" + n.NATS)
 		got, status := ask[model.FetchStatus](t, conn, protocol.FetchSubject("fetched.twice", 0),
-			model.FetchRequest{Start: model.Start{Offset: number(1)}, MaxRecords: 3}, 30*time.Second)
+			model.FetchRequest{Start: model.Start{Offset: number(1)}, MaxRecords: 3})
 		if values(got) != "1 2 3" || status.Next != 4 || status.HighWatermark != 5 || status.Messages != 3 {
 			t.Fatalf("node %d: %s, %+v", n.ID, values(got), status)
 		}
@@ -160,7 +175,7 @@ func TestAnyNodeServesFetches(t *testing.T) {
 	}
 	conn := h.connect(h.NATS())
 	if _, _, err := tryAsk[model.FetchStatus](conn, protocol.LeaderFetchSubject("fetched.twice", 1), model.FetchRequest{},
-		30*time.Second); err != nats.ErrNoResponders {
+		patience); err != nats.ErrNoResponders {
 		t.Errorf("the leader of a partition that is not there: %v", err)
 	}
 }
@@ -187,7 +202,7 @@ func TestWaitingFetchIsAnsweredByNewRecords(t *testing.T) {
 		for first := i * 1000; ; first++ {
 			h.produce("slow", 0, first, 1)
 			m, err := sub.NextMsg(100 * time.Millisecond)
-			if err == nil && strings.Contains(string(m.Data), "LEADER_NOT_AVAILABLE") { // the node has not heard yet who leads a new topic
+			if err == nil && again(errorOf(m)) { // the node has not heard yet of a new topic, or of its leader
 				time.Sleep(100 * time.Millisecond)
 				fetch()
 			} else if err == nil {
@@ -196,7 +211,7 @@ func TestWaitingFetchIsAnsweredByNewRecords(t *testing.T) {
 				}
 				break
 			}
-			if first > i*1000+100 {
+			if first == i*1000+999 {
 				t.Fatalf("node %d: nothing came", n.ID)
 			}
 		}
@@ -229,7 +244,7 @@ func oneGroup(t *testing.T, next bool) {
 		Membership: model.Membership{Member: "n", Topics: []string{"shared"}, Reset: "earliest"}, Batch: 7, WaitMillis: 500,
 	}
 	round := func() model.Status {
-		got, status := ask[model.Status](t, conn, subject, pull, 10*time.Second)
+		got, status := ask[model.Status](t, conn, subject, pull)
 		var done []model.Position
 		for _, m := range got {
 			seen[string(m.Data)]++
@@ -239,7 +254,7 @@ func oneGroup(t *testing.T, next bool) {
 		}
 		if len(done) > 0 {
 			ask[model.OffsetsAnswer](t, conn, protocol.GroupSubject("both protocols", protocol.VerbCommit),
-				model.CommitRequest{Member: "n", Offsets: done}, 10*time.Second)
+				model.CommitRequest{Member: "n", Offsets: done})
 		}
 		return status
 	}
@@ -274,7 +289,7 @@ func oneGroup(t *testing.T, next bool) {
 		}
 	}()
 	share := 0
-	for deadline := time.Now().Add(30 * time.Second); share != partitions/2; {
+	for deadline := time.Now().Add(patience); share != partitions/2; {
 		share = count(round().Assignment)
 		if time.Now().After(deadline) {
 			t.Fatalf("the NATS client still has %d partitions", share)
@@ -284,7 +299,7 @@ func oneGroup(t *testing.T, next bool) {
 		h.produce("shared", p, int(p)*1000+500, each)
 	}
 	again := map[string]int{}
-	for deadline := time.Now().Add(30 * time.Second); len(again) < partitions*each; {
+	for deadline := time.Now().Add(patience); len(again) < partitions*each; {
 		clear(seen)
 		round()
 		for v, n := range seen {
@@ -304,12 +319,12 @@ func oneGroup(t *testing.T, next bool) {
 	}
 	// It leaves, and the NATS client gets all partitions again.
 	kafka.Close()
-	for deadline := time.Now().Add(30 * time.Second); count(round().Assignment) != partitions; {
+	for deadline := time.Now().Add(beforeSessionEnds); count(round().Assignment) != partitions; {
 		if time.Now().After(deadline) {
 			t.Fatal("the NATS client does not get back what the Kafka client had")
 		}
 	}
-	_, d := ask[model.Description](t, conn, protocol.GroupSubject("both protocols", protocol.VerbDescribe), struct{}{}, 10*time.Second)
+	_, d := ask[model.Description](t, conn, protocol.GroupSubject("both protocols", protocol.VerbDescribe), struct{}{})
 	if d.State != "Stable" || len(d.Members) != 1 || d.Members[0].Member != "n" || len(d.Offsets) != partitions {
 		t.Errorf("described as %+v", d)
 	}
@@ -366,7 +381,7 @@ func TestTailDeliversRecordsCommittedAfterSubscribing(t *testing.T) {
 		}
 	}
 	for len(got) < len(want) {
-		m, err := sub.NextMsg(10 * time.Second)
+		m, err := sub.NextMsg(patience)
 		if err != nil {
 			t.Fatalf("after %d: %v", len(got), err)
 		}

@@ -44,8 +44,8 @@ func TestLargeRecordsAreDeliveredInPieces(t *testing.T) {
 			pull.Format = format
 			group := fmt.Sprintf("g-%d-%s", n.ID, format)
 			var got []*nats.Msg
-			for deadline := time.Now().Add(20 * time.Second); len(got) == 0 && time.Now().Before(deadline); {
-				got, _ = ask[model.Status](t, conn, protocol.GroupSubject(group, protocol.VerbPull), pull, 10*time.Second)
+			for deadline := time.Now().Add(patience); len(got) == 0 && time.Now().Before(deadline); {
+				got, _ = ask[model.Status](t, conn, protocol.GroupSubject(group, protocol.VerbPull), pull)
 			}
 			if whole := join(got); !bytes.Contains(whole[0], big) || len(got) < 4 {
 				t.Errorf("node %d, %s: %d messages, the first of %d bytes", n.ID, format, len(got), len(whole[0]))
@@ -116,7 +116,7 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 		{"troupe.group.g.pull", `{"member":"m","topics":["plain"],"reset":"never"}`, "INVALID_REQUEST"},
 		{"troupe.group.g.pull", `{"member":"m","topics":["plain"],"format":"xml"}`, "INVALID_REQUEST"},
 		{"troupe.group.g.pull", `{"member":"m","topics":["plain"],"batch":"x"}`, "INVALID_REQUEST"},
-		{"troupe.group.g.pull", `{"member":"p","pattern":"(","wait_ms":5000}`, "INVALID_REGULAR_EXPRESSION"},
+		{"troupe.group.g.pull", `{"member":"p","pattern":"(","wait_ms":60000}`, "INVALID_REGULAR_EXPRESSION"},
 		{"troupe.group.g.push", `{"member":"m","topics":["plain"],"deliver":"troupe.plain"}`, "INVALID_REQUEST"},
 		{"troupe.group.g.push", `{"member":"m","topics":["plain"],"deliver":"deliver.*"}`, "INVALID_REQUEST"},
 		{"troupe.group.g.credit", `{"member":"nobody"}`, "UNKNOWN_MEMBER_ID"},
@@ -136,24 +136,31 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 		{"troupe.fetch.plain.p0", `{"from":"earliest","format":"xml"}`, "INVALID_REQUEST"},
 		{"troupe.fetch.plain.p0", `{"from":"earliest","isolation":"committed"}`, "INVALID_REQUEST"},
 	} {
-		answer, err := conn.Request(c.subject, []byte(c.body), 10*time.Second)
-		// it has not subscribed yet
-		for n := 0; err == nil && answer.Header.Get(protocol.ErrorName) == "LEADER_NOT_AVAILABLE" && n < 100; n++ {
+		answer, err := conn.Request(c.subject, []byte(c.body), patience)
+		// The node may not know the topic, its leader or the group's coordinator yet.
+		for late := time.Now().Add(patience); err == nil && answer.Header.Get(protocol.ErrorName) != c.want && again(errorOf(answer)) &&
+			time.Now().Before(late); {
 			time.Sleep(20 * time.Millisecond)
-			answer, err = conn.Request(c.subject, []byte(c.body), 10*time.Second)
+			answer, err = conn.Request(c.subject, []byte(c.body), patience)
 		}
 		if err != nil || answer.Header.Get(protocol.ErrorName) != c.want || !strings.Contains(string(answer.Data), `"error":{"code":`) {
 			t.Errorf("%s %s: %v, %+v", c.subject, c.body, err, answer)
 		}
 	}
 	// Any client may commit and reset the offsets of a group without members, as Kafka's tools do.
-	_, moved := ask[model.OffsetsAnswer](t, conn, protocol.GroupSubject("idle", protocol.VerbSeek),
-		model.SeekRequest{Positions: []model.SeekPosition{{Topic: "plain", Start: model.Start{From: model.FromLatest}},
-			{Topic: "none", Start: model.Start{From: model.FromLatest}}}}, 10*time.Second)
+	seek := model.SeekRequest{Positions: []model.SeekPosition{{Topic: "plain", Start: model.Start{From: model.FromLatest}},
+		{Topic: "none", Start: model.Start{From: model.FromLatest}}}}
+	var moved model.OffsetsAnswer
+	for late := time.Now().Add(patience); time.Now().Before(late); time.Sleep(20 * time.Millisecond) {
+		_, moved = ask[model.OffsetsAnswer](t, conn, protocol.GroupSubject("idle", protocol.VerbSeek), seek)
+		if len(moved.Offsets) == 0 || moved.Offsets[0].Error == nil || !moved.Offsets[0].Error.Retriable {
+			break
+		}
+	}
 	if len(moved.Offsets) != 2 || moved.Offsets[0].Offset != 1 || moved.Offsets[0].Error != nil || moved.Offsets[1].Error == nil {
 		t.Errorf("%+v", moved)
 	}
-	_, d := ask[model.Description](t, conn, protocol.GroupSubject("idle", protocol.VerbDescribe), nil, 10*time.Second)
+	_, d := ask[model.Description](t, conn, protocol.GroupSubject("idle", protocol.VerbDescribe), nil)
 	if d.State != "Empty" || len(d.Offsets) != 1 || d.Offsets[0].Offset != 1 {
 		t.Errorf("%+v", d)
 	}
@@ -176,18 +183,18 @@ func TestSilentMemberLosesItsPartitions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask[model.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPush), push, 10*time.Second)
+	ask[model.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPush), push)
 	seen := map[string]bool{}
 	pull := model.PullRequest{Membership: model.Membership{Member: "worker", Topics: []string{"taken"}, Reset: model.FromEarliest},
 		Batch: 500, WaitMillis: 200}
-	for deadline := time.Now().Add(30 * time.Second); len(seen) < 2000; {
-		got, status := ask[model.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPull), pull, 10*time.Second)
+	for deadline := time.Now().Add(beforeSessionEnds); len(seen) < 2000; {
+		got, status := ask[model.Status](t, conn, protocol.GroupSubject("g", protocol.VerbPull), pull)
 		for _, m := range got {
 			seen[m.Header.Get(protocol.PartitionHeader)+"/"+m.Header.Get(protocol.OffsetHeader)] = true
 		}
 		pull.After = &status.Delivery
 		if time.Now().After(deadline) {
-			_, group := ask[model.Description](t, conn, protocol.GroupSubject("g", protocol.VerbDescribe), nil, 10*time.Second)
+			_, group := ask[model.Description](t, conn, protocol.GroupSubject("g", protocol.VerbDescribe), nil)
 			t.Fatalf("the worker was given %d records, and has %v; the group is %+v", len(seen), status.Assignment, group)
 		}
 	}

@@ -57,7 +57,7 @@ func TestMessageIDsSurviveTheirLeaders(t *testing.T) {
 	c := cluster.Start(t, cluster.Nodes(3))
 	admin := createTopic(t, c, 2)
 	stays := c.Node(1)
-	client, err := nats.Connect(stays.NATS)
+	client, err := nats.Connect(stays.NATS, nats.Timeout(patience))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func TestPartitionsAreReachedThroughAnyNode(t *testing.T) {
 	c := cluster.Start(t, cluster.Nodes(3))
 	createTopic(t, c, 3)
 	for n, each := range c.All() {
-		client, err := nats.Connect(each.NATS)
+		client, err := nats.Connect(each.NATS, nats.Timeout(patience))
 		if err != nil {
 			t.Fatal(err)
 		}

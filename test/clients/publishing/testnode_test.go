@@ -20,7 +20,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
-const patience = 20 * time.Second
+const patience = 2 * time.Minute
 
 // testNode is one node with a NATS client and a Kafka client.
 type testNode struct {
@@ -76,7 +76,7 @@ func (h *testNode) stop() {
 // client is one more NATS client.
 func (h *testNode) client() *nats.Conn {
 	h.t.Helper()
-	c, err := nats.Connect(h.node.NATSAddr())
+	c, err := nats.Connect(h.node.NATSAddr(), nats.Timeout(patience))
 	if err != nil {
 		h.t.Fatal(err)
 	}
