@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,7 +14,7 @@ import (
 // advertisedTo returns the address that the node advertises to a client of the given address.
 func advertisedTo(t *testing.T, n *Node, address string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	meta, err := kadm.NewClient(client(t, n, kgo.SeedBrokers(address))).BrokerMetadata(ctx)
 	if err != nil {
@@ -51,13 +50,14 @@ func TestLocalhostListensOnBothLoopbackAddresses(t *testing.T) {
 }
 
 func TestLocalhostIsNotAdvertisedIfAnotherProcessHasThePort(t *testing.T) {
-	other, err := net.Listen("tcp", "[::1]:0")
+	o := options(t, t.TempDir())
+	address := reserveAddress(t, &o)
+	other, err := net.Listen("tcp", withHost("::1", address))
 	if err != nil {
 		t.Skip("this machine has no ::1: ", err)
 	}
 	defer other.Close()
-	o := options(t, t.TempDir())
-	o.Kafka = []Listener{{Name: "PLAINTEXT", Bind: withHost("localhost", other.Addr().String())}}
+	o.Kafka = []Listener{{Name: "PLAINTEXT", Bind: withHost("localhost", address)}}
 	n := start(t, o)
 	if got := advertisedTo(t, n, n.KafkaAddr()); !strings.HasPrefix(got, "127.0.0.1:") {
 		t.Errorf("clients get %s, want 127.0.0.1, as another process has the port on ::1", got)

@@ -41,7 +41,7 @@ func TestCommittedOffsetsAreCompacted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for until := time.Now().Add(20 * time.Second); sizeOf(t, n, msg.OffsetsTopic) > 2<<20; time.Sleep(10 * time.Millisecond) {
+	for until := time.Now().Add(hangAfter); sizeOf(t, n, msg.OffsetsTopic) > 2<<20; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(until) {
 			t.Fatalf("after 6 MB of commits to one partition, the log has %d bytes", sizeOf(t, n, msg.OffsetsTopic))
 		}

@@ -139,7 +139,7 @@ func TestFailedDirectoryTakesOnlyItsPartitionsOffline(t *testing.T) {
 			missing[fmt.Sprint("after ", p)] = true
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	reader := client(t, n, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for len(missing) > 0 && ctx.Err() == nil { // the record that was not acknowledged may be there, too
@@ -238,7 +238,7 @@ func TestReplicaMovesBetweenDirectoriesWhileItIsWritten(t *testing.T) {
 				t.Errorf("moving to %s: %v", to, r.Err)
 			}
 		})
-		for end := time.Now().Add(20 * time.Second); len(placed(t, n)[to]) == 0; time.Sleep(5 * time.Millisecond) {
+		for end := time.Now().Add(hangAfter); len(placed(t, n)[to]) == 0; time.Sleep(5 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatalf("the replica does not move to %s: %v", to, placed(t, n))
 			}

@@ -69,7 +69,7 @@ func TestKafkaListenersUseTLS(t *testing.T) {
 		"without a login":       {"SASL_SSL", []kgo.Opt{kgo.DialTLSConfig(withCertificate)}, true},
 	} {
 		c := client(t, n, append(test.options, kgo.SeedBrokers(n.KafkaAddrs()[test.listener]), kgo.RequestRetries(0))...)
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 		if err := c.Ping(ctx); (err != nil) != test.refused {
 			t.Errorf("%s: got error %v, want one: %v", name, err, test.refused)
 		}

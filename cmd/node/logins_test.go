@@ -59,7 +59,7 @@ func (s *secured) allow(user string, rules *kadm.ACLBuilder) {
 
 func (s *secured) connect(user string, options ...nats.Option) *nats.Conn {
 	s.Helper()
-	conn, err := nats.Connect(s.node.NATSAddr(), append(options, nats.UserInfo(user, user), nats.NoReconnect())...)
+	conn, err := nats.Connect(s.node.NATSAddr(), append(options, nats.UserInfo(user, user), nats.NoReconnect(), nats.Timeout(patience))...)
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -228,7 +228,7 @@ func TestNATSClientsReceiveNothingOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, address := range []string{s.node.NATSAddr(), "ws://" + s.node.WebSocketAddr()} {
-		ann, err := nats.Connect(address, nats.UserInfo("ann", "ann"))
+		ann, err := nats.Connect(address, nats.Timeout(patience), nats.UserInfo("ann", "ann"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -363,7 +363,8 @@ func TestChangedPasswordDisconnectsNATSClients(t *testing.T) {
 	if bob.IsClosed() {
 		t.Error("another user was disconnected, too")
 	}
-	if _, err := nats.Connect(s.node.NATSAddr(), nats.UserInfo("ann", "ann")); !errors.Is(err, nats.ErrAuthorization) {
+	_, err := nats.Connect(s.node.NATSAddr(), nats.Timeout(patience), nats.UserInfo("ann", "ann"))
+	if !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("the old password: %v, want a refusal", err)
 	}
 	if n := s.node.loginStats(); n.Clients != 1 {
@@ -379,7 +380,7 @@ func TestNATSClientsWithoutLoginAreRefusedWhenRightsAreEnforced(t *testing.T) {
 	o.Static = map[string]string{"super.users": "User:ANONYMOUS"}
 	n := start(t, o)
 	s := &secured{T: t, node: n, admin: kadm.NewClient(client(t, n))}
-	conn, err := nats.Connect(n.NATSAddr(), nats.NoReconnect())
+	conn, err := nats.Connect(n.NATSAddr(), nats.Timeout(patience), nats.NoReconnect())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -393,7 +394,7 @@ func TestNATSClientsWithoutLoginAreRefusedWhenRightsAreEnforced(t *testing.T) {
 		t.Fatalf("enforcing rights: %+v, %v", changed, err)
 	}
 	s.await("the client is disconnected", conn.IsClosed)
-	if _, err := nats.Connect(n.NATSAddr()); err == nil || !strings.Contains(err.Error(), "uthorization") {
+	if _, err := nats.Connect(n.NATSAddr(), nats.Timeout(patience)); err == nil || !strings.Contains(err.Error(), "uthorization") {
 		t.Errorf("connecting again: %v, want a refusal", err)
 	}
 }

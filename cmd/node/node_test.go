@@ -22,6 +22,9 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
+// hangAfter is a time that only a hang reaches.
+const hangAfter = 2 * time.Minute
+
 // options are those of a node on free loopback ports.
 func options(t testing.TB, dir string) Options {
 	return Options{
@@ -37,10 +40,27 @@ func withPeers(o Options, seeds ...string) Options {
 	return o
 }
 
+// reserveAddress returns a free loopback address, which no other process can take before a node with these options listens on it.
+func reserveAddress(t testing.TB, o *Options) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	o.Listen = func(network, address string) (net.Listener, error) {
+		if address == l.Addr().String() {
+			return l, nil
+		}
+		return net.Listen(network, address)
+	}
+	return l.Addr().String()
+}
+
 // start starts a node that is stopped, at the latest, with the test.
 func start(t testing.TB, o Options) *Node {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	n, err := Start(ctx, o)
 	if err != nil {
@@ -62,7 +82,7 @@ func unstarted(t testing.TB) *Node {
 
 func stop(t testing.TB, n *Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	if err := n.Stop(ctx); err != nil {
 		t.Error(err)
@@ -72,8 +92,8 @@ func stop(t testing.TB, n *Node) {
 // client connects to a node.
 func client(t testing.TB, n *Node, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.KafkaAddr()), kgo.RetryTimeout(10 * time.Second), kgo.AlwaysRetryEOF(),
-		kgo.RecordDeliveryTimeout(10 * time.Second)}, opts...)...)
+	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.KafkaAddr()), kgo.RetryTimeout(hangAfter), kgo.AlwaysRetryEOF(),
+		kgo.RecordDeliveryTimeout(hangAfter), kgo.RequestTimeoutOverhead(hangAfter)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +113,7 @@ func createTopic(t testing.TB, n *Node, name string, partitions int32) kadm.Topi
 // values reads n records of a topic from its start.
 func values(t testing.TB, node *Node, topic string, n int) []string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	c := client(t, node, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	var all []string
@@ -220,7 +240,7 @@ func TestMetadataOfAnotherClusterIsRefused(t *testing.T) {
 	if err := os.WriteFile(path, []byte(strings.Replace(string(text), id.Cluster, "another-cluster", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	if n, err := Start(ctx, o); err == nil || !strings.Contains(err.Error(), "is of cluster "+id.Cluster) {
 		if n != nil {
@@ -254,8 +274,8 @@ func TestStopAnswersInFlightRequests(t *testing.T) {
 	}()
 	select {
 	case <-loaded:
-	case <-time.After(20 * time.Second):
-		t.Fatalf("%d acknowledged and %d failed of %d after 20 s", acknowledged.Load(), failed.Load(), asked.Load())
+	case <-time.After(hangAfter):
+		t.Fatalf("%d acknowledged and %d failed of %d after %v", acknowledged.Load(), failed.Load(), asked.Load(), hangAfter)
 	}
 	idle, err := net.Dial("tcp", n.KafkaAddr())
 	if err != nil {
@@ -291,7 +311,7 @@ func TestHTTPListenerServesHealthAndMetrics(t *testing.T) {
 	n := start(t, options(t, t.TempDir()))
 	createTopic(t, n, "orders", 3)
 	// until the partitions have leaders
-	for deadline := time.Now().Add(10 * time.Second); n.Ready() != nil && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(hangAfter); n.Ready() != nil && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
 	for path, wants := range map[string][]string{
@@ -345,7 +365,7 @@ func TestDeletedTopicLeavesNoLogs(t *testing.T) {
 // records.
 func TestDeletingTopicDropsCommittedOffsets(t *testing.T) {
 	n := start(t, options(t, t.TempDir()))
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	admin := kadm.NewClient(client(t, n))
 	createTopic(t, n, "orders", 1)

@@ -169,7 +169,7 @@ func TestLoopbackListenersNeedNoLoginUntilRightsAreEnforced(t *testing.T) {
 
 // publishByNATS publishes a record to the topic orders.
 func publishByNATS(address string) error {
-	conn, err := nats.Connect(address, nats.NoReconnect())
+	conn, err := nats.Connect(address, nats.Timeout(patience), nats.NoReconnect())
 	if err != nil {
 		return err
 	}

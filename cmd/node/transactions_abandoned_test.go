@@ -22,7 +22,7 @@ import (
 func awaitMetric(t *testing.T, n *Node, name string, want float64) {
 	t.Helper()
 	got := -1.0
-	for until := time.Now().Add(60 * time.Second); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
+	for until := time.Now().Add(hangAfter); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
 		families, err := n.registry.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -42,7 +42,7 @@ func awaitMetric(t *testing.T, n *Node, name string, want float64) {
 // A transaction ends although one of its topics was deleted. A topic that was created again under that name gets nothing
 // of it.
 func TestTransactionEndsAfterItsTopicWasDeleted(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	n := start(t, options(t, t.TempDir()))
 	createTopic(t, n, "kept", 1)
@@ -88,7 +88,7 @@ func TestTransactionEndsAfterItsTopicWasDeleted(t *testing.T) {
 func TestAbandonedTransactionalIDsDisappear(t *testing.T) {
 	long.Test(t)
 	const abandoned = 10000
-	ctx, cancel := context.WithTimeout(context.Background(), 120*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*hangAfter)
 	defer cancel()
 	o := options(t, t.TempDir())
 	o.Static = map[string]string{

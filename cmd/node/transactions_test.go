@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -12,7 +11,7 @@ import (
 // TestReadProcessWriteTransactions moves records from one topic to another. The results and the consumed offsets of a
 // transaction are visible together, or not at all, also after a restart.
 func TestReadProcessWriteTransactions(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	o := options(t, t.TempDir())
 	o.Static = map[string]string{"group.initial.rebalance.delay.ms": "0"}

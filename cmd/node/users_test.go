@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"net"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,7 +22,7 @@ func TestClusterIsFoundedWithItsFirstUsers(t *testing.T) {
 		t.Error("a cluster was founded without the users that it should have")
 	}
 	login := func(n *Node) error {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 		defer cancel()
 		return client(t, n, kgo.SASL(scram.Auth{User: "ann", Pass: "pass:word"}.AsSha256Mechanism())).Ping(ctx)
 	}
@@ -59,12 +57,8 @@ func checkStartNeedsUsers(t *testing.T, o Options) {
 func TestFoundersNeedTheFileOfFirstUsers(t *testing.T) {
 	o := options(t, t.TempDir())
 	checkStartNeedsUsers(t, o)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.Peer, o.Seeds = l.Addr().String(), []string{l.Addr().String()}
-	l.Close()
+	address := reserveAddress(t, &o)
+	o.Peer, o.Seeds = address, []string{address}
 	checkStartNeedsUsers(t, o)
 }
 

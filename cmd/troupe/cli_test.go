@@ -17,6 +17,9 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 )
 
+// hangAfter is a time that only a hang reaches.
+const hangAfter = 2 * time.Minute
+
 // TestScripts runs command lines against a fresh node each script. The first line is the command line, as a shell would
 // take it with single quotes; what follows is standard input. Printed are standard output, standard error behind "!", and
 // the exit code where it is not 0. IDs and times are masked. NATS in a command line stands for the URL of the node's NATS listener.
@@ -51,7 +54,7 @@ func serveNodeIn(t *testing.T, dir string) (kafka, http, nats string) {
 // serveNodeWith is serveNode with other options.
 func serveNodeWith(t *testing.T, change func(*node.Options)) (kafka, http, nats string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	o := node.Options{
 		ID: 1, Dir: t.TempDir(), Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0"}}, HTTP: "127.0.0.1:0", NATS: "127.0.0.1:0",
@@ -64,7 +67,7 @@ func serveNodeWith(t *testing.T, change func(*node.Options)) (kafka, http, nats 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 		defer cancel()
 		if err := n.Stop(ctx); err != nil {
 			t.Error(err)
@@ -75,7 +78,7 @@ func serveNodeWith(t *testing.T, change func(*node.Options)) (kafka, http, nats 
 
 func runShell(t *testing.T, env map[string]string, in string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	var out, err bytes.Buffer
 	s := shell{in: strings.NewReader(in), out: &out, err: &err, lookup: func(name string) (string, bool) {

@@ -68,7 +68,7 @@ func localTown(t testing.TB, args ...string) *town {
 // until reads up to a line that begins so, and returns it with those before.
 func (w *town) until(start string) (before []string, line string) {
 	w.t.Helper()
-	late := time.After(30 * time.Second)
+	late := time.After(hangAfter)
 	for {
 		select {
 		case line, more := <-w.lines:
@@ -80,7 +80,7 @@ func (w *town) until(start string) (before []string, line string) {
 			}
 			before = append(before, line)
 		case <-late:
-			w.t.Fatalf("no line %q within 30 s: %q", start, before)
+			w.t.Fatalf("no line %q within %v: %q", start, hangAfter, before)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestALocalClusterSurvivesAKill(t *testing.T) {
 		t.Fatalf("the table of nodes: %q", nodes)
 	}
 	bootstrap, _, _ := strings.Cut(strings.TrimPrefix(ready, "ready bootstrap="), " ")
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*hangAfter)
 	defer cancel()
 	k, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.DefaultProduceTopic("orders"), kgo.AlwaysRetryEOF(),
 		kgo.ConsumeTopics("orders"),

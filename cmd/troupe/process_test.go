@@ -32,8 +32,8 @@ func spawn(t testing.TB, dir string, args ...string) *child {
 	c := launch(t, dir, args...)
 	select {
 	case c.ready = <-c.stdout:
-	case <-time.After(20 * time.Second):
-		t.Fatal("no ready line within 20 s")
+	case <-time.After(hangAfter):
+		t.Fatalf("no ready line within %v", hangAfter)
 	}
 	if c.ready == "" {
 		c.wait()
@@ -89,7 +89,7 @@ func (c *child) addr() string {
 
 func (c *child) client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	k, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.addr()), kgo.RetryTimeout(10 * time.Second), kgo.AlwaysRetryEOF()},
+	k, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.addr()), kgo.RetryTimeout(hangAfter), kgo.AlwaysRetryEOF()},
 		opts...)...)
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +133,7 @@ func TestAcknowledgedRecordsSurviveAKill(t *testing.T) {
 	c.wait()
 	c = spawn(t, dir)
 	consumer := c.client(t, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	for len(acknowledged) > 0 {
 		fetches := consumer.PollFetches(ctx)

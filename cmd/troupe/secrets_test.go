@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -53,12 +52,8 @@ func startWithSecrets(t *testing.T) *secretNode {
 	if err := os.WriteFile(users, []byte("ann:"+mark+"-file\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	free.Close()
-	n := &secretNode{T: t, nats: free.Addr().String(), secrets: []string{mark, strings.Split(string(key), "\n")[1]}}
+	address := fmt.Sprint("127.0.0.1:", freePort(t))
+	n := &secretNode{T: t, nats: address, secrets: []string{mark, strings.Split(string(key), "\n")[1]}}
 	n.settings = []string{"--kafka", "SASL_PLAINTEXT=127.0.0.1:0", "--kafka", "SASL_SSL=127.0.0.1:0", "--nats", n.nats,
 		"--log-level", "trace", "--users", users, "--super-users", "admin",
 		"--set", `sasl.jaas.config=PlainLoginModule required username="x" password="` + mark + `-inter" user_admin="` + mark + `-jaas";`,
@@ -90,7 +85,7 @@ func (n *secretNode) kafka(listener string, m sasl.Mechanism) (*kgo.Client, erro
 		opts = append(opts, kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true})) // another test checks the certificate
 	}
 	cl := n.client(n, opts...)
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	return cl, cl.Ping(ctx)
 }
@@ -134,7 +129,7 @@ func (n *secretNode) logIn(right bool, token, tokenID, tokenSecret string) strin
 	}
 	for how, option := range map[string]nats.Option{"password": nats.UserInfo("ann", mark+"-file"+wrong), "token": nats.Token(token),
 		"delegation token": nats.UserInfo(tokenID, tokenSecret)} {
-		conn, err := nats.Connect("nats://"+n.nats, option)
+		conn, err := nats.Connect("nats://"+n.nats, nats.Timeout(time.Minute), option)
 		n.want(right, "NATS "+how, err)
 		fmt.Fprintln(&answers, err)
 		if err == nil {

@@ -55,7 +55,7 @@ func newFakeNode(t *testing.T, partitions int) *fakeNode {
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	n := &fakeNode{url: s.ClientURL(), random: rand.New(rand.NewPCG(1, 2)), calls: map[string]int{}}
-	if n.nc, err = nats.Connect(n.url, nats.InProcessServer(s)); err != nil {
+	if n.nc, err = nats.Connect(n.url, nats.Timeout(time.Minute), nats.InProcessServer(s)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.nc.Close)

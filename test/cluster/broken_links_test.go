@@ -262,7 +262,7 @@ func TestNATSClientsPublishAroundABrokenLink(t *testing.T) {
 // publishes reports whether a new NATS client of a node gets a record acknowledged within a second.
 func publishes(t testing.TB, through *Node, subject string) bool {
 	t.Helper()
-	conn, err := nats.Connect("nats://" + through.NATS)
+	conn, err := nats.Connect("nats://"+through.NATS, nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

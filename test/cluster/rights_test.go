@@ -72,7 +72,8 @@ func (c *rightsCluster) connect(to *Node, user, password string) *nats.Conn {
 	var conn *nats.Conn
 	await(c, time.Minute, user+" logs in", func() (ok bool) {
 		var err error
-		conn, err = nats.Connect("nats://"+to.NATS, nats.Secure(c.TLSConfig()), nats.UserInfo(user, password), nats.NoReconnect())
+		conn, err = nats.Connect("nats://"+to.NATS, nats.Secure(c.TLSConfig()), nats.UserInfo(user, password), nats.NoReconnect(),
+			nats.Timeout(time.Minute))
 		return err == nil
 	})
 	c.Cleanup(conn.Close)

@@ -25,7 +25,7 @@ func TestNATSClientReadsRecordsWithoutHeaders(t *testing.T) {
 				login = append(login, nats.UserInfo("ann", "secret"), nats.Secure(c.TLSConfig()))
 			}
 			for _, node := range c.All() {
-				conn, err := nats.Connect("nats://"+node.NATS, login...)
+				conn, err := nats.Connect("nats://"+node.NATS, append(login, nats.Timeout(time.Minute))...)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -84,7 +84,8 @@ func (w *workload) publishTwice(ctx context.Context, s *session, send func(node 
 func (w *workload) publishNATSWithIDs(ctx context.Context, s *session) error {
 	var conns []*nats.Conn
 	for _, n := range w.nodes {
-		c, err := nats.Connect(n.nats, nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectBufSize(-1))
+		c, err := nats.Connect(n.nats, nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectBufSize(-1),
+			nats.Timeout(time.Minute))
 		if err != nil {
 			return err
 		}

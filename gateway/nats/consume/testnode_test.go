@@ -70,7 +70,7 @@ func newTestNode(t *testing.T) *testNode {
 		w.api.Close(context.Background())
 		w.broker.Decoder().Wait()
 	})
-	if w.conn, err = nats.Connect(b.ClientsAddress()); err != nil {
+	if w.conn, err = nats.Connect(b.ClientsAddress(), nats.Timeout(patience)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.conn.Close)

@@ -53,7 +53,7 @@ func TestMessagesArriveForLedPartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	client, err := nats.Connect(b.ClientsAddress())
+	client, err := nats.Connect(b.ClientsAddress(), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,7 +86,7 @@ func open(t *testing.T, log *damagedPartition) (*server.NodeServer, *API, *nats.
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := nats.Connect(b.ClientsAddress())
+	c, err := nats.Connect(b.ClientsAddress(), nats.Timeout(patience))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 
 func connectAs(t *testing.T, s *LoginServer, user string) (*nats.Conn, error) {
 	address, _ := s.Addresses()
-	conn, err := nats.Connect(address, nats.UserInfo(user, user), nats.NoReconnect())
+	conn, err := nats.Connect(address, nats.Timeout(patience), nats.UserInfo(user, user), nats.NoReconnect())
 	if err == nil {
 		t.Cleanup(conn.Close)
 	}

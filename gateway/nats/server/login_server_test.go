@@ -46,7 +46,7 @@ func TestClientsOfAnAccountReachOnlyItsOwnConnection(t *testing.T) {
 	s := loginServer(t, nil)
 	clients, webSocket := s.Addresses()
 	for _, account := range []string{"ann", "bob"} {
-		own, err := nats.Connect("", nats.InProcessServer(s), nats.Token(account))
+		own, err := nats.Connect("", nats.Timeout(patience), nats.InProcessServer(s), nats.Token(account))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,13 +75,13 @@ func TestClientsOfAnAccountReachOnlyItsOwnConnection(t *testing.T) {
 			}
 		}
 		begin := time.Now()
-		if _, err := nats.Connect(address, nats.UserInfo("ann", "guess")); !errors.Is(err, nats.ErrAuthorization) {
+		if _, err := nats.Connect(address, nats.Timeout(patience), nats.UserInfo("ann", "guess")); !errors.Is(err, nats.ErrAuthorization) {
 			t.Errorf("a wrong password at %s: %v, want a refusal", address, err)
 		}
 		if took := time.Since(begin); took < failedLoginDelay {
 			t.Errorf("a wrong password at %s is refused after %v, which allows fast guessing", address, took)
 		}
-		if _, err := nats.Connect(address); !errors.Is(err, nats.ErrAuthorization) {
+		if _, err := nats.Connect(address, nats.Timeout(patience)); !errors.Is(err, nats.ErrAuthorization) {
 			t.Errorf("no login at %s: %v, want a refusal", address, err)
 		}
 	}
@@ -224,7 +224,8 @@ func TestClientsGetTLSOneByOne(t *testing.T) {
 		if answered != allowPlain {
 			t.Errorf("plain clients allowed: %v; one could log in: %v", allowPlain, answered)
 		}
-		secured, err := nats.Connect("tls://"+address, nats.UserInfo("ann", "ann"), nats.Secure(&tls.Config{RootCAs: trusted}))
+		secured, err := nats.Connect("tls://"+address, nats.Timeout(patience), nats.UserInfo("ann", "ann"),
+			nats.Secure(&tls.Config{RootCAs: trusted}))
 		if err != nil {
 			t.Fatalf("with TLS, plain clients allowed: %v: %v", allowPlain, err)
 		}

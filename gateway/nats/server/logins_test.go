@@ -44,7 +44,8 @@ func connectClient(t *testing.T, name, address string, login nats.Option) *testC
 	t.Helper()
 	c := &testClient{name: name}
 	var err error
-	c.conn, err = nats.Connect(address, login, nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { c.closed.Store(true) }))
+	c.conn, err = nats.Connect(address, nats.Timeout(patience), login, nats.NoReconnect(),
+		nats.ClosedHandler(func(*nats.Conn) { c.closed.Store(true) }))
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
@@ -103,7 +104,7 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 	}
 }
 
-// The server disconnects a client that has not sent CONNECT within two seconds, so a slow machine may need several tries.
+// The server disconnects a client that has not sent CONNECT within loginTimeout, so a slow machine may need several tries.
 func TestClientMaySendConnectAfterRoutesHaveChanged(t *testing.T) {
 	o := node(1)
 	o.Clients = "127.0.0.1:0"

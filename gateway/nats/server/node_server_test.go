@@ -17,7 +17,7 @@ func client(t *testing.T, address string, options ...nats.Option) (conn *nats.Co
 	options = append(options, nats.NoReconnect(), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		refused <- strings.ToLower(err.Error())
 	}))
-	conn, err := nats.Connect(address, options...)
+	conn, err := nats.Connect(address, append(options, nats.Timeout(patience))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func client(t *testing.T, address string, options ...nats.Option) (conn *nats.Co
 // respondOn opens an internal connection of the node that answers the requests on a subject.
 func respondOn(t *testing.T, b *NodeServer, subject string) *nats.Conn {
 	t.Helper()
-	conn, err := nats.Connect("", nats.InProcessServer(b), nats.Token(bus.GatewayToken))
+	conn, err := nats.Connect("", nats.Timeout(patience), nats.InProcessServer(b), nats.Token(bus.GatewayToken))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 	b := start(t, o)
 	var open []*nats.Conn
 	for range 3 + ownConnections {
-		if conn, err := nats.Connect(b.ClientsAddress(), nats.NoReconnect()); err == nil {
+		if conn, err := nats.Connect(b.ClientsAddress(), nats.Timeout(patience), nats.NoReconnect()); err == nil {
 			open = append(open, conn)
 			t.Cleanup(conn.Close)
 		}
@@ -139,7 +139,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 func TestInternalConnectionSurvivesRouteChange(t *testing.T) {
 	b := start(t, node(1))
 	closed := make(chan struct{})
-	conn, err := nats.Connect("", nats.InProcessServer(b), nats.Token(bus.GatewayToken), nats.NoReconnect(),
+	conn, err := nats.Connect("", nats.Timeout(patience), nats.InProcessServer(b), nats.Token(bus.GatewayToken), nats.NoReconnect(),
 		nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
 	if err != nil {
 		t.Fatal(err)

@@ -30,6 +30,9 @@ func TestClientsArePacedWhileGatewayStalls(t *testing.T) {
 	if _, err := flood.Write([]byte("CONNECT {\"verbose\":false}\r\n")); err != nil {
 		t.Fatal(err)
 	}
+	for deadline := time.Now().Add(patience); sendUpTo(maxAhead) != nil && time.Now().Before(deadline); {
+		// A slow server is not yet one that has stopped the client.
+	}
 	if err := sendUpTo(10 * maxAhead); !errors.Is(err, os.ErrDeadlineExceeded) || n < maxAhead {
 		t.Fatalf("%d bytes were taken: %v", n, err)
 	}

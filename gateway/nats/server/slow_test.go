@@ -28,7 +28,7 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	if _, err := silent.Write([]byte("CONNECT {\"verbose\":false}\r\nSUB _INBOX.silent 1\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	conn, err := nats.Connect("", nats.InProcessServer(b), nats.Token(bus.GatewayToken))
+	conn, err := nats.Connect("", nats.Timeout(patience), nats.InProcessServer(b), nats.Token(bus.GatewayToken))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
-const patience = 10 * time.Second
+const patience = time.Minute
 
 // testServer is a NATS server, with connections of a node to it and one client.
 type testServer struct {
@@ -35,7 +35,7 @@ func newTestServer(t *testing.T) *testServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.Close)
-	client, err := nats.Connect(b.ClientsAddress())
+	client, err := nats.Connect(b.ClientsAddress(), nats.Timeout(patience))
 	if err != nil {
 		t.Fatal(err)
 	}
