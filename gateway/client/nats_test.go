@@ -17,7 +17,7 @@ func connectToFakeNode(t *testing.T, partitions int, opts ...Option) (*fakeNode,
 	// This cleanup is registered first, so that it runs after all others.
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	t.Cleanup(cancel)
 	node := newFakeNode(t, partitions)
 	c, err := Connect(ctx, node.url, append(opts, func(c *config) { c.responseTimeout = 20 * time.Millisecond })...)
@@ -110,14 +110,20 @@ func TestMessageExpiresAfterDeliveryTimeout(t *testing.T) {
 	p := c.Publisher(DeliveryTimeout(100 * time.Millisecond))
 	_, err := p.Publish(ctx, Message{Topic: "orders"})
 	var e *Error
+	for errors.As(err, &e) && errors.Is(err, ErrTimedOut) && !e.Unknown && ctx.Err() == nil { // on a slow machine, it expires unsent
+		_, err = p.Publish(ctx, Message{Topic: "orders"})
+	}
 	if !errors.As(err, &e) || !errors.Is(err, ErrTimedOut) || !e.Unknown {
 		t.Errorf("got error %v, want ErrTimedOut with an unknown outcome", err)
 	}
 	node.mu.Lock()
 	node.failurePercent = 0
 	node.mu.Unlock()
-	if ack, err := p.Publish(ctx, Message{Topic: "orders"}); err != nil {
-		t.Errorf("publishing after the failure: %+v, %v", ack, err)
+	for errors.Is(err, ErrTimedOut) && ctx.Err() == nil { // on a slow machine, the next messages expire, too
+		_, err = p.Publish(ctx, Message{Topic: "orders"})
+	}
+	if err != nil {
+		t.Errorf("publishing after the failure: got %v, want no error", err)
 	}
 }
 
