@@ -75,7 +75,7 @@ func writeDuringSplit(t *testing.T, c *Cluster, cut func(c *Cluster, nodes []msg
 	pulses := visitNewTopic(t, c, adm, "2")
 	nodes, begun := metadataLeaderFirst(t, c, adm), time.Now()
 	cut(c, nodes)
-	await(t, time.Minute, "the smaller side is fenced", func() bool { return c.Node(nodes[2]).fencedNodes(t) >= 2 })
+	await(t, "the smaller side is fenced", func() bool { return c.Node(nodes[2]).fencedNodes(t) >= 2 })
 	awaitVisits(t, c, pulses, begun)
 }
 
@@ -102,7 +102,7 @@ func writeAroundBrokenLinks(t *testing.T, c *Cluster, cut func(c *Cluster, nodes
 		}
 		t.Logf("got %d fenced nodes and %d leader changes of one partition, want 0 and at most %d", fenced, changes, maxLeaderChanges)
 		c.Heal()
-		await(t, time.Minute, "the cluster has recovered", func() bool {
+		await(t, "the cluster has recovered", func() bool {
 			return c.Node(nodes[0]).fencedNodes(t) == 0 && adm.isReplicated(t, "pulse", 3)
 		})
 	}
@@ -122,7 +122,7 @@ func awaitVisits(t testing.TB, c *Cluster, pulses []*pulse, begun time.Time) {
 	for range len(c.All()) + 1 { // the first record may have been on its way
 		now := time.Now()
 		for n, p := range pulses {
-			if !p.after(now, time.Minute) {
+			if !p.after(now) {
 				t.Fatalf("partition %d acknowledges no records while links are broken", n)
 			}
 		}
@@ -186,7 +186,7 @@ func visitNewTopic(t testing.TB, c *Cluster, adm operator, minInSync string) (pu
 	}
 	// A node reserves producer ids when it is first asked for one. On the smaller side of a split it can't, and new clients would wait.
 	for _, n := range c.All() {
-		await(t, time.Minute, fmt.Sprintf("node %d has producer ids", n.ID), func() bool {
+		await(t, fmt.Sprintf("node %d has producer ids", n.ID), func() bool {
 			r, err := adm.raw.Broker(int(n.ID)).Request(t.Context(), kmsg.NewPtrInitProducerIDRequest())
 			return err == nil && r.(*kmsg.InitProducerIDResponse).ErrorCode == 0
 		})
@@ -200,7 +200,7 @@ func visitNewTopic(t testing.TB, c *Cluster, adm operator, minInSync string) (pu
 		running.Go(func() { p.visit(t.Context(), t, c.Bootstrap(), "pulse", n) })
 	}
 	for n, p := range pulses {
-		if !p.after(begun, time.Minute) {
+		if !p.after(begun) {
 			t.Fatalf("partition %d takes no record though nothing is broken", n)
 		}
 	}
@@ -242,7 +242,7 @@ func TestNATSClientsPublishAroundABrokenLink(t *testing.T) {
 		begun := time.Now()
 		for _, node := range nodes {
 			for n := range int32(partitions) {
-				await(t, 20*time.Second, fmt.Sprintf("%s, and a client of node %d publishes to partition %d", change.what, node, n),
+				await(t, fmt.Sprintf("%s, and a client of node %d publishes to partition %d", change.what, node, n),
 					func() bool {
 						return publishes(t, c.Node(node), protocol.PartitionSubject("pulse", n))
 					})
@@ -250,7 +250,7 @@ func TestNATSClientsPublishAroundABrokenLink(t *testing.T) {
 		}
 		for i, node := range nodes {
 			name := fmt.Sprintf("troupe_link_relayed{peer=%q}", fmt.Sprint(nodes[1-i]))
-			await(t, 30*time.Second, fmt.Sprintf("%s, and %s of node %d is %v", change.what, name, node, change.relayed), func() bool {
+			await(t, fmt.Sprintf("%s, and %s of node %d is %v", change.what, name, node, change.relayed), func() bool {
 				value, shown := c.Node(node).metrics(t)[name]
 				return shown && value == change.relayed
 			})
@@ -264,7 +264,8 @@ func publishes(t testing.TB, through *Node, subject string) bool {
 	t.Helper()
 	conn, err := nats.Connect("nats://"+through.NATS, nats.Timeout(time.Minute))
 	if err != nil {
-		t.Fatal(err)
+		t.Log(err)
+		return false
 	}
 	defer conn.Close()
 	answer, err := conn.Request(subject, []byte("round"), time.Second)

@@ -57,7 +57,7 @@ func TestCancelledMovesLoseNoRecords(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if err := awaitFlow(work, 20*time.Second); err != nil {
+	if err := awaitFlow(work); err != nil {
 		t.Error(err)
 	}
 	stop()

@@ -97,7 +97,7 @@ func runChild(text string) int {
 	}
 	fmt.Println("ready")
 	<-stop.Done()
-	grace, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	grace, cancel := context.WithTimeout(context.Background(), hangAfter/2)
 	defer cancel()
 	if err := n.Stop(grace); err != nil {
 		fmt.Fprintln(os.Stderr, err)

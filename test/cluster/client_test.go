@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -25,14 +26,20 @@ type operator struct {
 	cluster *Cluster
 }
 
-func admin(t testing.TB, c *Cluster) operator {
+func admin(t testing.TB, c *Cluster, opts ...kgo.Opt) operator {
 	t.Helper()
-	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	cl, err := franz.NewClient(append(opts, kgo.SeedBrokers(c.Bootstrap()...))...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cl.Close)
 	return operator{kadm.NewClient(cl), cl, c}
+}
+
+// CreateTopic replaces kadm's, which returns before all nodes know the topic.
+func (o operator) CreateTopic(ctx context.Context, partitions int32, replicas int16, configs map[string]*string,
+	topic string) (kadm.CreateTopicResponse, error) {
+	return franz.CreateTopic(ctx, o.raw, partitions, replicas, configs, topic)
 }
 
 // metadata requests metadata from any node, or returns nil without an answer. kadm is not used because it caches.
@@ -83,7 +90,7 @@ func (o operator) isReplicated(t testing.TB, topic string, n int) bool {
 	t.Helper()
 	all := o.partitions(t, topic)
 	for number, p := range all {
-		if len(p.Replicas) != n || len(p.ISR) != n || p.Leader < 1 || p.ErrorCode != 0 || o.voters(t, topic, number) != n {
+		if len(p.Replicas) != n || len(p.ISR) != n || p.Leader < 1 || p.ErrorCode != 0 || o.voters(topic, number) != n {
 			return false
 		}
 	}
@@ -91,26 +98,39 @@ func (o operator) isReplicated(t testing.TB, topic string, n int) bool {
 	return err == nil && len(moves.Topics) == 0 && len(all) > 0
 }
 
-// voters returns the number of voters of a partition's raft group, as its leader sees it. It returns 0 if there are
-// learners, or without an answer.
-func (o operator) voters(t testing.TB, topic string, partition int32) int {
-	t.Helper()
+// describe returns a partition as its leader sees it. It has no replicas if the first running node gets no response from a leader.
+func (o operator) describe(topic string, partition int32) (p httpapi.Partition) {
 	for _, n := range o.cluster.All() {
-		resp, err := http.Get(fmt.Sprintf("http://%s/admin/partitions/%s/%d", n.HTTP, topic, partition))
-		if err != nil {
+		status, body := n.get(fmt.Sprintf("/admin/partitions/%s/%d", topic, partition))
+		if status == 0 {
 			continue
 		}
-		defer resp.Body.Close()
-		var answer httpapi.Partition
-		if resp.StatusCode != http.StatusOK || json.NewDecoder(resp.Body).Decode(&answer) != nil {
-			return 0
+		if status != http.StatusOK || json.Unmarshal([]byte(body), &p) != nil {
+			return httpapi.Partition{}
 		}
-		if slices.ContainsFunc(answer.Replicas, func(r httpapi.Replica) bool { return !r.Voter }) {
-			return 0
-		}
-		return len(answer.Replicas)
+		break
 	}
-	return 0
+	return p
+}
+
+// voters returns the number of voters of a partition's raft group, as its leader sees it. It returns 0 if there are
+// learners, or without an answer.
+func (o operator) voters(topic string, partition int32) int {
+	replicas := o.describe(topic, partition).Replicas
+	if slices.ContainsFunc(replicas, func(r httpapi.Replica) bool { return !r.Voter }) {
+		return 0
+	}
+	return len(replicas)
+}
+
+// awaitCopies waits until each of the n replicas of a topic's only partition has all records. A replica in the ISR may lack the last.
+func (o operator) awaitCopies(t testing.TB, topic string, n int) {
+	t.Helper()
+	await(t, fmt.Sprintf("%d replicas of %s have all records", n, topic), func() bool {
+		replicas := o.describe(topic, 0).Replicas
+		return len(replicas) == n && !slices.ContainsFunc(replicas, func(r httpapi.Replica) bool { return r.Lag != 0 }) &&
+			o.isReplicated(t, topic, n)
+	})
 }
 
 // replicasOn returns how many partitions of a topic have a replica on a node.
@@ -133,7 +153,7 @@ func (o operator) replicasOn(t testing.TB, node msg.NodeID, topic string) int {
 func (o operator) leaderOf(t testing.TB, topic string, partition int32) msg.NodeID {
 	t.Helper()
 	var leader msg.NodeID
-	await(t, 30*time.Second, "the partition has a leader", func() bool {
+	await(t, "the partition has a leader", func() bool {
 		p, there := o.partitions(t, topic)[partition]
 		leader = p.Leader
 		return there && leader > 0
@@ -142,7 +162,12 @@ func (o operator) leaderOf(t testing.TB, topic string, partition int32) msg.Node
 }
 
 // await polls until a condition holds.
-func await(t testing.TB, within time.Duration, what string, holds func() bool) {
+func await(t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	awaitWithin(t, hangAfter, what, holds)
+}
+
+func awaitWithin(t testing.TB, within time.Duration, what string, holds func() bool) {
 	t.Helper()
 	for until := time.Now().Add(within); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
 		if holds() {
@@ -150,6 +175,24 @@ func await(t testing.TB, within time.Duration, what string, holds func() bool) {
 		}
 	}
 	t.Fatalf("not within %s: %s", within, what)
+}
+
+// awaitTransfers is await for leadership transfers, which the controller requests only once and which time out on a stalled
+// machine. It calls request again from time to time.
+func awaitTransfers(t testing.TB, what string, request func(), holds func() bool) {
+	t.Helper()
+	const interval = 10 * time.Second
+	next := time.Now().Add(interval)
+	await(t, what, func() bool {
+		if holds() {
+			return true
+		}
+		if time.Now().After(next) {
+			request()
+			next = time.Now().Add(interval)
+		}
+		return false
+	})
 }
 
 // fetchedFrom counts the records that a client fetched, by node.

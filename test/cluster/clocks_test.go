@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -21,7 +22,7 @@ func TestClusterWorksWithClocksHoursApart(t *testing.T) {
 	c := Start(t, Clocks(0, 5*time.Hour, -7*time.Hour), Set("log.message.timestamp.after.max.ms", "86400000"))
 	adm := admin(t, c)
 	work := underLoad(t, c, 6)
-	await(t, 30*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	day := "86400000"
 	if _, err := adm.CreateTopic(t.Context(), 3, 3, map[string]*string{"retention.ms": &day}, "kept"); err != nil {
 		t.Fatal(err)
@@ -36,17 +37,19 @@ func TestClusterWorksWithClocksHoursApart(t *testing.T) {
 		c.Node(id).Kill()
 		work.mustContinue(fmt.Sprintf("node %d has left", id))
 		c.Node(id).Start()
-		await(t, 20*time.Second, "all replicas are in sync", func() bool {
+		await(t, "all replicas are in sync", func() bool {
 			return adm.isReplicated(t, traffic.Topic, 3) && adm.isReplicated(t, "kept", 3)
 		})
 	}
-	starts, err := adm.ListStartOffsets(t.Context(), "kept")
-	if err != nil {
-		t.Fatal(err)
-	}
+	var starts kadm.ListedOffsets
+	await(t, "all partitions have leaders", func() bool {
+		var err error
+		starts, err = adm.ListStartOffsets(t.Context(), "kept")
+		return err == nil && starts.Error() == nil
+	})
 	for p, o := range starts["kept"] {
-		if o.Offset != 0 || o.Err != nil {
-			t.Errorf("partition %d begins at %d, %v: records of today are gone that were to be kept for a day", p, o.Offset, o.Err)
+		if o.Offset != 0 {
+			t.Errorf("partition %d begins at %d: records of today are gone that were to be kept for a day", p, o.Offset)
 		}
 	}
 	work.stopAndVerify()

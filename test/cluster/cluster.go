@@ -93,7 +93,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 	c.makeCertificates()
 	c.findPlaces()
 	for range o.nodes {
-		c.launch(c.seeds())
+		c.launch()
 	}
 	for _, n := range c.nodes {
 		if err := n.awaitReady(); err != nil {
@@ -137,7 +137,17 @@ func (c *Cluster) seeds() []string {
 }
 
 // launch starts the next node without waiting for it.
-func (c *Cluster) launch(seeds []string) *Node {
+func (c *Cluster) launch() *Node {
+	c.t.Helper()
+	n := c.unusedNode()
+	if err := n.launch(); err != nil {
+		c.t.Fatal(err)
+	}
+	return n
+}
+
+// unusedNode returns the next node, which has neither a process nor data yet.
+func (c *Cluster) unusedNode() *Node {
 	c.t.Helper()
 	i := len(c.nodes)
 	p := c.places[i]
@@ -149,7 +159,7 @@ func (c *Cluster) launch(seeds []string) *Node {
 	}
 	n.spec = childSpec{
 		ID: n.ID, Dir: n.Dir, OtherDirs: n.Disks[1:], Kafka: p.kafka, HTTP: p.http, Peer: p.peer, Routes: p.routes, NATS: p.nats,
-		WebSocket: p.webSocket, Seeds: seeds, Through: p.through,
+		WebSocket: p.webSocket, Seeds: c.seeds(), Through: p.through,
 		Static: maps.Clone(c.o.static), Log: c.o.log,
 		SegmentBytes: c.o.segment, IdleAfter: c.o.idleAfter,
 	}
@@ -164,9 +174,6 @@ func (c *Cluster) launch(seeds []string) *Node {
 		c.t.Fatal(err)
 	}
 	c.nodes = append(c.nodes, n)
-	if err := n.launch(); err != nil {
-		c.t.Fatal(err)
-	}
 	return n
 }
 
@@ -176,7 +183,7 @@ func (c *Cluster) Add() *Node {
 	if len(c.nodes) == len(c.places) {
 		c.t.Fatalf("the cluster has room for %d nodes: start it with more Room", len(c.places))
 	}
-	n := c.launch(c.seeds())
+	n := c.launch()
 	if err := n.awaitReady(); err != nil {
 		c.t.Fatal(err)
 	}

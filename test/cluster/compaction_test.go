@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,7 +59,7 @@ func (b *table) write(mib int) {
 func (b *table) verify() {
 	b.t.Helper()
 	end := b.end()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	consumer, err := franz.NewClient(kgo.SeedBrokers(b.c.Bootstrap()...), kgo.ConsumeTopics(compactedTopic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -93,7 +92,7 @@ func (b *table) verify() {
 func (b *table) end() int64 {
 	b.t.Helper()
 	var end kadm.ListedOffset
-	await(b.t, 30*time.Second, "the end offset", func() (found bool) {
+	await(b.t, "the end offset", func() (found bool) {
 		ends, err := kadm.NewClient(b.client).ListEndOffsets(b.t.Context(), compactedTopic)
 		end, found = ends.Lookup(compactedTopic, 0)
 		return err == nil && found && end.Err == nil
@@ -118,7 +117,7 @@ func (b *table) sizes() map[int32]int64 {
 
 func (b *table) awaitCompaction(replicas int) {
 	b.t.Helper()
-	await(b.t, 30*time.Second, "all replicas are compacted", func() bool {
+	await(b.t, "all replicas are compacted", func() bool {
 		sizes := b.sizes()
 		for _, s := range sizes {
 			if s > 2<<20 { // the last file, and one with 16 values

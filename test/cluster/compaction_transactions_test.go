@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -42,7 +41,7 @@ func TestCompactedTransactionsKeepTheirOutcome(t *testing.T) {
 
 func writeTransactions(t *testing.T, c *Cluster, id string, n int, last map[string]string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic), kgo.TransactionalID(id))
 	if err != nil {
@@ -80,7 +79,7 @@ func writeTransactions(t *testing.T, c *Cluster, id string, n int, last map[stri
 // checkCommitted reads the topic from its start and from a random offset, with read_committed.
 func checkCommitted(t *testing.T, c *Cluster, last map[string]string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(compactedTopic))
 	if err != nil {

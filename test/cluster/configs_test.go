@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,10 +22,10 @@ func TestNewTopicsGetTheDescribedReplicationFactor(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 			defer cancel()
 			admin := kadm.NewClient(client)
-			made, err := admin.CreateTopic(ctx, 1, -1, nil, "orders")
+			made, err := franz.CreateTopic(ctx, client, 1, -1, nil, "orders")
 			if err != nil {
 				t.Fatal(err)
 			}

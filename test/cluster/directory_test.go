@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -23,19 +22,10 @@ func mustRefuseStart(t testing.TB, n *Node, why string) {
 	}
 }
 
-// unusedNode returns one more node that has neither a process nor data, so that a test can configure it first.
-func (c *Cluster) unusedNode(t testing.TB) *Node {
-	t.Helper()
-	n := c.launch(c.seeds())
-	n.Kill()
-	n.Wipe()
-	return n
-}
-
 func TestDirectoryOfAnotherNodeOrVersionIsRefused(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	twin := c.unusedNode(t)
+	twin := c.unusedNode()
 	twin.spec.ID, twin.spec.Dir = 2, c.Node(2).Dir
 	mustRefuseStart(t, twin, "is in use by another process")
 
@@ -73,22 +63,20 @@ func TestSeedsOfAnotherClusterAreIgnored(t *testing.T) {
 	n.Kill()
 	n.spec.Seeds = theirs.seeds()
 	n.Start()
-	await(t, 30*time.Second, "it says that the seed belongs to another cluster", func() bool {
+	await(t, "it says that the seed belongs to another cluster", func() bool {
 		return strings.Contains(n.Log(), "belongs to another cluster; take it out of --seeds")
 	})
 	// They must not know the next node, which accepts connections and never responds.
 	admins := map[*Cluster]operator{ours: admin(t, ours), theirs: admin(t, theirs)}
-	lost := ours.unusedNode(t)
+	lost := ours.unusedNode()
 	lost.spec.Seeds = append(ours.seeds(), theirs.seeds()...)
 	if err := lost.launch(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "an empty node joins neither",
+	await(t, "an empty node joins neither",
 		func() bool { return strings.Contains(lost.Log(), "name seeds of one cluster only") })
 	for c, adm := range admins {
-		if got := adm.brokers(t); len(got) != len(c.seeds()) {
-			t.Errorf("brokers %v, want %d", got, len(c.seeds()))
-		}
+		await(t, "the cluster has its own nodes and no other", func() bool { return len(adm.brokers(t)) == len(c.seeds()) })
 		if _, err := adm.CreateTopic(t.Context(), 1, 1, nil, traffic.Topic); err != nil {
 			t.Error(err)
 		}

@@ -22,7 +22,7 @@ func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
 	work := underLoad(t, c, 6)
 	full := c.Node(2)
 	full.FillDisk()
-	await(t, 30*time.Second, "some partition is led by another node and goes on", func() bool {
+	await(t, "some partition is led by another node and goes on", func() bool {
 		before := work.Partitions()
 		time.Sleep(500 * time.Millisecond)
 		for p, n := range work.Partitions() {
@@ -39,7 +39,7 @@ func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
 	t.Logf("a disk is full: %d records acknowledged, longest gap %s", work.Count(), work.Gap().Round(time.Millisecond))
 	full.FreeDisk()
 	work.mustContinue("there is room again")
-	await(t, 20*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	work.stopAndVerify()
 }
 
@@ -57,7 +57,7 @@ func TestFailedSyncEndsOnlyItsNode(t *testing.T) {
 	}
 	work.mustContinue("one node has left")
 	broken.Start()
-	await(t, 20*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	work.mustContinue("it is back")
 	work.stopAndVerify()
 }
@@ -71,20 +71,28 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 	adm := admin(t, c)
 	work := underLoad(t, c, 1)
 	rotten := c.Node(2)
-	await(t, 20*time.Second, "there are sealed files", func() bool { return len(segments(t, rotten)) >= 2 })
+	// A start reads only the last file for sure, and takes corruption of its unsynced end for a torn write.
+	await(t, "there are sealed files, and the last one is long", func() bool {
+		all := segments(t, rotten)
+		if len(all) < 2 {
+			return false
+		}
+		last, err := os.Stat(filepath.Join(rotten.Dir, all[len(all)-1]))
+		return err == nil && last.Size() >= 256<<10
+	})
 	rotten.Kill()
 	all := segments(t, rotten)
 	for _, file := range all[len(all)-2:] { // a sealed file, and the last one
 		rotten.Rot(file)
 	}
 	rotten.Start()
-	await(t, 20*time.Second, "the node says that it is damaged", func() bool {
+	await(t, "the node says that it is damaged", func() bool {
 		return strings.Contains(rotten.Log(), "the partition is damaged here: this replica stops voting")
 	})
-	await(t, 30*time.Second, "it has fetched the log anew", func() bool {
+	await(t, "it has fetched the log anew", func() bool {
 		return strings.Contains(rotten.Log(), "the log's files were fetched and are in place")
 	})
-	await(t, 30*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	c.Node(1).Kill()
 	work.mustContinue("one of the others has left")
 	work.stopAndVerify()

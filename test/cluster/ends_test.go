@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,19 +27,19 @@ func TestEndOffsetsIncludeAcknowledgedRecords(t *testing.T) {
 	go func() { done <- work.Run(working, 0) }()
 	asked := make(chan int)
 	go func() { asked <- askForEnds(working, t, c, work) }()
-	await(t, 20*time.Second, "every partition is written to", func() bool { return len(work.Partitions()) == 12 })
+	await(t, "every partition is written to", func() bool { return len(work.Partitions()) == 12 })
 	for i := range 6 {
 		n := c.nodes[i%3]
 		for _, what := range []string{"drain", "undrain"} {
-			n.setService(t, what)
-			if err := awaitFlow(work, 20*time.Second); err != nil {
+			n.setService(t, n.ID, what)
+			if err := awaitFlow(work); err != nil {
 				t.Error(err)
 			}
 		}
 		if i%2 == 0 {
 			n.Kill()
 			n.Start()
-			if err := awaitFlow(work, 20*time.Second); err != nil {
+			if err := awaitFlow(work); err != nil {
 				t.Error(err)
 			}
 		}

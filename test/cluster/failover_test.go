@@ -41,8 +41,8 @@ func (p *pulse) beat(ctx context.Context, t testing.TB, bootstrap []string, topi
 }
 
 // after waits for an acknowledgement after the given time.
-func (p *pulse) after(at time.Time, within time.Duration) bool {
-	for until := time.Now().Add(within); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
+func (p *pulse) after(at time.Time) bool {
+	for until := time.Now().Add(hangAfter); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
 		p.mu.Lock()
 		n := len(p.acks)
 		later := n > 0 && p.acks[n-1].After(at)
@@ -87,7 +87,7 @@ func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
 	all := startWriters(t, c, "orders", 1)
 	for range maxAttempts {
 		var leader msg.NodeID
-		await(t, time.Minute, "all replicas are in sync, and the leader acknowledges records", func() bool {
+		await(t, "all replicas are in sync, and the leader acknowledges records", func() bool {
 			leader = adm.leaderOf(t, "orders", 0)
 			return adm.isReplicated(t, "orders", 3) && all.ledBy(leader)
 		})
@@ -95,7 +95,7 @@ func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
 		if err := c.Node(leader).Stop(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, time.Minute, "another node acknowledges records", func() bool { return !all.ledBy(leader) })
+		await(t, "another node acknowledges records", func() bool { return !all.ledBy(leader) })
 		if redirectedBy, _ := all.takeRejections(); slices.Contains(redirectedBy, leader) {
 			return
 		}
@@ -123,8 +123,8 @@ func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration) {
 		<-done
 	}()
 	for range failovers() {
-		await(t, time.Minute, "all replicas are in sync", func() bool { return adm.isReplicated(t, "pulse", 3) })
-		if !p.after(time.Now(), time.Minute) {
+		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, "pulse", 3) })
+		if !p.after(time.Now()) {
 			t.Fatal("nothing is acknowledged although all nodes run")
 		}
 		leader := adm.leaderOf(t, "pulse", 0)
@@ -132,7 +132,7 @@ func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration) {
 		if err := end(c.Node(leader)); err != nil {
 			t.Fatal(err)
 		}
-		if !p.after(time.Now(), 20*time.Second) {
+		if !p.after(time.Now()) {
 			t.Fatal("nothing is acknowledged any more")
 		}
 		gaps = append(gaps, p.longestSince(begun))

@@ -138,7 +138,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		counts[f.name]++
 		before := work.Count()
 		f.run(c, r)
-		if err := awaitFlow(work, 20*time.Second); err != nil {
+		if err := awaitFlow(work); err != nil {
 			t.Errorf("after %q: %v", f.name, err)
 			break
 		}
@@ -166,20 +166,21 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 }
 
 // awaitFlow waits until every partition has acknowledged 50 more records.
-func awaitFlow(work *traffic.Traffic, within time.Duration) error {
+func awaitFlow(work *traffic.Traffic) error {
 	before := work.Partitions()
 	var still []int32
-	for until := time.Now().Add(within); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
+	for until := time.Now().Add(hangAfter); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
 		still = nil
-		for p, n := range work.Partitions() {
+		now := work.Partitions() // empty until the producers have begun
+		for p, n := range now {
 			if n < before[p]+50 {
 				still = append(still, p)
 			}
 		}
-		if len(before) > 0 && len(still) == 0 {
+		if len(now) > 0 && len(still) == 0 {
 			return nil
 		}
 	}
 	slices.Sort(still)
-	return fmt.Errorf("partitions %v acknowledged fewer than 50 records within %s", still, within)
+	return fmt.Errorf("partitions %v acknowledged fewer than 50 records within %s", still, hangAfter)
 }

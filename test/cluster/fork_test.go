@@ -1,10 +1,8 @@
 package cluster
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"strconv"
 	"testing"
 	"time"
@@ -25,14 +23,9 @@ func (n *Node) fork(t testing.TB, source, name string) httpapi.Forked {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	resp, err := http.Post("http://"+n.HTTP+"/admin/topics/"+source+"/fork", "application/json", bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
 	var forked httpapi.Forked
-	if err := json.NewDecoder(resp.Body).Decode(&forked); err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("forking %s: got %s, %v", source, resp.Status, err)
+	if err := json.Unmarshal(n.post(t, "topics/"+source+"/fork", body), &forked); err != nil {
+		t.Fatalf("forking %s: %v", source, err)
 	}
 	t.Logf("%s was forked in %.1f ms", source, ms(time.Since(began)))
 	return forked
@@ -80,7 +73,7 @@ func checkNumbered(t testing.TB, c *Cluster, topic string, count int) {
 // awaitInSync waits until a topic's partition 0 has n replicas, all in sync.
 func (o operator) awaitInSync(t testing.TB, topic string, n int) {
 	t.Helper()
-	await(t, time.Minute, fmt.Sprintf("%s has %d replicas in sync", topic, n), func() bool {
+	await(t, fmt.Sprintf("%s has %d replicas in sync", topic, n), func() bool {
 		p, there := o.partitions(t, topic)[0]
 		return there && len(p.Replicas) == n && len(p.ISR) == n
 	})

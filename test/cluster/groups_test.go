@@ -26,7 +26,7 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	if _, err := adm.CreateTopic(t.Context(), 1, 3, nil, "work"); err != nil {
+	if _, err := franz.CreateTopic(t.Context(), cl, 1, 3, nil, "work"); err != nil {
 		t.Fatal(err)
 	}
 	next := int64(1)
@@ -36,26 +36,26 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 		err := adm.CommitAllOffsets(ctx, "crew", kadm.Offsets{"work": {0: {Topic: "work", At: next, LeaderEpoch: -1}}})
 		return err == nil
 	}
-	await(t, 30*time.Second, "the first commit", func() bool { return commit(5 * time.Second) })
+	await(t, "the first commit", func() bool { return commit(5 * time.Second) })
 	var longest time.Duration
 	for range 3 {
 		coordinator := coordinatorOf(t, adm, "crew")
 		for range 50 {
 			next++
-			await(t, 30*time.Second, "a commit", func() bool { return commit(5 * time.Second) })
+			await(t, "a commit", func() bool { return commit(5 * time.Second) })
 		}
 		acked := next
 		c.Node(coordinator).Kill()
 		killed := time.Now()
 		next++
-		await(t, 20*time.Second, "a commit after the coordinator's end", func() bool { return commit(2 * time.Second) })
+		await(t, "a commit after the coordinator's end", func() bool { return commit(2 * time.Second) })
 		longest = max(longest, time.Since(killed))
 		got, err := adm.FetchOffsets(t.Context(), "crew")
 		if o, ok := got.Lookup("work", 0); err != nil || !ok || o.At < acked+1 {
 			t.Fatalf("offset %d was acknowledged, and %d is committed, error %v", acked+1, o.At, err)
 		}
 		c.Node(coordinator).Start()
-		await(t, 30*time.Second, "the node to be back", func() bool { return len(admin(t, c).brokers(t)) == 3 })
+		await(t, "the node to be back", func() bool { return len(admin(t, c).brokers(t)) == 3 })
 	}
 	t.Logf("longest time without a coordinator: %s", longest)
 }

@@ -65,7 +65,7 @@ func (m *meter) run(ctx context.Context) {
 // report waits until that many records were acknowledged since the last call, and logs their latencies.
 func (m *meter) report(t testing.TB, when string, records int) {
 	t.Helper()
-	await(t, time.Minute, when+", records are acknowledged", func() bool {
+	await(t, when+", records are acknowledged", func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return len(m.waited) >= records
@@ -135,7 +135,7 @@ func TestAFourthNodeTakesItsShare(t *testing.T) {
 	added := time.Now()
 	c.Add()
 	t.Logf("the fourth node is there after %.1f s", time.Since(added).Seconds())
-	await(t, 10*time.Minute, "a quarter of the replicas is on the fourth node", func() bool {
+	awaitWithin(t, 10*time.Minute, "a quarter of the replicas is on the fourth node", func() bool {
 		return adm.replicasOn(t, 4, topic) == partitions*3/4 && adm.isReplicated(t, topic, 3)
 	})
 	t.Logf("balanced %.1f s after the fourth node was started", time.Since(added).Seconds())

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"testing"
@@ -37,12 +36,13 @@ func TestLeadersMoveWithoutAPause(t *testing.T) {
 	for _, n := range c.All() {
 		var unnamed []string
 		for range maxAttempts {
-			await(t, time.Minute, fmt.Sprintf("node %d acknowledges records", n.ID), func() bool { return all.ledBy(n.ID) })
+			awaitTransfers(t, fmt.Sprintf("node %d acknowledges records", n.ID), func() { n.post(t, "balance", nil) },
+				func() bool { return all.ledBy(n.ID) })
 			all.takeRejections()
-			n.setService(t, "drain")
-			await(t, time.Minute, fmt.Sprintf("other nodes than %d acknowledge all records", n.ID), func() bool { return !all.ledBy(n.ID) })
-			n.setService(t, "undrain")
-			await(t, time.Minute, fmt.Sprintf("node %d leads again", n.ID), func() bool { return all.ledBy(n.ID) })
+			n.setService(t, n.ID, "drain")
+			await(t, fmt.Sprintf("other nodes than %d acknowledge all records", n.ID), func() bool { return !all.ledBy(n.ID) })
+			n.setService(t, n.ID, "undrain")
+			n.awaitUndrained(t, n.ID, func() bool { return all.ledBy(n.ID) })
 			if _, unnamed = all.takeRejections(); len(unnamed) == 0 {
 				break
 			}
@@ -84,7 +84,7 @@ func startWriters(t *testing.T, c *Cluster, topic string, partitions int32) *wri
 		running.Go(func() { w.write(t.Context(), cl, p) })
 	}
 	t.Cleanup(running.Wait)
-	await(t, time.Minute, "each partition acknowledges a record", func() bool { return !w.ledBy(0) })
+	await(t, "each partition acknowledges a record", func() bool { return !w.ledBy(0) })
 	return w
 }
 
@@ -137,17 +137,4 @@ func (w *writers) takeRejections() (redirectedBy []msg.NodeID, unnamed []string)
 	defer w.mu.Unlock()
 	redirectedBy, unnamed, w.redirectedBy, w.unnamed = w.redirectedBy, w.unnamed, nil, nil
 	return redirectedBy, unnamed
-}
-
-// setService drains or undrains the node.
-func (n *Node) setService(t *testing.T, what string) {
-	t.Helper()
-	resp, err := http.Post(fmt.Sprintf("http://%s/admin/nodes/%d/%s", n.HTTP, n.ID, what), "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		t.Fatalf("%s of node %d: %s", what, n.ID, resp.Status)
-	}
 }

@@ -30,7 +30,7 @@ func TestKilledNodeKeepsRecordsOfClosingPartitions(t *testing.T) {
 		}
 		c.Node(1).Start()
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	broken, err := work.Verify(ctx)
 	if err != nil {

@@ -43,7 +43,7 @@ func TestRestartedNodeIsInSyncOnceItHasEverything(t *testing.T) {
 	late.Start()
 	late.SlowDisk(50 * time.Millisecond)
 	refusals := 0
-	await(t, 30*time.Second, "the replicas of node 3 are in sync", func() bool {
+	await(t, "the replicas of node 3 are in sync", func() bool {
 		status, body := late.get("/readyz?replicas=in-sync")
 		if strings.Contains(body, "in sync yet") {
 			refusals++

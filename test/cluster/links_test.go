@@ -35,6 +35,28 @@ func endAt(t testing.TB, cl *kgo.Client, node msg.NodeID, partition int32) (int6
 	return p.Offset, kerr.ErrorForCode(p.ErrorCode)
 }
 
+// awaitEnd returns the leader of the traffic's first partition, and its end offset there. Metadata may name a former leader.
+func (o operator) awaitEnd(t testing.TB) (leader msg.NodeID, end int64) {
+	t.Helper()
+	await(t, "the leader responds with the end offset", func() bool {
+		var err error
+		leader = o.leaderOf(t, traffic.Topic, 0)
+		end, err = endAt(t, o.raw, leader, 0)
+		return err == nil
+	})
+	return leader, end
+}
+
+// produceToLeader produces a record to that partition, perhaps more than once, and returns the node that has acknowledged it.
+func (o operator) produceToLeader(t testing.TB, id kadm.TopicID) (leader msg.NodeID) {
+	t.Helper()
+	await(t, "the leader acknowledges a record", func() bool {
+		leader = o.leaderOf(t, traffic.Topic, 0)
+		return produceTo(t, o.raw, id, leader) == nil
+	})
+	return leader
+}
+
 // A leader's process is paused for twelve seconds, longer than any election takes, so another node leads. A request
 // that was in its socket meanwhile must be refused, or answered with the current end offset.
 func TestAPausedLeaderServesNothingStale(t *testing.T) {
@@ -43,13 +65,9 @@ func TestAPausedLeaderServesNothingStale(t *testing.T) {
 	c := Start(t)
 	adm := admin(t, c)
 	work := underLoad(t, c, 6)
-	paused := adm.leaderOf(t, traffic.Topic, 0)
-	if _, err := endAt(t, adm.raw, paused, 0); err != nil { // connects
-		t.Fatal(err)
-	}
+	paused, _ := adm.awaitEnd(t) // connects
 	c.Node(paused).Pause()
 	begun := time.Now()
-	time.Sleep(100 * time.Millisecond) // a process stops a moment after its signal
 	type answer struct {
 		end int64
 		err error
@@ -63,23 +81,28 @@ func TestAPausedLeaderServesNothingStale(t *testing.T) {
 	t.Logf("clients have failed over %s after the pause", time.Since(begun).Round(time.Millisecond))
 	// This needs another client, because the first one waits for the paused node and has old metadata.
 	others := admin(t, c)
-	var leader msg.NodeID
-	await(t, 30*time.Second, "another node leads, as the others say", func() bool {
-		leader = others.leaderOf(t, traffic.Topic, 0)
-		return leader != paused
-	})
+	await(t, "another node leads, as the others say", func() bool { return others.leaderOf(t, traffic.Topic, 0) != paused })
 	time.Sleep(time.Until(begun.Add(12 * time.Second)))
-	now, err := endAt(t, others.raw, leader, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	var now int64
+	await(t, "the new leader responds with the end offset", func() bool {
+		for _, n := range c.All() { // without Metadata, which might be requested from the paused node
+			if n.ID == paused {
+				continue
+			}
+			if end, err := endAt(t, others.raw, n.ID, 0); err == nil {
+				now = end
+				return true
+			}
+		}
+		return false
+	})
 	c.Node(paused).Resume()
 	if a := <-answered; a.err == nil && a.end < now {
 		t.Errorf("node %d says after its pause that the partition ends at %d, and it ended at %d before", paused, a.end, now)
 	} else {
 		t.Logf("the question that had waited: end %d, %v; the partition ended at %d", a.end, a.err, now)
 	}
-	await(t, 20*time.Second, "the paused node is in sync again", func() bool { return others.isReplicated(t, traffic.Topic, 3) })
+	await(t, "the paused node is in sync again", func() bool { return others.isReplicated(t, traffic.Topic, 3) })
 	work.mustContinue("it is back")
 	work.stopAndVerify()
 }
@@ -94,10 +117,7 @@ func TestLeaderWithoutFollowersServesNothingStale(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := adm.leaderOf(t, traffic.Topic, 0)
-	if err := produceTo(t, adm.raw, topic.ID, first); err != nil {
-		t.Fatal(err)
-	}
+	first := adm.produceToLeader(t, topic.ID)
 	acknowledged := atomic.Int64{}
 	acknowledged.Store(1)
 	ctx, stop := context.WithCancel(t.Context())
@@ -119,7 +139,7 @@ func TestLeaderWithoutFollowersServesNothingStale(t *testing.T) {
 		})
 	}
 	answers := 0
-	await(t, 20*time.Second, "another node leads and acknowledges", func() bool {
+	await(t, "another node leads and acknowledges", func() bool {
 		want := acknowledged.Load()
 		end, err := endAt(t, adm.raw, first, 0)
 		if err == nil && end < want {
@@ -163,7 +183,7 @@ func TestClientsWriteOverDegradedLinks(t *testing.T) {
 		time.Sleep(bad.last)
 		work.mustContinue(bad.what)
 		c.Heal()
-		await(t, 20*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	}
 	work.stopAndVerify()
 }
@@ -178,20 +198,18 @@ func TestMinorityAcknowledgesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	leader := adm.leaderOf(t, traffic.Topic, 0)
-	if code := produceTo(t, adm.raw, topic.ID, leader); code != nil {
-		t.Fatalf("before: %v", code)
-	}
+	adm.produceToLeader(t, topic.ID)
+	leader, before := adm.awaitEnd(t)
 	c.Isolate(leader)
 	mustRefuse(t, "a leader that is cut off", produceTo(t, adm.raw, topic.ID, leader))
-	await(t, 30*time.Second, "it knows that it leads no more", func() bool {
+	await(t, "it knows that it leads no more", func() bool {
 		_, err := endAt(t, adm.raw, leader, 0)
 		return err != nil
 	})
 	c.Heal()
-	await(t, 20*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
-	if end, err := endAt(t, admin(t, c).raw, adm.leaderOf(t, traffic.Topic, 0), 0); err != nil || end < 1 || end > 2 {
-		t.Errorf("the partition ends at %d, %v; want the first record, and at most the one whose outcome is unknown", end, err)
+	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	if _, end := adm.awaitEnd(t); end < max(before, 1) || end > before+1 {
+		t.Errorf("the partition ends at %d; want %d as before, and at most the record whose outcome is unknown", end, before)
 	}
 	tooFewInSync(t, c, adm, topic.ID, &three)
 }
@@ -207,7 +225,7 @@ func tooFewInSync(t *testing.T, c *Cluster, adm operator, topic kadm.TopicID, wa
 	first := leader%3 + 1
 	c.Node(first).Kill()
 	var refusal error
-	await(t, 30*time.Second, "one is missing", func() bool {
+	await(t, "one is missing", func() bool {
 		if p := adm.partitions(t, traffic.Topic)[0]; p.Leader > 0 { // the preferred leader may have come back
 			leader = p.Leader
 		}
@@ -215,7 +233,7 @@ func tooFewInSync(t *testing.T, c *Cluster, adm operator, topic kadm.TopicID, wa
 		return errors.Is(refusal, kerr.NotEnoughReplicas)
 	})
 	c.Node(1 + 2 + 3 - first - leader).Kill()
-	await(t, 30*time.Second, "the last one knows that it is alone", func() bool {
+	await(t, "the last one knows that it is alone", func() bool {
 		_, err := endAt(t, adm.raw, leader, 0)
 		return err != nil
 	})

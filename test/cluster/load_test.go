@@ -27,7 +27,7 @@ func underLoad(t testing.TB, c *Cluster, partitions int32) *load {
 	}
 	go func() { l.done <- l.Run(ctx, 0) }()
 	go func() { l.done <- l.Follow(ctx) }()
-	await(t, 20*time.Second, "every partition is produced to", func() bool { return len(l.Partitions()) == int(partitions) })
+	await(t, "every partition is produced to", func() bool { return len(l.Partitions()) == int(partitions) })
 	l.mustContinue("at first")
 	return l
 }
@@ -35,7 +35,7 @@ func underLoad(t testing.TB, c *Cluster, partitions int32) *load {
 // mustContinue fails the test if a partition acknowledges no more records, and logs the longest gap.
 func (l *load) mustContinue(when string) {
 	l.t.Helper()
-	if err := awaitFlow(l.Traffic, 20*time.Second); err != nil {
+	if err := awaitFlow(l.Traffic); err != nil {
 		l.t.Fatalf("%s: %v; producers got the errors %v", when, err, l.Refused())
 	}
 	l.t.Logf("%s: %d records acknowledged, longest gap %s", when, l.Count(), l.Gap().Round(time.Millisecond))

@@ -56,7 +56,7 @@ func (a *administrator) round(ctx context.Context, n int) error {
 	grow := kmsg.NewPtrCreatePartitionsRequest()
 	more := kmsg.NewCreatePartitionsRequestTopic()
 	more.Topic, more.Count = name, 2
-	grow.Topics = append(grow.Topics, more)
+	grow.Topics, grow.TimeoutMillis = append(grow.Topics, more), create.TimeoutMillis // a minute instead of 15 s
 	if err := ask(ctx, a, grow, func(r *kmsg.CreatePartitionsResponse) (int16, *string) {
 		return r.Topics[0].ErrorCode, r.Topics[0].ErrorMessage
 	}); err != nil {
@@ -77,6 +77,7 @@ func (a *administrator) round(ctx context.Context, n int) error {
 	gone := kmsg.NewDeleteTopicsRequestTopic()
 	gone.Topic = kmsg.StringPtr(name)
 	remove.Topics, remove.TopicNames = append(remove.Topics, gone), []string{name}
+	remove.TimeoutMillis = create.TimeoutMillis
 	return ask(ctx, a, remove, func(r *kmsg.DeleteTopicsResponse) (int16, *string) {
 		return r.Topics[0].ErrorCode, r.Topics[0].ErrorMessage
 	})
@@ -91,7 +92,7 @@ func TestChangesSucceedWhileControllersDie(t *testing.T) {
 	adm := admin(t, c)
 	for round := range 6 {
 		controller := msg.NoNode
-		await(t, 30*time.Second, "the metadata log has a leader and three voters", func() bool {
+		await(t, "the metadata log has a leader and three voters", func() bool {
 			log := adm.metadataLog(t)
 			controller = msg.NodeID(log.LeaderID)
 			return controller > 0 && len(log.CurrentVoters) == 3

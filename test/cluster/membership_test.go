@@ -28,9 +28,9 @@ func TestANodeJoinsThroughOneSeed(t *testing.T) {
 	go func() { done <- work.Run(ctx, 0) }()
 	c.Add()
 	c.Add()
-	await(t, 30*time.Second, "all three nodes are there for clients", func() bool { return len(adm.brokers(t)) == 3 })
+	await(t, "all three nodes are there for clients", func() bool { return len(adm.brokers(t)) == 3 })
 	// A topic without an explicit replication factor gets three replicas.
-	await(t, 30*time.Second, "the topic has three replicas", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	await(t, "the topic has three replicas", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -43,7 +43,7 @@ func TestANodeJoinsThroughOneSeed(t *testing.T) {
 // verify checks that all acknowledged records are there, once and in order.
 func verify(t testing.TB, work *traffic.Traffic) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	broken, err := work.Verify(ctx)
 	if err != nil {
@@ -67,13 +67,13 @@ func TestAWipedNodeComesBackAsANewReplica(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- work.Run(ctx, 0) }()
-	await(t, 30*time.Second, "work is under way", func() bool { return work.Count() > 5000 })
+	await(t, "work is under way", func() bool { return work.Count() > 5000 })
 	n := c.Node(2)
 	n.Kill()
 	n.Wipe()
 	n.Start()
-	await(t, 20*time.Second, "the wiped node holds every partition again", func() bool { return adm.replicasOn(t, 2, traffic.Topic) == 6 })
-	await(t, 60*time.Second, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	await(t, "the wiped node holds every partition again", func() bool { return adm.replicasOn(t, 2, traffic.Topic) == 6 })
+	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -96,7 +96,7 @@ func TestWipedSeedsFoundNoSecondCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 30*time.Second, "the wiped seeds wait for the third", func() bool {
+	await(t, "the wiped seeds wait for the third", func() bool {
 		return strings.Contains(c.Node(1).Log(), "no answer from seeds") && strings.Contains(c.Node(2).Log(), "no answer from seeds")
 	})
 	time.Sleep(time.Second) // they must go on waiting
@@ -129,9 +129,9 @@ func TestMetadataOmitsStoppedNodes(t *testing.T) {
 				t.Fatal(err)
 			}
 			fenced = unfenced() == before
-			await(t, time.Minute, "Metadata lists two nodes", func() bool { return len(adm.brokers(t)) == 2 })
+			await(t, "Metadata lists two nodes", func() bool { return len(adm.brokers(t)) == 2 })
 			c.Node(id).Start()
-			await(t, time.Minute, "Metadata lists three nodes again", func() bool { return len(adm.brokers(t)) == 3 })
+			await(t, "Metadata lists three nodes again", func() bool { return len(adm.brokers(t)) == 3 })
 		}
 	}
 }
@@ -140,19 +140,15 @@ func TestSecondNodeWithTheSameIDDoesNotJoin(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c) // it must not know the next node, which accepts connections and never responds
-	again := c.launch(c.seeds())
-	again.Kill()
+	again := c.unusedNode()
 	again.spec.ID = 2 // in a directory of its own
-	again.Wipe()
 	if err := again.launch(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "the second node knows the first", func() bool {
+	await(t, "the second node knows the first", func() bool {
 		return strings.Contains(again.Log(), "is alive")
 	})
-	if got := adm.brokers(t); len(got) != 3 {
-		t.Errorf("brokers %v", got)
-	}
+	await(t, "Metadata lists three nodes", func() bool { return len(adm.brokers(t)) == 3 })
 	cl, err := franz.NewClient(kgo.SeedBrokers(c.Node(2).Kafka))
 	if err != nil {
 		t.Fatal(err)
@@ -173,12 +169,12 @@ func TestAcknowledgedRecordsSurviveTheKillOfAllNodes(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- work.Run(ctx, 0) }()
-	await(t, 30*time.Second, "work is under way", func() bool { return work.Count() > 5000 })
+	await(t, "work is under way", func() bool { return work.Count() > 5000 })
 	c.KillAll()
 	begun := time.Now()
 	c.StartAll()
 	before := work.Count()
-	await(t, 30*time.Second, "records are acknowledged again", func() bool { return work.Count() > before })
+	await(t, "records are acknowledged again", func() bool { return work.Count() > before })
 	t.Logf("killed all at once, whole again %s after their start", time.Since(begun).Round(time.Millisecond))
 	stop()
 	if err := <-done; err != nil {

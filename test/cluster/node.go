@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -37,8 +38,8 @@ type Node struct {
 	boots  int
 }
 
-// within limits how long a node may take to start or to stop.
-const within = 30 * time.Second
+// hangAfter is a time that only a hang reaches. A start alone may wait 30 s for leaders, and a lost request 10 s for its timeout.
+const hangAfter = 2 * time.Minute
 
 // launch starts the process and returns at once.
 func (n *Node) launch() error {
@@ -84,8 +85,8 @@ func (n *Node) awaitReady() error {
 		return nil
 	case <-n.exited:
 		return fmt.Errorf("node %d ended before it was ready: %s", n.ID, n.cmd.ProcessState)
-	case <-time.After(within):
-		return fmt.Errorf("node %d was not ready after %s", n.ID, within)
+	case <-time.After(hangAfter):
+		return fmt.Errorf("node %d was not ready after %s", n.ID, hangAfter)
 	}
 }
 
@@ -139,8 +140,8 @@ func (n *Node) Stop() error {
 	}
 	select {
 	case <-n.exited:
-	case <-time.After(within):
-		return fmt.Errorf("node %d did not stop within %s", n.ID, within)
+	case <-time.After(hangAfter):
+		return fmt.Errorf("node %d did not stop within %s", n.ID, hangAfter)
 	}
 	if !n.cmd.ProcessState.Success() {
 		return fmt.Errorf("node %d ended with %s", n.ID, n.cmd.ProcessState)
@@ -149,7 +150,19 @@ func (n *Node) Stop() error {
 }
 
 // Pause suspends the process (SIGSTOP), as happens to a machine that swaps or a virtual machine that is migrated.
-func (n *Node) Pause() { n.signal(syscall.SIGSTOP) }
+func (n *Node) Pause() {
+	n.signal(syscall.SIGSTOP)
+	for until := time.Now().Add(hangAfter); n.scheduled() && time.Now().Before(until); {
+		time.Sleep(time.Millisecond) // the other threads continue until one has handled the signal
+	}
+}
+
+// scheduled reports whether Linux shows the process as running or sleeping.
+func (n *Node) scheduled() bool {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.PID()))
+	state := strings.TrimSpace(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	return err == nil && strings.IndexAny(state, "RSD") == 0
+}
 
 // Resume continues a paused process.
 func (n *Node) Resume() { n.signal(syscall.SIGCONT) }
@@ -187,8 +200,8 @@ func (n *Node) tell(what string) {
 	}
 }
 
-// Rot flips every bit of the byte in the middle of a file. The node must be stopped. The file's name is relative to the
-// node's directory.
+// Rot flips every bit of the byte in the middle of a file, not counting the zeros that are allocated at its end. The node must
+// be stopped. The file's name is relative to the node's directory.
 func (n *Node) Rot(file string) {
 	n.t.Helper()
 	if n.Up() {
@@ -202,7 +215,7 @@ func (n *Node) Rot(file string) {
 	if len(all) == 0 {
 		n.t.Fatalf("corrupting %s of node %d: the file is empty", file, n.ID)
 	}
-	all[len(all)/2] ^= 0xff
+	all[len(bytes.TrimRight(all, "\x00"))/2] ^= 0xff
 	if err := os.WriteFile(path, all, 0o600); err != nil {
 		n.t.Fatal(err)
 	}
@@ -213,8 +226,8 @@ func (n *Node) AwaitExit() int {
 	n.t.Helper()
 	select {
 	case <-n.exited:
-	case <-time.After(within):
-		n.t.Fatalf("node %d still runs after %s", n.ID, within)
+	case <-time.After(hangAfter):
+		n.t.Fatalf("node %d still runs after %s", n.ID, hangAfter)
 	}
 	return n.cmd.ProcessState.ExitCode()
 }

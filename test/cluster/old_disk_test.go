@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/long"
 )
@@ -22,7 +21,7 @@ func TestNodeWithOlderDiskGetsNewReplicas(t *testing.T) {
 	if err := produceOne(t, c, "orders", "one"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "all three have it", func() bool { return adm.isReplicated(t, "orders", 3) })
+	adm.awaitCopies(t, "orders", 3)
 	old := c.Node(adm.metadataLog(t).LeaderID%3 + 1)
 	copied := filepath.Join(t.TempDir(), "copy")
 	if err := old.Stop(); err != nil {
@@ -37,7 +36,8 @@ func TestNodeWithOlderDiskGetsNewReplicas(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 20*time.Second, "all three have that, too", func() bool { return adm.isReplicated(t, "orders", 3) })
+	adm.awaitCopies(t, "orders", 3)
+	before := adm.replicas(t, "orders", 0)
 	old.Kill()
 	old.Wipe()
 	if err := os.CopyFS(old.Dir, os.DirFS(copied)); err != nil {
@@ -51,8 +51,8 @@ func TestNodeWithOlderDiskGetsNewReplicas(t *testing.T) {
 		t.Error("the node ended without saying why")
 	}
 	old.Start()
-	await(t, 60*time.Second, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
-	await(t, 60*time.Second, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
+	adm.awaitReplacement(t, "orders", before)
+	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
 	other := c.Node(old.ID%3 + 1)
 	other.Kill() // now the one that came back counts
 	if err := produceOne(t, c, "orders", "four"); err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -18,19 +19,42 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-// post sends an administrative request to the first node's HTTP listener.
-func (o operator) post(t testing.TB, path string) {
+// post sends an administrative request to the node's HTTP listener, and returns the response. It repeats the request after errors that
+// an election causes.
+func (n *Node) post(t testing.TB, path string, body []byte) (answer []byte) {
 	t.Helper()
-	resp, err := http.Post(fmt.Sprintf("http://%s/admin/%s", o.cluster.Node(1).HTTP, path), "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	answer, _ := io.ReadAll(resp.Body)
-	t.Logf("POST /admin/%s: %s", path, bytes.TrimSpace(answer))
-	if resp.StatusCode != http.StatusOK {
-		t.Fatalf("POST /admin/%s: %s", path, resp.Status)
-	}
+	await(t, "POST /admin/"+path+" succeeds", func() bool {
+		resp, err := http.Post("http://"+n.HTTP+"/admin/"+path, "application/json", bytes.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if answer, err = io.ReadAll(resp.Body); err != nil {
+			t.Fatal(err)
+		}
+		t.Logf("POST /admin/%s: %s", path, bytes.TrimSpace(answer))
+		retriable := resp.StatusCode == http.StatusServiceUnavailable || bytes.Contains(answer, []byte(kerr.NotLeaderForPartition.Message))
+		if resp.StatusCode != http.StatusOK && !retriable {
+			t.Fatalf("POST /admin/%s: got %s, want 200", path, resp.Status)
+		}
+		return resp.StatusCode == http.StatusOK
+	})
+	return answer
+}
+
+// setService drains, undrains or decommissions a node, through this one.
+func (n *Node) setService(t testing.TB, id msg.NodeID, what string) {
+	t.Helper()
+	n.post(t, fmt.Sprintf("nodes/%d/%s", id, what), nil)
+}
+
+// awaitUndrained waits until a node that was undrained through this one leads again.
+func (n *Node) awaitUndrained(t testing.TB, id msg.NodeID, leads func() bool) {
+	t.Helper()
+	awaitTransfers(t, fmt.Sprintf("node %d leads again", id), func() {
+		n.setService(t, id, "drain")
+		n.setService(t, id, "undrain")
+	}, leads)
 }
 
 // leadersOn returns how many partitions of a topic a node leads, or -1 if no node answers.
@@ -57,9 +81,10 @@ func TestANodeIsAddedDrainedAndDecommissioned(t *testing.T) {
 	adm := admin(t, c)
 	work := underLoad(t, c, 8)
 	fewest := 3
-	until := func(what string, holds func() bool) {
+	balance := func() { c.Node(1).post(t, "balance", nil) }
+	until := func(what string, again func(), holds func() bool) {
 		t.Helper()
-		await(t, 20*time.Second, what, func() bool {
+		awaitTransfers(t, what, again, func() bool {
 			for _, p := range adm.partitions(t, traffic.Topic) {
 				fewest = min(fewest, len(p.Replicas))
 			}
@@ -68,20 +93,20 @@ func TestANodeIsAddedDrainedAndDecommissioned(t *testing.T) {
 		work.mustContinue(what)
 	}
 	c.Add()
-	adm.post(t, "balance")
-	until("the new node holds replicas", func() bool {
+	balance()
+	until("the new node holds replicas", balance, func() bool {
 		return adm.replicasOn(t, 4, traffic.Topic) >= 4 &&
 			adm.isReplicated(t, traffic.Topic, 3)
 	})
-	adm.post(t, "balance") // of leaders, now that there are replicas to lead
-	until("it leads", func() bool { return adm.leadersOn(t, 4, traffic.Topic) > 0 })
-	adm.post(t, "nodes/4/drain")
-	until("drained, it leads nothing", func() bool { return adm.leadersOn(t, 4, traffic.Topic) == 0 })
-	adm.post(t, "nodes/4/undrain")
-	adm.post(t, "balance")
-	until("undrained, it leads again", func() bool { return adm.leadersOn(t, 4, traffic.Topic) > 0 })
-	adm.post(t, "nodes/4/decommission")
-	until("decommissioned, it holds nothing", func() bool {
+	balance() // of leaders, now that there are replicas to lead
+	until("it leads", balance, func() bool { return adm.leadersOn(t, 4, traffic.Topic) > 0 })
+	c.Node(1).setService(t, 4, "drain")
+	until("drained, it leads nothing", func() {}, func() bool { return adm.leadersOn(t, 4, traffic.Topic) == 0 })
+	c.Node(1).setService(t, 4, "undrain")
+	balance()
+	until("undrained, it leads again", balance, func() bool { return adm.leadersOn(t, 4, traffic.Topic) > 0 })
+	c.Node(1).setService(t, 4, "decommission")
+	until("decommissioned, it holds nothing", func() {}, func() bool {
 		for _, p := range adm.partitions(t, traffic.Topic) {
 			if slices.Contains(p.Replicas, 4) {
 				return false
@@ -113,7 +138,7 @@ func TestConsumersFetchFromTheirRack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 30*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	adm.awaitCopies(t, traffic.Topic, 3)
 	for id, rack := range map[int32]string{1: "a", 2: "b", 3: "c"} {
 		from := &fetchedFrom{nodes: map[int32]int{}}
 		cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Rack(rack), kgo.ConsumeTopics(traffic.Topic),
@@ -122,7 +147,7 @@ func TestConsumersFetchFromTheirRack(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := 0
-		await(t, 30*time.Second, "a consumer in rack "+rack+" reads at its own node", func() bool {
+		await(t, "a consumer in rack "+rack+" reads at its own node", func() bool {
 			got += franz.Poll(t, cl, 0).NumRecords()
 			return got == 10 && from.most() == id
 		})

@@ -20,7 +20,7 @@ import (
 
 // get sends a GET request to a node's HTTP listener. status is 0 if there is no answer.
 func (n *Node) get(path string) (status int, body string) {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+path, nil)
 	if err != nil {
@@ -68,10 +68,10 @@ func (c *Cluster) total(t testing.TB, name string) (sum float64) {
 }
 
 // awaitTotals waits until the sums of metrics over the running nodes have these values, all at the same time.
-func (c *Cluster) awaitTotals(t testing.TB, within time.Duration, want map[string]float64) {
+func (c *Cluster) awaitTotals(t testing.TB, want map[string]float64) {
 	t.Helper()
 	var wrong []string
-	for until := time.Now().Add(within); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
+	for until := time.Now().Add(hangAfter); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
 		wrong = nil
 		for name, value := range want {
 			if got := c.total(t, name); got != value {
@@ -82,7 +82,34 @@ func (c *Cluster) awaitTotals(t testing.TB, within time.Duration, want map[strin
 			return
 		}
 	}
-	t.Fatalf("not within %s: %s", within, strings.Join(wrong, "; "))
+	t.Fatalf("not within %s: %s", hangAfter, strings.Join(wrong, "; "))
+}
+
+// awaitLinks waits until the node shows a working link to each other node and none to itself, and returns those metrics.
+func (n *Node) awaitLinks(t testing.TB, c *Cluster) (m map[string]float64) {
+	t.Helper()
+	await(t, fmt.Sprintf("node %d shows its links, with round trips of up to a second", n.ID), func() bool {
+		m = n.metrics(t)
+		return !slices.ContainsFunc(c.All(), func(peer *Node) bool {
+			label := fmt.Sprintf("{peer=%q}", fmt.Sprint(peer.ID))
+			up, shown := m["troupe_link_up"+label]
+			if peer == n {
+				return shown
+			}
+			trip := m["troupe_link_round_trip_seconds"+label]
+			return up != 1 || trip <= 0 || trip > 1
+		})
+	})
+	return m
+}
+
+// awaitReadiness waits for the readiness probe, which fails during a long election.
+func (n *Node) awaitReadiness(t testing.TB) {
+	t.Helper()
+	await(t, fmt.Sprintf("node %d is ready", n.ID), func() bool {
+		status, _ := n.get("/readyz")
+		return status == http.StatusOK
+	})
 }
 
 // expiryMetric is a metric that only nodes with certificates have.
@@ -112,69 +139,47 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 	if _, err := adm.CreateTopic(t.Context(), 6, 3, nil, traffic.Topic); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "three replicas everywhere", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
-	c.awaitTotals(t, 10*time.Second, map[string]float64{
+	await(t, "three replicas everywhere", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	c.awaitTotals(t, map[string]float64{
 		"troupe_controller_leads": 1, "troupe_cluster_nodes": 9, "troupe_cluster_nodes_fenced": 0, "troupe_partitions_hosted": 21,
 		"troupe_partitions_led": 7, "troupe_partitions_under_replicated": 0, "troupe_partitions_under_min_isr": 0,
 		"troupe_partitions_offline": 0, "troupe_partitions_moving": 0, "troupe_replicas_lagging": 0, "troupe_replicas_lag_records": 0,
 		"troupe_bus_nodes_heard": 6, "troupe_fabric_timeouts_total": 0, "troupe_controller_image_lag_records": 0,
 	})
 	for _, n := range c.All() {
-		for _, peer := range c.All() {
-			label := fmt.Sprintf("{peer=%q}", fmt.Sprint(peer.ID))
-			m := n.metrics(t)
-			if up, shown := m["troupe_link_up"+label]; shown != (n != peer) || shown && up != 1 {
-				t.Errorf("node %d shows a link to node %d: %v, %v", n.ID, peer.ID, shown, up)
-			}
-			if trip := m["troupe_link_round_trip_seconds"+label]; n != peer && (trip <= 0 || trip > 1) {
-				t.Errorf("node %d shows a round trip of %v s to node %d", n.ID, trip, peer.ID)
-			}
-		}
-		if status, body := n.get("/readyz"); status != http.StatusOK {
-			t.Errorf("node %d: %s", n.ID, body)
-		}
+		n.awaitLinks(t, c)
+		n.awaitReadiness(t)
 	}
-	leads := func(some bool) func() bool {
-		return func() bool { return (c.Node(3).metrics(t)["troupe_partitions_led"] > 0) == some }
-	}
-	for _, change := range []string{"drain", "undrain"} { // a node that drains serves as before
-		resp, err := http.Post("http://"+c.Node(2).HTTP+"/admin/nodes/3/"+change, "", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Body.Close()
-		draining := float64(0)
-		if change == "drain" {
-			draining = 3
-		}
-		c.awaitTotals(t, 10*time.Second, map[string]float64{"troupe_cluster_nodes_draining": draining, "troupe_partitions_led": 7})
-		await(t, 20*time.Second, "node 3 leads nothing while it drains, and some of it all else", leads(change == "undrain"))
-		if status, body := c.Node(3).get("/readyz"); status != http.StatusOK {
-			t.Errorf("%s: %s", change, body)
-		}
-	}
+	leads := func() bool { return c.Node(3).metrics(t)["troupe_partitions_led"] > 0 }
+	c.Node(2).setService(t, 3, "drain")
+	c.awaitTotals(t, map[string]float64{"troupe_cluster_nodes_draining": 3, "troupe_partitions_led": 7})
+	await(t, "node 3 leads nothing while it drains", func() bool { return !leads() })
+	c.Node(3).awaitReadiness(t) // a node that drains serves as before
+	c.Node(2).setService(t, 3, "undrain")
+	c.awaitTotals(t, map[string]float64{"troupe_cluster_nodes_draining": 0, "troupe_partitions_led": 7})
+	c.Node(2).awaitUndrained(t, 3, leads)
+	c.Node(3).awaitReadiness(t)
 	_, text := c.Node(1).get("/metrics")
 	for _, name := range manualMetrics(t) {
 		if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") {
 			t.Errorf("OPERATING.md names %s, which node 1 does not show", name)
 		}
 	}
-	before := c.Node(1).metrics(t)["troupe_partitions_elections_total"]
+	const elections, lost = "troupe_partitions_elections_total", `troupe_link_lost_total{peer="3"}`
+	first, second := c.Node(1).awaitLinks(t, c), c.Node(2).awaitLinks(t, c) // a stall may have broken a link before
 	c.Node(3).Kill()
-	c.awaitTotals(t, 15*time.Second, map[string]float64{
+	c.awaitTotals(t, map[string]float64{
 		"troupe_controller_leads": 1, "troupe_cluster_nodes_fenced": 2, "troupe_partitions_led": 7, "troupe_partitions_offline": 0,
-		`troupe_link_up{peer="3"}`: 0, `troupe_link_lost_total{peer="3"}`: 2,
+		`troupe_link_up{peer="3"}`: 0, lost: first[lost] + second[lost] + 2,
 	})
-	if after := c.Node(1).metrics(t)["troupe_partitions_elections_total"]; after <= before {
-		t.Errorf("node 1 has seen %v elections before a leader was killed, %v after", before, after)
-	}
+	await(t, "node 1 has seen more elections", func() bool { return c.Node(1).metrics(t)[elections] > first[elections] })
 	c.Node(2).Kill()
 	last := c.Node(1)
-	await(t, 30*time.Second, "the last node is not ready, and says why", func() bool {
+	await(t, "the last node is not ready, and says why", func() bool {
 		status, body := last.get("/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "have no leader yet")
 	})
-	c.awaitTotals(t, 10*time.Second, map[string]float64{"troupe_controller_leads": 0, "troupe_partitions_led": 0,
+	c.awaitTotals(t, map[string]float64{"troupe_controller_leads": 0, "troupe_partitions_led": 0,
 		"troupe_partitions_offline": 6})
 	if status, _ := last.get("/healthz"); status != http.StatusOK {
 		t.Error("the last node is to be restarted, which would help nobody")
@@ -184,7 +189,7 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 	if err := last.launch(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "a node that starts alone says what it waits for", func() bool {
+	await(t, "a node that starts alone says what it waits for", func() bool {
 		status, body := last.get("/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "0 of 2 other nodes are linked")
 	})

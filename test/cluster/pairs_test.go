@@ -3,7 +3,6 @@ package cluster
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/long"
 )
@@ -19,12 +18,12 @@ func TestLostDiskOfOneOfTwoReplicasIsRestored(t *testing.T) {
 	if err := produceOne(t, c, "orders", "one"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "both have it", func() bool { return adm.isReplicated(t, "orders", 2) })
+	adm.awaitCopies(t, "orders", 2)
 	n := c.Node(on[0])
 	n.Kill()
 	n.Wipe()
 	n.Start()
-	await(t, 60*time.Second, "there are two replicas again", func() bool { return adm.isReplicated(t, "orders", 2) })
+	await(t, "there are two replicas again", func() bool { return adm.isReplicated(t, "orders", 2) })
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,23 +27,29 @@ func recoverQuorum(n *Node) error {
 	return nil
 }
 
-// quorum returns how many nodes vote on the metadata log.
+// quorum returns how many nodes vote on the metadata log, or 0 while it has learners: one may be about to replace a lost voter.
 func (o operator) quorum(t testing.TB) int {
 	t.Helper()
-	return len(o.metadataLog(t).CurrentVoters)
+	log := o.metadataLog(t)
+	if len(log.Observers) > 0 {
+		return 0
+	}
+	return len(log.CurrentVoters)
 }
 
-// metadataLog returns the voters and the leader of the metadata log. It is empty if no node answers.
+// metadataLog returns the voters and the leader of the metadata log. It waits until there is a leader.
 func (o operator) metadataLog(t testing.TB) kmsg.DescribeQuorumResponseTopicPartition {
 	t.Helper()
 	q := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = msg.MetadataTopic, []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	q.Topics = append(q.Topics, topic)
-	answer, err := q.RequestWith(t.Context(), o.raw)
-	if err != nil || len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return kmsg.DescribeQuorumResponseTopicPartition{}
-	}
+	var answer *kmsg.DescribeQuorumResponse
+	await(t, "the metadata log has a leader", func() bool {
+		var err error
+		answer, err = q.RequestWith(t.Context(), o.raw)
+		return err == nil && len(answer.Topics) == 1 && len(answer.Topics[0].Partitions) == 1
+	})
 	return answer.Topics[0].Partitions[0]
 }
 
@@ -59,7 +64,7 @@ func TestClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	if err := produceOne(t, c, "orders", "one"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "all three have it", func() bool { return adm.isReplicated(t, "orders", 3) })
+	adm.awaitCopies(t, "orders", 3)
 	survivor := c.Node(3)
 	if err := recoverQuorum(survivor); err == nil {
 		t.Fatal("a metadata log that has a leader was recovered")
@@ -69,11 +74,11 @@ func TestClusterIsRecoveredFromItsLastNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	await(t, 20*time.Second, "the metadata is recovered", func() bool {
+	await(t, "the metadata is recovered", func() bool {
 		err = recoverQuorum(survivor)
 		return err == nil
 	})
-	await(t, 20*time.Second, "the partition is recovered", func() bool { return adm.recover(t, survivor, "orders", 3) == nil })
+	await(t, "the partition is recovered", func() bool { return adm.recover(t, survivor, "orders", 3) == nil })
 	if err := survivor.awaitReady(); err != nil {
 		t.Fatalf("the survivor does not start: %v", err)
 	}
@@ -99,8 +104,8 @@ func TestClusterIsRecoveredFromItsLastNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 60*time.Second, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
-	await(t, 60*time.Second, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
+	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
+	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
 	survivor.Kill()
 	if err := produceOne(t, c, "orders", "three"); err != nil {
 		t.Fatal(err)

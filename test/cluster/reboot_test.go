@@ -14,7 +14,7 @@ var cached = map[string]*string{"write.caching": new("true")}
 // awaitQuarantine waits until a node logs that one of its replicas may have lost records and no longer votes.
 func awaitQuarantine(t *testing.T, c *Cluster, id msg.NodeID) {
 	t.Helper()
-	await(t, 20*time.Second, "the replica stands aside", func() bool {
+	await(t, "the replica stands aside", func() bool {
 		return strings.Contains(c.Node(id).Log(), "it gives up its vote")
 	})
 }
@@ -31,7 +31,7 @@ func TestReplicaWithWriteCachingIsReplacedAfterPowerLoss(t *testing.T) {
 		if err := produceOne(t, c, topic, "one"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, 20*time.Second, "all have it", func() bool { return adm.isReplicated(t, topic, 3) })
+		adm.awaitCopies(t, topic, 3)
 	}
 	before := map[string]map[uint64]msg.NodeID{"cached": adm.replicas(t, "cached", 0), "synced": adm.replicas(t, "synced", 0)}
 	c.Node(2).Reboot()
@@ -39,8 +39,8 @@ func TestReplicaWithWriteCachingIsReplacedAfterPowerLoss(t *testing.T) {
 	awaitQuarantine(t, c, 2)
 	for _, topic := range []string{"cached", "synced"} {
 		var all map[uint64]msg.NodeID
-		await(t, 30*time.Second, "there are three replicas of "+topic+" again", func() bool {
-			all = adm.replicas(t, topic, 0) // none while there is no leader, and four during the replacement
+		await(t, "there are three replicas of "+topic+" again", func() bool {
+			all = adm.replicas(t, topic, 0) // four during the replacement
 			same := slices.Equal(ids(all), ids(before[topic]))
 			return len(all) == 3 && same == (topic == "synced") && adm.isReplicated(t, topic, 3)
 		})
@@ -82,7 +82,7 @@ func TestWriteCachingStaysOfflineAfterPowerLossOfAllMachines(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 20*time.Second, "all have it", func() bool { return adm.isReplicated(t, "cached", 3) })
+	adm.awaitCopies(t, "cached", 3)
 	for _, n := range c.All() {
 		n.Reboot()
 	}
@@ -104,11 +104,11 @@ func TestWriteCachingStaysOfflineAfterPowerLossOfAllMachines(t *testing.T) {
 		}
 	}
 	var err error
-	await(t, 30*time.Second, "the recovery is taken", func() bool {
+	await(t, "the recovery is taken", func() bool {
 		err = adm.recover(t, c.Node(1), "cached", 3)
 		return err == nil
 	})
-	await(t, 60*time.Second, "there are three replicas again", func() bool { return adm.isReplicated(t, "cached", 3) })
+	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "cached", 3) })
 	if err := produceOne(t, c, "cached", "two"); err != nil {
 		t.Fatal(err)
 	}

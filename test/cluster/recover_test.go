@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"testing"
@@ -13,32 +13,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
-// replicas returns the members of a partition's raft group by raft id, as its leader sees them, or nil if it does not
-// answer.
+// replicas returns the members of a partition's raft group by raft id, as its leader sees them. It waits until there is a leader.
 func (o operator) replicas(t testing.TB, topic string, partition int32) map[uint64]msg.NodeID {
 	t.Helper()
-	for _, n := range o.cluster.All() {
-		resp, err := http.Get(fmt.Sprintf("http://%s/admin/partitions/%s/%d", n.HTTP, topic, partition))
-		if err != nil {
-			continue
-		}
-		defer resp.Body.Close()
-		var answer httpapi.Partition
-		if resp.StatusCode != http.StatusOK || json.NewDecoder(resp.Body).Decode(&answer) != nil {
-			continue
-		}
-		all := map[uint64]msg.NodeID{}
-		for _, r := range answer.Replicas {
+	all := map[uint64]msg.NodeID{}
+	await(t, "the leader of "+topic+" names its replicas", func() bool {
+		for _, r := range o.describe(topic, partition).Replicas {
 			all[r.RaftID] = r.Node
 		}
-		return all
-	}
-	return nil
+		return len(all) > 0
+	})
+	return all
+}
+
+// awaitReplacement waits until a topic's only partition has three replicas in sync, which differ from those before. A lost replica
+// stays in the ISR for as long as it lacks no record.
+func (o operator) awaitReplacement(t testing.TB, topic string, before map[uint64]msg.NodeID) {
+	t.Helper()
+	await(t, "a replica of "+topic+" is replaced", func() bool {
+		return !maps.Equal(o.replicas(t, topic, 0), before) && o.isReplicated(t, topic, 3)
+	})
 }
 
 // recover makes a replica the only voter of its partition. The request goes to the node through.
@@ -58,7 +56,8 @@ func (o operator) recover(t testing.TB, through *Node, topic string, survivor ms
 // produceOne produces a record and waits for its acknowledgement.
 func produceOne(t testing.TB, c *Cluster, topic, text string) error {
 	t.Helper()
-	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordDeliveryTimeout(10*time.Second))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordDeliveryTimeout(hangAfter),
+		kgo.MetadataMinAge(250*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +75,7 @@ func consume(t testing.TB, c *Cluster, topic string, n int) []string {
 	}
 	defer cl.Close()
 	var all []string
-	await(t, 20*time.Second, "all records are read", func() bool {
+	await(t, "all records are read", func() bool {
 		franz.Poll(t, cl, n).EachRecord(func(r *kgo.Record) { all = append(all, string(r.Value)) })
 		return len(all) >= n
 	})
@@ -89,7 +88,6 @@ func (o operator) create(t testing.TB, topic string, replicas int16, configs map
 	if _, err := o.CreateTopic(t.Context(), 1, replicas, configs, topic); err != nil {
 		t.Fatal(err)
 	}
-	o.leaderOf(t, topic, 0)
 	return o.partitions(t, topic)[0].Replicas
 }
 
@@ -104,7 +102,7 @@ func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
 	if err := produceOne(t, c, "orders", "one"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "all three have it", func() bool { return adm.isReplicated(t, "orders", 3) })
+	adm.awaitCopies(t, "orders", 3)
 	old := adm.replicas(t, "orders", 0)
 	survivor, lost := on[2], on[:2]
 	through := c.All()[slices.IndexFunc(c.All(), func(n *Node) bool { return !slices.Contains(on, n.ID) })]
@@ -116,14 +114,14 @@ func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
 		c.Node(id).Wipe()
 	}
 	var err error
-	await(t, 30*time.Second, "the recovery is taken", func() bool {
+	await(t, "the recovery is taken", func() bool {
 		err = adm.recover(t, through, "orders", survivor)
 		return err == nil
 	})
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatalf("the recovered partition takes nothing: %v", err)
 	}
-	await(t, 30*time.Second, "the controller knows", func() bool {
+	await(t, "the controller knows", func() bool {
 		p := adm.partitions(t, "orders")[0]
 		return p.Leader == survivor && len(p.Replicas) == 3 // the new ones on their way
 	})
@@ -137,7 +135,7 @@ func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 60*time.Second, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
+	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
 	for id, node := range adm.replicas(t, "orders", 0) {
 		if _, was := old[id]; was && node != survivor {
 			t.Errorf("node %d is back as %d, which it was before", node, id)
@@ -164,22 +162,22 @@ func TestReplicasThatMissedARecoveryAreReplaced(t *testing.T) {
 	if err := produceOne(t, c, "orders", "one"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "all three have it", func() bool { return adm.isReplicated(t, "orders", 3) })
+	adm.awaitCopies(t, "orders", 3)
 	old := adm.replicas(t, "orders", 0)
 	survivor, left := on[0], on[1:]
 	for _, id := range left {
 		c.Node(id).Kill()
 	}
-	await(t, 30*time.Second, "the recovery is taken", func() bool { return adm.recover(t, c.Node(survivor), "orders", survivor) == nil })
+	await(t, "the recovery is taken", func() bool { return adm.recover(t, c.Node(survivor), "orders", survivor) == nil })
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "the controller knows", func() bool {
+	await(t, "the controller knows", func() bool {
 		moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(t.Context(), adm.raw)
 		return err == nil && len(moves.Topics) == 1
 	})
 	c.StartAll()
-	await(t, 60*time.Second, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
+	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
 	for id, node := range adm.replicas(t, "orders", 0) {
 		if _, was := old[id]; was && node != survivor {
 			t.Errorf("node %d is back as %d, which it was before", node, id)

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // rightsCluster is a cluster on which the user admin may do everything. The users ann and eve have their names as passwords.
@@ -22,10 +21,11 @@ type rightsCluster struct {
 	*testing.T
 	*Cluster
 	ctx   context.Context
-	admin *kadm.Client
+	admin operator
 }
 
-func startWithRights(t *testing.T) *rightsCluster {
+// startWithRights returns when all nodes know the users, the rules and the topic orders.
+func startWithRights(t *testing.T, rules ...*kadm.ACLBuilder) *rightsCluster {
 	c := &rightsCluster{T: t, Cluster: Start(t, Room(0), Users(map[string]string{"admin": "admin"}), SuperUsers("admin"))}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
@@ -34,20 +34,18 @@ func startWithRights(t *testing.T) *rightsCluster {
 	for _, user := range []string{"ann", "eve"} {
 		c.setPassword(user, user)
 	}
+	for _, rule := range rules {
+		c.allow(rule)
+	}
 	if _, err := c.admin.CreateTopic(ctx, 3, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func (c *rightsCluster) kafka(login kgo.Opt) *kadm.Client {
+func (c *rightsCluster) kafka(login kgo.Opt) operator {
 	c.Helper()
-	client, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DialTLSConfig(c.TLSConfig()), login)
-	if err != nil {
-		c.Fatal(err)
-	}
-	c.Cleanup(client.Close)
-	return kadm.NewClient(client)
+	return admin(c, c.Cluster, kgo.DialTLSConfig(c.TLSConfig()), login)
 }
 
 func (c *rightsCluster) setPassword(user, password string) {
@@ -70,7 +68,7 @@ func (c *rightsCluster) allow(rule *kadm.ACLBuilder) {
 func (c *rightsCluster) connect(to *Node, user, password string) *nats.Conn {
 	c.Helper()
 	var conn *nats.Conn
-	await(c, time.Minute, user+" logs in", func() (ok bool) {
+	await(c, user+" logs in", func() (ok bool) {
 		var err error
 		conn, err = nats.Connect("nats://"+to.NATS, nats.Secure(c.TLSConfig()), nats.UserInfo(user, password), nats.NoReconnect(),
 			nats.Timeout(time.Minute))
@@ -94,7 +92,7 @@ func (c *rightsCluster) publish(conn *nats.Conn, text string) {
 	c.Helper()
 	for p := range 3 {
 		var answer *nats.Msg
-		await(c, time.Minute, "a record is stored", func() bool {
+		await(c, "a record is stored", func() bool {
 			var err error
 			answer, err = conn.Request(fmt.Sprintf("troupe.orders.p%d", p), []byte(text), 10*time.Second)
 			return err == nil && answer.Header.Get(protocol.ErrorName) == ""
@@ -105,10 +103,8 @@ func (c *rightsCluster) publish(conn *nats.Conn, text string) {
 // A change of rules counts on all nodes, and also for records that nodes deliver without being asked again.
 func TestRevokedRightsEndDeliveriesOnAllNodes(t *testing.T) {
 	t.Parallel()
-	c := startWithRights(t)
 	read := kadm.NewACLs().Topics("orders").Operations(kadm.OpRead).Allow("User:ann").AllowHosts("*")
-	c.allow(read)
-	c.allow(kadm.NewACLs().Groups("g1", "g2", "g3").Operations(kadm.OpRead).Allow("User:ann").AllowHosts("*"))
+	c := startWithRights(t, read, kadm.NewACLs().Groups("g1", "g2", "g3").Operations(kadm.OpRead).Allow("User:ann").AllowHosts("*"))
 	publisher := c.connect(c.Node(1), "admin", "admin")
 	var received, overheard []*nats.Subscription
 	var eves []*nats.Conn
@@ -121,13 +117,13 @@ func TestRevokedRightsEndDeliveriesOnAllNodes(t *testing.T) {
 		ann := c.connect(n, "ann", "ann")
 		received = append(received, c.subscribe(ann, protocol.TailSubject("orders")), c.subscribe(ann, "deliver.push"))
 		push := `{"member":"m","topics":["orders"],"reset":"earliest","deliver":"deliver.push"}`
-		await(t, time.Minute, "ann joins her group", func() bool {
+		await(t, "ann joins her group", func() bool {
 			answer, err := ann.Request(fmt.Sprintf("troupe.group.g%d.push", n.ID), []byte(push), 10*time.Second)
 			return err == nil && answer.Header.Get(protocol.ErrorName) == ""
 		})
 	}
 	for _, s := range received {
-		await(t, time.Minute, "records arrive on "+s.Subject, func() bool {
+		await(t, "records arrive on "+s.Subject, func() bool {
 			c.publish(publisher, "before")
 			m, err := s.NextMsg(10 * time.Millisecond)
 			return err == nil && string(m.Data) == "before"
@@ -193,7 +189,7 @@ func TestRevokedLoginsEndOnAllNodes(t *testing.T) {
 	}
 	began := time.Now()
 	c.setPassword("ann", "another")
-	await(t, time.Minute, "the clients with the old password are disconnected", closed(byPassword))
+	await(t, "the clients with the old password are disconnected", closed(byPassword))
 	t.Logf("the old password was of no use on all nodes after %v", time.Since(began))
 	for _, conn := range byToken {
 		if err := conn.FlushTimeout(time.Minute); err != nil {
@@ -204,6 +200,6 @@ func TestRevokedLoginsEndOnAllNodes(t *testing.T) {
 	if _, err := owner.ExpireDelegationToken(c.ctx, token.HMAC, -1); err != nil {
 		t.Fatal(err)
 	}
-	await(t, time.Minute, "the clients with the expired token are disconnected", closed(byToken))
+	await(t, "the clients with the expired token are disconnected", closed(byToken))
 	t.Logf("the token was of no use on all nodes after %v", time.Since(began))
 }

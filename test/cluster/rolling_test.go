@@ -22,7 +22,7 @@ func TestRollingRestartCausesNoProducerErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.Start()
-		await(t, 20*time.Second, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 		longest = max(longest, work.Gap())
 	}
 	work.mustContinue("all were restarted")

@@ -65,7 +65,13 @@ func TestSchemaIDsSurviveTheLossOfNodes(t *testing.T) {
 	running.Wait()
 	for id, schema := range confirmed {
 		for _, n := range c.nodes {
-			if status, got := n.get(fmt.Sprintf("/schemas/ids/%d/schema", id)); got != schema {
+			var status int
+			var got string
+			await(t, "the registry is available", func() bool { // a restarted node has to read the topic first
+				status, got = n.get(fmt.Sprintf("/schemas/ids/%d/schema", id))
+				return status != 0 && status < http.StatusInternalServerError
+			})
+			if got != schema {
 				t.Errorf("id %d at %s: got %d %s, want %s", id, n.HTTP, status, got, schema)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
@@ -20,7 +19,7 @@ func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 	says := func(line, want string) {
 		t.Helper()
 		said := ""
-		await(t, 30*time.Second, "troupe "+line+" says "+want, func() bool {
+		await(t, "troupe "+line+" says "+want, func() bool {
 			cmd := exec.Command(troupe, append([]string{"--timeout=6s"}, strings.Fields(line)...)...)
 			cmd.Env = append(cmd.Environ(), "TROUPE_BOOTSTRAP="+c.Node(1).Kafka, "TROUPE_OPERATOR="+c.Node(1).HTTP)
 			out, _ := cmd.CombinedOutput()
@@ -31,7 +30,8 @@ func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 			return strings.Contains(said, want)
 		})
 	}
-	says("topic create solo --partitions 3 --replication-factor 1", "created solo")
+	// Commands that print their result only the first time get a timeout that they don't reach.
+	says("topic create solo --partitions 3 --replication-factor 1 --timeout 1m", "created solo")
 	says("cluster drain 3", "node 3 still leads partitions that have no other replica")
 	says("cluster undrain 3", "in service")
 	says("group reset readers --topic solo --to start --execute", "solo   2")
@@ -48,6 +48,6 @@ func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 	says("cluster drain 1", "`troupe cluster status` shows which nodes respond")
 	says("cluster balance --timeout 15s", "a majority of its voters")
 	says("partition recover --leaderless --unsafe --node 1", "see `troupe cluster recover --help`")
-	says("cluster recover --unsafe --yes", "continues with the metadata")
-	says("partition recover --leaderless --unsafe --node 1 --yes", "can be used again")
+	says("cluster recover --unsafe --yes --timeout 1m", "continues with the metadata")
+	says("partition recover --leaderless --unsafe --node 1 --yes --timeout 1m", "can be used again")
 }

@@ -14,7 +14,7 @@ func TestThreeNodesFoundOneCluster(t *testing.T) {
 	begun := time.Now()
 	c := Start(t, LogLevel("debug"))
 	t.Logf("ready after %s", time.Since(begun))
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	adm := admin(t, c)
 	if _, err := adm.CreateTopic(ctx, 6, 3, nil, "orders"); err != nil {
@@ -25,5 +25,5 @@ func TestThreeNodesFoundOneCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, 30*time.Second, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, "orders", 3) })
+	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, "orders", 3) })
 }

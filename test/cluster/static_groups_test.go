@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,8 +31,7 @@ func TestRollingRestartOfStaticMembersCausesNoRebalance(t *testing.T) {
 
 func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 	const members, partitions = 20, 40
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +39,7 @@ func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
 	topic, group := "work-"+name, "crew-"+name
-	if _, err := adm.CreateTopic(ctx, partitions, 3, nil, topic); err != nil {
+	if _, err := franz.CreateTopic(ctx, cl, partitions, 3, nil, topic); err != nil {
 		t.Fatal(err)
 	}
 	start := func(i int) *kgo.Client {
@@ -58,27 +59,35 @@ func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 	for i := range crew {
 		crew[i] = start(i)
 	}
-	var before map[string]string
+	var before map[string][]int32
 	var epoch int32
-	await(t, time.Minute, "the group to settle", func() bool {
-		var shares map[string]string
-		shares, epoch = shared(ctx, adm, name, group)
-		before = shares
-		return len(shares) == members
+	await(t, "the group to settle", func() bool {
+		before, epoch = shared(ctx, adm, name, group)
+		// Between the two rounds of a cooperative rebalance, the group is stable and some partitions have no owner.
+		return len(before) == members && len(slices.Concat(slices.Collect(maps.Values(before))...)) == partitions
 	})
-	generation := generationOf(t, name, crew[0])
+	generation := int32(0)
+	for _, m := range crew { // only the group's leader is sure to know the last one
+		generation = max(generation, generationOf(t, name, m))
+	}
 	for i := range crew {
 		crew[i].Close()
 		crew[i] = start(i)
-		await(t, 30*time.Second, fmt.Sprintf("member %d to be back with what it had", i), func() bool {
+		await(t, fmt.Sprintf("member %d to be back with what it had", i), func() bool {
 			shares, _ := shared(ctx, adm, name, group)
-			return shares[fmt.Sprint("crew-", i)] == before[fmt.Sprint("crew-", i)]
+			return slices.Equal(shares[fmt.Sprint("crew-", i)], before[fmt.Sprint("crew-", i)])
 		})
 	}
+	var after map[string][]int32
+	var now int32
+	await(t, "the group to be described", func() bool {
+		after, now = shared(ctx, adm, name, group)
+		return now >= 0
+	})
 	if now := generationOf(t, name, crew[members-1]); now != generation {
 		t.Errorf("the group was in generation %d, and is in %d", generation, now)
 	}
-	if after, now := shared(ctx, adm, name, group); now != epoch || fmt.Sprint(after) != fmt.Sprint(before) {
+	if now != epoch || fmt.Sprint(after) != fmt.Sprint(before) {
 		t.Errorf("the group was in epoch %d, and after a rolling restart is in %d; it had %v, and has %v", epoch, now, before, after)
 	}
 }
@@ -90,7 +99,7 @@ func generationOf(t *testing.T, protocol string, m *kgo.Client) (generation int3
 	if protocol == "consumer" {
 		return 0
 	}
-	await(t, 30*time.Second, "a member to know its generation", func() bool {
+	await(t, "a member to know its generation", func() bool {
 		_, generation = m.GroupMetadata()
 		return generation > 0
 	})
@@ -99,14 +108,17 @@ func generationOf(t *testing.T, protocol string, m *kgo.Client) (generation int3
 
 // shared returns the assignment of each static member of a stable group, and the group's epoch in the consumer
 // protocol.
-func shared(ctx context.Context, adm *kadm.Client, protocol, group string) (map[string]string, int32) {
-	shares := map[string]string{}
+func shared(ctx context.Context, adm *kadm.Client, protocol, group string) (map[string][]int32, int32) {
+	shares := map[string][]int32{}
 	if protocol == "consumer" {
 		described, err := adm.DescribeConsumerGroups(ctx, group)
 		if g := described[group]; err == nil && g.Err == nil && g.State == "Stable" {
 			for _, m := range g.Members {
 				if m.InstanceID != nil {
-					shares[*m.InstanceID] = fmt.Sprint(m.Assignment.Sorted())
+					shares[*m.InstanceID] = nil
+					for _, topic := range m.Assignment.Sorted() {
+						shares[*m.InstanceID] = append(shares[*m.InstanceID], topic.Partitions...)
+					}
 				}
 			}
 			return shares, g.Epoch
@@ -117,7 +129,10 @@ func shared(ctx context.Context, adm *kadm.Client, protocol, group string) (map[
 	if g := described[group]; err == nil && g.Err == nil && g.State == "Stable" {
 		for _, m := range g.Members {
 			if a, ok := m.Assigned.AsConsumer(); ok && m.InstanceID != nil {
-				shares[*m.InstanceID] = fmt.Sprint(a.Topics)
+				shares[*m.InstanceID] = nil
+				for _, topic := range a.Topics {
+					shares[*m.InstanceID] = append(shares[*m.InstanceID], topic.Partitions...)
+				}
 			}
 		}
 		return shares, 0

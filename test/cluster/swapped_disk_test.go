@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/long"
 )
@@ -22,7 +21,7 @@ func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
 	if err := produceOne(t, c, "orders", "one"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 30*time.Second, "all three have it", func() bool { return adm.isReplicated(t, "orders", 3) })
+	adm.awaitCopies(t, "orders", 3)
 	n := c.Node(adm.metadataLog(t).LeaderID%3 + 1)
 	first, second := filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "second")
 	n.Kill()
@@ -33,7 +32,8 @@ func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 60*time.Second, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) && adm.quorum(t) == 3 })
+	await(t, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) && adm.quorum(t) == 3 })
+	before := adm.replicas(t, "orders", 0)
 	n.Kill()
 	if err := os.Rename(n.Dir, second); err != nil {
 		t.Fatal(err)
@@ -49,8 +49,8 @@ func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
 		t.Error("the node ended without saying why")
 	}
 	n.Start()
-	await(t, 60*time.Second, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
-	await(t, 60*time.Second, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
+	adm.awaitReplacement(t, "orders", before)
+	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
 	c.Node(n.ID%3 + 1).Kill() // now the one that came back counts
 	if err := produceOne(t, c, "orders", "three"); err != nil {
 		t.Fatal(err)

@@ -117,7 +117,7 @@ func (r *round) createTopics(prefix string) {
 			configs["retention.bytes"] = new("3000")
 		}
 		t := topic{prefix + "-" + k.suffix, k}
-		_, err := r.source.admin.CreateTopic(r.Context(), partitions, -1, configs, t.name)
+		_, err := franz.CreateTopic(r.Context(), r.source.client, partitions, -1, configs, t.name)
 		r.must(err)
 		r.topics = append(r.topics, t)
 	}

@@ -19,9 +19,9 @@ const keys = 12
 func (r *round) newProducer(number int) *kgo.Client {
 	opts := []kgo.Opt{kgo.SeedBrokers(r.source.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(50 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.RequestRetries(10_000), kgo.RetryTimeout(5 * time.Minute)}
+		kgo.RetryTimeout(5 * time.Minute)}
 	if number == 0 {
-		opts = append(opts, kgo.DisableIdempotentWrite())
+		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.ProduceRequestTimeout(2*time.Minute)) // a retry would write twice
 	} else {
 		opts = append(opts, kgo.TransactionalID(fmt.Sprint("producer", number)), kgo.TransactionTimeout(10*time.Minute))
 	}

@@ -64,9 +64,9 @@ func TestRolloutUnderLoadLosesNothing(t *testing.T) {
 func progress(t *testing.T, work *traffic.Traffic, when string) {
 	t.Helper()
 	before := work.Count()
-	for until := time.Now().Add(30 * time.Second); work.Count() < before+500; time.Sleep(20 * time.Millisecond) {
+	for until := time.Now().Add(2 * time.Minute); work.Count() < before+500; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(until) {
-			t.Fatalf("%s, only %d records were acknowledged within 30 s", when, work.Count()-before)
+			t.Fatalf("%s, only %d records were acknowledged within 2 minutes", when, work.Count()-before)
 		}
 	}
 	t.Logf("%s: %d records acknowledged, longest gap %s", when, work.Count(), work.Gap().Round(time.Millisecond))

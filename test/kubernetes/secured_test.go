@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -65,18 +66,29 @@ func readCA(t *testing.T, dir string) *x509.CertPool {
 	return authorities
 }
 
+// listBrokers returns the nodes that node 1 lists on one of its ports. The client is new, so it connects to no advertised address.
+func listBrokers(t *testing.T, p *pods, port string) kadm.BrokerDetails {
+	t.Helper()
+	cl, err := franz.NewClient(kgo.SeedBrokers(p.nodes[1].at[port]), kgo.DialTLSConfig(clientTLS(t, p)),
+		kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	brokers, err := kadm.NewClient(cl).ListBrokers(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return brokers
+}
+
 func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {
 	p := startSecured(t)
 	for port, want := range map[string]string{"kafka": "127.0.0.1", "external": "kafka-1.example.com"} {
-		cl, err := franz.NewClient(kgo.SeedBrokers(p.nodes[1].at[port]), kgo.DialTLSConfig(clientTLS(t, p)),
-			kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer cl.Close()
-		brokers, err := kadm.NewClient(cl).ListBrokers(t.Context())
-		if err != nil {
-			t.Fatal(err)
+		brokers := listBrokers(t, p, port)
+		// Node 1 may not have applied the registration of a node that is ready.
+		for until := time.Now().Add(2 * time.Minute); len(brokers) < 3 && time.Now().Before(until); brokers = listBrokers(t, p, port) {
+			time.Sleep(50 * time.Millisecond)
 		}
 		if ids := brokers.NodeIDs(); !slices.Equal(ids, []int32{0, 1, 2}) {
 			t.Fatalf("clients of the port %s see the nodes %v, want 0, 1 and 2", port, ids)

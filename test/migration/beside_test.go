@@ -18,7 +18,7 @@ import (
 // troupe runs a command on a cluster, and returns what it prints.
 func troupe(t *testing.T, at, line string) string {
 	t.Helper()
-	c := exec.Command(program.Troupe(t), append(strings.Fields(line), "--bootstrap", at)...)
+	c := exec.Command(program.Troupe(t), append(strings.Fields(line), "--bootstrap", at, "--timeout", "2m")...)
 	c.Env = append(os.Environ(), "TROUPE_NEW_PASSWORD=secret")
 	out, err := c.CombinedOutput()
 	if err != nil {

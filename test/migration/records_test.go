@@ -29,7 +29,8 @@ const partitions = 3
 
 func client(t *testing.T, at string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	cl, err := franz.NewClient(append(opts, kgo.SeedBrokers(at), kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(-1))...)
+	cl, err := franz.NewClient(append(opts, kgo.SeedBrokers(at), kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(-1),
+		kgo.RetryTimeout(2*time.Minute))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +48,7 @@ func create(t *testing.T, at string) {
 		for key, value := range configs {
 			set[key] = &value
 		}
-		if _, err := admin.CreateTopic(t.Context(), partitions, 1, set, name); err != nil {
+		if _, err := franz.CreateTopic(t.Context(), cl, partitions, 1, set, name); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -2,6 +2,7 @@ package transactions
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -18,7 +19,8 @@ const (
 
 // seed writes the first tokens in one transaction. That may take minutes on a busy machine.
 func (c clients) seed(ctx context.Context, count int) error {
-	producer, err := franz.NewClient(c.options(source, 10*time.Minute)...)
+	opts := append(c.options(source, 10*time.Minute), kgo.RequestRetries(math.MaxInt32), kgo.RetryTimeout(maxEnd))
+	producer, err := franz.NewClient(opts...)
 	if err != nil {
 		return err
 	}

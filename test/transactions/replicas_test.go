@@ -11,13 +11,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
-// awaitReplicas waits until a node has a voting replica of every partition, and all replicas are in sync.
+// awaitReplicas waits until a node has a voting replica of every partition and of the metadata log, and all replicas are in sync.
 func awaitReplicas(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
 	t.Helper()
 	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond))
@@ -32,6 +34,9 @@ func awaitReplicas(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
 			t.Fatalf("node %d has no replicas of %s after %s", n.ID, missing, maxEnd)
 		}
 		missing = missingReplicas(t.Context(), kadm.NewClient(cl), c, n)
+		if missing == "" && !hasMetadataVoters(t.Context(), cl) {
+			missing = msg.MetadataTopic
+		}
 	}
 	t.Logf("node %d has all its replicas after %s", n.ID, time.Since(begun).Round(time.Millisecond))
 }
@@ -47,6 +52,15 @@ func missingReplicas(ctx context.Context, adm *kadm.Client, c *cluster.Cluster, 
 		}
 	})
 	return missing
+}
+
+// hasMetadataVoters is hasVoters for the metadata log.
+func hasMetadataVoters(ctx context.Context, cl *kgo.Client) bool {
+	q := kmsg.NewPtrDescribeQuorumRequest()
+	q.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: msg.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	r, err := q.RequestWith(ctx, cl)
+	return err == nil && len(r.Topics) == 1 && len(r.Topics[0].Partitions[0].CurrentVoters) == 3 &&
+		len(r.Topics[0].Partitions[0].Observers) == 0
 }
 
 // hasVoters reports whether the leader of a partition counts three voters and no other members.

@@ -100,7 +100,7 @@ func createTopics(t *testing.T, c *cluster.Cluster) {
 	}
 	defer cl.Close()
 	for name, partitions := range map[string]int32{accounts: accountPartitions, tokens: tokenPartitions} {
-		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), partitions, 3, nil, name); err != nil {
+		if _, err := franz.CreateTopic(t.Context(), cl, partitions, 3, nil, name); err != nil {
 			t.Fatal(err)
 		}
 	}

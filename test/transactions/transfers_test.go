@@ -34,6 +34,7 @@ func (c clients) options(id string, timeout time.Duration) []kgo.Opt {
 		kgo.SeedBrokers(c.bootstrap...), kgo.TransactionalID(id), kgo.TransactionTimeout(timeout),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
+		kgo.RequestRetries(20), // so that faults leave some outcomes unknown
 	}
 }
 

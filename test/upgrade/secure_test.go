@@ -29,7 +29,7 @@ import (
 func TestRunningClusterIsSecured(t *testing.T) {
 	long.Test(t)
 	c := startUnsecured(t)
-	c.troupe("topic create orders --partitions 6 --replication-factor 3")
+	c.troupe("topic create orders --partitions 6 --replication-factor 3 --timeout 2m")
 	anonymous := c.publish("anonymous", c.plain)
 	anonymous.goOn("without security")
 
@@ -43,15 +43,15 @@ func TestRunningClusterIsSecured(t *testing.T) {
 		}
 	}
 	for i, n := range c.nodes {
-		if got := countMetric(n, "troupe_link_secured", 1); got != 2 {
-			t.Errorf("node %d has %d links with TLS, want 2", i+1, got)
-		}
+		await(t, fmt.Sprintf("node %d has two links with TLS", i+1), func() bool { return countMetric(n, "troupe_link_secured", 1) == 2 })
 	}
 
 	c.troupe("user add admin")
 	c.troupe("user add ann")
 	c.troupe("acl mode record")
-	users := c.publish("ann", c.secure, client.WithTLS(&tls.Config{RootCAs: c.authorities()}), client.WithPassword("ann", password))
+	ann := []client.Option{client.WithTLS(&tls.Config{RootCAs: c.authorities()}), client.WithPassword("ann", password)}
+	c.awaitUser(ann)
+	users := c.publish("ann", c.secure, ann...)
 	users.goOn("with logins")
 	c.env = append(c.env, "TROUPE_BOOTSTRAP="+c.secure[0], "TROUPE_TLS_CA="+c.authorityFile(), "TROUPE_USER=admin",
 		"TROUPE_PASSWORD="+password)
@@ -148,6 +148,20 @@ func (c *unsecured) troupe(line string) string {
 		c.Fatalf("troupe %s: %v\n%s", line, err, out)
 	}
 	return string(out)
+}
+
+// awaitUser waits until each node accepts a user's credentials.
+func (c *unsecured) awaitUser(credentials []client.Option) {
+	c.Helper()
+	for _, address := range c.nats {
+		await(c.T, address+" knows the new user", func() bool {
+			user, err := client.Connect(c.Context(), "nats://"+address, credentials...)
+			if err == nil {
+				user.Close()
+			}
+			return err == nil
+		})
+	}
 }
 
 func (c *unsecured) authorityFile() string { return filepath.Join(c.dir, "ca.pem") }

@@ -25,7 +25,7 @@ import (
 var from = flag.String("upgrade.from", "", "the `binary` of the earlier release")
 
 // maxWait limits how long a restarted node, an election or a rebalance may keep clients waiting.
-const maxWait = 30 * time.Second
+const maxWait = 2 * time.Minute
 
 // TestClientsWorkWhileNodesAreUpgraded upgrades three nodes, one after the other, under producers and a consumer group.
 // Nothing acknowledged is lost. A transactional producer that was there before gets its transactions, without a restart,

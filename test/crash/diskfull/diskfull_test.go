@@ -43,13 +43,23 @@ func smallDisk(t *testing.T) string {
 func client(t *testing.T, n *process.Node) *kgo.Client {
 	t.Helper()
 	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0),
-		kgo.AllowAutoTopicCreation(),
+		kgo.AllowAutoTopicCreation(), kgo.ProduceRequestTimeout(time.Minute), kgo.RequestTimeoutOverhead(time.Minute),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cl.Close)
 	return cl
+}
+
+// create creates topics and waits for their leaders, as that client doesn't.
+func create(ctx context.Context, t *testing.T, cl *kgo.Client, configs map[string]*string, topics ...string) {
+	t.Helper()
+	for _, topic := range topics {
+		if _, err := franz.CreateTopic(ctx, cl, 1, 1, configs, topic); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // fill produces until the broker refuses, and returns how many records it took and what it refused with.
@@ -64,13 +74,11 @@ func fill(ctx context.Context, cl *kgo.Client, topic string) (int, error) {
 
 func TestFullDisk(t *testing.T) {
 	n := process.Start(t, process.Dir(filepath.Join(smallDisk(t), "data")))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cl := client(t, n)
 	adm := kadm.NewClient(cl)
-	if _, err := adm.CreateTopics(ctx, 1, 1, nil, "full", "other"); err != nil {
-		t.Fatal(err)
-	}
+	create(ctx, t, cl, nil, "full", "other")
 	taken, err := fill(ctx, cl, "full")
 	if !errors.Is(err, kerr.KafkaStorageError) {
 		t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
@@ -97,9 +105,10 @@ func TestFullDisk(t *testing.T) {
 func TestReserveUsedUpByOthersRefusesProducers(t *testing.T) {
 	disk := smallDisk(t)
 	n := process.Start(t, process.Dir(filepath.Join(disk, "data")))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cl := client(t, n)
+	create(ctx, t, cl, nil, "mine")
 	if err := cl.ProduceSync(ctx, &kgo.Record{Topic: "mine", Value: []byte("before")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
@@ -127,14 +136,11 @@ func TestRetentionFreesAFullDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := smallDisk(t)
 			n := process.Start(t, process.Dir(filepath.Join(disk, "data")), process.Args("--set", "log.retention.check.interval.ms=200"))
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
 			cl := client(t, n)
 			adm := kadm.NewClient(cl)
-			if _, err := adm.CreateTopics(ctx, 1, 1, map[string]*string{"segment.bytes": kadm.StringPtr("4194304")}, "full",
-				"other"); err != nil {
-				t.Fatal(err)
-			}
+			create(ctx, t, cl, map[string]*string{"segment.bytes": kadm.StringPtr("4194304")}, "full", "other")
 			if taken, err := fill(ctx, cl, "full"); !errors.Is(err, kerr.KafkaStorageError) {
 				t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
 			}

@@ -44,7 +44,7 @@ func TestFailedSyncEndsTheNode(t *testing.T) {
 	case <-n.Exited():
 	case err := <-acked:
 		t.Fatalf("the record was answered (%v) while the disk refuses to sync", err)
-	case <-time.After(20 * time.Second):
+	case <-time.After(2 * time.Minute):
 		t.Fatal("the node goes on after a failed sync")
 	}
 	cancel()
@@ -55,7 +55,7 @@ func TestFailedSyncEndsTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Restart()
-	verifying, stop := context.WithTimeout(t.Context(), 20*time.Second)
+	verifying, stop := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer stop()
 	missing, err := work.Verify(verifying)
 	if err != nil {

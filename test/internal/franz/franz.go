@@ -4,7 +4,7 @@ package franz
 import (
 	"context"
 	"errors"
-	"slices"
+	"math"
 	"testing"
 	"time"
 
@@ -21,7 +21,10 @@ func NewGroupTransactSession(opts ...kgo.Opt) (*kgo.GroupTransactSession, error)
 	return kgo.NewGroupTransactSession(retrying(opts)...)
 }
 
-func retrying(opts []kgo.Opt) []kgo.Opt { return append(slices.Clip(opts), kgo.AlwaysRetryEOF()) }
+// retrying also limits retries only by time. With a short backoff, franz-go's 20 retries are over before an election is.
+func retrying(opts []kgo.Opt) []kgo.Opt {
+	return append([]kgo.Opt{kgo.AlwaysRetryEOF(), kgo.RequestRetries(math.MaxInt32)}, opts...)
+}
 
 // hangAfter is a time that only a hang reaches.
 const hangAfter = 2 * time.Minute

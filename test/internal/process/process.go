@@ -37,6 +37,9 @@ type Node struct {
 	log    *os.File
 }
 
+// hangAfter limits how long a node may take to start or to stop. A start alone may wait 30 s for leaders.
+const hangAfter = 2 * time.Minute
+
 // Option configures a node.
 type Option func(*Node)
 
@@ -134,9 +137,9 @@ func (n *Node) TryRestart() error {
 		return nil
 	case <-exited:
 		return fmt.Errorf("%s ended before it was ready: %v", n.binary, n.cmd.ProcessState)
-	case <-time.After(30 * time.Second):
+	case <-time.After(hangAfter):
 		n.Kill()
-		return fmt.Errorf("%s was not ready after 30 s", n.binary)
+		return fmt.Errorf("%s was not ready after %s", n.binary, hangAfter)
 	}
 }
 
@@ -153,8 +156,8 @@ func (n *Node) Stop() error {
 	}
 	select {
 	case <-n.exited:
-	case <-time.After(30 * time.Second):
-		return fmt.Errorf("the node did not stop within 30 s of SIGTERM")
+	case <-time.After(hangAfter):
+		return fmt.Errorf("the node did not stop within %s of SIGTERM", hangAfter)
 	}
 	if !n.cmd.ProcessState.Success() {
 		return fmt.Errorf("the node ended with %v", n.cmd.ProcessState)

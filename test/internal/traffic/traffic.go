@@ -69,12 +69,12 @@ func backoff(int) time.Duration { return 20 * time.Millisecond }
 
 // Create creates the topic.
 func (t *Traffic) Create(ctx context.Context, partitions int32, replicas int16) error {
-	cl, err := t.client()
+	cl, err := franz.NewClient(kgo.SeedBrokers(t.bootstrap...))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	_, err = kadm.NewClient(cl).CreateTopic(ctx, partitions, replicas, nil, Topic)
+	_, err = franz.CreateTopic(ctx, cl, partitions, replicas, nil, Topic)
 	return err
 }
 
