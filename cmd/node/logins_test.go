@@ -174,10 +174,10 @@ func TestNATSRequestsNeedTheRightsOfTheTable(t *testing.T) {
 	refused := func(r protocol.Request, group string) bool {
 		subject := strings.NewReplacer("<topic>", "orders", "<group>", group, "<N>", "0").Replace(r.Subject)
 		body := `{"offset":0,"member":"m","deliver":"deliver.m","names":["orders"],"transactional_id":"orders",` +
-			`"topics":[{"name":"orders","partitions":1}],"offsets":[{"topic":"orders","partition":0,"offset":0}],` +
+			`"topics":[{"name":"orders","partitions":1,"set":{}}],"offsets":[{"topic":"orders","partition":0,"offset":0}],` +
 			`"positions":[{"topic":"orders","partition":0,"from":"earliest"}]}`
 		if r.Kind == protocol.GroupRequest {
-			body = strings.Replace(body, `{"name":"orders","partitions":1}`, `"orders"`, 1)
+			body = strings.Replace(body, `{"name":"orders","partitions":1,"set":{}}`, `"orders"`, 1)
 		}
 		if r.Verb == protocol.VerbCommit || r.Verb == protocol.VerbSeek {
 			body = strings.Replace(body, `"member":"m",`, "", 1) // no member, which would have to join first

@@ -175,8 +175,10 @@ func TestReconnectRestoresSubscriptions(t *testing.T) {
 	if _, err := h.client.Request("troupe.gone", nil, patience); err != nats.ErrNoResponders {
 		t.Errorf("a subscription that was closed: %v", err)
 	}
-	if n := c.Pending(); n != 0 {
-		t.Errorf("%d bytes are pending, and nothing waits", n)
+	for end := time.Now().Add(patience); c.Pending() != 0; time.Sleep(time.Millisecond) { // the server may respond before a write returns
+		if time.Now().After(end) {
+			t.Fatalf("got %d pending bytes, want 0", c.Pending())
+		}
 	}
 }
 
