@@ -273,6 +273,9 @@ func (p *petition[Q]) found(find *msg.FindAnswer, turn int, err error) {
 	current, lost := !p.over && p.turn == turn && p.missing, p.lost
 	if current && (unknown || err == nil) {
 		p.missing = false
+	} else if current { // a repeated search must not end the search before again goes on with it
+		p.turn++
+		turn = p.turn
 	}
 	if current && err == nil && find.Outcome == msg.NothingChanged {
 		p.sent = nil
