@@ -174,4 +174,5 @@ func (c *consumer) noteMove(at Place, offset int64) {
 	}
 	c.moved[at] = offset
 	delete(c.read, at)
+	delete(c.readFrom, at.Topic)
 }

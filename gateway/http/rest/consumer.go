@@ -52,8 +52,9 @@ type consumer struct {
 	read     map[Place]int64
 	// moved are the positions that the client has set, and from which it has neither read nor committed since.
 	moved map[Place]int64
-	// topicIDs are those of the topics to which these offsets, and those that the client has got, belong.
-	topicIDs map[string]model.TopicID
+	// topicIDs are those of the topics to which these offsets belong. readFrom are those from which the client has last got records, and
+	// whose offsets it may still commit.
+	topicIDs, readFrom map[string]model.TopicID
 	// deleted is a topic whose offsets were dropped since the last response with records, or "".
 	deleted string
 }
@@ -79,11 +80,12 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 		Batch: model.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
 	}
 	var failed error
+	var read map[Place]int64
 	err = m.Pull(q.Context(), q.client, ask, func(records fetch.Records) bool {
 		c.transferring.Store(true)
 		defer c.transferring.Store(false)
 		m.noteReadable()
-		_, failed = c.deliver(q, records)
+		read, failed = c.deliver(q, records)
 		return failed == nil
 	})
 	if m.noteReadable(); m.excluded.Load() { // the request may have joined the group again after the member had left
@@ -91,6 +93,7 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 	}
 	if err = cmp.Or(err, failed); err == nil {
 		c.noteAssignment(m)
+		c.noteRead(read)
 	}
 	return err
 }
@@ -129,6 +132,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	}
 	c.next, c.deleted = r.next, ""
 	maps.Copy(c.read, read)
+	c.noteRead(read)
 	for i, at := range c.assigned {
 		if _, ok := c.moved[at]; ok {
 			c.moved[at] = c.next[i] // the log may not have had the position that was set
@@ -199,7 +203,7 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 
 // commit commits offsets or, without any, what the client has received.
 func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []model.Position) error {
-	if err := c.bindToTopics(offsets); err != nil {
+	if err := c.bindToTopics(from, offsets); err != nil {
 		return err
 	}
 	var answer model.OffsetsAnswer
@@ -256,7 +260,7 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 	}
 	c.joined.Store(nil)
 	c.topics, c.pattern, c.assigned, c.next, c.read, c.moved = nil, "", nil, nil, map[Place]int64{}, nil
-	c.topicIDs, c.deleted = nil, ""
+	c.topicIDs, c.readFrom, c.deleted = nil, nil, ""
 	return cmp.Or(err, c.keep(0))
 }
 

@@ -1,9 +1,12 @@
 package rest
 
 import (
+	"cmp"
 	"maps"
 
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
 // identifyTopics returns the consumer's topicIDs for new assigned partitions. They include the topics of what is still to be committed.
@@ -24,6 +27,16 @@ func (c *consumer) noteAssignment(m *membership) {
 	c.topicIDs = map[string]model.TopicID{}
 	for _, t := range m.Assignment() {
 		c.topicIDs[t.Topic] = t.TopicID
+	}
+}
+
+// noteRead sets readFrom after a response with records.
+func (c *consumer) noteRead(read map[Place]int64) {
+	if c.readFrom == nil || len(c.readFrom) > maxPartitions { // a pattern may match ever new topics
+		c.readFrom = map[string]model.TopicID{}
+	}
+	for at := range read {
+		c.readFrom[at.Topic] = c.topicIDs[at.Topic]
 	}
 }
 
@@ -61,16 +74,17 @@ func (c *consumer) forgetOffsets(topic string) {
 	}
 }
 
-// bindToTopics gives offsets the ids of their topics, which the coordinator checks. It fails if this node knows of a newer topic.
-func (c *consumer) bindToTopics(offsets []model.Position) error {
+// bindToTopics gives offsets the ids of their topics, which the coordinator checks. It fails if this node knows of a newer topic that the
+// client may describe.
+func (c *consumer) bindToTopics(from *auth.Client, offsets []model.Position) error {
 	for i := range offsets {
 		o := &offsets[i]
-		if o.TopicID = c.topicIDs[o.Topic]; o.TopicID == (model.TopicID{}) {
+		if o.TopicID = cmp.Or(c.readFrom[o.Topic], c.topicIDs[o.Topic]); o.TopicID == (model.TopicID{}) {
 			continue
 		}
-		if present, partitions := c.broker.Identify(o.Topic); partitions > 0 && present != o.TopicID {
+		if present, err := c.broker.Topic(from, o.Topic); err == nil && present.ID != o.TopicID {
 			return fail(codeNoTopic, "topic %s was deleted and created again since the consumer has read it; nothing was committed: "+
-				"request records first", o.Topic)
+				"read from the new one, or set a position, first", o.Topic)
 		}
 	}
 	return nil
@@ -78,7 +92,7 @@ func (c *consumer) bindToTopics(offsets []model.Position) error {
 
 // warnOfDeleted adds a warning if offsets were dropped.
 func (c *consumer) warnOfDeleted(q *request) {
-	if c.deleted != "" {
+	if c.deleted != "" && q.call.Shows(rights.ListedTopic, c.deleted) {
 		q.warn("topic %s was deleted: dropped the consumer's offsets in it; in a new topic of that name, auto.offset.reset=%s applies",
 			c.deleted, c.fallback)
 	}

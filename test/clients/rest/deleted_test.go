@@ -26,7 +26,8 @@ func TestOffsetsOfADeletedTopicDoNotApplyToANewOne(t *testing.T) {
 	h.publish("t", 1, "1", "2")
 	member := h.consumer("member", "t")
 	member.read(2)
-	reading, leaving := h.assigned("reading"), h.assigned("leaving")
+	reading, polling, leaving := h.assigned("reading"), h.assigned("polling"), h.assigned("leaving")
+	polling.read(2)
 	reading.read(2)
 	leaving.read(2)
 	s := h.stream("/events/t", "")
@@ -38,9 +39,10 @@ func TestOffsetsOfADeletedTopicDoNotApplyToANewOne(t *testing.T) {
 		t.Errorf("the stream: got %s with the id %s, want 40401 with 0", got, s.lastID)
 	}
 	create(t, k, "t", 1)
+	h.want(http.StatusOK, "[]", "GET", polling.path+"/records?timeout=0", "")
 	h.publish("t", 1, "3", "4", "5")
 
-	for _, one := range []consumer{member, reading} {
+	for _, one := range []consumer{member, reading, polling} {
 		h.want(http.StatusNotFound, "created again", "POST", one.path+"/offsets", `{"offsets":[{"topic":"t","partition":0,"offset":1}]}`)
 	}
 	a := h.want(http.StatusOK, `"value":3`, "GET", reading.path+"/records?timeout=30000", "")

@@ -81,6 +81,13 @@ func TestNoRouteShowsOrChangesWhatAUserHasNoRightTo(t *testing.T) {
 		member.want(http.StatusForbidden, "40301", "GET", consumer+"/records", "", "Accept", typeJSON)
 	}
 	ops.want(http.StatusOK, `"end_offset":1}`, "GET", "/topics/hidden/partitions/0/offsets", "")
+
+	ops.want(http.StatusNoContent, "", "DELETE", "/console/api/topics/hidden", "")
+	ops.publish("hidden", 1, "1")
+	member.want(http.StatusForbidden, "40301", "POST", consumer+"/offsets", `{"offsets":[{"topic":"hidden","partition":0,"offset":0}]}`)
+	if got := member.send("POST", consumer+"/offsets", "").header.Get("Warning"); strings.Contains(got, "hidden") {
+		t.Errorf("got the warning %q, want none about a topic that the user may not describe", got)
+	}
 }
 
 // allowGroup lets the user member use the group g.
