@@ -81,9 +81,9 @@ func (v *visitor) session(n *cluster.Node) (s session.Session) {
 // a slow machine. An earlier response is final.
 func (v *visitor) freshSession(n *cluster.Node) session.Session {
 	v.Helper()
-	for {
+	for deadline := time.Now().Add(2 * time.Minute); ; {
 		waited := time.Now().Add(time.Second)
-		if s := v.session(n); s.Principal != "User:ANONYMOUS" || time.Now().Before(waited) {
+		if s := v.session(n); s.Principal != "User:ANONYMOUS" || time.Now().Before(waited) || waited.After(deadline) {
 			return s
 		}
 	}

@@ -192,14 +192,14 @@ func TestWaitingFetchIsAnsweredByNewRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 		fetch := func() {
-			err := conn.PublishRequest(protocol.FetchSubject("slow", 0), inbox, []byte(`{"from":"latest","wait_ms":20000}`))
+			err := conn.PublishRequest(protocol.FetchSubject("slow", 0), inbox, []byte(`{"from":"latest","wait_ms":60000}`))
 			if err := errors.Join(err, conn.Flush()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		fetch()
 		// The fetch may arrive after this record and begin behind it, so the test continues to write.
-		for first := i * 1000; ; first++ {
+		for first, timesOut := i*1000, time.Now().Add(50*time.Second); ; first++ {
 			h.produce("slow", 0, first, 1)
 			m, err := sub.NextMsg(100 * time.Millisecond)
 			if err == nil && again(errorOf(m)) { // the node has not heard yet of a new topic, or of its leader
@@ -211,8 +211,8 @@ func TestWaitingFetchIsAnsweredByNewRecords(t *testing.T) {
 				}
 				break
 			}
-			if first == i*1000+999 {
-				t.Fatalf("node %d: nothing came", n.ID)
+			if time.Now().After(timesOut) {
+				t.Fatalf("node %d: got nothing before the end of the fetch's wait, want a record", n.ID)
 			}
 		}
 	}

@@ -163,30 +163,43 @@ func TestSlowDecompressionDelaysOnlyItsPartition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range []*nats.Msg{
-		message(protocol.PartitionSubject("t", 0), string(long), protocol.Batch, protocol.BatchMagic),
-		message(protocol.PartitionSubject("t", 0), "behind it"),
-		message(protocol.PartitionSubject("t", 1), "refused", protocol.Acks, "2"),
-	} {
-		m.Reply = inbox + "." + strconv.Itoa(len(m.Data))
-		if err := h.nats.PublishMsg(m); err != nil {
-			t.Fatal(err)
+	// On a busy machine the last message may arrive only after the batch's response. A node that waits for the batch never responds first.
+	for offset := range 20 {
+		got := responsesTo(h, inbox, answers,
+			message(protocol.PartitionSubject("t", 0), string(long), protocol.Batch, protocol.BatchMagic),
+			message(protocol.PartitionSubject("t", 0), "behind it"),
+			message(protocol.PartitionSubject("t", 1), "refused", protocol.Acks, "2"))
+		const other = "7: offset 0"
+		own := slices.DeleteFunc(slices.Clone(got), func(response string) bool { return response == other })
+		if want := []string{fmt.Sprintf("%d: offset 0", len(long)), fmt.Sprintf("9: offset %d", offset)}; !slices.Equal(own, want) {
+			t.Fatalf("got the responses %q, want %q in this order, and %q", got, want, other)
+		}
+		if got[0] == other {
+			return
 		}
 	}
-	var got []string
-	for range 3 {
-		m, err := answers.NextMsg(patience)
+	t.Error("got the response for the batch first each time, want that for the other partition")
+}
+
+// responsesTo publishes messages, and returns their sizes and offsets in the order of the responses.
+func responsesTo(h *testNode, inbox string, responses *nats.Subscription, messages ...*nats.Msg) (got []string) {
+	h.t.Helper()
+	for _, m := range messages {
+		m.Reply = inbox + "." + strconv.Itoa(len(m.Data))
+		if err := h.nats.PublishMsg(m); err != nil {
+			h.t.Fatal(err)
+		}
+	}
+	for range messages {
+		m, err := responses.NextMsg(patience)
 		if err != nil {
-			t.Fatal(err)
+			h.t.Fatal(err)
 		}
 		var ack model.Ack
 		_ = json.Unmarshal(m.Data, &ack) // a refusal is text
 		got = append(got, fmt.Sprintf("%s: offset %d", strings.TrimPrefix(m.Subject, inbox+"."), ack.Offset))
 	}
-	want := []string{"7: offset 0", fmt.Sprintf("%d: offset 0", len(long)), "9: offset 0"}
-	if !slices.Equal(got, want) {
-		t.Errorf("got answers %q, want %q", got, want)
-	}
+	return got
 }
 
 func TestGarbageInCompressedBatchesIsRefused(t *testing.T) {

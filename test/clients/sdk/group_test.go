@@ -206,7 +206,7 @@ func (r *rebalanced) has() int {
 // await waits until the member has n partitions.
 func (r *rebalanced) await(t *testing.T, n int) {
 	t.Helper()
-	late := time.After(patience)
+	late := time.After(40 * time.Second) // after the session timeout, partitions move also from a member that has not left
 	for r.has() != n {
 		select {
 		case <-r.changed:
