@@ -30,9 +30,7 @@ func TestHealthyVoterContinuesWithoutDamagedOne(t *testing.T) {
 			c.fill(0, 20)
 			sick := choose(c)
 			c.corrupt(sick, 1)
-			if err := c.readAll(sick); err == nil {
-				t.Fatal("damaged records were read")
-			}
+			c.findDamage(sick)
 			c.continuesAlone(3-sick, 20)
 		})
 		t.Run(name+", found at the start", func(t *testing.T) {

@@ -322,10 +322,9 @@ func (c *cluster) awaitSame(id msg.NodeID) {
 
 func (c *cluster) records(id msg.NodeID) (out []string) {
 	c.t.Helper()
-	p, _ := c.nodes[id].host.Partition(clusterPartition)
-	v := p.View()
-	for at := v.State().LogStart; at < v.State().HighWatermark; {
-		r, err := c.readAt(v, at)
+	s := c.state(id)
+	for at := s.LogStart; at < s.HighWatermark; {
+		r, err := c.readAt(id, at)
 		if err != nil {
 			c.t.Fatalf("reading node %d at %d: %v", id, at, err)
 		}
@@ -344,11 +343,13 @@ func (c *cluster) records(id msg.NodeID) (out []string) {
 	return out
 }
 
-// readAt reads from a view, for as long as its replica has no lease because the machine is busy.
-func (c *cluster) readAt(v msg.View, at int64) (r msg.ReadResult, err error) {
+// readAt reads from a node's replica. On a busy machine its lease may have expired, or ended with its term, so each attempt
+// takes the latest view.
+func (c *cluster) readAt(id msg.NodeID, at int64) (r msg.ReadResult, err error) {
 	c.t.Helper()
+	p, _ := c.nodes[id].host.Partition(clusterPartition)
 	c.eventually("a lease", func() bool {
-		r, err = v.Read(msg.ReadRequest{Offset: at, MaxBytes: 1 << 20, AtLeastOne: true})
+		r, err = p.View().Read(msg.ReadRequest{Offset: at, MaxBytes: 1 << 20, AtLeastOne: true})
 		return !errors.Is(err, kerr.NotLeaderForPartition)
 	})
 	return r, err

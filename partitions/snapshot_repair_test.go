@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/rs/zerolog"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
@@ -76,10 +78,9 @@ func (c *cluster) truncateFile(id msg.NodeID, first uint64) {
 
 // readAll reads a node's replica until it meets an error, or the end.
 func (c *cluster) readAll(id msg.NodeID) error {
-	p, _ := c.nodes[id].host.Partition(clusterPartition)
-	v := p.View()
-	for at := v.State().LogStart; at < v.State().HighWatermark; {
-		r, err := c.readAt(v, at)
+	s := c.state(id)
+	for at := s.LogStart; at < s.HighWatermark; {
+		r, err := c.readAt(id, at)
 		if err != nil {
 			return err
 		}
@@ -87,6 +88,25 @@ func (c *cluster) readAll(id msg.NodeID) error {
 		r.Release()
 	}
 	return nil
+}
+
+// findDamage reads a node's damaged replica, which must fail. An earlier read already finds the damage and returns the
+// batches before it, so a leader may have stepped down by the time that the reader gets there.
+func (c *cluster) findDamage(id msg.NodeID) {
+	c.t.Helper()
+	p, _ := c.nodes[id].host.Partition(clusterPartition)
+	c.eventually("a reader to find the damage", func() bool {
+		v := p.View().(*view)
+		for at := v.state.LogStart; at < v.state.HighWatermark; at += batchRecords {
+			r, err := v.Read(msg.ReadRequest{Offset: at, MaxBytes: 1 << 20, AtLeastOne: true})
+			if err != nil {
+				return !errors.Is(err, kerr.NotLeaderForPartition) || v.reader.(verifiable).HasDamage()
+			}
+			r.Release()
+		}
+		c.t.Fatal("damaged records were read")
+		return false
+	})
 }
 
 // dropFrames loses what is said about files, of some kinds, until release is called.
@@ -165,9 +185,7 @@ func TestDamageFoundByReaderIsRepaired(t *testing.T) {
 			sick := choose(c)
 			c.awaitQuiet()
 			c.corrupt(sick, 1)
-			if err := c.readAll(sick); err == nil {
-				t.Fatal("damaged records were read")
-			}
+			c.findDamage(sick)
 			c.eventually("the log to come anew", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return c.pieceBytes > 0 })
 			c.awaitSame(sick)
 			c.fill(30, 5)
@@ -254,9 +272,7 @@ func TestDamagedVoterKeepsVotingWhileOtherOneIsAway(t *testing.T) {
 	c.down(other)
 	c.eventually("the follower to notice", func() bool { return c.state(sick).Leader == msg.NoNode })
 	c.corrupt(sick, 1)
-	if err := c.readAll(sick); err == nil {
-		t.Fatal("damaged records were read")
-	}
+	c.findDamage(sick)
 	c.up(other)
 	c.fill(20, 5)
 }
