@@ -172,8 +172,12 @@ func TestReconnectRestoresSubscriptions(t *testing.T) {
 		}
 	}
 	flush(t, c)
-	if _, err := h.client.Request("troupe.gone", nil, patience); err != nats.ErrNoResponders {
-		t.Errorf("a subscription that was closed: %v", err)
+	err := nats.ErrTimeout // until the server has noticed that the old connection broke, it delivers there
+	for end := time.Now().Add(patience); err == nats.ErrTimeout && time.Now().Before(end); {
+		_, err = h.client.Request("troupe.gone", nil, time.Second)
+	}
+	if err != nats.ErrNoResponders {
+		t.Errorf("a subscription that was closed: got %v, want %v", err, nats.ErrNoResponders)
 	}
 	for end := time.Now().Add(patience); c.Pending() != 0; time.Sleep(time.Millisecond) { // the server may respond before a write returns
 		if time.Now().After(end) {
