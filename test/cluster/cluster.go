@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/test/internal/ports"
+	"github.com/troupe/troupe/test/ports"
 )
 
 // Cluster is a cluster of real nodes. Call its methods only on the test's goroutine.

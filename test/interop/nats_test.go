@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/ports"
 )
 
 // python runs a script with nats-py.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/network/certificates"
-	"github.com/troupe/troupe/test/internal/ports"
+	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
 

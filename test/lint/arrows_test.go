@@ -16,6 +16,7 @@ var arrows = []struct {
 	{longTests, nil},
 	{programs, nil},
 	{fuzzChecks, nil},
+	{freePorts, nil},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
@@ -59,7 +60,7 @@ var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "g
 	"gateway/budget", "gateway/validate"}
 
 // These packages import nothing of the repository. All code may import the first, and every test the others.
-const invariants, longTests, programs, fuzzChecks = "wal/invariants", "test/long", "test/program", "test/fuzzing"
+const invariants, longTests, programs, fuzzChecks, freePorts = "wal/invariants", "test/long", "test/program", "test/fuzzing", "test/ports"
 
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
@@ -111,7 +112,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 		if !below(s.pkg, a.folder) {
 			continue
 		}
-		if ours == s.pkg || ours == invariants || s.isTest && (ours == longTests || ours == programs || ours == fuzzChecks) {
+		if ours == s.pkg || ours == invariants || s.isTest && slices.Contains([]string{longTests, programs, fuzzChecks, freePorts}, ours) {
 			return
 		}
 		for _, may := range a.may {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/ports"
 )
 
 func writeFile(t *testing.T, text string) string {

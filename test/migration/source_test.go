@@ -13,8 +13,8 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/ports"
 )
 
 // sources start the clusters to move from, and return their address.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
 

@@ -17,9 +17,9 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/internal/ports"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/ports"
 )
 
 // node is one end of a link, and records its events.
@@ -423,7 +424,7 @@ func TestBrokenLinkIsRedialed(t *testing.T) {
 func TestHigherNodeDialsIfLowerCannot(t *testing.T) {
 	noLeaks(t)
 	a, b := start(t, options(1)), start(t, options(2, expires))
-	nowhere, err := net.Listen("tcp", "127.0.0.1:0")
+	nowhere, err := net.Listen("tcp", ports.Free(t, 1)[0])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/ports"
 )
 
 // eagerClient is a clock that lets a client log in as soon as a timer is set while the listener is open.
@@ -51,12 +52,7 @@ func TestClientsLogInWhileAPIIsBeingOpened(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client := &eagerClient{Clock: system, address: free.Addr().String()}
-	_ = free.Close()
+	client := &eagerClient{Clock: system, address: ports.Free(t, 1)[0]}
 	a, err := Open(Options{
 		Node: 1, Clients: client.address, Anonymous: true, Authority: authority, Dial: node.InProcessConn, Token: bus.RelayToken,
 		Image: metadata.Empty, Published: func(done func()) { done() }, Clock: client, Log: log, Random: rand.Reader,

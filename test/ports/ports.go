@@ -5,7 +5,9 @@
 // machine see and the operating system closes however the binary ends. The ranges lie below the ports that the
 // system uses for outgoing connections.
 //
-// Nobody else gets an address until the test that has reserved it is over. Only tests may use this package.
+// Nobody else gets an address until the test that has reserved it is over.
+//
+// The package serves this repository's tests and is not part of the public API.
 package ports
 
 import (
