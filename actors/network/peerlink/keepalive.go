@@ -97,7 +97,7 @@ func (s *session) checkAndPing() {
 	for _, st := range s.lanes {
 		st.queue.setControl(ping, number)
 	}
-	s.setTimer(s.o.Clock.AfterFunc(s.o.PingInterval, s.checkAndPing))
+	s.setTimer(s.o.PingInterval, s.checkAndPing)
 }
 
 func (s *session) steps() (steps [lanes]uint64) {

@@ -2,9 +2,33 @@ package peerlink
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/actors/clock"
 )
+
+// lateClock holds up whoever sets the third timer of a duration, until long after that timer has fired.
+type lateClock struct {
+	clock.Clock
+	duration time.Duration
+	timers   atomic.Int32
+}
+
+func (c *lateClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	timer := c.Clock.AfterFunc(d, f)
+	if d == c.duration && c.timers.Add(1) == 3 {
+		time.Sleep(5 * d)
+	}
+	return timer
+}
+
+func TestPingsContinueAfterBeatThatStalled(t *testing.T) {
+	a, _, _ := linked(t, func(o *Options) { o.Clock = &lateClock{Clock: o.Clock, duration: o.PingInterval} })
+	end := time.Now().Add(20 * a.o.PingInterval)
+	within(t, "the answer to a later ping", func() (string, bool) { return a.Echo(2).String(), a.Echo(2).After(end) })
+}
 
 func TestKeepaliveDetectsDeadLink(t *testing.T) {
 	const dead = time.Second

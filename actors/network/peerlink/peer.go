@@ -101,7 +101,7 @@ func (p *peer) acceptUrgent(g *greeting, s *session) error {
 	p.cancelAttempt()
 	p.incarnation, p.lastSession = g.Incarnation, g.Session
 	p.phase, p.session = halfOpen, s
-	s.setTimer(p.links.o.Clock.AfterFunc(handshakeTimeout, func() { p.expireHalfOpen(s) }))
+	s.setTimer(handshakeTimeout, func() { p.expireHalfOpen(s) })
 	return nil
 }
 

@@ -119,20 +119,28 @@ func (s *session) fail(why error) {
 				_ = st.raw.Close()
 			}
 		}
-		s.setTimer(nil)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.stopTimer()
 	})
 }
 
 // setTimer replaces the session's timer, which first limits the wait for the bulk lane and later triggers the next
-// beat. After a failure no timer is kept.
-func (s *session) setTimer(next clock.Timer) {
+// beat. After a failure no timer is kept. The timer starts under the lock: if it fired before it was stored, storing it
+// would stop the one that f has set.
+func (s *session) setTimer(d time.Duration, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.stopTimer()
+	if !s.failed() {
+		s.timer = s.o.Clock.AfterFunc(d, f)
+	}
+}
+
+// stopTimer stops the session's timer. The caller holds mu.
+func (s *session) stopTimer() {
 	if s.timer != nil {
 		s.timer.Stop()
-	}
-	if s.timer = next; next != nil && s.failed() {
-		next.Stop()
 	}
 }
 
