@@ -256,13 +256,13 @@ func (p *produceRequest) validateBatch(records []byte, image *metadata.Image, co
 func (p *produceRequest) post() {
 	for p.next < len(p.appends) {
 		p.mu.Lock()
-		finished := p.finished
-		p.mu.Unlock()
-		if finished {
+		if p.finished {
+			p.mu.Unlock()
 			return
 		}
+		p.frame.Retain() // until Appended; under the lock, as the response to a timeout releases the frame for reuse
+		p.mu.Unlock()
 		a := &p.appends[p.next]
-		p.frame.Retain() // until Appended
 		if again := produce.Post(&p.reposter, a.target, &a.Append); again > 0 {
 			p.frame.Release()
 			p.postAfter(again)
