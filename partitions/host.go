@@ -157,14 +157,12 @@ func (h *Host) add(s replica.Spec) (*hosted, error) {
 		return nil, ErrDeleting
 	}
 	p := &hosted{host: h, spec: &s}
-	if !h.addIdle(p) {
-		p.setView(closedView(s, msg.Errorf(kerr.NotLeaderForPartition, "partition %s of %s is being opened; try again", s.ID, s.Topic)))
-		if err := p.open(); err != nil {
-			return nil, err
-		}
+	if h.addIdle(p) {
+		h.partitions.Store(s.ID, p)
+		return p, nil
 	}
-	h.partitions.Store(s.ID, p)
-	return p, nil
+	p.setView(closedView(s, msg.Errorf(kerr.NotLeaderForPartition, "partition %s of %s is being opened; try again", s.ID, s.Topic)))
+	return p, p.open()
 }
 
 // Stop stops the partition if it is here, and then calls done, which may be nil.

@@ -99,8 +99,10 @@ func (h *hosted) Post(m msg.Message) error {
 	if w, ok := m.(*msg.Wait); ok && h.queueWaiter(w) {
 		return nil
 	}
-	if err := h.postRunning(m); err != msg.ErrStopped {
-		return err
+	if ref := h.running.Load(); ref != nil {
+		if err := ref.Post(m); err != msg.ErrStopped {
+			return err
+		}
 	}
 	h.mu.Lock()
 	switch h.phase {
@@ -135,12 +137,18 @@ func (h *hosted) queueWaiter(w *msg.Wait) bool {
 	return true
 }
 
-// postRunning is Post for messages that only an actor that runs needs.
+// postRunning is Post for messages that only an actor that runs needs. The caller must not hold mu.
 func (h *hosted) postRunning(m msg.Message) error {
-	if ref := h.running.Load(); ref != nil {
-		return ref.Post(m)
+	ref := h.running.Load()
+	if ref == nil { // the actor may run already, while openFor has yet to store its reference
+		h.mu.Lock()
+		ref = h.running.Load()
+		h.mu.Unlock()
 	}
-	return msg.ErrStopped
+	if ref == nil {
+		return msg.ErrStopped
+	}
+	return ref.Post(m)
 }
 
 func (q *heldMessages) add(m msg.Message) error {
@@ -152,11 +160,17 @@ func (q *heldMessages) add(m msg.Message) error {
 	return nil
 }
 
-// open starts the actor, which opens the log.
+// open adds the partition to its host, and then starts the actor, which opens the log. In this order, whoever the actor reports
+// to finds the partition.
 func (h *hosted) open() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.openFor()
+	h.host.partitions.Store(h.spec.ID, h)
+	err := h.openFor()
+	if err != nil {
+		h.host.partitions.Delete(h.spec.ID)
+	}
+	return err
 }
 
 // openFor starts the actor with its first messages. It is called under mu. Later messages come after them, as running is
