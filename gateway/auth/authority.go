@@ -80,10 +80,11 @@ func (a *Authority) Apply(image *metadata.Image) {
 		a.o.Log.Info().Str("from", string(old.mode)).Str("to", string(next.mode)).Msg("authorizer.mode has changed")
 	}
 	a.reportChange()
-	a.awaitExpiry()
 }
 
+// reportChange sets the timer first, so that a token that expires while the listeners run is reported, too.
 func (a *Authority) reportChange() {
+	a.awaitExpiry()
 	a.mu.Lock()
 	calls := a.onChange
 	a.mu.Unlock()
@@ -106,10 +107,7 @@ func (a *Authority) awaitExpiry() {
 		}
 	}
 	if !next.IsZero() {
-		a.expiry = a.o.Clock.AfterFunc(next.Sub(now), func() {
-			a.reportChange()
-			a.awaitExpiry()
-		})
+		a.expiry = a.o.Clock.AfterFunc(next.Sub(now), a.reportChange)
 	}
 }
 

@@ -43,4 +43,17 @@ func TestSessionsEndWhenTheirTokenExpires(t *testing.T) {
 	if a.Valid(session) || reported != 1 {
 		t.Errorf("after the token has expired: valid %v, reported %d times, want an end that is reported once", a.Valid(session), reported)
 	}
+
+	// A token expires while the listeners handle another change.
+	a.OnChange(func() {
+		if reported == 1 {
+			now.Advance(time.Hour)
+		}
+	})
+	reported = 0
+	apply(metadata.TokenIssued{DelegationToken: msg.DelegationToken{ID: "u", Owner: "User:ann", Requester: "User:ann", Issued: began,
+		Expires: began.Add(time.Hour), MaxExpires: began.Add(time.Hour)}})
+	if reported != 2 {
+		t.Errorf("got %d reports, want 2: of the new token, and of its expiry", reported)
+	}
 }
