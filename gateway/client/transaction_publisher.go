@@ -76,8 +76,17 @@ func (p *TransactionalPublisher) Begin(ctx context.Context) (*Transaction, error
 		return nil, err
 	}
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.current = t
+	closed := p.closed
+	if t.ctx.Err() == nil { // else it has expired, and the next one may have begun
+		p.current = t
+	}
+	p.mu.Unlock()
+	if closed { // by a call that found no transaction to abort
+		if t.startEnding() {
+			t.finish(ErrClosed) // without messages, the cluster has nothing to abort
+		}
+		return nil, ErrClosed
+	}
 	return t, nil
 }
 
