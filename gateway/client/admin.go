@@ -17,7 +17,8 @@ type Admin interface {
 	AddPartitions(ctx context.Context, topic string, total int32) error
 	// SetTopicConfigs sets configs of a topic, by Kafka's names. Configs that are not named keep their values.
 	SetTopicConfigs(ctx context.Context, topic string, configs map[string]string) error
-	// Offsets returns the offset at which reading would start in each partition of a topic.
+	// Offsets returns the offset at which reading would start in each partition of a topic. It waits for partitions without a
+	// leader until the client's timeout.
 	Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error)
 	// Groups lists the consumer groups, sorted by name.
 	Groups(ctx context.Context) ([]string, error)

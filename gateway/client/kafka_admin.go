@@ -126,58 +126,6 @@ func (a *kafkaAdmin) SetTopicConfigs(ctx context.Context, topic string, configs 
 	return nil
 }
 
-func (a *kafkaAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error) {
-	ctx, cancel := a.cfg.withTimeout(ctx)
-	defer cancel()
-	operation := fmt.Sprintf("looking up %s in %s", at, topic)
-	starts, err := a.cl.ListStartOffsets(ctx, topic)
-	if err != nil {
-		return nil, wrapError(operation, err)
-	}
-	ends, err := a.cl.ListEndOffsets(ctx, topic)
-	if err != nil {
-		return nil, wrapError(operation, err)
-	}
-	timed := starts
-	if at.kind == atTime && at.millis() >= 0 {
-		if timed, err = a.cl.ListOffsetsAfterMilli(ctx, at.millis(), topic); err != nil {
-			return nil, wrapError(operation, err)
-		}
-	}
-	for _, listed := range []kadm.ListedOffsets{starts, ends, timed} {
-		if err := listed.Error(); err != nil {
-			return nil, wrapError(operation, err)
-		}
-	}
-	offsets := map[int32]int64{}
-	for p, start := range starts[topic] {
-		offsets[p] = at.offsetWithin(start.Offset, ends[topic][p].Offset, timed[topic][p].Offset)
-	}
-	return offsets, nil
-}
-
-// endOffsets returns the end of each partition or, for committed messages, the last stable offset: what follows it belongs to
-// transactions that may stay open for long.
-func (a *kafkaAdmin) endOffsets(ctx context.Context, topic string, committed bool) (map[int32]int64, error) {
-	if !committed {
-		return a.Offsets(ctx, topic, Latest())
-	}
-	ctx, cancel := a.cfg.withTimeout(ctx)
-	defer cancel()
-	ends, err := a.cl.ListCommittedOffsets(ctx, topic)
-	if err == nil {
-		err = ends.Error()
-	}
-	if err != nil {
-		return nil, wrapError("looking up the last stable offsets of "+topic, err)
-	}
-	offsets := map[int32]int64{}
-	for p, end := range ends[topic] {
-		offsets[p] = end.Offset
-	}
-	return offsets, nil
-}
-
 func (a *kafkaAdmin) Cluster(ctx context.Context) (ClusterInfo, error) {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()

@@ -1,0 +1,54 @@
+package sdk
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
+)
+
+// A consumer with UntilEnd or with named partitions begins with this lookup.
+func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	defer cancel()
+	cl, err := client.Connect(ctx, "kafka://"+strings.Join(c.Bootstrap(), ","), client.WithTimeout(patience))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.Admin().CreateTopic(ctx, "orders", client.TopicConfig{Partitions: 3, Replicas: 1}); err != nil {
+		t.Fatal(err)
+	}
+	c.Node(3).Kill()
+	for ; ; time.Sleep(50 * time.Millisecond) {
+		info, err := cl.Admin().Topic(ctx, "orders")
+		if slices.ContainsFunc(info.Partitions, func(p client.PartitionInfo) bool { return p.Leader < 0 }) {
+			break
+		} else if ctx.Err() != nil {
+			t.Fatalf("got %+v, %v, want a partition without a leader", info, err)
+		}
+	}
+
+	short, stop := context.WithTimeout(ctx, 5*time.Second)
+	defer stop()
+	if _, err := cl.Admin().Offsets(short, "orders", client.Latest()); err == nil || short.Err() == nil {
+		t.Errorf("without a leader: got %v, and %v of the context, want an error at the deadline", err, short.Err())
+	}
+	found := make(chan error, 1)
+	go func() {
+		_, err := cl.Admin().Offsets(ctx, "orders", client.Latest())
+		found <- err
+	}()
+	c.Node(3).Start()
+	if err := <-found; err != nil {
+		t.Errorf("with the leader back: got %v, want the offsets", err)
+	}
+}
