@@ -160,8 +160,8 @@ func (q *heldMessages) add(m msg.Message) error {
 	return nil
 }
 
-// open adds the partition to its host, and then starts the actor, which opens the log. In this order, whoever the actor reports
-// to finds the partition.
+// open adds the partition to its host, and then starts the actor, which opens the log. In this order, the cleaner and others
+// find the partition when the actor reports to them.
 func (h *hosted) open() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -55,6 +56,14 @@ func (a *kafkaAdmin) endOffsets(ctx context.Context, topic string, committed boo
 var failoverErrors = []error{kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.OffsetNotAvailable, kerr.FencedLeaderEpoch,
 	kerr.UnknownLeaderEpoch}
 
+// isFailover includes a node that can't be dialed, as metadata names a dead one for a while.
+func isFailover(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return true
+	}
+	return slices.ContainsFunc(failoverErrors, func(e error) bool { return errors.Is(err, e) })
+}
+
 // failoverBackoff is the pause between two lookups of offsets during a failover.
 const failoverBackoff = 100 * time.Millisecond
 
@@ -77,7 +86,7 @@ func listOffsets(ctx context.Context, topic string, list func(context.Context, .
 			return offsets, nil
 		case failover != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 			return nil, failover
-		case ctx.Err() != nil || !slices.ContainsFunc(failoverErrors, func(e error) bool { return errors.Is(err, e) }):
+		case ctx.Err() != nil || !isFailover(err):
 			return nil, err
 		}
 		failover = err

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 )
 
-// lateClock holds up whoever sets the third timer of a duration, until long after that timer has fired.
+// lateClock holds up the caller that sets the third timer of a duration, until long after that timer has fired.
 type lateClock struct {
 	clock.Clock
 	duration time.Duration

@@ -17,7 +17,7 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	cl, err := client.Connect(ctx, "kafka://"+strings.Join(c.Bootstrap(), ","), client.WithTimeout(patience))
 	if err != nil {
@@ -27,7 +27,16 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	if err := cl.Admin().CreateTopic(ctx, "orders", client.TopicConfig{Partitions: 3, Replicas: 1}); err != nil {
 		t.Fatal(err)
 	}
+	lookUp := func(ctx context.Context) error {
+		_, err := cl.Admin().Offsets(ctx, "orders", client.Latest())
+		return err
+	}
+	if err := lookUp(ctx); err != nil {
+		t.Fatal(err)
+	}
 	c.Node(3).Kill()
+	found := make(chan error, 1)
+	go func() { found <- lookUp(ctx) }() // while the client's metadata still names the dead leader
 	for ; ; time.Sleep(50 * time.Millisecond) {
 		info, err := cl.Admin().Topic(ctx, "orders")
 		if slices.ContainsFunc(info.Partitions, func(p client.PartitionInfo) bool { return p.Leader < 0 }) {
@@ -37,16 +46,11 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 		}
 	}
 
-	short, stop := context.WithTimeout(ctx, 5*time.Second)
+	short, stop := context.WithTimeout(ctx, time.Second)
 	defer stop()
-	if _, err := cl.Admin().Offsets(short, "orders", client.Latest()); err == nil || short.Err() == nil {
+	if err := lookUp(short); err == nil || short.Err() == nil {
 		t.Errorf("without a leader: got %v, and %v of the context, want an error at the deadline", err, short.Err())
 	}
-	found := make(chan error, 1)
-	go func() {
-		_, err := cl.Admin().Offsets(ctx, "orders", client.Latest())
-		found <- err
-	}()
 	c.Node(3).Start()
 	if err := <-found; err != nil {
 		t.Errorf("with the leader back: got %v, want the offsets", err)
