@@ -422,9 +422,11 @@ func (c *Connection) recoverPanic(activity string) {
 	if p := recover(); p != nil {
 		c.server.Log.Error().Interface("panic", p).Bytes("stack", debug.Stack()).Stringer("client", c.socket.RemoteAddr()).
 			Msg(activity + " panicked: the connection is closed")
-		c.mu.Lock()
-		c.writing = false
-		c.mu.Unlock()
+		if activity == writingAnswer { // after a handler's panic, another goroutine may still be writing
+			c.mu.Lock()
+			c.stopWriting()
+			c.mu.Unlock()
+		}
 		c.close()
 		if c.current != nil && activity == handlingRequest {
 			c.current.Drop()

@@ -175,13 +175,18 @@ func (c *Connection) collectAnswered(o *Outgoing) bool {
 		}
 	}
 	if len(o.calls) == 0 {
-		c.writing = false
-		if c.closed {
-			c.discardAnswered()
-		}
+		c.stopWriting()
 		return false
 	}
 	return true
+}
+
+// stopWriting clears c.writing, and releases what close has left to the writer. The caller holds mu.
+func (c *Connection) stopWriting() {
+	c.writing = false
+	if c.closed {
+		c.discardAnswered()
+	}
 }
 
 // discardAnswered releases the answered calls of a closed connection. Unanswered calls are released when they are

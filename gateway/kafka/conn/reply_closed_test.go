@@ -25,6 +25,28 @@ func TestAnswersAfterCloseAreReleased(t *testing.T) {
 	}
 }
 
+// Else the writer would release them again, and panic with the connection's lock, for which partitions wait.
+func TestPanicOfHandlerLeavesAnswersToTheirWriter(t *testing.T) {
+	serverSide, clientSide := net.Pipe()
+	defer clientSide.Close()
+	c := newConnection(startServer(t).Server, serverSide, Listener{Name: "kafka"})
+	call := &Call{conn: c}
+	c.queue = []*Call{call}
+	c.writing = true // a goroutine is writing answers
+	done := 0
+	call.Finish(countingAnswer{&done})
+	func() {
+		defer c.recoverPanic(handlingRequest)
+		panic("the test's own panic")
+	}()
+	if done != 0 {
+		t.Fatalf("while it is written: the answer was released %d times, want 0", done)
+	}
+	if c.collectAnswered(newOutgoing()); done != 1 {
+		t.Errorf("after the writer has ended: the answer was released %d times, want 1", done)
+	}
+}
+
 // countingAnswer counts the calls of Done.
 type countingAnswer struct{ releases *int }
 
