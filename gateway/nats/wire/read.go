@@ -82,9 +82,10 @@ func resize(buf *[]byte, have, n, small int) int {
 func (c *Conn) dispatch(p []byte) (used int, err error) {
 	var m Message
 	for used < len(p) {
-		what, text, n, err := parse(p[used:], &m)
-		if err != nil {
-			return used, fmt.Errorf("the server sent something that is not the NATS protocol: %w", err)
+		what, text, n, bad := parse(p[used:], &m)
+		if bad != nil {
+			err = fmt.Errorf("the server sent something that is not the NATS protocol: %w", bad)
+			break // handlers may keep the bytes of earlier messages until Idle
 		}
 		if n == 0 {
 			break
@@ -106,7 +107,7 @@ func (c *Conn) dispatch(p []byte) (used int, err error) {
 	if used > 0 && c.o.Idle != nil {
 		c.o.Idle()
 	}
-	return used, nil
+	return used, err
 }
 
 // pong runs the callback of the oldest expected PONG.

@@ -151,6 +151,14 @@ func TestMessagesArriveInOrderAndTogether(t *testing.T) {
 	}
 }
 
+func TestIdleFollowsMessagesBeforeProtocolError(t *testing.T) {
+	idle := 0
+	c := &Conn{o: Options{Idle: func() { idle++ }}}
+	if _, err := c.dispatch([]byte("MSG troupe.x 1 1\r\nx\r\nBAD\r\n")); err == nil || idle != 1 {
+		t.Errorf("got error %v and %d calls of Idle, want an error and 1", err, idle)
+	}
+}
+
 func TestReconnectRestoresSubscriptions(t *testing.T) {
 	h := newTestServer(t)
 	lost := make(chan bool, 1)
