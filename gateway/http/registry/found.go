@@ -78,9 +78,10 @@ func (r *Registry) lookUpID(ctx context.Context, id schemaid.ID, topic *msg.Topi
 		all, *topic = list(c), r.store.at.Topic
 		return nil
 	}
-	// An id never changes its schema, so readers of records need not wait for news.
+	// An id never changes its schema, so readers of records need not wait for news. But only the topic's leader can say that
+	// an id is unknown, and deserializers give up on a record for that.
 	if _ = r.store.latest(find); len(all) == 0 {
-		if err := r.store.view(ctx, find); err != nil {
+		if err := r.store.current(ctx, find); err != nil {
 			return nil, err
 		}
 	}

@@ -143,6 +143,18 @@ func (s *Store) view(ctx context.Context, read func(*catalog.Catalog) error) err
 	return read(s.catalog)
 }
 
+// current is view for a caller that must not take an old state for the current one. It fails without a leader of the topic.
+func (s *Store) current(ctx context.Context, read func(*catalog.Catalog) error) error {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if err := s.refresh(ctx); err != nil {
+		return unavailable(err)
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return read(s.catalog)
+}
+
 // outdated reports whether the topic was deleted since it was read, and perhaps created again. The caller holds mu.
 func (s *Store) outdated() bool {
 	id, ok := s.log.Topic()

@@ -7,7 +7,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/storage"
+	"github.com/troupe/troupe/gateway/schemaid"
 )
 
 // leaderless is a topic whose partition has no leader.
@@ -20,6 +22,16 @@ func (l *leaderless) Read(ctx context.Context, _ storage.Position) (storage.Page
 	l.asked <- struct{}{}
 	<-ctx.Done()
 	return storage.Page{}, ctx.Err()
+}
+
+func TestUnknownIDIsUnavailableWithoutLeader(t *testing.T) {
+	r := &Registry{store: NewStore(&leaderless{asked: make(chan struct{}, 1)}, zerolog.Nop())}
+	r.store.loaded = true
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if _, err := r.Find(ended, nil, schemaid.ID{Number: 7}, rights.ReadSubject); err == nil || errorOf(err).Code != leaderUnknown {
+		t.Errorf("got %v, want error %d", err, leaderUnknown)
+	}
 }
 
 func TestReadsDoNotWaitAsLongAsWrites(t *testing.T) {
