@@ -13,7 +13,7 @@ import (
 
 // No entries follow the commit, and the next heartbeat comes only after 400 ms.
 func TestFollowersWithReadersLearnLastCommitBeforeHeartbeat(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.tick = 400 * time.Millisecond
 		c.up(1, 2, 3)
 		c.fill(0, 1)
@@ -39,24 +39,25 @@ func TestFollowersWithReadersLearnLastCommitBeforeHeartbeat(t *testing.T) {
 }
 
 func TestFollowerWithoutReadersGetsNewsOfCommitsOncePerTick(t *testing.T) {
-	c := newCluster(t, 1, 2)
-	c.tick = 400 * time.Millisecond
-	c.up(1, 2)
-	c.fill(0, 1)
-	var news atomic.Int64
-	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if r, err := decodeBulk(p); k == peerlink.RaftEntries && err == nil && r.kind == raftpb.MsgApp && len(r.message.Entries) == 0 {
-			news.Add(1)
+	inVirtualTime(t, 2, func(t *testing.T, c *cluster) {
+		c.tick = 400 * time.Millisecond
+		c.up(1, 2)
+		c.fill(0, 1)
+		var news atomic.Int64
+		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if r, err := decodeBulk(p); k == peerlink.RaftEntries && err == nil && r.kind == raftpb.MsgApp && len(r.message.Entries) == 0 {
+				news.Add(1)
+			}
+			return p
+		})
+		began := time.Now()
+		for i := 1; i <= 20; i++ {
+			c.fill(i, 1)
+			time.Sleep(2 * commitPause)
 		}
-		return p
+		if got, want := news.Load(), int64(time.Since(began)/c.tick)+2; got > want {
+			t.Errorf("%d messages had only news of a commit, want at most %d", got, want)
+		}
+		c.awaitSame(c.follower())
 	})
-	began := time.Now()
-	for i := 1; i <= 20; i++ {
-		c.fill(i, 1)
-		time.Sleep(2 * commitPause)
-	}
-	if got, want := news.Load(), int64(time.Since(began)/c.tick)+2; got > want {
-		t.Errorf("%d messages had only news of a commit, want at most %d", got, want)
-	}
-	c.awaitSame(c.follower())
 }

@@ -62,7 +62,7 @@ func TestIdleLeadershipsAreTransferredInTurn(t *testing.T) {
 }
 
 func TestCleanStopTransfersLeadership(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.tick = slowTick
 		c.up(1, 2, 3)
 		c.fill(0, 1)
@@ -90,7 +90,7 @@ func TestCleanStopTransfersLeadership(t *testing.T) {
 
 // The other members are down, so none can take over leadership.
 func TestStopDoesNotWaitForAbsentMembers(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 1)
 		old := c.leader()
@@ -110,7 +110,7 @@ func TestStopDoesNotWaitForAbsentMembers(t *testing.T) {
 
 // The leader's process ends, and its links break. The next leader is elected before a timeout could have elected it.
 func TestBrokenLinkStartsElectionWithoutTicks(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.tick = slowTick
 		c.up(1, 2, 3)
 		c.fill(0, 1)

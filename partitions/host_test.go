@@ -344,18 +344,19 @@ func TestDescribePartitionListsReplicas(t *testing.T) {
 
 // A leader may be elected again before its announcement arrives. Its epoch is that of the replica here.
 func TestLeadershipHasLatestEpoch(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, 1)
-	led := c.leader()
-	h := c.nodes[led%3+1].host
-	p, _ := h.Partition(clusterPartition)
-	c.eventually("the leader is known", func() bool { return p.View().State().Leader == led })
-	h.o.RemoteLeadership = func(msg.TopicPartition) (msg.Leadership, bool) {
-		return msg.Leadership{Leader: led, InSync: []msg.NodeID{led}}, true
-	}
-	got, ok := h.Leadership(clusterPartition)
-	if s := p.View().State(); !ok || got.Leader != led || got.Epoch != s.Epoch || got.Epoch == 0 || len(got.InSync) != 1 {
-		t.Errorf("got %+v, and the replica knows leader %d of epoch %d", got, s.Leader, s.Epoch)
-	}
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		led := c.leader()
+		h := c.nodes[led%3+1].host
+		p, _ := h.Partition(clusterPartition)
+		c.eventually("the leader is known", func() bool { return p.View().State().Leader == led })
+		h.o.RemoteLeadership = func(msg.TopicPartition) (msg.Leadership, bool) {
+			return msg.Leadership{Leader: led, InSync: []msg.NodeID{led}}, true
+		}
+		got, ok := h.Leadership(clusterPartition)
+		if s := p.View().State(); !ok || got.Leader != led || got.Epoch != s.Epoch || got.Epoch == 0 || len(got.InSync) != 1 {
+			t.Errorf("got %+v, and the replica knows leader %d of epoch %d", got, s.Leader, s.Epoch)
+		}
+	})
 }

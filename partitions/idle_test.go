@@ -497,17 +497,18 @@ func TestProducersAreListedWhileRetentionForgetsThem(t *testing.T) {
 }
 
 func TestIdlePartitionWithSeveralReplicasHasNoOpenFilesAndIsNotInUse(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.idleAfter = 20 * time.Millisecond
-	c.up(1, 2, 3)
-	for seq := range 3 {
-		c.fill(seq, 1)
-		for id, n := range c.nodes {
-			c.awaitSame(id)
-			c.eventually("the files to be closed", func() bool { st := n.store.Stats(); return st.OpenTails+st.ReadFiles == 0 })
-			c.eventually("the partition not to be in use", func() bool { return len(n.host.InUse()) == 0 })
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.idleAfter = 20 * time.Millisecond
+		c.up(1, 2, 3)
+		for seq := range 3 {
+			c.fill(seq, 1)
+			for id, n := range c.nodes {
+				c.awaitSame(id)
+				c.eventually("the files to be closed", func() bool { st := n.store.Stats(); return st.OpenTails+st.ReadFiles == 0 })
+				c.eventually("the partition not to be in use", func() bool { return len(n.host.InUse()) == 0 })
+			}
 		}
-	}
+	})
 }
 
 func TestPartitionIsInUseOnceClientsWrite(t *testing.T) {

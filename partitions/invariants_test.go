@@ -20,32 +20,34 @@ import (
 
 // The group has quiesced, so its followers would not notice by themselves that the leader is gone.
 func TestFailedAssertionOfLeaderMovesLeadership(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, 5)
-	c.awaitQuiet()
-	old := c.leader()
-	h := c.nodes[old]
-	opens := h.logs.opens.Load()
-	p, _ := h.host.Partition(clusterPartition)
-	fail := func(error) { invariants.Check(false, "the test holds") }
-	if err := p.Post(&msg.DescribePartition{Completion: msg.Completion{Done: fail}}); err != nil {
-		t.Fatal(err)
-	}
-	c.eventually("the standby", func() bool {
-		return errors.Is(c.state(old).Err, kerr.KafkaStorageError) &&
-			errors.Is(appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)).Err, kerr.KafkaStorageError)
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, 5)
+		c.awaitQuiet()
+		old := c.leader()
+		h := c.nodes[old]
+		opens := h.logs.opens.Load()
+		p, _ := h.host.Partition(clusterPartition)
+		fail := func(error) { invariants.Check(false, "the test holds") }
+		if err := p.Post(&msg.DescribePartition{Completion: msg.Completion{Done: fail}}); err != nil {
+			t.Fatal(err)
+		}
+		c.eventually("the standby", func() bool {
+			return errors.Is(c.state(old).Err, kerr.KafkaStorageError) &&
+				errors.Is(appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)).Err, kerr.KafkaStorageError)
+		})
+		c.fill(5, 5)
+		if got, want := len(c.records(c.leader())), 10; got != want {
+			t.Errorf("the new leader has %d batches, want %d", got, want)
+		}
+		if got := h.sys.Stats(); got.FailedAssertions != 1 || got.Restarts != 0 || h.logs.opens.Load() != opens {
+			t.Errorf("got %+v and %d openings of the log, want one failed assertion, no restart and no opening",
+				got, h.logs.opens.Load()-opens)
+		}
+		c.down(old)
+		c.up(old)
+		c.awaitSame(old)
 	})
-	c.fill(5, 5)
-	if got, want := len(c.records(c.leader())), 10; got != want {
-		t.Errorf("the new leader has %d batches, want %d", got, want)
-	}
-	if got := h.sys.Stats(); got.FailedAssertions != 1 || got.Restarts != 0 || h.logs.opens.Load() != opens {
-		t.Errorf("got %+v and %d openings of the log, want one failed assertion, no restart and no opening", got, h.logs.opens.Load()-opens)
-	}
-	c.down(old)
-	c.up(old)
-	c.awaitSame(old)
 }
 
 // losingLog has a bug: it reports success for records that it drops.

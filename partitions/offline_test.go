@@ -37,82 +37,84 @@ func (s *failingStore) Remove(name string) error {
 
 // The group is quiet, so its followers would not notice by themselves that the leader is gone.
 func TestFailedDiskOfLeaderMovesLeadershipAtOnce(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, 5)
-	c.assign(1, 2, 3)
-	c.awaitQuiet()
-	old := c.leader()
-	h := c.nodes[old]
-	h.logs.failed.Store(true)
-	opens := h.logs.opens.Load()
-	h.host.ReopenLog(clusterPartition)
-	c.eventually("the leader to go offline", func() bool { return errors.Is(c.state(old).Err, kerr.KafkaStorageError) })
-	c.eventually("another leader", func() bool {
-		for id := range c.nodes {
-			if s := c.state(id); id != old && s.Role == msg.Leader {
-				return true
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, 5)
+		c.assign(1, 2, 3)
+		c.awaitQuiet()
+		old := c.leader()
+		h := c.nodes[old]
+		h.logs.failed.Store(true)
+		opens := h.logs.opens.Load()
+		h.host.ReopenLog(clusterPartition)
+		c.eventually("the leader to go offline", func() bool { return errors.Is(c.state(old).Err, kerr.KafkaStorageError) })
+		c.eventually("another leader", func() bool {
+			for id := range c.nodes {
+				if s := c.state(id); id != old && s.Role == msg.Leader {
+					return true
+				}
 			}
+			return false
+		})
+		c.fill(5, 5)
+		if s := c.state(old); !errors.Is(s.Err, kerr.KafkaStorageError) {
+			t.Errorf("the replica on the failed disk reports %v, want KAFKA_STORAGE_ERROR", s.Err)
 		}
-		return false
+		p, _ := h.host.Partition(clusterPartition)
+		if a := appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)); !errors.Is(a.Err, kerr.KafkaStorageError) {
+			t.Errorf("an append to the failed disk was answered %v, want KAFKA_STORAGE_ERROR", a.Err)
+		}
+		if n := h.logs.opens.Load() - opens; n != 1 {
+			t.Errorf("the log on the failed disk was opened %d times, want once", n)
+		}
 	})
-	c.fill(5, 5)
-	if s := c.state(old); !errors.Is(s.Err, kerr.KafkaStorageError) {
-		t.Errorf("the replica on the failed disk reports %v, want KAFKA_STORAGE_ERROR", s.Err)
-	}
-	p, _ := h.host.Partition(clusterPartition)
-	if a := appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)); !errors.Is(a.Err, kerr.KafkaStorageError) {
-		t.Errorf("an append to the failed disk was answered %v, want KAFKA_STORAGE_ERROR", a.Err)
-	}
-	if n := h.logs.opens.Load() - opens; n != 1 {
-		t.Errorf("the log on the failed disk was opened %d times, want once", n)
-	}
 }
 
 // The leader's last heartbeat, which asks its followers to quiesce, may arrive after the news of its failed disk.
 func TestFollowersLeaveFailedLeaderThatAsksThemToQuiesce(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	type link struct{ from, to msg.NodeID }
-	var mu sync.Mutex
-	last := map[link][]byte{}
-	c.tamperWith(func(from, to msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if k == peerlink.Raft {
-			mu.Lock()
-			defer mu.Unlock()
-			last[link{from, to}] = slices.Clone(p)
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		type link struct{ from, to msg.NodeID }
+		var mu sync.Mutex
+		last := map[link][]byte{}
+		c.tamperWith(func(from, to msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if k == peerlink.Raft {
+				mu.Lock()
+				defer mu.Unlock()
+				last[link{from, to}] = slices.Clone(p)
+			}
+			return p
+		})
+		c.up(1, 2, 3)
+		c.fill(0, 5)
+		c.assign(1, 2, 3)
+		c.awaitQuiet()
+		old := c.leader()
+		held := make(chan struct{}) // until then, the followers handle nothing
+		for id, h := range c.nodes {
+			if id == old {
+				continue
+			}
+			p, _ := h.host.Partition(clusterPartition)
+			if err := p.Post(&msg.DescribePartition{Completion: msg.Completion{Done: func(error) { <-held }}}); err != nil {
+				t.Fatal(err)
+			}
 		}
-		return p
+		c.nodes[old].logs.failed.Store(true)
+		c.nodes[old].host.ReopenLog(clusterPartition)
+		c.eventually("the leader to go offline", func() bool { return errors.Is(c.state(old).Err, kerr.KafkaStorageError) })
+		p, _ := c.nodes[old].host.Partition(clusterPartition)
+		appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)) // it is refused once the followers are notified
+		for id, h := range c.nodes {
+			if id != old {
+				mu.Lock()
+				heartbeat := last[link{old, id}]
+				mu.Unlock()
+				h.peers.receiveUrgent(old, heartbeat)
+			}
+		}
+		close(held)
+		c.eventually("another leader", func() bool { return c.leader() != old })
 	})
-	c.up(1, 2, 3)
-	c.fill(0, 5)
-	c.assign(1, 2, 3)
-	c.awaitQuiet()
-	old := c.leader()
-	held := make(chan struct{}) // until then, the followers handle nothing
-	for id, h := range c.nodes {
-		if id == old {
-			continue
-		}
-		p, _ := h.host.Partition(clusterPartition)
-		if err := p.Post(&msg.DescribePartition{Completion: msg.Completion{Done: func(error) { <-held }}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c.nodes[old].logs.failed.Store(true)
-	c.nodes[old].host.ReopenLog(clusterPartition)
-	c.eventually("the leader to go offline", func() bool { return errors.Is(c.state(old).Err, kerr.KafkaStorageError) })
-	p, _ := c.nodes[old].host.Partition(clusterPartition)
-	appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)) // it is refused once the followers are notified
-	for id, h := range c.nodes {
-		if id != old {
-			mu.Lock()
-			heartbeat := last[link{old, id}]
-			mu.Unlock()
-			h.peers.receiveUrgent(old, heartbeat)
-		}
-	}
-	close(held)
-	c.eventually("another leader", func() bool { return c.leader() != old })
 }
 
 func TestPartitionKeepsItsRecordsWhenItsLogIsOpenedAgain(t *testing.T) {
@@ -178,19 +180,20 @@ func TestFileTransferSurvivesLogThatIsOpenedAgain(t *testing.T) {
 		"at the follower": func(_, follower msg.NodeID) msg.NodeID { return follower },
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, 1, 2, 3)
-			c.rate = 200 << 10 // so that the transfer lasts
-			c.up(1, 2, 3)
-			c.fill(0, 5)
-			late := c.follower()
-			c.awaitSame(late)
-			c.down(late)
-			c.fill(5, 60)
-			c.deleteRecords(20 * batchRecords)
-			c.up(late)
-			c.eventually("a transfer", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return c.pieceBytes > 0 })
-			c.nodes[reopened(c.leader(), late)].host.ReopenLog(clusterPartition)
-			c.awaitSame(late)
+			inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+				c.rate = 200 << 10 // so that the transfer lasts
+				c.up(1, 2, 3)
+				c.fill(0, 5)
+				late := c.follower()
+				c.awaitSame(late)
+				c.down(late)
+				c.fill(5, 60)
+				c.deleteRecords(20 * batchRecords)
+				c.up(late)
+				c.eventually("a transfer", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return c.pieceBytes > 0 })
+				c.nodes[reopened(c.leader(), late)].host.ReopenLog(clusterPartition)
+				c.awaitSame(late)
+			})
 		})
 	}
 }

@@ -2,6 +2,7 @@ package partitions
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -25,28 +26,31 @@ func TestHealthyVoterContinuesWithoutDamagedOne(t *testing.T) {
 		"at the leader":   (*cluster).leader,
 	} {
 		t.Run(name+", found by a reader", func(t *testing.T) {
-			c := newCluster(t, 1, 2)
-			c.up(1, 2)
-			c.fill(0, 20)
-			sick := choose(c)
-			c.corrupt(sick, 1)
-			c.findDamage(sick)
-			c.continuesAlone(3-sick, 20)
+			inVirtualTime(t, 2, func(t *testing.T, c *cluster) {
+				c.up(1, 2)
+				c.fill(0, 20)
+				sick := choose(c)
+				c.corrupt(sick, 1)
+				c.findDamage(sick)
+				c.continuesAlone(3-sick, 20)
+			})
 		})
 		t.Run(name+", found at the start", func(t *testing.T) {
-			c := newCluster(t, 1, 2)
-			c.up(1, 2)
-			c.fill(0, 20)
-			sick := choose(c)
-			c.down(sick)
-			c.truncateFile(sick, 1)
-			c.up(sick)
-			c.continuesAlone(3-sick, 20)
-			c.down(sick)
-			c.up(sick)
-			if s := c.state(sick); s.Err == nil || s.Leader != msg.NoNode {
-				t.Errorf("the damaged replica takes part again: %+v", s)
-			}
+			inVirtualTime(t, 2, func(t *testing.T, c *cluster) {
+				c.up(1, 2)
+				c.fill(0, 20)
+				sick := choose(c)
+				c.down(sick)
+				c.truncateFile(sick, 1)
+				c.up(sick)
+				c.continuesAlone(3-sick, 20)
+				c.down(sick)
+				c.up(sick)
+				synctest.Wait() // it has opened its log
+				if s := c.state(sick); s.Err == nil || s.Leader != msg.NoNode {
+					t.Errorf("the damaged replica takes part again: %+v", s)
+				}
+			})
 		})
 	}
 }

@@ -52,64 +52,67 @@ func TestRejectedPayloadIsNotHeld(t *testing.T) {
 }
 
 func TestFollowerReleasesThePayloadsOfAppliedEntries(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, 40)
-	c.eventually("the payloads of half of the batches to be released", func() bool {
-		return c.nodes[1].released.Load()+c.nodes[2].released.Load()+c.nodes[3].released.Load() > 40*batchRecords*10
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, 40)
+		c.eventually("the payloads of half of the batches to be released", func() bool {
+			return c.nodes[1].released.Load()+c.nodes[2].released.Load()+c.nodes[3].released.Load() > 40*batchRecords*10
+		})
+		c.awaitSame(c.follower())
 	})
-	c.awaitSame(c.follower())
 }
 
 // A follower is elected while it holds an entry that is not committed, and sends it on. Links read what they are given at any later time.
 func TestEntriesStayIntactOnceTheyAreSentOn(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, 1)
-	behind := c.follower()
-	c.awaitSame(behind)
-	c.down(behind)
-	old, heir := c.leader(), c.follower()
-	arrived := make(chan struct{}, 1)
-	c.tamperWith(func(from, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if k == peerlink.RaftEntries && len(p) > batchRecords*10 {
-			select {
-			case arrived <- struct{}{}:
-			default:
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		behind := c.follower()
+		c.awaitSame(behind)
+		c.down(behind)
+		old, heir := c.leader(), c.follower()
+		arrived := make(chan struct{}, 1)
+		c.tamperWith(func(from, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if k == peerlink.RaftEntries && len(p) > batchRecords*10 {
+				select {
+				case arrived <- struct{}{}:
+				default:
+				}
+			}
+			if from == heir && len(arrived) > 0 {
+				return nil // so that the entry is not committed
+			}
+			return p
+		})
+		p, _ := c.nodes[old].host.Partition(clusterPartition)
+		oldTerm := uint64(p.View().State().Epoch)
+		if err := appendTo(p, replicatest.Batch(7, 0, batchRecords, batchRecords, 1)).Err; err == nil {
+			t.Fatal("the entry was committed")
+		}
+		c.down(old)
+		c.tamperWith(nil)
+		var sent, copies [][]byte
+		c.mu.Lock()
+		c.sending = func(_ msg.NodeID, pieces [][]byte) {
+			for _, piece := range pieces {
+				// The heir reuses its own frames once they are acknowledged.
+				if f := wal.Frame(piece); f.Check() == nil && f.Term() == oldTerm {
+					sent, copies = append(sent, piece), append(copies, bytes.Clone(piece))
+				}
 			}
 		}
-		if from == heir && len(arrived) > 0 {
-			return nil // so that the entry is not committed
+		c.mu.Unlock()
+		c.up(behind)
+		c.fill(1, 1)
+		c.nodes[heir].host.PeerDown(old) // or it keeps the entries for that one
+		c.fill(2, 2)
+		c.awaitSame(behind)
+		c.down(behind)
+		c.down(heir)
+		c.mu.Lock() // an outbox may still be sending
+		defer c.mu.Unlock()
+		if !slices.EqualFunc(sent, copies, bytes.Equal) {
+			t.Error("memory was released after it had been passed to the links")
 		}
-		return p
 	})
-	p, _ := c.nodes[old].host.Partition(clusterPartition)
-	oldTerm := uint64(p.View().State().Epoch)
-	if err := appendTo(p, replicatest.Batch(7, 0, batchRecords, batchRecords, 1)).Err; err == nil {
-		t.Log("the entry was committed, as leadership has moved meanwhile")
-	}
-	c.down(old)
-	c.tamperWith(nil)
-	var sent, copies [][]byte
-	c.mu.Lock()
-	c.sending = func(_ msg.NodeID, pieces [][]byte) {
-		for _, piece := range pieces {
-			if f := wal.Frame(piece); f.Check() == nil && f.Term() == oldTerm { // the heir reuses its own frames once they are acknowledged
-				sent, copies = append(sent, piece), append(copies, bytes.Clone(piece))
-			}
-		}
-	}
-	c.mu.Unlock()
-	c.up(behind)
-	c.fill(1, 1)
-	c.nodes[heir].host.PeerDown(old) // or it keeps the entries for that one
-	c.fill(2, 2)
-	c.awaitSame(behind)
-	c.down(behind)
-	c.down(heir)
-	c.mu.Lock() // an outbox may still be sending
-	defer c.mu.Unlock()
-	if !slices.EqualFunc(sent, copies, bytes.Equal) {
-		t.Error("memory was released after it had been passed to the links")
-	}
 }

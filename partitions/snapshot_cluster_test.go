@@ -40,8 +40,6 @@ type cluster struct {
 	idleAfter time.Duration
 	voters    []replica.Voter
 	log       zerolog.Logger
-	// dispatcher is nil for the default.
-	dispatcher actors.Dispatcher
 
 	// delivering counts the frames that are being delivered.
 	delivering atomic.Int64
@@ -89,20 +87,12 @@ func (d *fullDisk) set(full bool) {
 	d.full = full
 }
 
-func newCluster(t *testing.T, voters ...msg.NodeID) *cluster {
-	t.Parallel() // most of the time it waits
-	return buildCluster(t, voters...)
-}
-
-// inVirtualTime runs a test with a cluster of three nodes in a synctest bubble. Time passes there only while all goroutines
-// wait for it, so neither the processors nor the disk take any.
-func inVirtualTime(t *testing.T, test func(t *testing.T, c *cluster)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := buildCluster(t, 1, 2, 3)
-		c.dispatcher = goroutinePerStep{}
-		test(t, c)
-	})
+// inVirtualTime runs a test in a synctest bubble, with a cluster whose voters are the nodes from 1 to voters. Time passes there only
+// while all goroutines wait for it, so neither the processors nor the disk take any, and a busy machine causes no election.
+// Goroutines still run in any order.
+func inVirtualTime(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
+	t.Parallel() // most of the time it waits for the disk
+	synctest.Test(t, func(t *testing.T) { test(t, buildCluster(t, voters)) })
 }
 
 // goroutinePerStep keeps actors in their bubble. The default dispatcher shares its goroutines with all other tests.
@@ -111,7 +101,7 @@ type goroutinePerStep struct{}
 func (goroutinePerStep) Schedule(step func()) { go step() }
 func (goroutinePerStep) Throughput() int      { return actors.Goroutines().Throughput() }
 
-func buildCluster(t *testing.T, voters ...msg.NodeID) *cluster {
+func buildCluster(t *testing.T, voters msg.NodeID) *cluster {
 	c := &cluster{
 		t:      t,
 		base:   t.TempDir(),
@@ -124,7 +114,7 @@ func buildCluster(t *testing.T, voters ...msg.NodeID) *cluster {
 		c.log = zerolog.New(zerolog.NewTestWriter(t))
 	}
 	c.config.SegmentBytes = 64 << 10
-	for _, v := range voters {
+	for v := msg.NodeID(1); v <= voters; v++ {
 		c.voters = append(c.voters, replica.Voter{Node: v, RaftID: uint64(v)})
 	}
 	t.Cleanup(func() {
@@ -156,7 +146,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		c.t.Fatal(err)
 	}
 	h.disk.set(id == c.full)
-	sys := actors.NewSystem(actors.Options{Node: id, Log: log, Dispatcher: c.dispatcher})
+	sys := actors.NewSystem(actors.Options{Node: id, Log: log, Dispatcher: goroutinePerStep{}})
 	h.node = &node{t: c.t, dir: dir, sys: sys, store: store}
 	h.peers = NewPeers(h, func() *Host { return h.host })
 	h.logs = &failingStore{DiskStore: OnDisk(store)}
@@ -183,6 +173,7 @@ func (c *cluster) down(id msg.NodeID) {
 
 func (c *cluster) kill(id msg.NodeID) {
 	c.t.Helper()
+	synctest.Wait() // no file changes while it is copied
 	dir := c.nodes[id].dir
 	if err := os.CopyFS(dir+".killed", os.DirFS(dir)); err != nil {
 		c.t.Fatal(err)
@@ -256,10 +247,12 @@ func (c *cluster) state(id msg.NodeID) *msg.State {
 	return p.View().State()
 }
 
-// eventually waits for something that other goroutines bring about.
+// eventually waits for something that other goroutines bring about. It looks only when they have done all that they can do
+// before time passes.
 func (c *cluster) eventually(what string, cond func() bool) {
 	c.t.Helper()
-	for end := time.Now().Add(20 * time.Second); !cond(); {
+	synctest.Wait()
+	for end := time.Now().Add(20 * time.Second); !cond(); synctest.Wait() {
 		if time.Now().After(end) {
 			for id := range c.nodes {
 				c.t.Logf("node %d: %+v", id, *c.state(id))
@@ -300,15 +293,22 @@ func (c *cluster) fill(seq, n int) {
 	}
 }
 
-// awaitSame waits until a node has everything that the leader has, and compares what both read.
-func (c *cluster) awaitSame(id msg.NodeID) {
+// awaitCaughtUp waits until a node has everything that the leader has, and returns the leader.
+func (c *cluster) awaitCaughtUp(id msg.NodeID) (l msg.NodeID) {
 	c.t.Helper()
-	l := c.leader()
+	l = c.leader()
 	c.eventually(fmt.Sprintf("node %d to have what %d has", id, l), func() bool {
 		a, b := c.state(id), c.state(l)
 		return a.Err == nil && a.LogStart == b.LogStart && a.HighWatermark == b.HighWatermark && a.LogEnd == b.LogEnd &&
 			a.Leader == b.Leader
 	})
+	return l
+}
+
+// awaitSame waits until a node has caught up, and compares what it and the leader read.
+func (c *cluster) awaitSame(id msg.NodeID) {
+	c.t.Helper()
+	l := c.awaitCaughtUp(id)
 	if a, b := c.records(id), c.records(l); !slices.Equal(a, b) {
 		c.t.Fatalf("node %d reads %d records, the leader %d", id, len(a), len(b))
 	}
@@ -343,8 +343,8 @@ func (c *cluster) records(id msg.NodeID) (out []string) {
 	return out
 }
 
-// readAt reads from a node's replica. On a busy machine its lease may have expired, or ended with its term, so each attempt
-// takes the latest view.
+// readAt reads from a node's replica. Its lease may not have begun, or have ended with its term, so each attempt takes the latest
+// view.
 func (c *cluster) readAt(id msg.NodeID, at int64) (r msg.ReadResult, err error) {
 	c.t.Helper()
 	p, _ := c.nodes[id].host.Partition(clusterPartition)
@@ -370,11 +370,13 @@ func (c *cluster) assign(ids ...msg.NodeID) {
 	}
 }
 
-// follower is a node that does not lead.
+// follower returns a node that does not lead, once it has caught up. A majority commits without it, so it may have had nothing.
 func (c *cluster) follower() msg.NodeID {
+	c.t.Helper()
 	l := c.leader()
 	for id := msg.NodeID(1); ; id++ {
 		if id != l && c.nodes[id] != nil {
+			c.awaitCaughtUp(id)
 			return id
 		}
 	}
@@ -402,8 +404,13 @@ func (c *cluster) deleteRecords(below int64) {
 		}
 		return err == nil
 	})
-	c.eventually("the leader to drop files", func() bool {
-		_, err := os.Stat(c.path(l, 1))
+	c.awaitFirstFileDropped(l)
+}
+
+func (c *cluster) awaitFirstFileDropped(id msg.NodeID) {
+	c.t.Helper()
+	c.eventually(fmt.Sprintf("node %d to drop files", id), func() bool {
+		_, err := os.Stat(c.path(id, 1))
 		return os.IsNotExist(err)
 	})
 }

@@ -2,11 +2,9 @@ package partitions
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,26 +15,19 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
-	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal"
 )
-
-// clusterWithLaggingMember is a group of three of which one node is down, and the beginning of what it misses is gone.
-func clusterWithLaggingMember(t *testing.T, rate int64) (c *cluster, lost msg.NodeID) {
-	c = newCluster(t, 1, 2, 3)
-	c.rate = rate
-	return c, c.leaveMemberBehind()
-}
 
 // leaveMemberBehind starts three nodes, stops a follower, and deletes the beginning of what it misses.
 func (c *cluster) leaveMemberBehind() (lost msg.NodeID) {
 	c.up(1, 2, 3)
 	c.fill(0, 5)
 	lost = c.follower()
-	c.awaitSame(lost) // it learns of the last commit a moment after the leader
+	c.awaitSame(lost)
 	c.down(lost)
 	c.fill(5, 70)
 	c.deleteRecords(12_000)
+	c.awaitFirstFileDropped(c.follower()) // it may lead later
 	return lost
 }
 
@@ -50,67 +41,73 @@ func pieceOf(k peerlink.Kind, p []byte) (*fileFrame, bool) {
 }
 
 func TestMemberThatNeedsDeletedEntriesGetsFiles(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 0)
-	c.up(lost)
-	c.awaitSame(lost)
-	if c.state(lost).LogStart == 0 {
-		t.Error("the log of the member that was away was not replaced")
-	}
-	if in, out := c.nodes[lost].host.Stats().FileBytesIn, c.nodes[c.leader()].host.Stats().FileBytesOut; in == 0 || out < in {
-		t.Errorf("counted are %d bytes of files that came, and %d that went", in, out)
-	}
-	c.fill(75, 10)
-	c.awaitSame(lost)
-	c.down(lost)
-	c.up(lost)
-	c.awaitSame(lost)
-	if moved := c.tamperWith(nil); moved == 0 || moved > 1<<20 {
-		t.Errorf("%d bytes of files came", moved)
-	}
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		c.up(lost)
+		c.awaitSame(lost)
+		if c.state(lost).LogStart == 0 {
+			t.Error("the log of the member that was away was not replaced")
+		}
+		if in, out := c.nodes[lost].host.Stats().FileBytesIn, c.nodes[c.leader()].host.Stats().FileBytesOut; in == 0 || out < in {
+			t.Errorf("counted are %d bytes of files that came, and %d that went", in, out)
+		}
+		c.fill(75, 10)
+		c.awaitSame(lost)
+		c.down(lost)
+		c.up(lost)
+		c.awaitSame(lost)
+		if moved := c.tamperWith(nil); moved == 0 || moved > 1<<20 {
+			t.Errorf("%d bytes of files came", moved)
+		}
+	})
 }
 
 // The member deletes the remaining files, and the leader closes its offer.
 func TestFinishedFileTransferLeavesNothing(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 0)
-	c.up(lost)
-	c.awaitSame(lost)
-	l := c.nodes[c.leader()].host.files
-	c.eventually("the leader to let go of its offers", func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return len(l.offers) == 0
-	})
-	c.eventually("the member to clean up", func() bool {
-		entries, err := os.ReadDir(filepath.Join(c.dir(lost), "incoming"))
-		return err == nil && len(entries) == 0 && len(c.nodes[lost].host.FileTransfers()) == 0
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		c.up(lost)
+		c.awaitSame(lost)
+		l := c.nodes[c.leader()].host.files
+		c.eventually("the leader to let go of its offers", func() bool {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			return len(l.offers) == 0
+		})
+		c.eventually("the member to clean up", func() bool {
+			entries, err := os.ReadDir(filepath.Join(c.dir(lost), "incoming"))
+			return err == nil && len(entries) == 0 && len(c.nodes[lost].host.FileTransfers()) == 0
+		})
 	})
 }
 
 // A member whose disk is slow or full gives up a file transfer, and ignores other snapshots for a while. The leader's
 // messages are lost meanwhile, and it closes the unused offer. It still has to offer a snapshot again.
 func TestMemberIsOfferedSnapshotAgain(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 0)
-	var index atomic.Uint64
-	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if r, err := decodeBulk(p); k == peerlink.RaftEntries && err == nil && r.step.Message.GetType() == raftpb.MsgSnap {
-			index.Store(r.step.Message.GetSnapshot().GetMetadata().GetIndex())
-			return nil
-		}
-		return p
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		var index atomic.Uint64
+		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if r, err := decodeBulk(p); k == peerlink.RaftEntries && err == nil && r.step.Message.GetType() == raftpb.MsgSnap {
+				index.Store(r.step.Message.GetSnapshot().GetMetadata().GetIndex())
+				return nil
+			}
+			return p
+		})
+		c.up(lost)
+		c.eventually("the leader to offer its log", func() bool { return index.Load() > 0 })
+		l := c.leader()
+		files := c.nodes[l].host.files
+		time.Sleep(files.host.ticks(2*stuckTicks - 2*checkOffersTicks)) // the offer is about to be let go
+		c.nodes[lost].host.files.send(l, fileFrame{kind: fetchAbandoned, id: clusterPartition, index: index.Load(), file: uint64(lost)})
+		c.eventually("the leader to let go of its offer", func() bool {
+			files.mu.Lock()
+			defer files.mu.Unlock()
+			return len(files.offers) == 0
+		})
+		c.tamperWith(nil)
+		c.awaitSame(lost)
 	})
-	c.up(lost)
-	c.eventually("the leader to offer its log", func() bool { return index.Load() > 0 })
-	l := c.leader()
-	files := c.nodes[l].host.files
-	time.Sleep(files.host.ticks(2*stuckTicks - 2*checkOffersTicks)) // the offer is about to be let go
-	c.nodes[lost].host.files.send(l, fileFrame{kind: fetchAbandoned, id: clusterPartition, index: index.Load(), file: uint64(lost)})
-	c.eventually("the leader to let go of its offer", func() bool {
-		files.mu.Lock()
-		defer files.mu.Unlock()
-		return len(files.offers) == 0
-	})
-	c.tamperWith(nil)
-	c.awaitSame(lost)
 }
 
 func TestNewMemberGetsFilesOnlyForLongLog(t *testing.T) {
@@ -123,29 +120,33 @@ func TestNewMemberGetsFilesOnlyForLongLog(t *testing.T) {
 }
 
 func newMember(t *testing.T, batches int, files bool) {
-	c := newCluster(t, 1, 2, 3)
-	c.up(1, 2, 3)
-	c.fill(0, batches)
-	for id := msg.NodeID(1); id <= 3; id++ { // so that the log is not in memory
-		c.down(id)
-	}
-	c.up(1, 2, 3, 4)
-	c.leader()
-	c.assign(1, 2, 3, 4)
-	c.awaitSame(4)
-	if moved := c.tamperWith(nil); moved > 0 != files {
-		t.Errorf("%d batches: %d bytes of files came", batches, moved)
-	}
-	c.fill(batches, 5)
-	c.awaitSame(4)
-	// Its log is as good as the others': it goes on without files.
-	c.down(4)
-	c.fill(batches+5, 5)
-	c.up(4)
-	c.awaitSame(4)
-	if moved := c.tamperWith(nil); moved > 0 {
-		t.Errorf("%d batches: %d bytes of files came to a member that had missed a little", batches, moved)
-	}
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.up(1, 2, 3)
+		c.fill(0, batches)
+		for id := range c.nodes {
+			c.awaitCaughtUp(id) // or it may need files itself
+		}
+		for id := msg.NodeID(1); id <= 3; id++ { // so that the log is not in memory
+			c.down(id)
+		}
+		c.up(1, 2, 3, 4)
+		c.leader()
+		c.assign(1, 2, 3, 4)
+		c.awaitSame(4)
+		if moved := c.tamperWith(nil); moved > 0 != files {
+			t.Errorf("%d batches: %d bytes of files came", batches, moved)
+		}
+		c.fill(batches, 5)
+		c.awaitSame(4)
+		// Its log is as good as the others': it goes on without files.
+		c.down(4)
+		c.fill(batches+5, 5)
+		c.up(4)
+		c.awaitSame(4)
+		if moved := c.tamperWith(nil); moved > 0 {
+			t.Errorf("%d batches: %d bytes of files came to a member that had missed a little", batches, moved)
+		}
+	})
 }
 
 // dropPiecesAfter holds all pieces back once some bytes of them have come, and closes the channel then.
@@ -193,32 +194,35 @@ func TestInterruptedFileTransferContinues(t *testing.T) {
 				}
 				return p
 			})
-			await(c.t, first(gave), "the member to give up")
+			await(c.t, gave, "the member to give up")
 			c.tamperWith(nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, lost := clusterWithLaggingMember(t, 0)
-			all := c.sizeAt(c.leader())
-			stopped := c.dropPiecesAfter(all * 2 / 3)
-			c.up(lost)
-			await(t, stopped, "some pieces")
-			c.mu.Lock()
-			before := c.pieceBytes
-			c.mu.Unlock()
-			breakOff(c, lost)
-			meanwhile := c.tamperWith(nil) // all may have come while nodes were started
-			c.awaitSame(lost)
-			if after := meanwhile + c.tamperWith(nil); after == 0 || before+after > all*5/4 {
-				t.Errorf("%d bytes came before and %d after, of a log of %d", before, after, all)
-			}
+			inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+				lost := c.leaveMemberBehind()
+				all := c.sizeAt(c.leader())
+				stopped := c.dropPiecesAfter(all * 2 / 3)
+				c.up(lost)
+				await(t, stopped, "some pieces")
+				synctest.Wait() // the last one is counted and written
+				c.mu.Lock()
+				before := c.pieceBytes
+				c.mu.Unlock()
+				breakOff(c, lost)
+				meanwhile := c.tamperWith(nil) // all may have come while nodes were started
+				c.awaitSame(lost)
+				if after := meanwhile + c.tamperWith(nil); after == 0 || before+after > all*5/4 {
+					t.Errorf("%d bytes came before and %d after, of a log of %d", before, after, all)
+				}
+			})
 		})
 	}
 }
 
 // The leader's node answers that it no longer offers the files.
 func TestMemberGivesUpClosedOffer(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		lost := c.leaveMemberBehind()
 		stopped := c.dropPiecesAfter(100 << 10)
 		c.tick = 20 * time.Millisecond // a transfer counts as stuck after 150 ticks
@@ -246,13 +250,16 @@ func (c *cluster) sizeAt(id msg.NodeID) int64 { return c.state(id).Size }
 
 // Neither waits for the other.
 func TestRetentionContinuesDuringFileTransfer(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 400<<10)
-	c.up(lost)
-	c.eventually("a transfer", func() bool { return len(c.nodes[lost].host.FileTransfers()) > 0 })
-	for below := int64(14_000); below <= 40_000; below += 2_000 {
-		c.deleteRecords(below)
-	}
-	c.awaitSame(lost)
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.rate = 400 << 10
+		lost := c.leaveMemberBehind()
+		c.up(lost)
+		c.eventually("a transfer", func() bool { return len(c.nodes[lost].host.FileTransfers()) > 0 })
+		for below := int64(14_000); below <= 40_000; below += 2_000 {
+			c.deleteRecords(below)
+		}
+		c.awaitSame(lost)
+	})
 }
 
 // Each of the two nodes keeps to its own limit.
@@ -264,43 +271,43 @@ func TestFileTransferIsThrottledAndListed(t *testing.T) {
 
 func checkThrottledTransfer(t *testing.T, served, asked int64) {
 	rate := max(served, asked)
-	c, lost := clusterWithLaggingMember(t, served)
-	c.rate = asked
-	leader := c.leader()
-	epoch, sources, began := c.state(leader).Epoch, map[msg.NodeID]bool{}, time.Now()
-	c.up(lost)
-	seen, byLeader, shown := map[int64]bool{}, map[string]bool{}, map[string]bool{}
-	c.eventually("the transfer", func() bool {
-		for _, tr := range c.nodes[lost].host.FileTransfers() {
-			if tr.ID != clusterPartition || tr.From == lost || tr.Received > tr.Bytes || tr.Waits {
-				t.Errorf("a transfer that can't be: %+v", tr)
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.rate = served
+		lost := c.leaveMemberBehind()
+		c.rate = asked
+		leader := c.leader()
+		sources, began := map[msg.NodeID]bool{}, time.Now()
+		c.up(lost)
+		seen, byLeader, shown := map[int64]bool{}, map[string]bool{}, map[string]bool{}
+		c.eventually("the transfer", func() bool {
+			for _, tr := range c.nodes[lost].host.FileTransfers() {
+				if tr.ID != clusterPartition || tr.From == lost || tr.Received > tr.Bytes || tr.Waits {
+					t.Errorf("a transfer that can't be: %+v", tr)
+				}
+				seen[tr.Received], sources[tr.From] = true, true
 			}
-			seen[tr.Received], sources[tr.From] = true, true
+			byLeader[c.replicationState(c.leader(), lost)], shown[c.replicationState(lost, lost)] = true, true
+			return c.state(lost).LogStart > 0
+		})
+		moved := c.tamperWith(nil)
+		took := time.Since(began)
+		c.awaitSame(lost)
+		if len(sources) != 1 || !sources[leader] {
+			t.Errorf("got transfers from %v, want one from the leader %d", sources, leader)
 		}
-		byLeader[c.replicationState(c.leader(), lost)], shown[c.replicationState(lost, lost)] = true, true
-		return c.state(lost).LogStart > 0
-	})
-	moved := c.tamperWith(nil)
-	took := time.Since(began)
-	c.awaitSame(lost)
-	burst := rate
-	if c.state(c.leader()).Epoch != epoch { // on a busy machine; the other node that serves has a burst of its own
-		burst += served
-	} else if len(sources) > 0 && (len(sources) > 1 || !sources[leader]) {
-		t.Errorf("got transfers from %v, want one from the leader %d", sources, leader)
-	}
-	if least := time.Duration(moved-burst) * time.Second / time.Duration(rate); took < least {
-		t.Errorf("%d bytes came within %v", moved, took)
-	}
-	if asked > 0 && len(seen) < 5 {
-		t.Errorf("its progress was seen at %v", seen)
-	}
-	if !hasPrefixIn(byLeader, "snapshot ") || !hasPrefixIn(shown, "fetching ") {
-		t.Errorf("the leader says of the member that it is %v, the member itself %v", byLeader, shown)
-	}
-	c.eventually("nothing to be done", func() bool {
-		return c.replicationState(c.leader(), lost) == "" &&
-			c.replicationState(lost, lost) == ""
+		if least := time.Duration(moved-rate) * time.Second / time.Duration(rate); took < least {
+			t.Errorf("%d bytes came within %v", moved, took)
+		}
+		if asked > 0 && len(seen) < 5 {
+			t.Errorf("its progress was seen at %v", seen)
+		}
+		if !hasPrefixIn(byLeader, "snapshot ") || !hasPrefixIn(shown, "fetching ") {
+			t.Errorf("the leader says of the member that it is %v, the member itself %v", byLeader, shown)
+		}
+		c.eventually("nothing to be done", func() bool {
+			return c.replicationState(c.leader(), lost) == "" &&
+				c.replicationState(lost, lost) == ""
+		})
 	})
 }
 
@@ -342,44 +349,48 @@ func TestFileTransferSurvivesBadLink(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, lost := clusterWithLaggingMember(t, 0)
-			var n atomic.Int64
-			c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-				if k != peerlink.Files {
-					return p
-				}
-				return spoil(n.Add(1), p)
+			inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+				lost := c.leaveMemberBehind()
+				var n atomic.Int64
+				c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+					if k != peerlink.Files {
+						return p
+					}
+					return spoil(n.Add(1), p)
+				})
+				c.up(lost)
+				c.awaitSame(lost)
 			})
-			c.up(lost)
-			c.awaitSame(lost)
 		})
 	}
 }
 
 // The raft message with a snapshot may be lost, and may arrive again later.
 func TestLostAndRepeatedSnapshotMessages(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 0)
-	var offer []byte
-	var from msg.NodeID
-	c.tamperWith(func(f, to msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if k == peerlink.RaftEntries && to == lost && isSnapshot(p) && offer == nil {
-			offer, from = p, f
-			return nil
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		var offer []byte
+		var from msg.NodeID
+		c.tamperWith(func(f, to msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if k == peerlink.RaftEntries && to == lost && isSnapshot(p) && offer == nil {
+				offer, from = p, f
+				return nil
+			}
+			return p
+		})
+		c.up(lost)
+		c.awaitSame(lost)
+		c.tamperWith(nil)
+		c.nodes[lost].mu.Lock()
+		take := c.nodes[lost].handlers[peerlink.RaftEntries]
+		c.nodes[lost].mu.Unlock()
+		take(from, bytes.Clone(offer))
+		c.fill(75, 5)
+		c.awaitSame(lost)
+		if moved := c.tamperWith(nil); moved > 0 {
+			t.Errorf("%d bytes of files came for a snapshot that brought nothing", moved)
 		}
-		return p
 	})
-	c.up(lost)
-	c.awaitSame(lost)
-	c.tamperWith(nil)
-	c.nodes[lost].mu.Lock()
-	take := c.nodes[lost].handlers[peerlink.RaftEntries]
-	c.nodes[lost].mu.Unlock()
-	take(from, bytes.Clone(offer))
-	c.fill(75, 5)
-	c.awaitSame(lost)
-	if moved := c.tamperWith(nil); moved > 0 {
-		t.Errorf("%d bytes of files came for a snapshot that brought nothing", moved)
-	}
 }
 
 func isSnapshot(p []byte) bool {
@@ -389,28 +400,30 @@ func isSnapshot(p []byte) bool {
 
 // The member stays as it is, and fetches the files when there is room.
 func TestMemberWithFullDiskFetchesFilesLater(t *testing.T) {
-	c, lost := clusterWithLaggingMember(t, 0)
-	gave, times := make(chan struct{}, 100), make(chan time.Time, 100)
-	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if f, ok := pieceOf(k, p); ok && f.kind == fetchAbandoned {
-			times <- time.Now()
-			gave <- struct{}{}
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		gave, times := make(chan struct{}, 100), make(chan time.Time, 100)
+		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if f, ok := pieceOf(k, p); ok && f.kind == fetchAbandoned {
+				times <- time.Now()
+				gave <- struct{}{}
+			}
+			return p
+		})
+		c.full = lost
+		c.up(lost)
+		await(t, gave, "the member to give up")
+		if s := c.state(lost); s.Err != nil || s.HighWatermark != 5*batchRecords {
+			t.Errorf("the member is not as it was: %+v", s)
 		}
-		return p
+		await(t, gave, "the member to give up again")
+		gaveUp, again := <-times, <-times
+		if pause, least := again.Sub(gaveUp), c.nodes[lost].host.ticks(pauseTicks); pause < least*9/10 {
+			t.Errorf("it tried again within %v, want at least %v", pause, least)
+		}
+		c.nodes[lost].disk.set(false)
+		c.awaitSame(lost)
 	})
-	c.full = lost
-	c.up(lost)
-	await(t, first(gave), "the member to give up")
-	if s := c.state(lost); s.Err != nil || s.HighWatermark != 5*batchRecords {
-		t.Errorf("the member is not as it was: %+v", s)
-	}
-	await(t, first(gave), "the member to give up again")
-	gaveUp, again := <-times, <-times
-	if pause, least := again.Sub(gaveUp), c.nodes[lost].host.ticks(pauseTicks); pause < least*9/10 {
-		t.Errorf("it tried again within %v, want at least %v", pause, least)
-	}
-	c.nodes[lost].disk.set(false)
-	c.awaitSame(lost)
 }
 
 func TestHardStateAfterSnapshot(t *testing.T) {
@@ -426,12 +439,6 @@ func TestHardStateAfterSnapshot(t *testing.T) {
 			t.Errorf("%+v becomes %+v, want %+v", c.was, got, c.want)
 		}
 	}
-}
-
-func first(c chan struct{}) <-chan struct{} {
-	done := make(chan struct{})
-	go func() { <-c; close(done) }()
-	return done
 }
 
 // File transfers above maxFileTransfers wait, and the leader keeps their offers open.
@@ -451,63 +458,5 @@ func TestConcurrentFileTransfersAreLimited(t *testing.T) {
 	last.claimSlot()
 	if !last.running || last.state.Waits {
 		t.Error("the last one does not take the place that became free")
-	}
-}
-
-func TestFileFrameRoundTrip(t *testing.T) {
-	for _, f := range []fileFrame{
-		{kind: pieceRequest, id: clusterPartition, index: 9, file: 1 << 40, offset: 77, count: pieceBytes, bytes: []byte{}},
-		{kind: pieceData, id: clusterPartition, index: 9, file: 3, offset: 1 << 50, count: 3, bytes: []byte("abc")},
-		{kind: pieceRefused, id: msg.TopicPartition{Partition: -1}, bytes: []byte{}},
-	} {
-		sent := append(f.encode(), f.bytes...)
-		got, err := decodeFileFrame(sent)
-		if err != nil || !reflect.DeepEqual(*got, f) {
-			t.Errorf("%v\n got %+v\nwant %+v", err, got, f)
-		}
-		for i := range sent {
-			bad := bytes.Clone(sent)
-			bad[i] ^= 1
-			if _, err := decodeFileFrame(bad); err == nil {
-				t.Errorf("a change of byte %d goes unnoticed", i)
-			}
-		}
-	}
-	for name, f := range map[string]fileFrame{
-		"nothing known":        {kind: voteGivenUp + 1},
-		"nothing at all":       {},
-		"a count too large":    {kind: pieceRequest, count: pieceBytes + 1},
-		"bytes without reason": {kind: pieceRequest, count: 1, bytes: []byte{1}},
-		"too few bytes":        {kind: pieceData, count: 2, bytes: []byte{1}},
-	} {
-		if _, err := decodeFileFrame(append(f.encode(), f.bytes...)); err == nil {
-			t.Errorf("%s is taken", name)
-		}
-	}
-}
-
-func FuzzFileFrame(f *testing.F) {
-	f.Add((&fileFrame{kind: pieceData, id: clusterPartition, count: 0}).encode())
-	f.Fuzz(func(t *testing.T, p []byte) {
-		// The lists of a manifest grow by appending.
-		fuzzing.CheckMemory(t, 12*len(p)+2<<10, func() {
-			_, _ = decodeFileFrame(p)
-			_, _ = decodeSnapshot(p)
-		})
-	})
-}
-
-func TestSnapshotDataRoundTrip(t *testing.T) {
-	d := &snapshotData{request: 5, manifest: wal.Manifest{First: 8, PrevTerm: 1, Base: 3, Last: 7, Term: 1}}
-	got, err := decodeSnapshot(d.encode())
-	if err != nil || !reflect.DeepEqual(got, d) {
-		t.Errorf("%v: %+v", err, got)
-	}
-	newer := d.encode()
-	newer[0]++
-	for _, bad := range [][]byte{nil, newer, d.encode()[:20], binary.BigEndian.AppendUint64(d.encode(), 1)} {
-		if _, err := decodeSnapshot(bad); err == nil {
-			t.Errorf("%x is taken", bad)
-		}
 	}
 }
