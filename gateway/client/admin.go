@@ -22,7 +22,8 @@ type Admin interface {
 	Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error)
 	// Groups lists the consumer groups, sorted by name.
 	Groups(ctx context.Context) ([]string, error)
-	// Group describes a consumer group. It returns ErrUnknownGroup if the group does not exist.
+	// Group describes a consumer group. It returns ErrUnknownGroup if the group does not exist. It waits for a
+	// coordinator until the client's timeout.
 	Group(ctx context.Context, name string) (GroupInfo, error)
 	// DeleteGroup deletes a group and its committed offsets. The group must not have members.
 	DeleteGroup(ctx context.Context, name string) error

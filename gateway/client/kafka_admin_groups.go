@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,10 +21,14 @@ func (a *kafkaAdmin) Groups(ctx context.Context) ([]string, error) {
 func (a *kafkaAdmin) Group(ctx context.Context, name string) (GroupInfo, error) {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
-	operation := "describing group " + name
-	described, err := a.describeGroup(ctx, name)
+	info, err := awaitFailover(ctx, a, func() (GroupInfo, error) { return a.describeGroup(ctx, name) })
+	return info, wrapError("describing group "+name, err)
+}
+
+func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (GroupInfo, error) {
+	described, err := a.cl.DescribeGroups(ctx, name)
 	if err != nil {
-		return GroupInfo{}, wrapError(operation, err)
+		return GroupInfo{}, err
 	}
 	g := described[name]
 	info := GroupInfo{Name: name, State: g.State, Committed: map[TopicPartition]int64{}}
@@ -33,7 +36,7 @@ func (a *kafkaAdmin) Group(ctx context.Context, name string) (GroupInfo, error) 
 	case g.State == "Dead" || g.Err != nil:
 		// It is not a group of the classic protocol. It may be one of KIP-848's.
 		if info, err = a.describeConsumerGroup(ctx, name); err != nil {
-			return GroupInfo{}, wrapError(operation, err)
+			return GroupInfo{}, err
 		}
 	default:
 		for _, m := range g.Members {
@@ -42,7 +45,7 @@ func (a *kafkaAdmin) Group(ctx context.Context, name string) (GroupInfo, error) 
 	}
 	offsets, err := a.cl.FetchOffsets(ctx, name)
 	if err != nil {
-		return GroupInfo{}, wrapError(operation, err)
+		return GroupInfo{}, err
 	}
 	offsets.Each(func(o kadm.OffsetResponse) {
 		if o.Err == nil && o.At >= 0 {
@@ -51,22 +54,6 @@ func (a *kafkaAdmin) Group(ctx context.Context, name string) (GroupInfo, error) 
 	})
 	sort.Slice(info.Members, func(i, j int) bool { return info.Members[i].ID < info.Members[j].ID })
 	return info, nil
-}
-
-// describeGroup repeats the request while the group's coordinator can't be reached. franz-go returns that error at once, and
-// looks for another coordinator only when the cluster's metadata does not have the node any more.
-func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (kadm.DescribedGroups, error) {
-	for {
-		described, err := a.cl.DescribeGroups(ctx, name)
-		var response *kerr.Error
-		if err == nil || errors.As(err, &response) || ctx.Err() != nil {
-			return described, err
-		}
-		a.franz.ForceMetadataRefresh()
-		if a.cfg.sleep(ctx, metadataMinAge) != nil {
-			return described, err
-		}
-	}
 }
 
 func classicMemberInfo(m kadm.DescribedGroupMember) MemberInfo {
