@@ -57,6 +57,7 @@ func TestFewStepsRunTogether(t *testing.T) {
 func TestStepsWaitHoweverManyThereAre(t *testing.T) {
 	const limit, steps = 4, 100_000
 	g := newGoroutines(limit)
+	g.checking.Store(true) // no check raises the limit, however long scheduling takes
 	scheduled := make(chan int)
 	var running atomic.Int64
 	var wg sync.WaitGroup
@@ -68,8 +69,8 @@ func TestStepsWaitHoweverManyThereAre(t *testing.T) {
 			<-scheduled
 		})
 	}
-	if got := running.Load(); got > steps/10 { // each check allows a few more
-		t.Errorf("%d of %d steps ran together, want about %d", got, steps, limit)
+	if got := running.Load(); got > limit {
+		t.Errorf("%d of %d steps ran together, want at most %d", got, steps, limit)
 	}
 	close(scheduled)
 	wg.Wait()

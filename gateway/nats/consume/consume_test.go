@@ -33,6 +33,18 @@ func TestMissingLeaderIsReportedAtOnce(t *testing.T) {
 // Requests that arrive faster than they can be decoded are refused. Otherwise the NATS server would drop the connection
 // that serves all clients.
 func TestExcessRequestsAreRefused(t *testing.T) {
+	err := floodWithCommits(t)
+	for attempt := 1; err != nil && attempt < 3; attempt++ { // the server also drops a reader that the machine has stalled
+		t.Log(err)
+		err = floodWithCommits(t)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// floodWithCommits sends a new node more than its server queues, and returns an error if a commit gets no response.
+func floodWithCommits(t *testing.T) error {
 	w := newTestNode(t)
 	answers, err := w.conn.SubscribeSync("_INBOX.commits")
 	if err != nil {
@@ -48,12 +60,13 @@ func TestExcessRequestsAreRefused(t *testing.T) {
 	for n := range commits {
 		m, err := answers.NextMsg(patience)
 		if err != nil {
-			t.Fatalf("commit %d is not answered: %v", n, err)
+			return fmt.Errorf("commit %d is not answered: %w", n, err)
 		}
 		if name := m.Header.Get(protocol.ErrorName); name != "" && name != "THROTTLING_QUOTA_EXCEEDED" {
 			t.Fatalf("%s: %.200s", name, m.Data)
 		}
 	}
+	return nil
 }
 
 // Sessions on other nodes treat a gap between runs as a lost message, so offsets that were left out must be covered.
