@@ -9,8 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // consumer is a consumer that was created over HTTP.
@@ -91,7 +95,8 @@ func TestConsumersOfAStoppedNodeLeaveTheirGroup(t *testing.T) {
 	awaitTopic(t, c, "t", 1)
 	h := call(t, c.Node(1))
 	h.publish("t", 1, "1")
-	idle, waiting := call(t, c.Node(3)).consumer("g", "t"), call(t, c.Node(3)).consumer("g", "t")
+	stopping := c.Node(coordinatorOf(t, c, "g")%3 + 1) // a node waits only two seconds for a coordinator that moves
+	idle, waiting := call(t, stopping).consumer("g", "t"), call(t, stopping).consumer("g", "t")
 	idle.read(1)
 	go func() {
 		if a, err := http.Get(waiting.url + waiting.path + "/records?timeout=60000"); err == nil {
@@ -101,12 +106,30 @@ func TestConsumersOfAStoppedNodeLeaveTheirGroup(t *testing.T) {
 	for len(members(t, k, "g")) < 2 {
 		time.Sleep(50 * time.Millisecond)
 	}
-	if err := c.Node(3).Stop(); err != nil {
+	if err := stopping.Stop(); err != nil {
 		t.Error(err)
 	}
 	for until := time.Now().Add(30 * time.Second); len(members(t, k, "g")) > 0; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(until) { // less than a member's session timeout
 			t.Fatalf("got members %v, want none", members(t, k, "g"))
+		}
+	}
+}
+
+func coordinatorOf(t *testing.T, c *cluster.Cluster, group string) int32 {
+	t.Helper()
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	for late := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		found := kadm.NewClient(cl).FindGroupCoordinators(t.Context(), group)[group]
+		if found.Err == nil {
+			return found.NodeID
+		}
+		if time.Now().After(late) {
+			t.Fatalf("looking for the coordinator of %s: %v", group, found.Err)
 		}
 	}
 }
