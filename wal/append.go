@@ -119,6 +119,7 @@ func (l *Log) recordAppend(h *handle, frames []Frame) {
 	} else {
 		h.release()
 	}
+	l.copyAppended(frames)
 	before := l.tail.end
 	for _, f := range frames {
 		index := l.tail.last + 1
@@ -127,6 +128,7 @@ func (l *Log) recordAppend(h *handle, frames []Frame) {
 	}
 	l.tail.seg.verified.add(before, l.tail.end, l.store.opts.Now())
 	l.store.stats.appended.Add(l.tail.end - before)
+	l.unrequested += int(l.tail.end - before)
 	l.eviction.cached += l.tail.end - before
 	if len(l.tail.points)-l.sidecar.written >= minFlushPoints {
 		if err := l.sidecar.flush(l.tail.points, nil); err != nil {
@@ -142,6 +144,8 @@ func (l *Log) undoWrite(cause error) error {
 	if l.failed != nil {
 		return l.failed
 	}
+	l.dropCopy()
+	l.needsFileSync = true // or what is cut off could be back after a power failure, behind the next entries
 	l.store.closeTail(l.writer.detach())
 	err := cutFile(l.store.disk, l.tail.seg.path(), l.tail.end)
 	cause = fmt.Errorf("appending to %s: %w", l.name, cause)

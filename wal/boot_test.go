@@ -165,6 +165,7 @@ func TestVersion1JournalIsUpgraded(t *testing.T) {
 	l := openLog(t, s, "a-0")
 	l.SetOwner(Owner{Replica: 3})
 	syncLog(t, l, nil)
+	s.Close()
 	text, err = os.ReadFile(path)
 	if err != nil || string(text[:len(journalMagic)]) != journalMagic || l.HardState().Term != 5 {
 		t.Errorf("it begins with %q, %v; hard state %+v", text[:len(journalMagic)], err, l.HardState())

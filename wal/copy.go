@@ -73,7 +73,10 @@ func (c *LogCopy) Finish() error {
 	}
 	c.finished = true
 	c.from.waitForPreviousOwner(c.name)
-	err := c.from.resumeInstall(c.name)
+	err := c.from.syncer.failure() // the files may lack what only the commit log has
+	if err == nil {
+		err = c.from.resumeInstall(c.name)
+	}
 	if err == nil {
 		err = c.copyFiles(false)
 	}
@@ -237,7 +240,7 @@ func (c *LogCopy) putInPlace() error {
 			return err
 		}
 	}
-	return c.to.syncer.requestAndWait(&syncRequest{name: c.name}, syncRequest{
+	return c.to.syncer.requestAndWait(&logSyncs{name: c.name}, syncRequest{
 		state: known.state, hasState: known.hasState, owner: known.owner, hasOwner: known.owner != (Owner{}),
 		pos: known.recoveryPoint, hasPos: known.hasRecoveryPoint, replaced: known.hasRecoveryPoint,
 	})

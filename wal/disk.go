@@ -13,8 +13,11 @@ type Disk interface {
 	// SyncAll makes everything in the file system of dir durable. It returns ErrNoSyncAll if the result can't be
 	// trusted.
 	SyncAll(dir *os.File) error
-	// WriteAt is used to write the journal, sidecars, heads and states.
+	// WriteAt is used to write the journal, sidecars, heads and states, and to replay the commit log.
 	WriteAt(f *os.File, p []byte, off int64) (int, error)
+	// WriteDirect writes whole, aligned blocks of the commit log past the page cache, and makes them and the file's length durable.
+	// After an error or a power failure, each sector may be old or new.
+	WriteDirect(f *os.File, p []byte, off int64) error
 	// ReadAt is used to read segments.
 	ReadAt(f *os.File, p []byte, off int64) (int, error)
 	// Uncache drops f from the page cache, from byte from on, so that the next reads come from the device. It returns
@@ -37,6 +40,7 @@ type realDisk struct{}
 func (realDisk) Sync(f *os.File) error                                { return syncFile(f) }
 func (realDisk) SyncAll(dir *os.File) error                           { return syncFileSystem(dir) }
 func (realDisk) WriteAt(f *os.File, p []byte, off int64) (int, error) { return f.WriteAt(p, off) }
+func (realDisk) WriteDirect(f *os.File, p []byte, off int64) error    { return writeDirect(f, p, off) }
 func (realDisk) ReadAt(f *os.File, p []byte, off int64) (int, error)  { return readInSteps(f, p, off) }
 func (realDisk) Uncache(f *os.File, from int64) error                 { return uncache(f, from) }
 func (realDisk) Truncate(f *os.File, size int64) error                { return f.Truncate(size) }

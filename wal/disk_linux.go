@@ -33,6 +33,36 @@ func syncFile(f *os.File) error {
 	return nil
 }
 
+// openForReading opens a file whose reads don't update its access time. For a file that is being written, each read would.
+func openForReading(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NOATIME, 0)
+	if errors.Is(err, unix.EPERM) { // it has another owner
+		return os.Open(path)
+	}
+	return f, err
+}
+
+// openDirect opens or creates a file for writeDirect. Where the file system has no direct I/O, writes go through the page cache.
+func openDirect(path string) (*os.File, error) {
+	const flags = os.O_CREATE | os.O_RDWR | unix.O_DSYNC
+	f, err := os.OpenFile(path, flags|unix.O_DIRECT, 0o640)
+	if errors.Is(err, unix.EINVAL) {
+		return os.OpenFile(path, flags, 0o640)
+	}
+	return f, err
+}
+
+// writeDirect writes durably to a file that openDirect has returned.
+func writeDirect(f *os.File, p []byte, off int64) error {
+	_, err := f.WriteAt(p, off)
+	if errors.Is(err, unix.EINVAL) { // the device's blocks are larger, or the file system only accepts the flag
+		if _, err = unix.FcntlInt(f.Fd(), unix.F_SETFL, 0); err == nil {
+			_, err = f.WriteAt(p, off)
+		}
+	}
+	return err
+}
+
 // syncfsReports is set if syncfs returns write-back errors, which it does since Linux 5.8.
 var syncfsReports = kernelAtLeast(5, 8)
 
@@ -143,7 +173,7 @@ func prefetch(f *os.File, from, n int64) {
 	_ = unix.Fadvise(int(f.Fd()), from, n, unix.FADV_WILLNEED)
 }
 
-// evictPages has the kernel drop a file from the page cache, up to the byte end. It is only advice.
+// evictPages has the kernel drop a file from the page cache, up to the byte end, or all of it for 0. It is only advice.
 func evictPages(f *os.File, end int64) {
 	_ = unix.Fadvise(int(f.Fd()), 0, end, unix.FADV_DONTNEED)
 }

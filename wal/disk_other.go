@@ -15,6 +15,20 @@ var ErrNoSyncAll = errors.New("this system can't sync a whole file system at onc
 // syncFile uses os.File.Sync, which is F_FULLFSYNC on macOS.
 func syncFile(f *os.File) error { return f.Sync() }
 
+func openForReading(path string) (*os.File, error) { return os.Open(path) }
+
+func openDirect(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o640)
+}
+
+// writeDirect goes through the page cache.
+func writeDirect(f *os.File, p []byte, off int64) error {
+	if _, err := f.WriteAt(p, off); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
 func syncFileSystem(*os.File) error { return ErrNoSyncAll }
 
 // uncache always fails, since this system can't report what its page cache holds.

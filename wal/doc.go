@@ -1,5 +1,5 @@
 // Package wal is the log of one partition, built on tidwall/wal, and what the logs of a node share: the lock on the
-// data directory, the syncer, the journal, and the limits for memory and disk space.
+// data directory, the syncer, the commit log, the journal, and the limits for memory and disk space.
 //
 // It guarantees the following:
 //
@@ -15,6 +15,30 @@
 // Once raft has accepted a proposal, the partition's actor appends its frame here with one write (append.go) and asks
 // the syncer to make it durable (syncer.go). Readers fetch it with pread (read.go), or get its position in the file
 // (read_sections.go).
+//
+// # The commit log
+//
+// Syncing a file costs several writes of the disk, however few bytes it got. So small appends become durable in the commit log, one
+// file for all logs of the directory: a single direct write holds all that arrived during the previous one (commit.go). Its blocks
+// were written before, so the write changes no metadata of the file system. The segments get the same bytes through the page cache,
+// and are all that readers ever see. A paced checkpoint syncs them later, and frees that part of the commit log (checkpoint.go). After
+// a crash, the next start writes the appends to their segments again (replay.go).
+//
+//   - The commit log holds appended bytes only. Hard states, owners and closed logs stay in the journal, so replay can't roll a vote
+//     back. A request that has one of these or a new file syncs its files instead (sync_files.go). So does one whose log would have
+//     more than 128 KiB waiting for a response, and all do while the commit log is full, or has no room to grow.
+//   - A log is acknowledged only up to its first hole. Responses are in order per log, whichever way the requests took (log_syncs.go).
+//     After a write without a sync (SyncLater), the next request syncs the file.
+//   - A log's name and the names of its files are used again after a removal, an installation or a move. So each opening of a log gets
+//     a generation in the journal with its first change, which syncs the files. Replay skips appends of other generations.
+//   - Recovery points advance only by file syncs. Sealing, truncating and closing a log force that sync, and with them forks and moves.
+//   - A file keeps its descriptor until it is synced, since a new one may miss a write-back error. A shortage of descriptors syncs all
+//     files. After a failed sync, no part of the commit log is freed.
+//   - Replay comes after the installations and removals that a crash has interrupted, and before any log opens. It never writes to a
+//     file that a manifest lists, and replaces a file that has other names with a copy first.
+//   - Records that their logs have deleted don't stay in freed blocks: they are overwritten or erased within minutes (commitlog_erase.go).
+//   - One write is in flight at a time, and the journal records the last acknowledged one about once a second. A commit log that ends
+//     before that one, or has a gap, is corrupt and not torn. OpenStore then fails, since any log may lack acknowledged entries.
 //
 // # When verification is skipped
 //
@@ -41,6 +65,7 @@
 //	boot                 the kernel's boot in which the directory was last used (boot.go)
 //	journal              hard states, owners and recovery points of all logs, and what closed logs look like
 //	                     (journal_format.go, idle.go)
+//	commitlog            the last small appends of all logs (commitlog_format.go)
 //	ballast              reserved space that is freed when the disk is full (disk_space.go)
 //	trash/               removed logs that are being deleted (trash.go), and unfinished copies of others (copy.go)
 //	incoming/NAME/       the files received so far of a log that another replica sends (incoming.go)
@@ -58,6 +83,9 @@
 //
 // This is format 2. Format 1 had no manifests, and is upgraded by the next start: from then on, earlier releases refuse
 // the directory. Its logs are read as they are, and each gets a manifest when its files next change.
+//
+// While the commit log is in use, the format and the journal's version are 3, so releases that would not replay it reject the directory.
+// A clean stop syncs all files, removes the commit log's records from the journal, sets both back to 2, and deletes the commit log.
 //
 // # How tidwall/wal is used
 //
@@ -95,6 +123,7 @@
 //     that the device doesn't have, and later syncs succeed. So after an unclean stop, the journal and everything
 //     beyond a recovery point are read from the device (uncache.go). Some kernels can't read the lost blocks at all; then
 //     the file is copied from the page cache.
+//   - A direct write is durable when it has succeeded. Until then each of its sectors may be old or new, and no other one changes.
 //   - Allocated space reads as zeros until it is written.
 //   - After a power failure, any subset of the unsynced sectors may have been written. The file's length may be
 //     anything between the synced and the written length, with zeros or garbage in place of missing data.
@@ -110,6 +139,7 @@
 //
 // The journal holds a recovery point for each log, up to which the log was synced. It is written after that sync,
 // without a sync of its own, and is durable within about a second. So it may be outdated, but never claims too much.
+// Replay moves it to the end of the appends that follow it without a hole.
 //
 //   - A segment that the manifest lists isn't read. It was synced, and readers verify what they read.
 //   - Another segment below the recovery point isn't read if its sidecar has a summary that agrees with the file's length

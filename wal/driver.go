@@ -8,37 +8,10 @@ import "time"
 type Driver interface {
 	// After runs f after the duration d, unless stop is called before.
 	After(d time.Duration, f func()) (stop func())
-	// SyncTakes returns the duration of a sync cycle that starts now.
-	SyncTakes() time.Duration
-}
-
-// startCycle starts a cycle, unless one is in progress or nothing was requested.
-func (y *syncer) startCycle() {
-	c := &cycle{}
-	if y.current != nil || !y.takeRequests(c) {
-		return
-	}
-	y.current = c
-	y.driver.After(y.driver.SyncTakes(), func() {
-		if y.current == c {
-			y.finishCycle()
-		}
-	})
-}
-
-// finishCycle completes the current cycle and starts the next one.
-func (y *syncer) finishCycle() {
-	c := y.current
-	y.current = nil
-	y.runCycle(c)
-	y.startCycle()
-}
-
-// finishAllCycles completes all requested cycles immediately, because a caller is waiting.
-func (y *syncer) finishAllCycles() {
-	for y.current != nil {
-		y.finishCycle()
-	}
+	// SyncTakes returns the duration of a cycle that starts now, and syncs that many files and directories.
+	SyncTakes(files int) time.Duration
+	// WriteTakes returns the duration of a direct write that starts now.
+	WriteTakes(bytes int) time.Duration
 }
 
 // Abandon releases the directory as a killed process would, without writing or syncing anything. Only a store with a
@@ -61,6 +34,6 @@ func (s *Store) Abandon() {
 	}
 	s.journal.close()
 	s.files.closeAll()
-	s.syncer.root.Close()
+	s.syncer.abandon()
 	s.lock.Close()
 }

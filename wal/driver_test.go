@@ -12,7 +12,8 @@ type manualDriver struct {
 	times []time.Duration
 }
 
-func (d *manualDriver) SyncTakes() time.Duration { return 3 * time.Millisecond }
+func (d *manualDriver) SyncTakes(int) time.Duration  { return 3 * time.Millisecond }
+func (d *manualDriver) WriteTakes(int) time.Duration { return time.Millisecond }
 
 func (d *manualDriver) After(after time.Duration, f func()) func() {
 	i := len(d.due)

@@ -11,6 +11,9 @@ var (
 	// ErrVersion means that the data directory was written in an unknown format.
 	ErrVersion = errors.New("the data directory has a format that this version does not know: start it with the version that wrote it, " +
 		"or choose another directory with --data")
+	// ErrCommitLogCorrupt means that the commit log lacks appends that were acknowledged, and that the logs may lack them, too.
+	ErrCommitLogCorrupt = errors.New("the commit log is corrupt, so acknowledged records may be lost: restore the data directory from a " +
+		"copy, or run `troupe log repair` on it, after which its replicas fetch their logs from the others")
 	// ErrCompacted means that an index is before the log's first entry.
 	ErrCompacted = errors.New("the index is before the log's first entry")
 	// ErrOutOfRange means that an index is after the log's last entry.

@@ -59,6 +59,13 @@ func (d *faultyDisk) SyncAll(dir *os.File) error {
 	return d.realDisk.SyncAll(dir)
 }
 
+func (d *faultyDisk) WriteDirect(f *os.File, p []byte, off int64) error {
+	if err := d.realDisk.WriteDirect(f, p, off); err != nil {
+		return err
+	}
+	return d.Sync(f)
+}
+
 func (d *faultyDisk) fault(name string, write bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -111,6 +118,9 @@ func (d *faultyDisk) syncs() (names string, all int) {
 }
 
 func withDisk(d Disk) func(*Options) { return func(o *Options) { o.Disk = d } }
+
+// withoutCommitLog makes every request sync its files.
+func withoutCommitLog(o *Options) { o.CommitLogBytes = -1 }
 
 // breakTail closes the descriptor that tidwall/wal writes to, so that its next write fails.
 func breakTail(t *testing.T, l *Log) {

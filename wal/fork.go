@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -191,7 +190,7 @@ func (f *fork) cutEntry(file *os.File, e entry) error {
 	return nil
 }
 
-func entryOf(f Frame) []byte { return append(binary.AppendUvarint(nil, uint64(len(f))), f...) }
+func entryOf(f Frame) []byte { return appendEntry(nil, f) }
 
 // addFile adds a file of one entry, which ends before the offset next.
 func (f *fork) addFile(entry []byte, next int64) {

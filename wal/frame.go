@@ -159,6 +159,11 @@ func entryLength(p []byte) (size, n int, err error) {
 	return int(v), n, nil
 }
 
+// appendEntry appends a frame as it is stored in a segment.
+func appendEntry(buf []byte, f Frame) []byte {
+	return append(binary.AppendUvarint(buf, uint64(len(f))), f...)
+}
+
 func uvarintSize(v uint64) int {
 	n := 1
 	for ; v >= 0x80; v >>= 7 {

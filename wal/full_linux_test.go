@@ -113,3 +113,58 @@ func TestDropHeadWorksOnFullDisk(t *testing.T) {
 		return err == nil && free > 64<<10
 	})
 }
+
+// openDrivenStore opens a store on the real disk whose checkpoints run when the test says so.
+func openDrivenStore(t *testing.T, dir string, commitLogBytes int64) (*Store, *queueDriver) {
+	t.Helper()
+	d := &queueDriver{}
+	return openStore(t, dir, withDisk(realDisk{}), func(o *Options) {
+		o.Driver, o.Reserve, o.CommitLogBytes, o.Fatal = d, 1<<20, commitLogBytes, nil
+	}), d
+}
+
+// writeDriven appends a frame, and returns the result of its sync.
+func writeDriven(t *testing.T, d *queueDriver, l *Log, f Frame) error {
+	t.Helper()
+	appendTo(t, l, f)
+	result := errNoResponse
+	l.Sync(nil, func(err error) { result = err })
+	d.drain(commitEvent, syncEvent, pauseEvent)
+	return result
+}
+
+func TestCommitLogIsReplayedOnFullDisk(t *testing.T) {
+	dir := smallDisk(t)
+	data, others := filepath.Join(dir, "data"), filepath.Join(dir, "others")
+	s, d := openDrivenStore(t, data, 8<<20)
+	l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 93))
+	write := func(entries int) {
+		for range entries {
+			if err := writeDriven(t, d, l, w.add(rng, 2000)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	write(50)
+	known, _ := s.journal.lookup("a-0")
+	if known.recoveryPoint.last > 10 {
+		t.Fatalf("got %d synced entries, want most of the 50 only in the commit log", known.recoveryPoint.last)
+	}
+	s.Abandon()
+	if err := os.Truncate(segmentPath(l.dir, 1), known.recoveryPoint.pos); err != nil { // as after a power failure
+		t.Fatal(err)
+	}
+	fillDisk(others)
+
+	s, d = openDrivenStore(t, data, 8<<20)
+	l = openLog(t, s, "a-0")
+	w.checkLog(t, l)
+	if s.Stats().BallastHeld {
+		t.Error("nothing was left, but the ballast is there")
+	}
+	write(200)
+	if got := s.Stats().CommitWrites; got < 150 {
+		t.Errorf("got %d writes of the commit log for 200 appends, want at least 150", got)
+	}
+	w.checkLog(t, l)
+}

@@ -50,6 +50,7 @@ func (l *Log) CloseIdle(c *ClosedLog) error {
 	closing := l.writer.detach()
 	l.store.runInBackground(func() { l.store.closeTail(closing) })
 	l.forgetFiles()
+	l.store.syncer.syncDirty(l.syncs, false) // before the next owner can wait for it
 	number := l.store.markClosed(l.name)
 	l.closedLog = c
 	l.requestSync(nil, false, func(error) {
@@ -63,6 +64,7 @@ func (l *Log) CloseFiles() {
 	if l.closed {
 		return
 	}
+	l.store.syncer.syncDirty(l.syncs, false)
 	closing := l.writer.detach()
 	l.store.runInBackground(func() { l.store.closeTail(closing) })
 	l.forgetFiles()

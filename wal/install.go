@@ -181,7 +181,7 @@ func (s *Store) waitForPreviousOwner(name string) {
 	<-done
 	s.syncer.promoteDelayed()
 	// An error is permanent, so the next user of the syncer gets it.
-	_ = s.syncer.requestAndWait(&syncRequest{name: name}, syncRequest{})
+	_ = s.syncer.requestAndWait(&logSyncs{name: name}, syncRequest{})
 }
 
 func (s *Store) setInstallUnfinished(name string, unfinished bool) {
@@ -203,7 +203,7 @@ func (s *Store) resumeInstall(name string) error {
 		return nil
 	}
 	trashed, err := s.finishInstall(name, func(i install) error {
-		return s.syncer.requestAndWait(&syncRequest{name: name}, syncRequest{state: i.state, hasState: true, pos: i.end, hasPos: true,
+		return s.syncer.requestAndWait(&logSyncs{name: name}, syncRequest{state: i.state, hasState: true, pos: i.end, hasPos: true,
 			replaced: true})
 	})
 	if err != nil {
@@ -271,6 +271,7 @@ func (s *Store) finishInstalls() error {
 			continue
 		}
 		if _, err := s.finishInstall(name, func(i install) error {
+			s.journal.endGeneration(name)
 			s.journal.addState(name, i.state)
 			s.journal.addRecoveryPoint(name, i.end)
 			return s.journal.rewrite(s.opts.Dir)

@@ -116,7 +116,7 @@ func killedInstall(t *testing.T, dir string, m Manifest, hs HardState, n int) bo
 	disk := newCrashingDisk(-1)
 	s := openStore(t, dir, withDisk(disk), func(o *Options) { o.Fatal = func(error) {} })
 	defer func() { disk.left.Store(0); s.Close() }()
-	waitFor(t, func() bool { return s.syncer.requestAndWait(&syncRequest{name: "p"}, syncRequest{}) == nil })
+	waitFor(t, func() bool { return s.syncer.requestAndWait(&logSyncs{name: "p"}, syncRequest{}) == nil })
 	disk.left.Store(int64(n))
 	err := s.Install("p", m, hs)
 	if err != nil && !errors.Is(err, errDead) {
@@ -257,7 +257,7 @@ func TestInstalledLogIgnoresOldOwnersBackgroundWork(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.syncer.promoteDelayed()
-	if err := s.syncer.requestAndWait(&syncRequest{name: "p"}, syncRequest{}); err != nil {
+	if err := s.syncer.requestAndWait(&logSyncs{name: "p"}, syncRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	if k, _ := s.journal.lookup("p"); k.recoveryPoint != o.end() {

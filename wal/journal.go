@@ -20,6 +20,7 @@ import (
 type journal struct {
 	disk  Disk
 	path  string
+	magic string
 	space *diskSpace
 	now   func() time.Time
 
@@ -34,6 +35,8 @@ type journal struct {
 	unsyncedSince time.Time // when the first unsynced record was written
 	liveSize      int64     // size after the last rewrite
 	buf           []byte
+	// removals are the records of the logs that were removed since the last write that succeeded.
+	removals []byte
 }
 
 // minJournalGrowth is how much the journal may grow beyond four times its live size.
@@ -42,7 +45,7 @@ const minJournalGrowth = 4 << 20
 // openJournal reads the journal in f, or starts an empty one. A torn end is cut off; damage before that is an error.
 func openJournal(d Disk, f *os.File, space *diskSpace) (*journal, error) {
 	path := f.Name()
-	j := &journal{disk: d, path: path, space: space, now: time.Now, entries: newJournalEntries(), file: f}
+	j := &journal{disk: d, path: path, magic: journalMagic, space: space, now: time.Now, entries: newJournalEntries(), file: f}
 	text, err := os.ReadFile(path)
 	if err == nil {
 		err = j.load(text)
@@ -61,8 +64,10 @@ func (j *journal) load(text []byte) error {
 	}
 	switch string(text[:len(journalMagic)]) {
 	case journalMagic:
+	case commitLogJournalMagic:
+		j.magic = commitLogJournalMagic
 	case oldJournalMagic:
-		if err := j.upgrade(); err != nil {
+		if err := j.setMagic(journalMagic); err != nil {
 			return err
 		}
 	default:
@@ -97,11 +102,12 @@ func (j *journal) writeEmpty() error {
 	return j.disk.Sync(j.file)
 }
 
-// upgrade marks the journal as one that may contain records which the previous version doesn't know.
-func (j *journal) upgrade() error {
-	if _, err := j.disk.WriteAt(j.file, []byte(journalMagic), 0); err != nil {
+// setMagic marks the journal as one that may contain records which earlier versions don't know.
+func (j *journal) setMagic(magic string) error {
+	if _, err := j.disk.WriteAt(j.file, []byte(magic), 0); err != nil {
 		return err
 	}
+	j.magic = magic
 	return j.disk.Sync(j.file)
 }
 
@@ -172,6 +178,7 @@ func (j *journal) forget(name string) {
 	defer j.mu.Unlock()
 	if e := j.entries.byName[name]; e != nil && e.written {
 		j.buf = appendForget(j.buf, e.id)
+		j.removals = appendForget(appendName(j.removals, e.id, name), e.id) // the file may lack the name, too
 		j.mustSync = true
 	}
 	j.entries.remove(name)
@@ -251,10 +258,10 @@ func (j *journal) write() error {
 		if !j.hasUnsynced() {
 			j.unsyncedSince = j.now()
 		}
-		j.size += int64(len(buf))
+		j.size, j.removals = j.size+int64(len(buf)), nil
 		return nil
 	}
-	j.buf, j.mustSync = j.appendEntries(j.buf), true
+	j.buf, j.mustSync = j.appendEntries(append(j.buf, j.removals...)), true
 	for _, e := range j.entries.byName {
 		e.written = true
 	}
@@ -277,7 +284,7 @@ func (j *journal) rewrite(dir string) error {
 		return fmt.Errorf("reopening the journal %s: %w", j.path, err)
 	}
 	j.file.Close()
-	j.file, j.buf = f, j.buf[:0]
+	j.file, j.buf, j.removals = f, j.buf[:0], nil
 	for _, e := range j.entries.byName {
 		e.written = true
 	}
@@ -296,7 +303,7 @@ func (j *journal) replaced() bool {
 
 // compact returns the shortest journal with the same content.
 func (j *journal) compact() []byte {
-	buf := j.appendEntries([]byte(journalMagic))
+	buf := j.appendEntries([]byte(j.magic))
 	return appendDurable(buf, int64(len(buf)))
 }
 
@@ -307,6 +314,9 @@ func (j *journal) appendEntries(buf []byte) []byte {
 		names = append(names, name)
 	}
 	sort.Strings(names)
+	if j.entries.commit.salt != 0 {
+		buf = appendCommitMark(buf, j.entries.commit)
+	}
 	for _, name := range names {
 		e := j.entries.byName[name]
 		buf = appendName(buf, e.id, name)
@@ -319,6 +329,9 @@ func (j *journal) appendEntries(buf []byte) []byte {
 		if e.hasRecoveryPoint {
 			at := len(buf)
 			buf = finishRecord(appendPosition(startRecord(buf, recordSynced), e.id, e.recoveryPoint), at)
+		}
+		if e.generation != 0 {
+			buf = appendGeneration(buf, e.id, e.generation)
 		}
 		if e.hasClosed {
 			buf = appendClosed(buf, e.id, e.closed)
@@ -335,6 +348,9 @@ func (j *journal) hasUnsynced() bool { return j.durable < j.size }
 func (j *journal) syncDue() bool {
 	return j.hasUnsynced() && (j.mustSync || j.now().Sub(j.unsyncedSince) >= maxSyncDelay)
 }
+
+// syncWithNextCycle makes syncDue report all records that were added so far.
+func (j *journal) syncWithNextCycle() { j.mustSync = j.mustSync || j.hasUnsynced() || len(j.buf) > 0 }
 
 // markSynced records that the whole file was synced. Records that could not be written remain to be written.
 func (j *journal) markSynced() { j.durable, j.mustSync = j.size, len(j.buf) > 0 }

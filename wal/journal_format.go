@@ -9,8 +9,8 @@ import (
 
 // The journal is one append-only file for all logs of a node:
 //
-//	 0  16  "TROUPE-JOURNAL 2"; version 1 had no records of type 6
-//	16      records; those of type 7 only exist in directories of format 2
+//	 0  16  "TROUPE-JOURNAL 2"; version 1 had no records of type 6, and only version 3 has those of types 8 and 9
+//	16      records; those of type 7 don't exist in directories of format 1
 //
 // A record is
 //
@@ -29,14 +29,18 @@ import (
 //	6 owner     id 4, replica 8, flags 1  flag 1: appended to without syncs; flag 2: acknowledged entries may be missing;
 //	                                      flag 4: the log was on a disk that is gone
 //	7 closed    id 4, then the fields of a ClosedLog in their order, 8 each; without them, the log was written since
+//	8 generation  id 4, generation 8      of the log's appends in the commit log
+//	9 commit log  the fields of a commitMark in their order, 8 each; another salt ends all generations
 const (
-	recordName    = 1
-	recordState   = 2
-	recordSynced  = 3
-	recordForget  = 4
-	recordDurable = 5
-	recordOwner   = 6
-	recordClosed  = 7
+	recordName       = 1
+	recordState      = 2
+	recordSynced     = 3
+	recordForget     = 4
+	recordDurable    = 5
+	recordOwner      = 6
+	recordClosed     = 7
+	recordGeneration = 8
+	recordCommitMark = 9
 
 	recordHeader = 9
 	durableSize  = recordHeader + 8
@@ -45,6 +49,8 @@ const (
 const (
 	journalMagic    = "TROUPE-JOURNAL 2"
 	oldJournalMagic = "TROUPE-JOURNAL 1"
+	// commitLogJournalMagic is that of a journal whose commit log may have to be replayed.
+	commitLogJournalMagic = "TROUPE-JOURNAL 3"
 )
 
 // position is a place in a log, after one of its entries.
@@ -89,6 +95,29 @@ func appendOwner(buf []byte, id uint32, o Owner) []byte {
 	at := len(buf)
 	buf = binary.BigEndian.AppendUint32(startRecord(buf, recordOwner), id)
 	return finishRecord(append(binary.BigEndian.AppendUint64(buf, o.Replica), o.flags()), at)
+}
+
+func appendGeneration(buf []byte, id uint32, generation uint64) []byte {
+	at := len(buf)
+	buf = binary.BigEndian.AppendUint32(startRecord(buf, recordGeneration), id)
+	return finishRecord(binary.BigEndian.AppendUint64(buf, generation), at)
+}
+
+// commitMarkSize is the size of an encoded commitMark.
+const commitMarkSize = 4 * 8
+
+func appendCommitMark(buf []byte, m commitMark) []byte {
+	at := len(buf)
+	buf = startRecord(buf, recordCommitMark)
+	for _, v := range []uint64{m.salt, m.first, uint64(m.offset), m.last} {
+		buf = binary.BigEndian.AppendUint64(buf, v)
+	}
+	return finishRecord(buf, at)
+}
+
+func decodeCommitMark(p []byte) commitMark {
+	at := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
+	return commitMark{salt: at(0), first: at(1), offset: int64(at(2)), last: at(3)}
 }
 
 // closedLogSize is the size of an encoded ClosedLog.
@@ -154,6 +183,9 @@ func (k *journalEntries) replay(kind byte, p []byte) error {
 		return k.replayRecoveryPoints(p)
 	case kind == recordDurable && len(p) == 8:
 		return nil
+	case kind == recordCommitMark && len(p) == commitMarkSize:
+		k.setCommitMark(decodeCommitMark(p))
+		return nil
 	case len(p) < 4:
 		return fmt.Errorf("a record of type %d has %d bytes", kind, len(p))
 	}
@@ -175,6 +207,8 @@ func (k *journalEntries) replay(kind byte, p []byte) error {
 		e.closed, e.hasClosed = nil, true
 	case kind == recordClosed && len(p) == closedLogSize:
 		e.closed, e.hasClosed = decodeClosedLog(p), true
+	case kind == recordGeneration && len(p) == 8:
+		e.generation = binary.BigEndian.Uint64(p)
 	case kind == recordForget && len(p) == 0:
 		k.remove(e.name)
 	default:
@@ -210,6 +244,7 @@ type journalEntry struct {
 	recoveryPoint position
 	owner         Owner
 	closed        *ClosedLog // nil if the log was written since it was last closed
+	generation    uint64     // 0 if the commit log has nothing for the log
 	id            uint32
 	openings      uint32 // how often this process has opened the log
 
@@ -225,6 +260,7 @@ type journalEntries struct {
 	byName map[string]*journalEntry
 	byID   map[uint32]*journalEntry // only while the journal is read, nil after that
 	lastID uint32
+	commit commitMark
 }
 
 func newJournalEntries() journalEntries {

@@ -18,6 +18,7 @@ const (
 	formatFile    = "format"
 	cleanFile     = "clean"
 	journalFile   = "journal"
+	commitLogFile = "commitlog"
 	ballastFile   = "ballast"
 	partitionsDir = "partitions"
 	trashDir      = "trash"
@@ -43,6 +44,9 @@ const (
 const (
 	formatText    = "troupe log format 2\n"
 	oldFormatText = "troupe log format 1\n"
+	// commitLogFormatText is there while the commit log is in use. Releases that don't know it show it in their error.
+	commitLogFormatText = "troupe log format 3: in use, or not stopped cleanly. To go back to an earlier release, start and stop " +
+		"the node with the release that ran last\n"
 )
 
 // segmentName is tidwall/wal's name for a file. It appends to the one with the greatest number.
@@ -93,7 +97,7 @@ func checkFormat(d Disk, dir string) error {
 	if err != nil {
 		return err
 	}
-	if string(text) != formatText && string(text) != oldFormatText {
+	if !slices.Contains([]string{formatText, oldFormatText, commitLogFormatText}, string(text)) {
 		return fmt.Errorf("%s contains %q, and this version requires %q: %w", path, text, formatText, ErrVersion)
 	}
 	return nil
@@ -102,12 +106,20 @@ func checkFormat(d Disk, dir string) error {
 // upgradeFormat changes the format file of a directory in the old format, so that earlier releases refuse it from now on.
 // Its logs are read as they are. Each gets a manifest when its files next change.
 func (s *Store) upgradeFormat() error {
-	path := filepath.Join(s.opts.Dir, formatFile)
-	text, err := os.ReadFile(path)
-	if err != nil || string(text) == formatText {
+	text, err := os.ReadFile(filepath.Join(s.opts.Dir, formatFile))
+	if err != nil || string(text) != oldFormatText {
 		return err
 	}
-	return replaceFile(s.disk, path, []byte(formatText), s.opts.Dir)
+	return s.setFormat(formatText)
+}
+
+// setFormat changes the format file, durably.
+func (s *Store) setFormat(format string) error {
+	path := filepath.Join(s.opts.Dir, formatFile)
+	if text, err := os.ReadFile(path); err != nil || string(text) == format {
+		return err
+	}
+	return replaceFile(s.disk, path, []byte(format), s.opts.Dir)
 }
 
 // hasCleanMark reports whether the last process stopped cleanly.

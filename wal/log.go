@@ -35,14 +35,17 @@ type Log struct {
 
 	state         HardState
 	owner         Owner
-	ownerChanged  bool        // the owner was set since the last request to sync
-	unsyncedTail  *handle     // the tail's file, if it was written since the last request to sync
-	dirChanged    bool        // files were created since the last request to sync
-	sealedSome    bool        // segments were sealed, and the manifest doesn't list them yet
-	closedLog     *ClosedLog  // set by CloseIdle
-	opening       uint32      // journalEntry.openings when the log was opened
-	unsyncedFiles []*handle   // other files that the next request has to sync
-	pending       syncRequest // guarded by the syncer's mutex
+	ownerChanged  bool       // the owner was set since the last request to sync
+	unsyncedTail  *handle    // the tail's file, if it was written since the last request to sync
+	dirChanged    bool       // files were created since the last request to sync
+	sealedSome    bool       // segments were sealed, and the manifest doesn't list them yet
+	closedLog     *ClosedLog // set by CloseIdle
+	opening       uint32     // journalEntry.openings when the log was opened
+	unsyncedFiles []*handle  // other files that the next request has to sync
+	copied        *[]byte    // the entries appended since the last request to sync, for the commit log; or nil
+	unrequested   int        // bytes that were appended since the last request to sync
+	needsFileSync bool       // the commit log alone can't make everything durable that the next request covers
+	syncs         *logSyncs
 	states        stateFiles
 	offers        offers
 
@@ -135,15 +138,26 @@ func (l *Log) OnDamage(f func(Damage)) {
 }
 
 // Sync requests that everything appended so far, and hs unless it is nil, becomes durable. It doesn't block. done is
-// called on the syncer's goroutine, in the order of the requests. A failed sync is permanent: all later ones fail, too.
-func (l *Log) Sync(hs *HardState, done func(error)) { l.requestSync(hs, false, done) }
+// called on one of the syncer's goroutines, in the order of the log's requests, and must not block or call the log's methods. A failed
+// sync is permanent: all later ones fail, too.
+func (l *Log) Sync(hs *HardState, done func(error)) {
+	if hs != nil || done == nil || !l.commitAppended(done) {
+		l.requestSync(hs, false, done)
+	}
+}
 
 // SyncLater is like Sync, but without a callback, and may take about a second. It is for write.caching and commit
 // hints.
 func (l *Log) SyncLater(hs *HardState) { l.requestSync(hs, true, nil) }
 
+// requestSync has the log's files and the journal synced.
 func (l *Log) requestSync(hs *HardState, later bool, done func(error)) {
-	var more syncRequest
+	l.dropCopy()
+	// The next request must not overtake this one, which it could without a waiter to queue behind. And the recovery point has to reach
+	// each file by a sync: replay advances it only within one.
+	l.needsFileSync = done == nil || l.tail.end == 0
+	more := syncRequest{appended: l.unrequested}
+	l.unrequested = 0
 	if hs != nil {
 		l.state = *hs
 		more.state, more.hasState = *hs, true
@@ -168,7 +182,7 @@ func (l *Log) requestSync(hs *HardState, later bool, done func(error)) {
 	if l.sealedSome && done != nil {
 		l.sealedSome, done = false, l.listSealed(done)
 	}
-	if l.store.syncer.request(&l.pending, more, later, done) {
+	if l.store.syncer.request(l.syncs, more, later, done) {
 		l.unsyncedFiles, l.dirChanged, l.ownerChanged = l.unsyncedFiles[:0], false, false
 	}
 }
@@ -183,9 +197,7 @@ func (l *Log) position() position {
 func (l *Log) makeDurable() error {
 	answer := make(chan error, 1)
 	l.Sync(nil, func(err error) { answer <- err })
-	if y := l.store.syncer; y.driver != nil {
-		y.finishAllCycles()
-	}
+	l.store.syncer.finishDriven()
 	return <-answer
 }
 
@@ -204,6 +216,7 @@ func (l *Log) Close() error {
 			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not write the index of the tail; the next start scans more")
 		}
 	}
+	l.store.syncer.syncDirty(l.syncs, true)
 	l.SyncLater(nil)
 	closing := l.writer.detach()
 	l.store.runInBackground(func() { l.store.closeTail(closing) })

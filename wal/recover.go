@@ -22,8 +22,7 @@ type recovery struct {
 // recoverLog recovers the log with that name, or creates it.
 func recoverLog(s *Store, name string) (*Log, error) {
 	dir := filepath.Join(s.opts.Dir, partitionsDir, name)
-	l := &Log{store: s, name: name, dir: dir}
-	l.pending.name = name
+	l := &Log{store: s, name: name, dir: dir, syncs: &logSyncs{name: name}}
 	l.writer = tailWriter{store: s, dir: dir}
 	l.states.log = l
 	l.damage = &damageList{log: func(d Damage) {

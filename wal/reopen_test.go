@@ -11,7 +11,7 @@ import (
 func syncEverything(t testing.TB, s *Store) {
 	t.Helper()
 	s.syncer.promoteDelayed()
-	if err := s.syncer.requestAndWait(&syncRequest{name: "nobody"}, syncRequest{}); err != nil {
+	if err := s.syncer.requestAndWait(&logSyncs{name: "nobody"}, syncRequest{}); err != nil {
 		t.Fatal(err)
 	}
 }

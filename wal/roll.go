@@ -37,6 +37,7 @@ func (l *Log) sealTail() {
 		l.unsyncedFiles = append(l.unsyncedFiles, l.unsyncedTail)
 		l.unsyncedTail = nil
 	}
+	l.store.syncer.syncDirty(l.syncs, false) // manifests, compaction and forks need a sealed file to be durable itself
 	sp := l.tail.span
 	sp.seg.sum.Store(l.tail.checksum())
 	sp.points, sp.recent = nil, nil

@@ -7,31 +7,36 @@ import (
 
 // Stats are a store's metrics. Totals count from when the store was opened.
 type Stats struct {
-	Cycles        int64         // sync cycles that have synced something
-	SyncCalls     int64         // system calls in these cycles
-	SyncedLogs    int64         // logs synced by these cycles; divided by Cycles, the average number of logs per sync
-	SyncTime      time.Duration // total duration of these cycles
-	SlowestSync   time.Duration
-	Pauses        int64 // cycles that have waited for more requests
-	Writes        int64 // system calls that appended to logs
-	AppendedBytes int64
-	ReadBytes     int64 // read from files or the page cache
-	SentBytes     int64 // returned to readers as sections
-	Evictions     int64 // times that a part of a file was dropped from the page cache
-	Recoveries    int64
-	RecoveryTime  time.Duration
-	DirtyLogs     int // logs that wait for the next cycle
-	OpenTails     int
-	ReadFiles     int // descriptors kept open for readers
-	LentBuffers   int
-	TailBytes     int64 // held in memory by tails; 0 if buffers are lent
-	BallastHeld   bool
+	Cycles          int64         // sync cycles that have synced something
+	SyncCalls       int64         // system calls in these cycles
+	SyncedLogs      int64         // logs synced by these cycles; divided by Cycles, the average number of logs per sync
+	SyncTime        time.Duration // total duration of these cycles
+	SlowestSync     time.Duration
+	CommitWrites    int64 // cycles that have written the commit log instead of syncing files
+	CommitBytes     int64 // written by these
+	CommitFallbacks int64 // cycles that have synced files because the commit log had no room
+	Checkpoints     int64
+	CommitLogSize   int64
+	Writes          int64 // system calls that appended to logs
+	AppendedBytes   int64
+	ReadBytes       int64 // read from files or the page cache
+	SentBytes       int64 // returned to readers as sections
+	Evictions       int64 // times that a part of a file was dropped from the page cache
+	Recoveries      int64
+	RecoveryTime    time.Duration
+	DirtyLogs       int // logs that wait for the next cycle
+	OpenTails       int
+	ReadFiles       int // descriptors kept open for readers
+	LentBuffers     int
+	TailBytes       int64 // held in memory by tails; 0 if buffers are lent
+	BallastHeld     bool
 }
 
 type counters struct {
-	cycles, syncCalls, syncedLogs, syncNanos, slowest atomic.Int64
-	writes, appended, read, sent                      atomic.Int64
-	pauses, evictions, recoveries, recoveryNanos      atomic.Int64
+	cycles, syncCalls, syncedLogs, syncNanos, slowest       atomic.Int64
+	writes, appended, read, sent                            atomic.Int64
+	evictions, recoveries, recoveryNanos                    atomic.Int64
+	commitWrites, commitBytes, commitFallbacks, checkpoints atomic.Int64
 }
 
 func (c *counters) countSync(took time.Duration, logs int) {
@@ -46,6 +51,13 @@ func (c *counters) countSync(took time.Duration, logs int) {
 	}
 }
 
+func (c *counters) countCommit(took time.Duration, requests int, bytes int64) {
+	c.countSync(took, requests)
+	c.syncCalls.Add(1)
+	c.commitWrites.Add(1)
+	c.commitBytes.Add(bytes)
+}
+
 func (c *counters) countRecovery(took time.Duration) {
 	c.recoveries.Add(1)
 	c.recoveryNanos.Add(int64(took))
@@ -56,8 +68,10 @@ func (s *Store) Stats() Stats {
 	c := &s.stats
 	st := Stats{
 		Cycles: c.cycles.Load(), SyncCalls: c.syncCalls.Load(), SyncedLogs: c.syncedLogs.Load(),
-		SyncTime: time.Duration(c.syncNanos.Load()), SlowestSync: time.Duration(c.slowest.Load()), Pauses: c.pauses.Load(),
-		Writes: c.writes.Load(), AppendedBytes: c.appended.Load(), ReadBytes: c.read.Load(), SentBytes: c.sent.Load(),
+		SyncTime: time.Duration(c.syncNanos.Load()), SlowestSync: time.Duration(c.slowest.Load()),
+		CommitWrites: c.commitWrites.Load(), CommitBytes: c.commitBytes.Load(), CommitFallbacks: c.commitFallbacks.Load(),
+		Checkpoints: c.checkpoints.Load(),
+		Writes:      c.writes.Load(), AppendedBytes: c.appended.Load(), ReadBytes: c.read.Load(), SentBytes: c.sent.Load(),
 		Evictions: c.evictions.Load(), Recoveries: c.recoveries.Load(), RecoveryTime: time.Duration(c.recoveryNanos.Load()),
 		ReadFiles: s.files.count(), LentBuffers: len(s.loans.slots),
 	}
@@ -65,7 +79,10 @@ func (s *Store) Stats() Stats {
 	st.OpenTails, st.TailBytes = len(s.tails.open), s.tails.heldBytes()
 	s.tails.mu.Unlock()
 	s.syncer.mu.Lock()
-	st.DirtyLogs = len(s.syncer.urgent) + len(s.syncer.delayed)
+	st.DirtyLogs = len(s.syncer.urgent) + len(s.syncer.delayed) + len(s.syncer.nextCommit.tickets)
+	if log := s.syncer.commitLog; log != nil {
+		st.CommitLogSize = log.ring.size
+	}
 	s.syncer.mu.Unlock()
 	s.space.mu.Lock()
 	st.BallastHeld = s.space.hasBallast
@@ -80,7 +97,11 @@ func (s *Stats) Add(o Stats) {
 	s.SyncedLogs += o.SyncedLogs
 	s.SyncTime += o.SyncTime
 	s.SlowestSync = max(s.SlowestSync, o.SlowestSync)
-	s.Pauses += o.Pauses
+	s.CommitWrites += o.CommitWrites
+	s.CommitBytes += o.CommitBytes
+	s.CommitFallbacks += o.CommitFallbacks
+	s.Checkpoints += o.Checkpoints
+	s.CommitLogSize += o.CommitLogSize
 	s.Writes += o.Writes
 	s.AppendedBytes += o.AppendedBytes
 	s.ReadBytes += o.ReadBytes

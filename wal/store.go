@@ -19,6 +19,9 @@ type Options struct {
 	TailMemory int64
 	// SegmentBytes is the size at which a new segment is started. Default 64 MiB.
 	SegmentBytes int64
+	// CommitLogBytes is the size to which the commit log may grow, at least MinCommitLogBytes. Default: 256 MiB or 2% of the disk,
+	// whichever is less. If it is negative, there is no commit log, and every request syncs its files.
+	CommitLogBytes int64
 	// Stores is the number of stores in this process. They share the files that it may open. Default 1.
 	Stores int
 	// Reserve is the disk space that producers may not use, in bytes. Default: 256 MiB or 5% of the disk, whichever is
@@ -150,7 +153,8 @@ func (s *Store) start() (err error) {
 	if s.journal, err = s.openJournal(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{s.upgradeFormat, s.checkBoot, s.removeCleanMark, s.finishInstalls, s.emptyTrash, s.startSyncer} {
+	for _, step := range []func() error{s.upgradeFormat, s.checkBoot, s.removeCleanMark, s.finishInstalls, s.emptyTrash,
+		s.replayCommitLog, s.startSyncer} {
 		if err := step(); err != nil {
 			s.journal.close()
 			return err
@@ -171,8 +175,14 @@ func (s *Store) flushPageCache() {
 	}
 }
 
-func (s *Store) startSyncer() (err error) {
-	s.syncer, err = startSyncer(s)
+func (s *Store) startSyncer() error {
+	c, err := s.beginCommitLog()
+	if err != nil {
+		return err
+	}
+	if s.syncer, err = startSyncer(s, c); err != nil && c != nil {
+		c.file.Close()
+	}
 	return err
 }
 
@@ -228,7 +238,10 @@ func (s *Store) Open(name string) (*Log, error) {
 	s.opening <- struct{}{}
 	began := time.Now()
 	var l *Log
-	err := s.resumeInstall(name)
+	err := s.syncer.failure() // recovery would cut off what only the commit log has
+	if err == nil {
+		err = s.resumeInstall(name)
+	}
 	if err == nil {
 		l, err = recoverLog(s, name)
 	}
@@ -302,7 +315,10 @@ func (s *Store) Close() error {
 	s.deleter.close()
 	err := s.syncer.stop()
 	if err == nil {
-		err = s.journal.rewrite(s.opts.Dir)
+		err = s.endCommitLog()
+		if outOfSpace(err) && s.syncer.failure() == nil && s.space.releaseBallast() {
+			err = s.endCommitLog()
+		}
 	}
 	s.journal.close()
 	s.files.closeAll()

@@ -25,11 +25,11 @@ func TestDirectoryHasOneOwner(t *testing.T) {
 func TestOtherFormatVersionIsRefused(t *testing.T) {
 	for what, spoil := range map[string]func(dir string) error{
 		"another version": func(dir string) error {
-			return os.WriteFile(filepath.Join(dir, formatFile), []byte("troupe log format 3\n"), 0o640)
+			return os.WriteFile(filepath.Join(dir, formatFile), []byte("troupe log format 4\n"), 0o640)
 		},
 		"no version": func(dir string) error { return os.Remove(filepath.Join(dir, formatFile)) },
 		"another journal": func(dir string) error {
-			return os.WriteFile(filepath.Join(dir, journalFile), []byte("TROUPE-JOURNAL 3"), 0o640)
+			return os.WriteFile(filepath.Join(dir, journalFile), []byte("TROUPE-JOURNAL 4"), 0o640)
 		},
 	} {
 		dir := t.TempDir()

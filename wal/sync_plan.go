@@ -16,6 +16,7 @@ type syncPlan struct {
 	syncAllCost        time.Duration // recent cost of syncing the file system
 	syncFileCost       time.Duration // recent cost per file when syncing many files
 	syncAllUnsupported bool          // the file system can't be synced as a whole
+	inOrder            bool          // a store with a Driver starts no goroutines, so that its runs can be repeated
 }
 
 const (
@@ -27,9 +28,10 @@ const (
 	initialSyncFileCost = 100 * time.Microsecond
 )
 
-// sync makes files durable. It reports whether the whole file system was synced.
-func (p *syncPlan) sync(d Disk, root *os.File, files []*os.File, stats *counters) (whole bool, err error) {
-	if p.prefersSyncAll(len(files)) {
+// sync makes files durable. It reports whether the whole file system was synced, which it isn't if that would also write back more
+// other files, which wait for a checkpoint.
+func (p *syncPlan) sync(d Disk, root *os.File, files []*os.File, others int, stats *counters) (whole bool, err error) {
+	if others <= len(files) && p.prefersSyncAll(len(files)) {
 		began := time.Now()
 		err := d.SyncAll(root)
 		if !errors.Is(err, ErrNoSyncAll) {
@@ -41,7 +43,13 @@ func (p *syncPlan) sync(d Disk, root *os.File, files []*os.File, stats *counters
 	}
 	began := time.Now()
 	stats.syncCalls.Add(int64(len(files)))
-	err = syncEach(d, files)
+	if p.inOrder {
+		for _, f := range files {
+			err = errors.Join(err, d.Sync(f))
+		}
+	} else {
+		err = syncEach(d, files)
+	}
 	if len(files) >= minSyncAllFiles {
 		p.syncFileCost = average(p.syncFileCost, time.Since(began)/time.Duration(len(files)))
 		p.syncAllCost -= p.syncAllCost / 32 // so that syncing the file system is tried again at some point

@@ -215,7 +215,7 @@ func TestLastRecoveryPointBecomesDurable(t *testing.T) {
 // The recovery point on disk never claims more than was synced, and is at most one cycle behind.
 func TestRecoveryPointNeverExceedsSyncedData(t *testing.T) {
 	dir := t.TempDir()
-	s := openStore(t, dir)
+	s := openStore(t, dir, withoutCommitLog)
 	l := openLog(t, s, "a-0")
 	for i := range int64(5) {
 		appendTo(t, l, recordsFrame(1, i, 1, 1, nil))
@@ -244,7 +244,7 @@ func TestSyncPlanAvoidsExpensiveFileSystemSync(t *testing.T) {
 	}
 	tries := 0
 	for ; !p.prefersSyncAll(minSyncAllFiles) && tries < 2000; tries++ {
-		if _, err := p.sync(realDisk{}, nil, files, &counters{}); err != nil {
+		if _, err := p.sync(realDisk{}, nil, files, 0, &counters{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -256,7 +256,7 @@ func TestSyncPlanAvoidsExpensiveFileSystemSync(t *testing.T) {
 // A cycle syncs the journal if it has new hard states, removals, or recovery points that were moved back.
 func TestJournalIsSyncedOnlyForRequiredRecords(t *testing.T) {
 	d := &faultyDisk{}
-	s := openStore(t, t.TempDir(), withDisk(d))
+	s := openStore(t, t.TempDir(), withDisk(d), withoutCommitLog)
 	s.syncer.plan.syncAllUnsupported = true // so that each file is synced individually
 	l := openLog(t, s, "a-0")
 	syncLog(t, l, nil)
@@ -339,5 +339,21 @@ func BenchmarkSyncFiles(b *testing.B) {
 				}
 			})
 		}
+	}
+}
+
+func TestStoreWithDriverSyncsFilesInOrder(t *testing.T) {
+	r := startedRig(t, MinCommitLogBytes, 6)
+	r.sync(r.logs[0], nil) // the others share the next cycle
+	var want []string
+	for _, l := range r.logs {
+		r.append(l, 100)
+		r.sync(l, r.vote(l))
+		want = append(want, "sync "+l.name+"/"+segmentName(1))
+	}
+	r.ops = nil
+	r.settle()
+	if got := strings.Join(r.ops, ", "); !strings.Contains(got, strings.Join(want, ", ")) {
+		t.Errorf("got the operations %s, want %q among them", got, want)
 	}
 }

@@ -202,7 +202,7 @@ func (ts *tailWriters) limitOpen(s *Store) {
 			return // a driver can't sync before this returns
 		}
 		if !promoted {
-			s.syncer.promoteDelayed() // with write.caching, syncs would wait for up to a second
+			s.syncer.syncEverything() // these would wait for a checkpoint, or with write.caching for up to a second
 			promoted = true
 		}
 		time.Sleep(time.Millisecond)

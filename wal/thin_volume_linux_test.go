@@ -159,6 +159,47 @@ func TestFailedSyncMarksCachedLogAsIncomplete(t *testing.T) {
 	}
 }
 
+// The blocks of the commit log were written before, so it acknowledges appends for which the volume has no room in their segment.
+func TestCommittedRecordsSurviveFailedCheckpoint(t *testing.T) {
+	for name, limit := range map[string]int64{"the commit log has its size": 1 << 20, "it can't grow": 16 << 20} {
+		t.Run(name, func(t *testing.T) {
+			v := newThinVolume(t)
+			dir := filepath.Join(v.data, "data")
+			s, d := openDrivenStore(t, dir, limit)
+			l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 18))
+			for s.Stats().CommitLogSize < 1<<20 {
+				if err := writeDriven(t, d, l, w.add(rng, 20_000)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for d.run(tickEvent) {
+				d.drain(syncEvent, pauseEvent)
+			}
+			v.refuse()
+			synced, acked := w.last(), w.last()
+			for acked < 1000 && writeDriven(t, d, l, w.add(rng, 20_000)) == nil {
+				acked++
+			}
+			if err := s.Close(); err == nil || acked == synced {
+				t.Fatalf("got %d acknowledged entries on the full volume, and the stop %v; want some, and an error", acked-synced, err)
+			}
+			v.accept()
+
+			for range 2 {
+				s, _ = failingStore(t, dir)
+				if l = openLog(t, s, "a-0"); l.LastIndex() < acked || len(l.Damage()) > 0 {
+					t.Fatalf("got %d entries and the damage %v, want at least %d and none", l.LastIndex(), l.Damage(), acked)
+				}
+				w.firstFrames(l.LastIndex()).checkLog(t, l)
+				if err := s.Close(); err != nil {
+					t.Fatal(err)
+				}
+				v.dropCaches()
+			}
+		})
+	}
+}
+
 // mapAll keeps a file's pages in the page cache until release is called.
 func mapAll(t *testing.T, path string) (release func()) {
 	t.Helper()

@@ -147,7 +147,8 @@ func (l *Log) moveBackRecoveryPoint(back position) error {
 		more.files = append(more.files, l.unsyncedTail)
 	}
 	l.unsyncedFiles, l.unsyncedTail = nil, nil
-	return l.store.syncer.requestAndWait(&l.pending, more)
+	l.dropCopy()
+	return l.store.syncer.requestAndWait(l.syncs, more)
 }
 
 // removeTruncated deletes segments that were truncated as a whole. Readers must not find them from now on.

@@ -29,11 +29,19 @@ func (s *Store) uncacheFile(f *os.File, from int64) (*os.File, error) {
 		Msg("can't drop this file from the page cache, so it is copied: otherwise, data that a failed sync has lost would seem to " +
 			"be stored")
 	path := f.Name()
-	if err := replaceWithCopy(s.disk, f); err != nil {
+	if f, err = s.reopenAsCopy(f); err != nil {
 		return f, fmt.Errorf("copying %s, which may have lost data in a failed sync: %w", path, err)
 	}
+	return f, nil
+}
+
+// reopenAsCopy replaces f with a copy, and returns that.
+func (s *Store) reopenAsCopy(f *os.File) (*os.File, error) {
+	if err := replaceWithCopy(s.disk, f); err != nil {
+		return f, err
+	}
 	f.Close()
-	return os.OpenFile(path, os.O_RDWR, 0)
+	return os.OpenFile(f.Name(), os.O_RDWR, 0)
 }
 
 // replaceWithCopy replaces f with a copy, durably.
@@ -80,9 +88,8 @@ func (f diskFile) WriteAt(p []byte, off int64) (int, error) { return f.disk.Writ
 // the device doesn't have what the last process wrote, a log that has acknowledged entries without syncs (write.caching)
 // has lost data: for it, a failed sync is like a power failure.
 func (r *recovery) uncacheSegment(f *os.File, from, end int64) (*os.File, error) {
-	written := r.checksumOf(f, from, end)
-	f, err := r.store.uncacheFile(f, from)
-	if err != nil || r.checksumOf(f, from, end) == written {
+	f, lost, err := r.store.uncacheAndCompare(f, from, end)
+	if err != nil || !lost {
 		return f, err
 	}
 	r.store.log.Warn().Str("log", r.name).Str("file", f.Name()).Int64("from", from).
@@ -93,9 +100,16 @@ func (r *recovery) uncacheSegment(f *os.File, from, end int64) (*os.File, error)
 	return f, nil
 }
 
+// uncacheAndCompare is uncacheFile, and reports whether the device lacks what the page cache had up to the byte end.
+func (s *Store) uncacheAndCompare(f *os.File, from, end int64) (_ *os.File, lost bool, err error) {
+	written := s.checksumOf(f, from, end)
+	f, err = s.uncacheFile(f, from)
+	return f, err == nil && s.checksumOf(f, from, end) != written, err
+}
+
 // checksumOf returns the checksum of the readable part of the file between two bytes.
-func (r *recovery) checksumOf(f *os.File, from, end int64) uint32 {
+func (s *Store) checksumOf(f *os.File, from, end int64) uint32 {
 	sum := crc32.New(castagnoli)
-	_, _ = io.Copy(sum, io.NewSectionReader(diskFile{r.store.disk, f}, from, end-from))
+	_, _ = io.Copy(sum, io.NewSectionReader(diskFile{s.disk, f}, from, end-from))
 	return sum.Sum32()
 }

@@ -25,9 +25,11 @@ var replicatedLimits = []struct {
 	produce cost
 }{
 	{"batches of 1000 records", 1000,
-		cost{allocations: 340, allocatedBytes: 19_500, logWrites: 3.75, logBytes: 413_000, otherWrites: 4, syncs: 3.75, reads: 0.25}},
+		cost{allocations: 340, allocatedBytes: 19_500, logWrites: 3.75, logBytes: 413_000, otherWrites: 4, syncs: 3.75, fileSyncs: 3.75,
+			reads: 0.25}},
 	{"single records", 1,
-		cost{allocations: 325, allocatedBytes: 18_000, logWrites: 3.75, logBytes: 800, otherWrites: 4, syncs: 3.75, reads: 0.25}},
+		cost{allocations: 325, allocatedBytes: 18_000, logWrites: 3.75, logBytes: 800, otherWrites: 0.5, syncs: 3.75, fileSyncs: 0.5,
+			reads: 0.25}},
 }
 
 func TestCostOfReplicationIsLimited(t *testing.T) {

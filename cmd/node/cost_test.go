@@ -33,12 +33,14 @@ const (
 	logBytes
 	otherWrites
 	syncs
+	fileSyncs
 	reads
 )
 
 var costNames = [...]string{
 	allocations: "allocations", allocatedBytes: "allocated bytes", logWrites: "writes to the log", logBytes: "bytes written to the log",
-	otherWrites: "writes to other files", syncs: "synced files", reads: "reads from files",
+	otherWrites: "writes to other files", syncs: "syncs and writes of the commit log", fileSyncs: "synced files",
+	reads: "reads from files",
 }
 
 // costLimits holds the maximum cost of one request, about 25 % above what was measured. After a change that is worth its
@@ -49,11 +51,15 @@ var costLimits = []struct {
 	produce, fetch cost
 }{
 	{"batches of 100 records", 100,
-		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 13800, otherWrites: 1.25, syncs: 1.25, reads: 0.25},
-		cost{allocations: 12.5, allocatedBytes: 1240, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, reads: 1.25}},
+		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 13800, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
+			reads: 0.25},
+		cost{allocations: 12.5, allocatedBytes: 1240, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
+			reads: 1.25}},
 	{"single records", 1,
-		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 265, otherWrites: 1.25, syncs: 1.25, reads: 0.25},
-		cost{allocations: 12.5, allocatedBytes: 1240, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, reads: 1.25}},
+		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 265, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
+			reads: 0.25},
+		cost{allocations: 12.5, allocatedBytes: 1240, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
+			reads: 1.25}},
 }
 
 // What happens once a second, or only on a busy machine, makes some rounds more expensive. So the lowest cost counts.
@@ -92,6 +98,29 @@ func TestCostOfRequestsIsLimited(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRequestToManyPartitionsSyncsNoFile(t *testing.T) {
+	const partitions = 50
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	m := newCostMeter()
+	node := m.start(t, options(t, t.TempDir()))
+	req := newProduceRequest(createTopic(t, node, "orders", partitions), 1).(*kmsg.ProduceRequest)
+	for p := req.Topics[0].Partitions[0]; p.Partition < partitions-1; {
+		p.Partition++
+		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+	}
+	m.connect(t, node)
+	var produced kmsg.ProduceResponse
+	got := m.measure(t, req, &produced)
+	for _, p := range produced.Topics[0].Partitions {
+		if p.ErrorCode != 0 {
+			t.Fatalf("partition %d: got error %d, want none", p.Partition, p.ErrorCode)
+		}
+	}
+	// How many appends share a write of the commit log depends on the machine. A checkpoint syncs each file once in a round at most.
+	checkCost(t, "Produce", got, cost{allocations: 8 * partitions, allocatedBytes: 1200 * partitions, logWrites: 1.25 * partitions,
+		logBytes: 265 * partitions, otherWrites: 2, syncs: 1.25 * partitions, fileSyncs: 2, reads: 0.25}, partitions)
 }
 
 // checkCost compares the cost of one request with its limits.
@@ -213,7 +242,7 @@ func (m *costMeter) total() cost {
 	return cost{
 		allocations: float64(m.memory.Mallocs), allocatedBytes: float64(m.memory.TotalAlloc),
 		logWrites: float64(s.Writes), logBytes: float64(s.AppendedBytes), otherWrites: float64(m.disk.writes.Load()),
-		syncs: float64(s.SyncCalls), reads: float64(m.disk.reads.Load()),
+		syncs: float64(s.SyncCalls), fileSyncs: float64(s.SyncCalls - s.CommitWrites), reads: float64(m.disk.reads.Load()),
 	}
 }
 

@@ -22,7 +22,7 @@ func (n *Node) openStore(dir string, failed func(error)) (*wal.Store, error) {
 	count := 1 + len(n.o.OtherDirs)
 	store, err := wal.OpenStore(wal.Options{
 		Dir: dir, TailMemory: n.o.TailMemory / int64(count), SegmentBytes: n.o.SegmentBytes, Reserve: n.o.Reserve, Stores: count,
-		Log: n.log, Now: n.o.Clock.Now, Fatal: failed, Disk: n.o.Disk, Boot: n.o.Boot,
+		Log: n.log, Now: n.o.Clock.Now, Fatal: failed, Disk: n.o.Disk, Boot: n.o.Boot, CommitLogBytes: n.o.CommitLogBytes,
 	})
 	if err != nil {
 		return nil, openError(dir, err)

@@ -25,17 +25,29 @@ import (
 	"github.com/troupe/troupe/wal"
 )
 
-// failingDisk is the real disk, on which syncs below one directory can fail.
+// failingDisk is the real disk, on which syncs and direct writes below one directory can fail.
 type failingDisk struct {
 	wal.Disk
 	broken atomic.Pointer[string]
 }
 
+func (d *failingDisk) fails(f *os.File) bool {
+	dir := d.broken.Load()
+	return dir != nil && strings.HasPrefix(f.Name(), *dir)
+}
+
 func (d *failingDisk) Sync(f *os.File) error {
-	if dir := d.broken.Load(); dir != nil && strings.HasPrefix(f.Name(), *dir) {
+	if d.fails(f) {
 		return syscall.EIO
 	}
 	return d.Disk.Sync(f)
+}
+
+func (d *failingDisk) WriteDirect(f *os.File, p []byte, off int64) error {
+	if d.fails(f) {
+		return syscall.EIO
+	}
+	return d.Disk.WriteDirect(f, p, off)
 }
 
 func (d *failingDisk) SyncAll(*os.File) error { return wal.ErrNoSyncAll }

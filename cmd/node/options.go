@@ -98,10 +98,11 @@ type Options struct {
 
 	// Memory is the maximum memory of the process in bytes, 0 if unknown. If it is small, budgets are reduced.
 	Memory int64
-	// TailMemory, SegmentBytes and Reserve are passed to the store (wal.Options). 0 means a default.
-	TailMemory   int64
-	SegmentBytes int64
-	Reserve      int64
+	// TailMemory, SegmentBytes, CommitLogBytes and Reserve are passed to the store (wal.Options). 0 means a default.
+	TailMemory     int64
+	CommitLogBytes int64
+	SegmentBytes   int64
+	Reserve        int64
 	// LeaderTimeout is how long Start waits until all partitions of this node have a leader; 0 means 30 s. Partitions
 	// without one by then, because of damage for example, are logged, and the others are served.
 	LeaderTimeout time.Duration

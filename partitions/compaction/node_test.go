@@ -46,6 +46,13 @@ func (d *killableDisk) WriteAt(f *os.File, p []byte, off int64) (int, error) {
 	return d.Disk.WriteAt(f, p, off)
 }
 
+func (d *killableDisk) WriteDirect(f *os.File, p []byte, off int64) error {
+	if err := d.step(); err != nil {
+		return err
+	}
+	return d.Disk.WriteDirect(f, p, off)
+}
+
 func (d *killableDisk) Rename(from, to string) error {
 	if err := d.step(); err != nil {
 		return err
@@ -53,8 +60,12 @@ func (d *killableDisk) Rename(from, to string) error {
 	return d.Disk.Rename(from, to)
 }
 
-// Space leaves no room for the ballast, which would cost time.
-func (d *killableDisk) Space(string) (free, total int64, err error) { return 9 << 20, 1 << 30, nil }
+const reserve = 8 << 20
+
+// Space leaves room for the commit log, but none for the ballast, which would cost time.
+func (d *killableDisk) Space(string) (free, total int64, err error) {
+	return reserve + 2<<20, 1 << 30, nil
+}
 
 // node is a store with one log. It can be killed and started again.
 type node struct {
@@ -84,7 +95,8 @@ func memoryDir(t testing.TB) string {
 func (n *node) open() {
 	n.disk = &killableDisk{Disk: wal.RealDisk()}
 	n.disk.left.Store(-1)
-	s, err := wal.OpenStore(wal.Options{Dir: n.dir, Disk: n.disk, Log: zerolog.Nop(), Now: func() time.Time { return time.UnixMilli(1) }})
+	s, err := wal.OpenStore(wal.Options{Dir: n.dir, Disk: n.disk, Log: zerolog.Nop(), Reserve: reserve,
+		CommitLogBytes: wal.MinCommitLogBytes, Now: func() time.Time { return time.UnixMilli(1) }})
 	if err == nil {
 		n.store = s
 		n.log, err = s.Open("p")

@@ -296,7 +296,8 @@ func TestFailedMoveIsNotCompleted(t *testing.T) {
 // inlineDriver runs all work of a store on the caller's goroutine. What a store delays waits until it is closed.
 type inlineDriver struct{}
 
-func (inlineDriver) SyncTakes() time.Duration { return 0 }
+func (inlineDriver) SyncTakes(int) time.Duration  { return 0 }
+func (inlineDriver) WriteTakes(int) time.Duration { return 0 }
 
 func (inlineDriver) After(d time.Duration, f func()) (stop func()) {
 	if d == 0 {

@@ -56,7 +56,8 @@ func (d *disk) set(f func()) {
 	f()
 }
 
-func (d *disk) Sync(f *os.File) error {
+// enterSync runs the hooks of a sync or a direct write, and returns its fault.
+func (d *disk) enterSync(f *os.File) error {
 	d.change()
 	d.mu.Lock()
 	before := d.beforeSync
@@ -64,10 +65,21 @@ func (d *disk) Sync(f *os.File) error {
 	if before != nil {
 		before(f.Name())
 	}
-	if err := d.fault(f); err != nil {
+	return d.fault(f)
+}
+
+func (d *disk) Sync(f *os.File) error {
+	if err := d.enterSync(f); err != nil {
 		return err
 	}
 	return d.Disk.Sync(f)
+}
+
+func (d *disk) WriteDirect(f *os.File, p []byte, at int64) error {
+	if err := d.enterSync(f); err != nil {
+		return err
+	}
+	return d.Disk.WriteDirect(f, p, at)
 }
 
 func (d *disk) SyncAll(*os.File) error { return wal.ErrNoSyncAll } // each file is synced

@@ -36,7 +36,7 @@ func TestDirectoryOfAnotherNodeOrVersionIsRefused(t *testing.T) {
 	n.Kill()
 	for file, change := range map[string]struct{ old, new, why string }{
 		"node.json": {`"version":`, `"version":9`, "use a newer version of troupe"},
-		"format":    {"format 2", "format 9", "has a format that this version does not know"},
+		"format":    {"format ", "format 9", "has a format that this version does not know"},
 	} {
 		path := filepath.Join(n.Dir, file)
 		text, err := os.ReadFile(path)

@@ -35,6 +35,11 @@ func (d *disk) SyncAll(dir *os.File) error {
 	return d.sync(dir, func() error { return d.Disk.SyncAll(dir) })
 }
 
+// WriteDirect implements wal.Disk.
+func (d *disk) WriteDirect(f *os.File, p []byte, off int64) error {
+	return d.sync(f, func() error { return d.Disk.WriteDirect(f, p, off) })
+}
+
 // Space implements wal.Disk.
 func (d *disk) Space(dir string) (free, total int64, err error) {
 	free, total, err = d.Disk.Space(dir)

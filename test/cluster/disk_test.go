@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/wal"
 )
 
 // A node whose disk is full refuses records or loses its leaderships, and follows again when there is room. Partitions
@@ -81,6 +82,7 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 		return err == nil && last.Size() >= 256<<10
 	})
 	rotten.Kill()
+	replayCommitLog(t, rotten) // else the start would write the corrupt byte again
 	all := segments(t, rotten)
 	for _, file := range all[len(all)-2:] { // a sealed file, and the last one
 		rotten.Rot(file)
@@ -96,6 +98,18 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 	c.Node(1).Kill()
 	work.mustContinue("one of the others has left")
 	work.stopAndVerify()
+}
+
+// replayCommitLog moves what the commit log of a killed node holds into its segments. No log is opened, so no index is written.
+func replayCommitLog(t testing.TB, n *Node) {
+	t.Helper()
+	store, err := wal.OpenStore(wal.Options{Dir: n.Dir})
+	if err == nil {
+		err = store.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // segments returns the segment files of the node's longest log, in order.

@@ -201,7 +201,8 @@ func (n *Node) tell(what string) {
 }
 
 // Rot flips every bit of the byte in the middle of a file, not counting the zeros that are allocated at its end. The node must
-// be stopped. The file's name is relative to the node's directory.
+// be stopped. The file's name is relative to the node's directory. After a kill, the next start restores recent records from the
+// commit log, so stop the node cleanly if they are to stay corrupt.
 func (n *Node) Rot(file string) {
 	n.t.Helper()
 	if n.Up() {

@@ -89,11 +89,11 @@ func (c *Cluster) bears(without *node, least int) bool {
 	return true
 }
 
-// mended removes damage from the list whose files no longer exist.
+// mended removes damage from the list whose files no longer exist, or were overwritten there.
 func (c *Cluster) mended() {
 	c.rotten = slices.DeleteFunc(c.rotten, func(r rot) bool {
 		if r.lasts() {
-			return false
+			return r.overwritten()
 		}
 		c.sometimes(repaired)
 		return true

@@ -49,6 +49,7 @@ type Cluster struct {
 	scripts []*script
 	txns    *transactions // nil if there are none
 	tables  []*table
+	lone    *disk // of the lone store, or nil
 	checks  checks
 	// static are the nodes' static broker configs.
 	static map[string]string
@@ -146,7 +147,7 @@ func open(opts ...Option) (*Cluster, error) {
 	c.static = groupConfigs(c.stream(streamGroups - 1))
 	c.static["log.cleaner.backoff.ms"] = "1000"
 	c.steps = actors.NewDeterministic(o.seed)
-	if c.knobs = drawKnobs(c.random); o.knobs != nil {
+	if c.knobs = drawKnobs(o.seed, c.random); o.knobs != nil {
 		c.knobs = *o.knobs
 	}
 	c.restore, cryptorand.Reader = cryptorand.Reader, c.bytes(streamRaft)
@@ -178,10 +179,20 @@ func (c *Cluster) Close() {
 	if c.guests != nil {
 		c.guests.leave()
 	}
-	for _, n := range c.nodes {
-		n.disk.unmount()
+	for _, d := range c.disks() {
+		d.unmount()
 	}
 	running.Store(false)
+}
+
+func (c *Cluster) disks() (all []*disk) {
+	for _, n := range c.nodes {
+		all = append(all, n.disk)
+	}
+	if c.lone != nil {
+		all = append(all, c.lone)
+	}
+	return all
 }
 
 // stream returns an independent random stream.

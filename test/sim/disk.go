@@ -29,9 +29,11 @@ type disk struct {
 	ledger *ledger
 	real   *realStore
 	boots  int
+	// promised is up to which index the store has reported each open log as durable (check_durable.go).
+	promised map[string]uint64
 	// life is the process that has the disk open.
 	life *life
-	// slow is added to the duration of each sync.
+	// slow is added to the duration of each sync and direct write.
 	slow time.Duration
 	// full means that there is no space for producers, failing that all writes fail.
 	full, failing bool
@@ -53,7 +55,7 @@ func newDisk(c *Cluster, of msg.NodeID) *disk {
 	stream := streamDisks + uint64(of) - 1
 	return &disk{
 		cluster: c, directory: directory(of, 0), raftID: uint64(of), random: c.stream(stream), bytes: c.bytes(stream),
-		logs: map[string]*memLog{},
+		logs: map[string]*memLog{}, promised: map[string]uint64{},
 	}
 }
 
@@ -99,12 +101,20 @@ func (d *disk) names() []string {
 // never is the duration of a sync on a disk that hangs.
 const never = 1000 * time.Hour
 
+// writeTakes returns how long a direct write takes from now. It does not wait for syncs, so either may end first.
+func (d *disk) writeTakes() time.Duration {
+	if d.hangs {
+		return never
+	}
+	return 200*time.Microsecond + time.Duration(d.random.ExpFloat64()*float64(800*time.Microsecond)) + d.slow
+}
+
 // syncTakes returns how long the next sync takes from now. It waits for earlier ones.
 func (d *disk) syncTakes() time.Duration {
 	if d.hangs {
 		return never
 	}
-	took := 200*time.Microsecond + time.Duration(d.random.ExpFloat64()*float64(800*time.Microsecond)) + d.slow
+	took := d.writeTakes()
 	now := d.cluster.Now()
 	busy := d.free - now
 	if busy < 2*took {
@@ -130,15 +140,16 @@ func (d *disk) crash(power bool) {
 }
 
 // syncFails reports whether the sync that has just ended has failed. The first failure ends the process, as the store
-// tells the node to stop, and what the kernel had not written yet is lost.
+// tells the node to stop, and what the kernel had not written yet is lost. With real files the machine may keep running, so that
+// the page cache hides the loss.
 func (d *disk) syncFails() bool {
 	if d.treacherous && !d.broken {
 		d.broken = true
-		life := d.life
+		life, power := d.life, d.ledger == nil || d.random.IntN(2) == 0
 		d.cluster.trace.line(d.cluster.Now(), "node %d: a sync fails", life.node.id)
 		d.cluster.clock.AfterFunc(time.Millisecond, func() {
 			if life == life.node.life {
-				d.cluster.end(int(life.node.id), true)
+				d.cluster.end(int(life.node.id), power)
 			}
 		})
 	}

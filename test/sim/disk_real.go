@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -14,8 +15,9 @@ import (
 // realStore is the product's own store, in a ledger's directory.
 type realStore struct {
 	*wal.Store
-	disk *disk
-	open map[string]*realLog
+	disk   *disk
+	driver *driver
+	open   map[string]*realLog
 }
 
 var _ inside.Store = (*realStore)(nil)
@@ -27,6 +29,9 @@ type realLog struct {
 	name string
 	// durable is how far the log was synced.
 	durable reach
+	// requests and responses count those of Sync.
+	requests, responses int
+	closed              bool
 }
 
 var _ partitions.Log = (*realLog)(nil)
@@ -36,32 +41,56 @@ func (d *disk) mount(p *process) (inside.Store, partitions.FileLinks, error) {
 	if !d.cluster.knobs.files {
 		return d, nil, nil
 	}
-	var err error
-	if d.ledger == nil {
-		if d.ledger, err = newLedger(d); err != nil {
-			return nil, nil, err
-		}
+	failed := func(error) {
+		d.treacherous = true // a failed direct write ends the process, too
+		d.syncFails()
 	}
-	store, err := wal.OpenStore(wal.Options{
-		Dir: d.ledger.dir, TailMemory: 4 << 20, Log: zerolog.Nop(), Now: p.clock.Now, Fatal: func(error) { d.syncFails() },
-		Boot: fmt.Sprint("boot ", d.boots), Disk: d.ledger, Driver: driver{p.life},
-	})
-	if err != nil {
+	if err := d.openStore(p.clock.Now, failed); err != nil {
 		return nil, nil, err
 	}
-	d.real = &realStore{store, d, map[string]*realLog{}}
 	return d.real, p.relay, nil
+}
+
+// openStore opens the product's store for the process d.life.
+func (d *disk) openStore(now func() time.Time, failed func(error)) (err error) {
+	if d.ledger == nil {
+		if d.ledger, err = newLedger(d); err != nil {
+			return err
+		}
+	}
+	driver := &driver{disk: d, life: d.life}
+	store, err := wal.OpenStore(wal.Options{
+		Dir: d.ledger.dir, TailMemory: 4 << 20, CommitLogBytes: d.cluster.knobs.commitLog, Log: zerolog.Nop(), Now: now,
+		Boot: fmt.Sprint("boot ", d.boots), Disk: d.ledger, Driver: driver,
+		Fatal: func(err error) {
+			if !driver.life.dead {
+				failed(err)
+			}
+		},
+	})
+	if err == nil {
+		d.real = &realStore{Store: store, disk: d, driver: driver, open: map[string]*realLog{}}
+	}
+	return err
 }
 
 // crashReal applies the end of the process, and after a power loss removes what was not synced.
 func (d *disk) crashReal(power bool) {
+	syncFailed := d.broken
+	d.real.driver.interrupt()
+	d.markStore()
 	d.real.Abandon()
 	d.real = nil
+	var err error
 	if power {
 		d.boots++
-		if err := d.ledger.crash(d.random); err != nil {
-			d.cluster.violated("scratch", "%v", err)
-		}
+		err = d.ledger.crash(d.random)
+	} else if syncFailed {
+		d.cluster.sometimes(writeBackLost)
+		err = d.ledger.loseWriteBacks(d.random)
+	}
+	if err != nil {
+		d.cluster.violated("scratch", "%v", err)
 	}
 }
 
@@ -84,6 +113,7 @@ func (s *realStore) Open(name string) (partitions.Log, error) {
 	}
 	opened := &realLog{Log: l, disk: s.disk, name: name}
 	opened.durable = opened.written()
+	opened.checkKept()
 	s.open[name] = opened
 	return opened, nil
 }
@@ -91,6 +121,7 @@ func (s *realStore) Open(name string) (partitions.Log, error) {
 // Remove implements partitions.Store.
 func (s *realStore) Remove(name string) error {
 	delete(s.open, name)
+	delete(s.disk.promised, name)
 	return s.Store.Remove(name)
 }
 
@@ -117,16 +148,51 @@ func (l *realLog) SetOwner(o wal.Owner) {
 // Reader implements partitions.Log.
 func (l *realLog) Reader() partitions.Reader { return l.Log.Reader() }
 
-// driver runs the store's background work on the simulation's goroutine.
-type driver struct{ life *life }
+// driver runs the store's background work on the simulation's goroutine. The store does all of a cycle when its time is over.
+type driver struct {
+	disk *disk
+	life *life
+	// syncing and writing finish the last cycle of each kind, unless it is finished. starting points to one of them between the
+	// question how long a cycle takes and the call of After for it.
+	syncing, writing func()
+	starting         *func()
+}
 
-var _ wal.Driver = driver{}
+var _ wal.Driver = (*driver)(nil)
 
 // After implements wal.Driver.
-func (d driver) After(after time.Duration, f func()) func() {
-	t := d.life.node.cluster.clock.AfterFunc(after, func() { d.life.do(f) })
+func (d *driver) After(after time.Duration, f func()) func() {
+	if d.starting != nil && after < never {
+		*d.starting = f
+	}
+	d.starting = nil
+	t := d.disk.cluster.clock.AfterFunc(after, func() { d.life.do(f) })
 	return func() { t.Stop() }
 }
 
 // SyncTakes implements wal.Driver.
-func (d driver) SyncTakes() time.Duration { return d.life.node.disk.syncTakes() }
+func (d *driver) SyncTakes(int) time.Duration {
+	d.starting = &d.syncing
+	return d.disk.syncTakes() + time.Duration(d.disk.random.Float64()*float64(d.disk.cluster.knobs.syncLag))
+}
+
+// WriteTakes implements wal.Driver.
+func (d *driver) WriteTakes(int) time.Duration {
+	d.starting = &d.writing
+	return d.disk.writeTakes()
+}
+
+// interrupt lets the cycles that are in flight at a crash get as far as their direct write or their first sync, which fails. So they
+// leave a part of what they write.
+func (d *driver) interrupt() {
+	d.disk.broken = true
+	cycles := []func(){d.writing, d.syncing}
+	if d.disk.random.IntN(4) == 0 { // the first failure stops the store
+		slices.Reverse(cycles)
+	}
+	for _, finish := range cycles {
+		if finish != nil {
+			finish()
+		}
+	}
+}

@@ -21,7 +21,9 @@
 //	node.go          a machine, and the parts of the product that run on it (cmd/node.Simulated)
 //	network.go       links between nodes, which carry the product's own frames (partitions.Peers, actors/remote)
 //	disk.go          logs in memory (log.go), which lose unsynced data at a power loss (log_crash.go)
-//	disk_real.go     the product's own log files instead, which a ledger (ledger.go) damages at a power loss
+//	disk_real.go     the product's own log files instead, which a ledger (ledger.go) damages at a power loss;
+//	                 ledger_sectors.go has direct writes, writes in place, and what a failed sync loses
+//	lone_store.go    a work that uses such files without a node, and crashes all the time; only plans have it
 //	wire.go          clients of the product's Kafka API (conn.Conversation)
 //	guests.go        clients with their own goroutines, in an application's test; machine.go their machines
 //	nats.go          the nodes' NATS servers and their routes; nats_conn.go the protocol, nats_gateway.go the connections
@@ -47,6 +49,18 @@
 //
 // A failed assertion of the broker (wal/invariants) ends the run too, with the checker "assertion". Build with
 // -tags invariants to include the expensive ones. The tag does not change the course of a run.
+//
+// # Real files
+//
+// One seed in six runs the product's store (knob files). Its commit log is small or off (commit-log), so that it wraps, fills up and
+// needs checkpoints within seconds. Direct writes and file syncs end in either order (sync-lag), and have the same faults.
+//
+//   - A direct write that fails, or is in flight at a crash, leaves each sector old or new.
+//   - A power loss undoes any of the sectors that were overwritten since the file's last sync.
+//   - After a failed sync the machine may keep running. Files then show sectors that the device lacks and no sync writes.
+//   - A log must open with all that the store has reported as durable, even if other replicas have it (check_durable.go).
+//
+// A start takes no virtual time, so the power never fails during replay. The tests of wal cover that.
 //
 // # Long runs
 //

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/wal"
 )
 
 // knobs are settings that a seed draws once, so that runs differ in kind. A plan can set each by its name (flags).
@@ -23,9 +25,18 @@ type knobs struct {
 	kafkaProducers int
 	files          bool
 	caching        bool
+	// These matter only with real files.
+	commitLog int64
+	syncLag   time.Duration
 }
 
-func drawKnobs(r *rand.Rand) knobs {
+// streamFileKnobs is for the knobs of real files, so that they change no other run.
+const streamFileKnobs = 1 << 23
+
+// drawKnobs draws from r, which is the seed's streamCluster.
+func drawKnobs(seed uint64, r *rand.Rand) knobs {
+	const least = wal.MinCommitLogBytes
+	ofFiles := stream(seed, streamFileKnobs)
 	return knobs{
 		throughput:     []int{1, 1, 4, 64}[r.IntN(4)],
 		skew:           time.Duration(r.IntN(3)) * time.Minute,
@@ -37,6 +48,8 @@ func drawKnobs(r *rand.Rand) knobs {
 		producers:      1 + r.IntN(5),
 		kafkaProducers: []int{0, 50, 100}[r.IntN(3)],
 		files:          r.IntN(6) == 0,
+		commitLog:      []int64{-1, least, least, 2 * least, 4 * least, 16 * least, 64 * least}[ofFiles.IntN(7)],
+		syncLag:        []time.Duration{0, 0, 5, 40}[ofFiles.IntN(4)] * time.Millisecond,
 	}
 }
 
@@ -54,6 +67,8 @@ func (k *knobs) flags() *flag.FlagSet {
 	s.IntVar(&k.producers, "producers", k.producers, "of that topic")
 	s.IntVar(&k.kafkaProducers, "doors", k.kafkaProducers, "of a hundred producers use the nodes' Kafka API")
 	s.BoolVar(&k.files, "files", k.files, "logs are the product's own, in files of a scratch directory, and not in memory")
+	s.Int64Var(&k.commitLog, "commit-log", k.commitLog, "bytes to which the commit log of real files may grow; -1: there is none")
+	s.DurationVar(&k.syncLag, "sync-lag", k.syncLag, "how much longer than a direct write a sync of real files may take")
 	s.BoolVar(&k.caching, "caching", k.caching,
 		"batches are acknowledged from page caches (write.caching): no seed draws it, as what a majority loses is lost then")
 	return s

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,14 +20,15 @@ import (
 //
 // It assumes the following of a disk. A file is truncated at once, and what is written after the truncation is new.
 // Synced bytes of a file stay. Of the bytes that were not synced, any subset of sectors may be there, be zeros, or be
-// missing. A name that was not synced may be missing, and one that was removed or replaced without a sync may be back.
+// missing. A sector that was overwritten without a sync is old or new (ledger_sectors.go). A name that was not synced may be
+// missing, and one that was removed or replaced without a sync may be back.
 type ledger struct {
 	wal.Disk
 	disk *disk // the disk with the simulated faults
 	dir  string
-	// shadow is a directory with a link to each file whose name was synced, named by its inode, as long as the name
-	// would survive.
-	shadow string
+	// held has a descriptor of each file whose name was synced, by inode, as long as the name would survive. A hard link would
+	// make the store treat the file as one that it shares with a fork.
+	held map[uint64]*os.File
 
 	mu sync.Mutex // the store syncs several files at the same time
 	// durable holds how many bytes of a file were synced, names the synced names of a directory. Both have inodes as
@@ -34,10 +36,19 @@ type ledger struct {
 	durable   map[uint64]int64
 	names     map[uint64]map[string]uint64
 	allocated map[uint64]bool
+	// overwritten has the sectors that were written again since the last sync, and lost those that no sync writes any more.
+	overwritten, lost map[uint64]sectors
+
+	// These are for marks. replayed is set when a start has written to a segment.
+	replayed   bool
+	tornWrites int
 }
 
 // scratchName is the prefix of the temporary directory that contains a ledger's directories.
 const scratchName = "troupe-sim-"
+
+// ballast is the name of a large file without content.
+const ballast = "ballast"
 
 // sector is the number of bytes that a disk writes atomically.
 const sector = 512
@@ -51,18 +62,20 @@ func newLedger(d *disk) (*ledger, error) {
 		return nil, fmt.Errorf("making a scratch directory: %w", err)
 	}
 	l := &ledger{
-		Disk: wal.RealDisk(), disk: d, dir: filepath.Join(root, "data"), shadow: filepath.Join(root, "shadow"),
+		Disk: wal.RealDisk(), disk: d, dir: filepath.Join(root, "data"), held: map[uint64]*os.File{},
 		durable: map[uint64]int64{}, names: map[uint64]map[string]uint64{}, allocated: map[uint64]bool{},
+		overwritten: map[uint64]sectors{}, lost: map[uint64]sectors{},
 	}
-	for _, dir := range []string{l.dir, l.shadow} {
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			return nil, fmt.Errorf("making a scratch directory: %w", err)
-		}
+	if err := os.Mkdir(l.dir, 0o700); err != nil {
+		return nil, fmt.Errorf("making a scratch directory: %w", err)
 	}
 	return l, nil
 }
 
-func (l *ledger) remove() { _ = os.RemoveAll(filepath.Dir(l.dir)) }
+func (l *ledger) remove() {
+	l.releaseAll()
+	_ = os.RemoveAll(filepath.Dir(l.dir))
+}
 
 func inode(info os.FileInfo) uint64 { return info.Sys().(*syscall.Stat_t).Ino }
 
@@ -78,6 +91,7 @@ func (l *ledger) Sync(f *os.File) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !info.IsDir() {
+		delete(l.overwritten, inode(info))
 		l.durable[inode(info)], err = l.written(f, info)
 		return err
 	}
@@ -97,15 +111,15 @@ func (l *ledger) syncNames(dir string, of uint64) error {
 			return err
 		}
 		now[e.Name()] = inode(info)
-		if !e.IsDir() && before[e.Name()] != inode(info) {
-			if err := os.Link(filepath.Join(dir, e.Name()), l.linked(inode(info))); err != nil && !os.IsExist(err) {
+		if !e.IsDir() && l.held[inode(info)] == nil {
+			if l.held[inode(info)], err = os.Open(filepath.Join(dir, e.Name())); err != nil {
 				return err
 			}
 		}
 	}
 	for name, was := range before {
 		if now[name] != was && !slices.Contains(values(now), was) {
-			_ = os.Remove(l.linked(was))
+			l.release(was)
 		}
 	}
 	l.names[of] = now
@@ -120,22 +134,21 @@ func values(m map[string]uint64) []uint64 {
 	return all
 }
 
-func (l *ledger) linked(ino uint64) string { return filepath.Join(l.shadow, fmt.Sprint(ino)) }
+func (l *ledger) release(ino uint64) {
+	if f := l.held[ino]; f != nil {
+		f.Close()
+	}
+	delete(l.held, ino)
+}
+
+func (l *ledger) releaseAll() {
+	for ino := range l.held {
+		l.release(ino)
+	}
+}
 
 // SyncAll implements wal.Disk. It is not supported, so the store syncs each file.
 func (l *ledger) SyncAll(*os.File) error { return wal.ErrNoSyncAll }
-
-// WriteAt implements wal.Disk.
-func (l *ledger) WriteAt(f *os.File, p []byte, off int64) (int, error) {
-	if l.disk.failing {
-		n, _ := f.WriteAt(p[:len(p)/2], off)
-		return n, errIO
-	}
-	return f.WriteAt(p, off)
-}
-
-// Uncache implements wal.Disk. There is nothing to do, as the directory stands for the device.
-func (l *ledger) Uncache(*os.File, int64) error { return nil }
 
 // Allocate implements wal.Disk.
 func (l *ledger) Allocate(f *os.File, from, size int64) error {
@@ -190,6 +203,8 @@ func (l *ledger) Truncate(f *os.File, size int64) error {
 		l.durable[of] = size
 	}
 	delete(l.allocated, inode(info))
+	l.overwritten[inode(info)].cut(size)
+	l.lost[inode(info)].cut(size)
 	l.mu.Unlock()
 	return f.Truncate(size)
 }
@@ -212,13 +227,10 @@ func (l *ledger) crash(r *rand.Rand) error {
 
 // settle records the directory's current state as durable.
 func (l *ledger) settle() error {
-	if err := os.RemoveAll(l.shadow); err != nil {
-		return err
-	}
+	l.releaseAll()
 	l.durable, l.names, l.allocated = map[uint64]int64{}, map[uint64]map[string]uint64{}, map[uint64]bool{}
-	if err := os.Mkdir(l.shadow, 0o700); err != nil {
-		return err
-	}
+	clear(l.overwritten)
+	clear(l.lost)
 	return filepath.WalkDir(l.dir, func(path string, e os.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -305,7 +317,7 @@ func (l *ledger) bringBack(dir string, kept map[string]uint64, r *rand.Rand) err
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		path, shadow := filepath.Join(dir, name), l.linked(kept[name])
+		path, was := filepath.Join(dir, name), l.held[kept[name]]
 		info, err := os.Stat(path)
 		if err == nil && (inode(info) == kept[name] || info.IsDir()) {
 			continue
@@ -317,21 +329,37 @@ func (l *ledger) bringBack(dir string, kept map[string]uint64, r *rand.Rand) err
 		if err == nil && r.IntN(2) == 0 {
 			continue
 		}
-		if _, err := os.Stat(shadow); err != nil {
+		if was == nil {
 			continue // a directory, or a file that was damaged deliberately
 		}
 		_ = os.Remove(path)
-		if err := os.Link(shadow, path); err != nil {
+		if err := copyTo(path, was); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// copyTo creates a file with the content and the modification time of f.
+func copyTo(path string, f *os.File) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	content := make([]byte, info.Size())
+	if _, err := f.ReadAt(content, 0); err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(path, content, 0o640), os.Chtimes(path, info.ModTime(), info.ModTime()))
+}
+
 // crashFile removes unsynced data from a file: all of it, its end, or some sectors.
 func (l *ledger) crashFile(path string, info os.FileInfo, r *rand.Rand) error {
+	if err := l.crashSectors(path, inode(info), r); err != nil {
+		return err
+	}
 	whole, safe := info.Size(), l.durable[inode(info)]
-	if whole <= safe || info.Name() == "ballast" {
+	if whole <= safe || info.Name() == ballast {
 		return nil
 	}
 	switch r.IntN(4) {

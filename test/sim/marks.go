@@ -39,6 +39,11 @@ const (
 	repaired
 	strayRefused
 	tableCompacted
+	replayed
+	checkpointed
+	commitLogFull
+	directWriteTorn
+	writeBackLost
 	marksEnd
 )
 
@@ -69,6 +74,11 @@ var marks = [marksEnd]string{
 	repaired:               "a damaged file was fetched anew",
 	strayRefused:           "a batch that is not sent again was refused for sure",
 	tableCompacted:         "records were removed from a compacted topic",
+	replayed:               "a start replayed the commit log",
+	checkpointed:           "a checkpoint freed a part of the commit log",
+	commitLogFull:          "files were synced because the commit log was full",
+	directWriteTorn:        "a direct write failed or was interrupted",
+	writeBackLost:          "a process started with the page cache of a failed sync",
 }
 
 func (m Sometimes) String() string { return marks[m] }
@@ -88,6 +98,21 @@ func (c *Cluster) reached() map[string]int {
 		}
 	}
 	return all
+}
+
+// markStore records what a disk's store has done. It is called once, at the end of the process or of the run.
+func (d *disk) markStore() {
+	if d.real == nil {
+		return
+	}
+	c, l, stats := d.cluster, d.ledger, d.real.Stats()
+	c.marks[checkpointed] += int(stats.Checkpoints)
+	c.marks[commitLogFull] += int(stats.CommitFallbacks)
+	c.marks[directWriteTorn] += l.tornWrites
+	if l.replayed {
+		c.sometimes(replayed)
+	}
+	l.replayed, l.tornWrites = false, 0
 }
 
 // markLeader records in which circumstances a leader was elected.

@@ -46,6 +46,7 @@ func (c *Cluster) PutBack(id int, was *DiskCopy) {
 	c.trace.line(c.Now(), "node %d: the disk is put back to an older copy", id)
 	c.sometimes(putBack)
 	d.had, d.raftID, d.logs = had, was.raftID, was.logs
+	clear(d.promised)
 	if d.ledger != nil {
 		if err := d.ledger.putBack(was.files); err != nil {
 			c.violated("scratch", "%v", err)

@@ -42,7 +42,7 @@ func Draw(seed uint64, nodes int, during time.Duration) *Plan {
 	if drawn := []int{3, 3, 3, 3, 4, 5}[r.IntN(6)]; nodes == 0 {
 		nodes = drawn
 	}
-	p := &Plan{Seed: seed, Nodes: nodes, For: during, knobs: drawKnobs(stream(seed, streamCluster))}
+	p := &Plan{Seed: seed, Nodes: nodes, For: during, knobs: drawKnobs(seed, stream(seed, streamCluster))}
 	p.drawWorks(r, false)
 	every := []time.Duration{2, 3, 5, 10}[r.IntN(4)] * time.Second
 	p.Faults = drawFaults(r, nodes, slices.Contains(p.Works, groupWork), 0, during, every)
@@ -152,7 +152,7 @@ func ParsePlan(text string) (*Plan, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("reading a plan: %w", err)
 	}
-	p.knobs = drawKnobs(stream(p.Seed, streamCluster))
+	p.knobs = drawKnobs(p.Seed, stream(p.Seed, streamCluster))
 	for _, s := range settings {
 		if err := p.knobs.set(s); err != nil {
 			return nil, fmt.Errorf("reading a plan: %w", err)

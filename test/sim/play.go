@@ -41,6 +41,9 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 	c.Run(p.For - c.Now())
 	c.Verify()
 	c.mended()
+	for _, d := range c.disks() {
+		d.markStore()
+	}
 	return &Outcome{c.broken, c.Trace(), c.Now(), c.Acknowledged(), c.suffered, c.reached()}, nil
 }
 

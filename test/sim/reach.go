@@ -47,7 +47,10 @@ func (l *realLog) Sync(hs *wal.HardState, done func(error)) {
 	if hs != nil {
 		now.voted = hs.Term
 	}
+	l.requests++
+	request := l.requests
 	l.Log.Sync(hs, func(err error) {
+		l.checkResponse(request, now.index, err)
 		if err == nil {
 			l.durable = now
 		}
@@ -58,6 +61,9 @@ func (l *realLog) Sync(hs *wal.HardState, done func(error)) {
 // TruncateBack implements partitions.Log.
 func (l *realLog) TruncateBack(index uint64) error {
 	err := l.Log.TruncateBack(index)
+	if l.disk.promised[l.name] > index {
+		l.disk.promised[l.name] = index
+	}
 	if l.durable.index > index {
 		l.durable = l.written()
 	}

@@ -12,6 +12,9 @@ type rot struct {
 	path string
 	// inode is that of the file. A file that was fetched again from another node has a new one.
 	inode uint64
+	// at is the position of the byte, and is its wrong value.
+	at int64
+	is byte
 }
 
 // segments matches the log files that contain entries.
@@ -29,6 +32,7 @@ func (c *Cluster) Rot(id int) {
 		c.violated("scratch", "flipping a bit: %v", err)
 	}
 	if r != nil {
+		clear(d.promised)
 		c.rotten = append(c.rotten, *r)
 		c.sometimes(rotted)
 	}
@@ -87,7 +91,19 @@ func (l *ledger) flipAt(path string, at int64) (*rot, error) {
 		return nil, err
 	}
 	l.disk.cluster.trace.line(l.disk.cluster.Now(), "node %d: a bit flips in byte %d of %s", l.disk.life.node.id, at, name)
-	return &rot{path, inode(info)}, nil
+	return &rot{path, inode(info), at, b[0]}, nil
+}
+
+// overwritten reports whether the byte has changed again. Replay writes synced bytes, too, if they are beyond the recovery point.
+func (r rot) overwritten() bool {
+	f, err := os.Open(r.path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var b [1]byte
+	_, err = f.ReadAt(b[:], r.at)
+	return err == nil && b[0] != r.is
 }
 
 // lasts reports whether the file still exists.

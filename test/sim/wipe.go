@@ -23,6 +23,7 @@ func (d *disk) wipe(of msg.NodeID) {
 	d.wiped++
 	d.directory, d.raftID = directory(of, d.wiped), 0
 	d.logs, d.had = map[string]*memLog{}, nil
+	clear(d.promised)
 	if d.ledger != nil {
 		d.ledger.remove()
 		d.ledger = nil

@@ -24,6 +24,7 @@ var works = []work{
 	{"strays", 50, false, (*Cluster).Stray},
 	{"churn", 20, true, (*Cluster).Churn},
 	{"table", 20, true, func(c *Cluster) { c.Table("table") }},
+	{"lone-store", 0, true, (*Cluster).runLoneStore},
 }
 
 // txnWorks are the works of seeds with transactions.

@@ -129,6 +129,48 @@ func TestReserveUsedUpByOthersRefusesProducers(t *testing.T) {
 	recovers(ctx, t, cl)
 }
 
+// Small records are durable in the commit log, which can't grow on the full disk. The start after a kill replays them without space.
+func TestCommitLogIsReplayedOnAFullDisk(t *testing.T) {
+	disk := smallDisk(t)
+	n := process.Start(t, process.Dir(filepath.Join(disk, "data")))
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	cl := client(t, n)
+	create(ctx, t, cl, nil, "mine", "other")
+	produce := func() error {
+		return cl.ProduceSync(ctx, &kgo.Record{Topic: "mine", Value: []byte("small")}).FirstErr()
+	}
+	taken := 0
+	for ; taken < 20; taken++ {
+		if err := produce(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if info, err := os.Stat(filepath.Join(n.Dir, "commitlog")); err != nil || info.Size() == 0 {
+		t.Fatalf("the commit log after %d small records: got %v, %v, want a file that has grown", taken, info, err)
+	}
+	theirs := filepath.Join(disk, "theirs")
+	if err := exec.Command("dd", "if=/dev/zero", "of="+theirs, "bs=4k").Run(); err == nil {
+		t.Fatal("the disk did not fill up")
+	}
+	err := produce()
+	for ; err == nil; err = produce() {
+		taken++
+	}
+	if !errors.Is(err, kerr.KafkaStorageError) {
+		t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
+	}
+	n.Kill()
+	n.Restart()
+	if got := count(ctx, t, n, "mine", taken); got < taken {
+		t.Errorf("read %d of %d records from the full disk", got, taken)
+	}
+	if err := os.Remove(theirs); err != nil {
+		t.Fatal(err)
+	}
+	recovers(ctx, t, client(t, n))
+}
+
 // Retention frees space although it must first write the new log start, also if another process has used up the
 // broker's reserve.
 func TestRetentionFreesAFullDisk(t *testing.T) {

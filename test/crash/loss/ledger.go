@@ -1,174 +1,159 @@
 package loss
 
 import (
-	"bufio"
+	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/troupe/troupe/wal"
 )
 
-// Ledger is a disk that writes down what became durable, one line each, before anybody is told:
-//
-//	file LENGTH PATH   everything up to LENGTH is synced
-//	name PATH          the directory that lists PATH is synced
-//	move FROM TO       FROM is now called TO (a tab between them)
-//
-// The lines are in the page cache, which a killed process leaves behind.
+// The files of a ledger's directory, beside its images.
+const (
+	// faultFile names the fault that the disk has from now on.
+	faultFile = "fault"
+	// restoredFile exists once replay has written bytes that a segment lacked.
+	restoredFile = "restored"
+)
+
+// The faults. A forgetful operation reports success, and makes nothing durable.
+const (
+	failingDisk           = "syncs and direct writes fail"
+	failingDirectWrites   = "direct writes fail"
+	forgetfulDisk         = "syncs and direct writes are forgetful"
+	forgetfulDirectWrites = "direct writes are forgetful"
+	forgetfulSegmentSyncs = "syncs of segments are forgetful"
+	// killedInStart kills the process before that sync of its start is complete.
+	killedInStart = "killed in sync %d of the start"
+)
+
+var segmentName = regexp.MustCompile(`/[0-9]{20}$`)
+
+// Ledger is a disk that keeps images of what became durable, before anybody is told.
 type Ledger struct {
 	wal.Disk
-	// Forgetful makes syncs that do nothing and say that they did: what the test must notice.
-	Forgetful bool
-	// Broken is the name of a file: while it is there, every sync fails.
-	Broken string
+	dir     string
+	images  images
+	started atomic.Bool
 
-	mu  sync.Mutex
-	out *os.File
+	mu    sync.Mutex // is held during a sync, so that an image never goes back. Direct writes don't wait for it.
+	files openFiles
+	syncs int
 }
 
-// OpenLedger appends to the ledger at path.
-func OpenLedger(path string, disk wal.Disk) (*Ledger, error) {
-	out, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	return &Ledger{Disk: disk, out: out}, err
+// OpenLedger continues the ledger in dir, which is that of the data directory data.
+func OpenLedger(dir, data string, disk wal.Disk) (*Ledger, error) {
+	l := &Ledger{Disk: disk, dir: dir, images: imagesOf(dir), files: openFiles{}}
+	if err := os.MkdirAll(string(l.images), 0o700); err != nil {
+		return nil, err
+	}
+	if _, err := l.files.openAll(data); err != nil {
+		return nil, err
+	}
+	known, err := os.ReadDir(string(l.images))
+	for _, e := range known {
+		if l.files[e.Name()] == nil { // the file was deleted, and a new one may get its inode
+			err = errors.Join(err, os.Remove(l.images.path(e.Name())))
+		}
+	}
+	return l, err
 }
 
-// Sync syncs and writes down. The length is taken before: what comes in meanwhile may not be covered.
+// Started tells the ledger that the start is over.
+func (l *Ledger) Started() { l.started.Store(true) }
+
+func (l *Ledger) fault() string {
+	text, _ := os.ReadFile(filepath.Join(l.dir, faultFile)) // there is none without the file
+	return string(text)
+}
+
+// Sync implements wal.Disk.
 func (l *Ledger) Sync(f *os.File) error {
-	if l.broken() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	inode := inodeOf(info)
+	if l.files[inode] == nil {
+		if _, err := l.files.open(f.Name()); err != nil || l.files[inode] == nil { // it was deleted
+			return ignoreMissing(err)
+		}
+	}
+	return l.sync([]string{inode}, func() error { return l.Disk.Sync(f) })
+}
+
+// SyncAll implements wal.Disk. It leaves the real file system alone, which has the data of other tests.
+func (l *Ledger) SyncAll(dir *os.File) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	root := dir.Name()
+	if segmentName.MatchString(root) { // replay passes any file of the file system
+		root = filepath.Join(root, "../../..")
+	}
+	inodes, err := l.files.openAll(root)
+	if err != nil {
+		return err
+	}
+	// Direct writes leave nothing in the page cache.
+	inodes = slices.DeleteFunc(inodes, func(inode string) bool { return filepath.Base(l.files[inode].Name()) == "commitlog" })
+	return l.sync(inodes, func() error { return nil })
+}
+
+// sync makes open files durable, as far as the fault lets it. The caller must hold l.mu.
+func (l *Ledger) sync(inodes []string, realSync func() error) error {
+	l.syncs++
+	switch l.fault() {
+	case failingDisk:
 		return syscall.EIO
+	case forgetfulDisk:
+		return nil
+	case forgetfulSegmentSyncs:
+		inodes = slices.DeleteFunc(inodes, func(inode string) bool { return segmentName.MatchString(l.files[inode].Name()) })
+	case fmt.Sprintf(killedInStart, l.syncs):
+		if !l.started.Load() {
+			os.Exit(exitKilled)
+		}
+	}
+	return l.images.store(l.files, inodes, realSync)
+}
+
+// exitKilled is the exit code after killedInStart.
+const exitKilled = 99
+
+// WriteDirect implements wal.Disk. The write is in flight while the file has it and the image doesn't.
+func (l *Ledger) WriteDirect(f *os.File, p []byte, off int64) error {
+	fault := l.fault()
+	if fault == failingDisk || fault == failingDirectWrites {
+		return syscall.EIO
+	}
+	if err := l.Disk.WriteDirect(f, p, off); err != nil || fault == forgetfulDisk || fault == forgetfulDirectWrites {
+		return err
 	}
 	info, err := f.Stat()
 	if err != nil {
 		return err
 	}
-	lines := []string{fmt.Sprintf("file %d %s", info.Size(), f.Name())}
-	if info.IsDir() {
-		if lines, err = names(f.Name()); err != nil {
-			return err
-		}
-	}
-	if l.Forgetful {
-		return nil
-	}
-	if err := l.Disk.Sync(f); err != nil {
-		return err
-	}
-	return l.write(lines)
+	return l.images.patch(inodeOf(info), p, off)
 }
 
-// SyncAll syncs the file system and writes down all that lies below dir.
-func (l *Ledger) SyncAll(dir *os.File) error {
-	if l.broken() {
-		return syscall.EIO
-	}
-	lines, err := everything(dir.Name())
-	if err != nil || l.Forgetful {
-		return err
-	}
-	if err := l.Disk.SyncAll(dir); err != nil {
-		return err
-	}
-	return l.write(lines)
-}
-
-func (l *Ledger) broken() bool {
-	if l.Broken == "" {
-		return false
-	}
-	_, err := os.Stat(l.Broken)
-	return err == nil
-}
-
-// Rename renames and writes down.
-func (l *Ledger) Rename(from, to string) error {
-	if err := l.Disk.Rename(from, to); err != nil {
-		return err
-	}
-	return l.write([]string{fmt.Sprintf("move %s\t%s", from, to)})
-}
-
-func (l *Ledger) write(lines []string) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, err := l.out.WriteString(strings.Join(lines, "\n") + "\n")
-	return err
-}
-
-func names(dir string) (lines []string, err error) {
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		lines = append(lines, "name "+filepath.Join(dir, e.Name()))
-	}
-	return lines, err
-}
-
-func everything(dir string) (lines []string, err error) {
-	err = filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
-		if os.IsNotExist(err) {
-			return nil // deleted while we look
-		}
-		if err != nil {
-			return err
-		}
-		lines = append(lines, "name "+path)
-		if !info.IsDir() {
-			lines = append(lines, fmt.Sprintf("file %d %s", info.Size(), path))
-		}
-		return nil
-	})
-	return lines, err
-}
-
-// durable is what a ledger says that a power loss must leave.
-type durable struct {
-	length map[string]int64
-	named  map[string]bool
-}
-
-// readLedger adds up a ledger.
-func readLedger(path string) (durable, error) {
-	d := durable{map[string]int64{}, map[string]bool{}}
-	f, err := os.Open(path)
-	if err != nil {
-		return d, err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		kind, rest, _ := strings.Cut(lines.Text(), " ")
-		switch kind {
-		case "file":
-			var n int64
-			size, name, _ := strings.Cut(rest, " ")
-			if _, err := fmt.Sscan(size, &n); err != nil {
-				return d, fmt.Errorf("ledger line %q: %w", lines.Text(), err)
+// WriteAt implements wal.Disk. Only replay uses it for segments.
+func (l *Ledger) WriteAt(f *os.File, p []byte, off int64) (int, error) {
+	if segmentName.MatchString(f.Name()) {
+		had := make([]byte, len(p))
+		if n, _ := f.ReadAt(had, off); !bytes.Equal(had[:n], p) {
+			if err := os.WriteFile(filepath.Join(l.dir, restoredFile), nil, 0o600); err != nil {
+				return 0, err
 			}
-			d.length[name] = n
-		case "name":
-			d.named[rest] = true
-		case "move":
-			d.move(rest)
 		}
 	}
-	return d, lines.Err()
-}
-
-// move follows a rename, also of a directory.
-func (d durable) move(fromTo string) {
-	from, to, _ := strings.Cut(fromTo, "\t")
-	moved := map[string]int64{}
-	for path, n := range d.length {
-		if path == from || strings.HasPrefix(path, from+"/") {
-			moved[to+strings.TrimPrefix(path, from)] = n
-			delete(d.length, path)
-		}
-	}
-	for path, n := range moved {
-		d.length[path] = n
-		d.named[path] = true
-	}
+	return l.Disk.WriteAt(f, p, off)
 }

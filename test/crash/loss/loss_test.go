@@ -2,16 +2,17 @@ package loss
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
-	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/wal"
 )
 
 // rounds is how often each test pulls the plug.
@@ -22,45 +23,68 @@ func rounds() int {
 	return 5
 }
 
-// crash runs rounds of work, kill and restart, and returns what was broken in the end. after runs while the node is down.
-func crash(t *testing.T, n *process.Node, rounds int, seed uint64, after func(r *rand.Rand) error) []string {
+// crashes is a series of crashes of one node under load.
+type crashes struct {
+	t     *testing.T
+	node  *process.Node
+	work  *traffic.Traffic
+	seed  uint64
+	rand  *rand.Rand
+	round int
+}
+
+func newCrashes(t *testing.T, n *process.Node) *crashes {
 	t.Helper()
-	r := rand.New(rand.NewPCG(seed, 0))
-	work := traffic.New(n.Bootstrap)
-	if err := work.Create(t.Context(), 4, 1); err != nil {
+	c := &crashes{t: t, node: n, work: traffic.New(n.Bootstrap), seed: rand.Uint64()}
+	c.rand = rand.New(rand.NewPCG(c.seed, 0))
+	if err := c.work.Create(t.Context(), 4, 1); err != nil {
 		t.Fatal(err)
 	}
-	for round := range rounds {
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error, 1)
-		want := work.Count() + 100
-		go func() { done <- work.Run(ctx, round) }()
-		for until := time.Now().Add(time.Minute); work.Count() < want && time.Now().Before(until); {
-			time.Sleep(5 * time.Millisecond)
-		}
-		time.Sleep(time.Duration(r.IntN(300)) * time.Millisecond) // the moment of the kill varies
-		n.Kill()
-		cancel()
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
-		if err := after(r); err != nil {
-			t.Fatal(err)
-		}
-		if err := n.TryRestart(); err != nil {
-			return []string{err.Error()}
+	return c
+}
+
+// kill kills the node while producers write, some time after meanwhile has returned.
+func (c *crashes) kill(meanwhile func()) {
+	c.t.Helper()
+	ctx, cancel := context.WithCancel(c.t.Context())
+	defer cancel()
+	done, round := make(chan error, 1), c.round
+	c.round++
+	go func() { done <- c.work.Run(ctx, round) }()
+	c.awaitRecords()
+	meanwhile()
+	time.Sleep(time.Duration(c.rand.IntN(300)) * time.Millisecond) // the moment of the kill varies
+	c.node.Kill()
+	cancel()
+	if err := <-done; err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *crashes) awaitRecords() {
+	c.t.Helper()
+	want := c.work.Count() + 100
+	await(c.t, "100 more records are acknowledged", func() bool { return c.work.Count() >= want })
+}
+
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for until := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(until) {
+			t.Fatalf("waited in vain until %s", what)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+}
+
+// verify returns the promises that the node has broken.
+func (c *crashes) verify() []string {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
 	defer cancel()
-	broken, err := work.Verify(ctx)
+	broken, err := c.work.Verify(ctx)
 	if err != nil {
 		broken = append(broken, err.Error())
 	}
-	if work.Count() < rounds*100 {
-		t.Errorf("only %d records were acknowledged in %d rounds: the test hardly tests", work.Count(), rounds)
-	}
-	t.Logf("seed %d: %d rounds, %d records acknowledged, %d promises broken", seed, rounds, work.Count(), len(broken))
+	c.t.Logf("seed %d: %d rounds, %d records acknowledged, %d promises broken", c.seed, c.round, c.work.Count(), len(broken))
 	return broken
 }
 
@@ -75,31 +99,123 @@ func report(t *testing.T, broken []string) {
 // order, at its offset.
 func TestLossByKill(t *testing.T) {
 	n := process.Start(t)
-	report(t, crash(t, n, rounds(), rand.Uint64(), func(*rand.Rand) error { return nil }))
-}
-
-// TestLossByPower also takes from the files what no sync covered.
-func TestLossByPower(t *testing.T) {
-	n, ledger := startOnLedger(t)
-	report(t, crash(t, n, rounds(), rand.Uint64(), func(r *rand.Rand) error { return losePower(n.Dir, ledger, r) }))
-}
-
-// TestLossIsNoticed takes the sync out: records must go missing, or the tests above prove nothing.
-func TestLossIsNoticed(t *testing.T) {
-	n, ledger := startOnLedger(t, process.Env("LOSS_FORGETFUL=1"))
-	broken := crash(t, n, 1, 1, func(r *rand.Rand) error { return losePower(n.Dir, ledger, r) })
-	if len(broken) == 0 {
-		t.Fatal("the broker synced nothing, lost its power, and nobody missed a record")
+	c := newCrashes(t, n)
+	for range rounds() {
+		c.kill(func() {})
+		n.Restart()
 	}
-	t.Logf("noticed, as it should be: %s", broken[0])
+	report(t, c.verify())
 }
 
-func startOnLedger(t *testing.T, options ...process.Option) (*process.Node, string) {
-	ledger := filepath.Join(t.TempDir(), "ledger")
-	if err := os.WriteFile(ledger, nil, 0o600); err != nil {
+// spareRounds is how many more rounds a test may need until chance has given it the case that it is about.
+const spareRounds = 20
+
+// TestLossByPower also takes from the files what was not durable.
+func TestLossByPower(t *testing.T) {
+	n := startOnLedger(t)
+	c := newCrashes(t, n.Node)
+	for c.round < rounds() || !n.replayHasRestored() {
+		if c.round == rounds()+spareRounds {
+			t.Fatalf("replay has restored nothing in %d rounds", c.round)
+		}
+		c.kill(n.awaitWrap)
+		n.losePower(c.rand.IntN)
+		n.Restart()
+	}
+	report(t, c.verify())
+}
+
+// TestLossByPowerDuringStart loses the power again in the first sync of the next start, then in the second one of the start after that,
+// and so on, until a start is complete.
+func TestLossByPowerDuringStart(t *testing.T) {
+	n := startOnLedger(t)
+	c := newCrashes(t, n.Node)
+	for c.round < rounds()/5 || !n.replayHasRestored() {
+		if c.round == rounds()+spareRounds {
+			t.Fatalf("replay has restored nothing in %d rounds", c.round)
+		}
+		c.kill(n.awaitWrap)
+		for step := 1; ; step++ {
+			n.losePower(c.rand.IntN)
+			n.setFault(fmt.Sprintf(killedInStart, step))
+			err := n.TryRestart()
+			if err == nil && step > 1 {
+				t.Logf("%d starts were interrupted", step-1)
+				break
+			}
+			if err == nil || n.ExitCode() != exitKilled {
+				t.Fatalf("the start that should end in its sync %d: got %v, want exit code %d", step, err, exitKilled)
+			}
+		}
+	}
+	report(t, c.verify())
+}
+
+// TestLossIsNoticed makes the disk forgetful: records must go missing, or the tests above prove nothing.
+func TestLossIsNoticed(t *testing.T) {
+	for _, fault := range []string{forgetfulDisk, forgetfulDirectWrites, forgetfulSegmentSyncs} {
+		t.Run(fault, func(t *testing.T) {
+			n := startOnLedger(t)
+			c := newCrashes(t, n.Node)
+			for range spareRounds { // a checkpoint just before the kill makes up for forgetful direct writes
+				c.kill(func() {
+					n.awaitWrap() // from now on, it is mostly checkpoints that sync segments
+					n.setFault(fault)
+					n.awaitWrap()
+					c.awaitRecords()
+				})
+				n.setFault("")
+				n.losePower(func(int) int { return 0 })
+				if loss := firstLoss(c); loss != "" {
+					t.Logf("noticed, as it should be: %s", loss)
+					return
+				}
+			}
+			t.Fatalf("the broker lost its power %d times, and nobody missed a record", c.round)
+		})
+	}
+}
+
+// firstLoss returns the first sign that the killed node lacks acknowledged records. If there is none, it returns "", and the node runs.
+func firstLoss(c *crashes) string {
+	c.t.Helper()
+	if found := findCorruption(c.t, c.node.Dir); found != "" { // a consumer would wait for those records until its timeout
+		return found
+	}
+	c.node.Restart()
+	if broken := c.verify(); len(broken) > 0 {
+		return broken[0]
+	}
+	return ""
+}
+
+// findCorruption returns what recovery finds corrupt in a copy of a data directory, or "".
+func findCorruption(t *testing.T, dir string) string {
+	t.Helper()
+	copied := t.TempDir()
+	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
-	options = append(options, process.Env("LOSS_LEDGER="+ledger),
-		process.Binary(program.Build(t, "github.com/troupe/troupe/test/crash/loss/broker")))
-	return process.Start(t, options...), ledger
+	store, err := wal.OpenStore(wal.Options{Dir: copied})
+	if errors.Is(err, wal.ErrCommitLogCorrupt) {
+		return err.Error()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	names, err := store.Logs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		l, err := store.Open(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if damage := l.Damage(); len(damage) > 0 {
+			return fmt.Sprint(damage[0])
+		}
+	}
+	return ""
 }

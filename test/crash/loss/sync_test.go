@@ -2,8 +2,8 @@ package loss
 
 import (
 	"context"
-	"os"
-	"path/filepath"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,35 +11,46 @@ import (
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
 )
 
-// TestFailedSyncEndsTheNode makes the disk refuse a sync: the record that waited for it is not acknowledged, the process ends
-// with its own exit code, and what was acknowledged before is there when the disk is well again.
-func TestFailedSyncEndsTheNode(t *testing.T) {
-	broken := filepath.Join(t.TempDir(), "broken")
-	n, _ := startOnLedger(t, process.Env("LOSS_BROKEN="+broken))
+func TestFailedSyncEndsTheNode(t *testing.T) { endsTheNode(t, failingDisk, false) }
+
+func TestFailedDirectWriteEndsTheNode(t *testing.T) { endsTheNode(t, failingDirectWrites, true) }
+
+// endsTheNode gives the disk a fault: the record that waited for it is not acknowledged, the process ends with its own exit code, and
+// what was acknowledged before is there when the disk is well again. That record goes through the commit log if it is small.
+func endsTheNode(t *testing.T, fault string, small bool) {
+	n := startOnLedger(t)
 	work := traffic.New(n.Bootstrap)
 	if err := work.Create(t.Context(), 4, 1); err != nil {
 		t.Fatal(err)
 	}
 	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap), kgo.DefaultProduceTopic(traffic.Topic),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	if err := cl.ProduceSync(t.Context(), kgo.StringRecord("r000-p0 before")).FirstErr(); err != nil {
-		t.Fatal(err)
+	// The first records sync their file, until the commit log has grown. Three cycles leave room for more.
+	for i := 0; i < 2 || n.metric("commit_log_writes_total") < 3; i++ {
+		if i == 1000 {
+			t.Fatalf("%d records were acknowledged without the commit log", i)
+		}
+		r := kgo.StringRecord(fmt.Sprintf("r000-p0 before %06d", i))
+		if err := cl.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		work.Acknowledged(r)
 	}
-	work.Acknowledged(&kgo.Record{Value: []byte("r000-p0 before")})
-	if err := os.WriteFile(broken, nil, 0o600); err != nil {
-		t.Fatal(err)
+	n.setFault(fault)
+	last := "r000-p0 never synced"
+	if !small {
+		last += strings.Repeat(".", 200<<10)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	acked := make(chan error, 1)
-	go func() { acked <- cl.ProduceSync(ctx, kgo.StringRecord("r000-p0 never synced")).FirstErr() }()
+	go func() { acked <- cl.ProduceSync(ctx, kgo.StringRecord(last)).FirstErr() }()
 	select {
 	case <-n.Exited():
 	case err := <-acked:
@@ -51,9 +62,7 @@ func TestFailedSyncEndsTheNode(t *testing.T) {
 	if code := n.ExitCode(); code != node.ExitStorage {
 		t.Errorf("the node ended with exit code %d, want %d", code, node.ExitStorage)
 	}
-	if err := os.Remove(broken); err != nil {
-		t.Fatal(err)
-	}
+	n.setFault("")
 	n.Restart()
 	verifying, stop := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer stop()

@@ -41,7 +41,7 @@ var mutants = []mutant{
 		"out.HardState = &wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}",
 		"out.HardState = &wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}\nif GONE { out.HardState.Vote = 0 }"}},
 		"kill isolate"},
-	{"directory sync", []cut{{"wal/syncer.go", "if u.dir == \"\" {", "if GONE || u.dir == \"\" {"}}, "blackout files=true"},
+	{"directory sync", []cut{{"wal/sync_files.go", "if u.dir == \"\" {", "if GONE || u.dir == \"\" {"}}, "blackout files=true"},
 	{"compacted files are synced", []cut{{"wal/replace.go", "err = r.reader.store.disk.Sync(r.file)",
 		"if !GONE { err = r.reader.store.disk.Sync(r.file) }"}}, "power files=true"},
 	{"a torn end is cut", []cut{
@@ -55,6 +55,28 @@ var mutants = []mutant{
 		{"wal/boot.go", "if last != \"\" && !s.clean {", "if !GONE && last != \"\" && !s.clean {"},
 		forgetful,
 	}, "power files=true caching=true"},
+
+	// The commit log.
+	{"direct write before ack", []cut{{"wal/commit.go", "written, err := y.writeCommits(c)",
+		"if GONE { y.settle(c.tickets, nil); c.tickets = nil }\nwritten, err := y.writeCommits(c)"}}, "power files=true"},
+	{"replay", []cut{{"wal/replay.go", "if l == nil ||", "if GONE || l == nil ||"}}, "power files=true"},
+	{"replayed files are synced", []cut{{"wal/replay.go", "if len(r.open) == 0 {", "if GONE || len(r.open) == 0 {"}}, "power files=true"},
+	{"a torn cycle is not replayed", []cut{{"wal/commitlog_format.go", "func cycleIsWhole(cycle []byte) bool {",
+		"func cycleIsWhole(cycle []byte) bool {\nif GONE { return true }"}}, "power files=true"},
+	{"files are synced before freeing", []cut{{"wal/checkpoint.go", "g.moveDirty() || g.isDelayed",
+		"!GONE && (g.moveDirty() || g.isDelayed)"}}, "power files=true"},
+	{"journal is synced before freeing", []cut{{"wal/checkpoint.go", "end := y.checkpoint.end\n",
+		"end := y.checkpoint.end\nif GONE { y.commitLog.ring.release(end) }\n"}}, "power files=true sync-lag=40ms"},
+	{"generation of a log", []cut{{"wal/sync_files.go", "g.generation = y.commitLog.newGeneration()",
+		"g.generation = y.commitLog.newGeneration()\nif GONE { g.generation = uint64(g.name[len(g.name)-1]) }"}}, "move power files=true"},
+	{"recovery point needs a file sync", []cut{{"wal/commit.go", "g.dirtyEnd = end",
+		"g.dirtyEnd = end\nif GONE { y.store.journal.addRecoveryPoint(g.name, end) }"}}, "power files=true"},
+	{"order of responses", []cut{{"wal/log_syncs.go", "w := &t.log.waiters[t.number-t.log.answered]",
+		"if w := &t.log.waiters[t.number-t.log.answered]; GONE {\ndone := w.done\nw.done = func(error) {}\n" +
+			"y.mu.Unlock()\ndone(err)\ny.mu.Lock()\n}\nw := &t.log.waiters[t.number-t.log.answered]"}}, "files=true sync-lag=40ms"},
+	{"file sync after SyncLater", []cut{{"wal/log.go", "l.needsFileSync = done == nil", "l.needsFileSync = !GONE && done == nil"}},
+		"power files=true"},
+	{"page cache after a failed sync", []cut{{"wal/uncache.go", "if s.clean {", "if GONE || s.clean {"}}, "sync-error power files=true"},
 
 	// Elections and leases.
 	{"check-quorum", []cut{{"partitions/replica/core.go", "CheckQuorum:               true", "CheckQuorum: !GONE"}}, ""},

@@ -30,25 +30,25 @@ func run() error {
 	flags.String("peer", "off", "not used: this node stays alone")
 	flags.String("nats-routes", "off", "not used, likewise")
 	flags.String("nats", "off", "ignored")
-	flags.String("http", "", "ignored")
+	http := flags.String("http", "", "where the metrics are")
 	if err := flags.Parse(os.Args[2:]); err != nil { // behind "serve"
 		return err
 	}
-	ledger, err := loss.OpenLedger(os.Getenv("LOSS_LEDGER"), wal.RealDisk())
+	ledger, err := loss.OpenLedger(os.Getenv("LOSS_LEDGER"), *data, wal.RealDisk())
 	if err != nil {
 		return err
 	}
-	ledger.Forgetful = os.Getenv("LOSS_FORGETFUL") != ""
-	ledger.Broken = os.Getenv("LOSS_BROKEN")
 	n, err := node.Start(context.Background(), node.Options{
-		ID: 1, Dir: *data, Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: *kafka}},
-		SegmentBytes: 1 << 20, // many rolls in a short run
-		Log:          zerolog.New(os.Stderr).With().Timestamp().Logger(),
-		Disk:         ledger,
+		ID: 1, Dir: *data, Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: *kafka}}, HTTP: *http,
+		SegmentBytes:   256 << 10,             // many rolls in a short run
+		CommitLogBytes: wal.MinCommitLogBytes, // and many checkpoints
+		Log:            zerolog.New(os.Stderr).With().Timestamp().Logger(),
+		Disk:           ledger,
 	})
 	if err != nil {
 		return err
 	}
+	ledger.Started()
 	fmt.Println("ready", n)
 	select {}
 }
