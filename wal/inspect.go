@@ -16,13 +16,19 @@ type Entry struct {
 	From, To int64  // bytes
 	Index    uint64 // 0 in a rewritten segment, where it is unknown
 	Frame    Frame  // valid until the next call
+	// Replayed is set if the segment lacks the entry, and the next start writes it there from the commit log.
+	Replayed bool
 }
 
 // Inspect calls fn for each entry of the log in dir, and returns a list of the damage. It takes no lock and changes
 // nothing, so it can be used on the log of a running node, whose last entry may be incomplete. It returns an error if
 // fn does, or if the directory can't be read. Damage at the very end may be a torn write, which the next start cuts off
-// if it was never durable.
+// if it was never durable. It ignores the commit log, unlike PendingReplay.Inspect.
 func Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
+	return inspect(replayedDisk{}, dir, fn)
+}
+
+func inspect(d replayedDisk, dir string, fn func(Entry) error) ([]Damage, error) {
 	files, err := listLog(dir)
 	if err != nil {
 		return nil, err
@@ -30,7 +36,7 @@ func Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
 	if len(files.segments) == 0 {
 		return nil, fmt.Errorf("%s holds no segment: it is not the directory of a log", dir)
 	}
-	in := &inspection{fn: fn}
+	in := &inspection{disk: d, fn: fn}
 	m, err := readLogManifest(dir, &files)
 	if errors.Is(err, ErrVersion) {
 		return nil, fmt.Errorf("reading the manifest of %s: %w", dir, err)
@@ -61,6 +67,7 @@ func Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
 
 // inspection is the state of an Inspect call.
 type inspection struct {
+	disk    replayedDisk
 	fn      func(Entry) error
 	next    uint64 // the expected next index, or 0 if unknown
 	noIndex bool   // the segment was rewritten
@@ -97,7 +104,7 @@ func (in *inspection) segment(seg *segment, end int64) error {
 	}
 	in.noIndex = seg.rewritten
 	points := loadPoints(seg)
-	for sc := newScanner(realDisk{}, f, 0, min(info.Size(), end)); ; {
+	for sc := newScanner(in.disk, f, 0, min(in.disk.size(f.Name(), info.Size()), end)); ; {
 		e, header, err := sc.next()
 		switch {
 		case errors.Is(err, io.EOF):
@@ -110,6 +117,9 @@ func (in *inspection) segment(seg *segment, end int64) error {
 			in.next++
 		case end == math.MaxInt64 && sc.onlyZeros(e.pos):
 			return nil // space that was allocated in advance
+		case end == math.MaxInt64 && in.wasBeingWritten(f, e.pos):
+			in.next = 0
+			return nil
 		default:
 			to, index, found := sc.findValid(e, header, points, in.next)
 			in.damages = append(in.damages, damageAt(seg, e.pos, to, in.next, err))
@@ -122,13 +132,23 @@ func (in *inspection) segment(seg *segment, end int64) error {
 	}
 }
 
+// wasBeingWritten reports whether a running node has completed the entry at pos since it was read, or has cut off the space there.
+func (in *inspection) wasBeingWritten(f *os.File, pos int64) bool {
+	info, err := f.Stat()
+	if err != nil {
+		return false
+	}
+	_, _, err = newScanner(in.disk, f, pos, in.disk.size(f.Name(), info.Size())).next()
+	return err == nil || err == io.EOF // a failed read wraps it
+}
+
 // entry reads a valid entry and passes it to fn.
 func (in *inspection) entry(f *os.File, e entry) error {
 	if int64(cap(in.buf)) < e.size {
 		in.buf = make([]byte, e.size)
 	}
 	p := in.buf[:e.size]
-	if _, err := f.ReadAt(p, e.pos); err != nil {
+	if _, err := in.disk.ReadAt(f, p, e.pos); err != nil {
 		return fmt.Errorf("reading the entry at byte %d of %s: %w", e.pos, f.Name(), err)
 	}
 	_, n, err := entryLength(p)
@@ -139,5 +159,6 @@ func (in *inspection) entry(f *os.File, e entry) error {
 	if in.noIndex {
 		index = 0
 	}
-	return in.fn(Entry{File: f.Name(), From: e.pos, To: e.pos + e.size, Index: index, Frame: Frame(p[n:])})
+	return in.fn(Entry{File: f.Name(), From: e.pos, To: e.pos + e.size, Index: index, Frame: Frame(p[n:]),
+		Replayed: len(in.disk.between(f.Name(), e.pos, e.pos+e.size)) > 0})
 }

@@ -18,8 +18,11 @@ import (
 // other replicas, this one fetches the log from them.
 type Repairer struct {
 	dir     string
-	store   *Store // without goroutines
+	store   *Store // without a syncer, and without a journal until something is changed
 	journal *journal
+	// pending is what Examine sees beside the files. It is empty once replayed is set.
+	pending  *PendingReplay
+	replayed bool
 }
 
 // Repair is what is wrong with a log, and what a repair drops.
@@ -48,13 +51,8 @@ func NewRepairer(dir string) (*Repairer, error) {
 	}
 	s := &Store{opts: Options{Dir: dir}, disk: realDisk{}, lock: lock}
 	s.opts.setDefaults()
-	s.space = &diskSpace{store: s}
 	r := &Repairer{dir: dir, store: s}
-	f, err := os.OpenFile(filepath.Join(dir, journalFile), os.O_RDWR, 0)
-	if err == nil {
-		r.journal, err = openJournal(s.disk, f, s.space)
-	}
-	if err != nil {
+	if r.journal, err = peekJournal(dir); err != nil {
 		lock.Close()
 		return nil, err
 	}
@@ -63,12 +61,17 @@ func NewRepairer(dir string) (*Repairer, error) {
 
 // Close unlocks the data directory.
 func (r *Repairer) Close() error {
-	r.journal.close()
+	if r.store.journal != nil {
+		r.store.journal.close()
+	}
 	return r.store.lock.Close()
 }
 
-// Examine returns what is wrong with a log.
+// Examine returns what is wrong with a log once the commit log is replayed. It changes nothing.
 func (r *Repairer) Examine(name string) (Repair, error) {
+	if isBeingInstalled(r.dir, name) { // the journal may describe either of the two logs, and the new one was verified on arrival
+		return Repair{}, nil
+	}
 	s, err := r.salvage(name, "")
 	if err != nil {
 		return Repair{}, err
@@ -76,8 +79,11 @@ func (r *Repairer) Examine(name string) (Repair, error) {
 	return Repair{Damage: s.damage, Lost: s.lost}, nil
 }
 
-// Repair drops the damaged entries of a log, and keeps a copy of the log in the directory damaged.
+// Repair drops the damaged entries of a log, and keeps a copy of the log in the directory damaged. It calls Replay first.
 func (r *Repairer) Repair(name string) (Repair, error) {
+	if _, _, err := r.Replay(); err != nil {
+		return Repair{}, err
+	}
 	found, err := r.Examine(name)
 	if err != nil || len(found.Damage) == 0 {
 		return found, err
@@ -90,9 +96,7 @@ func (r *Repairer) Repair(name string) (Repair, error) {
 	if err := r.writeRepaired(name, repaired); err != nil {
 		return found, errors.Join(fmt.Errorf("repairing %s: %w", name, err), os.RemoveAll(repaired))
 	}
-	known, _ := r.journal.lookup(name)
-	known.owner.Forgot = true
-	r.journal.addOwner(name, known.owner)
+	r.markForgot(name)
 	if err := r.journal.rewrite(r.dir); err != nil {
 		return found, err
 	}
@@ -149,7 +153,10 @@ func (r *Repairer) salvage(name, to string) (*salvage, error) {
 			"directory from a copy", dir, err)
 	}
 	known, _ := r.journal.lookup(name)
-	s := &salvage{disk: r.store.disk, dir: dir, to: to, manifest: m, found: found, point: known.recoveryPoint, terms: m.terms}
+	if point, ok := r.Pending().points[name]; ok {
+		known.recoveryPoint = point
+	}
+	s := &salvage{disk: r.Pending().disks[name], dir: dir, to: to, manifest: m, found: found, point: known.recoveryPoint, terms: m.terms}
 	for _, p := range s.parts() {
 		if err := s.file(p); err != nil {
 			return nil, fmt.Errorf("reading %s: %w", p.seg.path(), err)
@@ -198,7 +205,7 @@ func (s *salvage) parts() (parts []part) {
 	for i, number := range unlisted {
 		p := part{seg: newSegment(s.dir, number, last+1, next, time.Time{})}
 		if info, err := os.Stat(p.seg.path()); err == nil {
-			p.end = info.Size()
+			p.end = s.disk.size(p.seg.path(), info.Size())
 			p.seg.created = info.ModTime().UnixMilli()
 		}
 		if i+1 < len(unlisted) {

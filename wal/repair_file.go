@@ -14,7 +14,7 @@ import (
 
 // salvage is a log of which the intact entries are kept.
 type salvage struct {
-	disk     Disk
+	disk     replayedDisk
 	dir, to  string // to is "" while the log is only examined
 	manifest logManifest
 	found    logFiles
@@ -114,7 +114,7 @@ func (r *fileSalvage) read() error {
 	if err != nil {
 		return err
 	}
-	points, size := loadPoints(r.seg), min(r.end, info.Size())
+	points, size := loadPoints(r.seg), min(r.end, r.disk.size(f.Name(), info.Size()))
 	for sc := newScanner(r.disk, f, 0, size); ; {
 		e, header, err := sc.next()
 		switch {

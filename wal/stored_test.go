@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"flag"
 	"math/rand/v2"
 	"os"
@@ -10,7 +11,9 @@ import (
 
 // storedDir writes a new directory for testdata. It is used with the last commit that writes a format:
 //
-//	go test ./wal -run TestStoredLogsOpenWhole -wal.stored testdata/format1
+//	go test ./wal -run TestStoredLogsOpenWhole -wal.stored testdata/format3
+//
+// Of format 3 only power-lost is kept, since a clean stop leaves format 2.
 var storedDir = flag.String("wal.stored", "", "write stored logs to this `directory`, and test nothing")
 
 // fillStored makes the content of the stored logs: several segments, the first ones dropped, one cut in the middle.
@@ -21,6 +24,9 @@ func fillStored(t *testing.T, l *Log) *model {
 		for range segments {
 			for range 10 {
 				appendTo(t, l, w.add(rng, 100))
+				if w.last() <= 4 { // the commit log begins with cycles that replay skips
+					syncLog(t, l, nil)
+				}
 			}
 			if err := l.Roll(); err != nil {
 				t.Fatal(err)
@@ -41,12 +47,14 @@ func fillStored(t *testing.T, l *Log) *model {
 	saved := make(chan struct{})
 	l.SaveState(50, []byte("state"), func() { close(saved) })
 	<-saved
-	appendTo(t, l, w.add(rng, 100))
+	last := w.add(rng, 100)
 	syncLog(t, l, &HardState{Term: w.term, Vote: 3, Commit: 60})
+	appendTo(t, l, last)
+	syncLog(t, l, nil) // in the commit log
 	return w
 }
 
-// Logs that an earlier release stored, after a kill and after a clean stop, are complete, and can be changed in every way.
+// Logs that an earlier release stored, after a kill, a power loss or a clean stop, are complete, and can be changed in every way.
 func TestStoredLogsOpenWhole(t *testing.T) {
 	s := openStore(t, scratch(t))
 	w := fillStored(t, openLog(t, s, "a-0"))
@@ -71,7 +79,11 @@ func keepStored(t *testing.T, s *Store) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for name, dir := range map[string]string{"killed": killed, "stopped": copyDir(t, s.opts.Dir)} {
+	cutToRecoveryPoints(t, killed)
+	rewriteFile(t, filepath.Join(killed, commitLogFile), func(b []byte) []byte {
+		return b[:wholeBlocks(int64(len(bytes.TrimRight(b, "\x00"))))]
+	})
+	for name, dir := range map[string]string{"power-lost": killed, "stopped": copyDir(t, s.opts.Dir)} {
 		if err := os.CopyFS(filepath.Join(*storedDir, name), os.DirFS(dir)); err != nil {
 			t.Fatal(err)
 		}

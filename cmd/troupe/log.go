@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,7 +19,9 @@ func (s shell) logCommand() *cobra.Command {
 		Short: "Show and check the files of logs",
 		Long: "The log commands read the files of one log (DATA/partitions/TOPICID-NUMBER), or of all logs in a data directory. dump\n" +
 			"and verify change nothing, and can be used while the node runs. The last entry of a log may then look torn, as it is\n" +
-			"still being written.",
+			"still being written.\n" +
+			"After a power loss, the last entries of a log may be only in the data directory's commit log. All three commands see the\n" +
+			"logs as they are when the next start has replayed it.",
 		Args: holdsCommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -59,7 +62,24 @@ func showDamage(d wal.Damage) shownDamage {
 }
 
 func (d shownDamage) String() string {
+	if d.File == commitLogName || d.File == "journal" { // they have no entries
+		return fmt.Sprintf("DAMAGED  %s: %s", d.File, d.Reason)
+	}
 	return fmt.Sprintf("DAMAGED  %s, bytes %d to %d, from index %d on: %s", d.File, d.From, d.To, d.Index, d.Reason)
+}
+
+// commitLogName is the name of the commit log's file. If that is corrupt, results list it like a log of that name.
+const commitLogName = "commitlog"
+
+// printCommitLogAdvice explains a corrupt commit log, if there is one. dir is the argument of the command.
+func printCommitLogAdvice(w io.Writer, pending *wal.PendingReplay, dir string) {
+	if !pending.Corrupt {
+		return
+	}
+	data, _ := wal.DataDirectoryOf(dir)
+	fmt.Fprintf(w, "The commit log is corrupt, so %s may lack acknowledged records, and a node can't use the data directory.\n"+
+		"Restore it from a copy, or see what a repair does: troupe log repair %s\n", counted(int64(len(pending.Affected)), "log"),
+		shellWord(data))
 }
 
 // damaged is the error of a command that has found damage and has already reported it.

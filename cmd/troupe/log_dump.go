@@ -32,6 +32,8 @@ type shownEntry struct {
 	// LogStart is the new log start, in entries that advance it.
 	LogStart *int64       `json:"log_start,omitempty"`
 	Batches  []shownBatch `json:"batches,omitempty"`
+	// Replay is set if the entry is only in the commit log. The next start writes it to File.
+	Replay bool `json:"replay,omitempty"`
 }
 
 // shownBatch is a record batch in an entry.
@@ -77,13 +79,21 @@ func logDump() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		d := dumper{out: bufio.NewWriter(c.OutOrStdout()), asJSON: asJSON}
+		d := dumper{out: bufio.NewWriter(c.OutOrStdout()), asJSON: asJSON, pending: wal.ReadPendingReplay(args[0])}
 		for _, dir := range dirs {
 			d.log = filepath.Base(dir)
 			d.records = records || strings.HasPrefix(d.log, msg.MetadataTopicID.String())
 			if err := d.dump(dir); err != nil {
 				return fmt.Errorf("dumping %s: %w", dir, err)
 			}
+		}
+		if damage := d.pending.Damage; damage != nil {
+			if err := d.printDamage(*damage); err != nil {
+				return err
+			}
+		}
+		if !asJSON {
+			printCommitLogAdvice(d.out, d.pending, args[0])
 		}
 		if err := d.out.Flush(); err != nil {
 			return err
@@ -101,6 +111,7 @@ func logDump() *cobra.Command {
 // dumper prints logs.
 type dumper struct {
 	out     *bufio.Writer // keeps its first error, so errors are not checked
+	pending *wal.PendingReplay
 	log     string
 	asJSON  bool
 	records bool
@@ -111,7 +122,7 @@ func (d *dumper) dump(dir string) error {
 	if !d.asJSON {
 		fmt.Fprintf(d.out, "log %s\n", d.log)
 	}
-	damages, err := wal.Inspect(dir, func(e wal.Entry) error {
+	damages, err := d.pending.Inspect(dir, func(e wal.Entry) error {
 		shown := d.show(e)
 		if d.asJSON {
 			return json.NewEncoder(d.out).Encode(shown)
@@ -120,15 +131,19 @@ func (d *dumper) dump(dir string) error {
 		return nil
 	})
 	for _, damage := range damages {
-		d.damaged = true
-		if d.asJSON {
-			if err := json.NewEncoder(d.out).Encode(showDamage(damage)); err != nil {
-				return err
-			}
-			continue
+		if err := d.printDamage(damage); err != nil {
+			return err
 		}
-		fmt.Fprintln(d.out, showDamage(damage))
 	}
+	return err
+}
+
+func (d *dumper) printDamage(damage wal.Damage) error {
+	d.damaged = true
+	if d.asJSON {
+		return json.NewEncoder(d.out).Encode(showDamage(damage))
+	}
+	_, err := fmt.Fprintln(d.out, showDamage(damage))
 	return err
 }
 
@@ -140,7 +155,7 @@ func (d *dumper) show(e wal.Entry) shownEntry {
 	f := e.Frame
 	s := shownEntry{
 		Log: d.log, File: filepath.Base(e.File), From: e.From, To: e.To, Index: e.Index, Term: f.Term(),
-		Kind: kindNames[f.Kind()], Offset: f.BaseOffset(), Next: f.NextOffset(),
+		Kind: kindNames[f.Kind()], Offset: f.BaseOffset(), Next: f.NextOffset(), Replay: e.Replayed,
 	}
 	switch f.Kind() {
 	case wal.KindRecords:
@@ -227,6 +242,9 @@ func (s shownEntry) print(w io.Writer) {
 		fmt.Fprintf(w, "  to %d", *s.LogStart)
 	case s.Next > s.Offset:
 		fmt.Fprintf(w, "  offsets %d to %d", s.Offset, s.Next-1)
+	}
+	if s.Replay {
+		fmt.Fprint(w, "  in the commit log: the next start replays it")
 	}
 	fmt.Fprintln(w)
 	for _, b := range s.Batches {

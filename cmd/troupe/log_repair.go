@@ -19,6 +19,10 @@ type repairedLog struct {
 	Lost   []shownLost   `json:"lost"`
 	// Copy is the directory that has the log as it was before the repair, if it was repaired.
 	Copy string `json:"copy,omitempty"`
+	// Affected are the logs that may lack acknowledged records, if this is the result for a corrupt commit log. Discarded is set if
+	// that was repaired.
+	Affected  []string `json:"affected_logs,omitempty"`
+	Discarded bool     `json:"discarded,omitempty"`
 }
 
 // shownLost are entries that a repair drops. Their records had the offsets from First up to but not including Next.
@@ -38,22 +42,23 @@ func logRepair() *cobra.Command {
 			"damaged, and which records a repair would drop. It changes nothing without --apply.\n" +
 			"If a partition has other replicas, start the node instead: it fetches the log from them, and nothing is lost. If it has\n" +
 			"none, and there is no backup, --apply drops the damaged entries, so that the partition can be written again. The other\n" +
-			"records keep their offsets. The directory damaged in the data directory keeps the log as it was, until you delete it.",
+			"records keep their offsets. The directory damaged in the data directory keeps the log as it was, until you delete it.\n" +
+			"--apply first replays the commit log. If that is corrupt, it replays the rest and discards it, also if DIR is only one\n" +
+			"log. All logs that have used it may then lack acknowledged records.",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		logs, err := logDirs(args[0])
+		found, all, err := repairDirectory(args[0], apply)
 		if err != nil {
-			return err
-		}
-		found, err := repairLogs(logs, apply)
-		if err != nil {
+			if len(found) > 0 && found[0].Log == commitLogName { // once it is discarded, no later run can tell
+				printCommitLogRepair(c.ErrOrStderr(), found[0], args[0])
+			}
 			return err
 		}
 		if asJSON {
 			err = printJSON(c.OutOrStdout(), found)
 		} else {
-			printRepaired(c.OutOrStdout(), found, len(logs), args[0])
+			printRepaired(c.OutOrStdout(), found, all, args[0])
 		}
 		if err == nil && len(found) > 0 && !apply {
 			return damaged
@@ -65,24 +70,53 @@ func logRepair() *cobra.Command {
 	return c
 }
 
-// repairLogs examines or repairs logs of one data directory, and returns those that are damaged.
-func repairLogs(logs []string, apply bool) ([]repairedLog, error) {
-	damagedLogs := []repairedLog{}
-	if len(logs) == 0 {
-		return damagedLogs, nil
-	}
-	data, err := filepath.Abs(filepath.Join(logs[0], "..", ".."))
-	if err != nil {
-		return nil, err
+// repairDirectory examines or repairs a data directory, or one log in it. It returns what is damaged, and the number of logs.
+func repairDirectory(dir string, apply bool) (found []repairedLog, all int, err error) {
+	data, log := wal.DataDirectoryOf(dir)
+	if _, err := os.Stat(dir); err != nil && log != "" { // a mistyped name must not discard the commit log
+		return nil, 0, err
 	}
 	r, err := wal.NewRepairer(data)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%w; give a data directory, or that of a partition in it", err)
+		return nil, 0, fmt.Errorf("%w; give a data directory, or that of a partition in it", err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	defer r.Close()
+	if found, err = repairCommitLog(r, apply); err != nil {
+		return nil, 0, err
+	}
+	logs := []string{log}
+	if log == "" { // only now, as an installation that was completed may have added one
+		if logs, err = logDirs(dir); err != nil {
+			return found, 0, err
+		}
+	}
+	more, err := repairLogs(r, logs, apply)
+	return append(found, more...), len(logs), err
+}
+
+// repairCommitLog examines the commit log, or replays and discards it. It returns a result if it is corrupt.
+func repairCommitLog(r *wal.Repairer, apply bool) (found []repairedLog, err error) {
+	var damage *wal.Damage
+	var affected []string
+	if apply {
+		damage, affected, err = r.Replay()
+	} else if pending := r.Pending(); pending.Corrupt {
+		damage, affected = pending.Damage, pending.Affected
+	} else if pending.Damage != nil {
+		err = errors.New(pending.Damage.Reason)
+	}
+	if damage == nil {
+		return []repairedLog{}, err
+	}
+	return []repairedLog{{Log: commitLogName, Damage: []shownDamage{showDamage(*damage)}, Lost: []shownLost{}, Affected: affected,
+		Discarded: apply}}, nil
+}
+
+// repairLogs examines or repairs logs, and returns those that are damaged.
+func repairLogs(r *wal.Repairer, logs []string, apply bool) (damagedLogs []repairedLog, err error) {
 	do := r.Examine
 	if apply {
 		do = r.Repair
@@ -107,7 +141,29 @@ func repairLogs(logs []string, apply bool) ([]repairedLog, error) {
 	return damagedLogs, nil
 }
 
+// printCommitLogRepair says what the repair of a corrupt commit log may lose.
+func printCommitLogRepair(w io.Writer, l repairedLog, dir string) {
+	fmt.Fprintln(w, l.Damage[0])
+	fmt.Fprintf(w, "  The last acknowledged records may be missing from %s; which records is unknown:\n",
+		counted(int64(len(l.Affected)), "log"))
+	for _, name := range l.Affected {
+		fmt.Fprintf(w, "    %s\n", name)
+	}
+	fmt.Fprint(w, "  After the repair, their replicas give up their votes and fetch everything from the other replicas. A partition\n"+
+		"  without others continues with what is left: missing records are lost, and their offsets are used again.\n")
+	if l.Discarded {
+		fmt.Fprintln(w, "  The rest of the commit log was replayed, and the commit log is discarded.")
+		return
+	}
+	fmt.Fprintf(w, "  A node can't use the data directory like this. Restore it from a copy, or replay the rest of the commit log and\n"+
+		"  discard it: troupe log repair %s --apply\n", shellWord(dir))
+}
+
 func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
+	if len(found) > 0 && found[0].Log == commitLogName {
+		printCommitLogRepair(w, found[0], dir)
+		found = found[1:]
+	}
 	for _, l := range found {
 		fmt.Fprintln(w, l.Log)
 		for _, d := range l.Damage {

@@ -22,6 +22,8 @@ type verifiedLog struct {
 	Entries int64         `json:"entries"`
 	Bytes   int64         `json:"bytes"`
 	Damage  []shownDamage `json:"damage"`
+	// Replay is how many of the entries are only in the commit log. The next start writes them to the log's files.
+	Replay int64 `json:"replay_entries,omitempty"`
 }
 
 // defaultVerifyRate is the rate at which a node's logs are read unless the user chooses another. It leaves most of a disk
@@ -51,27 +53,36 @@ func (s shell) logVerify() *cobra.Command {
 		if len(args) == 0 {
 			return o.verifyNode(c, limit)
 		}
-		dirs, err := logDirs(args[0])
-		if err != nil {
-			return err
-		}
-		all, broken, pace := []verifiedLog{}, false, wal.Pace(c.Context(), limit)
-		for _, dir := range dirs {
-			v := verifyLog(dir, pace)
-			all = append(all, v)
-			broken = broken || len(v.Damage) > 0
-		}
-		if err := printVerified(c, o.asJSON, all); err != nil {
-			return err
-		}
-		if broken {
-			return damaged
-		}
-		return nil
+		return verifyFiles(c, args[0], limit, o.asJSON)
 	}
 	s.operatorFlags(c, &o)
 	c.Flags().StringVar(&rate, "rate", defaultVerifyRate, "how many `BYTES` to read in a second at most, or off")
 	return c
+}
+
+// verifyFiles checks the logs in a directory, and the commit log that belongs to them.
+func verifyFiles(c *cobra.Command, root string, rate int64, asJSON bool) error {
+	dirs, err := logDirs(root)
+	if err != nil {
+		return err
+	}
+	pending := wal.ReadPendingReplay(root)
+	all, broken, pace := []verifiedLog{}, pending.Damage != nil, wal.Pace(c.Context(), rate)
+	for _, dir := range dirs {
+		v := verifyLog(pending, dir, pace)
+		all = append(all, v)
+		broken = broken || len(v.Damage) > 0
+	}
+	if err := printVerified(c.OutOrStdout(), asJSON, all, pending.Damage); err != nil {
+		return err
+	}
+	if !asJSON {
+		printCommitLogAdvice(c.OutOrStdout(), pending, root)
+	}
+	if broken {
+		return damaged
+	}
+	return nil
 }
 
 // verifyNode has a node verify its logs, and prints each result as soon as it is known.
@@ -118,10 +129,13 @@ func (o *operator) verifyNode(c *cobra.Command, rate int64) error {
 
 // verifyLog checks one log. A log that can't be read at all counts as damaged, so that the other logs are still
 // checked.
-func verifyLog(dir string, pace func(int64) error) verifiedLog {
+func verifyLog(pending *wal.PendingReplay, dir string, pace func(int64) error) verifiedLog {
 	v := verifiedLog{Log: filepath.Base(dir), Damage: []shownDamage{}}
-	damages, err := wal.Inspect(dir, func(e wal.Entry) error {
+	damages, err := pending.Inspect(dir, func(e wal.Entry) error {
 		v.Entries++
+		if e.Replayed {
+			v.Replay++
+		}
 		v.Bytes += e.To - e.From
 		return pace(e.To - e.From)
 	})
@@ -134,21 +148,30 @@ func verifyLog(dir string, pace func(int64) error) verifiedLog {
 	return v
 }
 
-func printVerified(c *cobra.Command, asJSON bool, all []verifiedLog) error {
+func printVerified(w io.Writer, asJSON bool, all []verifiedLog, commitLog *wal.Damage) error {
 	if asJSON {
-		return printJSON(c.OutOrStdout(), all)
+		if commitLog != nil {
+			all = append(all, verifiedLog{Log: commitLogName, Damage: []shownDamage{showDamage(*commitLog)}})
+		}
+		return printJSON(w, all)
 	}
 	for _, v := range all {
 		state := "whole"
 		if len(v.Damage) > 0 {
 			state = "DAMAGED"
 		}
-		if _, err := fmt.Fprintf(c.OutOrStdout(), "%s: %d entries in %d bytes, %s\n", v.Log, v.Entries, v.Bytes, state); err != nil {
+		if _, err := fmt.Fprintf(w, "%s: %d entries in %d bytes, %s\n", v.Log, v.Entries, v.Bytes, state); err != nil {
 			return err
 		}
-		for _, d := range v.Damage {
-			fmt.Fprintf(c.OutOrStdout(), "  %s\n", d)
+		if v.Replay > 0 {
+			fmt.Fprintf(w, "  the commit log has %d of them, which the next start replays\n", v.Replay)
 		}
+		for _, d := range v.Damage {
+			fmt.Fprintf(w, "  %s\n", d)
+		}
+	}
+	if commitLog != nil {
+		fmt.Fprintln(w, showDamage(*commitLog))
 	}
 	return nil
 }

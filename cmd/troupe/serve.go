@@ -160,6 +160,9 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 		HTTPHosts: s.httpHosts, OpenID: s.openID(),
 		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS), HTTPTLS: node.HTTPTLS(s.httpTLS),
 	}
+	if o.CommitLogBytes, err = parseCommitLogSize(s.commitLogSize); err != nil {
+		return o, err
+	}
 	if s.tls != "" {
 		if o.TLS, err = certificates.Open(certificates.InDirectory(s.tls), clock.System(), log); err != nil {
 			return o, fmt.Errorf("tls %s: %w; `troupe cert` makes the files", s.tls, err)

@@ -48,6 +48,7 @@ type settings struct {
 	logFormat     string
 	memory        string
 	memoryLimit   string
+	commitLogSize string
 	superUsers    string
 	users         string
 	kafkaConfig   map[string]string
@@ -141,6 +142,9 @@ func (s *settings) declare(f *pflag.FlagSet) {
 	f.StringVar(&s.memoryLimit, "memory-limit", defaultMemoryLimit,
 		"soft limit of the heap, such as 128MiB, or off; auto follows the live heap, up to the memory of the machine or container "+
 			"(GOMEMLIMIT applies if this is not given)")
+	f.StringVar(&s.commitLogSize, "commit-log-size", "auto",
+		"`size` to which the commit log of each data directory may grow, such as 1GiB; auto is 256MiB or 2% of the disk, whichever is "+
+			"less; off syncs each partition's file instead")
 	f.Var(assignments{&s.kafkaConfig}, "set", "a Kafka broker config, `KEY=VALUE`; repeat for more")
 	decimalFlags(f)
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // While a system call blocks, as each sync does, a thread of Go's runtime looks every 20 µs whether it has ended. Linux may delay such
-// short sleeps by the timer slack, 50 µs by default. With timerSlack, three nodes on one machine use a quarter less of the processor for
-// 500 single records per second, with a quarter less latency. Throughput is the same.
+// short sleeps by the timer slack, 50 µs by default. With timerSlack, three nodes on one machine use a tenth less of the processor for
+// 500 single records per second, with nearly a tenth less latency. Throughput is the same.
 const (
 	defaultTimerSlack = 50_000 // in nanoseconds
 	timerSlack        = 400_000

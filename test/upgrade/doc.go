@@ -8,4 +8,5 @@
 // TestClientsWorkWhileNodesAreUpgraded and TestClusterGoesBackToTheEarlierRelease are for releases without transactions,
 // TestTransactionsEndWhileNodesAreUpgraded is for those with them, and TestTopicsAreCreatedWhileNodesAreUpgraded for all.
 // TestAllProtocolsWorkWhileNodesAreUpgraded needs a release with the REST API and the schema registry.
+// TestSingleNodeGoesBackAfterACleanStop needs a release without a commit log.
 package upgrade

@@ -129,7 +129,7 @@ func settingValues(name string, v any) ([]string, error) {
 		return all, nil
 	}
 	value, err := scalar(name, v)
-	if name == "memory-limit" {
+	if name == "memory-limit" || name == "commit-log-size" {
 		value = acceptable(value, func(text string) error { _, err := input.ParseBytes(text); return err })
 	}
 	return []string{value}, err
