@@ -25,12 +25,13 @@ type openSegment struct {
 	*handle
 }
 
-// maxReadDescriptors limits the descriptors that are kept open for readers.
-const maxReadDescriptors = 512
+// readLimit is the maximum number of descriptors that are kept open for readers. Consumers at the end of their logs read as many files
+// as producers write, and with fewer descriptors each read would open its file.
+func readLimit() int { return max(min(512, descriptorLimit()/4), tailLimit()) }
 
 func newDescriptors(s *Store) *descriptors {
 	return &descriptors{
-		store: s, limit: min(maxReadDescriptors, descriptorLimit()/4) / s.opts.Stores,
+		store: s, limit: readLimit() / s.opts.Stores,
 		order: list.New(), bySeg: map[*segment]*list.Element{},
 	}
 }
@@ -47,7 +48,7 @@ func descriptorLimit() int {
 // SpareDescriptors returns the number of files that the process may open in addition to those of the logs, for example
 // for connections.
 func SpareDescriptors() int {
-	return max(64, descriptorLimit()-min(maxReadDescriptors, descriptorLimit()/4)-2*tailLimit())
+	return max(64, descriptorLimit()-readLimit()-2*tailLimit())
 }
 
 // tailLimit is the maximum number of tails that are open for writing. Each takes two descriptors.
@@ -63,7 +64,7 @@ func (d *descriptors) acquire(seg *segment) (*handle, error) {
 		return h, nil
 	}
 	d.mu.Unlock()
-	f, err := os.Open(seg.path())
+	f, err := openForReading(seg.path())
 	if err != nil && (seg.valid.Load() == 0 || seg.replaced.Load() || isRemoved(seg.dir)) {
 		return nil, ErrCutOff
 	}
