@@ -300,6 +300,10 @@ func (r *recovery) recoverSegment(number, first, next uint64) (cut bool, err err
 	r.sidecar = sidecar{disk: r.store.disk, seg: seg}
 	if durable < size || !r.recoverFromSummary(size, next) {
 		cut, err = r.recoverByScan(f, size, durable, next)
+		// No file is empty when it is sealed. This one has lost its only entry, even if the next file has the number that follows it.
+		if err == nil && !cut && next != 0 && r.tail.end == 0 && !r.hasDamage && !r.wasDurable(first) {
+			cut, err = true, r.cutTornEnd(f, 0, 0)
+		}
 		if err == nil && (cut || size > durable) && !r.hasDamage {
 			r.unsyncedFiles = append(r.unsyncedFiles, h.acquire())
 		}

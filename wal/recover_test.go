@@ -402,3 +402,23 @@ func loseBlocks(rng *rand.Rand, b []byte, from int64) []byte {
 	}
 	return b
 }
+
+func TestFilesAfterOneThatLostItsOnlyEntryAreCutOff(t *testing.T) {
+	dir := t.TempDir()
+	l := openLog(t, openStore(t, dir), "a-0")
+	appendTo(t, l, emptyFrame(1, 0))
+	if err := l.Roll(); err != nil {
+		t.Fatal(err)
+	}
+	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil))
+	waitForBackground(l.store)
+	for _, zeros := range []int{0, 41} {
+		crashed := copyDir(t, dir)
+		rewriteFile(t, segmentPath(filepath.Join(crashed, partitionsDir, "a-0"), 1), func([]byte) []byte { return make([]byte, zeros) })
+		l := openLog(t, openStore(t, crashed), "a-0")
+		if got := l.Segments(); l.LastIndex() != 0 || len(got) != 1 || len(l.Damage()) > 0 {
+			t.Fatalf("%d zeros: got %d entries in %+v, and damage %v; want an empty log", zeros, l.LastIndex(), got, l.Damage())
+		}
+		appendTo(t, l, emptyFrame(2, 0))
+	}
+}
