@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,13 +49,21 @@ func manyClients(clients int, span time.Duration) measurement {
 
 // singleRecord returns a request that can be repeated, as its producer is not idempotent.
 func (l load) singleRecord(partition int32) []byte {
-	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition, p.Records = partition, record.Build([]record.Record{{Value: noise(l.size)}}, time.Now())
-	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = producedVersion, -1, 30_000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: l.topic, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
-	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(nil, req, 1)
+	return l.produceRequest(record.Build([]record.Record{{Value: noise(l.size)}}, time.Now()), partition)
 }
+
+// produceRequest returns a request with a copy of the batch for each partition.
+func (l load) produceRequest(batch record.Batch, partitions ...int32) []byte {
+	topic := kmsg.ProduceRequestTopic{Topic: l.topic}
+	for _, p := range partitions {
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: batch})
+	}
+	req := kmsg.NewPtrProduceRequest()
+	req.Version, req.Acks, req.TimeoutMillis, req.Topics = producedVersion, -1, 30_000, []kmsg.ProduceRequestTopic{topic}
+	return formatter.AppendRequest(nil, req, 1)
+}
+
+var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench"))
 
 // producedVersion is the last version of Produce that names topics, so that clients need not know their ids.
 const producedVersion = 12
@@ -87,19 +96,23 @@ func (s *socket) exchange() error {
 	if _, err := s.Write(s.request); err != nil {
 		return err
 	}
+	resp := kmsg.ProduceResponse{Version: producedVersion}
+	if err := s.receive(&resp); err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}
+
+// receive reads the next response, of a flexible version. Its records are valid until the next call.
+func (s *socket) receive(resp kmsg.Response) error {
 	var size [4]byte
 	if _, err := io.ReadFull(s, size[:]); err != nil {
 		return err
 	}
-	if n := int(binary.BigEndian.Uint32(size[:])); n != len(s.answer) {
-		s.answer = make([]byte, n)
-	}
+	n := int(binary.BigEndian.Uint32(size[:]))
+	s.answer = slices.Grow(s.answer[:0], n)[:n]
 	if _, err := io.ReadFull(s, s.answer); err != nil {
 		return err
 	}
-	resp := kmsg.ProduceResponse{Version: producedVersion}
-	if err := resp.ReadFrom(s.answer[5:]); err != nil { // after the correlation id and no tagged fields
-		return err
-	}
-	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	return resp.ReadFrom(s.answer[5:]) // after the correlation id and no tagged fields
 }

@@ -7,12 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
 )
 
 // contender is a broker that is measured, or a cluster of them.
@@ -23,10 +23,23 @@ type contender struct {
 	nodes     []*exec.Cmd   // their processes; each topic has a replica on each of them
 	options   []kgo.Opt     // with which clients connect and log in
 	logFile   string        // the output of its only process
+	metrics   []string      // the HTTP addresses of its nodes, if their group commits are counted
 }
 
 func (c *contender) cpuSeconds() float64  { return figures.CPUSeconds(c.nodes...) }
 func (c *contender) residentMiB() float64 { return figures.ResidentMiB(c.nodes...) }
+
+// groupCommits returns how many the nodes have made so far.
+func (c *contender) groupCommits() (total float64, err error) {
+	for _, address := range c.metrics {
+		metrics, err := figures.Scrape(address)
+		if err != nil {
+			return 0, fmt.Errorf("reading the metrics of %s: %w", c.name, err)
+		}
+		total += metrics["troupe_wal_syncs_total"]
+	}
+	return total, nil
+}
 
 // launch starts a broker and waits until it answers a client with these options.
 func launch(ctx context.Context, name, bootstrap, logFile string, cmd *exec.Cmd, options ...kgo.Opt) (*contender, error) {
@@ -94,12 +107,12 @@ func (c *contender) restart(ctx context.Context, signal os.Signal) error {
 
 // freePort finds a port that nobody listens on.
 func freePort() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	at, err := trio.FreeAddresses(1)
 	if err != nil {
 		return "", err
 	}
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port), nil
+	_, port, err := net.SplitHostPort(at[0])
+	return port, err
 }
 
 // buildTroupe builds the binary from this checkout, with more arguments for go build.

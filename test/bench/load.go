@@ -29,6 +29,8 @@ type load struct {
 	key func() []byte
 	// acked collects how long send waits for the answers; nil if that is not measured.
 	acked *samples
+	// sinceDue is like acked, but counts from the time at which a record should have been sent.
+	sinceDue *samples
 }
 
 // usage is what some work took: the time, and what the broker used meanwhile.
@@ -37,6 +39,8 @@ type usage struct {
 	cpu           float64 // seconds
 	stolen        float64 // seconds for which the machine's host did not run its processors
 	read, written float64 // MiB from and to the disk
+	diskWrites    float64 // of the whole machine
+	groupCommits  float64
 }
 
 func (l load) client(opts ...kgo.Opt) (*kgo.Client, error) {
@@ -75,13 +79,25 @@ func (l load) remove(ctx context.Context) error {
 // that no contender waits for the disk because of the one before.
 func (l load) meter(do func() error) (usage, error) {
 	syncAll()
+	return l.observe(do)
+}
+
+// observe is like meter, for a load that is already running.
+func (l load) observe(do func() error) (usage, error) {
+	commits, err := l.contender.groupCommits()
+	if err != nil {
+		return usage{}, err
+	}
 	read, written := figures.DiskMiB(l.contender.nodes...)
-	cpu, stolen, at := l.contender.cpuSeconds(), figures.StolenSeconds(), time.Now()
-	err := do()
-	u := usage{wall: time.Since(at), cpu: l.contender.cpuSeconds() - cpu, stolen: figures.StolenSeconds() - stolen}
+	writes, cpu, stolen, at := figures.DiskWrites(), l.contender.cpuSeconds(), figures.StolenSeconds(), time.Now()
+	err = do()
+	u := usage{wall: time.Since(at), cpu: l.contender.cpuSeconds() - cpu, stolen: figures.StolenSeconds() - stolen,
+		diskWrites: figures.DiskWrites() - writes}
 	u.read, u.written = figures.DiskMiB(l.contender.nodes...)
 	u.read, u.written = u.read-read, u.written-written
-	return u, err
+	commitsAfter, errAfter := l.contender.groupCommits()
+	u.groupCommits = commitsAfter - commits
+	return u, errors.Join(err, errAfter)
 }
 
 // produce sends n records with an idempotent producer and acks=all, and waits for every answer.
@@ -137,8 +153,7 @@ func (l load) endToEnd(ctx context.Context, rate int, span time.Duration) (acked
 		return acked, received, u, err
 	}
 	defer consumer.Close()
-	producer, err := l.client(kgo.DefaultProduceTopic(l.topic), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	producer, err := l.eagerProducer()
 	if err != nil {
 		return acked, received, u, err
 	}
@@ -163,12 +178,19 @@ func (l load) endToEnd(ctx context.Context, rate int, span time.Duration) (acked
 	return acked, received, u, err
 }
 
+// eagerProducer sends each record at once, to one partition after the other.
+func (l load) eagerProducer() (*kgo.Client, error) {
+	return l.client(kgo.DefaultProduceTopic(l.topic), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(200_000))
+}
+
 // send produces rate records per second. Each begins with the time at which it was sent.
 func (l load) send(ctx context.Context, cl *kgo.Client, rate int, span time.Duration) error {
 	var failed atomic.Int64
-	at, sent := time.Now(), 0
-	for ; time.Since(at) < span && ctx.Err() == nil; time.Sleep(200 * time.Microsecond) {
-		for due := int(time.Since(at).Seconds() * float64(rate)); sent < due; sent++ {
+	sent, step := 0, max(time.Second/time.Duration(rate), 200*time.Microsecond)
+	err := tick(ctx, step, span, func(begun time.Time, elapsed time.Duration) {
+		due := begun.Add(elapsed)
+		for ; sent < int(elapsed*time.Duration(rate)/time.Second); sent++ {
 			value := noise(l.size)
 			binary.BigEndian.PutUint64(value, uint64(time.Now().UnixNano()))
 			r := &kgo.Record{Value: value}
@@ -178,11 +200,19 @@ func (l load) send(ctx context.Context, cl *kgo.Client, rate int, span time.Dura
 			cl.Produce(ctx, r, func(r *kgo.Record, err error) {
 				if err != nil {
 					failed.Add(1)
-				} else if l.acked != nil {
+					return
+				}
+				if l.acked != nil {
 					l.acked.add(r)
+				}
+				if l.sinceDue != nil {
+					l.sinceDue.addSince(due)
 				}
 			})
 		}
+	})
+	if err != nil {
+		return err
 	}
 	if err := cl.Flush(ctx); err != nil {
 		return err
@@ -210,8 +240,11 @@ func millisecondsSince(value []byte) float64 {
 	return float64(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(value))) / 1e6
 }
 
-func (s *samples) add(r *kgo.Record) {
-	ms := millisecondsSince(r.Value)
+func (s *samples) add(r *kgo.Record) { s.put(millisecondsSince(r.Value)) }
+
+func (s *samples) addSince(t time.Time) { s.put(float64(time.Since(t)) / 1e6) }
+
+func (s *samples) put(ms float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ms = append(s.ms, ms)

@@ -10,10 +10,12 @@
 //	go run ./test/bench -nodes 3 [the same]
 //	go run ./test/bench -security [-rounds 3] [-kafka=false] [-scale 1]
 //	go run ./test/bench -cold [-rounds 3] [-kafka=false] [-scale 1] [-only troupe]
+//	go run ./test/bench -partitions [-release FILE] [-troupe FILE] [-warm-up 1m] [-rounds 3] [-kafka=false] [-scale 1] [-only "a|b"]
 //
 // With -nodes 3 it compares clusters of three nodes, with three replicas of everything (cluster.go).
 // With -security it measures what TLS, logins and ACLs cost instead (security.go).
 // With -cold it measures starts with 10 GiB of data, and consumers that read data which is not in the page cache (cold.go).
+// With -partitions it measures latency and throughput with up to 1,000 partitions, also beside an earlier release (matrix.go).
 //
 // Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
 package main
@@ -37,10 +39,19 @@ func main() {
 	nodes := flag.Int("nodes", 1, "the nodes of each contender: 1 or 3")
 	security := flag.Bool("security", false, "measure what TLS, logins and ACLs cost")
 	cold := flag.Bool("cold", false, "measure starts with 10 GiB of data, and consumers of old data")
+	byPartitions := flag.Bool("partitions", false, "measure latency and throughput with few and many partitions")
+	var m matrix
+	flag.StringVar(&m.release, "release", "", "with -partitions: the binary of an earlier release, as one more contender")
+	flag.StringVar(&m.troupe, "troupe", "", "with -partitions: the binary to measure (default: build this checkout)")
+	flag.DurationVar(&m.kafkaWarmUp, "warm-up", time.Minute, "with -partitions: for how long Kafka gets the loads before they count")
+	flag.IntVar(&trio.NextPort, "port", 0, "the first of up to 50 ports for Kafka's clients and between nodes (default: any free ones)")
 	o.Main("bench", func(ctx context.Context, dir string) error {
 		switch {
 		case *security:
 			return runSecurity(ctx, o, *kafka, dir)
+		case *byPartitions:
+			m.Options, m.kafka = o, *kafka
+			return m.run(ctx, dir)
 		case *cold:
 			return runCold(ctx, o, *kafka, dir)
 		case *nodes != 1 && *nodes != trio.Nodes:

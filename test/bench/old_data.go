@@ -153,9 +153,7 @@ func advance(topic *kmsg.FetchRequestTopic, resp *kmsg.FetchResponse) (received 
 			return 0, fmt.Errorf("fetching partition %d: %w", p.Partition, err)
 		}
 		from := topic.Partitions[i]
-		for b := record.Batch(p.RecordBatches); len(b) >= record.HeaderSize && len(b) >= b.Size(); b = b[b.Size():] {
-			from.FetchOffset = b.LastOffset() + 1
-		}
+		from.FetchOffset = nextOffset(from.FetchOffset, p.RecordBatches)
 		received += len(p.RecordBatches)
 		switch {
 		case from.FetchOffset >= p.HighWatermark:
@@ -167,4 +165,12 @@ func advance(topic *kmsg.FetchRequestTopic, resp *kmsg.FetchResponse) (received 
 	}
 	topic.Partitions = append(first, last...)
 	return received, nil
+}
+
+// nextOffset returns where a consumer continues that has fetched these batches from an offset. The last one may be incomplete.
+func nextOffset(offset int64, batches record.Batch) int64 {
+	for b := batches; len(b) >= record.HeaderSize && len(b) >= b.Size(); b = b[b.Size():] {
+		offset = b.LastOffset() + 1
+	}
+	return offset
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -28,7 +29,7 @@ type Options struct {
 func (o *Options) Flags(rounds int, limit time.Duration) {
 	flag.IntVar(&o.Rounds, "rounds", rounds, "how often each work is done by each contender")
 	flag.Float64Var(&o.Scale, "scale", 1, "multiplies how much is done: records, members, seconds")
-	flag.StringVar(&o.Only, "only", "", "only works whose name contains this")
+	flag.StringVar(&o.Only, "only", "", "only works whose name contains this, or one of several texts with | between them")
 	flag.DurationVar(&o.Limit, "limit", limit, "give up after this long")
 }
 
@@ -57,11 +58,16 @@ func (o *Options) within(name string, f func(ctx context.Context, dir string) er
 // Work is one measurement of a round.
 type Work interface{ Title() string }
 
+// Selects reports whether -only selects a work.
+func (o Options) Selects(w Work) bool {
+	return slices.ContainsFunc(strings.Split(o.Only, "|"), func(text string) bool { return strings.Contains(w.Title(), text) })
+}
+
 // Each calls do for each selected work, round by round.
 func Each[W Work](o Options, works []W, do func(round int, w W) error) error {
 	for round := range o.Rounds {
 		for _, w := range works {
-			if !strings.Contains(w.Title(), o.Only) {
+			if !o.Selects(w) {
 				continue
 			}
 			if err := do(round, w); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -34,6 +35,19 @@ func StolenSeconds() float64 {
 	}
 	stolen, _ := strconv.ParseFloat(fields[8], 64)
 	return stolen / 100 // USER_HZ
+}
+
+// DiskWrites returns how many writes and flushes the machine's disks have completed so far, for all processes.
+func DiskWrites() (total float64) {
+	disks, _ := filepath.Glob("/sys/block/*/device") // a volume on top of a disk has none, and would count its writes again
+	for _, device := range disks {
+		text, _ := os.ReadFile(filepath.Join(filepath.Dir(device), "stat")) // READS MERGED SECTORS MILLISECONDS WRITES …
+		if fields := strings.Fields(string(text)); len(fields) > 4 {
+			writes, _ := strconv.ParseFloat(fields[4], 64)
+			total += writes
+		}
+	}
+	return total
 }
 
 // ResidentMiB returns the sum of the processes' resident set sizes.

@@ -1,6 +1,7 @@
 package figures
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,8 @@ import (
 type Table struct {
 	// Ratio names two columns. The last column of the table is the first of them divided by the second, round by round.
 	Ratio [2]string
+	// Rows says what the rows are, if they are not figures.
+	Rows string
 
 	columns, rows []string
 	values        map[[2]string][]float64
@@ -30,13 +33,16 @@ func (t *Table) Add(row, column string, v float64) {
 	t.values[[2]string{row, column}] = append(t.values[[2]string{row, column}], v)
 }
 
+// Empty reports whether nothing was added.
+func (t *Table) Empty() bool { return len(t.rows) == 0 }
+
 // Print writes the medians.
 func (t *Table) Print(w io.Writer) {
 	columns := t.columns
 	if t.Ratio[0] != "" {
 		columns = append(slices.Clone(columns), t.Ratio[0]+" / "+t.Ratio[1])
 	}
-	fmt.Fprintln(w, "| figure (median) | "+strings.Join(columns, " | ")+" |")
+	fmt.Fprintln(w, "| "+cmp.Or(t.Rows, "figure")+" (median) | "+strings.Join(columns, " | ")+" |")
 	fmt.Fprintln(w, "|"+strings.Repeat(" --- |", len(columns)+1))
 	for _, row := range t.rows {
 		fmt.Fprintf(w, "| %s |", row)

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,7 +40,7 @@ func readAll(c *trio.Cluster) (all []counters, err error) {
 		n := counters{{"CPU, µs", figures.CPUSeconds(cmd) * 1e6}}
 		tasks, _ := filepath.Glob(dir + "/task/*/status")
 		n = append(n, figure{"threads woken", figures.SumOf(tasks, "voluntary_ctxt_switches:")})
-		metrics, err := scrape(c.HTTP[i])
+		metrics, err := figures.Scrape(c.HTTP[i])
 		if err != nil {
 			return nil, fmt.Errorf("reading the metrics of node %d: %w", i+1, err)
 		}
@@ -62,22 +60,6 @@ func (c counters) until(later counters) counters {
 		later[i].value -= c[i].value
 	}
 	return later
-}
-
-// scrape returns a node's metrics without labels.
-func scrape(address string) (map[string]float64, error) {
-	all := map[string]float64{}
-	answer, err := http.Get(address + "/metrics")
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	lines := bufio.NewScanner(answer.Body)
-	for lines.Scan() {
-		name, value, _ := strings.Cut(lines.Text(), " ")
-		all[name], _ = strconv.ParseFloat(value, 64)
-	}
-	return all, lines.Err()
 }
 
 // systemCalls are those that nodes make for records, as the kernel names them.

@@ -89,12 +89,18 @@ func (c *Cluster) CPUSeconds() float64 { return figures.CPUSeconds(c.Processes..
 // ResidentMiB returns the sum of the processes' resident set sizes.
 func (c *Cluster) ResidentMiB() float64 { return figures.ResidentMiB(c.Processes...) }
 
+// NextPort is the next port that FreeAddresses uses. With 0, the kernel chooses them.
+var NextPort int
+
 // FreeAddresses returns n different addresses on which nothing listens.
 func FreeAddresses(n int) (all []string, err error) {
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", NextPort))
 		if err != nil {
 			return nil, err
+		}
+		if NextPort != 0 {
+			NextPort++
 		}
 		defer l.Close() // only after all are open, so that the addresses differ
 		all = append(all, l.Addr().String())
@@ -105,7 +111,7 @@ func FreeAddresses(n int) (all []string, err error) {
 // Await calls try until it succeeds.
 func Await(ctx context.Context, what string, try func(context.Context) error) error {
 	var last error
-	for begun := time.Now(); time.Since(begun) < 30*time.Second && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+	for begun := time.Now(); time.Since(begun) < 2*time.Minute && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		one, cancel := context.WithTimeout(ctx, 5*time.Second)
 		last = try(one)
 		cancel()

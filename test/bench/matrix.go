@@ -1,0 +1,241 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
+)
+
+// matrix measures loads with few and many partitions. Each contender gets each load on a new topic, while the others are idle.
+type matrix struct {
+	figures.Options
+	troupe, release string // binaries
+	kafka           bool
+	kafkaWarmUp     time.Duration
+
+	topics   int // created so far
+	failures []error
+}
+
+// row is one load of the matrix.
+type row struct {
+	name       string
+	partitions int
+	table      *figures.Table
+	// run measures for about span, after a warm-up of a third of that. The topic exists, and is empty.
+	run func(ctx context.Context, l load, span time.Duration) (result, error)
+}
+
+func (r row) Title() string { return r.name }
+
+// result is what one contender made of one row.
+type result struct {
+	figures []figure
+	usage   usage
+}
+
+type figure struct {
+	name  string
+	value float64
+	// compared is the figure's name in the columns with ratios; empty if it has none.
+	compared string
+}
+
+func (m *matrix) run(ctx context.Context, dir string) (err error) {
+	tables := []*figures.Table{{Rows: "100-byte records, one consumer"}, {Rows: "partitions x batch x producers"},
+		{Rows: "partitions x batch x producers on each leader"}, {Rows: "default settings, 100-byte records"}}
+	latency, stream, replicated, java := tables[0], tables[1], tables[2], tables[3]
+	one := m.selected(
+		latencyRow(latency, 1000, 4), latencyRow(latency, 20_000, 4), latencyRow(latency, 20_000, 100), latencyRow(latency, 20_000, 1000),
+		streamRow(stream, "stream", 1, 16, 1), streamRow(stream, "stream", 6, 16, 1), streamRow(stream, "stream", 6, 16, 4),
+		streamRow(stream, "stream", 96, 16, 1), streamRow(stream, "stream", 96, 1, 4), streamRow(stream, "stream", 6, 512, 1),
+		producerPerformanceRow(java))
+	three := m.selected(streamRow(replicated, "three nodes", 6, 512, 1), streamRow(replicated, "three nodes", 6, 16, 4),
+		streamRow(replicated, "three nodes", 96, 1, 4))
+	if len(one)+len(three) == 0 {
+		return fmt.Errorf("-only %q selects nothing: try latency, stream, three or ProducerPerformance", m.Only)
+	}
+	if m.troupe == "" {
+		fmt.Fprintln(os.Stderr, "building troupe")
+		if m.troupe, err = trio.Build(ctx, dir); err != nil {
+			return err
+		}
+	}
+	if err = m.measure(ctx, dir, 1, one); err == nil {
+		err = m.measure(ctx, dir, trio.Nodes, three)
+	}
+	for _, t := range tables { // also what was measured before an error
+		if !t.Empty() {
+			fmt.Println()
+			t.Print(os.Stdout)
+		}
+	}
+	return errors.Join(append(m.failures, err)...)
+}
+
+func (m *matrix) selected(rows ...row) []row {
+	return slices.DeleteFunc(rows, func(r row) bool { return !m.Selects(r) })
+}
+
+// measure starts contenders with that many nodes, and does all rounds of the rows. A load that fails leaves a gap, and the others go on.
+func (m *matrix) measure(ctx context.Context, dir string, nodes int, rows []row) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintf(os.Stderr, "starting the contenders with %d nodes each\n", nodes)
+	contenders, err := m.start(ctx, filepath.Join(dir, fmt.Sprint(nodes, "-nodes")), nodes)
+	defer killAll(contenders)
+	if err != nil {
+		return err
+	}
+	if last := contenders[len(contenders)-1]; last.name == "kafka" {
+		if err := m.warmUp(ctx, last, rows); err != nil {
+			return err
+		}
+	}
+	return figures.Each(m.Options, rows, func(round int, r row) error {
+		results := map[string]result{}
+		for _, c := range inTurns(contenders, round) {
+			if res, err := m.turn(ctx, c, r, time.Duration(m.Scale*float64(3*time.Second))); err == nil {
+				results[c.name] = res
+			} else {
+				m.failures = append(m.failures, fmt.Errorf("round %d, %s, %s: %w", round+1, r.name, c.name, err))
+			}
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+		}
+		r.add(results)
+		return nil
+	})
+}
+
+// start returns the contenders that run also with an error. Kafka is the last, and only runs as one node: three JVMs on a small machine
+// would measure the machine.
+func (m *matrix) start(ctx context.Context, dir string, nodes int) (all []*contender, err error) {
+	for _, who := range []struct {
+		name, binary string
+		runs         bool
+	}{{"troupe", m.troupe, true}, {"release", m.release, m.release != ""}, {"kafka", "", m.kafka && nodes == 1}} {
+		if !who.runs {
+			continue
+		}
+		home := filepath.Join(dir, who.name)
+		if err := os.MkdirAll(home, 0o700); err != nil {
+			return all, err
+		}
+		var c *trio.Cluster
+		if who.binary != "" {
+			c, err = trio.Launch(home, who.binary, nodes)
+		} else { // its session outlasts the pauses of turn, and it deletes files soon, without polling for them every millisecond
+			c, err = trio.LaunchKafka(ctx, home, nodes, "broker.session.timeout.ms=3600000", "log.initial.task.delay.ms=0",
+				"log.segment.delete.delay.ms=100")
+		}
+		c.Name = who.name
+		all = append(all, contenderOf(c))
+		if err == nil {
+			err = c.AwaitNodes(ctx)
+		}
+		if err != nil {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+// warmUp gives Kafka every load at least once, as a JVM compiles code only once it has run for a while.
+func (m *matrix) warmUp(ctx context.Context, kafka *contender, rows []row) error {
+	span := min(3*time.Second, m.kafkaWarmUp/time.Duration(len(rows)))
+	fmt.Fprintln(os.Stderr, "warming Kafka up for", m.kafkaWarmUp)
+	for begun, i := time.Now(), 0; m.kafkaWarmUp > 0 && (i < len(rows) || time.Since(begun) < m.kafkaWarmUp); i++ {
+		if _, err := m.turn(ctx, kafka, rows[i%len(rows)], span); err != nil {
+			return fmt.Errorf("warming Kafka up: %w", err)
+		}
+	}
+	return pause(kafka, syscall.SIGSTOP)
+}
+
+// pause stops or continues Kafka, whose compiler and timers would otherwise work while others are measured.
+func pause(c *contender, signal syscall.Signal) error {
+	if c.name != "kafka" {
+		return nil
+	}
+	return c.nodes[0].Process.Signal(signal)
+}
+
+// turn is one contender's part of a row. It leaves no data, no dirty pages and no work behind.
+func (m *matrix) turn(ctx context.Context, c *contender, r row, span time.Duration) (res result, err error) {
+	begun := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+10*span)
+	defer cancel()
+	m.topics++
+	l := load{contender: c, topic: fmt.Sprint("matrix-", m.topics), size: 100}
+	if err = pause(c, syscall.SIGCONT); err == nil {
+		err = l.create(ctx, r.partitions, nil)
+	}
+	var ran time.Duration
+	if err == nil {
+		res, err = r.run(ctx, l, span)
+		ran = time.Since(begun)
+		err = errors.Join(err, l.remove(ctx))
+	}
+	c.settle(ctx)
+	err = errors.Join(err, pause(c, syscall.SIGSTOP))
+	outcome := fmt.Sprint(err)
+	if err == nil {
+		outcome = fmt.Sprintf("%s %.2f, %s %.2f", res.figures[0].name, res.figures[0].value, res.figures[1].name, res.figures[1].value)
+	}
+	fmt.Fprintf(os.Stderr, "  %s, %s: %s (%.1f s, and %.1f s to clean up)\n", r.name, c.name, outcome, ran.Seconds(),
+		(time.Since(begun) - ran).Seconds())
+	return res, err
+}
+
+// settle waits for at most half a minute until the contender is nearly idle, and empties the page cache of dirty pages.
+func (c *contender) settle(ctx context.Context) {
+	const interval = 250 * time.Millisecond
+	for begun := time.Now(); time.Since(begun) < 30*time.Second && ctx.Err() == nil; {
+		before := c.cpuSeconds()
+		time.Sleep(interval)
+		if c.cpuSeconds()-before < interval.Seconds()/10 {
+			break
+		}
+	}
+	syncAll()
+}
+
+// add adds one round to the table: a line for each contender, with its ratios to those below it.
+func (r row) add(results map[string]result) {
+	names := []string{"troupe", "release", "kafka"}
+	for i, name := range names {
+		res, measured := results[name]
+		if !measured {
+			continue
+		}
+		add := func(column string, value float64) { r.table.Add(r.name+": "+name, column, value) }
+		for _, f := range res.figures {
+			add(f.name, f.value)
+		}
+		for _, other := range slices.Backward(names[i+1:]) {
+			for j, theirs := range results[other].figures {
+				if theirs.compared != "" && theirs.value != 0 {
+					add(theirs.compared+" / "+other+"'s", res.figures[j].value/theirs.value)
+				}
+			}
+		}
+		u := res.usage
+		add("thousand disk writes/s", u.diskWrites/u.wall.Seconds()/1000)
+		if u.groupCommits > 0 {
+			add("disk writes per group commit", u.diskWrites/u.groupCommits)
+		}
+		add("broker cores", u.cpu/u.wall.Seconds())
+		add("stolen s", u.stolen)
+	}
+}

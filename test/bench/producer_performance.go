@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/internal/kafka"
+)
+
+// producerSummary matches the last line of ProducerPerformance. Only that one has percentiles.
+var producerSummary = regexp.MustCompile(`(\d+) records sent, ([\d.]+) records/sec.* (\d+) ms 50th,.* (\d+) ms 99th`)
+
+// producerPerformanceRow runs Kafka's own load generator with the producer's default settings, in a JVM like that of
+// kafka-producer-perf-test.sh. As for anybody who tries it, the figures include the time in which that JVM warms up.
+func producerPerformanceRow(t *figures.Table) row {
+	run := func(ctx context.Context, l load, span time.Duration) (result, error) {
+		jars, err := kafka.Jars(ctx)
+		if err != nil {
+			return result{}, err
+		}
+		records := strconv.Itoa(int(span.Seconds() * 500_000))
+		cmd := exec.CommandContext(ctx, "java", "-Xmx512m", "-XX:+UseG1GC", "-Duser.language=en", "-cp", jars,
+			"org.apache.kafka.tools.ProducerPerformance", "--bootstrap-server", l.contender.bootstrap, "--topic", l.topic,
+			"--num-records", records, "--record-size", strconv.Itoa(l.size), "--throughput", "-1")
+		var out []byte
+		u, err := l.meter(func() (err error) {
+			out, err = cmd.CombinedOutput()
+			return err
+		})
+		if err != nil {
+			return result{}, fmt.Errorf("running ProducerPerformance: %w\n%s", err, out)
+		}
+		summary := producerSummary.FindStringSubmatch(string(out))
+		if summary == nil || summary[1] != records {
+			return result{}, fmt.Errorf("ProducerPerformance did not send %s records; it said:\n%s", records, out)
+		}
+		number := func(i int) float64 {
+			n, _ := strconv.ParseFloat(summary[i], 64)
+			return n
+		}
+		return result{[]figure{{"thousand records/s", number(2) / 1000, "records"}, {"ack p50, ms", number(3), ""},
+			{"ack p99, ms", number(4), ""}}, u}, nil
+	}
+	return row{fmt.Sprintf("ProducerPerformance, %d partitions", partitions), partitions, t, run}
+}
