@@ -36,7 +36,7 @@ func (y *syncer) countTick() (due bool) {
 	}
 	y.scheduleTick()
 	y.checkpoint.ticks++
-	return y.checkpoint.ticks >= checkpointTicks || y.commitLog.ring.isClosed
+	return y.checkpoint.ticks >= checkpointTicks || y.commitLog.ring.isClosed && !y.commitLog.ring.isEmpty()
 }
 
 // beginCheckpoint begins a checkpoint, unless one is running.

@@ -1,7 +1,7 @@
 package wal
 
 // The freed blocks of the commit log still hold records, also those that compaction or retention has deleted from their logs since. Under
-// load they are overwritten within seconds. Otherwise the file is emptied, and grows again as it is used. A clean stop deletes it.
+// load they are soon overwritten. Otherwise the file is emptied, and grows again as it is used. A clean stop deletes it.
 
 // eraseTicks is after how many ticks, of about a second, the commit log is emptied unless all of it was overwritten.
 const eraseTicks = 300
@@ -32,6 +32,10 @@ func (y *syncer) eraseCommitLog() {
 	c := y.commitLog
 	y.mu.Lock()
 	free := c.isAnnounced && c.ring.isClosed && c.ring.isEmpty() && !y.checkpoint.running && y.failed == nil
+	if free { // at once: a checkpoint that begins meanwhile must not end at the old offset
+		c.ring.reset()
+		c.lap = commitLap{began: c.ring.head.total}
+	}
 	y.mu.Unlock()
 	if !free {
 		return
@@ -39,8 +43,4 @@ func (y *syncer) eraseCommitLog() {
 	if err := y.store.disk.Truncate(c.file, 0); err != nil {
 		y.store.log.Warn().Err(err).Msg("could not empty the commit log, so it keeps old records until they are overwritten")
 	}
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	c.ring.reset()
-	c.lap = commitLap{began: c.ring.head.total}
 }

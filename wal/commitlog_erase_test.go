@@ -38,7 +38,7 @@ func TestCommitLogIsErasedBesideRareAppends(t *testing.T) {
 	r := startedRig(t, MinCommitLogBytes, 1)
 	c, l := r.store.syncer.commitLog, r.logs[0]
 	r.tickUntilErased(func() {
-		if left := eraseTicks - c.lap.ticks; left <= 2 && left >= 0 {
+		if c.lap.ticks >= eraseTicks-2 {
 			r.crashEvery = 1
 			r.write(l, 100) // in flight while the tick comes
 		}
@@ -47,6 +47,24 @@ func TestCommitLogIsErasedBesideRareAppends(t *testing.T) {
 	r.settle()
 	r.commit(l, 100)
 	r.checkPowerFailures()
+}
+
+func TestCheckpointThatBeginsDuringTheErasureLosesNothing(t *testing.T) {
+	r := startedRig(t, MinCommitLogBytes, 1)
+	l := r.logs[0]
+	r.commit(l, 100)
+	r.fault = func(op string) error {
+		if op == "truncate "+commitLogFile {
+			r.store.syncer.beginCheckpoint()
+		}
+		return nil
+	}
+	r.tickUntilErased(func() {})
+	for range 3 {
+		r.write(l, 100)
+		r.settle()
+		r.checkPowerFailures()
+	}
 }
 
 func TestCommitLogThatIsOverwrittenInTimeIsNotErased(t *testing.T) {
