@@ -27,7 +27,7 @@ type openSegment struct {
 
 // readLimit is the maximum number of descriptors that are kept open for readers. Consumers at the end of their logs read as many files
 // as producers write, and with fewer descriptors each read would open its file.
-func readLimit() int { return max(min(512, descriptorLimit()/4), tailLimit()) }
+func readLimit() int { return max(min(512, descriptorLimit()/4), min(16<<10, descriptorLimit()/16)) }
 
 func newDescriptors(s *Store) *descriptors {
 	return &descriptors{
@@ -92,7 +92,7 @@ func isRemoved(dir string) bool {
 func (d *descriptors) keep(seg *segment, h *handle) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.bySeg[seg] != nil {
+	if d.bySeg[seg] != nil || seg.closed.Load() || seg.valid.Load() == 0 { // nothing would forget the last two
 		h.release()
 		return
 	}

@@ -112,3 +112,18 @@ func TestRewrittenJournalWaitsForDescriptor(t *testing.T) {
 	}
 	d.then = func() {}
 }
+
+func TestReaderOfAClosedLogLeavesNoDescriptorOpen(t *testing.T) {
+	s := openStore(t, t.TempDir())
+	l := openLog(t, s, "a-0")
+	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil))
+	r := l.Reader()
+	l.Close()
+	_, n, release, err := r.Read(0, 1, 1000, true)
+	if release(); n == 0 || err != nil {
+		t.Fatalf("got %d bytes and %v, want the record", n, err)
+	}
+	if got := s.Stats().ReadFiles; got != 0 {
+		t.Errorf("got %d open files, want 0", got)
+	}
+}

@@ -228,6 +228,7 @@ func (l *Log) Close() error {
 // forgetFiles closes the files that are open for readers. Until then, the files of a removed log keep using disk space.
 func (l *Log) forgetFiles() {
 	for _, sp := range append(l.sealed[:len(l.sealed):len(l.sealed)], l.tail.span) {
+		sp.seg.closed.Store(l.closed)
 		l.store.files.forget(sp.seg)
 		l.store.indexes.forget(sp.seg)
 	}

@@ -24,6 +24,7 @@ type segment struct {
 	// and there are gaps between their offsets.
 	rewritten bool
 	replaced  atomic.Bool // another segment has taken its place
+	closed    atomic.Bool // its log was closed, so no descriptor is kept for it
 	read      atomic.Bool // a consumer has read from the log while this was its tail (evict.go)
 	// valid is the length of the readable part. It is unlimited until the file is cut or removed.
 	valid atomic.Int64

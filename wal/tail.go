@@ -196,6 +196,7 @@ func (ts *tailWriters) limitOpen(s *Store) {
 	for began, promoted := time.Now(), false; ; {
 		if victim := ts.takeVictim(); victim != nil {
 			s.closeTail(victim.detach())
+			promoted = false // it may have been written since
 			continue
 		}
 		if s.opts.Driver != nil || ts.handles.Load() < int64(ts.limit) || time.Since(began) >= handleWait {
