@@ -96,13 +96,21 @@ func (s *Store) announceCommitLog(c *commitLog) error {
 // endCommitLog deletes the commit log, and makes the directory one of format 2, which the previous release opens. All files
 // must be synced.
 func (s *Store) endCommitLog() error {
-	if err := s.journal.endCommitLog(s.opts.Dir); err != nil {
-		return err
+	err := s.returnToFormat2()
+	if outOfSpace(err) && (s.syncer == nil || s.syncer.failure() == nil) && s.space.releaseBallast() {
+		err = s.returnToFormat2()
 	}
-	if err := s.setFormat(formatText); err != nil {
+	if err != nil {
 		return err
 	}
 	return ignoreMissing(os.Remove(filepath.Join(s.opts.Dir, commitLogFile)))
+}
+
+func (s *Store) returnToFormat2() error {
+	if err := s.journal.endCommitLog(s.opts.Dir); err != nil {
+		return err
+	}
+	return s.setFormat(formatText)
 }
 
 func newSalt() uint64 {

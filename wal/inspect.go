@@ -117,7 +117,7 @@ func (in *inspection) segment(seg *segment, end int64) error {
 			in.next++
 		case end == math.MaxInt64 && sc.onlyZeros(e.pos):
 			return nil // space that was allocated in advance
-		case end == math.MaxInt64 && in.wasBeingWritten(f, e.pos):
+		case end == math.MaxInt64 && !isDiskError(err) && in.wasBeingWritten(f, e.pos):
 			in.next = 0
 			return nil
 		default:
@@ -130,6 +130,12 @@ func (in *inspection) segment(seg *segment, end int64) error {
 			in.next, sc.pos = index, to
 		}
 	}
+}
+
+// isDiskError reports whether a read has failed for another reason than the end of the file.
+func isDiskError(err error) bool {
+	var failed *readError
+	return errors.As(err, &failed) && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // wasBeingWritten reports whether a running node has completed the entry at pos since it was read, or has cut off the space there.

@@ -50,7 +50,13 @@ func ReadPendingReplay(dir string) *PendingReplay {
 func readPendingReplay(d Disk, data, only string) *PendingReplay {
 	p := &PendingReplay{disks: map[string]replayedDisk{}, points: map[string]position{}}
 	before, err := peekJournal(data)
-	if errors.Is(err, os.ErrNotExist) || before.magic == journalMagic {
+	// Format 3 with a journal of version 2 is a start or a stop in progress. But without a journal, nobody knows what to replay.
+	format, _ := os.ReadFile(filepath.Join(data, formatFile))
+	needsJournal := string(format) == commitLogFormatText
+	if needsJournal && err == nil && before.liveSize == 0 {
+		err = fmt.Errorf("%s is empty, and only it says what to replay", before.path)
+	}
+	if before.magic != commitLogJournalMagic && (err == nil || !needsJournal) {
 		return p
 	}
 	if err != nil {

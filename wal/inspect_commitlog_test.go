@@ -202,3 +202,20 @@ func TestInspectionAcceptsAnEntryThatIsCompletedMeanwhile(t *testing.T) {
 		t.Errorf("got %+v, %v; want no damage", damage, err)
 	}
 }
+
+func TestInspectionReportsAnUnusableJournalOfACrashedDirectory(t *testing.T) {
+	c := newCommittingLog(t)
+	for name, spoil := range map[string]func(path string) error{
+		"missing":         os.Remove,
+		"empty":           func(path string) error { return os.Truncate(path, 3) },
+		"another version": func(path string) error { return os.WriteFile(path, []byte("TROUPE-JOURNAL 9"), 0o640) },
+	} {
+		dir := c.afterPowerLoss()
+		if err := spoil(filepath.Join(dir, journalFile)); err != nil {
+			t.Fatal(err)
+		}
+		if p := ReadPendingReplay(dir); p.Damage == nil {
+			t.Errorf("%s journal: got no damage, want some", name)
+		}
+	}
+}

@@ -149,7 +149,7 @@ func (r *fileSalvage) read() error {
 // durable, the log ends with this file.
 func (r *fileSalvage) findGap() bool {
 	next := nextNumber(&r.g.span)
-	if r.isListed(r.part) || r.following != 0 && r.following <= next {
+	if r.isListed(r.part) || r.following != 0 && r.following <= next && (r.g.end > 0 || r.index <= r.point.last) {
 		return false
 	}
 	if r.index > r.point.last {

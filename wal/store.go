@@ -316,9 +316,6 @@ func (s *Store) Close() error {
 	err := s.syncer.stop()
 	if err == nil {
 		err = s.endCommitLog()
-		if outOfSpace(err) && s.syncer.failure() == nil && s.space.releaseBallast() {
-			err = s.endCommitLog()
-		}
 	}
 	s.journal.close()
 	s.files.closeAll()
