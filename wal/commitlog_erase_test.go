@@ -62,8 +62,9 @@ func TestCheckpointThatBeginsDuringTheErasureLosesNothing(t *testing.T) {
 	r.tickUntilErased(func() {})
 	for range 3 {
 		r.write(l, 100)
-		r.settle()
+		r.drain(commitEvent)
 		r.checkPowerFailures()
+		r.settle()
 	}
 }
 

@@ -122,6 +122,14 @@ func withDisk(d Disk) func(*Options) { return func(o *Options) { o.Disk = d } }
 // withoutCommitLog makes every request sync its files.
 func withoutCommitLog(o *Options) { o.CommitLogBytes = -1 }
 
+// withoutTicks keeps a store that was just opened from syncing its journal by itself, however long the test takes.
+func withoutTicks(s *Store) {
+	s.syncer.mu.Lock()
+	defer s.syncer.mu.Unlock()
+	s.syncer.stopTick = func() {}
+	s.journal.now = clockAt(new(int64))
+}
+
 // breakTail closes the descriptor that tidwall/wal writes to, so that its next write fails.
 func breakTail(t *testing.T, l *Log) {
 	t.Helper()

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -308,6 +310,7 @@ func (s *Store) Close() error {
 		}
 	}
 	s.mu.Unlock()
+	slices.SortFunc(open, func(a, b *Log) int { return strings.Compare(a.name, b.name) }) // so that runs with a Driver can be repeated
 	for _, l := range open {
 		l.Close()
 	}

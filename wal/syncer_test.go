@@ -17,6 +17,7 @@ import (
 func TestManyRequestsShareOneSync(t *testing.T) {
 	d := &faultyDisk{}
 	s := openStore(t, t.TempDir(), withDisk(d))
+	withoutTicks(s)
 	logs := make([]*Log, 64)
 	for i := range logs {
 		logs[i] = openLog(t, s, fmt.Sprintf("p-%d", i))
@@ -158,6 +159,7 @@ func TestEveryFailedSyncStopsNode(t *testing.T) {
 func TestNewFilesDirectoriesAreSynced(t *testing.T) {
 	d := &faultyDisk{}
 	s := openStore(t, t.TempDir(), withDisk(d))
+	withoutTicks(s)
 	s.syncer.plan.syncAllUnsupported = true // so that each file is synced individually
 	synced := func(do func()) string {
 		d.reset()
@@ -257,6 +259,7 @@ func TestSyncPlanAvoidsExpensiveFileSystemSync(t *testing.T) {
 func TestJournalIsSyncedOnlyForRequiredRecords(t *testing.T) {
 	d := &faultyDisk{}
 	s := openStore(t, t.TempDir(), withDisk(d), withoutCommitLog)
+	withoutTicks(s)
 	s.syncer.plan.syncAllUnsupported = true // so that each file is synced individually
 	l := openLog(t, s, "a-0")
 	syncLog(t, l, nil)

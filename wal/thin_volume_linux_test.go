@@ -172,7 +172,8 @@ func TestCommittedRecordsSurviveFailedCheckpoint(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			for d.run(tickEvent) {
+			for range checkpointTicks + 2 {
+				d.run(tickEvent)
 				d.drain(syncEvent, pauseEvent)
 			}
 			v.refuse()

@@ -89,8 +89,8 @@ func TestPartitionWaitsForLastRecordsOnlyWhenItsLogMoves(t *testing.T) {
 	write(8)
 	var begun atomic.Bool
 	m.disk.set(func() {
-		m.disk.before = func() {
-			if !begun.Swap(true) {
+		m.disk.beforeSync = func(path string) {
+			if strings.HasPrefix(path, m.path("b")) && !begun.Swap(true) { // on the goroutine that copies
 				write(8)
 			}
 		}
