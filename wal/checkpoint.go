@@ -36,7 +36,10 @@ func (y *syncer) countTick() (due bool) {
 	}
 	y.scheduleTick()
 	y.checkpoint.ticks++
-	return y.checkpoint.ticks >= checkpointTicks || y.commitLog.ring.isClosed && !y.commitLog.ring.isEmpty()
+	if c := y.commitLog; c.ring.isClosed && c.isAnnounced { // a running checkpoint would keep it from being emptied
+		return !c.ring.isEmpty()
+	}
+	return y.checkpoint.ticks >= checkpointTicks
 }
 
 // beginCheckpoint begins a checkpoint, unless one is running.

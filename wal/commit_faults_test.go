@@ -156,3 +156,18 @@ func TestLogWithManyWaitingBytesSyncsItsFile(t *testing.T) {
 	r.wantResult("the second append", second, nil)
 	r.commit(l, 100)
 }
+
+func TestCycleFailsIfAnotherSyncFailsMeanwhile(t *testing.T) {
+	r := startedRig(t, MinCommitLogBytes, 1)
+	l := r.logs[0]
+	r.must(l.Roll())
+	result := r.write(l, 100)
+	r.fault = func(op string) error {
+		if op == "sync log-0" {
+			r.store.syncer.fail(syscall.EIO)
+		}
+		return nil
+	}
+	r.settle()
+	r.wantResult("the append to a new file", result, syscall.EIO)
+}

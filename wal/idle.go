@@ -50,9 +50,11 @@ func (l *Log) CloseIdle(c *ClosedLog) error {
 	closing := l.writer.detach()
 	l.store.runInBackground(func() { l.store.closeTail(closing) })
 	l.forgetFiles()
-	l.store.syncer.syncDirty(l.syncs, false) // before the next owner can wait for it
-	number := l.store.markClosed(l.name)
+	l.store.syncer.syncDirty(l.syncs, true)
 	l.closedLog = c
+	l.SyncLater(nil) // before the next owner can wait for it
+	l.closedLog = nil
+	number := l.store.markClosed(l.name)
 	l.requestSync(nil, false, func(error) {
 		l.store.runInBackground(func() { l.store.forgetClosed(l.name, number) })
 	})

@@ -182,7 +182,7 @@ func (s *Store) startSyncer() error {
 	if err != nil {
 		return err
 	}
-	if s.syncer, err = startSyncer(s, c); err != nil && c != nil {
+	if err = startSyncer(s, c); err != nil && c != nil {
 		c.file.Close()
 	}
 	return err

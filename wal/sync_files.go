@@ -125,6 +125,9 @@ func (y *syncer) makeDurable(c *syncCycle) error {
 		y.fail(err)
 		return err
 	}
+	if err := y.failure(); err != nil { // another sync of one of the directories may have got the error
+		return err
+	}
 	for i := range c.logs {
 		u := &c.logs[i]
 		if u.hasPos && !u.replaced {

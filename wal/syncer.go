@@ -41,10 +41,10 @@ type syncer struct {
 	checkpoint checkpoint
 }
 
-func startSyncer(s *Store, c *commitLog) (*syncer, error) {
+func startSyncer(s *Store, c *commitLog) error {
 	root, err := os.Open(s.opts.Dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	y := &syncer{store: s, root: root, commitLog: c,
 		plan: syncPlan{syncAllUnsupported: !sameFileSystem(root, filepath.Join(s.opts.Dir, partitionsDir))}}
@@ -52,12 +52,13 @@ func startSyncer(s *Store, c *commitLog) (*syncer, error) {
 	y.plan.inOrder = d != nil
 	y.syncs = startCycles(d, y.takeSyncs, y.runSyncs, func(c *syncCycle) time.Duration { return d.SyncTakes(c.countFiles()) })
 	y.commits = startCycles(d, y.takeCommits, y.runCommits, func(c *commitCycle) time.Duration { return d.WriteTakes(len(c.buf)) })
+	s.syncer = y
 	if c != nil && c.ring.size > 0 { // it has the records of the last process
 		y.mu.Lock()
 		defer y.mu.Unlock()
 		y.scheduleTick()
 	}
-	return y, nil
+	return nil
 }
 
 // request merges more into the log's next request and queues it for the next cycle of file syncs, or for a later one if later is
