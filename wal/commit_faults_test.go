@@ -171,3 +171,12 @@ func TestCycleFailsIfAnotherSyncFailsMeanwhile(t *testing.T) {
 	r.settle()
 	r.wantResult("the append to a new file", result, syscall.EIO)
 }
+
+func TestTurningTheCommitLogOffUsesTheBallastOnAFullDisk(t *testing.T) {
+	r := crashedRig(t, false)
+	r.fillDiskUpToBallast("write " + journalFile + tempSuffix)
+	r.limit = -1
+	r.start()
+	r.wantFormat("after the start", formatText, journalMagic)
+	r.checkPowerFailures()
+}

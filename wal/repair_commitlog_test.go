@@ -100,3 +100,27 @@ func TestRepairCompletesAnInterruptedInstall(t *testing.T) {
 		t.Error("got no interrupted installation, want some")
 	}
 }
+
+func TestRepairEndsALogAtAFileThatLostItsOnlyEntry(t *testing.T) {
+	dir := t.TempDir()
+	l := openLog(t, openStore(t, dir), "a-0")
+	for offset := range int64(3) {
+		appendTo(t, l, recordsFrame(1, offset, 1, 1, nil))
+		if offset == 0 {
+			syncLog(t, l, nil)
+		}
+		if err := l.Roll(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	waitForBackground(l.store)
+	crashed := copyDir(t, dir)
+	rewriteFile(t, segmentPath(filepath.Join(crashed, partitionsDir, "a-0"), 2), func([]byte) []byte { return nil })
+	withRepairer(t, crashed, func(r *Repairer) error {
+		found, err := r.Examine("a-0")
+		if len(found.Damage)+len(found.Lost) > 0 {
+			t.Errorf("got %+v, want nothing to repair: the entries were never durable", found)
+		}
+		return err
+	})
+}
