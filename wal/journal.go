@@ -59,7 +59,7 @@ func openJournal(d Disk, f *os.File, space *diskSpace) (*journal, error) {
 }
 
 func (j *journal) load(text []byte) error {
-	if len(text) < len(journalMagic) {
+	if isUnwrittenJournal(text) {
 		return j.writeEmpty()
 	}
 	switch string(text[:len(journalMagic)]) {
@@ -90,7 +90,12 @@ func (j *journal) load(text []byte) error {
 	return nil
 }
 
-// writeEmpty writes an empty journal. A file that is shorter than its first line was never synced.
+// isUnwrittenJournal reports whether a journal was never synced: it is shorter than its first line, or has only zeros in its place.
+func isUnwrittenJournal(text []byte) bool {
+	return len(text) < len(journalMagic) || string(text) == string(make([]byte, len(journalMagic)))
+}
+
+// writeEmpty writes an empty journal.
 func (j *journal) writeEmpty() error {
 	if err := j.disk.Truncate(j.file, 0); err != nil {
 		return err

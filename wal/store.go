@@ -191,7 +191,7 @@ func (s *Store) startSyncer() error {
 // openJournal reads the journal, or creates it if the directory has no logs yet.
 func (s *Store) openJournal() (*journal, error) {
 	path := filepath.Join(s.opts.Dir, journalFile)
-	if info, err := os.Stat(path); errors.Is(err, os.ErrNotExist) || err == nil && info.Size() < int64(len(journalMagic)) {
+	if lacksJournal(path) {
 		names, err := s.Logs()
 		if err != nil {
 			return nil, err
@@ -214,6 +214,15 @@ func (s *Store) openJournal() (*journal, error) {
 		j.now = s.opts.Now
 	}
 	return j, err
+}
+
+// lacksJournal reports whether the journal at path is missing, or was never synced.
+func lacksJournal(path string) bool {
+	if info, err := os.Stat(path); err != nil || info.Size() > int64(len(journalMagic)) {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	text, err := os.ReadFile(path)
+	return err == nil && isUnwrittenJournal(text)
 }
 
 // Clean reports whether the last process that used the directory stopped cleanly.

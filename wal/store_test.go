@@ -152,6 +152,23 @@ func TestMissingJournalIsRefused(t *testing.T) {
 	}
 }
 
+// A power failure during the first start can leave the journal's length without its bytes.
+func TestJournalOfZerosIsAcceptedOnlyWithoutLogs(t *testing.T) {
+	dir := t.TempDir()
+	zeroJournal := func() {
+		rewriteFile(t, filepath.Join(dir, journalFile), func([]byte) []byte { return make([]byte, len(journalMagic)) })
+	}
+	openStore(t, dir).Close()
+	zeroJournal()
+	s := openStore(t, dir)
+	openLog(t, s, "a-0")
+	s.Close()
+	zeroJournal()
+	if _, err := OpenStore(Options{Dir: dir, Log: zerolog.Nop()}); err == nil || !strings.Contains(err.Error(), "votes") {
+		t.Errorf("with a log: got %v, want an error about the lost votes", err)
+	}
+}
+
 func TestProducersAreRefusedBelowReserve(t *testing.T) {
 	d := &faultyDisk{free: 1 << 30}
 	now := int64(1e9)
