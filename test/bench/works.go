@@ -90,7 +90,7 @@ func throughput(size, n int) measurement {
 		}
 		t.Add(fmt.Sprintf("produce %d B, thousand records/s", size), "disk alone", rate/float64(size*len(cs[0].nodes))/1000)
 		for _, c := range inTurns(cs, round) {
-			if err := pass(ctx, t, c, fmt.Sprintf("bench-%d-%d", size, round), size, n); err != nil {
+			if err := pass(ctx, t, c, fmt.Sprintf("%d-%d", size, round), size, n); err != nil {
 				return err
 			}
 		}
@@ -98,9 +98,12 @@ func throughput(size, n int) measurement {
 	}
 }
 
+// passPrefix begins the name of each pass's topic. The ACLs of -security allow no others.
+const passPrefix = "bench-"
+
 // pass is one contender's part of throughput.
-func pass(ctx context.Context, t *figures.Table, c *contender, topic string, size, n int) error {
-	l := load{contender: c, topic: topic, size: size}
+func pass(ctx context.Context, t *figures.Table, c *contender, name string, size, n int) error {
+	l := load{contender: c, topic: passPrefix + name, size: size}
 	if err := l.create(ctx, partitions, nil); err != nil {
 		return err
 	}
