@@ -148,7 +148,8 @@ func permit(ctx context.Context, c *contender, name string, administrator ...kgo
 		others = append(others, fmt.Sprint("other-", i))
 	}
 	for _, rules := range []*kadm.ACLBuilder{
-		kadm.NewACLs().Topics(passPrefix).ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kmsg.ACLOperationAll).Allow("User:" + name),
+		kadm.NewACLs().Topics(passPrefix).ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kmsg.ACLOperationAll).
+			Allow("User:" + name),
 		kadm.NewACLs().Topics(others...).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kmsg.ACLOperationRead).Allow("User:bob"),
 	} {
 		created, err := admin.CreateACLs(ctx, rules.AllowHosts("*"))
