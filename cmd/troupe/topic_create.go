@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -69,7 +71,8 @@ func (s shell) topicCreate() *cobra.Command {
 func created(answers kadm.CreateTopicResponses, ifNotExists, validateOnly bool) ([]createdTopic, error) {
 	made := []createdTopic{}
 	failed := map[string]error{}
-	for _, a := range answers.Sorted() {
+	for _, name := range slices.Sorted(maps.Keys(answers)) { // answers.Sorted depends on the ids, which are random
+		a := answers[name]
 		switch {
 		case a.Err == nil:
 			t := createdTopic{Topic: a.Topic, Partitions: a.NumPartitions, ReplicationFactor: a.ReplicationFactor,

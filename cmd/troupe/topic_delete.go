@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,7 +40,8 @@ func (s shell) topicDelete() *cobra.Command {
 		}
 		gone := []deletedTopic{}
 		failed := map[string]error{}
-		for _, a := range answers.Sorted() {
+		for _, name := range slices.Sorted(maps.Keys(answers)) { // answers.Sorted depends on the ids, which are random
+			a := answers[name]
 			unknown := errors.Is(a.Err, kerr.UnknownTopicOrPartition)
 			switch {
 			case a.Err == nil:
