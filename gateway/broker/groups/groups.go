@@ -52,14 +52,17 @@ const (
 	MaxQueuedBytes = 16 << 20
 	// maxRetryingBytes limits the requests that wait for coordinators. Another one is rejected.
 	maxRetryingBytes = 64 << 20
+	// maxUnacknowledgedBytes limits what members remember of their deliveries. Beyond it they get fewer records at a time.
+	maxUnacknowledgedBytes = 32 << 20
 )
 
 // Groups serves the requests to consumer groups that arrive at one node. It is safe for concurrent use.
 type Groups struct {
 	o Options
-	// members, queued and retrying are the budgets for the limits of a principal.
-	members, queued, retrying *budget.Budget
-	delivered                 atomic.Uint64
+	// members, queued, retrying and unacknowledged are the budgets for the limits of a principal.
+	members, queued, retrying, unacknowledged *budget.Budget
+
+	delivered atomic.Uint64
 
 	// opening is held from the search for a member's session until it has one, so that it never gets two. It is locked before mu.
 	opening sync.Mutex
@@ -76,7 +79,7 @@ type memberKey struct{ group, member string }
 // New returns Groups without sessions.
 func New(o Options) *Groups {
 	o.Members = cmp.Or(o.Members, maxMembers)
-	g := &Groups{o: o, sessions: map[memberKey]*session{},
+	g := &Groups{o: o, sessions: map[memberKey]*session{}, unacknowledged: budget.New(2 * maxUnacknowledgedBytes),
 		members: budget.New(2 * o.Members), queued: budget.New(2 * MaxQueuedBytes), retrying: budget.New(2 * maxRetryingBytes)}
 	o.Authority.OnChange(g.rightsChanged)
 	return g

@@ -34,6 +34,8 @@ type session struct {
 	// slot counts the member, and kept what it keeps of large requests, which is keptBytes.
 	slot, kept budget.Reservation
 	keptBytes  int
+	// room is the memory for the member's unacknowledged deliveries.
+	room budget.Reservation
 
 	member *member.Member
 	// leaveRequest is the request with which the member left its group, nil until then.
@@ -56,7 +58,7 @@ type session struct {
 func newSession(g *Groups, key memberKey, from *Caller, out Output) *session {
 	of := from.principal()
 	return &session{g: g, key: key, from: from, out: out, latest: from, slot: g.members.For(of), kept: g.o.Decoder.Held.For(of),
-		step: g.o.Decoder.Step(of)}
+		room: g.unacknowledged.For(of), step: g.o.Decoder.Step(of)}
 }
 
 // reset creates the actor, and recreates it after a panic. The member then joins again with its client's next
@@ -99,7 +101,16 @@ func (rightsChanged) Bytes() int     { return 0 }
 // Started implements actors.Actor.
 func (s *session) Started(c *actors.Context) error {
 	s.member = member.New(c.Now(), s.key.group, s.key.member, s.from.host())
+	s.member.ReserveRoom = s.reserveRoom
 	return nil
+}
+
+func (s *session) reserveRoom(total int) bool {
+	if more := total - s.room.Held(); more > 0 {
+		return s.room.TryGrow(more)
+	}
+	s.room.Shrink(total)
+	return true
 }
 
 // Receive implements actors.Actor.
@@ -166,6 +177,7 @@ func (s *session) Stopped(*actors.Context) {
 	}
 	s.endLarge()
 	s.step.Release()
+	s.room.Release()
 	s.kept.Release()
 	s.keptBytes = 0
 }

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -37,15 +38,21 @@ type remoteRead struct {
 }
 
 func newRemoteNode(t *testing.T) *remoteNode {
+	w := newIdleRemoteNode(t)
+	w.replies.Store("pull", w.pull)
+	w.post(model.VerbPull, "pull", &model.PullRequest{WaitMillis: 60_000,
+		Membership: model.Membership{Member: "a", Topics: []string{"t"}, Format: model.FormatBatches}})
+	return w
+}
+
+// newIdleRemoteNode returns a remoteNode whose member has not joined yet.
+func newIdleRemoteNode(t *testing.T) *remoteNode {
 	w := &remoteNode{testNode: newTestNode(t, 1), memory: budget.New(1 << 30), reads: make(chan *remoteRead, 100),
 		pull: make(chan response, 1), held: make(chan struct{}, 1), resume: make(chan struct{})}
 	w.inbox = &w.testNode.inbox
 	o := &w.groups.o
 	o.Coordinate = w.assign
 	o.Reader = fetch.New(fetch.Options{Node: 1, Image: o.Image, Directory: w, Previous: w, Memory: w.memory, Clock: w.clock})
-	w.replies.Store("pull", w.pull)
-	w.post(model.VerbPull, "pull", &model.PullRequest{WaitMillis: 60_000,
-		Membership: model.Membership{Member: "a", Topics: []string{"t"}, Format: model.FormatBatches}})
 	return w
 }
 
@@ -116,12 +123,17 @@ func (w *remoteNode) nextRead() *remoteRead {
 // respond ends a read with one record, in a frame that counts towards the node's budget.
 func (w *remoteNode) respond(r *remoteRead) {
 	w.Helper()
+	w.respondWith(r, 1)
+}
+
+func (w *remoteNode) respondWith(r *remoteRead, records int) {
+	w.Helper()
 	if !r.keep(msg.LargeFrame+1) || w.memory.InUse() == 0 {
 		w.Error("got no memory for the batch, want a reservation")
 	}
-	b := record.BuildTimed([]record.Record{{Value: []byte("v")}})
+	b, end := record.BuildTimed(slices.Repeat([]record.Record{{Value: []byte("v")}}, records)), r.offset+int64(records)
 	b.Stamp(r.offset, 1)
-	r.done(fetch.Result{Status: model.FetchStatus{Offset: r.offset, Next: r.offset + 1, End: r.offset + 1},
+	r.done(fetch.Result{Status: model.FetchStatus{Offset: r.offset, Next: end, End: end},
 		Batches: msg.ReadResult{Chunks: [][]byte{b}, Bytes: len(b)}})
 }
 

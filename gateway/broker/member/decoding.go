@@ -105,7 +105,7 @@ func (m *Member) Decoded(now time.Time, token int64, d Decoded) {
 	}
 	p := m.decodingFrom
 	m.forgetFetch(p)
-	for len(d.Records) > 0 && m.demand != nil && !m.demand.full() {
+	for len(d.Records) > 0 && m.mayDeliver() {
 		m.sendRecord(p, d.Records[0], d.Epoch)
 		d.Records = d.Records[1:]
 	}

@@ -127,6 +127,7 @@ func (m *Member) acknowledge(after int64) {
 		}
 	}
 	m.unacknowledged = append(m.unacknowledged[:0], m.unacknowledged[n:]...)
+	m.shrinkRoom()
 }
 
 // free subtracts a message from what a push has in flight.
@@ -162,7 +163,8 @@ func (m *Member) clearUnacknowledged() {
 	for i := range m.unacknowledged {
 		m.free(&m.unacknowledged[i])
 	}
-	m.unacknowledged = nil
+	m.unacknowledged = m.unacknowledged[:0]
+	m.shrinkRoom()
 }
 
 // forgetDeliveries keeps the deliveries of a partition from being committed or repeated. They still count as in flight.
@@ -191,7 +193,7 @@ func (m *Member) deliver(p *partition, r msg.Run) error {
 				err = m.Decoding.Add(&rec)
 			}
 			if err != nil && errors.Is(err, ErrLarge) {
-				if !m.demand.full() {
+				if m.mayDeliver() {
 					m.decodeLarge(p, b)
 				}
 				return nil
@@ -201,7 +203,7 @@ func (m *Member) deliver(p *partition, r msg.Run) error {
 			if rec.Offset < p.position {
 				continue
 			}
-			if m.demand.full() {
+			if !m.mayDeliver() {
 				return nil
 			}
 			m.sendRecord(p, rec, b.LeaderEpoch())
@@ -233,6 +235,7 @@ func (m *Member) send(p *partition, d Deliver, next int64, records, bytes int) {
 	m.demand.usedBytes += bytes
 	m.demand.messages++
 	m.demand.sentAt, m.demand.idleAt = m.now, m.now.Add(idleInterval)
+	m.growRoom()
 	m.emit(d)
 }
 
@@ -268,10 +271,10 @@ func (m *Member) finish() {
 		m.sendStatus(d.subject, model.StatusIdle)
 		m.fetchNext()
 	case d.push:
-	case errors.Is(m.failure, kerr.TopicAuthorizationFailed) && !d.full() && m.recordsExpected():
+	case errors.Is(m.failure, kerr.TopicAuthorizationFailed) && m.mayDeliver() && m.recordsExpected():
 		// The error comes again and again, and must not keep the client from the topics that it may read.
-	case m.decodingFrom != nil && !m.mustReport() && !d.full():
-	case m.mustReport() || d.full() || d.messages > 0 && !m.recordsExpected() || !m.now.Before(d.until) && !m.answerExpected():
+	case m.decodingFrom != nil && !m.mustReport() && m.mayDeliver():
+	case m.mustReport() || !m.mayDeliver() || d.messages > 0 && !m.recordsExpected() || !m.now.Before(d.until) && !m.answerExpected():
 		m.endDemand()
 	}
 }

@@ -22,5 +22,5 @@
 //
 // Reading order: member.go (the state and the requests), membership.go (joining, heartbeats, assignments), positions.go
 // (where each partition continues, commits and seeks), fetching.go (which partition is read next), deliveries.go
-// (sending, acknowledging and resending), effects.go, decoding.go (batches that expand to much).
+// (sending, acknowledging and resending), room.go (memory for that), effects.go, decoding.go (batches that expand to much).
 package member

@@ -57,8 +57,7 @@ func (m *Member) fetchNext() {
 			return
 		}
 	}
-	d := m.demand
-	if d == nil || d.full() {
+	if !m.mayDeliver() {
 		return
 	}
 	if p := m.next(); p != nil {
@@ -151,7 +150,7 @@ func (m *Member) fetched(token int64) *partition {
 // Wants reports whether the answer to a fetch would be useful now.
 func (m *Member) Wants(token int64) bool {
 	p := m.fetched(token)
-	return p != nil && (p.fetch.resolveOnly || m.demand != nil && !m.demand.full())
+	return p != nil && (p.fetch.resolveOnly || m.mayDeliver())
 }
 
 // Waiting means that the fetch was sent, so that another partition can be fetched from. nothing means that the leader
@@ -178,7 +177,7 @@ func (m *Member) RunFetched(now time.Time, token int64, r msg.Run) {
 		return
 	}
 	p.hasMore = true
-	if m.demand == nil || m.demand.full() {
+	if !m.mayDeliver() {
 		return
 	}
 	if err := m.deliver(p, r); err != nil {

@@ -41,6 +41,9 @@ const (
 type Member struct {
 	// Decoding limits what RunFetched decodes. The session replaces it for each read.
 	Decoding Decoding
+	// ReserveRoom sets the memory for unacknowledged deliveries, in bytes, and reports whether it could. It must grant less than
+	// before. Nil has no limit.
+	ReserveRoom func(total int) bool
 
 	group       string
 	now         time.Time
@@ -260,6 +263,7 @@ func (m *Member) settle() {
 	}
 	m.heartbeat()
 	m.fetchOffsets()
+	m.growRoom()
 	m.fetchNext()
 	m.finish()
 }
