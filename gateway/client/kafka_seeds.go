@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,6 +14,8 @@ import (
 const (
 	// seedGrace is how much later than the first bootstrap address another one may respond without counting as silent.
 	seedGrace = 250 * time.Millisecond
+	// rejectedGrace is how long the other addresses have to accept credentials that one has rejected: its node may not know a new user yet.
+	rejectedGrace = 2 * time.Second
 	// silentSeedPause is how long silent addresses are avoided.
 	silentSeedPause = time.Minute
 )
@@ -73,9 +77,9 @@ type probeResult struct {
 	silent bool
 }
 
-// probe sends a request to each broker. It returns seedGrace after the first success at the latest. A failure shortens
-// nobody's time, because another node may still accept the client.
-func probe(ctx context.Context, brokers []*kgo.Broker) []probeResult {
+// probe sends a request to each broker. It returns seedGrace after the first success at the latest, and rejectedGrace after the first
+// rejection of the credentials. Other failures shorten nobody's time, because another node may still accept the client.
+func probe[B kmsg.Requestor](ctx context.Context, brokers []B) []probeResult {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, done := make([]probeResult, len(brokers)), make(chan int)
@@ -89,8 +93,11 @@ func probe(ctx context.Context, brokers []*kgo.Broker) []probeResult {
 		}()
 	}
 	for range brokers {
-		if results[<-done].err == nil {
+		switch err := results[<-done].err; {
+		case err == nil:
 			defer time.AfterFunc(seedGrace, cancel).Stop()
+		case errors.Is(err, kerr.SaslAuthenticationFailed):
+			defer time.AfterFunc(rejectedGrace, cancel).Stop()
 		}
 	}
 	return results
