@@ -1,15 +1,9 @@
 package partitions
 
 import (
-	"flag"
 	"testing"
+
+	"github.com/troupe/troupe/test/parallel"
 )
 
-// TestMain runs more tests at the same time than there are processors, unless -parallel says otherwise: those with
-// several nodes mostly wait for timeouts and disks.
-func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "8"); err != nil {
-		panic(err)
-	}
-	m.Run()
-}
+func TestMain(m *testing.M) { parallel.Main(m, 8) }

@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -91,7 +92,7 @@ func (d *fullDisk) set(full bool) {
 // while all goroutines wait for it, so neither the processors nor the disk take any, and a busy machine causes no election.
 // Goroutines still run in any order.
 func inVirtualTime(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
-	t.Parallel() // most of the time it waits for the disk
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { test(t, buildCluster(t, voters)) })
 }
 
@@ -104,7 +105,7 @@ func (goroutinePerStep) Throughput() int      { return actors.Goroutines().Throu
 func buildCluster(t *testing.T, voters msg.NodeID) *cluster {
 	c := &cluster{
 		t:      t,
-		base:   t.TempDir(),
+		base:   scratch.Dir(t),
 		nodes:  map[msg.NodeID]*clusterNode{},
 		config: replicatest.TopicConfig(),
 		tick:   5 * time.Millisecond,

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -16,7 +17,7 @@ import (
 //	offset   0  1  2 | 3   4   5 | 6   7  8
 //	         A  b  C | -A  -b  B | -C  a  -B      capitals are aborted, and - is a marker
 func stoppedWithTransactions(t *testing.T) (dir string, aborted []AbortedTransaction, segments []string) {
-	dir = scratch(t)
+	dir = scratch.Dir(t)
 	s := openStore(t, dir)
 	l := openLog(t, s, "a-0")
 	data := func(producer int64) record.Batch {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // abortedLog appends transactions of one producer to l, each with two records and an abort marker, and a new segment
@@ -49,7 +51,7 @@ func saveState(t testing.TB, l *Log, index uint64) {
 // Producers abort transactions that overlap in any way. The answer must match a search of the whole list.
 func TestAbortedTransactionsOfRangeMatchList(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 61))
-	l := openLog(t, openStore(t, scratch(t)), "a-0")
+	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
 	const end = 300
 	appendTo(t, l, recordsFrame(1, 0, end, 1, nil))
 	open, all := map[int64]int64{}, []AbortedTransaction{}
@@ -90,7 +92,7 @@ func TestAbortedTransactionsOfRangeMatchList(t *testing.T) {
 }
 
 func TestReaderHasAbortedTransactionsOfItsTime(t *testing.T) {
-	l := openLog(t, openStore(t, scratch(t)), "a-0")
+	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
 	list := abortedLog(t, l, 3)
 	addAborted(l, list[:2])
 	r := l.Reader()
@@ -106,7 +108,7 @@ func TestReaderHasAbortedTransactionsOfItsTime(t *testing.T) {
 func TestSavedStateIncludesAbortedTransactions(t *testing.T) {
 	for n, finished := 0, false; !finished; n++ {
 		disk := newCrashingDisk(-1)
-		s := openStore(t, scratch(t), withDisk(disk), func(o *Options) { o.Fatal = func(error) {} })
+		s := openStore(t, scratch.Dir(t), withDisk(disk), func(o *Options) { o.Fatal = func(error) {} })
 		l := openLog(t, s, "a-0")
 		list := abortedLog(t, l, 5)
 		addAborted(l, list[:1])
@@ -131,7 +133,7 @@ func TestSavedStateIncludesAbortedTransactions(t *testing.T) {
 }
 
 func TestAbortedTransactionsAreTruncatedAndDroppedWithLog(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir)
 	l := openLog(t, s, "a-0")
 	list := abortedLog(t, l, 8)
@@ -162,7 +164,7 @@ func TestAbortedTransactionsAreTruncatedAndDroppedWithLog(t *testing.T) {
 // A power failure has removed entries that were saved as applied, which write.caching allows. Their offsets are used
 // again.
 func TestAbortedTransactionsBeyondLostEndAreForgotten(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "a-0")
 	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil), recordsFrame(1, 1, 1, 1, nil))
 	size := l.Size()
@@ -183,7 +185,7 @@ func TestAbortedTransactionsBeyondLostEndAreForgotten(t *testing.T) {
 }
 
 func TestTransferIncludesAbortedTransactions(t *testing.T) {
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l := openLog(t, from, "p")
 	list := abortedLog(t, l, 6)
 	addAborted(l, list)

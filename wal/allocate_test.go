@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 func fileLength(t testing.TB, path string) int64 {
@@ -32,7 +34,7 @@ func writeOften(t testing.TB, l *Log) *model {
 }
 
 func TestFileKeepsItsLengthWhileItIsAppendedTo(t *testing.T) {
-	l := openLog(t, openStore(t, scratch(t)), "a-0")
+	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
 	w := writeOften(t, l)
 	before := fileLength(t, l.tail.seg.path())
 	appendTo(t, l, w.add(rand.New(rand.NewPCG(32, 32)), 100))
@@ -43,7 +45,7 @@ func TestFileKeepsItsLengthWhileItIsAppendedTo(t *testing.T) {
 }
 
 func TestLogThatIsRarelyWrittenAllocatesNothing(t *testing.T) {
-	l := openLog(t, openStore(t, scratch(t)), "a-0")
+	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
 	appendTo(t, l, newModel().add(rand.New(rand.NewPCG(33, 33)), 100))
 	if got := fileLength(t, l.tail.seg.path()); got != l.tail.end {
 		t.Errorf("the file has %d bytes, want the %d of its entry", got, l.tail.end)
@@ -57,7 +59,7 @@ func TestAllocatedSpaceIsGivenBack(t *testing.T) {
 		"when its files are idle": func(l *Log) error { l.CloseFiles(); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := openLog(t, openStore(t, scratch(t)), "a-0")
+			l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
 			writeOften(t, l)
 			path, want := l.tail.seg.path(), l.tail.end
 			if err := end(l); err != nil {
@@ -72,7 +74,7 @@ func TestAllocatedSpaceIsGivenBack(t *testing.T) {
 
 // A torn write is logged. Space that was allocated in advance is none.
 func TestKilledLogOpensWithoutItsAllocatedSpace(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	w := writeOften(t, openLog(t, s, "a-0"))
 	var log bytes.Buffer
 	dir := copyDir(t, s.opts.Dir)
@@ -99,7 +101,7 @@ func TestEntriesAfterAllocatedSpaceOfSealedSegmentStay(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := openStore(t, scratch(t))
+			s := openStore(t, scratch.Dir(t))
 			l := openLog(t, s, "a-0")
 			w := writeOften(t, l)
 			sealed := filepath.Base(l.tail.seg.path())
@@ -131,7 +133,7 @@ func TestEntriesAfterAllocatedSpaceOfSealedSegmentStay(t *testing.T) {
 }
 
 func TestAllocatedSpaceIsNoDamage(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	w := writeOften(t, openLog(t, s, "a-0"))
 	dir, entries := copyDir(t, s.opts.Dir), 0
 	damages, err := Inspect(filepath.Join(dir, partitionsDir, "a-0"), func(Entry) error { entries++; return nil })
@@ -149,6 +151,6 @@ type fullDisk struct{ realDisk }
 func (fullDisk) Allocate(*os.File, int64, int64) error { return syscall.ENOSPC }
 
 func TestLogIsWrittenWhenNothingCanBeAllocated(t *testing.T) {
-	l := openLog(t, openStore(t, scratch(t), withDisk(fullDisk{})), "a-0")
+	l := openLog(t, openStore(t, scratch.Dir(t), withDisk(fullDisk{})), "a-0")
 	writeOften(t, l).checkLog(t, l)
 }

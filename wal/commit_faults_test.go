@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // The cut that follows a failed write is durable only with the file's next sync.
@@ -45,7 +47,7 @@ func TestFirstAppendToATailSyncsIt(t *testing.T) {
 func TestLogIsNeitherOpenedNorCopiedAfterAFailedSync(t *testing.T) {
 	r := startedRig(t, MinCommitLogBytes, 1)
 	l := r.logs[0]
-	other, err := openScratchStore(scratch(t))
+	other, err := openScratchStore(scratch.Dir(t))
 	r.must(err)
 	defer other.Abandon()
 	move := r.store.CopyTo(other, l.name)

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // commit writes an entry, which the commit log must make durable by itself.
@@ -322,7 +323,7 @@ func TestDirtyFileKeepsItsFirstDescriptor(t *testing.T) {
 }
 
 func TestShortageOfDescriptorsSyncsDirtyFiles(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := openStore(t, dir, withDisk(noBallastDisk{}), func(o *Options) { o.Reserve = 1 })
 		s.tails.limit = 4
@@ -343,7 +344,7 @@ func TestShortageOfDescriptorsSyncsDirtyFiles(t *testing.T) {
 }
 
 func TestConcurrentLogsGetTheirResponsesInOrder(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir, withDisk(noBallastDisk{}), func(o *Options) { o.Reserve, o.CommitLogBytes = 1, 2*MinCommitLogBytes })
 	models := make([]*model, 6)
 	var owners sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/fuzzing"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 func FuzzCommitLog(f *testing.F) {
@@ -20,7 +21,7 @@ func FuzzCommitLog(f *testing.F) {
 	f.Add(bytes.Clone(cycle))
 	f.Add(bytes.Clone(cycle[:len(cycle)-3]))
 	f.Add(append(bytes.Clone(blocks), sealCycle(cycle, salt, 3)[:len(cycle)]...))
-	dir := scratch(f)
+	dir := scratch.Dir(f)
 	f.Fuzz(func(t *testing.T, file []byte) {
 		file = bytes.Clone(file)
 		if _, length, ok := parseCycleHeader(file, salt); ok && length <= int64(len(file)) {

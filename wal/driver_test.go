@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // manualDriver runs functions when the test calls step.
@@ -44,7 +46,7 @@ func (d *manualDriver) step(t *testing.T) time.Duration {
 func TestDriverControlsSyncCycles(t *testing.T) {
 	before := runtime.NumGoroutine()
 	d := &manualDriver{}
-	s := openStore(t, scratch(t), func(o *Options) { o.Driver = d })
+	s := openStore(t, scratch.Dir(t), func(o *Options) { o.Driver = d })
 	l := openLog(t, s, "log")
 	clear(d.due) // of cycles that were completed immediately
 	var done []string

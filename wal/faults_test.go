@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // faultyDisk is the real disk with injected faults. It counts syncs.
@@ -155,22 +157,11 @@ func rewriteFile(t testing.TB, path string, change func([]byte) []byte) {
 	}
 }
 
-// scratch returns a directory for tests that don't need a real disk. It is in memory if possible.
-func scratch(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "wal-test-*")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
 // copyDir copies a data directory in its current state, as a killed process would leave it. It skips the ballast, to
 // save time.
 func copyDir(t testing.TB, from string) string {
 	t.Helper()
-	to := scratch(t)
+	to := scratch.Dir(t)
 	err := filepath.WalkDir(from, func(path string, e os.DirEntry, err error) error {
 		if err != nil || e.Name() == ballastFile {
 			return ignoreMissing(err)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // forkPlan returns a plan for a fork that ends at end. It cuts test frames, whose records are not encoded.
@@ -76,7 +78,7 @@ func checkFork(t testing.TB, l *Log, w *model, end int64) {
 
 func TestForkHasRecordsBeforeAnyOffset(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 1))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, s, "source", rng, 4, 12)
 	for end := int64(1); end <= w.next; end++ {
 		o := offerForFork(t, l, end)
@@ -95,7 +97,7 @@ func TestForkHasRecordsBeforeAnyOffset(t *testing.T) {
 }
 
 func TestForkWithoutRecordsBeginsAtItsEnd(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, _ := newFilledLog(t, s, "source", rand.New(rand.NewPCG(3, 1)), 2, 12)
 	if _, _, err := s.Fork("fork", newOffer(t, l, l.LastIndex(), ""), forkPlan(0)); err != nil {
 		t.Fatal(err)
@@ -107,7 +109,7 @@ func TestForkWithoutRecordsBeginsAtItsEnd(t *testing.T) {
 
 func TestForkAndSourceDoNotAffectEachOther(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 1))
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir)
 	l, w := newFilledLog(t, s, "source", rng, 4, 12)
 	end := w.next
@@ -138,7 +140,7 @@ func TestForkAndSourceDoNotAffectEachOther(t *testing.T) {
 // An interrupted fork leaves files that are shared with the source. If the log is then received from another node, these
 // files must not be cut or overwritten.
 func TestReceivingDoesNotWriteToSharedFiles(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, s, "source", rand.New(rand.NewPCG(5, 1)), 2, 12)
 	o := newOffer(t, l, l.LastIndex(), "")
 	if err := os.MkdirAll(s.incomingPath("fork"), 0o750); err != nil {
@@ -159,7 +161,7 @@ func TestReceivingDoesNotWriteToSharedFiles(t *testing.T) {
 
 func TestCrashLeavesWholeForkOrNone(t *testing.T) {
 	for step := 0; ; step++ {
-		dir := scratch(t)
+		dir := scratch.Dir(t)
 		s := openStore(t, dir)
 		l, w := newFilledLog(t, s, "source", rand.New(rand.NewPCG(7, 1)), 3, 8)
 		end := w.next - 1

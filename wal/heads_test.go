@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -128,7 +129,7 @@ func TestHeadsRejectDamagedRecords(t *testing.T) {
 
 // One call must not read all of a long log.
 func TestHeadsLimitBytesPerCall(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "a-0")
 	payload := make([]byte, 1<<20)
 	for i := range int64(20) {

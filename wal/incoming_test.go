@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // newFilledLog returns a synced log with several segments, and its model.
@@ -98,7 +100,7 @@ func (w *model) checkLogUpTo(t testing.TB, l *Log, index uint64) {
 
 func TestOfferCanEndAtAnyEntry(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 3, 20)
 	for _, index := range []uint64{0, 1, 19, 20, 21, 40, 55, 60} {
 		o := newOffer(t, l, index, "state")
@@ -135,7 +137,7 @@ func TestOfferCanEndAtAnyEntry(t *testing.T) {
 // entries.
 func TestReceivedLogHasSameHead(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 3))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 3, 20)
 	if err := l.Roll(); err != nil {
 		t.Fatal(err)
@@ -162,7 +164,7 @@ func TestReceivedLogHasSameHead(t *testing.T) {
 
 func TestOfferKeepsDroppedFiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 4))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 4, 20)
 	o := newOffer(t, l, 80, "")
 	in := newIncoming(t, to, "p", o.Manifest)
@@ -191,7 +193,7 @@ func TestOfferKeepsDroppedFiles(t *testing.T) {
 
 func TestCloseClosesOffers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 5))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, _ := newFilledLog(t, s, "p", rng, 2, 5)
 	o := newOffer(t, l, 10, "")
 	l.Close()
@@ -205,7 +207,7 @@ func TestCloseClosesOffers(t *testing.T) {
 
 func TestOfferRejectsOtherRanges(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 6))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, s, "p", rng, 2, 5)
 	o := newOffer(t, l, 10, "abc")
 	for _, c := range []struct {
@@ -231,11 +233,11 @@ func TestOfferRejectsOtherRanges(t *testing.T) {
 // After a clean stop, after a kill, and with a torn file, a transfer continues after the last valid entry.
 func TestTransferResumesAfterStop(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 1))
-	from := openStore(t, scratch(t))
+	from := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 3, 30)
 	o := newOffer(t, l, 85, "a state of some length")
 	for stop := int64(0); stop <= o.Bytes(); stop += o.Bytes()/17 + 1 {
-		dir := scratch(t)
+		dir := scratch.Dir(t)
 		to := openStore(t, dir)
 		in := newIncoming(t, to, "p", o.Manifest)
 		if err := transfer(o, in, 500, stop); err != nil {
@@ -268,7 +270,7 @@ func TestTransferResumesAfterStop(t *testing.T) {
 // one.
 func TestTransferResumesWithNewManifest(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 4, 30)
 	old := newOffer(t, l, 110, "old")
 	in := newIncoming(t, to, "p", old.Manifest)
@@ -308,7 +310,7 @@ func TestTransferResumesWithNewManifest(t *testing.T) {
 
 func TestDamagedDataIsRequestedAgain(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 3))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 2, 20)
 	o := newOffer(t, l, 40, "state")
 	in := newIncoming(t, to, "p", o.Manifest)
@@ -363,7 +365,7 @@ func TestDamagedDataIsRequestedAgain(t *testing.T) {
 // The term before a file's first entry is known even if the previous file was received by an earlier transfer.
 func TestReceivedTermsNeverDecrease(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 11))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 2, 30)
 	o := newOffer(t, l, 60, "")
 	in := newIncoming(t, to, "p", o.Manifest)
@@ -386,7 +388,7 @@ func TestReceivedTermsNeverDecrease(t *testing.T) {
 // After a power failure, a sidecar may describe less than the file contains. Such a file doesn't count as complete.
 func TestStaleSidecarDoesNotCompleteFile(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 12))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 1, 30)
 	short, long := newOffer(t, l, 20, ""), newOffer(t, l, 30, "")
 	in := newIncoming(t, to, "p", short.Manifest)
@@ -418,7 +420,7 @@ func TestStaleSidecarDoesNotCompleteFile(t *testing.T) {
 // If a file doesn't end as the manifest says, it is refused, even if all its entries are valid.
 func TestFileMustMatchManifest(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 4))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, _ := newFilledLog(t, from, "p", rng, 1, 20)
 	for name, spoil := range map[string]func(*Manifest){
 		"last index":  func(m *Manifest) { m.Last++; m.Files[0].Last++ },
@@ -441,7 +443,7 @@ func TestFileMustMatchManifest(t *testing.T) {
 
 func TestDamagedLogIsNotOffered(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 5))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, s, "p", rng, 2, 20)
 	rewriteFile(t, segmentPath(l.dir, 1), func(b []byte) []byte { return flipBit(b, 20) })
 	var notified []uint64
@@ -461,7 +463,7 @@ func TestDamagedLogIsNotOffered(t *testing.T) {
 func TestReceivedFilesAreDurable(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 9))
 	disk := &faultyDisk{}
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t), withDisk(disk))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t), withDisk(disk))
 	l, w := newFilledLog(t, from, "p", rng, 3, 20)
 	if _, err := l.DropHead(w.frames[19].NextOffset()); err != nil {
 		t.Fatal(err)
@@ -497,7 +499,7 @@ func TestReceivedFilesAreDurable(t *testing.T) {
 // An offer of the old log must not read files of the log that replaces it.
 func TestInstallEndsOffersOfOldLog(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 10))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, from, "p", rng, 3, 20)
 	m, own := newFilledLog(t, to, "p", rng, 3, 20)
 	old := newOffer(t, m, 60, "")
@@ -521,7 +523,7 @@ func TestInstallEndsOffersOfOldLog(t *testing.T) {
 // A receiver of damaged data can have the file verified at its source.
 func TestVerifyFindsDamageInOfferedFile(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 8))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, _ := newFilledLog(t, s, "p", rng, 3, 20)
 	notified := 0
 	l.OnDamage(func(Damage) { notified++ })
@@ -544,7 +546,7 @@ func TestVerifyFindsDamageInOfferedFile(t *testing.T) {
 func TestFullDiskInterruptsTransfer(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 6))
 	disk := &faultyDisk{}
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t), withDisk(disk))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t), withDisk(disk))
 	mine, own := newFilledLog(t, to, "p", rng, 2, 10)
 	l, w := newFilledLog(t, from, "p", rng, 3, 20)
 	o := newOffer(t, l, 60, "state")
@@ -603,7 +605,7 @@ func TestFullDiskInterruptsTransfer(t *testing.T) {
 
 func TestDiscardAndRemoveDeleteReceivedFiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 7))
-	from, to := openStore(t, scratch(t)), openStore(t, scratch(t))
+	from, to := openStore(t, scratch.Dir(t)), openStore(t, scratch.Dir(t))
 	l, _ := newFilledLog(t, from, "p", rng, 2, 10)
 	o := newOffer(t, l, 20, "")
 	for name, forget := range map[string]func(string) error{"Discard": to.Discard, "Remove": to.Remove} {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // committingLog is the log a-0 of a store that does nothing by itself. Its last entries are durable only in the commit log.
@@ -23,7 +25,7 @@ type committingLog struct {
 const entriesToReplay = 5
 
 func newCommittingLog(t *testing.T) *committingLog {
-	s := openStore(t, scratch(t), func(o *Options) { o.Driver, o.CommitLogBytes = &manualDriver{}, MinCommitLogBytes })
+	s := openStore(t, scratch.Dir(t), func(o *Options) { o.Driver, o.CommitLogBytes = &manualDriver{}, MinCommitLogBytes })
 	c := &committingLog{T: t, store: s, log: openLog(t, s, "a-0"), model: newModel(), rng: rand.New(rand.NewPCG(3, 3))}
 	c.commit(3)
 	s.syncer.beginCheckpoint()

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // crashingDisk makes a limited number of changes and then fails every operation, as if the process was killed. Earlier
@@ -64,10 +66,10 @@ func (d *crashingDisk) Rename(from, to string) error {
 // is not yet installed.
 func newReceivedLog(t testing.TB, rng *rand.Rand, own, other int) (dir string, o *Offer, mine, theirs *model) {
 	t.Helper()
-	from := openStore(t, scratch(t))
+	from := openStore(t, scratch.Dir(t))
 	l, theirs := newFilledLog(t, from, "p", rng, other, 20)
 	o = newOffer(t, l, l.LastIndex(), "state")
-	dir = scratch(t)
+	dir = scratch.Dir(t)
 	to := openStore(t, dir)
 	m, mine := newFilledLog(t, to, "p", rng, own, 20)
 	m.SaveState(3, []byte("mine"), nil)
@@ -86,6 +88,7 @@ func newReceivedLog(t testing.TB, rng *rand.Rand, own, other int) (dir string, o
 // with its hard state. The same holds if it is killed again while the next start completes the installation. The new
 // log may be longer or shorter than the old one.
 func TestInstallIsAtomic(t *testing.T) {
+	t.Parallel()
 	for _, sizes := range [][2]int{{1, 3}, {3, 1}} {
 		rng := rand.New(rand.NewPCG(3, uint64(sizes[0])))
 		dir, o, mine, theirs := newReceivedLog(t, rng, sizes[0], sizes[1])
@@ -128,7 +131,7 @@ func killedInstall(t *testing.T, dir string, m Manifest, hs HardState, n int) bo
 // killedStart opens the store on a disk that fails at its n-th step. It returns true if the start was completed.
 func killedStart(t *testing.T, dir string, n int) bool {
 	disk := newCrashingDisk(n)
-	s, err := OpenStore(Options{Dir: dir, Disk: disk})
+	s, err := OpenStore(Options{Dir: dir, Disk: disk, Reserve: 1 << 50}) // see noBallast
 	if err != nil {
 		return false
 	}
@@ -139,7 +142,7 @@ func killedStart(t *testing.T, dir string, n int) bool {
 
 func checkInstalled(t *testing.T, dir string, mine, theirs *model, oldState, newState HardState, n int) (isNew bool) {
 	t.Helper()
-	s := openStore(t, dir)
+	s := openStore(t, dir, noBallast)
 	defer s.Close()
 	l := openLog(t, s, "p")
 	if d := l.Damage(); len(d) > 0 {
@@ -317,7 +320,7 @@ func TestStartCompletesInstallWithFailedLastSync(t *testing.T) {
 }
 
 func TestStartRemovesTornInstallFile(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	openStore(t, dir).Close()
 	torn := filepath.Join(dir, incomingDir, "p"+installSuffix+tempSuffix)
 	if err := os.WriteFile(torn, []byte("INS"), 0o640); err != nil {

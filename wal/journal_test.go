@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/fuzzing"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 func testJournal(t testing.TB, dir string, d Disk) (*journal, error) {
@@ -86,7 +87,7 @@ func TestJournalKeepsLatestRecords(t *testing.T) {
 
 // Wherever the file is cut, the records before that place are kept.
 func TestJournalCutsTornEnd(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	j, _ := testJournal(t, dir, realDisk{})
 	sizes := []int64{j.size}
 	for i := range uint64(4) {
@@ -135,7 +136,7 @@ func TestJournalCutsTornEnd(t *testing.T) {
 
 // Damage in the durable part must not be mistaken for a torn end, since a vote would be forgotten.
 func TestJournalRefusesDamage(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	j, _ := testJournal(t, dir, realDisk{})
 	for i := range uint64(4) {
 		j.addState("a-0", HardState{Term: i + 1})
@@ -232,7 +233,7 @@ func FuzzJournal(f *testing.F) {
 	f.Add(whole)
 	f.Add(whole[:len(whole)-3])
 	f.Fuzz(func(t *testing.T, text []byte) {
-		dir := scratch(t)
+		dir := scratch.Dir(t)
 		var j *journal
 		var err error
 		// A record of about 15 bytes can add a log to two maps.

@@ -18,12 +18,14 @@ import (
 
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // Whenever the process is killed while files are sealed, dropped or truncated, the next start finds the log as it was
 // before or as it is afterwards, and so does the start after that if the next one is killed, too.
 func TestChangesOfFilesAreAtomic(t *testing.T) {
 	long.Test(t)
+	t.Parallel()
 	for name, change := range map[string]func(*testing.T, *Log, *model) error{
 		"drop":                      func(t *testing.T, l *Log, w *model) error { return dropFrames(t, l, w, 9) },
 		"drop all":                  func(t *testing.T, l *Log, w *model) error { return dropFrames(t, l, w, 18) },
@@ -81,7 +83,7 @@ func sealAndSync(l *Log) error {
 // is the log after the change. With a negative n, nothing is killed, and that log is returned.
 func killedChange(t *testing.T, change func(*testing.T, *Log, *model) error, n int, want *model) (after *model, finished bool) {
 	disk := newCrashingDisk(-1)
-	s := openStore(t, scratch(t), withDisk(disk), noBallast, func(o *Options) { o.Fatal = func(error) {} })
+	s := openStore(t, scratch.Dir(t), withDisk(disk), noBallast, func(o *Options) { o.Fatal = func(error) {} })
 	rng := rand.New(rand.NewPCG(7, 5))
 	l, before := newFilledLog(t, s, "p", rng, 5, 4)
 	if err := l.TruncateBack(18); err != nil {
@@ -163,7 +165,7 @@ func (w *model) clone() *model {
 
 // A node of an earlier release must not touch what it can't read, and this one neither.
 func TestNewerManifestIsRefusedWithoutChanges(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir)
 	l, _ := newFilledLog(t, s, "p", rand.New(rand.NewPCG(7, 7)), 3, 4)
 	waitForBackground(s)
@@ -208,7 +210,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 }
 
 func TestUnreadableManifestIsDamage(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir)
 	l, w := newFilledLog(t, s, "p", rand.New(rand.NewPCG(7, 8)), 3, 4)
 	waitForBackground(s)
@@ -226,7 +228,7 @@ func TestUnreadableManifestIsDamage(t *testing.T) {
 // After the sync that makes a sealed segment durable, the manifest lists it. Nothing else writes the manifest.
 func TestManifestListsSealedSegments(t *testing.T) {
 	d := &faultyDisk{}
-	s := openStore(t, scratch(t), withDisk(d))
+	s := openStore(t, scratch.Dir(t), withDisk(d))
 	l := openLog(t, s, "p")
 	written := func() (n int) {
 		waitForBackground(s)
@@ -297,7 +299,7 @@ func FuzzLogManifest(f *testing.F) {
 
 // After a crash, a segment is continued from its last index point. Its checksum must still cover all of it.
 func TestSegmentContinuedAfterCrashHasChecksum(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "p")
 	w, rng := newModel(), rand.New(rand.NewPCG(7, 10))
 	for range 100 { // more than the index is flushed for

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // manyLogs creates logs with size bytes each.
@@ -49,7 +51,7 @@ func openAll(t testing.TB, s *Store, logs int) time.Duration {
 // Idle logs have no buffers and no descriptors.
 func TestIdleLogsHoldNoResources(t *testing.T) {
 	const logs = 300
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	manyLogs(t, dir, logs, 120<<10).Close()
 	var before, after runtime.MemStats
 	s := openStore(t, dir)
@@ -70,7 +72,7 @@ func TestIdleLogsHoldNoResources(t *testing.T) {
 // Tails that are opened concurrently can exceed the limit. If only one of them was closed for each new one, they would exceed
 // it from then on, and every new one would wait.
 func TestTailsAboveLimitAreClosedTogether(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	open := make([]*Log, 8)
 	for i := range open {
 		open[i] = openLog(t, s, fmt.Sprintf("p-%d", i))
@@ -86,7 +88,7 @@ func TestTailsAboveLimitAreClosedTogether(t *testing.T) {
 }
 
 func TestTailsAreClosedToSaveDescriptors(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	s.tails.limit = 16
 	const logs = 60
 	open := make([]*Log, logs)
@@ -120,7 +122,7 @@ func (d slowSyncs) SyncAll(*os.File) error { return ErrNoSyncAll }
 
 // While the disk is still busy with the first logs, more logs are written than may be open, as when a node starts.
 func TestTailsStayWithinDescriptorLimitDuringSlowSyncs(t *testing.T) {
-	s, err := OpenStore(Options{Dir: scratch(t), Log: zerolog.Nop(), Disk: slowSyncs{realDisk{}}})
+	s, err := OpenStore(Options{Dir: scratch.Dir(t), Log: zerolog.Nop(), Disk: slowSyncs{realDisk{}}})
 	if err != nil {
 		t.Fatal(err)
 	}

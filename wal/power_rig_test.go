@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // The kinds of events of a queueDriver, which it tells apart by their durations.
@@ -147,7 +149,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T, seed uint64, limit int64) *rig {
-	r := &rig{t: t, rng: rand.New(rand.NewPCG(seed, 1)), pick: rand.New(rand.NewPCG(seed, 2)).IntN, base: scratch(t), limit: limit}
+	r := &rig{t: t, rng: rand.New(rand.NewPCG(seed, 1)), pick: rand.New(rand.NewPCG(seed, 2)).IntN, base: scratch.Dir(t), limit: limit}
 	r.disk = newModelDisk(t, r.restore(&diskImage{}))
 	t.Cleanup(func() {
 		r.kill()

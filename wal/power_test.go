@@ -15,6 +15,7 @@ import (
 )
 
 func TestAcknowledgedWritesSurvivePowerFailures(t *testing.T) {
+	t.Parallel()
 	seeds := long.Size(4, 5)
 	if n, err := strconv.Atoi(os.Getenv("TROUPE_POWER_SEEDS")); err == nil {
 		seeds = n

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // Some segments were rewritten, so there are gaps between the offsets.
 func TestFramesAreReadFromAnyOffset(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 90))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 6, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 6, 10)
 	for i := range 3 {
 		if err := rewrite(t, l, w, i, 1, anyOf(rng)); err != nil {
 			t.Fatal(err)
@@ -41,7 +43,7 @@ func TestFramesAreReadFromAnyOffset(t *testing.T) {
 }
 
 func TestFramesEndWithDamage(t *testing.T) {
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rand.New(rand.NewPCG(1, 91)), 3, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rand.New(rand.NewPCG(1, 91)), 3, 10)
 	rewriteFile(t, l.sealed[1].seg.path(), func(b []byte) []byte { return flipBit(b, int64(len(b)/2)) })
 	failed := false
 	for f, err := range l.Reader().Frames(0, w.next) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -109,7 +110,7 @@ func TestBuffersAreNotSharedBetweenReads(t *testing.T) {
 
 // A reader keeps its own copy of the tail's last entries while the tail grows.
 func TestReaderIsImmutable(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "a-0")
 	for i := range int64(2 * recentEntries) {
 		appendTo(t, l, recordsFrame(1, i, 1, 1, nil))
@@ -127,7 +128,7 @@ func TestReaderIsImmutable(t *testing.T) {
 // Small frames consist mostly of headers. A read stops at the end of its window and returns what it has.
 func TestReadStopsAtWindowEnd(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 66))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "a-0")
 	w := newModel()
 	for range 100 {
@@ -358,7 +359,7 @@ func TestReadersShareLimitedDescriptors(t *testing.T) {
 }
 
 func TestReaderOfDroppedHeadGetsErrCutOff(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "a-0")
 	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil))
 	l.Roll()
@@ -375,7 +376,7 @@ func TestReaderOfDroppedHeadGetsErrCutOff(t *testing.T) {
 // A damaged header can make a frame appear to be before the requested offset. The damage is still reported at its real
 // position.
 func TestDamagedHeaderIsReportedAtItsPosition(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l := openLog(t, s, "a-0")
 	for i := range int64(100) {
 		appendTo(t, l, recordsFrame(1, i*10, 10, 1, make([]byte, 300)))

@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // crashedLog is a data directory with one log, as a killed node leaves it. The model has all written entries, and
@@ -25,7 +26,7 @@ type crashedLog struct {
 // lists the segments that were sealed before the sync.
 func newCrashedLog(t testing.TB, rng *rand.Rand, entries, unsynced, size int, change ...func(*Options)) crashedLog {
 	t.Helper()
-	s := openStore(t, scratch(t), change...)
+	s := openStore(t, scratch.Dir(t), change...)
 	l := openLog(t, s, "a-0")
 	w := newModel()
 	for i := range entries {
@@ -212,6 +213,7 @@ func (w *model) checkReadable(t testing.TB, l *Log) (n int) {
 
 // Valid entries after a damaged one can be read. They are found with the damaged entry's header or an index point.
 func TestEntriesAroundDamageAreReadable(t *testing.T) {
+	t.Parallel()
 	c := newCrashedLog(t, rand.New(rand.NewPCG(7, 7)), 400, 0, 3000)
 	s := openStore(t, c.dir) // writes the index
 	openLog(t, s, "a-0")
@@ -275,6 +277,7 @@ func checkMissingSegments(t *testing.T, c crashedLog, small func(*Options)) {
 // With random damage at 1,000 random places, entries that may have been acknowledged are never cut, and wrong data is
 // never returned.
 func TestRandomDamageNeverCutsDurableEntries(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(9, 9))
 	small := func(o *Options) { o.SegmentBytes = 16 << 10 }
 	cases := make([]crashedLog, 5)
@@ -352,6 +355,7 @@ func openWithoutSync(t testing.TB, dir string) (*Log, *Store) {
 
 // A power failure keeps everything that was synced, and any subset of the other blocks.
 func TestPowerFailureKeepsSyncedEntries(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(10, 10))
 	small := func(o *Options) { o.SegmentBytes, o.Disk = 30<<10, noSyncDisk{} }
 	for round := range 60 {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -79,7 +80,7 @@ func anyOf(rng *rand.Rand) func(Frame) bool {
 func TestRewrittenLogKeepsOtherRecords(t *testing.T) {
 	for seed := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, 71))
-		dir := scratch(t)
+		dir := scratch.Dir(t)
 		s := openStore(t, dir)
 		l, w := newFilledLog(t, s, "p", rng, 9, 10)
 		whole := l.Reader()
@@ -123,7 +124,7 @@ func TestRewrittenLogKeepsOtherRecords(t *testing.T) {
 
 func TestRecordsOfRewrittenLogAreFoundByTime(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 80))
-	l, w := openLog(t, openStore(t, scratch(t)), "p"), newModel()
+	l, w := openLog(t, openStore(t, scratch.Dir(t)), "p"), newModel()
 	for i := range int64(60) {
 		f := timedFrame(1, i, []int64{100 + rng.Int64N(50) + i})
 		w.frames, w.next = append(w.frames, f), i+1
@@ -154,7 +155,7 @@ func TestRecordsOfRewrittenLogAreFoundByTime(t *testing.T) {
 
 // The header of a batch without records still has the timestamp of the removed ones.
 func TestRemovedRecordDoesNotHaveGreatestTimestamp(t *testing.T) {
-	l := openLog(t, openStore(t, scratch(t)), "p")
+	l := openLog(t, openStore(t, scratch.Dir(t)), "p")
 	appendTo(t, l, timedFrame(1, 0, []int64{100}), timedFrame(1, 1, []int64{300}), timedFrame(1, 2, []int64{200}))
 	if err := l.Roll(); err != nil {
 		t.Fatal(err)
@@ -192,7 +193,7 @@ func TestRemovedRecordDoesNotHaveGreatestTimestamp(t *testing.T) {
 
 func TestSegmentWithoutRecordsIsSkipped(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 72))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, s, "p", rng, 4, 10)
 	if err := rewrite(t, l, w, 1, 1, func(Frame) bool { return true }); err != nil {
 		t.Fatal(err)
@@ -204,9 +205,10 @@ func TestSegmentWithoutRecordsIsSkipped(t *testing.T) {
 
 // If the process is killed while segments are replaced, the old or the new ones are there, and nothing else.
 func TestReplacementIsAtomic(t *testing.T) {
+	t.Parallel()
 	for n, finished := 0, false; !finished; n++ {
 		disk := newCrashingDisk(-1)
-		s := openStore(t, scratch(t), withDisk(disk), noBallast, func(o *Options) { o.Fatal = func(error) {} })
+		s := openStore(t, scratch.Dir(t), withDisk(disk), noBallast, func(o *Options) { o.Fatal = func(error) {} })
 		rng := rand.New(rand.NewPCG(1, 73))
 		l, before := newFilledLog(t, s, "p", rng, 5, 10)
 		list := []AbortedTransaction{{1, 2, before.frames[25].NextOffset() - 1, before.frames[25].NextOffset()}}
@@ -259,7 +261,7 @@ func segmentFiles(t *testing.T, dir string) (n int) {
 // deleted after that.
 func TestReplacedSegmentsStayWhileTheyAreNeeded(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 74))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 4, 10)
 	old := w.clone()
 	r, o := l.Reader(), newOffer(t, l, 40, "state")
 	for range 2 {
@@ -273,7 +275,7 @@ func TestReplacedSegmentsStayWhileTheyAreNeeded(t *testing.T) {
 		t.Errorf("an earlier reader reads %d bytes, want %d", len(got), len(old.records(0)))
 	}
 	runtime.KeepAlive(r)
-	to := openStore(t, scratch(t))
+	to := openStore(t, scratch.Dir(t))
 	in := newIncoming(t, to, "p", o.Manifest)
 	if err := errors.Join(transfer(o, in, 4096, everything), in.Seal(), to.Install("p", o.Manifest, HardState{Term: 1})); err != nil {
 		t.Fatal(err)
@@ -292,7 +294,7 @@ func TestClosingDeletesReplacedSegments(t *testing.T) {
 		"idle":    func(l *Log) error { return l.CloseIdle(&ClosedLog{}) },
 	} {
 		rng := rand.New(rand.NewPCG(1, 74))
-		l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+		l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 4, 10)
 		r := l.Reader()
 		if err := rewrite(t, l, w, 0, 2, anyOf(rng)); err != nil {
 			t.Fatal(err)
@@ -312,7 +314,7 @@ func TestClosingDeletesReplacedSegments(t *testing.T) {
 
 func TestReplacementOfDroppedSegmentsIsDiscarded(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 75))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 4, 10)
 	r, err := l.NewReplacement(1, 20)
 	if err != nil {
 		t.Fatal(err)
@@ -340,7 +342,7 @@ func TestTransferReusesOnlyFilesWithSameChecksum(t *testing.T) {
 	var offers []*Offer
 	var models []*model
 	for replica := range uint64(2) {
-		l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rand.New(rand.NewPCG(1, 76)), 5, 10)
+		l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rand.New(rand.NewPCG(1, 76)), 5, 10)
 		rng := rand.New(rand.NewPCG(1, 77))
 		if err := rewrite(t, l, w, 0, 1, anyOf(rng)); err != nil {
 			t.Fatal(err)
@@ -353,7 +355,7 @@ func TestTransferReusesOnlyFilesWithSameChecksum(t *testing.T) {
 		}
 		offers, models = append(offers, newOffer(t, l, 50, "state")), append(models, w)
 	}
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	to := openStore(t, dir)
 	in := newIncoming(t, to, "p", offers[0].Manifest)
 	if err := transfer(offers[0], in, 100, offers[0].Bytes()-10); err != nil {
@@ -388,7 +390,7 @@ func TestTransferReusesOnlyFilesWithSameChecksum(t *testing.T) {
 // A segment that was rewritten before has the same content after it is joined with one of which nothing remains.
 func TestSegmentsWithSameContentHaveOwnFiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 81))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 4, 10)
 	if err := rewrite(t, l, w, 0, 1, anyOf(rng)); err != nil {
 		t.Fatal(err)
 	}
@@ -412,7 +414,7 @@ func TestSegmentsWithSameContentHaveOwnFiles(t *testing.T) {
 func TestUnchangedSegmentIsNotWritten(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 82))
 	disk := newCrashingDisk(-1)
-	l, w := newFilledLog(t, openStore(t, scratch(t), withDisk(disk)), "p", rng, 4, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t), withDisk(disk)), "p", rng, 4, 10)
 	if err := rewrite(t, l, w, 1, 1, anyOf(rng)); err != nil {
 		t.Fatal(err)
 	}
@@ -430,7 +432,7 @@ func TestUnchangedSegmentIsNotWritten(t *testing.T) {
 
 func TestAbortedTransactionsWithoutRecordsAreForgotten(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 83))
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	l, w := newFilledLog(t, s, "p", rng, 4, 10)
 	var list []AbortedTransaction
 	for i := 2; i < 40; i += 9 {
@@ -456,7 +458,7 @@ func TestAbortedTransactionsWithoutRecordsAreForgotten(t *testing.T) {
 }
 
 func TestCompactedOffsetSurvivesRestart(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir)
 	l, w := newFilledLog(t, s, "p", rand.New(rand.NewPCG(1, 84)), 4, 10)
 	if err := l.SetCompacted(w.frames[25].BaseOffset()); err != nil {
@@ -478,7 +480,7 @@ func TestCompactedOffsetSurvivesRestart(t *testing.T) {
 
 // A pass over a log is late: another owner has opened the log and replaced the same segment with the same content.
 func TestLateReplacementLeavesFilesOfNextOwner(t *testing.T) {
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	s := openStore(t, dir)
 	l, w := newFilledLog(t, s, "p", rand.New(rand.NewPCG(1, 85)), 3, 10)
 	replacement := func(l *Log, first uint64) *Replacement {
@@ -516,7 +518,7 @@ func TestLateReplacementLeavesFilesOfNextOwner(t *testing.T) {
 
 func TestDiscardedReplacementLeavesSegmentWithSameContent(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 87))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 3, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 3, 10)
 	if err := rewrite(t, l, w, 0, 1, anyOf(rng)); err != nil {
 		t.Fatal(err)
 	}
@@ -539,7 +541,7 @@ func TestDiscardedReplacementLeavesSegmentWithSameContent(t *testing.T) {
 // A pass may end after the first segments. Their keys may have lost values because of records in later ones.
 func TestBegunCompactionIsKnownAfterCrash(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 88))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 4, 10)
 	end := l.sealed[2].next
 	l.StartCompacting(end)
 	if err := rewrite(t, l, w, 0, 1, anyOf(rng)); err != nil {
@@ -555,7 +557,7 @@ func TestBegunCompactionIsKnownAfterCrash(t *testing.T) {
 // Without the manifest, nothing says that rewritten segments belong to the log. They are kept until it is restored.
 func TestRewrittenSegmentsOutliveLossOfManifest(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 89))
-	l, w := newFilledLog(t, openStore(t, scratch(t)), "p", rng, 4, 10)
+	l, w := newFilledLog(t, openStore(t, scratch.Dir(t)), "p", rng, 4, 10)
 	if err := rewrite(t, l, w, 0, 2, anyOf(rng)); err != nil {
 		t.Fatal(err)
 	}

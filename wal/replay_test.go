@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // crashedRig returns a rig after a power failure. The last five entries of its log are only in the commit log, in its first five blocks.
@@ -99,7 +101,7 @@ func TestCorruptCycleAtTheEndOfTheFileIsFoundByTheNextOneAtItsStart(t *testing.T
 
 func TestCorruptCycleIsFoundFarFromTheStartOfTheFile(t *testing.T) {
 	const salt, offset = 77, 2 * maxCycleBytes
-	dir := scratch(t)
+	dir := scratch.Dir(t)
 	f, err := os.Create(filepath.Join(dir, commitLogFile))
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // storedDir writes a new directory for testdata. It is used with the last commit that writes a format:
@@ -56,7 +58,7 @@ func fillStored(t *testing.T, l *Log) *model {
 
 // Logs that an earlier release stored, after a kill, a power loss or a clean stop, are complete, and can be changed in every way.
 func TestStoredLogsOpenWhole(t *testing.T) {
-	s := openStore(t, scratch(t))
+	s := openStore(t, scratch.Dir(t))
 	w := fillStored(t, openLog(t, s, "a-0"))
 	if *storedDir != "" {
 		keepStored(t, s)

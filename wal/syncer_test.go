@@ -191,6 +191,7 @@ func TestNewFilesDirectoriesAreSynced(t *testing.T) {
 
 // After SyncLater, the data and then its recovery point become durable without another request.
 func TestSyncLaterNeedsNoFurtherRequest(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, t.TempDir())
 	l := openLog(t, s, "a-0")
 	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil))
@@ -205,6 +206,7 @@ func TestSyncLaterNeedsNoFurtherRequest(t *testing.T) {
 // After the last request, the journal is synced once more, for the recovery points that were written after the last
 // sync.
 func TestLastRecoveryPointBecomesDurable(t *testing.T) {
+	t.Parallel()
 	d := &faultyDisk{}
 	s := openStore(t, t.TempDir(), withDisk(d))
 	l := openLog(t, s, "a-0")
@@ -287,6 +289,7 @@ func TestJournalIsSyncedOnlyForRequiredRecords(t *testing.T) {
 
 // Recovery points become durable within about a second, both under constant load and without further requests.
 func TestRecoveryPointsAreDurableWithinASecond(t *testing.T) {
+	t.Parallel()
 	d := &faultyDisk{}
 	s := openStore(t, t.TempDir(), withDisk(d))
 	s.syncer.plan.syncAllUnsupported = true

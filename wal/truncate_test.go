@@ -7,15 +7,18 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // A log is written, truncated, given new segments, shortened, stopped and killed at random. It must always match a
 // simple model.
 func TestLogMatchesModel(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 31))
 		small := func(o *Options) { o.SegmentBytes, o.Disk = 20<<10, noSyncDisk{} }
-		s := openStore(t, scratch(t), small)
+		s := openStore(t, scratch.Dir(t), small)
 		l := openLog(t, s, "a-0")
 		w := newModel()
 		numbers, tail := map[uint64]bool{1: true}, uint64(1)
@@ -226,7 +229,7 @@ func (d *truncateHookDisk) Rename(from, to string) error {
 // The change must also be durable by then, since a power failure undoes unsynced writes to the journal.
 func TestMovedRecoveryPointIsDurableBeforeCut(t *testing.T) {
 	d := &truncateHookDisk{}
-	s := openStore(t, scratch(t), withDisk(d))
+	s := openStore(t, scratch.Dir(t), withDisk(d))
 	l := openLog(t, s, "a-0")
 	for i := range int64(50) {
 		appendTo(t, l, recordsFrame(1, i, 1, 1, nil))

@@ -27,6 +27,7 @@ func sizeOf(t *testing.T, n *Node, topic string) (bytes int64) {
 }
 
 func TestCommittedOffsetsAreCompacted(t *testing.T) {
+	t.Parallel()
 	o := options(t, t.TempDir())
 	o.Static = map[string]string{"offsets.topic.num.partitions": "1", "offsets.topic.segment.bytes": "1", "log.cleaner.backoff.ms": "10"}
 	n := start(t, o)

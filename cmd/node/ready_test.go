@@ -27,6 +27,7 @@ func awaitReason(t *testing.T, what string, check func() error, want string) {
 }
 
 func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {
+	t.Parallel()
 	o := withPeers(options(t, t.TempDir()))
 	o.LeaderTimeout = time.Millisecond
 	first := start(t, o)

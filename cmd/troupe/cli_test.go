@@ -83,8 +83,8 @@ func runShell(t *testing.T, env map[string]string, in string, args ...string) st
 	var out, err bytes.Buffer
 	s := shell{in: strings.NewReader(in), out: &out, err: &err, lookup: func(name string) (string, bool) {
 		v, ok := env[name]
-		return v,
-			ok
+		// Without these two, `serve` would leave the test's process with an idle node's memory limit, and collecting garbage all the time.
+		return v, ok || name == "GOGC" || name == "GOMEMLIMIT"
 	}, variables: slices.Collect(maps.Keys(env))}
 	code := s.run(ctx, args)
 	for line := range strings.Lines(err.String()) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,6 +55,28 @@ func connects(name string) bool {
 // Each command uses TLS and logs in: a secure cluster refuses all of them because of the wrong password.
 func TestEveryCommandThatConnectsLogsIn(t *testing.T) {
 	t.Parallel()
+	all := commands(shell{lookup: func(string) (string, bool) { return "", false }}.root(), "", map[string]*cobra.Command{})
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !connects(name) })
+	if len(names) < 50 {
+		t.Fatalf("got %d commands that connect, want at least 50", len(names))
+	}
+	for _, name := range names {
+		for _, flag := range credentialFlags {
+			if all[name].Flags().Lookup(flag) == nil {
+				t.Errorf("troupe %s has no --%s: add remoteFlags or operatorFlags, or name it in unconnected", name, flag)
+			}
+		}
+	}
+	// After ten wrong passwords a node pauses for each, so there are several nodes.
+	for part := range slices.Chunk(names, (len(names)+2)/3) {
+		t.Run("from "+part[0], func(t *testing.T) {
+			t.Parallel()
+			expectRejectedPasswords(t, part)
+		})
+	}
+}
+
+func expectRejectedPasswords(t *testing.T, names []string) {
 	dir, port := filepath.Join(t.TempDir(), "data"), freePort(t)
 	localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port)).until("ready bootstrap=")
 	for _, line := range []string{"topic create orders", "topic backup orders --to " + dir + "/backup"} {
@@ -70,19 +93,7 @@ func TestEveryCommandThatConnectsLogsIn(t *testing.T) {
 		"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, httpPort), "TROUPE_USER": "ann", "TROUPE_PASSWORD": "wrong",
 		"TROUPE_NEW_PASSWORD": "new", "TROUPE_TLS_CA": filepath.Join(dir, "tls", "ca.pem"),
 	}
-	all := commands(shell{lookup: func(string) (string, bool) { return "", false }}.root(), "", map[string]*cobra.Command{})
-	if len(all) < 50 {
-		t.Fatalf("only %d commands were found", len(all))
-	}
-	for name, c := range all {
-		if !connects(name) {
-			continue
-		}
-		for _, flag := range credentialFlags {
-			if c.Flags().Lookup(flag) == nil {
-				t.Errorf("troupe %s has no --%s: add remoteFlags or operatorFlags, or name it in unconnected", name, flag)
-			}
-		}
+	for _, name := range names {
 		line := name + " " + strings.ReplaceAll(commandLines[name], "DIR", dir)
 		if out := runShell(t, env, "", strings.Fields(line)...); !strings.Contains(out, "rejected the credentials of user ann") {
 			t.Errorf("troupe %s: got %s, want the refusal of its login", line, out)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -77,19 +78,10 @@ type node struct {
 }
 
 func startNode(t testing.TB) *node {
-	n := &node{t: t, dir: memoryDir(t)}
+	n := &node{t: t, dir: scratch.Dir(t)}
 	n.open()
 	t.Cleanup(func() { n.store.Close() })
 	return n
-}
-
-func memoryDir(t testing.TB) string {
-	dir, err := os.MkdirTemp("/dev/shm", "compaction-test-*")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
 }
 
 func (n *node) open() {
@@ -112,7 +104,7 @@ func (n *node) open() {
 // restart starts another process with the files that the killed one has left.
 func (n *node) restart() {
 	n.disk.left.Store(0)
-	to := memoryDir(n.t)
+	to := scratch.Dir(n.t)
 	err := filepath.WalkDir(n.dir, func(path string, e os.DirEntry, err error) error {
 		if errors.Is(err, os.ErrNotExist) {
 			return nil // deleted in the meantime

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/partitions"
+	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -311,7 +312,7 @@ func (inlineDriver) After(d time.Duration, f func()) (stop func()) {
 func TestCrashDuringMoveLeavesOneWholeLog(t *testing.T) {
 	for _, to := range []string{"b", "a"} {
 		t.Run("to "+to, func(t *testing.T) {
-			base, copies := t.TempDir(), t.TempDir()
+			base, copies := scratch.Dir(t), scratch.Dir(t)
 			m := boot(t, base, "a", "b")
 			m.driver = inlineDriver{}
 			m.restart("a", "b")

@@ -18,6 +18,8 @@ var arrows = []struct {
 	{fuzzChecks, nil},
 	{freePorts, nil},
 	{manualPages, nil},
+	{parallelTests, nil},
+	{scratchDirs, nil},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
@@ -67,6 +69,7 @@ var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "g
 const (
 	invariants                                              = "wal/invariants"
 	longTests, programs, fuzzChecks, freePorts, manualPages = "test/long", "test/program", "test/fuzzing", "test/ports", "test/manual"
+	parallelTests, scratchDirs                              = "test/parallel", "test/scratch"
 )
 
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
@@ -119,7 +122,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 		if !below(s.pkg, a.folder) {
 			continue
 		}
-		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages}, ours)
+		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages, parallelTests, scratchDirs}, ours)
 		if ours == s.pkg || ours == invariants || s.isTest && forTests {
 			return
 		}

@@ -85,6 +85,7 @@ func TestRouteRecoversAfterCut(t *testing.T) {
 // The first node receives nothing. The second one still does, and learns from the first one's beats that it is not
 // heard.
 func TestOneWaySilenceCountsForBothSides(t *testing.T) {
+	t.Parallel()
 	a, b, wire := pair(t)
 	wire.setQuiet(true)
 	eventually(t, doesNotHear(a, b))
@@ -95,6 +96,7 @@ func TestOneWaySilenceCountsForBothSides(t *testing.T) {
 }
 
 func TestRouteNeedsSecretAndCluster(t *testing.T) {
+	t.Parallel()
 	cases := []struct {
 		name   string
 		change func(o *Options)

@@ -73,6 +73,7 @@ func (f flooder) sendUpTo(t *testing.T, n *int, most int) (err error) {
 
 // A client that has used up its quota is stopped. Others with the same quota can still send small messages, and answer pings.
 func TestClientPausesWhenQuotaIsUsedUp(t *testing.T) {
+	t.Parallel()
 	o := node(1)
 	o.Clients = "127.0.0.1:0"
 	b := start(t, o)

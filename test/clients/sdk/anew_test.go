@@ -16,6 +16,7 @@ import (
 // A topic that is deleted and created again is another topic. Consumers read it from its beginning, whatever their
 // position in the old one was.
 func aTopicIsMadeAgain(t *testing.T, w *world) {
+	t.Parallel()
 	for what, read := range map[string]func(client.Client, string) iter.Seq2[client.Message, error]{
 		"consumer": func(c client.Client, topic string) iter.Seq2[client.Message, error] {
 			return c.Consumer(topic).Messages(w.ctx())
@@ -25,6 +26,8 @@ func aTopicIsMadeAgain(t *testing.T, w *world) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			w := &world{T: t, dial: w.dial, number: w.number}
 			clock := &holdingClock{}
 			c := w.connect(client.WithClock(clock))
 			topic := w.topic(c, 1)
@@ -105,6 +108,7 @@ func aPublisherGoesOnWithATopicThatIsMadeAgain(t *testing.T, w *world) {
 
 // A consumer without a group gets an error when its topic is deleted.
 func aTopicIsDeleted(t *testing.T, w *world) {
+	t.Parallel()
 	c := w.connect()
 	topic := w.topic(c, 1)
 	w.publish(c, topic, "a")

@@ -1,14 +1,9 @@
 package sdk
 
 import (
-	"flag"
 	"testing"
+
+	"github.com/troupe/troupe/test/parallel"
 )
 
-// TestMain runs the tests of all four protocols at the same time, unless -parallel says otherwise: they mostly wait.
-func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "4"); err != nil {
-		panic(err)
-	}
-	m.Run()
-}
+func TestMain(m *testing.M) { parallel.Main(m, 6) }

@@ -1,0 +1,9 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/troupe/troupe/test/parallel"
+)
+
+func TestMain(m *testing.M) { parallel.Main(m, 6) }

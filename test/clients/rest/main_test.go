@@ -1,0 +1,9 @@
+package rest
+
+import (
+	"testing"
+
+	"github.com/troupe/troupe/test/parallel"
+)
+
+func TestMain(m *testing.M) { parallel.Main(m, 4) }
