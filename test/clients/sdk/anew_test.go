@@ -157,6 +157,8 @@ func TestRecreatedTopicsAreReadFromTheirBeginning(t *testing.T) {
 		return client.Connect(ctx, c.NATS(), append(opts, client.WithTimeout(patience))...)
 	}}
 	for range 5 {
-		aTopicIsMadeAgain(t, w)
+		t.Run("round", func(t *testing.T) { // returns when its parallel subtests have ended
+			t.Run("readers", func(t *testing.T) { aTopicIsMadeAgain(t, &world{T: t, dial: w.dial, number: w.number}) })
+		})
 	}
 }
