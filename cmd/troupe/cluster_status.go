@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/overview"
 )
 
 func (s shell) clusterStatus() *cobra.Command {
@@ -21,7 +23,7 @@ func (s shell) clusterStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Show the nodes, their leaders and replicas, and the moves in progress",
 		Long: "Shows how many partitions each node leads and how many replicas it has, the number of partitions that lack a leader or\n" +
-			"are under-replicated (a replica is not in the ISR), and the moves in progress.\n" +
+			"are under-replicated (a replica is not in the ISR), the moves in progress, and what would not survive the loss of a rack.\n" +
 			"A node is alive, does not respond (no answer), or is fenced, which means that it has missed its heartbeats. It\n" +
 			"is draining or leaving after `troupe cluster drain` or `decommission`.",
 		Args: arguments(cobra.NoArgs),
@@ -98,6 +100,9 @@ func (v *clusterView) print(w io.Writer) error {
 			fmt.Fprintf(w, "node %d is open to everyone, without a login, at: %s\n", n.ID, strings.Join(n.OpenListeners, ", "))
 		}
 	}
+	for _, risk := range v.RackRisks {
+		fmt.Fprintln(w, describeRisk(risk))
+	}
 	if len(v.Moves) == 0 {
 		return nil
 	}
@@ -107,6 +112,24 @@ func (v *clusterView) print(w io.Writer) error {
 			portion(m.Copied, m.Size)})
 	}
 	return table(w, rows)
+}
+
+// maxTopicsAtRisk is how many topics a line names. --json has all.
+const maxTopicsAtRisk = 5
+
+func describeRisk(r overview.RackRisk) string {
+	var lost []string
+	if r.Metadata {
+		lost = append(lost, "the metadata log")
+	}
+	if n := len(r.Topics); n > 0 {
+		names := strings.Join(r.Topics[:min(n, maxTopicsAtRisk)], ", ")
+		if n > maxTopicsAtRisk {
+			names += ", …"
+		}
+		lost = append(lost, fmt.Sprintf("%s (%s)", counted(int64(n), "topic"), names))
+	}
+	return fmt.Sprintf("without rack %q, no majority of replicas would be left for %s", r.Rack, strings.Join(lost, " and "))
 }
 
 func orDash(s string) string {

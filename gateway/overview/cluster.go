@@ -29,6 +29,8 @@ type Cluster struct {
 	Leaderless      int    `json:"leaderless"`
 	UnderReplicated int    `json:"under_replicated"`
 	Moves           []Move `json:"moves"`
+	// RackRisks are sorted by rack.
+	RackRisks []RackRisk `json:"rack_risks,omitempty"`
 
 	// Refused is the error if the client may not describe the cluster. Then Voters, Moves and sizes are not known.
 	Refused error `json:"-"`
@@ -109,6 +111,7 @@ func Collect(ctx context.Context, client *kgo.Client, timeout time.Duration) (*C
 		}
 	}
 	v.addMoves(moves)
+	v.addRackRisks()
 	return v, nil
 }
 

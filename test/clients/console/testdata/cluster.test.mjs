@@ -47,6 +47,14 @@ test('the first page shows the nodes and says that all is well', async (t) => {
   await page.getByText('controller', { exact: true }).waitFor();
 });
 
+test('the first page names what depends on a rack', async (t) => {
+  const page = await open(t, '/');
+  const cluster = await (await page.request.get(node + '/console/api/cluster')).json();
+  await page.route('**/api/cluster', (route) => route.fulfill({ json: { ...cluster, rack_risks: [{ rack: '<b>a', topics: ['orders'], metadata: true }] } }));
+  await page.reload();
+  await page.getByText('Without rack <b>a, no majority of replicas would be left for the metadata log and 1 topic (orders).').waitFor();
+});
+
 test('the question mark shows the keys', async (t) => {
   const page = await open(t, '/');
   await page.getByRole('heading', { name: 'Nodes' }).waitFor();

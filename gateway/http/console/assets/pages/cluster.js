@@ -94,6 +94,11 @@ export default class Cluster extends Page {
       if (n.leaving && !c.nodes.some((now) => now.id === id)) notes.push(['good', `Node ${id} has left the cluster. It can be stopped, and its data directory deleted.`]);
     }
     if (c.under_replicated) notes.push(['warn', `${plural(c.under_replicated, 'under-replicated partition')}: not all replicas are in the ISR.`]);
+    for (const r of c.rack_risks ?? []) {
+      const topics = `${plural(r.topics.length, 'topic')} (${r.topics.slice(0, 5).join(', ')}${r.topics.length > 5 ? ', …' : ''})`;
+      const lost = [r.metadata && 'the metadata log', r.topics.length > 0 && topics].filter(Boolean).join(' and ');
+      notes.push(['warn', `Without rack ${r.rack}, no majority of replicas would be left for ${lost}.`]);
+    }
     return notes;
   }
 
