@@ -36,6 +36,8 @@ func (w *loopback) Release([]byte) {}
 
 func (w *loopback) Echo(msg.NodeID) time.Time { return time.Now() }
 
+func (*loopback) RoundTrip(msg.NodeID) time.Duration { return 0 }
+
 // BenchmarkIdle is what replicas cost that nobody writes to: memory, and the processor's time, of which 1 is a core.
 // Each group has a member on each of three nodes in this process.
 func BenchmarkIdle(b *testing.B) {

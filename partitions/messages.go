@@ -20,6 +20,8 @@ type Transport interface {
 	// Echo returns when the latest ping was sent that a node has answered, by the clock's monotonic time, or zero while
 	// there is no link. It renews the leases of quiesced groups.
 	Echo(node msg.NodeID) time.Time
+	// RoundTrip returns the time for a message to a node and its response, without queues, or 0 if that is not known.
+	RoundTrip(node msg.NodeID) time.Duration
 }
 
 // Step is a raft message from a member on another node, for a partition's actor. It is not answered.

@@ -16,6 +16,7 @@ type PeerLinks interface {
 	Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool
 	Release(payload []byte)
 	Echo(node msg.NodeID) time.Time
+	RoundTrip(node msg.NodeID) time.Duration
 }
 
 // Peers is the Transport over a node's links: it takes raft messages from this node's partitions to those of other
@@ -76,6 +77,9 @@ func (p *Peers) Release(payload []byte) { p.links.Release(payload) }
 
 // Echo returns the links' Echo.
 func (p *Peers) Echo(node msg.NodeID) time.Time { return p.links.Echo(node) }
+
+// RoundTrip returns the links' RoundTrip.
+func (p *Peers) RoundTrip(node msg.NodeID) time.Duration { return p.links.RoundTrip(node) }
 
 func (p *Peers) outbox(to msg.NodeID) *outbox {
 	p.mu.RLock()

@@ -231,6 +231,8 @@ func (h *clusterNode) Release(payload []byte) {
 
 func (h *clusterNode) Echo(msg.NodeID) time.Time { return time.Now() }
 
+func (*clusterNode) RoundTrip(msg.NodeID) time.Duration { return 0 }
+
 // tamperWith sets what is done to frames, and returns what was counted of pieces until then.
 func (c *cluster) tamperWith(f func(from, to msg.NodeID, k peerlink.Kind, p []byte) []byte) (moved int64) {
 	c.mu.Lock()

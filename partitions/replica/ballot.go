@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -16,6 +17,8 @@ type ballot struct {
 	// patience is for how many more ticks the election may take. It is 0 without an election.
 	patience int
 	refused  []uint64 // the voters that have refused this replica their vote
+	// yieldsUntil is until when this replica leaves the next election to another one (yield.go).
+	yieldsUntil time.Time
 }
 
 // maxPatience bounds how long a replica waits for the disks of others after its own has been slow.

@@ -106,6 +106,7 @@
 //	transfer.go    leadership transfer, also before a node stops
 //	elect.go       who campaigns when a leader's node is lost
 //	ballot.go      how long an election may take before the next one
+//	yield.go       which of two voters goes on if their campaigns cross
 //	heartbeat.go   how long a leader may answer as one
 //	quiesce.go     idle groups quiesce, and need no ticks
 //	links.go       what a replica knows of its node's links

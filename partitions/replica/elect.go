@@ -103,7 +103,7 @@ func (c *Core) campaignDelay() time.Duration {
 	if place < 0 {
 		return 0
 	}
-	return firstCampaignDelay + time.Duration(place)*nextCampaignDelay
+	return firstCampaignDelay + time.Duration(place)*max(nextCampaignDelay, c.electionSpan())
 }
 
 // place returns this replica's position among the voters, without the leader that was lost, or -1 if it has no vote.

@@ -10,6 +10,8 @@ import (
 type Links struct {
 	// Echo is Transport.Echo.
 	Echo func(node msg.NodeID) time.Time
+	// RoundTrip is Transport.RoundTrip. Without it all nodes are near.
+	RoundTrip func(node msg.NodeID) time.Duration
 	// Breaks returns how often the links to a node have broken. It counts a broken link before there is another one, and
 	// before Core.PeerDown is called. Without it links never break.
 	Breaks func(node msg.NodeID) uint64

@@ -350,7 +350,7 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 			c.Topic, c.last, m.GetFrom(), m.GetCommit(), m.GetLogTerm(), ErrForgotAcknowledged)
 	}
 	c.rememberSender(m.GetFrom(), from)
-	if t := m.GetType(); (t == raftpb.MsgVote || t == raftpb.MsgPreVote) && c.mustWithholdVote(now) {
+	if t := m.GetType(); (t == raftpb.MsgVote || t == raftpb.MsgPreVote) && c.mustWithholdVote(now) || c.yields(m, now) {
 		return nil
 	}
 	what, since, stamped := decodeHeartbeat(m)

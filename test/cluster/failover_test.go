@@ -67,10 +67,14 @@ func failovers() int {
 func TestFailover(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	for name, end := range map[string]func(*Node) error{"killed": func(n *Node) error { n.Kill(); return nil }, "stopped": (*Node).Stop} {
+	kill := func(n *Node) error { n.Kill(); return nil }
+	for name, tt := range map[string]struct {
+		end       func(*Node) error
+		roundTrip time.Duration
+	}{"killed": {kill, 0}, "stopped": {(*Node).Stop, 0}, "killed 100 ms away": {kill, 100 * time.Millisecond}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			gaps := failover(t, end)
+			gaps := failover(t, tt.end, tt.roundTrip)
 			slices.Sort(gaps)
 			t.Logf("a leader is %s: median %s, worst %s of %d", name, gaps[len(gaps)/2].Round(time.Millisecond),
 				gaps[len(gaps)-1].Round(time.Millisecond), len(gaps))
@@ -104,9 +108,26 @@ func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
 	t.Errorf("got no rejection that names the new leader from any of %d stopping leaders, want one", maxAttempts)
 }
 
-func failover(t *testing.T, end func(*Node) error) (gaps []time.Duration) {
+// spread puts a round trip between all nodes.
+func spread(c *Cluster, roundTrip time.Duration) {
+	for _, a := range c.All() {
+		for _, b := range c.All() {
+			if a != b {
+				c.Delay(a.ID, b.ID, roundTrip/2, 0)
+			}
+		}
+	}
+}
+
+func failover(t *testing.T, end func(*Node) error, roundTrip time.Duration) (gaps []time.Duration) {
 	t.Helper()
-	c := Start(t, Direct())
+	var c *Cluster
+	if roundTrip == 0 {
+		c = Start(t, Direct())
+	} else {
+		c = Start(t)
+		spread(c, roundTrip)
+	}
 	adm := admin(t, c)
 	if _, err := adm.CreateTopic(t.Context(), 1, 3, nil, "pulse"); err != nil {
 		t.Fatal(err)

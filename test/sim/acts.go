@@ -94,6 +94,14 @@ func (c *Cluster) Stall(a, b int, d time.Duration) {
 	}
 }
 
+// SetRoundTrip sets the distance between two nodes, as the time for a message and its response. It is no fault, and Heal keeps it.
+func (c *Cluster) SetRoundTrip(a, b int, d time.Duration) {
+	if p, _ := c.network.pairOf(msg.NodeID(a), msg.NodeID(b)); p != nil {
+		c.logFault("the round trip between nodes %d and %d takes %v", a, b, d)
+		p.roundTrip = d
+	}
+}
+
 // Refuse answers everything that one node sends to another with resets, as a firewall that rejects packets does. The
 // other node is not notified, and what it sends finds its connection gone.
 func (c *Cluster) Refuse(from, to int) {

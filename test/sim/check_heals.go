@@ -13,17 +13,21 @@ import (
 // actors with backoffs of up to 30 s, and the batches that producers still have to send.
 const healsWithin = 60 * time.Second
 
+// backlogTrips are the round trips that clients get in addition, to process their backlog between distant nodes.
+const backlogTrips = 1000
+
 // heals checks that the cluster recovers once the faults end: every partition has a leader, its replicas are equal,
 // replicas on lost disks are replaced, and every producer's batches are acknowledged.
 func (c *Cluster) heals() {
-	late := c.Now() + healsWithin
+	within := healsWithin + backlogTrips*c.knobs.roundTrip
+	late := c.Now() + within
 	for c.broken == nil {
 		sick := c.sick()
 		if sick == "" {
 			return
 		}
 		if c.Now() >= late {
-			c.violated("heals", "%v after the last fault:%s", healsWithin, sick)
+			c.violated("heals", "%v after the last fault:%s", within, sick)
 			return
 		}
 		c.Run(100 * time.Millisecond)

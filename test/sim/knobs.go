@@ -25,6 +25,8 @@ type knobs struct {
 	kafkaProducers int
 	files          bool
 	caching        bool
+	roundTrip      time.Duration
+	racks          int
 	// These matter only with real files.
 	commitLog int64
 	syncLag   time.Duration
@@ -69,6 +71,8 @@ func (k *knobs) flags() *flag.FlagSet {
 	s.BoolVar(&k.files, "files", k.files, "logs are the product's own, in files of a scratch directory, and not in memory")
 	s.Int64Var(&k.commitLog, "commit-log", k.commitLog, "bytes to which the commit log of real files may grow; -1: there is none")
 	s.DurationVar(&k.syncLag, "sync-lag", k.syncLag, "how much longer than a direct write a sync of real files may take")
+	s.DurationVar(&k.roundTrip, "round-trip", k.roundTrip, "between any two nodes, as between regions: no seed draws it")
+	s.IntVar(&k.racks, "racks", k.racks, "node 1 is in rack r1, and so on in turn; 0: there are none. No seed draws it")
 	s.BoolVar(&k.caching, "caching", k.caching,
 		"batches are acknowledged from page caches (write.caching): no seed draws it, as what a majority loses is lost then")
 	return s

@@ -45,6 +45,8 @@ type pair struct {
 	session uint64
 	// stalled is the time until which nothing arrives.
 	stalled time.Duration
+	// roundTrip is what the distance between the nodes adds to a frame and its response.
+	roundTrip time.Duration
 }
 
 // end is one node's end of a link.
@@ -61,7 +63,7 @@ func newNetwork(c *Cluster) *network {
 	n := &network{cluster: c, random: c.stream(streamNetwork), cut: map[way]bool{}, tail: 300 * time.Microsecond}
 	for i, a := range c.nodes {
 		for _, b := range c.nodes[i+1:] {
-			p := &pair{}
+			p := &pair{roundTrip: c.knobs.roundTrip}
 			p.ends[0].node, p.ends[1].node = a, b
 			n.pairs = append(n.pairs, p)
 			n.dialLater(p)
@@ -158,7 +160,7 @@ func (n *network) down(p *pair, side int, gone bool) {
 func (n *network) reset(p *pair, side int, gone bool) {
 	session := p.ends[side].session
 	if !n.cut[way{p.ends[side].node.id, p.ends[1-side].node.id}] {
-		n.after(n.delay(), func() {
+		n.after(p.roundTrip/2+n.delay(), func() {
 			if o := &p.ends[1-side]; o.up && o.session == session {
 				n.down(p, 1-side, gone)
 			}
@@ -208,7 +210,7 @@ func (n *network) carry(p *pair, side int, lane peerlink.Lane, arrive func(at *e
 		return
 	}
 	session := e.session
-	at := max(n.cluster.Now()+n.delay(), e.last[lane], p.stalled)
+	at := max(n.cluster.Now()+p.roundTrip/2+n.delay(), e.last[lane], p.stalled)
 	e.last[lane] = at
 	n.after(at-n.cluster.Now(), func() {
 		if other.session == session && other.up && !n.cut[way{e.node.id, other.node.id}] {
@@ -264,6 +266,14 @@ func (t *port) Echo(to msg.NodeID) time.Time {
 		return p.ends[side].echo
 	}
 	return time.Time{}
+}
+
+// RoundTrip implements partitions.PeerLinks.
+func (t *port) RoundTrip(to msg.NodeID) time.Duration {
+	if p, side := t.life.node.cluster.network.pairOf(t.life.node.id, to); p != nil && p.ends[side].up {
+		return p.roundTrip
+	}
+	return 0
 }
 
 // actorPort adapts a process's relay to the interface of the remote actors.

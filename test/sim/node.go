@@ -49,6 +49,13 @@ type process struct {
 func (n *node) running() bool  { return !n.life.dead && !n.life.paused }
 func (n *node) now() time.Time { return n.clock.Now() }
 
+func (n *node) rack() string {
+	if racks := n.cluster.knobs.racks; racks > 0 {
+		return fmt.Sprint("r", (int(n.id)-1)%racks+1)
+	}
+	return ""
+}
+
 // start starts a process with the data on the disk.
 func (n *node) start() {
 	c := n.cluster
@@ -71,6 +78,7 @@ func (n *node) start() {
 	}
 	p.inside, err = inside.NewSimulated(inside.Options{
 		ID: n.id, Clock: p.clock, Dispatcher: life, Log: c.log, Random: n.disk.bytes, Static: c.static, NATS: "simulated",
+		Rack: n.rack(),
 	}, inside.Environment{
 		Cluster: "simulated", Secret: "secret", Directory: n.disk.directory, Incarnation: fmt.Sprint("start ", n.starts, " of node ", n.id),
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},

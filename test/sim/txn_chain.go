@@ -225,6 +225,9 @@ func (m *chainMember) position(partition int32) (offset int64, ok bool) {
 	return m.positions[partition], true
 }
 
+// chainWriting limits the records of a transaction between distant nodes. Each takes a round trip, and the shortest timeout is 2 s.
+const chainWriting = 750 * time.Millisecond
+
 // process reads some records of a partition, and writes their successors.
 func (m *chainMember) process(partition int32) {
 	from, ok := m.position(partition)
@@ -235,6 +238,9 @@ func (m *chainMember) process(partition int32) {
 	if len(read) == 0 {
 		m.positions[partition] = next
 		return
+	}
+	if most := max(1, int(chainWriting/max(m.cluster.knobs.roundTrip, 1))); len(read) > most {
+		read, next = read[:most], read[most].offset
 	}
 	committed := m.transact(func() error {
 		for _, r := range read {

@@ -184,8 +184,13 @@ type writer struct {
 type writers []*writer
 
 // startWriters creates gapTopic and starts a writer for each partition. Gaps count from its return.
-func startWriters(c *Cluster, partitions int, minInSync string, o writerOptions) (all writers) {
+func startWriters(c *Cluster, partitions int, minInSync string, o writerOptions) writers {
 	c.createTopic(gapTopic, partitions, 3, map[string]string{"min.insync.replicas": minInSync})
+	return startWriting(c, o)
+}
+
+// startWriting is startWriters for a gapTopic that has just been created.
+func startWriting(c *Cluster, o writerOptions) (all writers) {
 	c.Run(2 * time.Second)
 	for _, to := range c.topics[len(c.topics)-1].partitions {
 		w := &writer{writerOptions: o, cluster: c, to: to, lines: map[msg.NodeID]*asker{}}

@@ -142,7 +142,7 @@ func TestDelayOnlyRaisesRoundTrip(t *testing.T) {
 	p.forth.delay.Store(int64(20 * time.Millisecond))
 	within(t, "a longer round trip", func() (string, bool) {
 		trip := a.Peers()[0].RoundTrip
-		return trip.String(), trip >= 20*time.Millisecond
+		return fmt.Sprint(trip, a.RoundTrip(2)), min(trip, a.RoundTrip(2)) >= 20*time.Millisecond
 	})
 	if events, _, _ := a.observed(); events != "up 2" {
 		t.Errorf("saw %s", events)

@@ -3,6 +3,7 @@ package peerlink
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,6 +22,9 @@ type keepalive struct {
 	echo      time.Time
 	replied   uint64
 	roundTrip time.Duration
+	// trips are the round trips of the last answered pings, indexed by answers modulo its length.
+	trips   [32]time.Duration
+	answers int
 	// lastAlive is the latest time at which the other side is known to have been reading: the value of echo, or the
 	// start of the session before the first answer.
 	lastAlive time.Time
@@ -59,6 +63,8 @@ func (p *keepalive) pongReceived(number uint64, now time.Time) {
 	}
 	at := p.sent[number%uint64(len(p.sent))]
 	p.replied, p.echo, p.lastAlive, p.roundTrip = number, at, at, now.Sub(at)
+	p.trips[p.answers%len(p.trips)] = p.roundTrip
+	p.answers++
 }
 
 // check returns an error if the link is dead. steps are the current values of the lanes' readers.
@@ -84,6 +90,13 @@ func (p *keepalive) latest() (echo time.Time, trip time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.echo, p.roundTrip
+}
+
+// shortestTrip returns the shortest of the recent round trips, or 0 before the first.
+func (p *keepalive) shortestTrip() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Min(p.trips[:max(1, min(p.answers, len(p.trips)))])
 }
 
 // checkAndPing checks the link, sends pings, and schedules the next beat.

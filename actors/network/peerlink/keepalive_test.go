@@ -30,6 +30,22 @@ func TestPingsContinueAfterBeatThatStalled(t *testing.T) {
 	within(t, "the answer to a later ping", func() (string, bool) { return a.Echo(2).String(), a.Echo(2).After(end) })
 }
 
+func TestShortestTripIgnoresDelaysAndFollowsALongerPath(t *testing.T) {
+	var p keepalive
+	now := time.Unix(1000, 0)
+	for _, step := range []struct {
+		pings      int
+		trip, want time.Duration
+	}{{0, 0, 0}, {1, 10, 10}, {len(p.trips) - 1, 500, 10}, {1, 100, 100}} {
+		for range step.pings {
+			p.pongReceived(p.next(now), now.Add(step.trip))
+		}
+		if got := p.shortestTrip(); got != step.want {
+			t.Errorf("after %d pings of %v: got %v, want %v", step.pings, step.trip, got, step.want)
+		}
+	}
+}
+
 func TestKeepaliveDetectsDeadLink(t *testing.T) {
 	const dead = time.Second
 	start := time.Unix(1000, 0)

@@ -127,6 +127,17 @@ func (l *Links) Echo(node msg.NodeID) time.Time {
 	return echo
 }
 
+// RoundTrip returns the shortest round trip of the recent pings to a node, which reflects its distance and not its load. It is 0 while
+// there is no link.
+func (l *Links) RoundTrip(node msg.NodeID) time.Duration {
+	if p := l.find(node); p != nil {
+		if s := p.live.Load(); s != nil {
+			return s.keepalive.shortestTrip()
+		}
+	}
+	return 0
+}
+
 // Secured reports whether there is a link to a node that uses TLS.
 func (l *Links) Secured(node msg.NodeID) bool {
 	p := l.find(node)

@@ -17,6 +17,7 @@ type Links interface {
 	Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool
 	Release(payload []byte)
 	Echo(node msg.NodeID) time.Time
+	RoundTrip(node msg.NodeID) time.Duration
 }
 
 // Options configure a Relay.
@@ -106,6 +107,9 @@ func (r *Relay) Via(node msg.NodeID) (via msg.NodeID, ok bool) {
 // Echo implements Links. It is zero for a node without a link, as pings are not relayed; so quiesced partitions can't
 // rely on it.
 func (r *Relay) Echo(node msg.NodeID) time.Time { return r.o.Links.Echo(node) }
+
+// RoundTrip implements Links. It is 0 for a node without a link.
+func (r *Relay) RoundTrip(node msg.NodeID) time.Duration { return r.o.Links.RoundTrip(node) }
 
 // handleRelayed handles a relayed frame from a neighbour. The frame is for this node, or for a node that this one has a
 // link to.

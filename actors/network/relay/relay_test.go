@@ -31,6 +31,7 @@ type testLinks struct {
 func (p *testLinks) Handle(k peerlink.Kind, f func(msg.NodeID, []byte)) { p.handlers[k] = f }
 func (p *testLinks) Release([]byte)                                     {}
 func (p *testLinks) Echo(msg.NodeID) time.Time                          { return time.Time{} }
+func (*testLinks) RoundTrip(msg.NodeID) time.Duration                   { return 0 }
 
 // Send delivers after a moment: a link never calls the other end from inside of Send.
 func (p *testLinks) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool {
