@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
 	"time"
@@ -59,11 +60,9 @@ func created(responses kadm.CreateTopicResponses, err error) error {
 
 func (r *restoring) create(ctx context.Context) (err error) {
 	configs := map[string]string{}
-	for _, set := range []map[string]string{r.backup.Configs, r.Configs} {
-		for key, value := range set {
-			configs[key] = value
-		}
-	}
+	maps.Copy(configs, r.backup.Configs)
+	delete(configs, "leader.racks") // this cluster may not have those racks
+	maps.Copy(configs, r.Configs)
 	partitions := int32(len(r.backup.Partitions))
 	err = created(r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name))
 	if err != nil {

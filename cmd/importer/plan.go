@@ -152,8 +152,8 @@ func (i *Importer) defaults(ctx context.Context) (map[string]kadm.Config, int16,
 	return a.Configs, a.ReplicationFactor, nil
 }
 
-// foreignConfigs name nodes of the source.
-var foreignConfigs = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
+// foreignConfigs name nodes or racks of the source.
+var foreignConfigs = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas", "leader.racks"}
 
 // compareConfigs determines the configs with which the topic behaves as it does in the source, where they may have been set for
 // all topics. If the topic exists, they are compared with its own.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -167,6 +168,23 @@ func TestRestoreKeepsTimestampsWhereTheClusterReplacesThem(t *testing.T) {
 	runShell(t, env, "", "topic", "restore", dir, "--as", "copy")
 	if got := listing(t, kafka, "copy"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestPinnedTopicIsRestoredInAClusterWithoutItsRack(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "backup")
+	for rack, lines := range [][]string{
+		{"topic create orders --set leader.racks=0", "topic backup orders --to " + dir},
+		{"topic restore " + dir},
+	} {
+		kafka, http, _ := serveNodeWith(t, func(o *node.Options) { o.Rack = strconv.Itoa(rack) })
+		env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
+		for _, line := range lines {
+			if got := runShell(t, env, "", strings.Fields(line)...); strings.Contains(got, "exit ") {
+				t.Fatalf("troupe %s: got %s, want success", line, got)
+			}
+		}
 	}
 }
 

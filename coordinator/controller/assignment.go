@@ -7,13 +7,14 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // maxClusterPartitions limits the partitions of a cluster. With more, the image would exceed a node's memory budget.
 const maxClusterPartitions = 200_000
 
 // assign returns the nodes for new partitions: those that the request names, or those that place chooses.
-func (r *round) assign(manual [][]msg.NodeID, partitions, replicas int) ([][]msg.NodeID, error) {
+func (r *round) assign(manual [][]msg.NodeID, partitions, replicas int, racks configs.Racks) ([][]msg.NodeID, error) {
 	if len(manual) > 0 {
 		if err := r.checkAssignment(manual, replicas); err != nil {
 			return nil, err
@@ -32,6 +33,7 @@ func (r *round) assign(manual [][]msg.NodeID, partitions, replicas int) ([][]msg
 	for _, on := range placed {
 		slices.SortStableFunc(on, func(a, b msg.NodeID) int { return r.rank(a) - r.rank(b) })
 	}
+	r.pinPlacement(placed, nodes, start, racks)
 	return placed, nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Balancing starts when the difference between the fullest and the emptiest node exceeds the first pair of limits, and
@@ -87,8 +88,9 @@ func (p *plan) moveReplica(from, to *metadata.Node) bool {
 		if best.topic != nil && worth+1 <= best.worth {
 			continue // none of its partitions can be a better choice
 		}
+		racks := p.leaderRacks(t)
 		for n := range t.Partitions {
-			at, ok := p.canMoveReplica(t, n, from, to)
+			at, ok := p.canMoveReplica(t, n, from, to, racks)
 			own := worth
 			if (at == 0) == wantFirst {
 				own++
@@ -123,8 +125,8 @@ func replicaOn(replicas []metadata.Replica, node msg.NodeID) int {
 
 // canMoveReplica reports whether a partition can move a replica from one node to another, and returns that replica's
 // index. The partition must not be moving or due to grow, all of its replicas must be alive, and it must not end up in
-// fewer racks.
-func (p *plan) canMoveReplica(t *metadata.Topic, number int, from, to *metadata.Node) (at int, ok bool) {
+// fewer racks, or without a replica in its best rack for leaders.
+func (p *plan) canMoveReplica(t *metadata.Topic, number int, from, to *metadata.Node, racks configs.Racks) (at int, ok bool) {
 	part := &t.Partitions[number]
 	at = replicaOn(part.Replicas, from.ID)
 	if at < 0 || part.Moving() || replicaOn(part.Replicas, to.ID) >= 0 ||
@@ -136,12 +138,13 @@ func (p *plan) canMoveReplica(t *metadata.Topic, number int, from, to *metadata.
 	}
 	after := slices.Clone(part.Replicas)
 	after[at].Node = to.ID
-	return at, p.countRacks(after) >= p.countRacks(part.Replicas)
+	return at, p.countRacks(after) >= p.countRacks(part.Replicas) &&
+		bestRank(p.image, after, racks) <= bestRank(p.image, part.Replicas, racks)
 }
 
 // spreadLeaders changes the preferred leader of partitions where one replica's node is preferred much more often than
-// another's. It does so only for topics without an explicit replication factor, so that an operator's layout stays as
-// it is.
+// another's. It does so only for topics without an explicit replication factor or pinned leaders, so that an
+// operator's layout stays as it is.
 func (p *plan) spreadLeaders() {
 	average := 0
 	for _, n := range p.receivers {
@@ -149,6 +152,9 @@ func (p *plan) spreadLeaders() {
 	}
 	slack := max(1, average/max(1, len(p.receivers))/10)
 	for _, t := range p.image.Topics() {
+		if len(p.leaderRacks(t)) > 0 {
+			continue
+		}
 		for n := range t.Partitions {
 			if !t.AutoFactor || len(p.moved) >= maxLeaderChanges {
 				break

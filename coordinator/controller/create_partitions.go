@@ -46,7 +46,7 @@ func (r *round) addPartitions(t *msg.ExpandedTopic, validateOnly bool) error {
 	if err := r.checkRoom(want - has); err != nil {
 		return err
 	}
-	assignment, err := r.assign(t.Assignment, want-has, replicas)
+	assignment, err := r.assign(t.Assignment, want-has, replicas, r.leaderRacks(topic))
 	if err != nil {
 		return err
 	}

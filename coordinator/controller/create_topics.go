@@ -54,7 +54,9 @@ func (r *round) createTopic(t *msg.NewTopic, validateOnly bool) error {
 	if err := r.checkRoom(partitions); err != nil {
 		return err
 	}
-	assignment, err := r.assign(t.Assignment, partitions, replicas)
+	layers := r.node.Topic(r.image(), "")
+	layers.Own = overrides
+	assignment, err := r.assign(t.Assignment, partitions, replicas, layers.LeaderRacks())
 	if err != nil {
 		return err
 	}

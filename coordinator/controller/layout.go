@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // layout is the distribution of replicas over the nodes, as it will be once the current moves are finished.
@@ -92,9 +93,10 @@ func (l *layout) canFinishMove(p *metadata.Partition) bool {
 }
 
 // pickNode finds the best node for another replica next to those in beside: in the rack with the fewest of them, then
-// the node with the fewest replicas, then the fewest bytes. It returns false if there is none.
-func (l *layout) pickNode(beside []metadata.Replica) (*metadata.Node, bool) {
-	perRack := map[string]int{}
+// in a better one for pinned leaders than they are, then the node with the fewest replicas, then the fewest bytes. It
+// returns false if there is none.
+func (l *layout) pickNode(beside []metadata.Replica, racks configs.Racks) (*metadata.Node, bool) {
+	perRack, has := map[string]int{}, bestRank(l.image, beside, racks)
 	for _, r := range beside {
 		perRack[l.node(r).Rack]++
 	}
@@ -103,8 +105,9 @@ func (l *layout) pickNode(beside []metadata.Replica) (*metadata.Node, bool) {
 		if slices.ContainsFunc(beside, func(r metadata.Replica) bool { return r.Node == n.ID }) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(perRack[n.Rack], perRack[best.Rack]), cmp.Compare(l.replicas[n.ID], l.replicas[best.ID]),
-			cmp.Compare(l.bytes[n.ID], l.bytes[best.ID])) < 0 {
+		if best == nil || cmp.Or(cmp.Compare(perRack[n.Rack], perRack[best.Rack]),
+			cmp.Compare(min(racks.Rank(n.Rack), has), min(racks.Rank(best.Rack), has)),
+			cmp.Compare(l.replicas[n.ID], l.replicas[best.ID]), cmp.Compare(l.bytes[n.ID], l.bytes[best.ID])) < 0 {
 			best = n
 		}
 	}

@@ -22,7 +22,10 @@ type leaders struct {
 	checked, drained time.Time
 	// requested holds the partitions for which a transfer was requested recently, and when.
 	requested map[msg.TopicPartition]time.Time
+	pinning   pinning
 }
+
+var metadataLog = msg.TopicPartition{Topic: msg.MetadataTopicID}
 
 const (
 	// transferRetryDelay is the delay before a transfer that has not happened is requested again.
@@ -38,9 +41,9 @@ const (
 // checkNextRound makes the next round compare the actual leaders with the preferred ones.
 func (l *leaders) checkNextRound(now time.Time) { l.checked = now.Add(-maxLeaderCheck) }
 
-// balanceLeaders moves leadership away from nodes that must not lead, and periodically to the preferred leaders, as
-// configured by leader.imbalance.check.interval.seconds and auto.leader.rebalance.enable. It returns the number of
-// transfers requested.
+// balanceLeaders moves leadership away from nodes that must not lead, into the racks to which it is pinned, and periodically
+// to the preferred leaders, as configured by leader.imbalance.check.interval.seconds and auto.leader.rebalance.enable.
+// It returns the number of transfers requested.
 func (c *core) balanceLeaders(r *round) int {
 	if c.leadership == nil {
 		return 0
@@ -48,11 +51,12 @@ func (c *core) balanceLeaders(r *round) int {
 	before := len(c.out.transfers)
 	if c.now.Sub(c.leaders.drained) >= drainInterval {
 		c.leaders.drained = c.now
-		c.drainLeaders(r.image())
+		c.drainLeaders(r)
 	}
+	c.pinLeaders(r)
 	if r.brokerBool("auto.leader.rebalance.enable") && c.now.Sub(c.leaders.checked) >= r.leaderCheckInterval() {
 		if !c.leaders.checked.IsZero() {
-			c.preferLeaders(r.image())
+			c.preferLeaders(r)
 		}
 		c.leaders.checked = c.now
 	}
@@ -65,8 +69,8 @@ func (r *round) leaderCheckInterval() time.Duration {
 }
 
 // drainLeaders requests transfers for the partitions that draining and leaving nodes lead.
-func (c *core) drainLeaders(image *metadata.Image) {
-	draining := false
+func (c *core) drainLeaders(r *round) {
+	image, draining := r.image(), false
 	for _, n := range image.Nodes() {
 		draining = draining || n.Draining || n.Leaving
 	}
@@ -81,7 +85,7 @@ func (c *core) drainLeaders(image *metadata.Image) {
 			tp := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
 			l, ok := c.leadership(tp)
 			if n, known := image.Node(l.Leader); ok && known && (n.Draining || n.Leaving) {
-				c.transfer(image, tp, l, t.Partitions[i].Replicas)
+				c.transfer(image, tp, l, image.LeaderOrder(t.Partitions[i].Replicas, r.leaderRacks(t)))
 			}
 		}
 	}
@@ -89,16 +93,20 @@ func (c *core) drainLeaders(image *metadata.Image) {
 
 // transferLogLeadership transfers leadership of the metadata log to another voter.
 func (c *core) transferLogLeadership(image *metadata.Image) {
-	log := msg.TopicPartition{Topic: msg.MetadataTopicID}
-	l := msg.Leadership{Leader: c.node.ID}
-	var others []metadata.Replica
+	l, voters := c.logLeadership(image)
+	c.transfer(image, metadataLog, l, voters)
+}
+
+// logLeadership describes the metadata log like a partition whose replicas are the live voters.
+func (c *core) logLeadership(image *metadata.Image) (l msg.Leadership, voters []metadata.Replica) {
+	l.Leader = c.node.ID
 	for _, q := range image.Quorum() {
 		if q.Voter && c.voters.isVoter(q) && image.Alive(q.Node) {
 			l.InSync = append(l.InSync, q.Node)
-			others = append(others, metadata.Replica{Node: q.Node})
+			voters = append(voters, metadata.Replica{Node: q.Node})
 		}
 	}
-	c.transfer(image, log, l, others)
+	return l, voters
 }
 
 // transfer requests that a partition's leadership goes to the first replica in order that may lead, if there is one.
@@ -125,13 +133,16 @@ func mayLead(image *metadata.Image, l msg.Leadership, node msg.NodeID) bool {
 }
 
 // preferLeaders requests transfers to the preferred leaders of partitions that other nodes lead.
-func (c *core) preferLeaders(image *metadata.Image) {
+func (c *core) preferLeaders(r *round) {
+	image := r.image()
 	clear(c.leaders.requested)
 	for _, t := range image.Topics() {
+		racks := r.leaderRacks(t)
 		for i := range t.Partitions {
 			tp := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
 			l, ok := c.leadership(tp)
-			if preferred := t.Partitions[i].Replicas[:1]; ok && l.Leader != msg.NoNode && l.Leader != preferred[0].Node {
+			preferred := image.LeaderOrder(t.Partitions[i].Replicas, racks)[:1]
+			if ok && l.Leader != msg.NoNode && l.Leader != preferred[0].Node {
 				c.transfer(image, tp, l, preferred)
 			}
 		}

@@ -58,6 +58,7 @@ type plan struct {
 	*layout
 	core           *core
 	wanted         func(*metadata.Topic) int
+	leaderRacks    func(*metadata.Topic) configs.Racks
 	firstNewRaftID uint64
 	moves          []metadata.PartitionMoving
 	moved          []metadata.PartitionMoved
@@ -67,7 +68,8 @@ type plan struct {
 
 func (c *core) newPlan(r *round) *plan {
 	l := newLayout(r.image(), &c.leases)
-	return &plan{layout: l, core: c, wanted: r.wantedReplicas, firstNewRaftID: l.nextRaftID, taken: map[msg.TopicPartition]bool{}}
+	return &plan{layout: l, core: c, wanted: r.wantedReplicas, leaderRacks: r.leaderRacks, firstNewRaftID: l.nextRaftID,
+		taken: map[msg.TopicPartition]bool{}}
 }
 
 // hasRoom reports whether another move may start.
@@ -101,14 +103,14 @@ func (p *plan) eachMovable(f func(t *metadata.Topic, number int, part *metadata.
 // replaceReplicas moves replicas away from nodes where they can't stay.
 func (p *plan) replaceReplicas() {
 	p.eachMovable(func(t *metadata.Topic, n int, part *metadata.Partition) {
-		if target := p.withReplacements(part); !slices.Equal(target, part.Members()) {
+		if target := p.withReplacements(t, part); !slices.Equal(target, part.Members()) {
 			p.addMove(t, n, target)
 		}
 	})
 }
 
 // withReplacements returns a partition's members, with replacements for those that can't stay.
-func (p *plan) withReplacements(part *metadata.Partition) []metadata.Replica {
+func (p *plan) withReplacements(t *metadata.Topic, part *metadata.Partition) []metadata.Replica {
 	target := slices.Clone(part.Members())
 	for i, r := range target {
 		n := p.node(r)
@@ -117,7 +119,7 @@ func (p *plan) withReplacements(part *metadata.Partition) []metadata.Replica {
 		case !n.Leaving && !n.Fenced && n.Directory != r.Directory:
 			target[i] = p.replicaOf(part, n) // its disk was lost
 		case n.Leaving, joining && n.Fenced && p.core.leases.silence(n.ID, p.core.now) >= p.core.settings.ReplaceAfter:
-			if other, ok := p.pickNode(slices.Delete(slices.Clone(target), i, i+1)); ok {
+			if other, ok := p.pickNode(slices.Delete(slices.Clone(target), i, i+1), p.leaderRacks(t)); ok {
 				target[i] = p.replicaOf(part, other)
 			}
 		}
@@ -134,7 +136,7 @@ func (p *plan) addReplicas() {
 		}
 		target := slices.Clone(part.Replicas)
 		for len(target) < want {
-			node, _ := p.pickNode(target) // always found: there are at least as many receivers as wanted replicas
+			node, _ := p.pickNode(target, p.leaderRacks(t)) // always found: there are at least as many receivers as wanted replicas
 			target = append(target, p.replicaOf(part, node))
 		}
 		p.addMove(t, n, target)

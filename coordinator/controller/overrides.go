@@ -69,6 +69,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		if err := checkOverride(t, key, changed[key]); err != nil {
 			return err
 		}
+		if err := r.checkRacks(t, key, changed[key]); err != nil {
+			return err
+		}
 		switch k, _ := configs.Lookup(t, key); {
 		case name != "" && k.ClusterWide:
 			return msg.Errorf(configError(t), "%s can't be set for a single node: set it for all nodes", key)

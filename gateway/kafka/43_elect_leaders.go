@@ -15,7 +15,8 @@ import (
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
-// ElectLeaders (43) makes the preferred replica of partitions their leader (KIP-183).
+// ElectLeaders (43) makes the preferred replica of partitions their leader (KIP-183). With leader.racks, that is the first replica in
+// the best rack.
 //
 //	v1    the election type: 0 preferred, 1 unclean (KIP-460); a top-level error
 //	v2    flexible
@@ -110,7 +111,8 @@ func (e *election) electTopic(g *route.Gather, requested *kmsg.ElectLeadersReque
 func (e *election) elect(g *route.Gather, t *metadata.Topic, number int32, set func(error)) {
 	id := msg.TopicPartition{Topic: t.ID, Partition: number}
 	leadership := e.server.Broker.Leadership(id)
-	preferred := t.Partitions[number].Replicas[0].Node
+	racks := e.server.configs.Node().Topic(e.image, t.Name).LeaderRacks()
+	preferred := e.image.LeaderOrder(t.Partitions[number].Replicas, racks)[0].Node
 	switch {
 	case leadership.Leader != msg.NoNode && (e.unclean || leadership.Leader == preferred):
 		set(kerr.ElectionNotNeeded)

@@ -36,6 +36,11 @@ var replicationKeys = []*Key{
 		Doc: "The length of a window of the quota on creating and deleting partitions.",
 	},
 	{
+		Name: DefaultLeaderRacks, Type: List, Default: is(""), allowed: anyElements, whenSet: true, ClusterWide: true,
+		Doc: "Not in Kafka: the leader.racks of topics that don't set one, also of the internal ones, whose leaders are the " +
+			"coordinators of groups and transactions. If it is set dynamically, it also pins the controller.",
+	},
+	{
 		Name: "follower.replication.throttled.rate", Type: Long, allowed: atLeast(0), whenSet: true,
 		Doc: "The bytes per second of log files that a node sends and requests when replicas move or have fallen behind. It " +
 			"applies to all replicas; entries for replicas that keep up are not throttled.",

@@ -104,6 +104,12 @@ var topicKeys = []*Key{
 		Effect: ownIndexes,
 	},
 	{
+		Name: LeaderRacks, Type: List, Default: is(""), allowed: anyElements, whenSet: true,
+		Synonym: DefaultLeaderRacks,
+		Doc: "Not in Kafka: the racks in which the topic's leaders should be, the best first. Each partition is led in the best rack " +
+			"that has a replica in the ISR. If none of them has, or the list is empty, any replica may lead.",
+	},
+	{
 		Name: "leader.replication.throttled.replicas", Type: List, Default: is(""), allowed: throttledReplicas,
 		Doc: "The leader replicas that send to moving partitions at a limited rate, as partition:node pairs, or * for all of " +
 			"them.",

@@ -1,0 +1,149 @@
+package controller
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+// pinning is what the controller remembers about topics whose leaders are pinned to racks. Raft elects whichever replica it can, so
+// the controller moves a leader afterwards.
+type pinning struct {
+	checkedAt time.Time
+	// topics are the pinned ones of image.
+	image  *metadata.Image
+	topics []pinnedTopic
+	// misplaced holds since when each partition could have had its leader in a better rack.
+	misplaced map[msg.TopicPartition]time.Time
+}
+
+type pinnedTopic struct {
+	*metadata.Topic
+	racks configs.Racks
+}
+
+const (
+	// pinInterval is the interval between checks of pinned leaders.
+	pinInterval = time.Second
+	// pinDelay is how long a leader stays misplaced. A node that stops hands its leaderships over up to two seconds before it is fenced,
+	// and must not get them back.
+	pinDelay = 3 * time.Second
+)
+
+// leaderRacks returns the racks to which a topic's leaders are pinned.
+func (r *round) leaderRacks(t *metadata.Topic) configs.Racks {
+	return r.node.Topic(r.image(), t.Name).LeaderRacks()
+}
+
+// pinLeaders requests transfers for partitions that a replica in a better rack could lead.
+func (c *core) pinLeaders(r *round) {
+	p, image := &c.leaders.pinning, r.image()
+	if c.now.Sub(p.checkedAt) < pinInterval {
+		return
+	}
+	if p.checkedAt = c.now; p.image != c.image {
+		p.image, p.topics = c.image, nil
+		for _, t := range c.image.Topics() {
+			if racks := r.leaderRacks(t); len(racks) > 0 {
+				p.topics = append(p.topics, pinnedTopic{t, racks})
+			}
+		}
+	}
+	before := p.misplaced
+	p.misplaced = map[msg.TopicPartition]time.Time{}
+	check := func(tp msg.TopicPartition, l msg.Leadership, replicas []metadata.Replica, racks configs.Racks) {
+		better := betterLeaders(image, l, replicas, racks)
+		if len(better) == 0 {
+			return
+		}
+		since, known := before[tp]
+		if !known {
+			since = c.now
+		}
+		if p.misplaced[tp] = since; c.now.Sub(since) >= pinDelay {
+			c.transfer(image, tp, l, better)
+		}
+	}
+	for _, t := range p.topics {
+		for i := range t.Partitions {
+			tp := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
+			if l, ok := c.leadership(tp); ok && l.Leader != msg.NoNode {
+				check(tp, l, t.Partitions[i].Replicas, t.racks)
+			}
+		}
+	}
+	// A static default does not count here. While nodes disagree about it, they would pass the metadata log back and forth.
+	l, voters := c.logLeadership(image)
+	check(metadataLog, l, voters, configs.Layers{Cluster: image.Overrides(msg.BrokerResource, "")}.LeaderRacks())
+}
+
+// betterLeaders returns the replicas that may lead and are in a better rack than the leader, the best first.
+func betterLeaders(image *metadata.Image, l msg.Leadership, replicas []metadata.Replica, racks configs.Racks) (better []metadata.Replica) {
+	own := image.RackRank(l.Leader, racks)
+	for _, r := range replicas {
+		if image.RackRank(r.Node, racks) < own && mayLead(image, l, r.Node) {
+			better = append(better, r)
+		}
+	}
+	return image.LeaderOrder(better, racks)
+}
+
+// bestRank returns the rank of the best rack that has one of the replicas.
+func bestRank(image *metadata.Image, replicas []metadata.Replica, racks configs.Racks) int {
+	best := len(racks)
+	for _, r := range replicas {
+		best = min(best, image.RackRank(r.Node, racks))
+	}
+	return best
+}
+
+// pinPlacement has the nodes of the best rack that can lead take turns at being the first replica of new partitions. Each takes the place
+// of a replica in its rack if there is one, so the partition stays in as many racks.
+func (r *round) pinPlacement(placed [][]msg.NodeID, nodes []*metadata.Node, start int, racks configs.Racks) {
+	var best []msg.NodeID
+	for _, rack := range racks {
+		for _, n := range nodes {
+			if n.Rack == rack && r.rank(n.ID) == 0 {
+				best = append(best, n.ID)
+			}
+		}
+		if len(best) > 0 {
+			break
+		}
+	}
+	if len(best) == 0 {
+		return
+	}
+	for i, on := range placed {
+		leader := best[(start+i)%len(best)]
+		at := slices.Index(on, leader)
+		if at < 0 {
+			at = max(0, slices.IndexFunc(on, func(id msg.NodeID) bool { return slices.Contains(best, id) }))
+		}
+		on[at] = on[0]
+		on[0] = leader
+	}
+}
+
+// checkRacks rejects a value of the configs that pin leaders if it names a rack without a node, which is probably misspelt.
+func (r *round) checkRacks(t msg.ResourceType, key, value string) error {
+	if key != configs.LeaderRacks && key != configs.DefaultLeaderRacks {
+		return nil
+	}
+	var known []string
+	for _, n := range r.image().Nodes() {
+		if n.Rack != "" && !slices.Contains(known, n.Rack) {
+			known = append(known, n.Rack)
+		}
+	}
+	for _, rack := range configs.ParseRacks(value) {
+		if !slices.Contains(known, rack) {
+			return msg.Errorf(configError(t), "Invalid value for configuration %s: no node is in rack %.100q. The racks (--rack) are %q.",
+				key, rack, known)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
+)
+
+func TestPinnedLeadersFollowTheirRacks(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := Start(t, Racks("a", "b", "c"))
+	adm := admin(t, c)
+	if _, err := adm.CreateTopic(t.Context(), 3, 3, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	ledBy := func(id msg.NodeID) func() bool {
+		return func() bool {
+			return adm.leaderOf(t, "orders", 0) == id && adm.leaderOf(t, "orders", 1) == id && adm.leaderOf(t, "orders", 2) == id
+		}
+	}
+	await(t, "the topic is pinned", func() bool {
+		altered, err := adm.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "leader.racks", Value: new("b,c")}}, "orders")
+		return err == nil && altered[0].Err == nil
+	})
+	await(t, "the first rack leads", ledBy(2))
+	await(t, "a preferred leader election finds nothing to do", func() bool {
+		elected, err := adm.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"orders": {0: {}, 1: {}, 2: {}}})
+		for _, p := range elected["orders"] {
+			if !errors.Is(p.Err, kerr.ElectionNotNeeded) {
+				return false
+			}
+		}
+		return err == nil && len(elected["orders"]) == 3
+	})
+	c.Node(2).Kill()
+	await(t, "the second rack leads", ledBy(3))
+	c.Node(2).Start()
+	await(t, "the first rack leads again", ledBy(2))
+}
