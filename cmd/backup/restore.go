@@ -69,10 +69,14 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		return err
 	}
 	staging := r.Name + auth.RestoringSuffix
-	err = created(r.cluster.CreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(map[string]string{
+	stagingConfigs := map[string]string{
 		"accept.stored.batches": "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
 		"import.source":          "backup", // which makes the node check the position of each write
-		"message.timestamp.type": "CreateTime"}), staging))
+		"message.timestamp.type": "CreateTime"}
+	if racks, pinned := configs["leader.racks"]; pinned {
+		stagingConfigs["leader.racks"] = racks // the restored topic stays on the nodes of this one
+	}
+	err = created(r.cluster.CreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(stagingConfigs), staging))
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("topic %s exists: another restore is in progress, or was interrupted; in the second case delete it, and "+
 			"try again",

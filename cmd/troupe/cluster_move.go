@@ -26,7 +26,7 @@ func (s shell) clusterMove() *cobra.Command {
 		Use:   "move TOPIC[:PARTITION]… --to NODE,…",
 		Short: "Reassign partitions to other nodes, or cancel their moves",
 		Long: "Moves partitions to the nodes of --to. The first node gets the preferred leader; with several partitions, each next one\n" +
-			"begins one node later, which spreads the leaders.\n" +
+			"begins one node later, which spreads the leaders. With leader.racks, the racks decide first.\n" +
 			"A topic without a partition means all of its partitions. Old replicas are removed only when the new ones are complete.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}

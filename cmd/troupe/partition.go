@@ -38,8 +38,9 @@ func (s shell) partitionElect() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "elect TOPIC[:PARTITION]… | --all",
 		Short: "Make the preferred replicas of partitions their leaders",
-		Long: "Transfers the leadership of each partition to its preferred replica, the first of its list. The cluster also does this\n" +
-			"by itself, a little later. Unclean elections are not supported, as they would lose acknowledged records.",
+		Long: "Transfers the leadership of each partition to its preferred replica, the first of its list, or with leader.racks\n" +
+			"the first in the best rack. The cluster also does this by itself, a little later.\n" +
+			"Unclean elections are not supported, as they would lose acknowledged records.",
 	}
 	c.ValidArgsFunction = completeTopics(&r)
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -62,6 +62,8 @@ type core struct {
 	standby bool
 	// stopping is set when this node is about to stop.
 	stopping bool
+	// pinRequests outlast this node's leadership, which such a request ends.
+	pinRequests map[msg.TopicPartition]pinRequest
 	// The fields from here to tokensCheckedAt are valid only if leads is set. caughtUp is set once the image has included the
 	// whole log.
 	caughtUp bool

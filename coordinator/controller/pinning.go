@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -20,6 +21,17 @@ type pinning struct {
 	misplaced map[msg.TopicPartition]time.Time
 }
 
+// pinRequest is the last transfer that pinning has requested for a partition. A node can be in sync and yet not keep a leadership: a
+// standby gives it away. So the delay doubles while requests for the same node follow each other.
+type pinRequest struct {
+	to    msg.NodeID
+	at    time.Time
+	delay time.Duration
+}
+
+// expired leaves time for the next delay, and for that of another controller that the metadata log may pass through.
+func (q pinRequest) expired(now time.Time) bool { return now.Sub(q.at) > 6*q.delay }
+
 type pinnedTopic struct {
 	*metadata.Topic
 	racks configs.Racks
@@ -30,7 +42,8 @@ const (
 	pinInterval = time.Second
 	// pinDelay is how long a leader stays misplaced. A node that stops hands its leaderships over up to two seconds before it is fenced,
 	// and must not get them back.
-	pinDelay = 3 * time.Second
+	pinDelay    = 3 * time.Second
+	maxPinDelay = 5 * time.Minute
 )
 
 // leaderRacks returns the racks to which a topic's leaders are pinned.
@@ -52,19 +65,16 @@ func (c *core) pinLeaders(r *round) {
 			}
 		}
 	}
+	maps.DeleteFunc(c.pinRequests, func(_ msg.TopicPartition, q pinRequest) bool { return q.expired(c.now) })
 	before := p.misplaced
 	p.misplaced = map[msg.TopicPartition]time.Time{}
 	check := func(tp msg.TopicPartition, l msg.Leadership, replicas []metadata.Replica, racks configs.Racks) {
-		better := betterLeaders(image, l, replicas, racks)
-		if len(better) == 0 {
-			return
-		}
-		since, known := before[tp]
-		if !known {
-			since = c.now
-		}
-		if p.misplaced[tp] = since; c.now.Sub(since) >= pinDelay {
-			c.transfer(image, tp, l, better)
+		if better := betterLeaders(image, l, replicas, racks); len(better) > 0 {
+			since, known := before[tp]
+			if !known || c.pinLeader(image, tp, l, better[0], since) {
+				since = c.now
+			}
+			p.misplaced[tp] = since
 		}
 	}
 	for _, t := range p.topics {
@@ -78,6 +88,25 @@ func (c *core) pinLeaders(r *round) {
 	// A static default does not count here. While nodes disagree about it, they would pass the metadata log back and forth.
 	l, voters := c.logLeadership(image)
 	check(metadataLog, l, voters, configs.Layers{Cluster: image.Overrides(msg.BrokerResource, "")}.LeaderRacks())
+}
+
+// pinLeader requests a transfer if the leader has been misplaced for long enough, and reports whether it has.
+func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, to metadata.Replica, since time.Time) bool {
+	delay, requested := pinDelay, len(c.out.transfers)
+	if last, ok := c.pinRequests[tp]; ok && last.to == to.Node {
+		delay = min(2*last.delay, maxPinDelay)
+	}
+	if c.now.Sub(since) >= delay {
+		c.transfer(image, tp, l, []metadata.Replica{to})
+	}
+	if len(c.out.transfers) == requested {
+		return false
+	}
+	if c.pinRequests == nil {
+		c.pinRequests = map[msg.TopicPartition]pinRequest{}
+	}
+	c.pinRequests[tp] = pinRequest{to.Node, c.now, delay}
+	return true
 }
 
 // betterLeaders returns the replicas that may lead and are in a better rack than the leader, the best first.

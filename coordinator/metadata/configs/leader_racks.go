@@ -28,5 +28,8 @@ func ParseRacks(value string) Racks { return parseList(trim(value)) }
 
 // LeaderRacks returns the racks to which the leaders of a topic with these layers are pinned.
 func (l Layers) LeaderRacks() Racks {
+	if l.Own[LeaderRacks] == "" && l.Cluster[DefaultLeaderRacks] == "" && l.Static[DefaultLeaderRacks] == "" {
+		return nil // the controller asks for every topic, and Resolve allocates
+	}
 	return ParseRacks(*Resolve(msg.TopicResource, LeaderRacks, l).Value)
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -125,12 +126,22 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	return forked, nil
 }
 
+// remainingRacks removes from a list the racks whose nodes have all left, which the controller would reject.
+func remainingRacks(image *metadata.Image, list string) string {
+	return strings.Join(slices.DeleteFunc(strings.Split(list, ","), func(rack string) bool {
+		return !slices.ContainsFunc(image.Nodes(), func(n *metadata.Node) bool { return n.Rack == strings.TrimSpace(rack) })
+	}), ",")
+}
+
 // describeFork returns the new topic, with the nodes and the configs of the source.
 func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *msg.NewTopic {
 	topic := &msg.NewTopic{Name: q.Name, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	configs := maps.Clone(image.Overrides(msg.TopicResource, q.Source))
 	delete(configs, "accept.stored.batches") // the fork of a topic that is being imported is an ordinary topic
 	delete(configs, "import.source")
+	if racks, pinned := configs["leader.racks"]; pinned {
+		configs["leader.racks"] = remainingRacks(image, racks)
+	}
 	if q.OnlyConfigs {
 		configs = nil
 	}
