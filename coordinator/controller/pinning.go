@@ -157,7 +157,8 @@ func (r *round) pinPlacement(placed [][]msg.NodeID, nodes []*metadata.Node, star
 	}
 }
 
-// checkRacks rejects a value of the configs that pin leaders if it names a rack without a node, which is probably misspelt.
+// checkRacks rejects a value of the configs that pin leaders if it names a rack without a node, which is probably misspelt, or
+// a rack twice. So no list is longer than the cluster has racks, and a long one can't slow the controller down.
 func (r *round) checkRacks(t msg.ResourceType, key, value string) error {
 	if key != configs.LeaderRacks && key != configs.DefaultLeaderRacks {
 		return nil
@@ -168,7 +169,11 @@ func (r *round) checkRacks(t msg.ResourceType, key, value string) error {
 			known = append(known, n.Rack)
 		}
 	}
-	for _, rack := range configs.ParseRacks(value) {
+	racks := configs.ParseRacks(value)
+	for i, rack := range racks {
+		if racks.Rank(rack) < i {
+			return msg.Errorf(configError(t), "Invalid value for configuration %s: rack %q is listed twice.", key, rack)
+		}
 		if !slices.Contains(known, rack) {
 			return msg.Errorf(configError(t), "Invalid value for configuration %s: no node is in rack %.100q. The racks (--rack) are %q.",
 				key, rack, known)
