@@ -14,26 +14,26 @@ import (
 )
 
 // startWithQuota starts a server whose clients have a quota, and returns its clock, if that is not the real one.
-func startWithQuota(t *testing.T, key string, rate float64, real bool) (*testEnv, *clock.Virtual, string) {
+func startWithQuota(t *testing.T, key string, rate float64, real bool) (*testEnv, *clock.Virtual, *Server, string) {
 	env := newTestEnv(t)
 	env.enableTransactions()
 	env.createTopic("t", 1)
 	env.apply(metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: key, Value: rate})
 	now := clock.NewVirtual(time.Now())
-	_, addr := env.startServer(func(o *Options) {
+	s, addr := env.startServer(func(o *Options) {
 		if !real {
 			o.Clock = now
 		}
 		o.Quotas = quota.New(o.Clock, nil)
 		o.Quotas.Apply(env.Image())
 	})
-	return env, now, addr
+	return env, now, s, addr
 }
 
 // A client that produces too much gets its answer at once. Then its connection is not read for the time that the answer
 // tells: its next request is handled after that of another client, which came later.
 func TestClientIsNotReadWhileThrottled(t *testing.T) {
-	env, now, addr := startWithQuota(t, msg.ProducerByteRate, 1, false)
+	env, now, s, addr := startWithQuota(t, msg.ProducerByteRate, 1, false)
 	greedy, other := dial(t, addr), dial(t, addr)
 	answer := roundTrip[*kmsg.ProduceResponse](greedy, newProduceRequest(9, "t", 0, 1, newBatch("a")))
 	pause := time.Duration(answer.ThrottleMillis) * time.Millisecond
@@ -47,6 +47,8 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 		t.Errorf("another client is throttled for %d ms, and sees %d topics", got.ThrottleMillis, len(got.Topics))
 	}
 	env.createTopic("later", 1)
+	// A client can have its response before the write has returned. If the clock jumped then, the write would count as stalled.
+	waitFor(t, "the responses are written", func() bool { return s.requestBudget.InUse() == 0 })
 	now.Advance(pause + time.Millisecond)
 	_, body := greedy.receive()
 	if got := decodeReply[*kmsg.MetadataResponse](t, all, body); len(got.Topics) != 2 {
@@ -55,7 +57,7 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 }
 
 func TestFetchIsChargedAndBounded(t *testing.T) {
-	env, _, addr := startWithQuota(t, msg.ConsumerByteRate, 10, false)
+	env, _, _, addr := startWithQuota(t, msg.ConsumerByteRate, 10, false)
 	for range 10 {
 		env.partitions[msg.TopicPartition{Topic: topicID("t")}].append("a record of some length")
 	}
@@ -66,7 +68,7 @@ func TestFetchIsChargedAndBounded(t *testing.T) {
 }
 
 func TestRequestTimeIsCharged(t *testing.T) {
-	_, _, addr := startWithQuota(t, msg.RequestPercentage, 1e-9, true)
+	_, _, _, addr := startWithQuota(t, msg.RequestPercentage, 1e-9, true)
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 9
 	got := roundTrip[*kmsg.MetadataResponse](dial(t, addr), req)
@@ -78,7 +80,7 @@ func TestRequestTimeIsCharged(t *testing.T) {
 // New clients are told which topics to create later. Old ones don't know the error, and pause.
 func TestTopicsBeyondQuotaAreRefused(t *testing.T) {
 	for version, want := range map[int16][]int16{5: {0, 0}, 6: {0, kerr.ThrottlingQuotaExceeded.Code}} {
-		_, _, addr := startWithQuota(t, msg.ControllerMutationRate, 1, false)
+		_, _, _, addr := startWithQuota(t, msg.ControllerMutationRate, 1, false)
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.Version, req.TimeoutMillis = version, 10_000
 		for _, name := range []string{"a", "b"} {
