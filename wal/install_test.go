@@ -131,7 +131,7 @@ func killedInstall(t *testing.T, dir string, m Manifest, hs HardState, n int) bo
 // killedStart opens the store on a disk that fails at its n-th step. It returns true if the start was completed.
 func killedStart(t *testing.T, dir string, n int) bool {
 	disk := newCrashingDisk(n)
-	s, err := OpenStore(Options{Dir: dir, Disk: disk, Reserve: 1 << 50}) // see noBallast
+	s, err := OpenStore(Options{Dir: dir, Disk: disk})
 	if err != nil {
 		return false
 	}
@@ -142,7 +142,7 @@ func killedStart(t *testing.T, dir string, n int) bool {
 
 func checkInstalled(t *testing.T, dir string, mine, theirs *model, oldState, newState HardState, n int) (isNew bool) {
 	t.Helper()
-	s := openStore(t, dir, noBallast)
+	s := openStore(t, dir)
 	defer s.Close()
 	l := openLog(t, s, "p")
 	if d := l.Damage(); len(d) > 0 {
