@@ -2,14 +2,30 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/overview"
 	"github.com/troupe/troupe/test/long"
 )
+
+func TestOverviewNamesTheRackThatHasTheMajority(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	adm := admin(t, Start(t, Racks("a", "a", "b")))
+	if _, err := adm.CreateTopic(t.Context(), 1, 3, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the topic and the metadata log depend on rack a alone", func() bool {
+		seen, err := overview.Collect(t.Context(), adm.raw, 10*time.Second)
+		return err == nil && fmt.Sprint(seen.RackRisks) == "[{a [orders] true}]"
+	})
+}
 
 func TestPinnedLeadersFollowTheirRacks(t *testing.T) {
 	long.Test(t)

@@ -64,5 +64,9 @@ func timeElection(c *Cluster, end func(c *Cluster, id int)) time.Duration {
 	startWriting(c, writerOptions{pause: 5 * time.Millisecond, backoff: 20 * time.Millisecond})
 	c.Run(time.Duration(c.random.IntN(200)) * time.Millisecond)
 	end(c, c.Leader(gapTopic, 0))
-	return runUntil(c, 20*time.Second, func() bool { return c.Leader(gapTopic, 0) != 0 })
+	took := runUntil(c, 20*time.Second, func() bool { return c.Leader(gapTopic, 0) != 0 })
+	if c.broken != nil { // it stops the clock, and would pass for a quick election
+		c.t.Fatal(c.broken)
+	}
+	return took
 }
