@@ -40,6 +40,8 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 	if pause < 10*time.Second || onlyProduced(t, answer).ErrorCode != 0 {
 		t.Fatalf("throttled for %s, %+v, want a minute or more and no error", pause, answer.Topics)
 	}
+	// A client can have its response before the write has returned. If the clock jumped then, the write would count as stalled.
+	waitFor(t, "the response is written", func() bool { return s.requestBudget.InUse() == 0 })
 	all := kmsg.NewPtrMetadataRequest()
 	all.Version = 9
 	greedy.send(all)
@@ -47,8 +49,6 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 		t.Errorf("another client is throttled for %d ms, and sees %d topics", got.ThrottleMillis, len(got.Topics))
 	}
 	env.createTopic("later", 1)
-	// A client can have its response before the write has returned. If the clock jumped then, the write would count as stalled.
-	waitFor(t, "the responses are written", func() bool { return s.requestBudget.InUse() == 0 })
 	now.Advance(pause + time.Millisecond)
 	_, body := greedy.receive()
 	if got := decodeReply[*kmsg.MetadataResponse](t, all, body); len(got.Topics) != 2 {
