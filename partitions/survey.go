@@ -36,7 +36,7 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 		})
 		return
 	}
-	q.Position = msg.Position{End: now.End, Open: now.Open, From: now.End, Start: now.LogStart}
+	q.Position = msg.Position{End: now.End, Open: now.Open, From: now.End, Start: now.LogStart, Sealed: r.core.Sealed()}
 	if log, ok := r.log.(forkable); ok {
 		q.Position.Compacted = log.CompactingTo() > 0
 	}

@@ -26,6 +26,8 @@ type Append struct {
 	// nothing is appended and the answer is OFFSET_OUT_OF_RANGE. So a writer that has read the log up to this offset
 	// knows that nobody has written since.
 	Expected *int64
+	// Stored is set for the batches of a backup, an import or a link.
+	Stored bool
 	// Transaction is set if a producer writes transactional batches: the partition registers itself with the producer's
 	// transaction before it appends the first one. A coordinator that has registered its batches leaves it nil.
 	Transaction *AppendTransaction
@@ -185,6 +187,7 @@ type TopicConfig struct {
 	TrustCompressed    bool          // not validate.compressed.records: store compressed batches without a look at their records
 	StoredBatches      bool          // accept.stored.batches: the topic takes the batches of a backup or an import
 	Imported           bool          // import.source is set: each write of stored batches says at which offset they belong
+	Linked             bool          // link.name is set, too: only a cluster link writes to the topic
 	// MessageIDCount and MessageIDTime are message.id.window.count and .ms. They define the window of a partition's
 	// last records in which message ids are deduplicated: at most so many, and none older. A message published by NATS
 	// is not stored again if the window has one with the same id. With a count of 0 there is no deduplication.

@@ -21,6 +21,8 @@ type Position struct {
 	// Start is the log start, and Compacted is set if compaction has begun to cover the log. Only points in the past need them.
 	Start     int64 `json:"start"`
 	Compacted bool  `json:"compacted,omitempty"`
+	// Sealed is set if the leader rejects producers because the topic is linked, and all that it has accepted is before End.
+	Sealed bool `json:"sealed,omitempty"`
 }
 
 // Survey reads the offsets from From up to but not including To, for a copy that ends at End.
@@ -51,6 +53,9 @@ type Findings struct {
 	Beyond map[int64]Commit `json:"beyond,omitempty"`
 	// Emptied is the lowest offset at which a transaction may have begun that commits after End, and of which no batch is left.
 	Emptied *int64 `json:"emptied,omitempty"`
+	// Overlapping is the offset from which on some transaction has been open at every offset. It is valid if Open is not empty, and the
+	// survey has read up to End.
+	Overlapping int64 `json:"overlapping,omitempty"`
 	// Transactional is set if any batch belongs to a transaction.
 	Transactional bool `json:"transactional,omitempty"`
 	// Paused is set if the survey is not complete. A leader reads for a limited time, so that no request times out.

@@ -18,6 +18,7 @@ type Surveyor struct {
 	first     int64
 	found     msg.Findings
 	producers map[int64]*msg.SurveyedProducer
+	open      int // producers with an open transaction
 }
 
 // NewSurveyor begins or resumes a survey.
@@ -33,6 +34,12 @@ func NewSurveyor(s msg.Survey) *Surveyor {
 		maps.Copy(f.Aborted, r.Aborted)
 		maps.Copy(f.Last, r.Last)
 		maps.Copy(f.Beyond, r.Beyond)
+		f.Overlapping = r.Overlapping
+	}
+	for _, p := range v.producers {
+		if p.Open != nil {
+			v.open++
+		}
 	}
 	return v
 }
@@ -66,6 +73,9 @@ func (v *Surveyor) Add(b record.Batch) error {
 	}
 	if p.Open == nil {
 		p.Open = &msg.OpenTransaction{ProducerID: b.ProducerID(), FirstOffset: b.BaseOffset()}
+		if v.open++; v.open == 1 {
+			v.found.Overlapping = b.BaseOffset()
+		}
 	}
 	p.Open.Epoch = b.ProducerEpoch()
 	p.Beyond = b.LastOffset() >= v.found.End
@@ -89,6 +99,9 @@ func (v *Surveyor) addMarker(p *msg.SurveyedProducer, b record.Batch) error {
 	}
 	if p.Open != nil && p.Open.FirstOffset < f.End && at >= f.End {
 		p.AtEnd, f.Aborted[m.ProducerID] = p.Open, !m.Commit
+	}
+	if p.Open != nil {
+		v.open--
 	}
 	p.Open, p.Beyond, p.Idle = nil, false, at+1
 	return nil

@@ -2,7 +2,7 @@ package remote
 
 import "github.com/troupe/troupe/actors/msg"
 
-// clusterRequests describes the requests of actors/msg/cluster.go.
+// clusterRequests describes the requests of actors/msg/cluster.go and cluster_link.go.
 func clusterRequests() []codec {
 	return []codec{
 		newCodec("JoinCluster", 1, toController, joinAnswerOf, setJoinAnswer),
@@ -16,6 +16,12 @@ func clusterRequests() []codec {
 		newEmptyCodec[msg.ReplicaLost]("ReplicaLost", 1, toController),
 		newEmptyCodec[msg.RecoverUnsafe]("RecoverUnsafe", 1, toPartition),
 		newEmptyCodec[msg.Transfer]("Transfer", 1, toPartition),
+		newEmptyCodec[msg.AlterLink]("AlterLink", 1, toController),
+		newCodec("AskLink", 1, toActor(msg.LinksName), func(q *msg.AskLink) msg.LinkReport { return q.Report },
+			func(q *msg.AskLink, report msg.LinkReport) error {
+				q.Report = report
+				return nil
+			}),
 		newCodec("DescribeQuorum", 1, toController, quorumDescriptionOf, setQuorumDescription),
 		newCodec("FindAnswer", 1, toController, foundAnswerOf, setFoundAnswer),
 		newCodec("DescribePartition", 1, toPartition, partitionDescriptionOf, setPartitionDescription),

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
@@ -95,7 +95,7 @@ func (b *backingUp) readConfigs(ctx context.Context) error {
 	}
 	b.backup.Configs = map[string]string{}
 	for _, c := range all {
-		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(importer.OwnConfigs, c.Key) {
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(msg.CopyConfigs, c.Key) {
 			b.backup.Configs[c.Key] = *c.Value
 		}
 	}

@@ -138,7 +138,7 @@ func (a *auditor) save(ctx context.Context) error {
 	for _, t := range a.importer.copied() {
 		for _, p := range t.partitions {
 			key := checkpointKey(t.places.Load(), p.number)
-			if c := p.audited.Load(); c != nil && c.end > 0 && *c != parseCheckpoint(entries[key]) {
+			if c := p.audited.Load(); c != nil && c.end > 0 && p.lane.Load() != nil && *c != parseCheckpoint(entries[key]) {
 				changes[key] = c.String()
 			}
 		}

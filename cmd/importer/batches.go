@@ -31,6 +31,7 @@ type chunks struct {
 	// firstEpoch and lastEpoch are the leader epochs of the first and the last batch fetched.
 	firstEpoch, lastEpoch int32
 	holeEnd               int64 // the offset after the last hole in the source's offsets, or 0
+	newest                int64 // the greatest timestamp
 }
 
 // addFetched adds the batches of a fetch. Gaps take the place of offsets that have no visible record, and of those that the source
@@ -42,7 +43,7 @@ func (c *chunks) addFetched(r *kmsg.FetchResponseTopicPartition) error {
 		if b.LastOffset() < c.next {
 			return nil
 		}
-		if b.BaseOffset() < c.next {
+		if b.BaseOffset() < c.next && b.Count() > 0 { // a failback may end a copy among the unused offsets of its source
 			return diverged("the source has a batch with the offsets %d to %d, and the copy ends within it, at %d", b.BaseOffset(),
 				b.LastOffset(), c.next)
 		}
@@ -52,7 +53,7 @@ func (c *chunks) addFetched(r *kmsg.FetchResponseTopicPartition) error {
 		if hasHole(b, end) {
 			c.holeEnd = b.LastOffset() + 1
 		}
-		end = b.LastOffset() + 1
+		end, c.newest = b.LastOffset()+1, max(c.newest, b.MaxTimestamp())
 		if !visible {
 			return nil
 		}

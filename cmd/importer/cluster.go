@@ -110,7 +110,7 @@ const (
 // if the response is larger than the quota's window. So fetches shrink while that happens.
 func (c *cluster) fetch(ctx context.Context, client *kgo.Client, node int32, q *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 	c.mu.Lock()
-	q.MinBytes, q.MaxBytes, q.IsolationLevel, q.SessionEpoch = 1, fetchBytes>>c.shrunk, 1, -1
+	q.MinBytes, q.MaxBytes, q.IsolationLevel = 1, min(q.MaxBytes, fetchBytes>>c.shrunk), 1
 	c.mu.Unlock()
 	response, err := c.request(ctx, client, node, q)
 	if err != nil {

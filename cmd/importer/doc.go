@@ -8,9 +8,11 @@
 // producers are refused until Finish takes away accept.stored.batches. Consumers can read from the beginning.
 //
 //	refresh   looks for new topics and partitions, leaders and configs, every few seconds
-//	lanes     fetch from the source and write to the target, each for some of the partitions
+//	lanes     wait for records at one node of the source each, in a fetch session, and write them to the target
 //	audit     compares the keys of compacted partitions, where the source had removed records before they were copied
 //	sync      copies committed offsets, ACLs and quotas
+//
+// A cluster link (cmd/link) runs an Importer in each node, for the partitions that the node leads (link.go).
 //
 // # The source's log changes
 //

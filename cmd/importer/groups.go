@@ -85,7 +85,7 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 			continue
 		}
 		for _, c := range found.groups[name] {
-			if o, ok := here.Lookup(c.Topic, c.Partition); ok {
+			if o, ok := here.Lookup(i.here(c.Topic), c.Partition); ok {
 				c.Here = o.At
 			}
 			c.used = groups[name].ProtocolType != ""

@@ -17,7 +17,7 @@ import (
 
 // Options say what to copy, and from where to where.
 type Options struct {
-	// Source connects to the cluster to copy from. Each lane has connections of its own.
+	// Source connects to the cluster to copy from. Each lane has connections of its own, and calls it on its goroutine.
 	Source func(context.Context) (*kgo.Client, error)
 	Target *kgo.Client
 	// Timeout is how long to wait for a response.
@@ -36,6 +36,8 @@ type Options struct {
 	Offsets, ACLs, Quotas bool
 	// Say is called with what is worth a line, such as that a topic was created.
 	Say func(string)
+	// Link is nil for an import.
+	Link *Link
 }
 
 // Importer copies one cluster. Create it with New.
@@ -44,18 +46,31 @@ type Importer struct {
 	source, target *kadm.Client
 	sourceClient   *kgo.Client
 	sourceCluster  string
+	targetCluster  string
 	from, to       *cluster
 	unsupported    map[kmsg.Key]error // requests that the source lacks
 	ledger         *ledger
-	pending        atomic.Pointer[snapshot] // offsets that wait for records
+	sourceLedger   *ledger // that of the source's links, if sourceHasLinks
+	sourceHasLinks atomic.Bool
+	verdicts       atomic.Pointer[verdicts]
 	limit          *rate.Limiter
-	lanes          []*lane
 	stale          chan struct{} // leaders have changed
 	speed          meter
 
+	// lanes are those that were started, by dealLanes. deals counts the reasons for them to look for their partitions. slots is their
+	// number for each node of the source, and fetchSize that of their responses.
+	lanes            map[laneKey]bool
+	dealLanes        func()
+	deals            atomic.Int64
+	slots, fetchSize atomic.Int32
+
+	pending    atomic.Pointer[snapshot] // offsets that wait for records
+	committing sync.Mutex
+	committed  time.Time // when the offsets were read that were committed last
+
 	mu       sync.Mutex
 	topics   map[string]*topic
-	dealt    int                // partitions given to lanes so far
+	serial   int32              // of the next partition
 	problems map[string]problem // what goes wrong now, by what it concerns
 	said     map[string]bool
 }
@@ -73,15 +88,12 @@ type shared struct {
 	over   atomic.Bool // it is not copied any more
 }
 
-// laneCount is the number of lanes. Each holds two responses in memory.
-const laneCount = 4
-
 // New connects to the source.
 func New(ctx context.Context, o Options) (*Importer, error) {
 	i := &Importer{Options: o, target: kadm.NewClient(o.Target), stale: make(chan struct{}, 1), topics: map[string]*topic{},
-		problems: map[string]problem{}, said: map[string]bool{}}
+		problems: map[string]problem{}, said: map[string]bool{}, lanes: map[laneKey]bool{}}
 	i.from, i.to = &cluster{name: "the source", timeout: o.Timeout}, &cluster{name: "this cluster", isOwn: true, timeout: o.Timeout}
-	i.ledger = &ledger{importer: i}
+	i.ledger = &ledger{topic: importLedger, cluster: i.to, client: o.Target, replicas: o.ReplicationFactor}
 	if o.BytesPerSecond > 0 {
 		i.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), o.BytesPerSecond)
 	}
@@ -93,8 +105,8 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	for _, admin := range []*kadm.Client{i.source, i.target} {
 		admin.SetTimeoutMillis(int32(o.Timeout.Milliseconds()))
 	}
-	for range laneCount {
-		i.lanes = append(i.lanes, &lane{importer: i})
+	if o.Link != nil {
+		i.ledger.topic, i.sourceLedger = linkLedger, &ledger{topic: linkLedger, cluster: i.from, client: client}
 	}
 	if err = i.checkClusters(ctx); err == nil {
 		err = i.checkVersions(ctx)
@@ -107,14 +119,7 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 }
 
 // Close closes the connections to the source.
-func (i *Importer) Close() {
-	i.source.Close()
-	for _, l := range i.lanes {
-		if l.source != nil {
-			l.source.Close()
-		}
-	}
-}
+func (i *Importer) Close() { i.source.Close() }
 
 func (i *Importer) checkClusters(ctx context.Context) error {
 	from, err := i.source.BrokerMetadata(ctx)
@@ -128,34 +133,36 @@ func (i *Importer) checkClusters(ctx context.Context) error {
 	if from.Cluster == to.Cluster {
 		return fmt.Errorf("the source and the target are the same cluster, %s", from.Cluster)
 	}
-	i.sourceCluster = from.Cluster
+	if i.Link != nil && i.Link.SourceCluster != "" && from.Cluster != i.Link.SourceCluster {
+		return fmt.Errorf("the source's address leads to cluster %s, want %s", from.Cluster, i.Link.SourceCluster)
+	}
+	i.sourceCluster, i.targetCluster = from.Cluster, to.Cluster
 	return nil
 }
 
 // refreshEvery is how often to look for new topics, partitions and leaders.
 const refreshEvery = 5 * time.Second
 
+// intervals returns how often to refresh, and to copy offsets, ACLs and quotas. A link runs for ever, so it spends a fixed share of its
+// time on that, however many topics there are.
+func (i *Importer) intervals() (refresh, sync time.Duration) {
+	if i.Link == nil {
+		return refreshEvery, syncEvery
+	}
+	const perTopic, perPartition = 20 * time.Millisecond, 2 * time.Millisecond
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	for _, t := range i.topics {
+		refresh += perTopic + time.Duration(len(t.partitions))*perPartition
+	}
+	refresh = max(refresh, refreshEvery)
+	return refresh, refresh / 2
+}
+
 // Copy creates the topics, copies their records, and follows the source until the context ends. If finish is set, it ends when the
-// source has nothing new for a while, and opens the topics to producers. An error of the first look at the clusters ends it, too.
+// source has nothing new for a while, and opens the topics to producers. An error of the first look at the clusters ends an import, too.
 // Later ones are problems that Status lists.
 func (i *Importer) Copy(ctx context.Context, finish bool) error {
-	if err := i.checkRequested(ctx, finish); err != nil {
-		return err
-	}
-	if err := i.refresh(ctx, true); err != nil {
-		return err
-	}
-	if len(i.copied()) == 0 {
-		i.Say("nothing to copy: the import of all topics is finished")
-		return nil
-	}
-	for _, l := range i.lanes {
-		client, err := i.Source(ctx)
-		if err != nil {
-			return err
-		}
-		l.source = client
-	}
 	auditing, err := i.Source(ctx)
 	if err != nil {
 		return err
@@ -165,21 +172,46 @@ func (i *Importer) Copy(ctx context.Context, finish bool) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer stop()
-	for _, l := range i.lanes {
-		work.Go(func() { l.run(ctx) })
+	i.dealLanes = func() { i.openLanes(ctx, &work) }
+	if i.Link != nil {
+		i.problem(topicsProblem, i.refresh(ctx, false))
+	} else if anything, err := i.begin(ctx, finish); !anything {
+		return err
 	}
 	work.Go(func() { (&auditor{i, auditing}).run(ctx) })
 	return i.follow(ctx, finish)
 }
+
+// begin takes an import's first look at the clusters, and reports whether there is anything to copy.
+func (i *Importer) begin(ctx context.Context, finish bool) (anything bool, err error) {
+	if err := i.checkRequested(ctx, finish); err != nil {
+		return false, err
+	}
+	if err := i.refresh(ctx, true); err != nil {
+		return false, err
+	}
+	if len(i.copied()) == 0 {
+		i.Say("nothing to copy: the import of all topics is finished")
+		return false, nil
+	}
+	return true, nil
+}
+
+const topicsProblem = "the clusters' topics"
 
 // follow does everything but the work on records.
 func (i *Importer) follow(ctx context.Context, finish bool) error {
 	var synced time.Time
 	end := ending{importer: i}
 	for refreshed := time.Now(); ctx.Err() == nil; {
+		refreshEvery, syncEvery := i.intervals()
 		if time.Since(synced) >= syncEvery {
 			i.sync(ctx)
 			synced = time.Now()
+		}
+		if !i.coordinates() {
+			i.pending.Store(nil)
+			i.problem("committing offsets", nil)
 		}
 		if i.pending.Load() != nil {
 			_, err := i.commitSnapshot(ctx)
@@ -193,12 +225,12 @@ func (i *Importer) follow(ctx context.Context, finish bool) error {
 		select {
 		case <-ctx.Done():
 		case <-i.stale:
-			pause(ctx, failurePause)
+			pause(ctx, refreshEvery/20-time.Since(refreshed))
 			refreshed = time.Time{}
 		case <-time.After(time.Second):
 		}
 		if time.Since(refreshed) >= refreshEvery && ctx.Err() == nil {
-			i.problem("the clusters' topics", i.refresh(ctx, false))
+			i.problem(topicsProblem, i.refresh(ctx, false))
 			refreshed = time.Now()
 		}
 	}
@@ -213,8 +245,8 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// refreshSoon has the leaders looked up again.
-func (i *Importer) refreshSoon() {
+// RefreshSoon has the leaders looked up again.
+func (i *Importer) RefreshSoon() {
 	select {
 	case i.stale <- struct{}{}:
 	default:

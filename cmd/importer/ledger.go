@@ -12,20 +12,29 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 
-// ledgerTopic is a compacted topic of the target. It is created with its first entry, and deleted when an import finishes.
-const ledgerTopic = "__troupe_import"
+// The ledgers are compacted topics of the target, which are created with their first entry. That of imports is deleted when one
+// finishes. All links share the other.
+const (
+	importLedger = "__troupe_import"
+	linkLedger   = "__troupe_link"
+)
 
 // ledger is what an import has to remember for the next process: the ACLs and quotas that it has created, and checkpoints. A key begins
 // with the kind of entry and the version of its format. Losing the ledger is safe: revoked ACLs are then reported instead of deleted,
 // and keys are compared again.
 type ledger struct {
-	importer *Importer
+	topic   string
+	cluster *cluster
+	client  *kgo.Client
+	// replicas is the replication factor with which the topic is created.
+	replicas int16
 
 	mu      sync.Mutex
 	id      kadm.TopicID // of the topic that was read
@@ -38,7 +47,7 @@ func (l *ledger) load(ctx context.Context) (map[string]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.retry(ctx, l.read); err != nil {
-		return nil, fmt.Errorf("reading topic %s: %w", ledgerTopic, err)
+		return nil, fmt.Errorf("reading topic %s: %w", l.topic, err)
 	}
 	return maps.Clone(l.entries), nil
 }
@@ -71,8 +80,7 @@ func (l *ledger) read(ctx context.Context) error {
 // find returns the log of the topic, or nil if there is none. It asks a node directly: the client would cache a denial, and repeat it
 // for every later list of all topics.
 func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
-	i := l.importer
-	nodes, err := i.target.ListBrokers(ctx)
+	nodes, err := kadm.NewClient(l.client).ListBrokers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +88,8 @@ func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
 		return nil, kerr.BrokerNotAvailable
 	}
 	q := kmsg.NewPtrMetadataRequest()
-	q.Topics = []kmsg.MetadataRequestTopic{{Topic: new(ledgerTopic)}}
-	response, err := i.to.request(ctx, i.Target, nodes[rand.IntN(len(nodes))].NodeID, q)
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: new(l.topic)}}
+	response, err := l.cluster.request(ctx, l.client, nodes[rand.IntN(len(nodes))].NodeID, q)
 	if err != nil {
 		return nil, err
 	}
@@ -94,11 +102,11 @@ func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	t := kadm.TopicDetail{Topic: ledgerTopic, ID: found[0].TopicID, Partitions: kadm.PartitionDetails{}}
+	t := kadm.TopicDetail{Topic: l.topic, ID: found[0].TopicID, Partitions: kadm.PartitionDetails{}}
 	for _, p := range found[0].Partitions {
 		t.Partitions[p.Partition] = kadm.PartitionDetail{Leader: p.Leader}
 	}
-	return &remoteLog{cluster: i.to, client: i.Target, topic: t}, nil
+	return &remoteLog{cluster: l.cluster, client: l.client, topic: t}, nil
 }
 
 // entriesPerBatch keeps a batch far below max.message.bytes.
@@ -116,14 +124,13 @@ func (l *ledger) store(ctx context.Context, changes map[string]string) error {
 	}
 	for some := range slices.Chunk(records, entriesPerBatch) {
 		if err := l.retry(ctx, func(ctx context.Context) error { return l.append(ctx, some) }); err != nil {
-			return fmt.Errorf("writing to topic %s: %w", ledgerTopic, err)
+			return fmt.Errorf("writing to topic %s: %w", l.topic, err)
 		}
 	}
 	return nil
 }
 
 func (l *ledger) append(ctx context.Context, records []record.Record) error {
-	i := l.importer
 	log, err := l.find(ctx)
 	if err != nil {
 		return err
@@ -134,8 +141,8 @@ func (l *ledger) append(ctx context.Context, records []record.Record) error {
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Records = record.Build(records, time.Now())
 	t := kmsg.NewProduceRequestTopic()
-	t.Topic, t.TopicID, t.Partitions = ledgerTopic, log.topic.ID, []kmsg.ProduceRequestTopicPartition{p}
-	r, err := i.produce(ctx, log.leader(), []kmsg.ProduceRequestTopic{t})
+	t.Topic, t.TopicID, t.Partitions = l.topic, log.topic.ID, []kmsg.ProduceRequestTopicPartition{p}
+	r, err := l.cluster.produce(ctx, l.client, log.leader(), []kmsg.ProduceRequestTopic{t})
 	if err != nil {
 		return err
 	}
@@ -147,9 +154,8 @@ func (l *ledger) append(ctx context.Context, records []record.Record) error {
 
 // create creates the topic. It always returns an error, which is retriable if the topic exists now.
 func (l *ledger) create(ctx context.Context) error {
-	i := l.importer
 	configs := map[string]*string{"cleanup.policy": new("compact"), "segment.bytes": new("8388608")}
-	created, err := i.target.CreateTopic(ctx, 1, i.ReplicationFactor, configs, ledgerTopic)
+	created, err := kadm.NewClient(l.client).CreateTopic(ctx, 1, l.replicas, configs, l.topic)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return why(err, created.ErrMessage)
 	}
@@ -178,7 +184,7 @@ func (l *ledger) remove(ctx context.Context) error {
 	return l.retry(ctx, func(ctx context.Context) error {
 		log, err := l.find(ctx)
 		if log != nil {
-			_, err = l.importer.target.DeleteTopic(ctx, ledgerTopic)
+			_, err = kadm.NewClient(l.client).DeleteTopic(ctx, l.topic)
 		}
 		return err
 	})
@@ -187,8 +193,8 @@ func (l *ledger) remove(ctx context.Context) error {
 // retry repeats an attempt while the topic has no leader, or another one.
 func (l *ledger) retry(ctx context.Context, attempt func(context.Context) error) error {
 	err := attempt(ctx)
-	for began := time.Now(); kerr.IsRetriable(err) && time.Since(began) < 2*l.importer.Timeout && ctx.Err() == nil; err = attempt(ctx) {
+	for began := time.Now(); kerr.IsRetriable(err) && time.Since(began) < 2*l.cluster.timeout && ctx.Err() == nil; err = attempt(ctx) {
 		pause(ctx, quietPause)
 	}
-	return l.importer.to.explain(err, "Create, Read, Write or Delete on topic "+ledgerTopic)
+	return l.cluster.explain(err, "Create, Read, Write or Delete on topic "+l.topic)
 }

@@ -3,7 +3,9 @@ package importer
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,8 +18,11 @@ import (
 type snapshot struct {
 	offsets *groupOffsets
 	// ends are high watermarks: committed output may lie behind another producer's open transaction.
-	ends  map[place]int64
+	ends map[place]int64
+	// taken is when the offsets were requested.
 	taken time.Time
+	// waitsFor is the partition that was last found not to have passed its end.
+	waitsFor atomic.Pointer[string]
 }
 
 // takeSnapshot reads the offsets of the source, unless earlier ones still wait: newer ones might never be reached.
@@ -25,20 +30,27 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	if i.pending.Load() != nil {
 		return nil
 	}
-	topics := byName(i.copied())
-	found, unread := i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
-	if len(found.groups) == 0 {
+	s, topics := &snapshot{taken: time.Now()}, byName(i.copied())
+	var unread error
+	s.offsets, unread = i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
+	if all, err := i.compareOffsets(ctx, s.offsets); err == nil && !slices.ContainsFunc(all, func(c Committed) bool {
+		return c.moves(c.Source)
+	}) {
+		i.problem("committing offsets", nil)
 		return unread
 	}
 	if err := i.refresh(ctx, false); err != nil { // the output may be in a new topic
 		return errors.Join(unread, err)
 	}
-	ends, err := i.sourceEnds(ctx, i.copied())
-	if err == nil {
-		i.pending.Store(&snapshot{found, ends, time.Now()})
+	var err error
+	if s.ends, err = i.sourceEnds(ctx, i.copied()); err == nil {
+		i.pending.Store(s)
 	}
 	return errors.Join(unread, err)
 }
+
+// moves reports whether to commit an offset here. The offsets of a group that has been used here never go back.
+func (c *Committed) moves(to int64) bool { return to > c.Here || to < c.Here && !c.used }
 
 func byName(topics []topic) map[string][]*partition {
 	all := map[string][]*partition{}
@@ -48,11 +60,19 @@ func byName(topics []topic) map[string][]*partition {
 	return all
 }
 
-// awaited returns the first of the partitions that the snapshot waits for, or "". It does not wait for topics that are no longer copied.
-func (s *snapshot) awaited(topics map[string][]*partition) (first string) {
+// awaited returns the first of the partitions that a snapshot waits for, or "". It does not wait for topics that are no longer copied.
+func (i *Importer) awaited(s *snapshot) (first string) {
+	progress, topics, reached := i.progress, byName(i.copied()), map[place]int64{}
+	if i.Link != nil {
+		progress = i.Link.Progress
+	}
+	for _, c := range progress() {
+		if c.Verified && c.Failure == "" && !c.Stale {
+			reached[place{c.Topic, c.Partition}] = c.Next
+		}
+	}
 	for at, end := range s.ends {
-		partitions, copied := topics[at.topic]
-		if copied && (int(at.partition) >= len(partitions) || !partitions[at.partition].hasPassed(end)) {
+		if next, known := reached[at]; topics[at.topic] != nil && (!known || next < end) {
 			if name := at.String(); first == "" || name < first {
 				first = name
 			}
@@ -61,37 +81,63 @@ func (s *snapshot) awaited(topics map[string][]*partition) (first string) {
 	return first
 }
 
-// hasPassed reports whether the copy has the source's records before an offset.
-func (p *partition) hasPassed(offset int64) bool {
-	return p.next.Load() >= offset && p.verified.Load() > 0 && p.stopped() == nil
-}
-
-// commitSnapshot commits the offsets of the snapshot if the records before them are there, and reports whether none wait any more. The
-// offsets of a group that has been used here never go back, and don't change while it has members.
+// commitSnapshot commits the offsets of the snapshot if the records before them are there, and reports whether none wait any more.
 func (i *Importer) commitSnapshot(ctx context.Context) (done bool, err error) {
-	s, topics := i.pending.Load(), byName(i.copied())
+	s := i.pending.Load()
 	if s == nil {
 		return true, nil
 	}
-	if s.awaited(topics) != "" {
+	if at := i.awaited(s); at != "" {
+		s.waitsFor.Store(&at)
 		return false, nil
 	}
 	i.pending.Store(nil)
+	return true, i.commitOffsets(ctx, s)
+}
+
+// CopyOffsets copies the offsets of groups now. The source must have no open transaction in these topics, and the copies must have
+// reached its ends, which must not change any more.
+func (i *Importer) CopyOffsets(ctx context.Context, ends map[string][]int64) error {
+	if !i.Offsets {
+		return nil
+	}
+	s := &snapshot{taken: time.Now(), ends: map[place]int64{}}
+	for topic, partitions := range ends {
+		for n, end := range partitions {
+			s.ends[place{topic, int32(n)}] = end
+		}
+	}
+	var err error
+	// The group's coordinator may get the marker of a transaction later than the partitions.
+	if s.offsets, err = i.sourceOffsets(kadm.RequireStable(ctx), func(topic string) bool { return ends[topic] != nil }); err != nil {
+		return err
+	}
+	return i.commitOffsets(ctx, s)
+}
+
+// commitOffsets commits the offsets of a snapshot, unless later ones were committed. They don't change while a group has members here.
+func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
+	i.committing.Lock()
+	defer i.committing.Unlock()
+	if s.taken.Before(i.committed) {
+		return nil
+	}
+	i.committed = s.taken
 	all, unread := i.compareOffsets(ctx, s.offsets)
-	due := map[string]kadm.Offsets{}
+	due, topics := map[string]kadm.Offsets{}, byName(i.copied())
 	for _, c := range all {
 		end, exists := s.ends[place{c.Topic, c.Partition}]
 		at := min(c.Source, end)
-		if !exists || topics[c.Topic] == nil || at == c.Here || at < c.Here && c.used {
+		if !exists || topics[c.Topic] == nil || !c.moves(at) {
 			continue
 		}
 		if due[c.Group] == nil {
 			due[c.Group] = kadm.Offsets{}
 		}
 		offsets := due[c.Group]
-		offsets.Add(kadm.Offset{Topic: c.Topic, Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: c.metadata})
+		offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: c.metadata})
 	}
-	return true, errors.Join(unread, i.commit(ctx, due))
+	return errors.Join(unread, i.commit(ctx, due))
 }
 
 // commit commits the offsets of several groups.

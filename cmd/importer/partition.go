@@ -4,12 +4,17 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // partition is a partition that is being copied. Only its lane changes it, unless a field's comment says otherwise.
 type partition struct {
 	topic  *topic
 	number int32
+	name   string // TOPIC:NUMBER
+	serial int32  // spreads the partitions over lanes
+	lane   atomic.Pointer[lane]
 	// next is the offset after the last record written, or unknown. ahead is the offset after the last one fetched.
 	next  atomic.Int64
 	ahead int64
@@ -21,6 +26,9 @@ type partition struct {
 
 	epoch     int32     // the leader epoch of the last batch fetched
 	fetchedAt time.Time // of the last fetch; zero if it has failed
+	// asOf is the last moment of which the copy has all records, in milliseconds. left is its progress when another node took it over.
+	asOf atomic.Int64
+	left atomic.Pointer[msg.CopyProgress]
 	// doubts counts the reasons to compare the end of the copy with the source, to which refresh adds. verified is that count at the
 	// last comparison.
 	doubts, verified atomic.Int64
@@ -32,8 +40,8 @@ type partition struct {
 
 const unknown = -1
 
-func newPartition(t *topic, number int) *partition {
-	p := &partition{topic: t, number: int32(number)}
+func newPartition(t *topic, number, serial int32) *partition {
+	p := &partition{topic: t, number: number, name: place{t.name, number}.String(), serial: serial}
 	p.next.Store(unknown)
 	p.doubt()
 	return p
@@ -49,7 +57,7 @@ func (p place) String() string { return fmt.Sprintf("%s:%d", p.topic, p.partitio
 
 func (p *partition) place() place { return place{p.topic.name, p.number} }
 
-func (p *partition) String() string { return p.place().String() }
+func (p *partition) String() string { return p.name }
 
 // isChecked reports whether no comparison with the source is due.
 func (p *partition) isChecked() bool { return !p.inDoubt() && !p.needsAudit() }

@@ -29,12 +29,9 @@ const (
 
 // The configs that an imported topic has for the import.
 const (
-	sourceConfig = "import.source"
-	storedConfig = "accept.stored.batches"
+	sourceConfig = msg.ImportSourceConfig
+	storedConfig = msg.StoredBatchesConfig
 )
-
-// OwnConfigs are the configs that a topic has for its import. A copy of the topic must not have them.
-var OwnConfigs = []string{sourceConfig, storedConfig}
 
 // plan is what a topic needs.
 type plan struct {
@@ -47,6 +44,10 @@ type plan struct {
 	differ   []ConfigDifference
 	policy   policy
 	err      error // why a cluster does not describe it; only name is set then
+	// Only links use the others: link.path, the link that has copied the topic, and why what is here keeps it from being copied.
+	path     []string
+	owner    string
+	conflict error
 }
 
 // ConfigDifference is a config that a topic has in both clusters, with different values.
@@ -67,7 +68,10 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
-	to, err := view(ctx, i.to, i.Target, func(t kadm.TopicDetail) bool { _, wanted := from.topics[t.Topic]; return wanted })
+	to, err := view(ctx, i.to, i.Target, func(t kadm.TopicDetail) bool {
+		name, isCopy := strings.CutPrefix(t.Topic, i.here(""))
+		return isCopy && from.topics[name].Topic != ""
+	})
 	if err != nil {
 		return nil, fmt.Errorf("looking at the topics of this cluster: %w", err)
 	}
@@ -77,23 +81,29 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	}
 	all := make([]plan, 0, len(names))
 	for _, name := range names {
-		if err := cmp.Or(from.failed[name], to.failed[name]); err != nil {
+		here := i.here(name)
+		if err := cmp.Or(from.failed[name], to.failed[here]); err != nil {
 			all = append(all, plan{name: name, err: fmt.Errorf("topic %s: %w", name, err)})
 			continue
 		}
 		t := from.topics[name]
 		p := plan{name: name, state: Missing, from: t, origin: i.sourceCluster + "/" + msg.TopicID(t.ID).String()}
 		own := replicas
-		if t, exists := to.topics[name]; exists {
+		if t, exists := to.topics[here]; exists {
 			p.to = t
-			p.state = stateOf(to.own(name, sourceConfig), to.own(name, storedConfig), p.origin)
+			p.state = stateOf(to.own(here, sourceConfig), to.own(here, storedConfig), p.origin)
 			if p.state == Importing && !hasID(p.from) && len(p.from.Partitions) < len(t.Partitions) {
 				p.state = Unrelated // the source's topic was created again
 			}
 			own = int16(t.Partitions.NumReplicas())
 		}
-		p.policy = policyOf(from.configs[name], to.configs[name])
-		p.compareConfigs(from.configs[name], to.configs[name], defaults, own)
+		p.policy = policyOf(from.configs[name], to.configs[here])
+		p.compareConfigs(from.configs[name], to.configs[here], defaults, own)
+		if i.Link != nil {
+			i.planLink(&p, from, to)
+		} else if owner := to.own(here, msg.LinkNameConfig); owner != "" && p.state == Importing {
+			p.conflict = fmt.Errorf("topic %s is the copy of link %s; exclude it", name, owner)
+		}
 		all = append(all, p)
 	}
 	return all, nil
@@ -125,6 +135,9 @@ func (p *plan) places() *places { return &places{p.from, p.to, p.policy} }
 
 // obstacle returns why the topic can't be copied, or nil.
 func (p *plan) obstacle() error {
+	if p.conflict != nil {
+		return p.conflict
+	}
 	if p.state == Unrelated {
 		return fmt.Errorf("topic %s exists here, and is no copy of that of the source; one of them may have been deleted and created "+
 			"again; exclude it, or delete it here", p.name)
@@ -163,7 +176,8 @@ func (p *plan) compareConfigs(from, to, defaults map[string]kadm.Config, replica
 		c := from[key]
 		def, known := defaults[key]
 		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
-		if c.Sensitive || c.Value == nil || slices.Contains(foreignConfigs, key) || slices.Contains(OwnConfigs, key) || !known && !own {
+		local := slices.Contains(foreignConfigs, key) || slices.Contains(msg.CopyConfigs, key)
+		if c.Sensitive || c.Value == nil || local || !known && !own {
 			continue
 		}
 		if own || *c.Value != def.MaybeValue() {

@@ -14,7 +14,7 @@ import (
 type problem struct {
 	text  string
 	since time.Time
-	topic *topic // that it concerns, or nil
+	of    *partition // that it concerns, or nil
 }
 
 // problem remembers what goes wrong with something, or that it works again.
@@ -32,10 +32,18 @@ func (i *Importer) problemOf(p *partition, with string, err error) {
 	} else if err != nil {
 		err = fmt.Errorf("%s: %w", with, err)
 	}
-	i.setProblem(with, p.topic, err)
+	i.setProblem(with, p, err)
 }
 
-func (i *Importer) setProblem(key string, t *topic, err error) {
+// problemOfLane is like problem, for one of the lanes of a node.
+func (i *Importer) problemOfLane(l *lane, with string, err error) {
+	if err != nil {
+		err = fmt.Errorf("%s: %w", with, err)
+	}
+	i.setProblem(fmt.Sprint("lane ", l.key), nil, err)
+}
+
+func (i *Importer) setProblem(key string, of *partition, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if err == nil {
@@ -46,7 +54,7 @@ func (i *Importer) setProblem(key string, t *topic, err error) {
 	if known, ok := i.problems[key]; ok {
 		since = known.since
 	}
-	i.problems[key] = problem{err.Error(), since, t}
+	i.problems[key] = problem{err.Error(), since, of}
 }
 
 // problemAge is how long something must fail before it counts as a problem. Changes of leaders take a moment.
@@ -62,7 +70,7 @@ func (i *Importer) lastingProblems() (all []string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for _, p := range i.problems {
-		if time.Since(p.since) >= problemAge && (p.topic == nil || !p.topic.over.Load()) {
+		if time.Since(p.since) >= problemAge && (p.of == nil || !p.of.topic.over.Load() && p.of.lane.Load() != nil) {
 			all = append(all, p.text)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
@@ -20,7 +21,12 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 	if err != nil {
 		return err
 	}
-	failed := i.checkUnlisted(ctx, plans, first)
+	var failed error
+	if i.Link != nil {
+		failed = i.judgeTopics(ctx, plans)
+	} else {
+		failed = i.checkUnlisted(ctx, plans, first)
+	}
 	for n := range plans {
 		failed = errors.Join(failed, plans[n].obstacle())
 	}
@@ -38,6 +44,7 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", plans[n].name, err))
 		}
 	}
+	i.dealLanes()
 	return errors.Join(failed, i.trim(ctx))
 }
 
@@ -74,27 +81,40 @@ func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) 
 
 // prepare makes a topic ready for its records.
 func (i *Importer) prepare(ctx context.Context, p *plan) error {
-	switch p.state {
-	case Missing:
-		if err := i.create(ctx, p); err != nil {
-			return err
-		}
-	case Importing:
-		if more := len(p.from.Partitions) - len(p.to.Partitions); more > 0 {
-			grown, err := i.target.CreatePartitions(ctx, more, p.name)
-			if err == nil {
-				err = why(grown[p.name].Err, grown[p.name].ErrMessage)
-			}
-			if err != nil {
-				return fmt.Errorf("adding partitions: %w", i.to.explain(err, "Alter on topic "+p.name))
-			}
-			i.refreshSoon()
-		}
-	default:
+	if p.conflict != nil || p.state != Missing && p.state != Importing {
 		i.forget(p.name)
 		return nil
 	}
+	if p.state == Missing && i.coordinates() {
+		if err := i.create(ctx, p); err != nil {
+			return err
+		}
+	}
 	i.deal(p)
+	if p.state == Missing || !i.coordinates() {
+		return nil
+	}
+	err := i.grow(ctx, p)
+	if i.Link != nil {
+		err = errors.Join(err, i.followConfigs(ctx, p))
+	}
+	return err
+}
+
+// grow adds the partitions that a copy lacks.
+func (i *Importer) grow(ctx context.Context, p *plan) error {
+	if len(p.from.Partitions) <= len(p.to.Partitions) {
+		return nil
+	}
+	name := i.here(p.name)
+	grown, err := i.target.UpdatePartitions(ctx, len(p.from.Partitions), name)
+	if err == nil {
+		err = why(grown[name].Err, grown[name].ErrMessage)
+	}
+	if err != nil {
+		return fmt.Errorf("adding partitions: %w", i.to.explain(err, "Alter on topic "+name))
+	}
+	i.RefreshSoon()
 	return nil
 }
 
@@ -118,10 +138,8 @@ func (i *Importer) deal(p *plan) {
 		}
 	}
 	for n := len(t.partitions); n < len(p.from.Partitions); n++ {
-		part := newPartition(t, n)
-		t.partitions = append(t.partitions, part)
-		i.lanes[i.dealt%laneCount].add(part)
-		i.dealt++
+		t.partitions = append(t.partitions, newPartition(t, int32(n), i.serial))
+		i.serial++
 	}
 }
 
@@ -139,9 +157,12 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.TimeoutMillis = int32(i.Timeout.Milliseconds())
 	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = p.name, int32(len(p.from.Partitions)), i.ReplicationFactor
+	t.Topic, t.NumPartitions, t.ReplicationFactor = i.here(p.name), int32(len(p.from.Partitions)), i.ReplicationFactor
 	stored := "true"
 	p.configs[sourceConfig], p.configs[storedConfig] = &p.origin, &stored
+	if i.Link != nil {
+		p.configs[msg.LinkNameConfig], p.configs[msg.LinkPathConfig] = &i.Link.Name, new(strings.Join(p.path, ","))
+	}
 	for key, value := range p.configs {
 		c := kmsg.NewCreateTopicsRequestTopicConfig()
 		c.Name, c.Value = key, value
@@ -159,8 +180,8 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // another import may have made it; the next look at it tells
 		return fmt.Errorf("creating it: %w", i.to.explain(err, "Create on topic "+p.name))
 	}
-	i.refreshSoon()
-	i.sayOnce("created %s with %d partitions", p.name, len(p.from.Partitions))
+	i.RefreshSoon()
+	i.sayOnce("created %s with %d partitions", t.Topic, len(p.from.Partitions))
 	for _, lost := range p.lost {
 		i.sayOnce("%s is without %s", p.name, lost)
 	}
@@ -181,7 +202,7 @@ func (i *Importer) trim(ctx context.Context) error {
 		for _, p := range t.partitions {
 			start, next := p.start.Load(), p.next.Load()
 			if start > p.trimmed && next >= start && p.verified.Load() > 0 && p.stopped() == nil {
-				offsets.Add(kadm.Offset{Topic: t.name, Partition: p.number, At: start})
+				offsets.Add(kadm.Offset{Topic: i.here(t.name), Partition: p.number, At: start})
 				trimmed[p] = start
 			}
 		}
@@ -191,7 +212,7 @@ func (i *Importer) trim(ctx context.Context) error {
 		return fmt.Errorf("deleting records that the source has deleted: %w", err)
 	}
 	for p, start := range trimmed {
-		d, ok := deleted.Lookup(p.topic.name, p.number)
+		d, ok := deleted.Lookup(i.here(p.topic.name), p.number)
 		if !ok {
 			d.Err = kafkaclient.ErrNoPartition
 		}

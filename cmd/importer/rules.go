@@ -7,6 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // rules are the ACLs or the quotas of both clusters, by their description.
@@ -32,19 +35,31 @@ type ruleKind[R comparable] struct {
 	add, remove func(context.Context, []R) (int, error)
 }
 
+// rulePrefix begins the keys of the ledger for the rules of a kind that come from a cluster.
+func rulePrefix(kind, cluster string) string { return fmt.Sprintf("%s/1 %s ", kind, cluster) }
+
 // follow adds the rules of the source, and deletes those that an import has added and the source no longer has. The ledger has a rule
-// before the cluster does, so no interruption leaves one without an owner.
+// before the cluster does, so no interruption leaves one without an owner. A link also owns the rules that both clusters had before,
+// since after a switchover it must revoke them. It leaves alone those that the source has copied from here: a rule that is revoked here
+// would come back.
 func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	entries, ledgerErr := i.ledger.load(ctx) // first, so that the listing is newer than what another process has entered
-	r, err := k.list(ctx)
+	r, returning, err := k.listWithOrigins(ctx, i)
 	if err != nil || len(r.source)+len(r.here)+len(entries) == 0 {
 		return err
 	}
-	prefix := fmt.Sprintf("%s/1 %s ", k.name, i.sourceCluster)
+	prefix := rulePrefix(k.name, i.sourceCluster)
 	var missing, revoked []R
 	owned, released := map[string]string{}, map[string]string{}
 	for _, name := range r.missing() {
-		missing, owned[prefix+name] = append(missing, r.source[name]), "created"
+		if !returning(name) {
+			missing, owned[prefix+name] = append(missing, r.source[name]), "created"
+		}
+	}
+	for name := range r.source {
+		if _, known := entries[prefix+name]; i.Link != nil && !known && !returning(name) {
+			owned[prefix+name] = "created"
+		}
 	}
 	for key := range entries {
 		name, ours := strings.CutPrefix(key, prefix)
@@ -71,6 +86,43 @@ func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	}
 	return errors.Join(added, i.ledger.store(ctx, released))
 }
+
+// listWithOrigins also tells which rules a link of the source has copied from this cluster. That link may add or delete one during the
+// listing, so its ledger is read before and after it.
+func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[R], returning func(name string) bool, err error) {
+	theirs := func() (map[string]string, error) {
+		if i.Link == nil || !i.sourceHasLinks.Load() {
+			return nil, nil
+		}
+		return i.sourceLedger.load(ctx)
+	}
+	before, err := theirs()
+	if err != nil {
+		return r, nil, err
+	}
+	if r, err = k.list(ctx); err != nil {
+		return r, nil, err
+	}
+	after, err := theirs()
+	prefix := rulePrefix(k.name, i.targetCluster)
+	return r, func(name string) bool { return before[prefix+name] != "" || after[prefix+name] != "" }, err
+}
+
+// ReleaseRules has this cluster's links forget which ACLs and quotas come from a cluster. They stay, whatever that cluster revokes.
+func ReleaseRules(ctx context.Context, target *kgo.Client, timeout time.Duration, sourceCluster string) error {
+	l := &ledger{topic: linkLedger, cluster: &cluster{name: "this cluster", isOwn: true, timeout: timeout}, client: target}
+	entries, err := l.load(ctx)
+	released := map[string]string{}
+	for key := range entries {
+		if strings.HasPrefix(key, rulePrefix(aclKind, sourceCluster)) || strings.HasPrefix(key, rulePrefix(quotaKind, sourceCluster)) {
+			released[key] = ""
+		}
+	}
+	return errors.Join(err, l.store(ctx, released))
+}
+
+// The names of the kinds are part of the ledger's keys.
+const aclKind, quotaKind = "ACLs", "quotas"
 
 // rulesPerRequest keeps requests within the limits of the controller.
 const rulesPerRequest = 500

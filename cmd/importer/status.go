@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// syncEvery is how often offsets, ACLs and quotas are copied.
+// syncEvery is how often an import copies offsets, ACLs and quotas.
 const syncEvery = 15 * time.Second
 
 // sync copies what changes beside the records.
@@ -20,7 +20,9 @@ func (i *Importer) sync(ctx context.Context) {
 	}{
 		{"offsets of groups", i.Offsets, i.takeSnapshot}, {"ACLs", i.ACLs, i.copyACLs}, {"quotas", i.Quotas, i.copyQuotas},
 	} {
-		if part.wanted && ctx.Err() == nil {
+		if !part.wanted || !i.coordinates() {
+			i.problem(part.name, nil)
+		} else if ctx.Err() == nil {
 			i.problem(part.name, part.copy(ctx))
 		}
 	}
@@ -63,7 +65,7 @@ func (i *Importer) Status() Status {
 		s.add(t)
 	}
 	if waiting := i.pending.Load(); waiting != nil && time.Since(waiting.taken) >= problemAge {
-		s.OffsetsWaitFor = waiting.awaited(byName(topics))
+		s.OffsetsWaitFor = i.awaited(waiting)
 	}
 	slices.SortFunc(s.Lags, func(a, b Lag) int { return cmp.Compare(b.Lag, a.Lag) })
 	slices.Sort(s.Problems)

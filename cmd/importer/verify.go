@@ -19,6 +19,11 @@ func (p *partition) doubt() { p.doubts.Add(1) }
 
 func (p *partition) inDoubt() bool { return p.verified.Load() < p.doubts.Load() }
 
+// awaitsVerification reports whether the partition is in doubt, and can be compared now.
+func (p *partition) awaitsVerification() bool {
+	return p.inDoubt() && !p.fetchedAt.IsZero() && p.next.Load() != unknown && p.stopped() == nil
+}
+
 // verifiedAtOnce is how many partitions a lane verifies at the same time, and how many without new records in a round.
 const verifiedAtOnce = 16
 
@@ -32,8 +37,8 @@ func (l *lane) verify(ctx context.Context, due []*partition, pieces []piece) []p
 	}
 	for _, p := range due {
 		switch {
-		case !p.inDoubt() || p.fetchedAt.IsZero() || p.next.Load() == unknown || p.stopped() != nil:
-		case isFetched[p]:
+		case !p.awaitsVerification():
+		case isFetched[p] || p.next.Load() == 0: // an empty copy needs no request
 			doubted = append(doubted, p)
 		default:
 			idle = append(idle, p)
@@ -81,7 +86,7 @@ func (i *Importer) judge(p *partition, doing string, err error) {
 		i.stop(p, err)
 		err = nil
 	} else if err != nil {
-		i.refreshSoon()
+		i.RefreshSoon()
 	}
 	i.problemOf(p, doing+p.String(), err)
 }

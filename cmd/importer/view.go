@@ -29,12 +29,19 @@ func (v *clusterView) own(topic, config string) string {
 }
 
 func (i *Importer) viewSource(ctx context.Context) (*clusterView, error) {
-	return view(ctx, i.from, i.sourceClient, i.selects)
+	return view(ctx, i.from, i.sourceClient, func(t kadm.TopicDetail) bool {
+		if t.Topic == linkLedger {
+			i.sourceHasLinks.Store(true)
+		}
+		return i.selects(t)
+	})
 }
 
 func (i *Importer) selects(t kadm.TopicDetail) bool { return !isInternal(t) && i.Selected(t.Topic) }
 
-func isInternal(t kadm.TopicDetail) bool { return t.IsInternal || t.Topic == ledgerTopic }
+func isInternal(t kadm.TopicDetail) bool {
+	return t.IsInternal || t.Topic == importLedger || t.Topic == linkLedger
+}
 
 // view looks up topics with their configs.
 func view(ctx context.Context, c *cluster, client *kgo.Client, wanted func(kadm.TopicDetail) bool) (*clusterView, error) {

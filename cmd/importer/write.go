@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/cmd/kafkaclient"
@@ -12,9 +13,10 @@ import (
 
 // outcome is what has become of the write of a piece: err, or the offset after it.
 type outcome struct {
-	p   *partition
-	end int64
-	err error
+	p    *partition
+	end  int64
+	asOf int64 // that of the piece
+	err  error
 }
 
 // write writes pieces, with one request for each node that leads some of the partitions.
@@ -52,7 +54,7 @@ func (l *lane) writeTo(ctx context.Context, leader int32, pieces []piece) []outc
 	var topics []kmsg.ProduceRequestTopic
 	for _, f := range pieces {
 		t := kmsg.NewProduceRequestTopic()
-		t.Topic, t.TopicID = f.p.topic.name, f.p.topic.places.Load().to.ID
+		t.Topic, t.TopicID = l.importer.here(f.p.topic.name), f.p.topic.places.Load().to.ID
 		for _, c := range f.chunks {
 			p := kmsg.NewProduceRequestTopicPartition()
 			p.Partition, p.Records = f.p.number, c.records
@@ -60,7 +62,7 @@ func (l *lane) writeTo(ctx context.Context, leader int32, pieces []piece) []outc
 		}
 		topics = append(topics, t)
 	}
-	responses, err := l.importer.produce(ctx, leader, topics)
+	responses, err := l.importer.to.produce(ctx, l.importer.Target, leader, topics)
 	if err != nil {
 		return fail(err)
 	}
@@ -70,11 +72,12 @@ func (l *lane) writeTo(ctx context.Context, leader int32, pieces []piece) []outc
 	return outcomes
 }
 
-// produce writes to a node of the target, and returns a response for each topic.
-func (i *Importer) produce(ctx context.Context, leader int32, topics []kmsg.ProduceRequestTopic) ([]kmsg.ProduceResponseTopic, error) {
+// produce writes to a node, and returns a response for each topic.
+func (c *cluster) produce(ctx context.Context, client *kgo.Client, leader int32,
+	topics []kmsg.ProduceRequestTopic) ([]kmsg.ProduceResponseTopic, error) {
 	q := kmsg.NewPtrProduceRequest()
-	q.Acks, q.TimeoutMillis, q.Topics = -1, int32(i.Timeout.Milliseconds()), topics
-	response, err := i.to.request(ctx, i.Target, leader, q)
+	q.Acks, q.TimeoutMillis, q.Topics = -1, int32(c.timeout.Milliseconds()), topics
+	response, err := c.request(ctx, client, leader, q)
 	if err != nil {
 		return nil, fmt.Errorf("writing to node %d: %w", leader, err)
 	}
@@ -87,7 +90,7 @@ func (i *Importer) produce(ctx context.Context, leader int32, topics []kmsg.Prod
 
 // outcomeOf returns the first error of a piece's chunks.
 func outcomeOf(f piece, answers []kmsg.ProduceResponseTopicPartition) outcome {
-	o := outcome{p: f.p}
+	o := outcome{p: f.p, asOf: f.asOf}
 	if len(answers) != len(f.chunks) {
 		o.err = kafkaclient.ErrNoPartition
 		return o

@@ -3,6 +3,7 @@ package node
 import (
 	"sync/atomic"
 
+	"github.com/troupe/troupe/cmd/link"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http"
@@ -31,4 +32,6 @@ type gateways struct {
 	previous *previous.Client
 	// inside connects parts of this node to Kafka's protocol, in the name of HTTP clients. It is set with kafka.
 	inside atomic.Pointer[inprocess.Dialer]
+	// clusterLinks copies topics from other clusters.
+	clusterLinks atomic.Pointer[link.Manager]
 }

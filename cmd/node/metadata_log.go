@@ -156,6 +156,9 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 		if c := n.gateways.consumers.Load(); c != nil {
 			c.Changed()
 		}
+		if links := n.gateways.clusterLinks.Load(); links != nil {
+			links.Changed()
+		}
 		n.followCoordinators(i)
 		n.actors.replicas.Remove(c.Deleted)
 		n.forgetLeaders(c.Deleted)
@@ -210,6 +213,9 @@ func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 	}
 	if c := n.gateways.consumers.Load(); c != nil {
 		c.LeadershipChanged(id, s)
+	}
+	if links := n.gateways.clusterLinks.Load(); links != nil {
+		links.LeadershipChanged(id)
 	}
 }
 

@@ -99,6 +99,7 @@ func (n *Node) registerMetrics() {
 		collector[*budget.Budget]{n, expansionMetrics, func(n *Node) *budget.Budget { return n.expansion }},
 		linkCollector{n},
 		directoryCollector{n},
+		clusterLinkCollector{n},
 	)
 	if n.o.TLS != nil {
 		n.registry.MustRegister(n.newExpiryGauge())

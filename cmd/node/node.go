@@ -93,7 +93,7 @@ func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.bindListeners, n.serveHTTP, n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
 		n.enableLinks, n.awaitImage, n.addFirstUsers,
-		n.serveKafka, n.servePublishers, n.serveConsumers, n.serveLogins, n.awaitLeaders,
+		n.serveKafka, n.startClusterLinks, n.servePublishers, n.serveConsumers, n.serveLogins, n.awaitLeaders,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -33,7 +33,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery,
 		VerifyLogs: n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
 		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, SchemaServer: n.schemaServer, Quotas: n.quotas,
-		Broker: n.gateways.broker.Load, Kafka: n.gateways.inside.Load, Listeners: n.clientListeners,
+		Broker: n.gateways.broker.Load, Kafka: n.gateways.inside.Load, Listeners: n.clientListeners, Links: n.linkManager,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
 		Log: n.log, Clock: n.o.Clock,
 	})

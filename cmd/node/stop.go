@@ -25,6 +25,9 @@ func (n *Node) Stop(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("stopping the node: %s: %w", what, err))
 		}
 	}
+	if links := n.gateways.clusterLinks.Load(); links != nil {
+		links.Close(ctx)
+	}
 	n.transferLeaderships(ctx)
 	n.fenceSelf(ctx)
 	if client := n.gateways.admin.Load(); client != nil {

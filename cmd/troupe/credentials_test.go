@@ -33,6 +33,8 @@ var commandLines = map[string]string{
 	"topic delete": "orders", "topic describe": "orders", "topic fork": "orders new", "topic restore": "DIR/backup",
 	"schema check": "orders-value DIR/order.avsc", "schema register": "orders-value DIR/order.avsc", "schema get": "orders-value",
 	"schema compatibility set": "orders-value --level NONE", "schema delete": "orders-value", "schema references": "orders-value",
+	"link create": "dr --from localhost:1", "link delete": "dr", "link failover": "dr", "link pause": "dr", "link resume": "dr",
+	"link status": "dr", "link failback": "dr --source-operator localhost:1", "link switchover": "dr --source-operator localhost:1",
 	"topic produce": "orders", "topic consume": "orders",
 	"txn abort": "mover", "txn describe": "mover", "txn why": "mover", "user add": "bob", "user password": "bob", "user remove": "bob",
 }

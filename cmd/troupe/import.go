@@ -8,9 +8,7 @@ import (
 	"math"
 	"os"
 	"os/signal"
-	"path"
-	"slices"
-	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -26,19 +24,15 @@ import (
 type importing struct {
 	remote
 	from, fromConfig string
-	topics, excluded []string
-	excludedGroups   []string
-	skipped          []string
+	filter           importer.Filter
 	replicas         int16
 	maxRate          string
 	dryRun, finish   bool
 
+	mu     sync.Mutex // of source, as lanes connect at the same time
 	source remote
 	says   io.Writer
 }
-
-// importParts are what --skip can leave out.
-var importParts = []string{"groups", "acls", "quotas"}
 
 func (s shell) importCommand() *cobra.Command {
 	var m importing
@@ -63,15 +57,33 @@ func (s shell) importCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&m.from, "from", "", "Kafka listeners of the cluster to copy, `HOST:PORT,…`")
 	f.StringVar(&m.fromConfig, "from-config", "", "`FILE` with the properties of a Kafka client, with the credentials for that cluster")
-	f.StringArrayVar(&m.topics, "topic", nil, "copy only topics with this name, `PATTERN` with * and ?; repeat for more")
-	f.StringArrayVar(&m.excluded, "exclude", nil, "don't copy topics with this name, `PATTERN`; repeat for more")
-	f.StringArrayVar(&m.excludedGroups, "exclude-group", nil, "don't copy the offsets of groups with this name, `PATTERN`; repeat for more")
-	f.StringSliceVar(&m.skipped, "skip", nil, "leave out `groups,acls,quotas`, or some of them")
-	f.Int16Var(&m.replicas, "replication-factor", -1, "replication factor of the topics here; -1 for the cluster's default")
-	f.StringVar(&m.maxRate, "max-rate", "off", "copy at most this much in a second, such as 50MiB")
+	copyFlags(f, &m.filter, &m.replicas, &m.maxRate)
 	f.BoolVar(&m.dryRun, "dry-run", false, "only show how the clusters differ; change nothing")
 	f.BoolVar(&m.finish, "finish", false, "exit when everything is copied and the source gets nothing new, and let producers write here")
 	return c
+}
+
+// copyFlags adds the flags that imports and links share.
+func copyFlags(f *pflag.FlagSet, filter *importer.Filter, replicas *int16, maxRate *string) {
+	f.StringArrayVar(&filter.Topics, "topic", nil, "copy only topics with this name, `PATTERN` with * and ?; repeat for more")
+	f.StringArrayVar(&filter.Excluded, "exclude", nil, "don't copy topics with this name, `PATTERN`; repeat for more")
+	f.StringArrayVar(&filter.ExcludedGroups, "exclude-group", nil,
+		"don't copy the offsets of groups with this name, `PATTERN`; repeat for more")
+	f.StringSliceVar(&filter.Skip, "skip", nil, "leave out `groups,acls,quotas`, or some of them")
+	f.Int16Var(replicas, "replication-factor", -1, "replication factor of the topics here; -1 for the cluster's default")
+	f.StringVar(maxRate, "max-rate", "off", "copy at most this much in a second, such as 50MiB")
+}
+
+// parseMaxRate returns the bytes per second of --max-rate, or 0 for no limit.
+func parseMaxRate(text string) (int64, error) {
+	limit, err := input.ParseBytes(text)
+	if err != nil || limit < 1 {
+		return 0, misusef("--max-rate %s: want a size such as 50MiB, or off", text)
+	}
+	if limit == math.MaxInt64 {
+		return 0, nil
+	}
+	return limit, nil
 }
 
 // check returns the options that the flags amount to.
@@ -82,27 +94,15 @@ func (m *importing) check() (o importer.Options, err error) {
 	if m.dryRun && m.finish {
 		return o, misusef("--dry-run changes nothing, and --finish does: give one of them")
 	}
-	for _, pattern := range slices.Concat(m.topics, m.excluded, m.excludedGroups) {
-		if _, err := path.Match(pattern, ""); err != nil {
-			return o, misusef("invalid pattern: got %q, want one such as 'orders*'", pattern)
-		}
+	if err := m.filter.Check(); err != nil {
+		return o, misuse{err}
 	}
-	for _, part := range m.skipped {
-		if !slices.Contains(importParts, part) {
-			return o, misusef("--skip %s: want some of %s", part, strings.Join(importParts, ","))
-		}
+	limit, err := parseMaxRate(m.maxRate)
+	if err != nil {
+		return o, err
 	}
-	limit, err := input.ParseBytes(m.maxRate)
-	if err != nil || limit < 1 {
-		return o, misusef("--max-rate %s: want a size such as 50MiB, or off", m.maxRate)
-	}
-	if limit < math.MaxInt64 {
-		o.BytesPerSecond = int(limit)
-	}
-	skipped := func(part string) bool { return slices.Contains(m.skipped, part) }
-	o.Offsets, o.ACLs, o.Quotas = !skipped("groups"), !skipped("acls"), !skipped("quotas")
-	o.Timeout, o.ReplicationFactor, o.Selected, o.Source = m.timeout, m.replicas, m.selected, m.connectSource
-	o.Requested, o.ExcludesGroup = m.topics, m.excludesGroup
+	o = m.filter.Options()
+	o.BytesPerSecond, o.Timeout, o.ReplicationFactor, o.Source = int(limit), m.timeout, m.replicas, m.connectSource
 	o.Say = func(text string) {
 		if !m.asJSON {
 			fmt.Fprintln(m.says, printable(text, ""))
@@ -111,25 +111,10 @@ func (m *importing) check() (o importer.Options, err error) {
 	return o, nil
 }
 
-// selected reports whether to copy a topic. Names with two underscores belong to brokers and their tools, and have to be asked for.
-func (m *importing) selected(topic string) bool {
-	const reserved = "__"
-	matches := func(pattern string) bool { ok, _ := path.Match(pattern, topic); return ok }
-	asked := func(pattern string) bool { return strings.HasPrefix(pattern, reserved) && matches(pattern) }
-	if strings.HasPrefix(topic, reserved) && !slices.ContainsFunc(m.topics, asked) {
-		return false
-	}
-	return (len(m.topics) == 0 || slices.ContainsFunc(m.topics, matches)) && !slices.ContainsFunc(m.excluded, matches)
-}
-
-// excludesGroup reports whether to leave out a group. Unlike in a path, * also matches the slashes in its name.
-func (m *importing) excludesGroup(group string) bool {
-	plain := strings.NewReplacer("/", "\x00").Replace
-	return slices.ContainsFunc(m.excludedGroups, func(pattern string) bool { ok, _ := path.Match(plain(pattern), plain(group)); return ok })
-}
-
 // connectSource connects to the cluster to copy. Its login comes from --from-config only: that of this cluster is not sent there.
 func (m *importing) connectSource(ctx context.Context) (*kgo.Client, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if m.source.flags == nil {
 		own := m.shell
 		own.lookup = func(string) (string, bool) { return "", false }

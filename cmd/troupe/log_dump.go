@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -213,7 +214,7 @@ func (s *shownBatch) addContents(b record.Batch) {
 			s.Damage = err.Error()
 			return
 		}
-		one := shownChange{Offset: r.Offset, Value: asJSON(r.Value)}
+		one := shownChange{Offset: r.Offset, Value: asJSON(metadata.WithoutCredentials(r))}
 		if r.Key != nil {
 			key := string(r.Key)
 			one.Key = &key

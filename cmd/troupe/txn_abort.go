@@ -109,6 +109,11 @@ func (o *abortion) confirm(c *cobra.Command, what, word, answer string) error {
 	if o.yes {
 		return nil
 	}
+	return confirmByTyping(c, what, word, answer)
+}
+
+// confirmByTyping says what is about to happen, and fails unless the operator types the answer.
+func confirmByTyping(c *cobra.Command, what, word, answer string) error {
 	fmt.Fprintf(c.ErrOrStderr(), "%s. This can't be undone.\nType %s to continue: ", what, word)
 	if input.ReadAnswer(c.InOrStdin()) != answer {
 		return fmt.Errorf("the confirmation was not %q: nothing was changed", answer)

@@ -50,6 +50,9 @@ func (r *round) alterResource(a *msg.AlteredResource, validateOnly bool) error {
 		return err
 	}
 	keepUnnamed(a, before, after)
+	if err := r.keepLinked(a, before, after); err != nil {
+		return err
+	}
 	changed := maps.Clone(after)
 	maps.DeleteFunc(changed, func(key, value string) bool { old, ok := before[key]; return ok && old == value })
 	if err := r.checkOverrides(a.Type, a.Name, changed, after); err != nil {

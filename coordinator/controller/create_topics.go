@@ -37,6 +37,9 @@ func (r *round) createTopic(t *msg.NewTopic, validateOnly bool) error {
 	if err := checkNewTopicName(r.image(), t.Name); err != nil {
 		return err
 	}
+	if err := r.checkReserved(t); err != nil {
+		return err
+	}
 	if t.Partitions == -1 && len(t.Assignment) == 0 && len(t.Configs) == 0 {
 		if internal, ok := configs.CoordinatorTopic(t.Name, r.node.Broker(r.image())); ok {
 			// The client only named the topic. Any other partition count or configs would lose the state of coordinators.

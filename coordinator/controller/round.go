@@ -89,6 +89,8 @@ func (r *round) decideKind(q request) {
 		r.alterQuotas(q)
 	case *msg.AlterTokens:
 		r.alterTokens(q)
+	case *msg.AlterLink:
+		r.alterLink(q)
 	case *msg.AllocateProducerIDs:
 		r.allocateProducerIDs(q)
 	case *msg.RegisterNode:

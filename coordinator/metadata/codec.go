@@ -54,6 +54,8 @@ var kinds = []kind{
 	{"TokenIssued", 1, decodeAs[TokenIssued]},
 	{"TokenRenewed", 1, decodeAs[TokenRenewed]},
 	{"TokenRemoved", 1, decodeAs[TokenRemoved]},
+	{"LinkSet", 1, decodeAs[LinkSet]},
+	{"LinkDeleted", 1, decodeAs[LinkDeleted]},
 	{"SnapshotBegun", 1, decodeAs[SnapshotBegun]},
 	{"SnapshotEnded", 1, decodeAs[SnapshotEnded]},
 }

@@ -86,6 +86,20 @@ var exampleRecords = []struct {
 	{TokenRenewed{ID: exampleToken.ID, Expires: time.Unix(9, 5e6).UTC()}, "TokenRenewed",
 		`{"v":1,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ","expires":"1970-01-01T00:00:09.005Z"}}`},
 	{TokenRemoved{ID: exampleToken.ID}, "TokenRemoved", `{"v":1,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ"}}`},
+	{LinkSet{msg.ClusterLink{Name: "dr", Version: 2, SourceCluster: "east", Paused: true, FailedOver: true,
+		Settings: msg.LinkSettings{Bootstrap: "e:1", Topics: []string{"a*"}, Excluded: []string{"b"}, ExcludedGroups: []string{"g"},
+			Skip: []string{"acls"}, Prefix: "e.", ReplicationFactor: 3, BytesPerSecond: 9},
+		Credentials: msg.LinkCredentials{TLS: true, AnyName: true, Authorities: "A", Certificate: "C", Key: "K", Mechanism: "PLAIN",
+			User: "ann", Password: "secret", Delegated: true},
+		Topics: map[string]msg.LinkTopic{"a": {State: msg.TopicRewinding, ID: msg.TopicID{15: 9}, Shared: []int64{4},
+			Configs: map[string]string{"k": "v"}, Origin: "o", Fork: "f"}},
+		Forks: []msg.LinkFork{{Topic: "a", Fork: "f", From: []int64{4}}}}}, "LinkSet",
+		`{"v":1,"data":{"name":"dr","version":2,"source_cluster":"east","settings":{"bootstrap":"e:1","topics":["a*"],"excluded":["b"],` +
+			`"excluded_groups":["g"],"skip":["acls"],"prefix":"e.","replication_factor":3,"bytes_per_second":9},"credentials":{"tls":true,` +
+			`"any_name":true,"authorities":"A","certificate":"C","key":"K","mechanism":"PLAIN","user":"ann","password":"secret",` +
+			`"delegated":true},"paused":true,"failed_over":true,"topics":{"a":{"state":"rewinding","id":"AAAAAAAAAAAAAAAAAAAACQ",` +
+			`"shared":[4],"configs":{"k":"v"},"origin":"o","fork":"f"}},"forks":[{"topic":"a","fork":"f","from":[4]}]}}`},
+	{LinkDeleted{Name: "dr"}, "LinkDeleted", `{"v":1,"data":{"name":"dr"}}`},
 	{RaftIDsIssued{Next: 1<<64 - 1},
 		"RaftIDsIssued", `{"v":1,"data":{"next":18446744073709551615}}`},
 }

@@ -34,6 +34,7 @@ type Image struct {
 
 	overrides map[resource]map[string]string
 	security  *Security
+	links     []*msg.ClusterLink // by name
 
 	nextProducerID int64
 	nextRaftID     uint64

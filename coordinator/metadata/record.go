@@ -6,7 +6,7 @@ import (
 
 // FeatureLevel is the highest feature level that this program supports. It is raised with every new kind or version of
 // a record, since older programs can't read it.
-const FeatureLevel = 6
+const FeatureLevel = 7
 
 // TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
 // them, so until then nothing transactional is stored, sent or advertised.

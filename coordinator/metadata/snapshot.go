@@ -3,6 +3,7 @@ package metadata
 import (
 	"errors"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -42,6 +43,9 @@ func (i *Image) Snapshot() []Record {
 	records = append(records, i.overridesSnapshot(msg.BrokerResource)...)
 	records = append(records, i.overridesSnapshot(msg.GroupResource)...)
 	records = append(records, i.security.snapshot()...)
+	for _, l := range i.links {
+		records = append(records, LinkSet{*l})
+	}
 	if i.nextProducerID > 0 {
 		records = append(records, ProducerIDsAllocated{Node: msg.NoNode, Next: i.nextProducerID})
 	}
@@ -96,7 +100,7 @@ func overrides(t msg.ResourceType, name string, values map[string]string) []Reco
 
 // Live is the approximate number of records of a snapshot of the image.
 func (i *Image) Live() int64 {
-	n := len(i.nodes) + len(i.removed) + len(i.topics) + i.partitions
+	n := len(i.nodes) + len(i.removed) + len(i.topics) + i.partitions + len(i.links)
 	for _, o := range i.overrides {
 		n += len(o)
 	}
@@ -164,7 +168,8 @@ func (i *Image) describesSame(o *Image) bool {
 		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID &&
 		slices.Equal(i.founders, o.founders) && slices.Equal(i.quorum, o.quorum) && slices.Equal(i.removed, o.removed) &&
 		slices.EqualFunc(i.nodes, o.nodes, (*Node).equal) && slices.EqualFunc(i.topics, o.topics, (*Topic).equal) &&
-		maps.EqualFunc(i.overrides, o.overrides, maps.Equal[map[string]string]) && i.security.equal(o.security)
+		maps.EqualFunc(i.overrides, o.overrides, maps.Equal[map[string]string]) && i.security.equal(o.security) &&
+		slices.EqualFunc(i.links, o.links, func(a, b *msg.ClusterLink) bool { return reflect.DeepEqual(a, b) })
 }
 
 func (n *Node) equal(o *Node) bool {

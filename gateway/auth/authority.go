@@ -176,7 +176,7 @@ func (a *Authority) AllowsAny(c *Client, op msg.ACLOperation, t msg.ACLResource)
 		return true
 	}
 	p := a.policy.Load()
-	if p.mode == Off || a.super[c.Principal] || p.rules.allowsAny(c, op, t) {
+	if p.mode == Off || a.super[c.Principal] || c.IsLink() || p.rules.allowsAny(c, op, t) {
 		return true
 	}
 	a.refuse(p, c, op, t, "*")
@@ -197,7 +197,7 @@ func (a *Authority) AuthorizedOperations(c *Client, t msg.ACLResource, name stri
 
 // may returns what a client may do to a resource if rules are enforced.
 func (a *Authority) may(p *policy, c *Client, t msg.ACLResource, name string) operations {
-	if len(a.super) > 0 && a.super[c.Principal] {
+	if len(a.super) > 0 && a.super[c.Principal] || c.IsLink() {
 		return everyOperation
 	}
 	return p.rules.operations(c, t, name) | a.restoring(p, c, t, name)

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/input"
+	"github.com/troupe/troupe/gateway/http/linkapi"
 )
 
 // These requests have no counterpart in Kafka's protocol. Any node accepts them:
@@ -36,6 +37,9 @@ import (
 //	GET  /admin/groups/GROUP/why          recent events of a consumer group, and why it lags
 //	GET  /admin/transactions/ID/why       recent events of a transactional id, and what its transaction waits for
 //	POST /admin/transactions/ID/abort     abort the open transaction of a transactional id, and fence its producer
+//	GET  /admin/links                     the links from other clusters, with their topics and lag (links.go)
+//	GET  /admin/links/LINK                one of them
+//	POST /admin/links/LINK/ACTION         create, pause, resume, fail over or delete a link, or take a step of its reversal
 //	GET  /admin/acls/refused              what the cluster's rules have refused on this node, or would have refused
 //
 // Responses are JSON. A change is acknowledged when it is in the metadata log, long before it has been carried out.
@@ -77,6 +81,7 @@ type administration struct {
 	// client returns nil while the node is starting. After that broker has a result, too.
 	client          func() *admin.Client
 	broker          func() *broker.Broker
+	links           func() linkapi.Manager
 	recoverMetadata func(context.Context) error
 	verifyLogs      func(ctx context.Context, rate int64, report func(Verified)) error
 }
@@ -88,6 +93,7 @@ func (a *administration) routes() []route {
 		{pattern: "POST /admin/logs/verify", needs: []need{alterCluster}, answer: http.HandlerFunc(a.verify)},
 		{pattern: "POST /admin/topics/{topic}/fork", note: "Read on topic and Create on the new one; for a restore, the latter",
 			answer: http.HandlerFunc(a.serveFork)},
+		{pattern: "POST /admin/links/{link}/{action}", needs: []need{alterCluster}, answer: http.HandlerFunc(a.changeLink)},
 	}
 	for _, r := range []struct {
 		pattern string
@@ -106,6 +112,8 @@ func (a *administration) routes() []route {
 		{"GET /admin/transactions/{id}/why", need{rights.DescribeTransaction, "id"}, "to see its topics, on them, too",
 			a.explainTransaction},
 		{"POST /admin/transactions/{id}/abort", need{rights.Transact, "id"}, "", a.abortTransaction},
+		{"GET /admin/links", alterCluster, "", a.listLinks},
+		{"GET /admin/links/{link}", alterCluster, "", a.describeLink},
 		{"GET /admin/acls/refused", describeCluster, "", a.refused},
 	} {
 		one := route{pattern: r.pattern, note: r.note, answer: a.started(r.answer)}
@@ -216,7 +224,7 @@ func failure(err error) Failure {
 func statusOf(err error) int {
 	switch {
 	case errors.Is(err, kerr.BrokerIDNotRegistered), errors.Is(err, kerr.UnknownTopicOrPartition),
-		errors.Is(err, kerr.TransactionalIDNotFound):
+		errors.Is(err, kerr.TransactionalIDNotFound), errors.Is(err, kerr.ResourceNotFound):
 		return http.StatusNotFound
 	case errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotController), errors.Is(err, kerr.ThrottlingQuotaExceeded),
 		errors.Is(err, kerr.LeaderNotAvailable), errors.Is(err, kerr.CoordinatorNotAvailable),

@@ -28,6 +28,7 @@
 //	POST /admin/metadata/recover-unsafe                      Alter on cluster
 //	POST /admin/logs/verify                                  Alter on cluster
 //	POST /admin/topics/{topic}/fork                          Read on topic and Create on the new one; for a restore, the latter
+//	POST /admin/links/{link}/{action}                        Alter on cluster
 //	GET /admin/nodes                                         Describe on cluster
 //	POST /admin/nodes/{id}/drain                             Alter on cluster
 //	POST /admin/nodes/{id}/undrain                           Alter on cluster
@@ -38,5 +39,7 @@
 //	GET /admin/groups/{group}/why                            Describe on group (and on its topics)
 //	GET /admin/transactions/{id}/why                         Describe on transactional id (to see its topics, on them, too)
 //	POST /admin/transactions/{id}/abort                      Write on transactional id
+//	GET /admin/links                                         Alter on cluster
+//	GET /admin/links/{link}                                  Alter on cluster
 //	GET /admin/acls/refused                                  Describe on cluster
 package http

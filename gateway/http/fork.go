@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"net/http"
 	"strings"
 
@@ -49,21 +50,20 @@ type ForkedPartition struct {
 // maxForkBody limits the body of a request. It has room for the offsets of 10,000 partitions.
 const maxForkBody = 1 << 20
 
-// forkExpansion bounds the bytes that are allocated to decode a byte of the body.
-const forkExpansion = 32
+// bodyExpansion bounds the bytes that are allocated to decode a byte of a body, and objectExpansion is added for each object.
+const bodyExpansion, objectExpansion = 32, 512
 
-// readFork decodes the body of a request. It reserves what the bytes expand to after they have arrived, so that a slow client holds
+// readStrictly decodes the body of a request. It reserves what the bytes expand to after they have arrived, so that a slow client holds
 // little.
-func readFork(w http.ResponseWriter, q *http.Request) (f Fork, err error) {
-	body, err := guard.ReadBody(w, q, maxForkBody, func(n int) error { return guard.Reserve(q.Context(), n) })
+func readStrictly(w http.ResponseWriter, q *http.Request, limit int, into any) error {
+	body, err := guard.ReadBody(w, q, limit, func(n int) error { return guard.Reserve(q.Context(), n) })
 	if err != nil {
-		return f, err
+		return err
 	}
-	if err := guard.Reserve(q.Context(), forkExpansion*len(body)); err != nil {
-		return f, err
+	if err := guard.Reserve(q.Context(), bodyExpansion*len(body)+objectExpansion*bytes.Count(body, []byte("{"))); err != nil {
+		return err
 	}
-	err = input.DecodeStrictly(body, &f) // any member may have been meant to restrict the copy
-	return f, err
+	return input.DecodeStrictly(body, into) // any member may have been meant to restrict the request
 }
 
 func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {
@@ -75,8 +75,8 @@ func (a *administration) fork(w http.ResponseWriter, q *http.Request) (any, erro
 	if a.access.isStranger(q) {
 		return nil, &missingRight{"READ on TOPIC " + source + " and CREATE on the new one", kerr.TopicAuthorizationFailed}
 	}
-	f, err := readFork(w, q)
-	if err != nil {
+	var f Fork
+	if err := readStrictly(w, q, maxForkBody, &f); err != nil {
 		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON of at most %d bytes: %v",
 			source, maxForkBody, err)
 	}

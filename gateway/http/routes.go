@@ -167,7 +167,8 @@ func routes(o Options, gate *access) []route {
 		all = append(all, route{pattern: "/debug/pprof/", needs: []need{alterCluster}, profiles: true, answer: profiles()})
 	}
 	if o.Admin != nil {
-		a := &administration{access: gate, client: o.Admin, broker: o.Broker, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs}
+		a := &administration{access: gate, client: o.Admin, broker: o.Broker, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs,
+			links: o.linkManager}
 		all = append(all, a.routes()...)
 	}
 	return all

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console"
+	"github.com/troupe/troupe/gateway/http/linkapi"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
@@ -55,6 +56,8 @@ type Options struct {
 	AnonymousRecovery bool
 	// VerifyLogs reads and checks the logs of this node, with at most rate bytes per second, and reports each.
 	VerifyLogs func(ctx context.Context, rate int64, report func(Verified)) error
+	// Links returns the manager of the links from other clusters, or nil while the node is starting.
+	Links func() linkapi.Manager
 	// Schemas is the state of the schema registry. Nil disables it.
 	Schemas *registry.Store
 	// SchemaLimits, SchemaServer and Quotas are those of registry.Options.

@@ -135,8 +135,8 @@ func TestForkBodiesExpandWithinTheirReservation(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		err := json.NewDecoder(strings.NewReader(body)).Decode(new(Fork))
 		runtime.ReadMemStats(&after)
-		if got := int(after.TotalAlloc-before.TotalAlloc) / len(body); got >= forkExpansion || err != nil {
-			t.Errorf("%.12s: got a factor of %d, %v, want less than %d", body, got, err, forkExpansion)
+		if got := int(after.TotalAlloc-before.TotalAlloc) / len(body); got >= bodyExpansion || err != nil {
+			t.Errorf("%.12s: got a factor of %d, %v, want less than %d", body, got, err, bodyExpansion)
 		}
 	}
 }

@@ -215,9 +215,13 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	}
 }
 
-// validateStored adds the batches of a backup that is being restored, or of a topic that is being imported.
+// validateStored adds the batches of a backup that is being restored, or of a topic that is being imported or linked.
 func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg.Partition, config *msg.TopicConfig,
 	requested *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
+	if config.Linked && !p.call.Client().IsLink() {
+		p.setError(out, validate.RefuseLinked())
+		return
+	}
 	records := requested.Records
 	var at *int64
 	if config.Imported {
@@ -233,7 +237,7 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 		return
 	}
 	p.appends = append(p.appends, producedBatch{partition: partition, target: target, out: out})
-	p.appends[len(p.appends)-1].Append = msg.Append{Batches: batches, Acks: p.acks, LeaderEpoch: -1, Expected: at, Sink: p,
+	p.appends[len(p.appends)-1].Append = msg.Append{Batches: batches, Acks: p.acks, LeaderEpoch: -1, Expected: at, Stored: true, Sink: p,
 		Slot: len(p.appends) - 1}
 }
 

@@ -77,7 +77,7 @@ type account struct {
 // client ids. A quota of a default is one for each user or client id, not one for all of them.
 func (l *limits) find(kind Kind, c *auth.Client) (rate float64, of account, ok bool) {
 	rates := l.rates[kind]
-	if len(rates) == 0 {
+	if len(rates) == 0 || c.IsLink() {
 		return 0, of, false
 	}
 	user, client := "="+c.Principal.Name, "="+c.ID

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -22,6 +23,9 @@ func Position(p []byte) (at *int64, rest []byte, bad *Refusal) {
 func importing() *Refusal {
 	return Refuse(kerr.InvalidRecord, "the topic is being copied from another cluster, and takes no other records until that is finished")
 }
+
+// RefuseLinked rejects the records of a client for a linked topic.
+func RefuseLinked() *Refusal { return Refuse(kerr.InvalidRecord, msg.ReadOnlyLink) }
 
 // Stored checks the batches of a backup that is being restored. They are stored as they are, one after the other, in one
 // frame, which counts its offsets in 32 bits. They may exceed max.message.bytes, as their source may have had another limit.

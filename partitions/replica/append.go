@@ -256,6 +256,9 @@ func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch
 	if err := c.checkServes(a.LeaderEpoch, "appending", now); err != nil {
 		return nil, err
 	}
+	if err := c.checkWriter(a); err != nil {
+		return nil, err
+	}
 	if a.Expected != nil && *a.Expected != c.next {
 		return nil, msg.Errorf(kerr.OffsetOutOfRange,
 			"appending to partition %s of %s at offset %d: the next offset is %d; nothing was appended, read the log up to there first",
@@ -297,6 +300,22 @@ func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch
 	}
 	return nil, nil
 }
+
+// checkWriter repeats what the gateway has checked, in the order of the log: a topic may be linked or opened while a request is on its
+// way. Markers don't come this way, so transactions can end in a linked topic.
+func (c *Core) checkWriter(a *msg.Append) error {
+	switch {
+	case c.TopicConfig.Linked && !a.Stored:
+		return msg.Errorf(kerr.InvalidRecord, "appending to partition %s of %s: %s; nothing was appended", c.ID, c.Topic, msg.ReadOnlyLink)
+	case a.Stored && !c.TopicConfig.StoredBatches:
+		return msg.Errorf(kerr.InvalidRecord,
+			"appending copied records to partition %s of %s: it takes producers now; nothing was appended", c.ID, c.Topic)
+	}
+	return nil
+}
+
+// Sealed reports whether this leader rejects producers, and has committed all that it has accepted.
+func (c *Core) Sealed() bool { return c.TopicConfig.Linked && c.next == c.highWater }
 
 // checkServes returns nil if this replica leads, and no other one can lead by now. epoch is its leader epoch or -1, doing
 // names the operation in errors.

@@ -71,6 +71,9 @@ var httpBodies = map[string]bodies{
 	"POST /admin/nodes/{id}/undrain":                         noBody,
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": noBody,
 	"POST /admin/transactions/{id}/abort":                    noBody,
+	"POST /admin/links/{link}/{action}": {
+		"points": `{"handover":{"topics":[<{},>{}]}}`, "ends": `{"handover":{"topics":[{"ends":[<0,>0]}]}}`, "topics": `{"topics":[<"",>""]}`,
+	},
 	"POST /admin/topics/{topic}/fork": {
 		"ends": `{"topic":"fork","ends":[<0,>0]}`, "configs": `{"topic":"fork","configs":{<"@":"",>"a":""}}`,
 	},

@@ -17,7 +17,7 @@ import (
 func NewTLS(authorities, certificate, key string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authorities != "" {
-		text, err := readPEM(authorities)
+		text, err := ReadPEM(authorities)
 		if err != nil {
 			return nil, err
 		}
@@ -32,11 +32,11 @@ func NewTLS(authorities, certificate, key string) (*tls.Config, error) {
 	if key == "" {
 		key = certificate
 	}
-	own, err := readPEM(certificate)
+	own, err := ReadPEM(certificate)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := readPEM(key)
+	secret, err := ReadPEM(key)
 	if err != nil {
 		return nil, err
 	}
@@ -51,8 +51,8 @@ func NewTLS(authorities, certificate, key string) (*tls.Config, error) {
 // IsPEM reports whether a text is in PEM format, and so is not the name of a file.
 func IsPEM(text string) bool { return strings.Contains(text, "-----BEGIN ") }
 
-// readPEM returns a text in PEM format, which is given itself or as the name of its file.
-func readPEM(text string) ([]byte, error) {
+// ReadPEM returns a text in PEM format, which is given itself or as the name of its file.
+func ReadPEM(text string) ([]byte, error) {
 	all, path := []byte(text), "KEY.pem"
 	if !IsPEM(text) {
 		var err error

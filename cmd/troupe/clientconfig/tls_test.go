@@ -30,7 +30,7 @@ func TestCertificateMayBeInTheProperties(t *testing.T) {
 			t.Errorf("lines that end with %q: got %v, want the CA and a certificate", lineEnd, err)
 		}
 	}
-	_, err = readPEM("-----BEGIN ENCRYPTED PRIVATE KEY----- c2VjcmV0 -----END ENCRYPTED PRIVATE KEY-----")
+	_, err = ReadPEM("-----BEGIN ENCRYPTED PRIVATE KEY----- c2VjcmV0 -----END ENCRYPTED PRIVATE KEY-----")
 	if err == nil || !strings.Contains(err.Error(), "is encrypted") || strings.Contains(err.Error(), "c2VjcmV0") {
 		t.Errorf("an encrypted key: got %v, want an error that says so without the key", err)
 	}

@@ -116,6 +116,15 @@ var topicKeys = []*Key{
 		Effect: noThrottle,
 	},
 	{
+		Name: "link.name", Type: String, Default: is(""), whenSet: true,
+		Doc: "Not in Kafka: the cluster link that copies another cluster's topic into this one. While accept.stored.batches is true, " +
+			"only that link writes to the topic. `troupe link` sets and removes it.",
+	},
+	{
+		Name: "link.path", Type: List, Default: is(""), allowed: anyElements, whenSet: true,
+		Doc: "Not in Kafka: the ids of the clusters through which links have copied the topic. No link copies it back to one of them.",
+	},
+	{
 		Name: "local.retention.bytes", Type: Long, Default: is("-2"), allowed: atLeast(-2),
 		Synonym: "log.local.retention.bytes",
 		Doc: "How many bytes of a tiered partition stay on the node's own disk once they are copied away. -2 means as many as " +

@@ -57,6 +57,7 @@ func Topic(l Layers) msg.TopicConfig {
 		c.RetentionTime, c.RetentionBytes, c.LogAppendTime = -1, -1, false
 		c.MaxProducerIDs = 0
 		c.Imported = r.read("import.source").text != ""
+		c.Linked = r.read(msg.LinkNameConfig).text != ""
 	}
 	return c
 }

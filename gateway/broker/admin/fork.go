@@ -24,6 +24,9 @@ type ForkTopic struct {
 	// Ends has the offset after the last record of each partition, or -1 for the high watermark. Nil means -1 for all. A
 	// partition ends earlier if the new topic would otherwise get part of a transaction.
 	Ends []int64
+	// BetweenTransactions ends each partition at the last offset at which none of its transactions is open, whatever the others have. The
+	// fork gets no markers of its own then, so it is a prefix of the source.
+	BetweenTransactions bool
 	// Configs replace those of the source with the same names, or all if OnlyConfigs is set.
 	Configs     map[string]string
 	OnlyConfigs bool
@@ -137,8 +140,9 @@ func remainingRacks(image *metadata.Image, list string) string {
 func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *msg.NewTopic {
 	topic := &msg.NewTopic{Name: q.Name, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	configs := maps.Clone(image.Overrides(msg.TopicResource, q.Source))
-	delete(configs, "accept.stored.batches") // the fork of a topic that is being imported is an ordinary topic
-	delete(configs, "import.source")
+	for _, key := range msg.CopyConfigs { // the fork of a topic that is being imported or linked is an ordinary topic
+		delete(configs, key)
+	}
 	if racks, pinned := configs["leader.racks"]; pinned {
 		configs["leader.racks"] = remainingRacks(image, racks)
 	}

@@ -23,6 +23,10 @@ func (c *Client) choosePoint(ctx context.Context, q *ForkTopic, source *metadata
 	if !transactions || image.Overrides(msg.TopicResource, q.Source)["accept.stored.batches"] == "true" {
 		return at, nil
 	}
+	if q.BetweenTransactions {
+		at.Partitions, err = c.pointsBetweenTransactions(ctx, source, q.Ends)
+		return at, err
+	}
 	topic := &forkSource{ctx: ctx, client: c, topic: source}
 	if q.atPresent() {
 		at, err = point.Now(topic)

@@ -16,6 +16,9 @@ func (c *Client) warnOfCopiedSource(image *metadata.Image, source *metadata.Topi
 	switch {
 	case origin == "backup": // the last step of a restore
 		return nil
+	case config.Linked:
+		return []string{fmt.Sprintf("%s is the copy of a cluster link, so the fork may have part of a transaction, and may lack keys if "+
+			"the original is compacted", source.Name)}
 	case origin != "" && config.StoredBatches:
 		return []string{fmt.Sprintf("the import of %s is not finished, so the fork may have part of a transaction, and may lack keys if "+
 			"the original is compacted; fork it after `troupe import --finish`", source.Name)}

@@ -1,0 +1,182 @@
+package msg
+
+import "time"
+
+// The topic configs of copies. A topic is linked while it has LinkNameConfig and StoredBatchesConfig is true.
+const (
+	StoredBatchesConfig = "accept.stored.batches"
+	ImportSourceConfig  = "import.source"
+	LinkNameConfig      = "link.name"
+	LinkPathConfig      = "link.path"
+)
+
+// CopyConfigs are the configs that make a topic the copy of one in another cluster. A fork, backup or copy of it must not have them.
+var CopyConfigs = []string{ImportSourceConfig, StoredBatchesConfig, LinkNameConfig, LinkPathConfig}
+
+// ReadOnlyLink is the reason for which a linked topic rejects producers.
+const ReadOnlyLink = "the topic is the read-only copy of a cluster link: produce to the cluster that `troupe link list` shows as its source"
+
+// LinkOf returns the name of the link that copies into a topic with these overrides, or "".
+func LinkOf(overrides map[string]string) string {
+	if overrides[StoredBatchesConfig] != "true" {
+		return ""
+	}
+	return overrides[LinkNameConfig]
+}
+
+// ClusterLink copies topics from another cluster into this one (cmd/link). It is part of the metadata.
+type ClusterLink struct {
+	Name string `json:"name"`
+	// Version counts the changes, from 1.
+	Version       int64           `json:"version"`
+	SourceCluster string          `json:"source_cluster"`
+	Settings      LinkSettings    `json:"settings"`
+	Credentials   LinkCredentials `json:"credentials,omitzero"`
+	Paused        bool            `json:"paused,omitempty"`
+	// FailedOver is set once the whole link has failed over. It copies nothing then.
+	FailedOver bool `json:"failed_over,omitempty"`
+	// Topics are those that the link does not copy now, by their name here.
+	Topics map[string]LinkTopic `json:"topics,omitempty"`
+	// Forks are the topics in which failbacks have kept records.
+	Forks []LinkFork `json:"forks,omitempty"`
+}
+
+// LinkSettings say what a link copies, and from where. They hold no secret.
+type LinkSettings struct {
+	// Bootstrap lists Kafka listeners of the source, HOST:PORT,….
+	Bootstrap string `json:"bootstrap"`
+	// Topics, Excluded and ExcludedGroups are patterns of path.Match. No Topics stands for all.
+	Topics         []string `json:"topics,omitempty"`
+	Excluded       []string `json:"excluded,omitempty"`
+	ExcludedGroups []string `json:"excluded_groups,omitempty"`
+	// Skip has some of groups, acls and quotas.
+	Skip []string `json:"skip,omitempty"`
+	// Prefix precedes the names of the copies.
+	Prefix string `json:"prefix,omitempty"`
+	// ReplicationFactor is that of the copies, 0 for the cluster's default.
+	ReplicationFactor int16 `json:"replication_factor,omitempty"`
+	// BytesPerSecond limits the bandwidth of the whole link, 0 is no limit.
+	BytesPerSecond int64 `json:"bytes_per_second,omitempty"`
+}
+
+// LinkCredentials say how a link connects to its source. They must never be shown.
+type LinkCredentials struct {
+	TLS bool `json:"tls,omitempty"`
+	// AnyName accepts certificates for other host names.
+	AnyName bool `json:"any_name,omitempty"`
+	// Authorities, Certificate and Key are texts in PEM format.
+	Authorities string `json:"authorities,omitempty"`
+	Certificate string `json:"certificate,omitempty"`
+	Key         string `json:"key,omitempty"`
+	// User and Password are those of a delegation token if Delegated is set.
+	Mechanism string `json:"mechanism,omitempty"`
+	User      string `json:"user,omitempty"`
+	Password  string `json:"password,omitempty"`
+	Delegated bool   `json:"delegated,omitempty"`
+}
+
+// LinkTopicState says why a link does not copy a topic.
+type LinkTopicState string
+
+const (
+	// TopicFailedOver is the state of a copy that takes producers.
+	TopicFailedOver LinkTopicState = "failed-over"
+	// TopicClosed is the state of an original that is about to follow its former copy. Nobody writes to it.
+	TopicClosed LinkTopicState = "closed"
+	// TopicRewinding is the state of a closed topic while it loses the records that its former copy lacks.
+	TopicRewinding LinkTopicState = "rewinding"
+)
+
+// LinkTopic is a topic that a link does not copy now.
+type LinkTopic struct {
+	State LinkTopicState `json:"state"`
+	// ID is that of the topic here when it entered the state.
+	ID TopicID `json:"id"`
+	// Shared has for each partition an offset before which both clusters have the same records. It is nil if none is known.
+	Shared []int64 `json:"shared,omitempty"`
+	// Configs are the overrides that a closed topic had before.
+	Configs map[string]string `json:"configs,omitempty"`
+	// Origin is the ImportSourceConfig that a rewinding topic gets, and Fork the topic that keeps its records.
+	Origin string `json:"origin,omitempty"`
+	Fork   string `json:"fork,omitempty"`
+}
+
+// LinkFork is a topic with the records that another one had before a failback.
+type LinkFork struct {
+	Topic string `json:"topic"`
+	Fork  string `json:"fork"`
+	// From has for each partition the offset from which the records may be missing in the other cluster. It is nil if all may be.
+	From []int64 `json:"from,omitempty"`
+}
+
+// AlterLink creates, changes or deletes a link, together with the configs of topics. It fails with INVALID_UPDATE_VERSION unless
+// Link.Version is the present version of the link, or 0 for a new one.
+type AlterLink struct {
+	Completion
+	Link   ClusterLink     `json:"link"`
+	Delete bool            `json:"delete,omitempty"`
+	Topics []LinkedConfigs `json:"topics,omitempty"`
+}
+
+// LinkedConfigs replace the CopyConfigs of a topic.
+type LinkedConfigs struct {
+	ID      TopicID           `json:"id"`
+	Configs map[string]string `json:"configs,omitempty"`
+}
+
+// LinksName is the name of the actor that reports on the links of its node. Each node has one.
+const LinksName = "cluster-links"
+
+// AskLink asks a node about its part of a link.
+type AskLink struct {
+	Completion
+	Name string `json:"name"`
+	// Brief leaves out the partitions.
+	Brief bool `json:"brief,omitempty"`
+	// Ends, if it is set, has the node copy the offsets of groups now. It holds the final ends of the partitions, by topic.
+	Ends map[string][]int64 `json:"ends,omitempty"`
+
+	Report LinkReport `json:"-"`
+}
+
+// LinkReport is what a node knows of a link. Topics have their names in the source.
+type LinkReport struct {
+	// Version is that of the link in the node's metadata, 0 if it has none.
+	Version int64 `json:"version"`
+	// Coordinates is set by the node that copies all but records. Only that one reports Failures, Skipped and Returned.
+	Coordinates bool              `json:"coordinates,omitempty"`
+	Partitions  []CopyProgress    `json:"partitions,omitempty"`
+	Problems    []string          `json:"problems,omitempty"`
+	Failures    map[string]string `json:"failures,omitempty"`
+	// Skipped are the topics that the source has copied from this cluster.
+	Skipped  []string                 `json:"skipped,omitempty"`
+	Returned map[string]ReturnedTopic `json:"returned,omitempty"`
+}
+
+// CopyProgress is how far a node has copied a partition.
+type CopyProgress struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Next is the end of the copy. Start and End are the log start and the high watermark of the source, as last heard.
+	Next  int64 `json:"next"`
+	Start int64 `json:"start,omitempty"`
+	End   int64 `json:"end"`
+	// Open is set if the copy waits for an open transaction.
+	Open bool `json:"open,omitempty"`
+	// Verified is set once the end of the copy was compared with the source, and Checked while no comparison is due.
+	Verified bool `json:"verified,omitempty"`
+	Checked  bool `json:"checked,omitempty"`
+	// Behind is the age of the last moment of which the copy has all records, or -1 if that is unknown.
+	Behind  time.Duration `json:"behind"`
+	Failure string        `json:"failure,omitempty"`
+	// Stale is set if the node no longer copies the partition.
+	Stale bool `json:"stale,omitempty"`
+}
+
+// ReturnedTopic describes the original of a topic that has failed over.
+type ReturnedTopic struct {
+	// Ahead counts its offsets beyond those that both clusters share.
+	Ahead int64 `json:"ahead"`
+	// Written is set if it has got records since it was first seen after the failover.
+	Written bool `json:"written,omitempty"`
+}

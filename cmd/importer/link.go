@@ -1,0 +1,185 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"golang.org/x/time/rate"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// Link makes an Importer one node's part of a cluster link. It copies the partitions that this node leads. One node coordinates: it also
+// creates topics, follows their configs, and copies offsets, ACLs and quotas. For a moment there may be two, which does no harm.
+type Link struct {
+	Name string
+	// Prefix precedes the names of the copies.
+	Prefix string
+	// SourceCluster is the id that the source must have, or "" for any.
+	SourceCluster string
+	Node          int32
+	Coordinates   func() bool
+	// Progress returns that of all nodes.
+	Progress func() []msg.CopyProgress
+	// Copies returns the topics that the link has copies of, by their names in the source.
+	Copies func() []string
+}
+
+// returning is the state of a topic that the source has copied from this cluster. Copying it would close a cycle.
+const returning State = "returning"
+
+// here returns the name of a topic's copy.
+func (i *Importer) here(topic string) string {
+	if i.Link == nil {
+		return topic
+	}
+	return i.Link.Prefix + topic
+}
+
+func (i *Importer) coordinates() bool { return i.Link == nil || i.Link.Coordinates() }
+
+// SourceCluster returns the id of the source.
+func (i *Importer) SourceCluster() string { return i.sourceCluster }
+
+// planLink completes a plan for a link.
+func (i *Importer) planLink(p *plan, from, to *clusterView) {
+	if from.own(p.name, storedConfig) == "true" {
+		origin, _, _ := strings.Cut(from.own(p.name, sourceConfig), "/")
+		p.path = slices.DeleteFunc(strings.Split(from.own(p.name, msg.LinkPathConfig), ","), func(id string) bool { return id == "" })
+		if p.state != Importing && (origin == i.targetCluster || slices.Contains(p.path, i.targetCluster)) {
+			p.state = returning
+		}
+	}
+	p.path = append(p.path, i.sourceCluster)
+	p.owner = to.own(i.here(p.name), msg.LinkNameConfig)
+	switch {
+	case p.state == Unrelated && strings.HasPrefix(to.own(i.here(p.name), sourceConfig), i.sourceCluster+"/"):
+		p.conflict = errors.New("the topic was deleted and created again in the source; fork the copy if you need its records, and " +
+			"delete it: the new topic is copied then")
+	case p.state == Unrelated || p.state == Finished:
+		p.conflict = fmt.Errorf("topic %s exists here, and is no read-only copy of that of the source; exclude it, delete it here, or "+
+			"give the link a prefix", i.here(p.name))
+	}
+}
+
+// followConfigs gives a copy the configs of its original, and makes it the link's if an import or a deleted link has left it.
+func (i *Importer) followConfigs(ctx context.Context, p *plan) error {
+	var changes []kadm.AlterConfig
+	for _, d := range p.differ {
+		changes = append(changes, kadm.AlterConfig{Name: d.Config, Value: &d.Source})
+	}
+	if p.owner != i.Link.Name {
+		changes = append(changes, kadm.AlterConfig{Name: msg.LinkNameConfig, Value: &i.Link.Name},
+			kadm.AlterConfig{Name: msg.LinkPathConfig, Value: new(strings.Join(p.path, ","))})
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	altered, err := i.target.AlterTopicConfigs(ctx, changes, i.here(p.name))
+	for _, a := range altered {
+		err = errors.Join(err, why(a.Err, a.ErrMessage))
+	}
+	if err != nil {
+		return fmt.Errorf("changing its configs: %w", err)
+	}
+	return nil
+}
+
+// verdicts are what a refresh has found out about the topics of a link.
+type verdicts struct {
+	failures map[string]string
+	skipped  []string
+}
+
+// judgeTopics records which topics the link can't copy. Their copies stay as they are.
+func (i *Importer) judgeTopics(ctx context.Context, plans []plan) (failed error) {
+	v, listed := verdicts{failures: map[string]string{}}, map[string]bool{}
+	for _, p := range plans {
+		listed[p.name] = true
+		if err := p.obstacle(); err != nil {
+			v.failures[p.name] = err.Error()
+		} else if p.state == returning {
+			v.skipped = append(v.skipped, p.name)
+		}
+	}
+	for _, t := range i.copied() {
+		if !listed[t.name] {
+			i.forget(t.name)
+		}
+	}
+	for _, name := range i.Link.Copies() {
+		if listed[name] || !i.coordinates() {
+			continue
+		}
+		if !i.Selected(name) {
+			v.failures[name] = "the link no longer selects the topic; delete the copy, or open it with `troupe link failover --topic`"
+		} else if absent, err := i.sourceLacks(ctx, name); absent {
+			v.failures[name] = "the topic was deleted in the source; delete the copy, or open it with `troupe link failover --topic`"
+		} else if err != nil {
+			v.failures[name], failed = err.Error(), errors.Join(failed, err)
+		}
+	}
+	i.verdicts.Store(&v)
+	return failed
+}
+
+// shareRate divides the link's bandwidth evenly among the nodes that lead its partitions.
+func (i *Importer) shareRate(topics []topic) {
+	if i.limit == nil || i.Link == nil {
+		return
+	}
+	leaders := map[int32]bool{i.Link.Node: true}
+	for _, t := range topics {
+		for _, at := range t.places.Load().to.Partitions {
+			leaders[at.Leader] = true
+		}
+	}
+	i.limit.SetLimit(rate.Limit(i.BytesPerSecond) / rate.Limit(len(leaders)))
+}
+
+// Report returns what this node knows of a link.
+func (i *Importer) Report() msg.LinkReport {
+	r := msg.LinkReport{Partitions: i.progress(), Problems: i.lastingProblems()}
+	if v := i.verdicts.Load(); v != nil && i.coordinates() {
+		r.Failures, r.Skipped = maps.Clone(v.failures), v.skipped
+	}
+	if waiting := i.pending.Load(); waiting != nil && time.Since(waiting.taken) >= problemAge {
+		if at := waiting.waitsFor.Load(); at != nil {
+			r.Problems = append(r.Problems, fmt.Sprintf("the offsets of groups are copied when %s has caught up", *at))
+		}
+	}
+	return r
+}
+
+// Planned is a topic that a link selects.
+type Planned struct {
+	Topic      string
+	Partitions int
+	// Returning is set if the source has copied it from this cluster, and Owner is the link that has copied it here.
+	Returning bool
+	Owner     string
+	// Unreadable is why the source does not describe it, and Obstacle why it can't be copied, for any reason.
+	Unreadable, Obstacle error
+}
+
+// Plan returns what a link would copy, and notes on what it may miss. It changes nothing.
+func (i *Importer) Plan(ctx context.Context) (all []Planned, notes []string, err error) {
+	plans, err := i.plans(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, p := range plans {
+		all = append(all, Planned{Topic: p.name, Partitions: len(p.from.Partitions), Returning: p.state == returning, Owner: p.owner,
+			Unreadable: p.err, Obstacle: p.obstacle()})
+		for _, lost := range p.lost {
+			notes = append(notes, fmt.Sprintf("the config %s of %s", lost, p.name))
+		}
+	}
+	return all, append(notes, i.unlisted(ctx)...), nil
+}

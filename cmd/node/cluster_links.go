@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/cmd/link"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+// startClusterLinks starts this node's part of the links from other clusters.
+func (n *Node) startClusterLinks(context.Context) error {
+	inside := n.gateways.inside.Load()
+	links := link.Start(link.Options{Node: n.o.ID, Admin: n.adminClient(), Log: n.log,
+		Connect: func() (*kgo.Client, error) { return inside.Client(auth.NewLinkClient()) }})
+	n.gateways.clusterLinks.Store(links)
+	links.Changed() // an image may have come in between
+	_, err := n.actors.system.Spawn(links.Actor())
+	return err
+}
+
+// linkManager returns nil while the node is starting.
+func (n *Node) linkManager() linkapi.Manager {
+	if links := n.gateways.clusterLinks.Load(); links != nil {
+		return links
+	}
+	return nil
+}
+
+var clusterLinkMetrics = metrics[link.Stats]{
+	{newDesc("cluster_link", "paused", "1 while the link from another cluster is paused.", "link"), gauge,
+		func(s *link.Stats) float64 { return boolValue(s.Paused) }},
+	{newDesc("cluster_link", "problems", "Problems that keep this node's part of the link from advancing. `troupe link status` names them.",
+		"link"), gauge, func(s *link.Stats) float64 { return float64(s.Problems) }},
+}
+
+var linkedTopicMetrics = metrics[link.TopicStats]{
+	{newDesc("cluster_link", "lag_records", "Offsets that the source had when it was last heard, and that the partitions led here lack.",
+		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return float64(s.LagRecords) }},
+	{newDesc("cluster_link", "lag_seconds", "Age of the last moment of which the partitions led here have all records of the source.",
+		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return s.LagSeconds }},
+	{newDesc("cluster_link", "failed", "1 if the link can't copy the topic until an operator acts.", "link", "topic"), gauge,
+		func(s *link.TopicStats) float64 { return boolValue(s.Failed) }},
+	{newDesc("cluster_link", "source_written", "1 if the topic has failed over, and its original has grown since the source returned.",
+		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return boolValue(s.SourceWritten) }},
+}
+
+// clusterLinkCollector collects the metrics of each link and of its topics.
+type clusterLinkCollector struct{ n *Node }
+
+// Describe implements prometheus.Collector.
+func (clusterLinkCollector) Describe(to chan<- *prometheus.Desc) {
+	clusterLinkMetrics.describe(to)
+	linkedTopicMetrics.describe(to)
+}
+
+// Collect implements prometheus.Collector.
+func (c clusterLinkCollector) Collect(to chan<- prometheus.Metric) {
+	links := c.n.gateways.clusterLinks.Load()
+	if links == nil {
+		return
+	}
+	for _, s := range links.Stats() {
+		clusterLinkMetrics.collect(to, &s, s.Name)
+		for name, topic := range s.Topics {
+			linkedTopicMetrics.collect(to, topic, s.Name, name)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+func (s shell) link() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "link",
+		Short: "Copy topics from another cluster with their offsets, and fail over to the copies",
+		Long: "A link copies topics from another Troupe or Kafka cluster, its source, into this one. It belongs to this cluster, and\n" +
+			"runs inside its nodes. All commands go to this cluster, are safe to repeat, and need Alter on the cluster.",
+		Args: holdsCommands,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(s.linkCreate(), s.linkList(), s.linkStatus(), s.linkFailover(), s.linkSwitchover(), s.linkFailback(),
+		s.linkAction(linkapi.Pause, "Stop copying until the link is resumed", "The copies stay read-only."),
+		s.linkAction(linkapi.Resume, "Continue copying after a pause",
+			"A compacted topic fails if the source has removed tombstones meanwhile, after delete.retention.ms."),
+		s.linkAction(linkapi.Delete, "Delete a link, and keep its topics",
+			"The copies stay read-only: fail over first to open them. A new link from the same source continues them. Topics that have\n"+
+				"failed over can't fail back afterwards."))
+	return c
+}
+
+// linking holds the flags that the commands of links share.
+type linking struct {
+	operator
+	dryRun bool
+}
+
+func (s shell) linkFlags(c *cobra.Command, l *linking) {
+	s.operatorFlags(c, &l.operator)
+	c.Flags().BoolVar(&l.dryRun, "dry-run", false, "only show what would change; change nothing")
+}
+
+func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Command {
+	var l linking
+	c := &cobra.Command{Use: string(action) + " LINK", Short: short, Long: short + ".\n" + long, Args: arguments(cobra.ExactArgs(1))}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		outcome, err := l.changeLink(c.Context(), args[0], action, linkapi.Change{DryRun: l.dryRun})
+		if err != nil {
+			return err
+		}
+		return l.printOutcome(c.OutOrStdout(), outcome)
+	}
+	s.linkFlags(c, &l)
+	return c
+}
+
+func linkPath(name string) string { return "/admin/links/" + url.PathEscape(name) }
+
+// changeLink sends one request.
+func (o *operator) changeLink(ctx context.Context, name string, action linkapi.Action, change linkapi.Change) (*linkapi.Outcome, error) {
+	if err := o.checkSecrecy(ctx, &change); err != nil {
+		return nil, err
+	}
+	body, err := json.Marshal(change)
+	if err != nil {
+		return nil, fmt.Errorf("encoding the request for link %s: %w", name, err)
+	}
+	outcome := &linkapi.Outcome{}
+	return outcome, o.askWith(ctx, http.MethodPost, linkPath(name)+"/"+string(action), bytes.NewReader(body), outcome)
+}
+
+// checkSecrecy keeps a link's password or key from reaching another machine without encryption.
+func (o *operator) checkSecrecy(ctx context.Context, change *linkapi.Change) error {
+	if change.Credentials.Password == "" && change.Credentials.Certificate == "" {
+		return nil
+	}
+	if err := o.chooseListener(ctx); err != nil {
+		return err
+	}
+	who, err := o.access()
+	if err != nil {
+		return err
+	}
+	if to, err := url.Parse(who.url(o.http)); err == nil && to.Scheme != "https" && !isLoopbackHost(to.Hostname()) {
+		return fmt.Errorf("%s would receive the link's credentials without encryption; use TLS, or run the command on that machine",
+			to.Host)
+	}
+	return nil
+}
+
+// finishLink repeats a request while it is pending, and shows what it waits for.
+func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, action linkapi.Action,
+	change linkapi.Change) (*linkapi.Outcome, error) {
+	var changes []string
+	for shown := ""; ; {
+		outcome, err := o.changeLink(ctx, name, action, change)
+		if err != nil && ctx.Err() != nil && shown != "" {
+			return nil, fmt.Errorf("%w: %s", context.Cause(ctx), shown)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if changes = append(changes, outcome.Changes...); outcome.Pending == "" {
+			outcome.Changes = append([]string{}, changes...)
+			return outcome, nil
+		}
+		if outcome.Pending != shown {
+			fmt.Fprintln(says, "waiting:", printable(outcome.Pending, ""))
+		}
+		shown = outcome.Pending
+		sleep(ctx, linkRetry)
+	}
+}
+
+func (l *linking) printOutcome(out io.Writer, outcome *linkapi.Outcome) error {
+	if l.asJSON {
+		return printJSON(out, outcome)
+	}
+	if len(outcome.Changes) == 0 {
+		_, err := fmt.Fprintln(out, "nothing to change")
+		return err
+	}
+	verb := "done:"
+	if l.dryRun {
+		verb = "would"
+	}
+	for _, change := range outcome.Changes {
+		if _, err := fmt.Fprintln(out, verb, printable(change, "")); err != nil {
+			return err
+		}
+	}
+	return nil
+}

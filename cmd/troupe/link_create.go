@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/cmd/troupe/clientconfig"
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+// linkCreation holds the flags of link create.
+type linkCreation struct {
+	linking
+	from, fromConfig string
+	filter           importer.Filter
+	prefix, maxRate  string
+	replicas         int16
+	replace          bool
+}
+
+func (s shell) linkCreate() *cobra.Command {
+	var l linkCreation
+	c := &cobra.Command{
+		Use:   "create LINK --from HOST:PORT",
+		Short: "Create a link that copies topics from another cluster",
+		Long: "The nodes of this cluster copy the topics with their offsets, and follow new records, topics, partitions, configs, group\n" +
+			"offsets, ACLs and quotas. The copies are read-only until a switchover or a failover. The nodes must reach the source, and\n" +
+			"keep the credentials of --from-config in the cluster's metadata.",
+		Example: "  troupe link create east --from east:9092 --dry-run\n" +
+			"  troupe link create east --from east:9092 --from-config east.properties --exclude '*-test' --max-rate 50MiB\n" +
+			"  troupe link create east --from east:9092 --topic 'orders*' --prefix east.",
+		Args: arguments(cobra.ExactArgs(1)),
+	}
+	c.RunE = func(c *cobra.Command, args []string) error { return l.run(c.Context(), c.OutOrStdout(), args[0]) }
+	s.linkFlags(c, &l.linking)
+	f := c.Flags()
+	f.StringVar(&l.from, "from", "", "Kafka listeners of the source, `HOST:PORT,…`")
+	f.StringVar(&l.fromConfig, "from-config", "", "`FILE` with the properties of a Kafka client, with the credentials for the source")
+	f.StringVar(&l.prefix, "prefix", "", "`TEXT` that precedes the names of the copies; such a link copies no ACLs or quotas, and can't be reversed")
+	f.BoolVar(&l.replace, "replace", false, "replace all settings and the credentials of an existing link")
+	copyFlags(f, &l.filter, &l.replicas, &l.maxRate)
+	return c
+}
+
+func (l *linkCreation) run(ctx context.Context, out io.Writer, name string) error {
+	if err := l.filter.Check(); err != nil {
+		return misuse{err}
+	}
+	rate, err := parseMaxRate(l.maxRate)
+	if err != nil {
+		return err
+	}
+	if l.replicas < 1 && l.replicas != -1 {
+		return misusef("--replication-factor %d: want a positive number, or -1 for the cluster's default", l.replicas)
+	}
+	bootstrap, credentials, err := readLinkCredentials(l.shell.err, l.fromConfig)
+	if err != nil {
+		return err
+	}
+	settings := msg.LinkSettings{Bootstrap: cmp.Or(l.from, bootstrap), Topics: l.filter.Topics, Excluded: l.filter.Excluded,
+		ExcludedGroups: l.filter.ExcludedGroups, Skip: l.filter.Skip, Prefix: l.prefix, ReplicationFactor: max(l.replicas, 0),
+		BytesPerSecond: rate}
+	if settings.Bootstrap == "" {
+		return misusef("--from HOST:PORT is required: a Kafka listener of the cluster to copy")
+	}
+	outcome, err := l.changeLink(ctx, name, linkapi.Create,
+		linkapi.Change{DryRun: l.dryRun, Settings: &settings, Credentials: credentials, Replace: l.replace})
+	if err != nil {
+		return err
+	}
+	if err := l.printOutcome(out, outcome); err != nil || l.asJSON || len(outcome.Changes) == 0 {
+		return err
+	}
+	if len(outcome.Topics) == 0 {
+		_, err := fmt.Fprintln(out, "the source has no topic for the link yet")
+		return err
+	}
+	rows := [][]string{{"TOPIC", "PARTITIONS"}}
+	for _, t := range outcome.Topics {
+		rows = append(rows, []string{t.Topic, fmt.Sprint(t.Partitions)})
+	}
+	return table(out, rows)
+}
+
+// readLinkCredentials reads the properties of a Kafka client, and the files that they name, as the nodes don't have these.
+func readLinkCredentials(warnings io.Writer, file string) (bootstrap string, to msg.LinkCredentials, err error) {
+	if file == "" {
+		return "", to, nil
+	}
+	c, err := clientconfig.Read(file)
+	if err != nil {
+		return "", to, misuse{err}
+	}
+	for _, warning := range c.Warnings {
+		fmt.Fprintf(warnings, "warning: %s: %s\n", file, warning)
+	}
+	if c.TokenFile != "" {
+		return "", to, misusef("%s: a link can't renew an OAUTHBEARER token: give it a password, a delegation token or a certificate", file)
+	}
+	to = msg.LinkCredentials{TLS: c.TLS, AnyName: c.TLS && c.AnyName, Mechanism: c.Mechanism, User: c.User, Password: c.Password,
+		Delegated: c.Delegated}
+	for into, from := range map[*string]string{&to.Authorities: c.Authorities, &to.Certificate: c.Certificate, &to.Key: c.Key} {
+		if from == "" || !c.TLS {
+			continue
+		}
+		text, err := clientconfig.ReadPEM(from)
+		if err != nil {
+			return "", to, misusef("%s: %w", file, err)
+		}
+		*into = string(text)
+	}
+	return c.Bootstrap, to, nil
+}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+// linkFailover holds the flags of link failover.
+type linkFailover struct {
+	linking
+	topics []string
+	yes    bool
+}
+
+func (s shell) linkFailover() *cobra.Command {
+	var l linkFailover
+	c := &cobra.Command{
+		Use:   "failover LINK",
+		Short: "Open the copies to producers without the source, and give up the records that they lack",
+		Long: "For a source that is lost: it is neither asked nor closed. Records that were not copied yet are missing here, and a\n" +
+			"transaction may have arrived in part. The command first shows how far each topic is behind. When the source returns,\n" +
+			"`troupe link failback` recovers the missing records. While the source works, `troupe link switchover` loses nothing.",
+		Example: "  troupe link failover east --dry-run\n  troupe link failover east --topic orders --topic payments --yes",
+		Args:    arguments(cobra.ExactArgs(1)),
+	}
+	c.RunE = func(c *cobra.Command, args []string) error { return l.run(c, args[0]) }
+	s.linkFlags(c, &l.linking)
+	c.Flags().StringArrayVar(&l.topics, "topic", nil, "fail over only the copy with this `NAME`, and keep copying the others; repeat for more")
+	c.Flags().BoolVar(&l.yes, "yes", false, "do not prompt for confirmation")
+	return c
+}
+
+func (l *linkFailover) run(c *cobra.Command, name string) error {
+	ctx, out := c.Context(), c.OutOrStdout()
+	planned, err := l.changeLink(ctx, name, linkapi.Failover, linkapi.Change{DryRun: true, Topics: l.topics})
+	if err != nil {
+		return err
+	}
+	shown := out
+	if l.asJSON {
+		shown = c.ErrOrStderr()
+	}
+	if err := printLinkedTopics(shown, planned.Topics); err != nil {
+		return err
+	}
+	if l.dryRun || len(planned.Changes) == 0 {
+		return l.printOutcome(out, planned)
+	}
+	if !l.yes {
+		const what = "These topics take producers from now on. Records that the source has beyond them stay missing here"
+		if err := confirmByTyping(c, what, "the name of the link", name); err != nil {
+			return err
+		}
+	}
+	outcome, err := l.finishLink(ctx, c.ErrOrStderr(), name, linkapi.Failover, linkapi.Change{Topics: l.topics})
+	if err != nil {
+		return err
+	}
+	outcome.Topics = planned.Topics
+	return l.printOutcome(out, outcome)
+}

@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+func (s shell) linkList() *cobra.Command {
+	var o operator
+	c := &cobra.Command{Use: "list", Short: "List the links that copy into this cluster", Args: arguments(cobra.NoArgs)}
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		links, err := o.listLinks(c.Context())
+		if err != nil {
+			return err
+		}
+		if o.asJSON {
+			return printJSON(c.OutOrStdout(), links)
+		}
+		rows := [][]string{{"LINK", "SOURCE", "STATE", "TOPICS", "LAG", "BEHIND", "PROBLEMS"}}
+		for n := range links {
+			l := &links[n]
+			records, behind := describeLag(totalLag(l))
+			rows = append(rows, []string{l.Name, l.Settings.Bootstrap, string(l.State), fmt.Sprint(len(l.Topics)), records, behind,
+				fmt.Sprint(len(l.Problems))})
+		}
+		return table(c.OutOrStdout(), rows)
+	}
+	s.operatorFlags(c, &o)
+	return c
+}
+
+func (o *operator) listLinks(ctx context.Context) (links []linkapi.Status, err error) {
+	err = o.ask(ctx, http.MethodGet, "/admin/links", &links)
+	return links, err
+}
+
+func (s shell) linkStatus() *cobra.Command {
+	var o operator
+	c := &cobra.Command{
+		Use:   "status LINK",
+		Short: "Show a link's topics, their lag, and what keeps them from being copied",
+		Long: "LAG counts the offsets that the source had when it was last heard, and that the copy lacks. BEHIND is the age of the\n" +
+			"last moment of which the copy has all records, so it grows while the source is unreachable.",
+		Args: arguments(cobra.ExactArgs(1)),
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		var status linkapi.Status
+		if err := o.ask(c.Context(), http.MethodGet, linkPath(args[0]), &status); err != nil {
+			return err
+		}
+		if o.asJSON {
+			return printJSON(c.OutOrStdout(), status)
+		}
+		return printLink(c.OutOrStdout(), &status)
+	}
+	s.operatorFlags(c, &o)
+	return c
+}
+
+// totalLag sums up the topics that follow.
+func totalLag(l *linkapi.Status) *linkapi.TopicStatus {
+	total := &linkapi.TopicStatus{State: linkapi.FailedOver, LagRecords: new(int64), LagSeconds: new(float64)}
+	for _, t := range l.Topics {
+		if t.State != linkapi.Following {
+			continue
+		}
+		if total.State = t.State; t.LagRecords == nil || t.LagSeconds == nil {
+			return &t
+		}
+		*total.LagRecords, *total.LagSeconds = *total.LagRecords+*t.LagRecords, max(*total.LagSeconds, *t.LagSeconds)
+	}
+	return total
+}
+
+func describeLag(t *linkapi.TopicStatus) (records, behind string) {
+	if t.State != linkapi.Following && t.State != linkapi.Failed {
+		return "-", "-"
+	}
+	records, behind = "unknown", "unknown"
+	if t.LagRecords != nil {
+		records = fmt.Sprint(*t.LagRecords)
+	}
+	if t.LagSeconds != nil {
+		behind = time.Duration(*t.LagSeconds * float64(time.Second)).Round(100 * time.Millisecond).String()
+	}
+	return records, behind
+}
+
+func printLink(out io.Writer, l *linkapi.Status) error {
+	fmt.Fprintf(out, "link %s from %s (cluster %s): %s\n", l.Name, printable(l.Settings.Bootstrap, ""), printable(l.SourceCluster, ""),
+		l.State)
+	if err := printLinkedTopics(out, l.Topics); err != nil {
+		return err
+	}
+	if len(l.Skipped) > 0 {
+		fmt.Fprintf(out, "skipped, as the source has copied them from this cluster: %s\n", printable(someOf(l.Skipped), ""))
+	}
+	for _, f := range l.Forks {
+		fmt.Fprintln(out, describeFork(f.Topic, f.Fork, f.From))
+	}
+	for _, problem := range l.Problems {
+		fmt.Fprintln(out, "problem:", printable(problem, "\n"))
+	}
+	return nil
+}
+
+func describeFork(topic, fork string, from []int64) string {
+	if from == nil {
+		return fmt.Sprintf("%s has the records that %s had before the failback; the other cluster may lack any of them", fork, topic)
+	}
+	offsets := make([]string, len(from))
+	for p, offset := range from {
+		offsets[p] = fmt.Sprintf("%d:%d", p, offset)
+	}
+	return fmt.Sprintf("%s has the records of %s that did not reach the other cluster, from PARTITION:OFFSET %s", fork, topic,
+		strings.Join(offsets, " "))
+}
+
+func printLinkedTopics(out io.Writer, topics []linkapi.TopicStatus) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	rows := [][]string{{"TOPIC", "STATE", "PARTITIONS", "LAG", "BEHIND"}}
+	var notes []string
+	for n := range topics {
+		t := &topics[n]
+		records, behind := describeLag(t)
+		rows = append(rows, []string{t.Topic, string(t.State), fmt.Sprint(t.Partitions), records, behind})
+		if note := noteOnLinkedTopic(t); note != "" {
+			notes = append(notes, t.Topic+": "+note)
+		}
+	}
+	if err := table(out, rows); err != nil {
+		return err
+	}
+	for _, note := range notes {
+		fmt.Fprintln(out, printable(note, ""))
+	}
+	return nil
+}
+
+func noteOnLinkedTopic(t *linkapi.TopicStatus) string {
+	switch {
+	case t.Failure != "":
+		return t.Failure
+	case t.Source != nil && t.Source.Written:
+		return fmt.Sprintf("THE SOURCE TAKES WRITES, and has %s more than at the failover; stop its producers, and run "+
+			"`troupe link failback`", counted(t.Source.Ahead, "offset"))
+	case t.Source != nil:
+		return fmt.Sprintf("the source is reachable, and has %s more than at the failover; `troupe link failback` makes it follow",
+			counted(t.Source.Ahead, "offset"))
+	case t.OpenTransaction:
+		return "the copy waits for an open transaction in the source"
+	}
+	return ""
+}

@@ -1,0 +1,94 @@
+package controller
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// maxLinks limits the links of a cluster. Each has connections and buffers on every node.
+const maxLinks = 32
+
+// alterLink decides AlterLink. The sender has decided on the version that it names, so there is little to check.
+func (r *round) alterLink(q *msg.AlterLink) {
+	changes, err := r.linkChanges(q)
+	if err != nil {
+		r.refuse(q, err)
+		return
+	}
+	r.grant(q, changes...)
+}
+
+func (r *round) linkChanges(q *msg.AlterLink) ([]metadata.Record, error) {
+	image, link := r.image(), q.Link
+	var version int64
+	if present, exists := image.Link(link.Name); exists {
+		version = present.Version
+	}
+	switch err := image.CheckLinksLevel(); {
+	case err != nil:
+		return nil, msg.Errorf(kerr.UnsupportedVersion, "%v", err)
+	case link.Name == "":
+		return nil, msg.Errorf(kerr.InvalidRequest, "a link needs a name")
+	case link.Version != version:
+		return nil, msg.Errorf(kerr.InvalidUpdateVersion, "link %s was changed meanwhile; nothing was changed now, try again", link.Name)
+	case version == 0 && len(image.Links()) >= maxLinks:
+		return nil, msg.Errorf(kerr.PolicyViolation, "a cluster has at most %d links: delete one first", maxLinks)
+	}
+	link.Version++
+	changes := []metadata.Record{metadata.LinkSet{ClusterLink: link}}
+	if q.Delete {
+		changes[0] = metadata.LinkDeleted{Name: link.Name}
+	}
+	for _, t := range q.Topics {
+		topic, exists := image.TopicByID(t.ID)
+		if !exists {
+			return nil, msg.Errorf(kerr.UnknownTopicID, "a topic of link %s was deleted meanwhile; nothing was changed, try again",
+				link.Name)
+		}
+		before := image.Overrides(msg.TopicResource, topic.Name)
+		for _, key := range msg.CopyConfigs {
+			old, had := before[key]
+			if value, set := t.Configs[key]; set && (!had || old != value) {
+				changes = append(changes, metadata.SetConfig(msg.TopicResource, topic.Name, key, value))
+			} else if had && !set {
+				changes = append(changes, metadata.RemoveConfig(msg.TopicResource, topic.Name, key))
+			}
+		}
+	}
+	return changes, nil
+}
+
+// keepLinked keeps a topic's link from being changed by AlterConfigs: only a failover or a switchover opens it to producers.
+func (r *round) keepLinked(a *msg.AlteredResource, before, after map[string]string) error {
+	link, exists := r.image().Link(msg.LinkOf(before))
+	if a.Type != msg.TopicResource || !exists {
+		return nil
+	}
+	for _, key := range msg.CopyConfigs {
+		old, had := before[key]
+		value, has := after[key]
+		switch {
+		case had == has && old == value:
+		case a.Replace && !has:
+			after[key] = old
+		default:
+			return msg.Errorf(kerr.PolicyViolation, "%s can't be changed while link %s copies the topic; `troupe link failover %s "+
+				"--topic %s` opens it to producers", key, link.Name, link.Name, a.Name)
+		}
+	}
+	return nil
+}
+
+// checkReserved keeps the name of a topic that a failback has deleted in order to create it again. A producer's request for its
+// metadata would otherwise create an ordinary topic in between.
+func (r *round) checkReserved(t *msg.NewTopic) error {
+	for _, link := range r.image().Links() {
+		owner := t.Configs[msg.LinkNameConfig]
+		if link.Topics[t.Name].State == msg.TopicRewinding && (owner == nil || *owner != link.Name) {
+			return msg.Errorf(kerr.PolicyViolation, "topic %s is being rebuilt by the failback of link %s", t.Name, link.Name)
+		}
+	}
+	return nil
+}

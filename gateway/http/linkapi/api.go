@@ -1,0 +1,150 @@
+package linkapi
+
+import (
+	"context"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// Manager manages the links of this cluster. Its callers authorize.
+type Manager interface {
+	// List returns the status of all links, by name.
+	List(ctx context.Context) []Status
+	// Status fails with RESOURCE_NOT_FOUND if there is no such link.
+	Status(ctx context.Context, name string) (*Status, error)
+	// Change is safe to repeat.
+	Change(ctx context.Context, name string, action Action, c *Change) (*Outcome, error)
+}
+
+// MaxSettingsBytes limits the settings and credentials of a link, which every node keeps in memory.
+const MaxSettingsBytes = 512 << 10
+
+// Action is the last part of the path of POST /admin/links/NAME/ACTION.
+type Action string
+
+// The actions that concern one cluster.
+const (
+	Create   Action = "create"
+	Pause    Action = "pause"
+	Resume   Action = "resume"
+	Failover Action = "failover"
+	Delete   Action = "delete"
+)
+
+// The steps of a switchover and of a failback. Demote, Reopen and Follow go to the link's source, and the others to its target.
+const (
+	// Demote closes topics to producers, and creates the paused link in the other direction. It returns where they end.
+	Demote Action = "demote"
+	// Promote opens the copies once they have reached these ends.
+	Promote Action = "promote"
+	// Abort makes sure that no Promote succeeds which was sent before. It fails if one has.
+	Abort Action = "abort"
+	// Reopen reverts Demote.
+	Reopen Action = "reopen"
+	// Follow has closed topics follow their former copies. Records that these lack move to forks.
+	Follow Action = "follow"
+	// Release ends the link's concern for topics that have failed over, and deletes it if it has no others.
+	Release Action = "release"
+)
+
+// Change is the body of POST /admin/links/NAME/ACTION. A member that the action does not use is an error.
+type Change struct {
+	// DryRun only checks and describes the change.
+	DryRun bool `json:"dry_run,omitempty"`
+	// Settings and Credentials are for Create and Demote.
+	Settings    *msg.LinkSettings   `json:"settings,omitempty"`
+	Credentials msg.LinkCredentials `json:"credentials,omitzero"`
+	// Replace lets Create change an existing link.
+	Replace bool `json:"replace,omitempty"`
+	// Topics limits Failover to these names.
+	Topics []string `json:"topics,omitempty"`
+	// Handover is for the steps of a switchover or a failback.
+	Handover *Handover `json:"handover,omitempty"`
+}
+
+// Handover describes topics whose producers move between the source of a link and its target.
+type Handover struct {
+	// Source and Target are the ids of the clusters, before the link is reversed.
+	Source string `json:"source"`
+	Target string `json:"target"`
+	// Version is the one that the link must have, in the target for Promote and in the source for Reopen.
+	Version int64 `json:"version,omitempty"`
+	// Planned is set for a switchover: the topics must be all that the link selects.
+	Planned bool    `json:"planned,omitempty"`
+	Topics  []Point `json:"topics"`
+}
+
+// Point is a topic of a Handover.
+type Point struct {
+	Topic string `json:"topic"`
+	// ID is that of the copy, and Origin that of the original.
+	ID     msg.TopicID `json:"id"`
+	Origin msg.TopicID `json:"origin"`
+	// Ends has for each partition the offset up to which both are equal, if that is known.
+	Ends []int64 `json:"ends,omitempty"`
+}
+
+// Outcome is the response to POST /admin/links/NAME/ACTION.
+type Outcome struct {
+	// Changes describes what was done, or would be done. It is empty if all was as requested.
+	Changes []string `json:"changes"`
+	// Pending, if it is not empty, says what the action waits for. The request has to be repeated then.
+	Pending string `json:"pending,omitempty"`
+	// Topics are those that Create selects, or those of a Failover as they were before.
+	Topics []TopicStatus `json:"topics,omitempty"`
+	// Points is the result of Demote.
+	Points []Point `json:"points,omitempty"`
+}
+
+// State is the state of a link or of one of its topics.
+type State string
+
+// The states. Only topics are Closed or Rewinding (msg.LinkTopicState), and only links Paused.
+const (
+	Following  State = "following"
+	Paused     State = "paused"
+	Failed     State = "failed"
+	FailedOver       = State(msg.TopicFailedOver)
+	Closed           = State(msg.TopicClosed)
+	Rewinding        = State(msg.TopicRewinding)
+)
+
+// Status is the response to GET /admin/links/NAME. GET /admin/links returns a list of them.
+type Status struct {
+	Name    string `json:"name"`
+	State   State  `json:"state"`
+	Version int64  `json:"version"`
+	// Cluster is the id of this cluster.
+	Cluster       string           `json:"cluster"`
+	SourceCluster string           `json:"source_cluster"`
+	Settings      msg.LinkSettings `json:"settings"`
+	// Topics are sorted by name.
+	Topics []TopicStatus `json:"topics"`
+	// Problems keep the link from advancing.
+	Problems []string `json:"problems"`
+	// Skipped are the topics that the source has copied from this cluster.
+	Skipped []string       `json:"skipped,omitempty"`
+	Forks   []msg.LinkFork `json:"forks,omitempty"`
+}
+
+// TopicStatus is a topic of a link.
+type TopicStatus struct {
+	// Topic is the name in this cluster.
+	Topic string `json:"topic"`
+	State State  `json:"state"`
+	// ID is that of the copy, and Origin that of the original. They are missing before the topic is created.
+	ID         msg.TopicID `json:"id,omitzero"`
+	Origin     msg.TopicID `json:"origin,omitzero"`
+	Partitions int         `json:"partitions"`
+	// LagRecords counts the offsets that the source had when it was last heard, and that the copy lacks. LagSeconds is the age of the last
+	// moment of which the copy has all records: it grows while the source is unreachable. Each is null if it is unknown.
+	LagRecords *int64   `json:"lag_records"`
+	LagSeconds *float64 `json:"lag_seconds"`
+	// OpenTransaction is set if the copy waits for a transaction in the source.
+	OpenTransaction bool   `json:"open_transaction,omitempty"`
+	Failure         string `json:"failure,omitempty"`
+	// FailoverOffsets has for each partition the offset up to which a topic that has failed over equals its original.
+	FailoverOffsets []int64 `json:"failover_offsets,omitempty"`
+	// Source describes the original of a topic that has failed over, while the source is reachable.
+	Source *msg.ReturnedTopic `json:"source,omitempty"`
+}

@@ -1,0 +1,55 @@
+package http
+
+import (
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+// maxLinkBody limits the body of a request that changes a link. It has room for 10,000 topics.
+const maxLinkBody = 2 << 20
+
+// linkManager returns nil while the node is starting, or if it has none.
+func (o *Options) linkManager() linkapi.Manager {
+	if o.Links == nil {
+		return nil
+	}
+	return o.Links()
+}
+
+var errLinksStarting = msg.Errorf(kerr.NotController, "the node is starting; try again")
+
+func (a *administration) listLinks(_ *admin.Client, q *http.Request) (any, error) {
+	links := a.links()
+	if links == nil {
+		return nil, errLinksStarting
+	}
+	return links.List(q.Context()), nil
+}
+
+func (a *administration) describeLink(_ *admin.Client, q *http.Request) (any, error) {
+	links := a.links()
+	if links == nil {
+		return nil, errLinksStarting
+	}
+	return links.Status(q.Context(), q.PathValue("link"))
+}
+
+func (a *administration) changeLink(w http.ResponseWriter, q *http.Request) {
+	a.started(func(_ *admin.Client, q *http.Request) (any, error) {
+		links := a.links()
+		if links == nil {
+			return nil, errLinksStarting
+		}
+		var change linkapi.Change
+		if err := readStrictly(w, q, maxLinkBody, &change); err != nil {
+			return nil, msg.Errorf(kerr.InvalidRequest,
+				"changing a link: the request's body is not the expected JSON of at most %d bytes: %v", maxLinkBody, err)
+		}
+		return links.Change(q.Context(), q.PathValue("link"), linkapi.Action(q.PathValue("action")), &change)
+	})(w, q)
+}
