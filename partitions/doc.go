@@ -36,6 +36,7 @@
 //	host_peers.go  notifies them of broken and restored links to other nodes
 //	link_news.go   passes the same news to idle partitions, some at a time
 //	elections.go   lets idle partitions elect their leaders after those in use, a few at a time
+//	distance.go    says what the round trip to other nodes changes
 //	host_stop.go   moves leaderships to other nodes before the node stops
 //	owner.go       opens a log for the replica that it belongs to, and drops that of an earlier one
 //	fork.go        makes the logs with which the partitions of a forked topic begin

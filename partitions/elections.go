@@ -6,11 +6,12 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
 const (
 	// maxElections is how many partitions campaign at the same time. That many share their syncs, and their messages still arrive
-	// soon.
+	// soon. Among distant nodes elections mostly wait for messages, so more of them run, and the times below are longer.
 	maxElections = 64
 	// electionTimeout is how long others wait for the election of a partition. It goes on after that.
 	electionTimeout = 300 * time.Millisecond
@@ -25,7 +26,8 @@ const (
 // Every node does that with the partitions for which it comes first. Then it does so with the others, in case the node that
 // comes first could not win them.
 type elections struct {
-	system *actors.System
+	system   *actors.System
+	farthest func() time.Duration // HostOptions.Farthest
 
 	mu sync.Mutex
 	// inUse are the partitions in use that elect a leader, with the time until which others wait for them. running are the idle
@@ -42,19 +44,26 @@ type electionTurn struct{}
 
 func (electionTurn) Bytes() int { return 0 }
 
-func newElections(s *actors.System) *elections {
-	return &elections{system: s, inUse: map[*hosted]time.Time{}, running: map[*hosted]time.Time{}}
+func newElections(s *actors.System, farthest func() time.Duration) *elections {
+	return &elections{system: s, farthest: farthest, inUse: map[*hosted]time.Time{}, running: map[*hosted]time.Time{}}
 }
 
-// expect has idle partitions wait for one in use, which begins its election at a given time. It reports false if maxElections of
+// limits returns how many partitions campaign at the same time, and how long others wait for each.
+func (e *elections) limits() (atOnce int, timeout time.Duration) {
+	trip := e.farthest()
+	return maxElections * replica.WindowScale(trip), electionTimeout + electionTravel(trip)
+}
+
+// expect has idle partitions wait for one in use, which begins its election at a given time. It reports false if enough of
 // those elect leaders, or others in use wait already. Then this one has to wait for its turn, too.
 func (e *elections) expect(p *hosted, at time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if _, expected := e.inUse[p]; !expected && (len(e.inUse) >= maxElections || len(e.urgent) > 0) {
+	atOnce, timeout := e.limits()
+	if _, expected := e.inUse[p]; !expected && (len(e.inUse) >= atOnce || len(e.urgent) > 0) {
 		return false
 	}
-	e.inUse[p] = at.Add(electionTimeout)
+	e.inUse[p] = at.Add(timeout)
 	e.schedule()
 	return true
 }
@@ -108,20 +117,21 @@ func (e *elections) secondTurn(now time.Time) bool {
 		e.secondFrom = time.Time{}
 		return false
 	case e.secondFrom.IsZero():
-		e.secondFrom = now.Add(secondTurnDelay)
+		e.secondFrom = now.Add(secondTurnDelay + electionTravel(e.farthest()))
 	}
 	return !now.Before(e.secondFrom)
 }
 
 // start has the next partitions campaign, adds them to running, and returns those that still wait.
 func (e *elections) start(waiting []*hosted, running map[*hosted]time.Time, now time.Time) []*hosted {
-	for len(waiting) > 0 && len(running) < maxElections {
+	atOnce, timeout := e.limits()
+	for len(waiting) > 0 && len(running) < atOnce {
 		p := waiting[0]
 		led := hasLeader(p)
 		// It gets its turn also if its view shows a leader, which may be lost by now. With a leader it does nothing. If its actor
 		// does not run, it campaigns when it is opened.
 		if p.postRunning(electionTurn{}) == nil && !led {
-			running[p] = now.Add(electionTimeout)
+			running[p] = now.Add(timeout)
 		}
 		waiting = waiting[1:]
 	}

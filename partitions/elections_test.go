@@ -27,12 +27,14 @@ type electorate struct {
 	steps *actors.Deterministic
 	time  *clock.Virtual
 	*elections
-	turns int
+	turns     int
+	roundTrip time.Duration
 }
 
 func newElectorate(t *testing.T) *electorate {
 	e := &electorate{t: t, steps: actors.NewDeterministic(1), time: clock.NewVirtual(time.Unix(1_000_000, 0))}
-	e.elections = newElections(actors.NewSystem(actors.Options{Clock: e.time, Dispatcher: e.steps}))
+	e.elections = newElections(actors.NewSystem(actors.Options{Clock: e.time, Dispatcher: e.steps}),
+		func() time.Duration { return e.roundTrip })
 	return e
 }
 
@@ -94,6 +96,25 @@ func TestOnlySomeIdlePartitionsCampaignAtOnce(t *testing.T) {
 	}
 	if got := e.after(2 * turnInterval); got != maxElections+10 {
 		t.Fatalf("after 10 were elected, %d have had their turn, want %d", got, maxElections+10)
+	}
+}
+
+func TestElectionsAmongDistantNodesAreMoreAndGetLonger(t *testing.T) {
+	const atOnce = 3 * maxElections
+	e := newElectorate(t)
+	e.roundTrip = 25 * time.Millisecond
+	for i := range atOnce + 1 {
+		e.wait(e.partition(msg.PartitionName(partitionNumber(i))), false, true)
+	}
+	if got := e.after(electionTimeout + 2*e.roundTrip); got != atOnce {
+		t.Errorf("got %d turns while the first elections are under way, want %d", got, atOnce)
+	}
+	if got := e.after(2 * e.roundTrip); got != atOnce+1 {
+		t.Errorf("got %d turns after their timeout, want %d", got, atOnce+1)
+	}
+	e.wait(e.partition("second"), false, false)
+	if got := e.after(secondTurnDelay + 2*e.roundTrip); got != atOnce+1 {
+		t.Errorf("got %d turns while the node that comes first may still win, want %d", got, atOnce+1)
 	}
 }
 

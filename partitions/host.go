@@ -26,6 +26,8 @@ type HostOptions struct {
 
 	// Transport reaches the other members of a group. It is nil while a node is alone.
 	Transport Transport
+	// Farthest returns the longest round trip to another node of the cluster. It must not block. If it is nil, all nodes are near.
+	Farthest func() time.Duration
 	// Files sends log files to other nodes, and receives them. If it is nil, a member that can't catch up by entries
 	// stays behind.
 	Files FileLinks
@@ -116,8 +118,11 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	if o.TickInterval == 0 {
 		o.TickInterval = 100 * time.Millisecond
 	}
+	if o.Farthest == nil {
+		o.Farthest = func() time.Duration { return 0 }
+	}
 	h := &Host{o: o, store: store, alone: []msg.NodeID{o.Node}, deleting: map[msg.TopicPartition]bool{}}
-	h.linkNews, h.elections = newLinkNews(o.System), newElections(o.System)
+	h.linkNews, h.elections = newLinkNews(o.System), newElections(o.System, o.Farthest)
 	h.occupancy.open, h.occupancy.inUse = map[msg.TopicPartition]*hosted{}, map[msg.TopicPartition]bool{}
 	h.census.Max = nodeProducers
 	if o.Files != nil {

@@ -31,7 +31,7 @@ func (h *Host) links() replica.Links {
 	if h.o.Transport == nil {
 		return replica.Links{}
 	}
-	return replica.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Breaks: h.linkBreaks}
+	return replica.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest, Breaks: h.linkBreaks}
 }
 
 func (h *Host) linkBreaks(node msg.NodeID) uint64 {

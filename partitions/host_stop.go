@@ -6,19 +6,21 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
-// transferTimeout is how long a stop waits for other nodes to take over the leaderships of this one.
+// transferTimeout is how long a stop waits for other nodes to take over the leaderships of this one. If they are distant, the
+// time that the last transfer travels is added.
 const transferTimeout = time.Second
 
 // idleTransfers is how many idle partitions are transferred at the same time. Each transfer is an election, and if thousands of
-// them were under way, closing the partitions would have to wait for them.
+// them were under way, closing the partitions would have to wait for them. It scales with the distance, as maxElections does.
 const idleTransfers = 64
 
 // TransferLeaderships transfers the leadership of each partition that is led here and has other members to one that is
-// caught up. It then calls done, after a second at the latest. If it is called before the node closes its listeners,
+// caught up. It then calls done, after transferTimeout at the latest. If it is called before the node closes its listeners,
 // clients learn the new leaders from this node, and are hardly interrupted. Idle partitions whose turn does not come in that
-// second elect new leaders when the node is gone.
+// time elect new leaders when the node is gone.
 func (h *Host) TransferLeaderships(done func()) {
 	t := &transfers{finish: sync.OnceFunc(done)}
 	var inUse []*hosted
@@ -31,12 +33,13 @@ func (h *Host) TransferLeaderships(done func()) {
 			t.idle = append(t.idle, p)
 		}
 	}
-	timer := h.o.System.Clock().AfterFunc(transferTimeout, t.end)
+	trip := h.o.Farthest()
+	timer := h.o.System.Clock().AfterFunc(transferTimeout+electionTravel(trip), t.end)
 	t.pending = len(inUse) + 1
 	for _, p := range inUse {
 		t.begin(p, t.ended)
 	}
-	for range idleTransfers {
+	for range idleTransfers * replica.WindowScale(trip) {
 		t.next()
 	}
 	if t.ended(nil); t.isOver() {

@@ -108,6 +108,30 @@ func TestStopDoesNotWaitForAbsentMembers(t *testing.T) {
 	})
 }
 
+// The successor never responds.
+func TestStopWaitsLongerForDistantSuccessors(t *testing.T) {
+	for trip, want := range map[time.Duration]time.Duration{
+		time.Millisecond: time.Second, 150 * time.Millisecond: 1450 * time.Millisecond,
+	} {
+		t.Run(trip.String(), func(t *testing.T) {
+			inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+				c.tick, c.farthest = slowTick, trip
+				c.up(1, 2, 3)
+				c.fill(0, 1)
+				stopping, over := c.nodes[c.leader()], make(chan struct{})
+				c.tamperWith(func(_, _ msg.NodeID, _ peerlink.Kind, _ []byte) []byte { return nil })
+				began := time.Now()
+				stopping.host.TransferLeaderships(func() { close(over) })
+				await(t, over, "the stop to continue")
+				if got := time.Since(began); got != want {
+					t.Errorf("got a wait of %v, want %v", got, want)
+				}
+				c.tamperWith(nil)
+			})
+		})
+	}
+}
+
 // The leader's process ends, and its links break. The next leader is elected before a timeout could have elected it.
 func TestBrokenLinkStartsElectionWithoutTicks(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {

@@ -14,6 +14,7 @@ import (
 //	snapshot_offer.go     the leader holds the committed beginning of its log, and sends the member a raft snapshot
 //	snapshot_take.go      the member withholds the snapshot from raft, and has the files fetched
 //	snapshot_fetch.go     an actor requests them, piece by piece, and writes them beside the log (wal.Incoming)
+//	snapshot_slots.go     decides which of these actors run, and the size of their windows (snapshot_window.go)
 //	snapshot_serve.go     an actor on the leader's node reads the pieces
 //	snapshot_take.go      the files replace the log, and the partition is opened from them; only now raft gets the
 //	                      snapshot, whose last entry it has: so it acknowledges that entry, and the leader continues
@@ -25,11 +26,16 @@ import (
 
 const (
 	// pieceBytes is how much of a file one frame carries. piecesAhead is how many pieces are requested before the first
-	// one has come.
+	// one has come, and the smallest window.
 	pieceBytes  = 256 << 10
 	piecesAhead = 4
-	// maxFileTransfers limits how many partitions of a node fetch files at the same time.
-	maxFileTransfers = 4
+	// maxPiecesAhead is what the transfers from one node share: 12 MiB. With the first pieces of three that have just begun, it still
+	// fits into that node's queue for the link, and into a fetcher's mailbox.
+	maxPiecesAhead = 48
+	// maxFileTransfers limits how many partitions of a node fetch files at the same time from all near nodes, and from each distant
+	// one. maxDistantFileTransfers limits all of them together.
+	maxFileTransfers        = 4
+	maxDistantFileTransfers = 16
 
 	// maxRefusals is the number of invalid pieces that ends a file transfer.
 	maxRefusals = 3

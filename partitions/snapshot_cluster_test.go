@@ -37,6 +37,8 @@ type cluster struct {
 	rate   int64
 	full   msg.NodeID // whose disk is full as soon as its store is open; 0: none
 	tick   time.Duration
+	// farthest is what HostOptions.Farthest returns.
+	farthest time.Duration
 	// idleAfter is HostOptions.IdleAfter.
 	idleAfter time.Duration
 	voters    []replica.Voter
@@ -152,6 +154,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	h.peers = NewPeers(h, func() *Host { return h.host })
 	h.logs = &failingStore{DiskStore: OnDisk(store)}
 	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: h.peers, Files: h,
+		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: 50 * time.Millisecond}, h.logs)
 	c.mu.Lock()
 	c.nodes[id] = h

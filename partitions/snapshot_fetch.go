@@ -81,7 +81,7 @@ var (
 	errStopped    = errors.New("it was stopped")
 )
 
-// fetcher is the actor that fetches one partition's files and writes them. It requests pieces in order, a few ahead,
+// fetcher is the actor that fetches one partition's files and writes them. It requests pieces in order, a window ahead,
 // and accepts only the one that comes next. If anything goes wrong, it requests everything from there on again. It may
 // block on the disk.
 type fetcher struct {
@@ -90,10 +90,11 @@ type fetcher struct {
 	order     *fetchOrder
 	in        *wal.Incoming
 	state     *FileTransfer // in files.fetching, guarded by its mutex
-	running   bool          // it counts towards maxFileTransfers
-	requested int64         // bytes that are requested, after those that are here
-	throttled bool          // a limitPassed is scheduled, because of the node's limit
-	progress  time.Time     // when the last piece was taken
+	slot      slot          // in files.slots, guarded by the same mutex
+	running   bool          // it has found that its slot runs
+	window    pieceWindow
+	throttled bool      // a limitPassed is scheduled, because of the node's limit
+	progress  time.Time // when the last piece was taken
 	refusals  int
 	ended     bool
 }
@@ -153,6 +154,9 @@ func (f *fetcher) handle(c *actors.Context, m msg.Message) {
 		f.acceptPiece(c, m)
 	case progressDue:
 		f.checkProgress(c)
+	case slotFree:
+		f.progress = c.Now()
+		f.claimSlot(c.Self())
 	case limitPassed:
 		f.throttled = false
 	}
@@ -172,7 +176,7 @@ func (f *fetcher) begin(c *actors.Context, o *fetchOrder) {
 	if f.in != nil {
 		f.in.Close()
 	}
-	f.order, f.requested, f.progress = o, 0, c.Now()
+	f.order, f.window, f.progress = o, pieceWindow{}, c.Now()
 	var err error
 	if f.in, err = f.host.store.(receiver).Receive(f.id.String(), o.data.manifest); err != nil {
 		f.finish(c, err)
@@ -183,40 +187,50 @@ func (f *fetcher) begin(c *actors.Context, o *fetchOrder) {
 		Waits: !f.running}
 	f.fetching[f.id] = f.state
 	f.mu.Unlock()
-	f.claimSlot()
+	f.claimSlot(c.Self())
 }
 
-// claimSlot starts this file transfer if fewer than maxFileTransfers are running.
-func (f *fetcher) claimSlot() {
+// claimSlot starts this file transfer if there is a slot for it. Otherwise self gets slotFree when there is one.
+func (f *fetcher) claimSlot(self msg.Target) {
+	distant := isDistant(f.host.roundTrip(f.state.From))
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.running || f.files.running >= maxFileTransfers {
-		return
-	}
-	f.files.running++
-	f.running, f.state.Waits = true, false
+	f.slot.from, f.slot.distant, f.slot.wake = f.state.From, distant, self
+	f.running = f.slots.claim(&f.slot)
+	f.state.Waits = !f.running
+}
+
+// reserveWindow returns how many pieces may be in flight. trimWindow gives back the room that was not used.
+func (f *fetcher) reserveWindow(now time.Time) int {
+	trip := f.host.roundTrip(f.order.from)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.slots.reserve(&f.slot, now, trip)
+}
+
+func (f *fetcher) trimWindow() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.slot.pieces = f.window.inFlight
 }
 
 // requestPieces requests pieces as far ahead as is allowed, and finishes the file transfer when everything is here.
 func (f *fetcher) requestPieces(c *actors.Context) {
-	for !f.throttled {
-		file, off, left, more := f.in.At()
-		if !more {
-			f.finish(c, f.in.Seal())
-			return
-		}
-		n := min(f.pieceSize(), left-f.requested)
-		if n <= 0 || f.requested >= piecesAhead*f.pieceSize() {
+	if _, _, _, more := f.in.At(); !more && !f.throttled {
+		f.finish(c, f.in.Seal())
+		return
+	}
+	defer f.trimWindow()
+	for size, received := f.reserveWindow(c.Now()), f.in.Received(); !f.throttled && f.window.inFlight < size; {
+		file, off, n := f.window.next(&f.order.data.manifest, received, f.pieceSize())
+		if n == 0 {
 			return
 		}
 		if wait := f.delay(c.Now(), int(n)); wait > 0 {
 			f.throttled = true
 			c.After(wait, limitPassed{})
 		}
-		f.send(f.order.from, fileFrame{
-			kind: pieceRequest, id: f.id, index: f.index(), file: file, offset: uint64(off + f.requested), count: uint32(n),
-		})
-		f.requested += n
+		f.send(f.order.from, fileFrame{kind: pieceRequest, id: f.id, index: f.index(), file: file, offset: uint64(off), count: uint32(n)})
 	}
 }
 
@@ -240,16 +254,19 @@ func (f *fetcher) acceptPiece(c *actors.Context, m *fileMessage) {
 		return
 	}
 	file, off, left, more := f.in.At()
+	if more && m.isAfter(file, off) && !f.window.rewound {
+		f.window.rewind() // pieces arrive in order, so the next one was dropped
+	}
 	if !more || m.file != file || int64(m.offset) != off || int64(m.count) > left || m.count == 0 {
 		return
 	}
-	f.requested = max(0, f.requested-int64(m.count))
+	f.window.accepted()
 	f.progress = c.Now()
 	f.host.counters.filesIn.Add(uint64(len(m.bytes)))
+	expected := f.in.Received() + int64(m.count)
 	err := f.in.Write(m.bytes)
 	if errors.Is(err, wal.ErrRefused) {
 		c.Log().Warn().Err(err).Int32("from", m.from).Msg("what another node sent of a file was rejected")
-		f.requested = 0
 		f.send(m.from, fileFrame{kind: pieceRefused, id: f.id, index: m.index, file: m.file})
 		if f.refusals++; f.refusals < maxRefusals {
 			err = nil
@@ -259,8 +276,13 @@ func (f *fetcher) acceptPiece(c *actors.Context, m *fileMessage) {
 		f.finish(c, err)
 		return
 	}
+	received := f.in.Received()
+	if received != expected { // a file was rejected, or an earlier transfer has left some of the next one
+		f.window.rewind()
+	}
 	f.mu.Lock()
-	f.state.Received = f.in.Received()
+	f.state.Received = received
+	f.slots.arrived(m.from, f.progress)
 	f.mu.Unlock()
 }
 
@@ -271,7 +293,7 @@ func (f *fetcher) checkProgress(c *actors.Context) {
 	if f.order == nil {
 		return
 	}
-	f.claimSlot()
+	f.claimSlot(c.Self())
 	quiet := c.Now().Sub(f.progress)
 	switch {
 	case !f.running:
@@ -280,7 +302,7 @@ func (f *fetcher) checkProgress(c *actors.Context) {
 	case quiet > f.host.ticks(stuckTicks):
 		f.finish(c, errStuck)
 	case quiet >= f.host.ticks(requestTicks):
-		f.requested = 0
+		f.window.rewind()
 	}
 }
 
@@ -299,13 +321,14 @@ func (f *fetcher) end(err error) {
 		f.in.Close()
 	}
 	f.mu.Lock()
-	if f.running {
-		f.files.running--
-	}
+	next := f.slots.release(&f.slot)
 	if f.fetching[f.id] == f.state {
 		delete(f.fetching, f.id)
 	}
 	f.mu.Unlock()
+	if next != nil {
+		_ = next.Post(slotFree{}) // one that has stopped passes the slot on
+	}
 	if f.order == nil {
 		return
 	}

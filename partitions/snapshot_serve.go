@@ -23,7 +23,7 @@ type files struct {
 	offers map[offerKey]*heldOffer
 	// fetching are the transfers to this node, including those that wait for their turn.
 	fetching map[msg.TopicPartition]*FileTransfer
-	running  int
+	slots    slots
 }
 
 // offerKey identifies an offer: a partition, and the index of the last entry in it.

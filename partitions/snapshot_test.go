@@ -365,6 +365,30 @@ func TestFileTransferSurvivesBadLink(t *testing.T) {
 	}
 }
 
+// A piece is dropped when entries have filled the link's queue.
+func TestDroppedPieceIsRequestedAgainAtOnce(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		lost := c.leaveMemberBehind()
+		var pieces atomic.Int64
+		var first, last atomic.Pointer[time.Time]
+		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if f, ok := pieceOf(k, p); ok && f.kind == pieceData {
+				first.CompareAndSwap(nil, new(time.Now()))
+				last.Store(new(time.Now()))
+				if pieces.Add(1) == 2 {
+					return nil
+				}
+			}
+			return p
+		})
+		c.up(lost)
+		c.awaitSame(lost)
+		if waited := last.Load().Sub(*first.Load()); waited != 0 {
+			t.Errorf("got the last piece %v after the first, want no wait for a timeout", waited)
+		}
+	})
+}
+
 // The raft message with a snapshot may be lost, and may arrive again later.
 func TestLostAndRepeatedSnapshotMessages(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
@@ -443,11 +467,11 @@ func TestHardStateAfterSnapshot(t *testing.T) {
 
 // File transfers above maxFileTransfers wait, and the leader keeps their offers open.
 func TestConcurrentFileTransfersAreLimited(t *testing.T) {
-	f := &files{fetching: map[msg.TopicPartition]*FileTransfer{}}
+	f := &files{host: &Host{}, fetching: map[msg.TopicPartition]*FileTransfer{}}
 	var all []*fetcher
 	for range maxFileTransfers + 1 {
 		x := &fetcher{files: f, state: &FileTransfer{Waits: true}}
-		x.claimSlot()
+		x.claimSlot(nil)
 		all = append(all, x)
 	}
 	last := all[maxFileTransfers]
@@ -455,7 +479,7 @@ func TestConcurrentFileTransfersAreLimited(t *testing.T) {
 		t.Fatalf("running: %v, the last one: %v", all[0].running, last.running)
 	}
 	all[0].end(nil)
-	last.claimSlot()
+	last.claimSlot(nil)
 	if !last.running || last.state.Waits {
 		t.Error("the last one does not take the place that became free")
 	}

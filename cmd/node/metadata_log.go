@@ -48,6 +48,7 @@ func (n *Node) startActors(context.Context) error {
 		IdleAfter:         n.o.IdleAfter,
 		ReleaseMemory:     n.releaseMemory,
 		Frames:            n.deps.frames,
+		Farthest:          n.farthestRoundTrip,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },

@@ -75,6 +75,14 @@ func (n *Node) startedHost() *partitions.Host {
 	return n.actors.host
 }
 
+// farthestRoundTrip returns the longest round trip to a node of the cluster to which there is a link.
+func (n *Node) farthestRoundTrip() (farthest time.Duration) {
+	for _, other := range n.image.Load().Nodes() {
+		farthest = max(farthest, n.deps.transport.RoundTrip(other.ID))
+	}
+	return farthest
+}
+
 // self returns the identity that this node sends to its peers.
 func (n *Node) self() peerlink.Identity {
 	id := n.member.identity.Load()

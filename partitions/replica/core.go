@@ -64,7 +64,7 @@ const (
 
 	electionTicks  = 10
 	heartbeatTicks = 1
-	maxInflight    = 64
+	maxInflight    = 64 // among near nodes
 
 	// inSyncLag is replica.lag.time.max.ms: a member in sync was caught up no longer ago than that.
 	inSyncLag = 30 * time.Second
@@ -306,7 +306,7 @@ func (c *Core) startRaft() (err error) {
 		MaxSizePerMsg:             frameTarget,
 		MaxCommittedSizePerReady:  maxRead,
 		MaxUncommittedEntriesSize: 0, // inflightLimit bounds them, and one frame may be larger than that
-		MaxInflightMsgs:           maxInflight,
+		MaxInflightMsgs:           c.inflightMessages(),
 		MaxInflightBytes:          inflightLimit - lendLimit,
 		CheckQuorum:               true,
 		PreVote:                   true,

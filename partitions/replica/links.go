@@ -12,6 +12,8 @@ type Links struct {
 	Echo func(node msg.NodeID) time.Time
 	// RoundTrip is Transport.RoundTrip. Without it all nodes are near.
 	RoundTrip func(node msg.NodeID) time.Duration
+	// Farthest returns the longest round trip to any node of the cluster, as members may move there. Without it all nodes are near.
+	Farthest func() time.Duration
 	// Breaks returns how often the links to a node have broken. It counts a broken link before there is another one, and
 	// before Core.PeerDown is called. Without it links never break.
 	Breaks func(node msg.NodeID) uint64

@@ -275,13 +275,19 @@ func (c *Cluster) Delay(from, to msg.NodeID, by, jitter time.Duration) {
 	c.between().change(func() { c.wires.delay[way{from, to}] = delay{by, jitter} })
 }
 
-// Heal ends all cuts, half-open links, refusals and delays.
+// LimitBandwidth limits the bytes per second that each connection carries from one node to another, until Heal. 0 means no limit.
+func (c *Cluster) LimitBandwidth(from, to msg.NodeID, bytesPerSecond int) {
+	c.between().change(func() { c.wires.bandwidth[way{from, to}] = bytesPerSecond })
+}
+
+// Heal ends all cuts, half-open links, refusals, delays and limits of bandwidth.
 func (c *Cluster) Heal() {
 	c.wires.change(func() {
 		clear(c.wires.cut)
 		clear(c.wires.silent)
 		clear(c.wires.refused)
 		clear(c.wires.delay)
+		clear(c.wires.bandwidth)
 	})
 }
 

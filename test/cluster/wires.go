@@ -24,6 +24,8 @@ type wires struct {
 	// refused are the directions in which everything is answered with a reset instead of being delivered.
 	refused map[way]bool
 	delay   map[way]delay
+	// bandwidth is in bytes per second, for each connection. 0 means no limit.
+	bandwidth map[way]int
 	// changed is closed and replaced whenever one of the fields above changes.
 	changed   chan struct{}
 	closed    bool
@@ -42,7 +44,7 @@ func (w way) back() way { return way{w.to, w.from} }
 func newWires() *wires {
 	return &wires{
 		cut: map[way]bool{}, silent: map[way]bool{}, refused: map[way]bool{}, delay: map[way]delay{},
-		changed: make(chan struct{}), conns: map[net.Conn]end{},
+		bandwidth: map[way]int{}, changed: make(chan struct{}), conns: map[net.Conn]end{},
 	}
 }
 
@@ -117,6 +119,7 @@ func (w *wires) pass(to, from net.Conn, along way) {
 	defer close(pieces)
 	go w.arrive(to, from, along, pieces)
 	lost := false
+	var sent time.Time // when the last piece has left, at the bandwidth
 	for {
 		buffer := make([]byte, 16<<10)
 		n, err := from.Read(buffer)
@@ -126,7 +129,11 @@ func (w *wires) pass(to, from net.Conn, along way) {
 				return
 			}
 			if lost = lost || w.isSilent(along); !lost {
-				pieces <- piece{buffer[:n], time.Now().Add(later)}
+				if now := time.Now(); sent.Before(now) {
+					sent = now
+				}
+				sent = sent.Add(w.timeToSend(along, n))
+				pieces <- piece{buffer[:n], sent.Add(later)}
 			}
 		}
 		if err != nil {
@@ -175,6 +182,15 @@ func (w *wires) open(along way) (later time.Duration, open bool) {
 		}
 		<-changed
 	}
+}
+
+func (w *wires) timeToSend(along way, bytes int) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.bandwidth[along] <= 0 {
+		return 0
+	}
+	return time.Duration(bytes) * time.Second / time.Duration(w.bandwidth[along])
 }
 
 func (w *wires) isSilent(along way) bool {

@@ -102,6 +102,15 @@ func (c *Cluster) SetRoundTrip(a, b int, d time.Duration) {
 	}
 }
 
+// SetBandwidth limits the bytes per second of entries and files between two nodes, in each direction. 0 means no limit. It is no fault,
+// and Heal keeps it.
+func (c *Cluster) SetBandwidth(a, b, bytesPerSecond int) {
+	if p, _ := c.network.pairOf(msg.NodeID(a), msg.NodeID(b)); p != nil {
+		c.logFault("the link of nodes %d and %d carries %d bytes per second", a, b, bytesPerSecond)
+		p.bandwidth = bytesPerSecond
+	}
+}
+
 // Refuse answers everything that one node sends to another with resets, as a firewall that rejects packets does. The
 // other node is not notified, and what it sends finds its connection gone.
 func (c *Cluster) Refuse(from, to int) {

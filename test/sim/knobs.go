@@ -27,6 +27,7 @@ type knobs struct {
 	caching        bool
 	roundTrip      time.Duration
 	racks          int
+	bandwidth      int
 	// These matter only with real files.
 	commitLog int64
 	syncLag   time.Duration
@@ -72,6 +73,7 @@ func (k *knobs) flags() *flag.FlagSet {
 	s.Int64Var(&k.commitLog, "commit-log", k.commitLog, "bytes to which the commit log of real files may grow; -1: there is none")
 	s.DurationVar(&k.syncLag, "sync-lag", k.syncLag, "how much longer than a direct write a sync of real files may take")
 	s.DurationVar(&k.roundTrip, "round-trip", k.roundTrip, "between any two nodes, as between regions: no seed draws it")
+	s.IntVar(&k.bandwidth, "bandwidth", k.bandwidth, "bytes per second from any node to another; 0: no limit. No seed draws it")
 	s.IntVar(&k.racks, "racks", k.racks, "node 1 is in rack r1, and so on in turn; 0: there are none. No seed draws it")
 	s.BoolVar(&k.caching, "caching", k.caching,
 		"batches are acknowledged from page caches (write.caching): no seed draws it, as what a majority loses is lost then")

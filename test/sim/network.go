@@ -47,6 +47,9 @@ type pair struct {
 	stalled time.Duration
 	// roundTrip is what the distance between the nodes adds to a frame and its response.
 	roundTrip time.Duration
+	// bandwidth is the bytes per second that the bulk lane carries in each direction, or 0 for any. The urgent lane has a connection of
+	// its own, and needs next to nothing.
+	bandwidth int
 }
 
 // end is one node's end of a link.
@@ -57,13 +60,29 @@ type end struct {
 	heard   time.Duration // when anything last arrived
 	echo    time.Time     // the node's time at which it sent the last ping that was answered
 	last    [2]time.Duration
+	// drained is when the last frame of the bulk lane will have left, at the link's bandwidth.
+	drained time.Duration
+}
+
+// enqueue takes the bandwidth for a frame of the bulk lane. It reports false if the lane's queue is full.
+func (p *pair) enqueue(side, bytes int, now time.Duration) bool {
+	if p.bandwidth <= 0 {
+		return true
+	}
+	e := &p.ends[side]
+	takes := func(bytes int) time.Duration { return time.Duration(bytes) * time.Second / time.Duration(p.bandwidth) }
+	if e.drained > now && e.drained-now+takes(bytes) > takes(peerlink.DefaultQueueBytes) {
+		return false
+	}
+	e.drained = max(e.drained, now) + takes(bytes)
+	return true
 }
 
 func newNetwork(c *Cluster) *network {
 	n := &network{cluster: c, random: c.stream(streamNetwork), cut: map[way]bool{}, tail: 300 * time.Microsecond}
 	for i, a := range c.nodes {
 		for _, b := range c.nodes[i+1:] {
-			p := &pair{roundTrip: c.knobs.roundTrip}
+			p := &pair{roundTrip: c.knobs.roundTrip, bandwidth: c.knobs.bandwidth}
 			p.ends[0].node, p.ends[1].node = a, b
 			n.pairs = append(n.pairs, p)
 			n.dialLater(p)
@@ -210,7 +229,11 @@ func (n *network) carry(p *pair, side int, lane peerlink.Lane, arrive func(at *e
 		return
 	}
 	session := e.session
-	at := max(n.cluster.Now()+p.roundTrip/2+n.delay(), e.last[lane], p.stalled)
+	leaves := n.cluster.Now()
+	if lane == peerlink.Bulk {
+		leaves = max(leaves, e.drained)
+	}
+	at := max(leaves+p.roundTrip/2+n.delay(), e.last[lane], p.stalled)
 	e.last[lane] = at
 	n.after(at-n.cluster.Now(), func() {
 		if other.session == session && other.up && !n.cut[way{e.node.id, other.node.id}] {
@@ -242,6 +265,9 @@ func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload 
 	self.cluster.trace.event(self.cluster.Now(), 's', int64(self.id), int64(to), int64(k), int64(len(frame)))
 	if n.loss > 0 && n.random.IntN(1000) < n.loss {
 		self.cluster.sometimes(frameLost)
+		return false
+	}
+	if lane == peerlink.Bulk && !p.enqueue(side, len(frame), n.cluster.Now()) {
 		return false
 	}
 	n.carry(p, side, lane, func(at *end) {

@@ -39,10 +39,13 @@ type Links struct {
 	peers map[msg.NodeID]*peer
 }
 
+// DefaultQueueBytes is the default of Options.QueueBytes.
+const DefaultQueueBytes = 16 << 20
+
 // New returns Links without any peers.
 func New(o Options) *Links {
 	if o.QueueBytes == 0 {
-		o.QueueBytes = 16 << 20
+		o.QueueBytes = DefaultQueueBytes
 	}
 	if o.PingInterval == 0 {
 		o.PingInterval = 100 * time.Millisecond

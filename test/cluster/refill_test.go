@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
+)
+
+// It logs the rate; TestRefillUsesTheBandwidthOfDistantLinks in test/sim bounds it.
+func TestWipedNodeIsRefilledFromAfar(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	const topic, partitions, linkMiB = "orders", 12, 40
+	mib, err := strconv.Atoi(os.Getenv("TROUPE_REFILL_MIB"))
+	if err != nil {
+		mib = 8 * partitions
+	}
+	c := Start(t, Room(0))
+	adm := admin(t, c)
+	segment := strconv.Itoa(mib << 20 / partitions / 8) // with few files, a replica gets entries instead
+	if _, err := adm.CreateTopic(t.Context(), partitions, 3, map[string]*string{"segment.bytes": &segment}, topic); err != nil {
+		t.Fatal(err)
+	}
+	adm.leaderOf(t, topic, 0)
+	fill(t, c, topic, mib)
+	wiped := c.Node(3)
+	wiped.Kill()
+	wiped.Wipe()
+	spread(c, 100*time.Millisecond)
+	c.LimitBandwidth(1, 3, linkMiB<<20)
+	c.LimitBandwidth(2, 3, linkMiB<<20)
+	wiped.Start()
+	began, led := time.Now(), map[msg.NodeID]int{}
+	for p := range int32(partitions) {
+		led[adm.leaderOf(t, topic, p)]++
+	}
+	awaitWithin(t, 10*time.Minute, "the wiped node has all records", func() bool {
+		dirs, err := adm.DescribeBrokerLogDirs(t.Context(), wiped.ID, nil)
+		return err == nil && dirs.Size() >= int64(mib)<<20
+	})
+	took := time.Since(began).Seconds()
+	rate, most := float64(mib)/took, max(led[1], led[2])
+	t.Logf("%d MiB in %.1f s: %.0f MiB/s; the node that leads %d of %d partitions sent %.0f MiB/s over a link of %d", mib, took, rate,
+		most, partitions, rate*float64(most)/partitions, linkMiB)
+	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, topic, 3) })
+}
