@@ -65,7 +65,8 @@ type HostOptions struct {
 	// IdleAfter is how long nobody has to write to a partition until its log is closed and its actor stopped. If it has
 	// other replicas, only the log's files are closed. While many are open, some are closed earlier (idle_actor.go). 0 means never.
 	IdleAfter time.Duration
-	// TickInterval is the interval of raft's clock; an election takes ten to twenty ticks. 0 means 100 ms.
+	// TickInterval is the interval of raft's clock; an election takes ten to twenty ticks. 0 means msg.Tick. Only tests
+	// may set it, as leases would no longer match the links' timeout.
 	TickInterval time.Duration
 }
 
@@ -116,7 +117,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 		o.RetentionInterval = 30 * time.Second
 	}
 	if o.TickInterval == 0 {
-		o.TickInterval = 100 * time.Millisecond
+		o.TickInterval = msg.Tick
 	}
 	if o.Farthest == nil {
 		o.Farthest = func() time.Duration { return 0 }

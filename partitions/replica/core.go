@@ -32,7 +32,7 @@ type Config struct {
 	// raft.ErrSnapshotTemporarilyUnavailable. It is nil where there are no files to send.
 	Snapshots func() (*raftpb.Snapshot, error)
 	Links
-	// TickInterval is how often Tick is called; 0 means 100 ms.
+	// TickInterval is how often Tick is called; 0 means msg.Tick.
 	TickInterval time.Duration
 	// ProducerExpiry is producer.id.expiration.ms; 0 means Kafka's default of a day.
 	ProducerExpiry time.Duration
@@ -62,7 +62,7 @@ const (
 	// Fewer are read at once when it is opened again, as quickly as a saved state.
 	minReplayBytes = 16 << 10
 
-	electionTicks  = 10
+	electionTicks  = msg.ElectionTicks
 	heartbeatTicks = 1
 	maxInflight    = 64 // among near nodes
 
@@ -169,7 +169,7 @@ func New(cfg Config, now time.Time) (*Core, error) {
 		cfg.ProducerExpiry = 24 * time.Hour
 	}
 	if cfg.TickInterval == 0 {
-		cfg.TickInterval = 100 * time.Millisecond
+		cfg.TickInterval = msg.Tick
 	}
 	if cfg.Frames == nil {
 		cfg.Frames = freshFrames{}

@@ -128,7 +128,8 @@
 //     node's. The clock may stop while the machine is suspended, or a virtual machine is paused: such a leader can
 //     answer from an old lease when it resumes, until it notices that its links are broken, or for as long as the lease
 //     had left;
-//   - Core.PeerGone is called only if the node's process has ended, or nothing came from it for longer than a lease.
+//   - Core.PeerGone is called only if the node's process has ended, or nothing came from it for longer than a lease. That is
+//     why leases and msg.LinkTimeout derive from one value, msg.Tick.
 //
 // Nothing is assumed of the network, nor of anything that answers in a node's place: a link that breaks, and
 // connections that are refused, reset or closed, only start the wait for the end of the lease.

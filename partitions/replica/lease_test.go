@@ -44,6 +44,21 @@ func TestMajorityRenewsLease(t *testing.T) {
 	}
 }
 
+// A node whose link has been silent for msg.LinkTimeout votes at once, where it would otherwise wait for the lease to expire.
+func TestSilentLinkOutlastsLease(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.elect(1)
+	const fastestClock = 1.1
+	if got := time.Duration(fastestClock * float64(g.leaseLeft(1))); got <= 0 || got >= msg.LinkTimeout {
+		t.Errorf("got a lease of %v by a fast clock, want less than the links' timeout of %v", got, msg.LinkTimeout)
+	}
+	follower := g.members[2].core
+	follower.PeerDown(1, g.now)
+	if follower.mustWithholdVote(g.now.Add(msg.LinkTimeout)) {
+		t.Errorf("got a vote withheld for more than %v, want no longer than a silent link ends that", msg.LinkTimeout)
+	}
+}
+
 // The answer took half a second.
 func TestLeaseCountsFromSendingOfHeartbeat(t *testing.T) {
 	g := newGroup(t, 1, 2, 3)

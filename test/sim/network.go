@@ -14,8 +14,8 @@ import (
 
 // These are the timeouts of actors/network/peerlink.
 const (
-	pingEvery = 100 * time.Millisecond
-	deadAfter = time.Second
+	pingEvery = msg.Tick
+	deadAfter = msg.LinkTimeout
 	dialEvery = 200 * time.Millisecond
 )
 

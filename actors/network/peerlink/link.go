@@ -49,8 +49,8 @@ type Options struct {
 	Gone func(node msg.NodeID)
 	// QueueBytes is the limit of the queue of one lane to one peer. 0 means 16 MiB.
 	QueueBytes int
-	// PingInterval is the interval at which each side pings; 0 means 100 ms. A link is closed after DeadAfter without a
-	// byte from the peer; 0 means 1 s.
+	// PingInterval is the interval at which each side pings; 0 means msg.Tick. A link is closed after DeadAfter without a
+	// byte from the peer; 0 means msg.LinkTimeout. Only tests may set them, as leases depend on them.
 	PingInterval, DeadAfter time.Duration
 }
 

@@ -48,10 +48,10 @@ func New(o Options) *Links {
 		o.QueueBytes = DefaultQueueBytes
 	}
 	if o.PingInterval == 0 {
-		o.PingInterval = 100 * time.Millisecond
+		o.PingInterval = msg.Tick
 	}
 	if o.DeadAfter == 0 {
-		o.DeadAfter = time.Second
+		o.DeadAfter = msg.LinkTimeout
 	}
 	l := &Links{
 		o: o, unverified: unverified.New(maxHandshakes, maxHandshakes/2), handshakes: make(chan struct{}, maxHandshakes),

@@ -277,6 +277,14 @@ func TestFramesKeepTheirOrderAndContent(t *testing.T) {
 	}
 }
 
+func TestTimeoutsAreThoseThatLeasesRelyOn(t *testing.T) {
+	l := New(Options{})
+	defer l.Close()
+	if l.o.PingInterval != msg.Tick || l.o.DeadAfter != msg.LinkTimeout {
+		t.Errorf("got pings every %v and a timeout of %v, want %v and %v", l.o.PingInterval, l.o.DeadAfter, msg.Tick, msg.LinkTimeout)
+	}
+}
+
 func TestEchoAdvancesWithAnsweredPings(t *testing.T) {
 	noLeaks(t)
 	a, b := start(t, options(1)), start(t, options(2))
