@@ -2,6 +2,7 @@ package node
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -108,6 +109,10 @@ var linkRelayedDesc = newDesc("link", "relayed", "1 while there is no link to a 
 
 var linkQueuedDesc = newDesc("link", "queued_bytes", "Bytes queued for sending to a node, by lane.", "peer", "lane")
 
+var linkSentDesc = newDesc("link", "sent_bytes_total",
+	"Bytes sent to a node: replication, log files, and requests with their records. cross_rack is true if both nodes have racks, and "+
+		"these differ.", "peer", "peer_rack", "cross_rack")
+
 // linkCollector collects the metrics of the links to other nodes.
 type linkCollector struct{ n *Node }
 
@@ -116,6 +121,7 @@ func (linkCollector) Describe(to chan<- *prometheus.Desc) {
 	linkMetrics.describe(to)
 	to <- linkRelayedDesc
 	to <- linkQueuedDesc
+	to <- linkSentDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -123,11 +129,17 @@ func (c linkCollector) Collect(to chan<- prometheus.Metric) {
 	if c.n.stage() < actorsStarted {
 		return
 	}
+	image := c.n.image.Load()
 	for _, p := range c.n.network.links.Peers() {
 		peer := strconv.Itoa(int(p.Node))
 		linkMetrics.collect(to, &p, peer)
 		_, relayed := c.n.network.relay.Via(p.Node)
 		to <- prometheus.MustNewConstMetric(linkRelayedDesc, gauge, boolValue(relayed), peer)
+		if other, registered := image.Node(p.Node); registered { // before that its rack is not known
+			crosses := c.n.o.Rack != "" && other.Rack != "" && other.Rack != c.n.o.Rack
+			rack := strings.ToValidUTF8(other.Rack, "?")
+			to <- prometheus.MustNewConstMetric(linkSentDesc, counter, float64(p.Sent), peer, rack, strconv.FormatBool(crosses))
+		}
 		for lane, bytes := range p.Queued {
 			to <- prometheus.MustNewConstMetric(linkQueuedDesc, gauge, float64(bytes), peer, peerlink.Lane(lane).String())
 		}

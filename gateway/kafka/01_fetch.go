@@ -417,6 +417,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 	for i := range f.parts {
 		read := &f.parts[i].read
 		read.CountConsumed(read.Bytes)
+		f.countRackBytes(read.Bytes)
 	}
 	switch {
 	case f.session != nil:

@@ -140,3 +140,21 @@ func TestSessionAnswersAlwaysNamePreferredReplica(t *testing.T) {
 		t.Errorf("session %d; replica %d is preferred", first.SessionID, got.PreferredReadReplica)
 	}
 }
+
+func TestFetchedBytesAreCountedByRack(t *testing.T) {
+	env := newTestEnv(t)
+	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", Rack: "a", MinLevel: 1, MaxLevel: 1,
+		Listeners: map[string]metadata.Endpoint{"kafka": {Host: "h", Port: 1}}}})
+	env.createTopic("topic", 1)[0].append("a", "b", "c")
+	s, addr := env.startServer()
+	c := dial(t, addr)
+	var size uint64
+	for _, rack := range []string{"", "a", "b", "c"} {
+		req := newFetchRequest(13, "topic", 0, 0)
+		req.Rack = rack
+		size = uint64(len(onlyFetched(t, roundTrip[*kmsg.FetchResponse](c, req)).RecordBatches))
+	}
+	if within, across := s.rackBytes.within.Load(), s.rackBytes.across.Load(); size == 0 || within != size || across != 2*size {
+		t.Errorf("got %d bytes within the rack and %d across, want %d and %d", within, across, size, 2*size)
+	}
+}

@@ -23,6 +23,7 @@ type Server struct {
 	waitingFetches *budget.Budget
 	configs        *validate.Configs
 	sessions       *sessionCache
+	rackBytes      rackBytes
 	// rightsVersion counts the changes of clients' rights.
 	rightsVersion atomic.Uint64
 
@@ -54,7 +55,7 @@ func New(o Options) *Server {
 		Admit:    s.admit, Logins: s.logins(), Meter: meter{o.Quotas}, AllowConnection: o.Quotas.AllowConnection,
 		Clock: o.Clock, Log: o.Log, Registerer: o.Registerer,
 	})
-	s.registerBudgets()
+	s.registerMetrics()
 	o.Authority.OnChange(s.wakeFetches)
 	s.Authority.OnChange(s.closeInvalidSoon)
 	return s

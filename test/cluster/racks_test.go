@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/overview"
@@ -25,6 +26,29 @@ func TestOverviewNamesTheRackThatHasTheMajority(t *testing.T) {
 		seen, err := overview.Collect(t.Context(), adm.raw, 10*time.Second)
 		return err == nil && fmt.Sprint(seen.RackRisks) == "[{a [orders] true}]"
 	})
+}
+
+func TestMetricsShowTheBytesThatCrossRacks(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	const size = 500_000
+	c := Start(t, Racks("a", "a", "b"))
+	adm := admin(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if _, err := adm.CreateTopic(t.Context(), 1, 3, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	if err := adm.raw.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, size)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	adm.awaitCopies(t, "orders", 3)
+	sent := func(from, to msg.NodeID, rack string, crosses bool) int64 {
+		return Figure(t, c.Node(from).HTTP, fmt.Sprintf(`troupe_link_sent_bytes_total{cross_rack="%v",peer="%d",peer_rack=%q}`, crosses, to, rack))
+	}
+	within := sent(1, 2, "a", false) + sent(2, 1, "a", false)
+	across := sent(1, 3, "b", true) + sent(2, 3, "b", true) + sent(3, 1, "a", true) + sent(3, 2, "a", true)
+	if across < size || within+across < 2*size {
+		t.Errorf("got %d bytes across racks and %d within one, want at least %d across and %d in all", across, within, size, 2*size)
+	}
 }
 
 func TestPinnedLeadersFollowTheirRacks(t *testing.T) {

@@ -65,6 +65,8 @@ type PeerStatus struct {
 	// Since is when the link last came up or went down. Lost counts how often it went down.
 	Since time.Time
 	Lost  uint64
+	// Sent is the bytes of the frames that Send has accepted, over all links to the peer.
+	Sent uint64
 	// Queued is the number of queued bytes per lane.
 	Queued [lanes]int
 	// RoundTrip is the round-trip time of the last ping that was answered.

@@ -112,7 +112,11 @@ func (l *Links) Send(to msg.NodeID, lane Lane, k Kind, payload ...[]byte) bool {
 	}
 	s := p.live.Load()
 	f := newFrame(k, payload)
-	return s != nil && f.length <= maxPayload[lane] && s.lanes[lane].send(f)
+	if s == nil || f.length > maxPayload[lane] || !s.lanes[lane].send(f) {
+		return false
+	}
+	p.sent.Add(uint64(frameHead + f.length))
+	return true
 }
 
 // Echo returns the time at which the last answered ping to a node was sent, with a monotonic clock reading. It is zero

@@ -33,6 +33,8 @@ type peer struct {
 	node  msg.NodeID
 	// live is the session for sending, nil while there is no link.
 	live atomic.Pointer[session]
+	// sent is PeerStatus.Sent.
+	sent atomic.Uint64
 	// accepted passes the sessions that the other side has dialed to the goroutine maintain. wake wakes that goroutine
 	// when the state has changed.
 	accepted chan *session
@@ -297,7 +299,7 @@ func (p *peer) disconnect(why error, closing bool) {
 
 func (p *peer) status() PeerStatus {
 	p.mu.Lock()
-	st := PeerStatus{Node: p.node, Since: p.since, Lost: p.lost}
+	st := PeerStatus{Node: p.node, Since: p.since, Lost: p.lost, Sent: p.sent.Load()}
 	p.mu.Unlock()
 	if s := p.live.Load(); s != nil {
 		st.Up, st.Watched, st.Secured = true, s.watched.Load(), s.secured()
