@@ -19,6 +19,8 @@ type Service uint8
 const (
 	Append Service = 1
 	Read   Service = 2
+	// ReadFollower is Read at a replica that does not lead. A node that does not know a service rejects the call.
+	ReadFollower Service = 3
 )
 
 const (

@@ -1,6 +1,9 @@
 package broker
 
-import "github.com/troupe/troupe/gateway/broker/fetch"
+import (
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/broker/fetch"
+)
 
 // Reader returns what reads any partition, and looks up its offsets.
 func (b *Broker) Reader() *fetch.Reader { return b.reader }
@@ -9,5 +12,6 @@ func newReader(o *Options) *fetch.Reader {
 	return fetch.New(fetch.Options{
 		Node: o.Node, Image: o.Image, Directory: o.Directory, Calls: o.Calls, Previous: o.PreviousReader, Authority: o.Authority,
 		Quotas: o.Quotas, Memory: o.Memory, Clock: o.Clock, Log: o.Log,
+		ReadsInRack: func() bool { return o.Configs.Broker(o.Image(), configs.RackAwareReads) == "true" },
 	})
 }

@@ -60,6 +60,7 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 	shared := append(login,
 		kgo.SeedBrokers(b.seeds.current()...),
 		kgo.ClientID(b.cfg.name),
+		kgo.Rack(b.cfg.rack),
 		kgo.RetryTimeout(b.cfg.timeout),
 		kgo.MetadataMaxAge(topicMaxAge),
 		kgo.MetadataMinAge(metadataMinAge),

@@ -198,7 +198,11 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	if r.cfg.readCommitted {
 		request.Isolation = model.IsolationCommitted
 	}
-	response, end, err := f.requester.request(r.ctx, protocol.LeaderFetchSubject(r.topic, f.partition), request, r.cfg.maxWait)
+	subject := protocol.LeaderFetchSubject
+	if r.backend.cfg.rack != "" {
+		subject = protocol.FetchSubject // the node that the client is connected to chooses the replica
+	}
+	response, end, err := f.requester.request(r.ctx, subject(r.topic, f.partition), request, r.cfg.maxWait)
 	if err != nil {
 		return nil, err
 	}

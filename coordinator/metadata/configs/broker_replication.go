@@ -110,6 +110,11 @@ var replicationKeys = []*Key{
 			"are.",
 	},
 	{
+		Name: RackAwareReads, Type: Boolean, Default: is("false"), whenSet: true,
+		Doc: "Not in Kafka: whether this node reads for its NATS and HTTP consumers from an in-sync follower in its own rack, if the " +
+			"leader is in another one.",
+	},
+	{
 		Name: "replica.selector.class", Type: String, ReadOnly: true,
 		Doc: "A plug-in that chooses the replica from which a consumer reads, for example one in its rack.",
 		Effect: "org.apache.kafka.common.replica.RackAwareReplicaSelector sends consumers to a replica in their rack; with any other " +

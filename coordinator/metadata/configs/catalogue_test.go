@@ -18,7 +18,7 @@ var ownKeys = map[string]bool{
 	"confluent.value.subject.name.strategy": true, "message.id.window.ms": true, "import.source": true,
 	"validate.compressed.records": true, "log.validate.compressed.records": true, "log.cleaner.absent.replica.wait.ms": true,
 	"max.groups.per.coordinator": true, "max.producer.ids.per.partition": true, "max.transactional.ids.per.coordinator": true,
-	LeaderRacks: true, DefaultLeaderRacks: true,
+	LeaderRacks: true, DefaultLeaderRacks: true, RackAwareReads: true,
 }
 
 // kafkaKey is a line of testdata/kafka-4.3.1.tsv.

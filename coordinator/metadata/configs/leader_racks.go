@@ -12,6 +12,9 @@ const (
 	DefaultLeaderRacks = "default.leader.racks"
 )
 
+// RackAwareReads is the name of the config that lets NATS and HTTP consumers read from followers.
+const RackAwareReads = "rack.aware.reads.enable"
+
 // Racks are the racks to which leaders are pinned, the best first. Without any, all racks rank the same.
 type Racks []string
 

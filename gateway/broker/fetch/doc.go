@@ -4,6 +4,7 @@
 //	Here    local.go     reads at once, if this node leads the partition. It is for actors, which decode what they get
 //	Await   wait.go      tells such an actor when to read again
 //	Read    read.go      does both in the background, or calls the leader (remote.go), which does them there
+//	        rack.go      lets Read try a follower in this node's rack first
 //	Fetch   fetched.go   waits for Read, and decodes within the memory of an HTTP request (records.go)
 //
 // A wait ends within a second when its client loses access, or the partition its leader. No read waits for memory: where there is none,

@@ -29,7 +29,12 @@ type Fetched struct {
 // Fetch is Read for callers that can wait. It does not use the reservation in ctx, so a request may have many at a time. The result is
 // not nil, also after an error, and must be released.
 func (r *Reader) Fetch(ctx context.Context, c *auth.Client, topic string, partition int32, q model.FetchRequest) (*Fetched, error) {
-	f := &Fetched{reader: r, client: c, request: NewRequest(topic, partition, &q)}
+	return r.FetchRequest(ctx, c, NewRequest(topic, partition, &q))
+}
+
+// FetchRequest is Fetch for a request that the caller has converted.
+func (r *Reader) FetchRequest(ctx context.Context, c *auth.Client, q Request) (*Fetched, error) {
+	f := &Fetched{reader: r, client: c, request: q}
 	f.request.Held = true
 	return f, f.fetch(ctx, f.read)
 }

@@ -30,7 +30,11 @@ func (r *Reader) Here(c *auth.Client, q *Request) (result Result, led bool) {
 
 // readLog is Here, and leaves the memory of a large frame in m.
 func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
-	p, view := r.Led(q.id())
+	find := r.Led
+	if q.atFollower {
+		find = r.followed
+	}
+	p, view := find(q.id())
 	if p == nil {
 		return Result{Err: ErrLeaderMoves}, false
 	}

@@ -48,12 +48,20 @@ func (r *Reader) Read(c *auth.Client, q Request, done func(Result)) (cancel func
 	}
 	if err := o.admit(); err != nil {
 		done(Result{Status: model.FetchStatus{TopicID: o.q.TopicID}, Err: err})
-	} else if p, _ := r.Led(o.q.id()); p != nil {
+	} else if node, found := r.followerFor(&o.q); found {
+		o.beginAtFollower(node)
+	} else {
+		o.beginAtLeader()
+	}
+	return func() { o.cancel(errCancelled) }
+}
+
+func (o *operation) beginAtLeader() {
+	if p, _ := o.reader.Led(o.q.id()); p != nil {
 		o.beginHere()
 	} else {
 		o.beginElsewhere()
 	}
-	return func() { o.cancel(errCancelled) }
 }
 
 // admit authorizes the read, and then looks up its topic.
@@ -146,7 +154,7 @@ func (o *operation) onCancel(interrupt func()) {
 	}
 }
 
-// beginHere begins to read from a partition that this node has led a moment ago.
+// beginHere begins to read from a partition that this node has led, or followed, a moment ago.
 func (o *operation) beginHere() {
 	o.until = o.reader.o.Clock.Now().Add(o.q.Wait)
 	if o.q.isLookup() && o.q.Start.Time == nil { // it needs no disk
@@ -210,18 +218,23 @@ func (o *operation) await(seen *Result) bool {
 
 // beginElsewhere passes the read to the leader.
 func (o *operation) beginElsewhere() {
-	r, m := o.reader, o.reader.memoryFor(o.client, &o.q)
-	transport, leader, err := r.route(&o.q)
+	transport, leader, err := o.reader.route(&o.q)
 	if err != nil {
-		o.finish(m, Result{Err: err})
+		o.finish(o.reader.memoryFor(o.client, &o.q), Result{Err: err})
 		return
 	}
+	o.call(transport, leader)
+}
+
+// call passes the read to another node.
+func (o *operation) call(transport Transport, node msg.NodeID) {
+	r, m := o.reader, o.reader.memoryFor(o.client, &o.q)
 	timeout := o.q.Wait + responseTimeout
 	if o.q.isLookup() {
 		timeout = lookupTimeout
 	}
-	w := r.watch(o.client, &o.q, leader, o.cancel)
-	o.onCancel(transport.Read(o.client, &o.q, leader, timeout, m.keep, func(result Result) {
+	w := r.watch(o.client, &o.q, node, o.cancel)
+	o.onCancel(transport.Read(o.client, &o.q, node, timeout, m.keep, func(result Result) {
 		w.Stop()
 		if err := cmp.Or(o.cancelled(), w.denial()); err != nil {
 			result.fail(err)

@@ -23,13 +23,15 @@ type Options struct {
 	Image     func() *metadata.Image
 	Directory msg.Directory
 	// Calls reach the leaders on other nodes, and Previous does below metadata.BrokerLevel. Without them those can't be read.
-	Calls     *remote.Calls
-	Previous  Transport
-	Authority *auth.Authority
-	Quotas    *quota.Quotas
-	Memory    *budget.Budget
-	Clock     clock.Clock
-	Log       zerolog.Logger
+	Calls    *remote.Calls
+	Previous Transport
+	// ReadsInRack reports whether Request.InRack has an effect. If it is nil, it has none.
+	ReadsInRack func() bool
+	Authority   *auth.Authority
+	Quotas      *quota.Quotas
+	Memory      *budget.Budget
+	Clock       clock.Clock
+	Log         zerolog.Logger
 }
 
 // Transport reads at a leader on another node.
@@ -66,7 +68,8 @@ func New(o Options) *Reader {
 	}
 	o.Authority.OnChange(r.rightsChanged)
 	if o.Calls != nil {
-		o.Calls.Serve(remote.Read, r.serve)
+		o.Calls.Serve(remote.Read, func(in *remote.Incoming) { r.serve(in, false) })
+		o.Calls.Serve(remote.ReadFollower, func(in *remote.Incoming) { r.serve(in, true) })
 	}
 	return r
 }

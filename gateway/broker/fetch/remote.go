@@ -20,8 +20,12 @@ type overCalls struct{ calls *remote.Calls }
 func (t overCalls) Read(c *auth.Client, q *Request, leader msg.NodeID, timeout time.Duration, keep func(int) bool, done func(Result),
 ) (cancel func()) {
 	var result Result
+	service := remote.Read
+	if q.atFollower {
+		service = remote.ReadFollower
+	}
 	cancel, err := t.calls.Send(remote.Request{
-		To: leader, Service: remote.Read, Head: encodeRequest(c, q), Timeout: timeout,
+		To: leader, Service: service, Head: encodeRequest(c, q), Timeout: timeout,
 		Accept: func(head []byte, size int) error {
 			if result = decodeResponse(head, q.TopicID); !keep(size) {
 				result.Status.Next, result.Needs = result.Status.Offset, size
@@ -46,13 +50,13 @@ func (t overCalls) Read(c *auth.Client, q *Request, leader msg.NodeID, timeout t
 }
 
 // serve reads for a client of another node, which authorizes it and charges its quota.
-func (r *Reader) serve(in *remote.Incoming) {
+func (r *Reader) serve(in *remote.Incoming, atFollower bool) {
 	c, q, err := decodeRequest(in.Head)
 	if err != nil {
 		in.Fail(err)
 		return
 	}
-	q.Admitted = r.Admit()
+	q.Admitted, q.atFollower = r.Admit(), atFollower
 	o := &operation{reader: r, client: c, q: q, known: r.knowsTopic(&q), done: func(result Result) {
 		if result.Err == errStopping {
 			result.Err = ErrLeaderMoves // the client's own node goes on
@@ -63,9 +67,9 @@ func (r *Reader) serve(in *remote.Incoming) {
 	o.beginHere()
 }
 
-// requestHead is the head of a call of remote.Read, big-endian. Four texts follow, separated by zero bytes: the topic, Start.From,
-// and the client's address and principal, which are empty for the node itself. The client selects a share and ends waits, and never
-// grants access.
+// requestHead is the head of a call of remote.Read or ReadFollower, big-endian. Four texts follow, separated by zero bytes: the topic,
+// Start.From, and the client's address and principal, which are empty for the node itself. The client selects a share and ends waits,
+// and never grants access.
 type requestHead struct {
 	Topic     msg.TopicID
 	Partition int32

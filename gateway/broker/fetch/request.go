@@ -29,6 +29,10 @@ type Request struct {
 	// stands for the nearest end. A log whose end is lost is an error at any offset. The batches count in no budget, so that clients
 	// can't keep the node from reading: the caller has one such read at a time.
 	Replay bool
+	// InRack lets Read use a follower in this node's rack. Its end, also in the result's status, can be behind the leader's.
+	InRack bool
+	// atFollower means that the read is for a follower, and not for the leader.
+	atFollower bool
 
 	// Admitted is set by callers that authorize the read and charge its quota themselves, as what they send is not the batches.
 	Admitted Admission

@@ -29,6 +29,8 @@ const (
 type watchKey struct {
 	id     msg.TopicPartition
 	leader msg.NodeID
+	// follows means that the node is no leader, but the follower in the client's rack.
+	follows bool
 }
 
 // watched holds the waits with one key. slots is the budget for maxWaiting.
@@ -83,8 +85,8 @@ func (r *Reader) Await(c *auth.Client, q *Request, seen *model.FetchStatus, wake
 
 // watch begins a wait at a leader. One at this node takes slots, and has a timer.
 func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, wake func(error)) *Wait {
-	w := &Wait{reader: r, key: watchKey{q.id(), leader}, client: c, topic: q.Topic, rule: q.rule(), admitted: q.Admitted, wake: wake,
-		waiter: &waiter{}}
+	w := &Wait{reader: r, key: watchKey{q.id(), leader, q.atFollower}, client: c, topic: q.Topic, rule: q.rule(),
+		admitted: q.Admitted, wake: wake, waiter: &waiter{}}
 	w.waiter.Store(w)
 	r.mu.Lock()
 	closed, added := r.closed, r.add(w, q.Wait)
@@ -189,6 +191,9 @@ func (r *Reader) checkLeaders() {
 }
 
 func (r *Reader) hasMoved(key watchKey) bool {
+	if key.follows {
+		return !r.follows(key.id, key.leader)
+	}
 	if key.leader == r.o.Node {
 		p, here := r.o.Directory.Partition(key.id)
 		return !here || !p.View().State().ServesAsLeader(r.o.Node, r.o.Clock.Now().Add(-leaseGrace))

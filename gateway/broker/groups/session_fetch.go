@@ -33,7 +33,7 @@ func (w *waiting) stop() {
 	}
 }
 
-// fetch reads from a partition: directly if this node leads it, and otherwise from the leader.
+// fetch reads from a partition: directly if this node leads it, and otherwise from the leader or a follower in this rack.
 func (s *session) fetch(now time.Time, f *member.Fetch) {
 	if before := s.waiting[f.Partition]; before != nil {
 		before.stop()
@@ -58,7 +58,7 @@ func (s *session) fetch(now time.Time, f *member.Fetch) {
 // client may read at once.
 func (s *session) admit(f *member.Fetch) (fetch.Request, error) {
 	q := fetch.Request{Topic: f.Place.Topic, TopicID: f.Partition.Topic, Partition: f.Partition.Partition, Start: f.Start,
-		Isolation: f.Isolation, MaxBytes: f.MaxBytes, Wait: f.Wait, Admitted: s.g.o.Reader.Admit(), Lent: s.lent}
+		Isolation: f.Isolation, MaxBytes: f.MaxBytes, Wait: f.Wait, Admitted: s.g.o.Reader.Admit(), Lent: s.lent, InRack: true}
 	if err := s.g.checkTopic(s.from, q.Topic); err != nil {
 		return q, err
 	}

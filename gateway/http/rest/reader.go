@@ -239,18 +239,19 @@ func (r *reader) pause(d time.Duration) bool {
 // continues at the reader's reset.
 func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	at := r.places[index]
-	ask := model.FetchRequest{Start: r.start, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes, WaitMillis: int(wait.Milliseconds()),
-		Isolation: r.isolation}
+	ask := fetch.NewRequest(at.Topic, at.Partition, &model.FetchRequest{Start: r.start, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes,
+		WaitMillis: int(wait.Milliseconds()), Isolation: r.isolation})
+	ask.InRack = true
 	if next >= 0 {
 		ask.Start = model.Start{Offset: &next}
 	}
-	got, err := r.q.reader().Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
+	got, err := r.q.reader().FetchRequest(r.ctx, r.q.client, ask)
 	var missed *int64
 	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != model.FromNone {
-		missed = ask.Offset
+		missed = ask.Start.Offset
 		got.Release()
 		ask.Start = model.Start{From: r.reset}
-		got, err = r.q.reader().Fetch(r.ctx, r.q.client, at.Topic, at.Partition, ask)
+		got, err = r.q.reader().FetchRequest(r.ctx, r.q.client, ask)
 	}
 	return &fetched{got, index, blamePartition(r.q.api.o.Broker(), at, err), missed}
 }

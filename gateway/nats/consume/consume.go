@@ -65,13 +65,14 @@ type Consumers struct {
 	closed       bool
 	lastNumber   int64
 	readers      map[msg.TopicPartition]*reader
-	checkTimer   clock.Timer // checks regularly for tail subscribers
-	checksToSkip int         // how many checks to skip; only used by runChecks
+	rackReaders  map[msg.TopicPartition]*reader // of partitions that are led in another rack (rack.go)
+	checkTimer   clock.Timer                    // checks regularly for tail subscribers
+	checksToSkip int                            // how many checks to skip; only used by runChecks
 }
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
-	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}}
+	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, rackReaders: map[msg.TopicPartition]*reader{}}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
@@ -115,6 +116,9 @@ func (c *Consumers) Close(ctx context.Context) {
 	}
 	all := []actors.Ref{c.dispatcher}
 	for _, r := range c.readers {
+		all = append(all, r.ref)
+	}
+	for _, r := range c.rackReaders {
 		all = append(all, r.ref)
 	}
 	c.mu.Unlock()

@@ -13,14 +13,18 @@ import (
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
-// ReceiveFetch handles a fetch on FetchSubject, and passes it to the partition's leader. It does not block, and does not keep
-// the message. The caller has checked the client's rights, and has set FetchHeader if the client is authenticated.
+// ReceiveFetch handles a fetch on FetchSubject, and passes it to the partition's leader or a follower in this rack. It does not block,
+// and does not keep the message. The caller has checked the client's rights, and has set FetchHeader if the client is authenticated.
 func (c *Consumers) ReceiveFetch(m *wire.Message) {
 	reply := string(m.Reply)
 	if !isReplySubject(reply) {
 		return
 	}
-	r, subject, err := c.leaderOf(string(m.Subject))
+	at := protocol.Parse(string(m.Subject))
+	if c.fetchInRack(at, m) {
+		return
+	}
+	r, subject, err := c.leaderOf(at, string(m.Subject))
 	switch {
 	case err != nil:
 		s := model.FetchStatus{Error: model.ErrorOf(err)}
@@ -50,8 +54,7 @@ func SetFetchHeader(m *wire.Message, header []byte) error {
 }
 
 // leaderOf finds the leader for a fetch subject: a reader on this node, or the leader's subject on another one.
-func (c *Consumers) leaderOf(asked string) (here *reader, elsewhere string, err error) {
-	at := protocol.Parse(asked)
+func (c *Consumers) leaderOf(at protocol.Address, asked string) (here *reader, elsewhere string, err error) {
 	if at.Kind != protocol.Fetch || msg.InternalTopic(at.Topic) {
 		return nil, "", fetch.InvalidName(asked)
 	}

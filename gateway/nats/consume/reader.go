@@ -41,6 +41,8 @@ type reader struct {
 	tailRetries bool
 	// queued is the budget for maxQueuedFetchBytes.
 	queued *budget.Budget
+	// inRack marks one of Consumers.rackReaders, and used means that it has had a fetch since its last rackReaderDue.
+	inRack, used bool
 }
 
 // fetchRequest is a fetch that arrived over NATS.
@@ -57,7 +59,8 @@ type fetchRequest struct {
 	from *auth.Client
 	// queued is held until the fetch is first handled.
 	queued budget.Reservation
-	wait   *fetch.Wait // the latest one, or nil
+	// stop ends the latest wait.
+	stop func()
 }
 
 func (q *fetchRequest) principal() auth.Principal { return auth.PrincipalOf(q.from) }
@@ -118,18 +121,22 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 	if c.readers[id] != nil || c.closed {
 		return c.readers[id]
 	}
+	return c.spawnReader(c.readers, topic.Name, &reader{id: id, lastCheck: tailCheck{highWatermark: highWatermark}})
+}
+
+// spawnReader starts a reader and adds it to all. It returns nil if that fails. The caller holds mu.
+func (c *Consumers) spawnReader(all map[msg.TopicPartition]*reader, topic string, r *reader) *reader {
 	c.lastNumber++
-	r := &reader{c: c, id: id, at: member.Place{Topic: topic.Name, Partition: id.Partition},
-		lastCheck: tailCheck{highWatermark: highWatermark}, queued: budget.New(2 * maxQueuedFetchBytes)}
+	r.c, r.at, r.queued = c, member.Place{Topic: topic, Partition: r.id.Partition}, budget.New(2*maxQueuedFetchBytes)
 	ref, err := c.o.System.Spawn(actors.Spec{Name: fmt.Sprintf("native-reader-%d", c.lastNumber), New: r.reset,
 		MailboxBytes: 2 * maxQueuedFetchBytes})
 	if err != nil {
-		c.o.Log.Warn().Err(err).Str("topic", topic.Name).Int32("partition", id.Partition).
+		c.o.Log.Warn().Err(err).Str("topic", topic).Int32("partition", r.id.Partition).
 			Msg("starting the reader of a partition failed: NATS clients can't read it")
 		return nil
 	}
 	r.ref = ref
-	c.readers[id] = r
+	all[r.id] = r
 	return r
 }
 
@@ -206,9 +213,13 @@ func (c *Consumers) stopReader(id msg.TopicPartition) {
 // fetchOverhead is what a queued fetch counts for its payload.
 const fetchOverhead = 64
 
+func (c *Consumers) newFetch(m *wire.Message) *fetchRequest {
+	return &fetchRequest{reply: string(m.Reply), conn: c.conn, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
+}
+
 // receiveFetch receives a fetch, on the connection's reading goroutine.
 func (r *reader) receiveFetch(m *wire.Message) {
-	q := &fetchRequest{reply: string(m.Reply), conn: r.c.conn, from: clientOf(m.Header), bytes: len(m.Header) + len(m.Reply)}
+	q := r.c.newFetch(m)
 	if !isReplySubject(q.reply) {
 		return
 	}
@@ -270,6 +281,9 @@ func (r *reader) Started(c *actors.Context) error {
 	if r.tail.on {
 		c.After(0, moreToRead{})
 	}
+	if r.inRack {
+		c.After(rackReaderIdle, rackReaderDue{})
+	}
 	return nil
 }
 
@@ -278,7 +292,15 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *fetchRequest:
 		m.queued.Release()
-		r.fetch(c.Now(), m)
+		if r.inRack {
+			r.readInRack(m)
+		} else {
+			r.fetch(c.Now(), m)
+		}
+	case *readInRack:
+		r.sendReadInRack(m)
+	case rackReaderDue:
+		r.stopUnusedRackReader(c)
 	case fetchWoken:
 		r.resume(c.Now(), m)
 	case tailDecoded:
@@ -307,7 +329,7 @@ func (r *reader) Idle(c *actors.Context) {
 // Stopped implements actors.Actor. It refuses the waiting fetches, so that clients look for the new leader.
 func (r *reader) Stopped(*actors.Context) {
 	for _, q := range r.waiting {
-		q.wait.Stop()
+		q.stop()
 		r.fail(q, fetch.ErrLeaderMoves)
 	}
 	if r.alarm != nil {

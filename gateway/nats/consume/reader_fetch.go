@@ -54,7 +54,7 @@ func (r *reader) fail(q *fetchRequest, err error) {
 
 // admit returns why a fetch can't be served now.
 func (r *reader) admit(q *fetchRequest) error {
-	if p, _ := r.c.o.Broker.Reader().Led(r.id); p == nil {
+	if p, _ := r.c.o.Broker.Reader().Led(r.id); p == nil && !r.inRack {
 		return fetch.ErrLeaderMoves
 	}
 	if r.c.conn.Pending() > maxPending {
@@ -69,13 +69,13 @@ func (r *reader) admit(q *fetchRequest) error {
 // await keeps a fetch until the broker ends its wait. It returns false if too many wait.
 func (r *reader) await(q *fetchRequest, seen *model.FetchStatus) bool {
 	q.read.Start = model.Start{Offset: &seen.Offset} // for "latest", the records committed from now on
-	q.wait = r.c.o.Broker.Reader().Await(q.from, &q.read, seen, func(err error) {
+	wait := r.c.o.Broker.Reader().Await(q.from, &q.read, seen, func(err error) {
 		_ = r.ref.Post(fetchWoken{q, err}) // an error means that the reader has stopped, and rejects the fetch
 	})
-	if q.wait != nil {
-		r.waiting = append(r.waiting, q)
+	if wait != nil {
+		q.stop, r.waiting = func() { wait.Stop() }, append(r.waiting, q)
 	}
-	return q.wait != nil
+	return wait != nil
 }
 
 // resume goes on with a fetch whose wait has ended.
@@ -94,7 +94,8 @@ func (r *reader) resume(now time.Time, w fetchWoken) {
 // sendRead sends and releases the records for a fetch. passedOn means that an expand.Large sends them, and ends the fetch.
 func (r *reader) sendRead(q *fetchRequest, result *fetch.Result) (passedOn bool, err error) {
 	defer result.Release()
-	s := &result.Status
+	read, s := *result, &result.Status
+	s.Next = s.Offset // from here on, it follows what is sent
 	decoding := r.beginStep(q.principal())
 	defer r.step.Release()
 	r.out.sent = 0
@@ -103,7 +104,7 @@ func (r *reader) sendRead(q *fetchRequest, result *fetch.Result) (passedOn bool,
 	if records == 0 {
 		records = model.MaxBatch
 	}
-	for run, err := range msg.Runs(&result.Batches, s.Offset, fetch.RunBytes) {
+	for run, err := range read.Runs() {
 		if err != nil {
 			return false, err
 		}
