@@ -16,6 +16,10 @@ var CopyConfigs = []string{ImportSourceConfig, StoredBatchesConfig, LinkNameConf
 // ReadOnlyLink is the reason for which a linked topic rejects producers.
 const ReadOnlyLink = "the topic is the read-only copy of a cluster link: produce to the cluster that `troupe link list` shows as its source"
 
+// StoredCredentialsTag is a tagged field of DescribeUserScramCredentials that Kafka ignores. A request with it asks for the stored
+// credentials of all users. Troupe's response has them in the same field, as JSON of []ScramCredential, and no results.
+const StoredCredentialsTag = 0x74726f
+
 // LinkOf returns the name of the link that copies into a topic with these overrides, or "".
 func LinkOf(overrides map[string]string) string {
 	if overrides[StoredBatchesConfig] != "true" {
@@ -49,7 +53,7 @@ type LinkSettings struct {
 	Topics         []string `json:"topics,omitempty"`
 	Excluded       []string `json:"excluded,omitempty"`
 	ExcludedGroups []string `json:"excluded_groups,omitempty"`
-	// Skip has some of groups, acls and quotas.
+	// Skip has some of groups, acls, quotas and users.
 	Skip []string `json:"skip,omitempty"`
 	// Prefix precedes the names of the copies.
 	Prefix string `json:"prefix,omitempty"`

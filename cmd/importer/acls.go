@@ -76,7 +76,7 @@ func describeACLs(ctx context.Context, cl *kgo.Client) (map[string]acl, error) {
 }
 
 func (i *Importer) copyACLs(ctx context.Context) error {
-	err := ruleKind[acl]{aclKind, i.listACLs, i.addACLs, i.removeACLs}.follow(ctx, i)
+	err := ruleKind[acl]{name: aclKind, list: i.listACLs, add: i.addACLs, remove: i.removeACLs}.follow(ctx, i)
 	if errors.Is(err, errACLsOff) && i.Link == nil {
 		i.sayOnce("%v", err)
 		return nil

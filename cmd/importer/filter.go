@@ -16,7 +16,7 @@ type Filter struct {
 }
 
 // Parts are what can be copied beside topics.
-var Parts = []string{"groups", "acls", "quotas"}
+var Parts = []string{"groups", "acls", "quotas", "users"}
 
 // Check returns why the filter is invalid, or nil.
 func (f Filter) Check() error {
@@ -37,7 +37,7 @@ func (f Filter) Check() error {
 func (f Filter) Options() Options {
 	copies := func(part string) bool { return !slices.Contains(f.Skip, part) }
 	return Options{Selected: f.Selects, Requested: f.Topics, ExcludesGroup: f.excludesGroup,
-		Offsets: copies("groups"), ACLs: copies("acls"), Quotas: copies("quotas")}
+		Offsets: copies("groups"), ACLs: copies("acls"), Quotas: copies("quotas"), Users: copies("users")}
 }
 
 // Selects reports whether to copy a topic. Names with two underscores belong to brokers and their tools, and have to be asked for.

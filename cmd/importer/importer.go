@@ -32,8 +32,8 @@ type Options struct {
 	ReplicationFactor int16
 	// BytesPerSecond limits the speed, 0 is no limit.
 	BytesPerSecond int
-	// Offsets, ACLs and Quotas say whether to copy these, too.
-	Offsets, ACLs, Quotas bool
+	// Offsets, ACLs, Quotas and Users say whether to copy these, too. Only a link can copy users.
+	Offsets, ACLs, Quotas, Users bool
 	// Say is called with what is worth a line, such as that a topic was created.
 	Say func(string)
 	// Link is nil for an import.
@@ -67,6 +67,8 @@ type Importer struct {
 	pending    atomic.Pointer[snapshot] // offsets that wait for records
 	committing sync.Mutex
 	committed  time.Time // when the offsets were read that were committed last
+
+	copyingRules sync.Mutex
 
 	mu       sync.Mutex
 	topics   map[string]*topic

@@ -16,7 +16,7 @@ import (
 )
 
 // Link makes an Importer one node's part of a cluster link. It copies the partitions that this node leads. One node coordinates: it also
-// creates topics, follows their configs, and copies offsets, ACLs and quotas. For a moment there may be two, which does no harm.
+// creates topics, follows their configs, and copies offsets, ACLs, quotas and users. For a moment there may be two, which does no harm.
 type Link struct {
 	Name string
 	// Prefix precedes the names of the copies.
@@ -29,6 +29,9 @@ type Link struct {
 	Progress func() []msg.CopyProgress
 	// Copies returns the topics that the link has copies of, by their names in the source.
 	Copies func() []string
+	// Encrypted is set if the connections to the source use TLS.
+	Encrypted bool
+	Users     UserStore
 }
 
 // returning is the state of a topic that the source has copied from this cluster. Copying it would close a cycle.
@@ -181,5 +184,5 @@ func (i *Importer) Plan(ctx context.Context) (all []Planned, notes []string, err
 			notes = append(notes, fmt.Sprintf("the config %s of %s", lost, p.name))
 		}
 	}
-	return all, append(notes, i.unlisted(ctx)...), nil
+	return all, slices.Concat(notes, i.unlisted(ctx), i.uncopiedUsers(ctx)), nil
 }

@@ -95,9 +95,12 @@ func (i *Importer) commitSnapshot(ctx context.Context) (done bool, err error) {
 	return true, i.commitOffsets(ctx, s)
 }
 
-// CopyOffsets copies the offsets of groups now. The source must have no open transaction in these topics, and the copies must have
-// reached its ends, which must not change any more.
+// CopyOffsets copies the offsets of groups now, and ACLs, quotas and users. The source must have no open transaction in these topics, and
+// the copies must have reached its ends, which must not change any more.
 func (i *Importer) CopyOffsets(ctx context.Context, ends map[string][]int64) error {
+	var rules sync.WaitGroup
+	rules.Go(func() { i.copyRules(ctx) }) // what fails here has been a problem of the link before
+	defer rules.Wait()
 	if !i.Offsets {
 		return nil
 	}

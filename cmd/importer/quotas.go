@@ -66,7 +66,7 @@ func entityName(e kadm.ClientQuotaEntity) string {
 func (i *Importer) copyQuotas(ctx context.Context) error {
 	set := func(ctx context.Context, quotas []quota) (int, error) { return i.alterQuotas(ctx, quotas, false) }
 	remove := func(ctx context.Context, quotas []quota) (int, error) { return i.alterQuotas(ctx, quotas, true) }
-	err := ruleKind[quota]{quotaKind, i.listQuotas, set, remove}.follow(ctx, i)
+	err := ruleKind[quota]{name: quotaKind, list: i.listQuotas, add: set, remove: remove}.follow(ctx, i)
 	if errors.Is(err, errOldSource) {
 		i.sayOnce("not copied: %v", err)
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// rules are the ACLs or the quotas of both clusters, by their description.
+// rules are the ACLs, the quotas or the users of both clusters, by their description.
 type rules[R comparable] struct{ source, here map[string]R }
 
 // missing describes the rules that this cluster lacks, or has with another value.
@@ -33,6 +33,8 @@ type ruleKind[R comparable] struct {
 	name        string
 	list        func(context.Context) (rules[R], error)
 	add, remove func(context.Context, []R) (int, error)
+	// keepsOwn leaves a rule alone that this cluster has had with another value.
+	keepsOwn bool
 }
 
 // rulePrefix begins the keys of the ledger for the rules of a kind that come from a cluster.
@@ -49,15 +51,19 @@ func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 		return err
 	}
 	prefix := rulePrefix(k.name, i.sourceCluster)
+	follows := func(name string) bool {
+		have, exists := r.here[name]
+		return !returning(name) && (!k.keepsOwn || !exists || have == r.source[name] || entries[prefix+name] != "")
+	}
 	var missing, revoked []R
 	owned, released := map[string]string{}, map[string]string{}
 	for _, name := range r.missing() {
-		if !returning(name) {
+		if follows(name) {
 			missing, owned[prefix+name] = append(missing, r.source[name]), "created"
 		}
 	}
 	for name := range r.source {
-		if _, known := entries[prefix+name]; i.Link != nil && !known && !returning(name) {
+		if _, known := entries[prefix+name]; i.Link != nil && !known && follows(name) {
 			owned[prefix+name] = "created"
 		}
 	}
@@ -108,21 +114,23 @@ func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[
 	return r, func(name string) bool { return before[prefix+name] != "" || after[prefix+name] != "" }, err
 }
 
-// ReleaseRules has this cluster's links forget which ACLs and quotas come from a cluster. They stay, whatever that cluster revokes.
+// ReleaseRules has this cluster's links forget which ACLs, quotas and users come from a cluster. They stay, whatever that cluster revokes.
 func ReleaseRules(ctx context.Context, target *kgo.Client, timeout time.Duration, sourceCluster string) error {
 	l := &ledger{topic: linkLedger, cluster: &cluster{name: "this cluster", isOwn: true, timeout: timeout}, client: target}
 	entries, err := l.load(ctx)
 	released := map[string]string{}
 	for key := range entries {
-		if strings.HasPrefix(key, rulePrefix(aclKind, sourceCluster)) || strings.HasPrefix(key, rulePrefix(quotaKind, sourceCluster)) {
-			released[key] = ""
+		for _, kind := range []string{aclKind, quotaKind, userKind} {
+			if strings.HasPrefix(key, rulePrefix(kind, sourceCluster)) {
+				released[key] = ""
+			}
 		}
 	}
 	return errors.Join(err, l.store(ctx, released))
 }
 
 // The names of the kinds are part of the ledger's keys.
-const aclKind, quotaKind = "ACLs", "quotas"
+const aclKind, quotaKind, userKind = "ACLs", "quotas", "users"
 
 // rulesPerRequest keeps requests within the limits of the controller.
 const rulesPerRequest = 500

@@ -13,18 +13,24 @@ const syncEvery = 15 * time.Second
 
 // sync copies what changes beside the records.
 func (i *Importer) sync(ctx context.Context) {
-	for _, part := range []struct {
-		name   string
-		wanted bool
-		copy   func(context.Context) error
-	}{
-		{"offsets of groups", i.Offsets, i.takeSnapshot}, {"ACLs", i.ACLs, i.copyACLs}, {"quotas", i.Quotas, i.copyQuotas},
-	} {
-		if !part.wanted || !i.coordinates() {
-			i.problem(part.name, nil)
-		} else if ctx.Err() == nil {
-			i.problem(part.name, part.copy(ctx))
-		}
+	i.copyPart(ctx, "offsets of groups", i.Offsets, i.takeSnapshot)
+	i.copyRules(ctx)
+}
+
+// copyRules copies ACLs, quotas and users.
+func (i *Importer) copyRules(ctx context.Context) {
+	i.copyingRules.Lock()
+	defer i.copyingRules.Unlock()
+	i.copyPart(ctx, aclKind, i.ACLs, i.copyACLs)
+	i.copyPart(ctx, quotaKind, i.Quotas, i.copyQuotas)
+	i.copyPart(ctx, userKind, i.copiesUsers(), i.copyUsers)
+}
+
+func (i *Importer) copyPart(ctx context.Context, name string, wanted bool, copyIt func(context.Context) error) {
+	if !wanted || !i.coordinates() {
+		i.problem(name, nil)
+	} else if ctx.Err() == nil {
+		i.problem(name, copyIt(ctx))
 	}
 }
 

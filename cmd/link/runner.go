@@ -98,14 +98,14 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	o.Source, o.Timeout, o.BytesPerSecond = connector(link), requestTimeout, int(s.BytesPerSecond)
 	o.ReplicationFactor = replicationFactor(&s)
 	if s.Prefix != "" { // they are about other names
-		o.ACLs, o.Quotas = false, false
+		o.ACLs, o.Quotas, o.Users = false, false, false
 	}
 	for _, t := range link.Topics { // the output of a job may be in a topic that is not copied yet
 		o.Offsets = o.Offsets && t.State != msg.TopicRewinding
 	}
 	o.Say = func(text string) { log.Info().Msg(text) }
 	o.Link = &importer.Link{Name: link.Name, Prefix: s.Prefix, SourceCluster: link.SourceCluster, Node: int32(m.o.Node),
-		Coordinates: m.coordinates,
+		Coordinates: m.coordinates, Encrypted: link.Credentials.TLS, Users: userStore{m},
 		Progress: func() []msg.CopyProgress {
 			return slices.Collect(maps.Values(m.gather(msg.AskLink{Name: link.Name}).progress()))
 		},

@@ -116,6 +116,11 @@ func (s *Security) HasPassword(user string) bool {
 	return sha256 || sha512
 }
 
+// Credentials returns the credentials of all users, in no order.
+func (s *Security) Credentials() []msg.ScramCredential {
+	return slices.Collect(maps.Values(s.credentials))
+}
+
 // HasPasswords reports whether there are users with a password.
 func (s *Security) HasPasswords() bool { return len(s.credentials) > 0 }
 

@@ -24,6 +24,8 @@ const (
 	groupListAnswerSize   = 1 << 20
 	// securityAnswerSize is assumed for each rule, user, quota and delegation token.
 	securityAnswerSize = 256
+	// storedCredentialAnswerSize is assumed instead if the response has the hashes of passwords.
+	storedCredentialAnswerSize = 1024
 )
 
 // setAnswerSize sets the function that estimates how much memory the answers of an API take, in bytes.
