@@ -52,6 +52,13 @@ log.segment.delete.delay.ms=0
 // Jars returns a class path with the broker and its tools. Maven downloads them once into the user's cache directory.
 func Jars(ctx context.Context) (string, error) { return download(ctx, "kafka-"+Version, pom) }
 
+// Library is Jars for another library from Maven Central.
+func Library(ctx context.Context, group, artifact, version string) (string, error) {
+	return download(ctx, artifact+"-"+version, fmt.Appendf(nil, `<project><modelVersion>4.0.0</modelVersion><groupId>troupe</groupId>
+<artifactId>library</artifactId><version>1</version><packaging>pom</packaging><dependencies><dependency><groupId>%s</groupId>
+<artifactId>%s</artifactId><version>%s</version></dependency></dependencies></project>`, group, artifact, version))
+}
+
 // download returns a class path with the dependencies of a pom, which are kept in a directory of the cache.
 func download(ctx context.Context, name string, pom []byte) (string, error) {
 	cache, err := os.UserCacheDir()

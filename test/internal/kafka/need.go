@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
@@ -18,10 +17,7 @@ func Need(t testing.TB) string {
 // NeedLibrary is Need for another library from Maven Central.
 func NeedLibrary(t testing.TB, group, artifact, version string) string {
 	t.Helper()
-	pom := fmt.Appendf(nil, `<project><modelVersion>4.0.0</modelVersion><groupId>troupe</groupId><artifactId>library</artifactId>
-<version>1</version><packaging>pom</packaging><dependencies><dependency><groupId>%s</groupId><artifactId>%s</artifactId>
-<version>%s</version></dependency></dependencies></project>`, group, artifact, version)
-	return need(t, func(ctx context.Context) (string, error) { return download(ctx, artifact+"-"+version, pom) })
+	return need(t, func(ctx context.Context) (string, error) { return Library(ctx, group, artifact, version) })
 }
 
 func need(t testing.TB, jarsOf func(context.Context) (string, error)) string {
