@@ -41,6 +41,7 @@ type options struct {
 	direct      bool
 	disks       int
 	idleAfter   time.Duration
+	roundTrip   time.Duration
 	secure      bool
 	users       map[string]string
 	superUsers  []string
@@ -73,6 +74,9 @@ func Disks(n int) Option { return func(o *options) { o.disks = n } }
 // IdleAfter sets how long nobody has to write to a partition with one replica until its log is closed.
 func IdleAfter(d time.Duration) Option { return func(o *options) { o.idleAfter = d } }
 
+// RoundTrip puts a distance between any two nodes, from their start on, as between regions. Heal does not end it.
+func RoundTrip(d time.Duration) Option { return func(o *options) { o.roundTrip = d } }
+
 // LogLevel sets the log level of the nodes: debug, info or warn; info by default. A failed test prints their logs.
 func LogLevel(level string) Option { return func(o *options) { o.log = level } }
 
@@ -89,6 +93,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 		opt(&o)
 	}
 	c := &Cluster{t: t, dir: t.TempDir(), wires: newWires(), o: o}
+	c.wires.distance = o.roundTrip / 2
 	t.Cleanup(c.end)
 	c.makeCertificates()
 	c.findPlaces()

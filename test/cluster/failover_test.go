@@ -20,6 +20,8 @@ import (
 type pulse struct {
 	mu   sync.Mutex
 	acks []time.Time
+	// waits are the times from a record to its acknowledgement.
+	waits []time.Duration
 }
 
 func (p *pulse) beat(ctx context.Context, t testing.TB, bootstrap []string, topic string, partition int32) {
@@ -31,9 +33,10 @@ func (p *pulse) beat(ctx context.Context, t testing.TB, bootstrap []string, topi
 	}
 	defer cl.Close()
 	for ctx.Err() == nil {
+		sent := time.Now()
 		if cl.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: []byte("beat")}).FirstErr() == nil {
 			p.mu.Lock()
-			p.acks = append(p.acks, time.Now())
+			p.acks, p.waits = append(p.acks, time.Now()), append(p.waits, time.Since(sent))
 			p.mu.Unlock()
 			time.Sleep(2 * time.Millisecond) // a pulse, not a load
 		}
@@ -71,7 +74,7 @@ func TestFailover(t *testing.T) {
 	for name, tt := range map[string]struct {
 		end       func(*Node) error
 		roundTrip time.Duration
-	}{"killed": {kill, 0}, "stopped": {(*Node).Stop, 0}, "killed 100 ms away": {kill, 100 * time.Millisecond}} {
+	}{"killed": {kill, 0}, "stopped": {(*Node).Stop, 0}, "killed far away": {kill, long.RoundTrip(100 * time.Millisecond)}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			gaps := failover(t, tt.end, tt.roundTrip)
@@ -108,25 +111,15 @@ func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
 	t.Errorf("got no rejection that names the new leader from any of %d stopping leaders, want one", maxAttempts)
 }
 
-// spread puts a round trip between all nodes.
-func spread(c *Cluster, roundTrip time.Duration) {
-	for _, a := range c.All() {
-		for _, b := range c.All() {
-			if a != b {
-				c.Delay(a.ID, b.ID, roundTrip/2, 0)
-			}
-		}
-	}
-}
-
 func failover(t *testing.T, end func(*Node) error, roundTrip time.Duration) (gaps []time.Duration) {
 	t.Helper()
 	var c *Cluster
 	if roundTrip == 0 {
 		c = Start(t, Direct())
 	} else {
-		c = Start(t)
-		spread(c, roundTrip)
+		began := time.Now()
+		c = Start(t, RoundTrip(roundTrip))
+		t.Logf("founded in %s", time.Since(began).Round(time.Millisecond))
 	}
 	adm := admin(t, c)
 	if _, err := adm.CreateTopic(t.Context(), 1, 3, nil, "pulse"); err != nil {
@@ -142,6 +135,9 @@ func failover(t *testing.T, end func(*Node) error, roundTrip time.Duration) (gap
 	defer func() {
 		stop()
 		<-done
+		if slices.Sort(p.waits); len(p.waits) > 0 {
+			t.Logf("acknowledged after %s in the median of %d", p.waits[len(p.waits)/2].Round(100*time.Microsecond), len(p.waits))
+		}
 	}()
 	for range failovers() {
 		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, "pulse", 3) })

@@ -30,7 +30,7 @@ func TestWipedNodeIsRefilledFromAfar(t *testing.T) {
 	wiped := c.Node(3)
 	wiped.Kill()
 	wiped.Wipe()
-	spread(c, 100*time.Millisecond)
+	spread(c, long.RoundTrip(100*time.Millisecond))
 	c.LimitBandwidth(1, 3, linkMiB<<20)
 	c.LimitBandwidth(2, 3, linkMiB<<20)
 	wiped.Start()
@@ -47,4 +47,15 @@ func TestWipedNodeIsRefilledFromAfar(t *testing.T) {
 	t.Logf("%d MiB in %.1f s: %.0f MiB/s; the node that leads %d of %d partitions sent %.0f MiB/s over a link of %d", mib, took, rate,
 		most, partitions, rate*float64(most)/partitions, linkMiB)
 	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, topic, 3) })
+}
+
+// spread puts a round trip between all nodes.
+func spread(c *Cluster, roundTrip time.Duration) {
+	for _, a := range c.All() {
+		for _, b := range c.All() {
+			if a != b {
+				c.Delay(a.ID, b.ID, roundTrip/2, 0)
+			}
+		}
+	}
 }

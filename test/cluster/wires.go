@@ -24,6 +24,8 @@ type wires struct {
 	// refused are the directions in which everything is answered with a reset instead of being delivered.
 	refused map[way]bool
 	delay   map[way]delay
+	// distance is added to every delay. It never changes.
+	distance time.Duration
 	// bandwidth is in bytes per second, for each connection. 0 means no limit.
 	bandwidth map[way]int
 	// changed is closed and replaced whenever one of the fields above changes.
@@ -178,7 +180,7 @@ func (w *wires) open(along way) (later time.Duration, open bool) {
 			if d.jitter > 0 {
 				d.by += rand.N(d.jitter)
 			}
-			return d.by, true
+			return w.distance + d.by, true
 		}
 		<-changed
 	}

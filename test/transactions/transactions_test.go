@@ -64,7 +64,7 @@ func checkWhile(t *testing.T, disturb func(*cluster.Cluster, clients)) {
 	t.Helper()
 	c := cluster.Start(t, cluster.Room(0), cluster.SegmentBytes(64<<10), cluster.Set("offsets.topic.num.partitions", "4"),
 		cluster.Set("transaction.state.log.num.partitions", "4"), cluster.Set("group.initial.rebalance.delay.ms", "0"),
-		cluster.Set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"))
+		cluster.Set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"), cluster.RoundTrip(long.RoundTrip(0)))
 	h := newHistory()
 	work := clients{c.Bootstrap(), h}
 	createTopics(t, c)
