@@ -79,3 +79,25 @@ func TestOpenTransactionEndsInALinkedPartition(t *testing.T) {
 		}
 	}
 }
+
+// A producer can add a linked partition to its transaction, though its records are rejected there.
+func TestMarkerThatEndsNothingTakesNoOffsetOfALinkedPartition(t *testing.T) {
+	g := newGroup(t, 1)
+	g.lead()
+	g.appendTransactional(1, 7, 0)
+	g.end(1, msg.Marker{ProducerID: 7, Version: msg.TransactionV1, Commit: true, CoordinatorEpoch: 1})
+	g.deliverAll()
+	g.setLinked(true)
+	for name, m := range map[string]msg.Marker{
+		"of an unknown producer": {ProducerID: 8, Version: msg.TransactionV1, CoordinatorEpoch: 1},
+		"of a later epoch":       {ProducerID: 7, Epoch: 1, Version: msg.TransactionV2, CoordinatorEpoch: 1},
+		"of a later coordinator": {ProducerID: 7, Version: msg.TransactionV1, CoordinatorEpoch: 2},
+	} {
+		ended := g.end(1, m)
+		g.deliverAll()
+		end, err := g.members[1].core.State(g.now).HighWatermark, errors.Join(ended.err, ended.Markers[0].Err)
+		if !ended.answered || err != nil || end != 2 {
+			t.Errorf("a marker %s: got answered %v, %v and the end %d, want success and 2", name, ended.answered, err, end)
+		}
+	}
+}

@@ -26,7 +26,7 @@ func (c *Core) WriteMarkers(q *msg.WriteMarkers, now time.Time) {
 			continue
 		}
 		c.failLate(m)
-		if !repeated {
+		if !repeated && c.takesMarker(m, d.now) {
 			d.addMarker(m, now)
 		}
 	}
@@ -43,6 +43,16 @@ func (c *Core) WriteMarkers(q *msg.WriteMarkers, now time.Time) {
 		return
 	}
 	c.answerMarkers([]*msg.WriteMarkers{q}, nil)
+}
+
+// takesMarker reports whether a valid marker is written. The offsets of a linked topic are those of another cluster, so it only takes a
+// marker that ends an open transaction. A producer may have added the partition to its transaction, and written nothing.
+func (c *Core) takesMarker(m *msg.Marker, now int64) bool {
+	if !c.TopicConfig.Linked {
+		return true
+	}
+	p := c.producers.lookup(m.ProducerID, now)
+	return p != nil && p.transaction == openTransaction
 }
 
 // addMarker adds a marker's batch to the frame.
