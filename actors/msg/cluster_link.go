@@ -31,7 +31,7 @@ func LinkOf(overrides map[string]string) string {
 // ClusterLink copies topics from another cluster into this one (cmd/link). It is part of the metadata.
 type ClusterLink struct {
 	Name string `json:"name"`
-	// Version counts the changes, from 1.
+	// Version grows by 1 with each change. It begins above those of all deleted links, and above 0.
 	Version       int64           `json:"version"`
 	SourceCluster string          `json:"source_cluster"`
 	Settings      LinkSettings    `json:"settings"`

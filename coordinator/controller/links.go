@@ -36,6 +36,10 @@ func (r *round) linkChanges(q *msg.AlterLink) ([]metadata.Record, error) {
 	case version == 0 && len(image.Links()) >= maxLinks:
 		return nil, msg.Errorf(kerr.PolicyViolation, "a cluster has at most %d links: delete one first", maxLinks)
 	}
+	if version == 0 {
+		// Each version has taken an offset, so a request for a deleted link with this name never matches the new one.
+		link.Version = max(image.Offset(), 0)
+	}
 	link.Version++
 	changes := []metadata.Record{metadata.LinkSet{ClusterLink: link}}
 	if q.Delete {

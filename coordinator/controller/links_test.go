@@ -162,3 +162,17 @@ func TestOnlyItsLinkCreatesARewindingTopic(t *testing.T) {
 		l.want("a copy of link "+c.link, l.create(q), c.want)
 	}
 }
+
+// A cancelled switchover deletes the reverse link, and the next one creates it again. A late request of the first must not match it.
+func TestLinkThatIsCreatedAgainRepeatsNoVersion(t *testing.T) {
+	l := newLinkTest(t)
+	for range 20 {
+		l.want("a change", l.alter(msg.AlterLink{Link: l.link()}), nil)
+	}
+	deleted := l.link()
+	l.want("the deletion", l.alter(msg.AlterLink{Link: deleted, Delete: true}), nil)
+	l.want("the creation", l.alter(msg.AlterLink{Link: msg.ClusterLink{Name: "dr"}}), nil)
+	if got := l.link().Version; got <= deleted.Version {
+		t.Errorf("got version %d, want more than %d", got, deleted.Version)
+	}
+}
