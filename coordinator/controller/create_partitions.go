@@ -30,6 +30,9 @@ func (r *round) addPartitions(t *msg.ExpandedTopic, validateOnly bool) error {
 	if !ok {
 		return unknownTopic(t.Name)
 	}
+	if err := r.checkNotReversed(topic); err != nil {
+		return err
+	}
 	has, want := len(topic.Partitions), int(t.Count)
 	if want == has {
 		return msg.Errorf(kerr.InvalidPartitions, "Topic already has %d partition(s).", has)

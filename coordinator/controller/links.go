@@ -96,3 +96,14 @@ func (r *round) checkReserved(t *msg.NewTopic) error {
 	}
 	return nil
 }
+
+// checkNotReversed keeps the partitions of a topic that is about to follow its former copy. With more, it would be copied anew.
+func (r *round) checkNotReversed(t *metadata.Topic) error {
+	for _, link := range r.image().Links() {
+		if entry := link.Topics[t.Name]; entry.ID == t.ID && entry.State != msg.TopicFailedOver {
+			return msg.Errorf(kerr.PolicyViolation, "topic %s is part of a switchover or a failback of link %s: add the partitions when "+
+				"that is finished, in the cluster that takes the producers", t.Name, link.Name)
+		}
+	}
+	return nil
+}

@@ -176,3 +176,20 @@ func TestLinkThatIsCreatedAgainRepeatsNoVersion(t *testing.T) {
 		t.Errorf("got version %d, want more than %d", got, deleted.Version)
 	}
 }
+
+func TestTopicGetsNoPartitionsWhileItsLinkIsReversed(t *testing.T) {
+	for state, want := range map[msg.LinkTopicState]*kerr.Error{
+		msg.TopicClosed: kerr.PolicyViolation, msg.TopicRewinding: kerr.PolicyViolation, msg.TopicFailedOver: nil,
+	} {
+		l := newLinkTest(t)
+		grow := func(count int32) error {
+			q := &msg.CreatePartitions{Topics: []*msg.ExpandedTopic{{Name: "orders", Count: count}}}
+			l.want("the request for partitions", l.s.decideOne(t, q), nil)
+			return q.Topics[0].Err
+		}
+		l.note("orders", msg.LinkTopic{State: state, ID: msg.TopicID{9}})
+		l.want(fmt.Sprint("an earlier topic with the name is ", state), grow(2), nil)
+		l.note("orders", msg.LinkTopic{State: state, ID: l.orders})
+		l.want(fmt.Sprint("the topic is ", state), grow(3), want)
+	}
+}
