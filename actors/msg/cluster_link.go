@@ -13,6 +13,9 @@ const (
 // CopyConfigs are the configs that make a topic the copy of one in another cluster. A fork, backup or copy of it must not have them.
 var CopyConfigs = []string{ImportSourceConfig, StoredBatchesConfig, LinkNameConfig, LinkPathConfig}
 
+// LinkLedgerTopic records which ACLs and quotas the links have copied. A link deletes those that it lists and the source lacks.
+const LinkLedgerTopic = "__troupe_link"
+
 // ReadOnlyLink is the reason for which a linked topic rejects producers.
 const ReadOnlyLink = "the topic is the read-only copy of a cluster link: produce to the cluster that `troupe link list` shows as its source"
 

@@ -86,8 +86,11 @@ func (r *round) keepLinked(a *msg.AlteredResource, before, after map[string]stri
 }
 
 // checkReserved keeps the name of a topic that a failback has deleted in order to create it again. A producer's request for its
-// metadata would otherwise create an ordinary topic in between.
+// metadata would otherwise create an ordinary topic in between. It also keeps a fork from filling the ledger.
 func (r *round) checkReserved(t *msg.NewTopic) error {
+	if t.Name == msg.LinkLedgerTopic && t.Prepared != nil {
+		return msg.Errorf(kerr.PolicyViolation, "topic %s is reserved for cluster links: choose another name", t.Name)
+	}
 	for _, link := range r.image().Links() {
 		owner := t.Configs[msg.LinkNameConfig]
 		if link.Topics[t.Name].State == msg.TopicRewinding && (owner == nil || *owner != link.Name) {

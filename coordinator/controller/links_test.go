@@ -193,3 +193,10 @@ func TestTopicGetsNoPartitionsWhileItsLinkIsReversed(t *testing.T) {
 		l.want(fmt.Sprint("the topic is ", state), grow(3), want)
 	}
 }
+
+func TestLedgerOfLinksIsNeverAFork(t *testing.T) {
+	l, fork := newLinkTest(t), topic("__troupe_link", 1)
+	fork.Topics[0].Prepared = &msg.PreparedTopic{}
+	l.want("a fork", l.create(fork), kerr.PolicyViolation)
+	l.want("an empty topic", l.create(topic("__troupe_link", 1)), nil)
+}

@@ -200,7 +200,7 @@ func (a *Authority) may(p *policy, c *Client, t msg.ACLResource, name string) op
 	if len(a.super) > 0 && a.super[c.Principal] || c.IsLink() {
 		return everyOperation
 	}
-	return p.rules.operations(c, t, name) | a.restoring(p, c, t, name)
+	return (p.rules.operations(c, t, name) | a.restoring(p, c, t, name)) &^ p.rules.reservedForLinks(c, t, name)
 }
 
 // refuse remembers and logs that the rules forbid something. Clients can cause that at will, so not every refusal is logged, unless

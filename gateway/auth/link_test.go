@@ -31,3 +31,23 @@ func TestPermissionsOfLinksComeFromTheMechanismAlone(t *testing.T) {
 		t.Errorf("IsLink of no client: got %v, want false", got)
 	}
 }
+
+func TestOnlyLinksAndAdministratorsChangeTheLedgerOfLinks(t *testing.T) {
+	const topic = msg.TopicACLResource
+	test, root := newPolicyTest(t, nil), &Client{Principal: User("root")}
+	test.setMode(On)
+	administers := allow("User:root", msg.AlterOperation, msg.LiteralACLPattern, msg.ClusterACLName)
+	administers.Resource = msg.ClusterACLResource
+	test.apply(metadata.ACLCreated{ACL: administers},
+		metadata.ACLCreated{ACL: allow("User:*", msg.AllOperations, msg.LiteralACLPattern, "*")})
+	all, reads := int32(operationsOf[topic]), int32(setOf(msg.ReadOperation, msg.DescribeOperation, msg.DescribeConfigsOperation))
+	for _, c := range []struct {
+		client *Client
+		topic  string
+		want   int32
+	}{{ann, "orders", all}, {ann, "__troupe_link", reads}, {root, "__troupe_link", all}, {NewLinkClient(), "__troupe_link", all}} {
+		if got := test.AuthorizedOperations(c.client, topic, c.topic); got != c.want {
+			t.Errorf("%s on %s: got the operations %b, want %b", c.client.Principal, c.topic, got, c.want)
+		}
+	}
+}

@@ -22,7 +22,7 @@ func (a *Authority) PreviewEnforced() *Preview { return &Preview{a.super, a.poli
 
 // Operations returns what a client could do to a resource.
 func (p *Preview) Operations(c *Client, t msg.ACLResource, name string) []msg.ACLOperation {
-	allowed := p.rules.operations(c, t, name)
+	allowed := p.rules.operations(c, t, name) &^ p.rules.reservedForLinks(c, t, name)
 	if p.super[c.Principal] {
 		allowed = everyOperation
 	}
