@@ -30,6 +30,7 @@ type kafkaSender struct {
 	delivery *kafkaDelivery // for messages that are buffered now
 
 	topics kafkaTopics
+	linked linkedTopics
 }
 
 func (b *kafkaBackend) newSender(c publisherConfig) (sender, error) {
@@ -98,12 +99,13 @@ func (s *kafkaSender) send(ctx context.Context, m *Message, f *Future) {
 	written := s.requestsWritten.produce.Load()
 	d := s.currentDelivery()
 	entry := d.add(m.Topic, f)
-	s.cl.Produce(d.ctx, r, func(r *kgo.Record, err error) {
+	cl := s.cl // a transactional sender may replace it before the result arrives
+	cl.Produce(d.ctx, r, func(r *kgo.Record, err error) {
 		s.budget.release(size)
 		d.remove(entry)
 		if err != nil {
 			s.topics.recordFailure(r.Topic, generation, err)
-			f.resolve(Ack{}, s.publishError(d, r, err, s.requestsWritten.produce.Load() > written))
+			f.resolve(Ack{}, s.publishError(cl, d, r, err, s.requestsWritten.produce.Load() > written))
 			return
 		}
 		f.resolve(Ack{Partition: r.Partition, Offset: s.offset(r), Time: millis(r.Timestamp)}, nil)
@@ -134,11 +136,15 @@ func (n *requestCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, written 
 
 // publishError converts the error of a publish into one of this package. sent says that the message may have been in a
 // request.
-func (s *kafkaSender) publishError(d *kafkaDelivery, r *kgo.Record, err error, sent bool) error {
+func (s *kafkaSender) publishError(cl *kgo.Client, d *kafkaDelivery, r *kgo.Record, err error, sent bool) error {
 	var brokerErr *kerr.Error
 	switch {
 	case errors.Is(err, kgo.ErrClientClosed):
 		return ErrClosed
+	case errors.Is(err, kerr.InvalidRecord):
+		if reason := s.linked.reason(s.ctx, cl, r); reason != "" {
+			return errorf(kerr.InvalidRecord, "publishing to %s: %s", r.Topic, reason)
+		}
 	case errors.As(err, &brokerErr) && !brokerErr.Retriable:
 	case d.ctx.Err() != nil:
 		return s.timeoutError(r.Topic, sent)
