@@ -106,7 +106,7 @@ func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 	}
 	pages := console.New(console.Options{
 		Kafka: o.Kafka, Admin: o.Admin, Broker: o.Broker, Client: clientOf, Authority: o.Authority,
-		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log, Listeners: o.Listeners,
+		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log, Listeners: o.Listeners, Links: o.linkManager,
 		Administers: func(q *http.Request) error { return gate.checkAddress(o.AdminAnywhere, q) },
 	})
 	mux.Handle(console.Root, o.knownHosts(afterLogin(o.Authority, pages)))

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/http/linkapi"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
@@ -36,6 +37,8 @@ type Options struct {
 	Schemas *registry.Registry
 	// Administers returns why a request may not change what only the requests below /admin change otherwise, or nil.
 	Administers func(*http.Request) error
+	// Links returns the manager of the cluster links, or nil while the node is starting.
+	Links func() linkapi.Manager
 	// Serde decodes keys and values by their schemas. It is nil if there is no schema registry.
 	Serde *serde.Serde
 	// Memory is the budget to which the reservations of requests belong. Nil has no limit.
@@ -88,5 +91,5 @@ type route struct {
 // routes returns all requests that the API answers.
 func routes() []route {
 	return slices.Concat(clusterRoutes, topicRoutes, messageRoutes, schemaRoutes, accessRoutes, changeRoutes, groupRoutes,
-		transactionRoutes)
+		transactionRoutes, linkRoutes)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
@@ -64,6 +65,9 @@ type Partition struct {
 type TopicDetails struct {
 	Topic
 	Parts []Partition `json:"parts"`
+	// ReadOnly is set for the copy of a cluster link. Link is the name of that link, "" if the client may not see the topic's configs.
+	ReadOnly bool   `json:"read_only"`
+	Link     string `json:"link"`
 }
 
 // listTopics answers with all topics that the client may describe.
@@ -90,7 +94,12 @@ func showTopic(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &all[0], nil
+	t := &all[0]
+	link := msg.LinkOf(q.console.o.Admin().Image().Overrides(msg.TopicResource, t.Name))
+	if t.ReadOnly = link != ""; t.ReadOnly && q.call.Shows(rights.ListedConfigs, t.Name) {
+		t.Link = link
+	}
+	return t, nil
 }
 
 func noTopic(name string) error {

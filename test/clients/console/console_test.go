@@ -12,7 +12,14 @@ import (
 )
 
 // prepared has what the tests of a page need of the cluster, and can't do themselves.
-var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction}
+var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction, "links": startSource}
+
+// startSource starts a cluster that a link can copy from.
+func startSource(t *testing.T, _ *cluster.Cluster) {
+	source := cluster.Start(t).Node(1)
+	t.Setenv("SOURCE_KAFKA", source.Kafka)
+	t.Setenv("SOURCE_HTTP", "http://"+source.HTTP)
+}
 
 func TestPagesInBrowser(t *testing.T) {
 	path := long.NeedBrowser(t)

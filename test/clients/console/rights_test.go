@@ -129,7 +129,7 @@ func TestChangesOfTheClusterNeedRights(t *testing.T) {
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
 	for _, request := range []string{
 		"POST nodes/1/drain", "POST nodes/1/undrain", "POST balance", "POST leaders", "GET groups/billing/why", "GET transactions/mover",
-		"POST transactions/mover/abort", "DELETE groups/billing", "GET throughput",
+		"POST transactions/mover/abort", "DELETE groups/billing", "GET throughput", "GET links", "GET links/dr",
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		for _, user := range []string{"eve", "ops"} {

@@ -19,6 +19,8 @@ const routes = [
   ['/schemas', () => import('./pages/schemas.js')],
   ['/schemas/:name', () => import('./pages/subject.js')],
   ['/schemas/:name/register', () => import('./pages/register.js')],
+  ['/links', () => import('./pages/links.js')],
+  ['/links/:name', () => import('./pages/link.js')],
   ['/access', () => import('./pages/access.js')],
   ['/access/rules', () => import('./pages/rules.js')],
   ['/access/rules/new', () => import('./pages/rule.js')],
@@ -34,6 +36,7 @@ const places = [
   ['Groups', '/groups', 'g'],
   ['Transactions', '/transactions', 'x'],
   ['Schemas', '/schemas', 's'],
+  ['Links', '/links', 'l'],
   ['Access', '/access', 'a'],
   ['Connect', '/connect', 'n'],
 ];

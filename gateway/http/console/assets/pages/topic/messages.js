@@ -238,6 +238,7 @@ export default class Messages extends TopicPage {
   }
 
   buttons() {
+    if (this.topic?.read_only) return nothing;
     return html`<button class="main" @click=${() => this.publish()}>Produce record</button>`;
   }
 

@@ -65,10 +65,18 @@ export class TopicPage extends Page {
   view() {
     const here = location.pathname.split('/')[4] ?? '';
     return html`
+      ${this.copyNotice()}
       ${this.summary()}
       ${tabs([['Records', ''], ['Partitions', 'partitions'], ['Settings', 'settings'], ['Groups', 'groups']].map(([text, end]) => [
         text, this.path + (end && '/' + end), here === end]))}
       ${this.body()}`;
+  }
+
+  copyNotice() {
+    if (!this.topic?.read_only) return nothing;
+    const { link } = this.topic;
+    return html`<div class="notice" role="status">This topic is a read-only copy of
+      ${link ? html`the cluster link <a href="/console/links/${part(link)}">${link}</a>` : 'a cluster link'}. Produce to the link's source.</div>`;
   }
 
   summary() {
