@@ -41,6 +41,8 @@ func BrokerConfigs() map[string]string {
 type Options struct {
 	Bootstrap []string // Kafka listeners, HOST:PORT
 	Registry  string   // URL of the schema registry
+	// WithoutTransaction leaves out the open transaction, which would hold back a cluster link and its switchover.
+	WithoutTransaction bool
 	// Ready is called once, when the transaction is open and every group has committed an offset.
 	Ready func()
 	// Warn gets the error of a step that is retried, unless the step's previous attempt failed, too. Calls may be concurrent.
@@ -90,7 +92,9 @@ func (w *workload) operate(ctx context.Context, s *shop) {
 			part(ctx, done)
 		})
 	}
-	start(w.holdTransaction)
+	if !w.WithoutTransaction {
+		start(w.holdTransaction)
+	}
 	for _, g := range groups {
 		start(func(ctx context.Context, ready func()) {
 			w.retry(ctx, func(ctx context.Context) error { return w.consume(ctx, g, ready) })

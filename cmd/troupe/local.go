@@ -30,17 +30,20 @@ type local struct {
 	secure  bool
 	httpTLS string
 	demo    bool
+	linked  bool
+	// name is that of one of the two clusters of --linked, or "".
+	name string
 
 	out, err io.Writer
 	// mu prevents the output of different nodes from mixing. It also guards pids, the process ids by node.
-	mu   sync.Mutex
+	mu   *sync.Mutex
 	pids map[int]int
 }
 
 const maxLocal = 9
 
 func (s shell) local() *cobra.Command {
-	l := &local{out: s.out, err: s.err, pids: map[int]int{}}
+	l := &local{out: s.out, err: s.err, mu: new(sync.Mutex), pids: map[int]int{}}
 	c := &cobra.Command{
 		Use:   "local",
 		Short: "Run a cluster on this machine, for development",
@@ -50,8 +53,12 @@ func (s shell) local() *cobra.Command {
 			"--restart-after.\n\n" +
 			"With --demo, the cluster runs a workload to look at: orders with a schema, a healthy consumer group, a slow one, and one\n" +
 			"that waits for an open transaction. It prints the console's URL and five commands to try. It picks free ports, and a\n" +
-			"temporary directory that it removes when it exits.",
-		Example: "  troupe local --demo\n  troupe local --nodes 5 --port 19092 --data /tmp/cluster",
+			"temporary directory that it removes when it exits.\n\n" +
+			"With --linked, it starts two clusters of --nodes each, in DIR/east and DIR/west, and the link dr from east to west. The\n" +
+			"ports of west are 10 higher. It creates the topic orders, and prints the commands to rehearse a switchover, a failover\n" +
+			"and a failback. The ready line has the addresses of the link's source, and then `target=HOST:PORT,…`. With --demo, the\n" +
+			"workload runs in east, without the open transaction, for which a switchover would wait.",
+		Example: "  troupe local --demo\n  troupe local --linked --demo\n  troupe local --nodes 5 --port 19092 --data /tmp/cluster",
 		Args:    arguments(cobra.NoArgs),
 	}
 	f := c.Flags()
@@ -66,6 +73,7 @@ func (s shell) local() *cobra.Command {
 	f.BoolVar(&l.secure, "secure", false,
 		"enable TLS, authentication and ACLs; creates certificates and an administrator, and shows how to connect")
 	f.BoolVar(&l.demo, "demo", false, "run a demo workload, on free ports unless --port is given, and in a temporary directory")
+	f.BoolVar(&l.linked, "linked", false, "start two clusters with a link between them, to rehearse a switchover and a failover")
 	f.StringVar(&l.httpTLS, "http-tls", "accept", "with --secure, "+httpTLSUsage)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := l.check(); err != nil {
@@ -75,6 +83,10 @@ func (s shell) local() *cobra.Command {
 		defer end()
 		if l.demo {
 			return l.runDemo(ctx, f)
+		}
+		if l.linked {
+			p := l.pair()
+			return p.run(ctx, p.linkAndShow)
 		}
 		return l.run(ctx, func(context.Context) error {
 			l.show(l.showLogin)
@@ -87,6 +99,9 @@ func (s shell) local() *cobra.Command {
 func (l *local) check() error {
 	if l.nodes < 1 || l.nodes > maxLocal {
 		return fmt.Errorf("nodes %d: want 1 to %d", l.nodes, maxLocal)
+	}
+	if l.linked && l.secure {
+		return errors.New("--linked runs without TLS and authentication: remove --secure or --linked")
 	}
 	if l.httpTLS != "accept" && (l.httpTLS != "require" || !l.secure) {
 		return fmt.Errorf("http-tls %s: want accept, or require together with --secure", l.httpTLS)
@@ -170,7 +185,16 @@ func (l *local) run(ctx context.Context, use func(context.Context) error) error 
 func (l *local) show(advice func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	rows := [][]string{strings.Fields("NODE PID KAFKA NATS HTTP PEER LOG")}
+	// An error means that nobody reads the output. The nodes keep running.
+	_ = table(l.out, append([][]string{strings.Fields(nodeColumns)}, l.nodeRows()...))
+	advice()
+	_, _ = fmt.Fprintf(l.out, "ready bootstrap=%s data=%s\n", strings.Join(l.bootstrap(), ","), quoted(l.data))
+}
+
+const nodeColumns = "NODE PID KAFKA NATS HTTP PEER LOG"
+
+// nodeRows returns the nodeColumns of each node. The caller holds the lock.
+func (l *local) nodeRows() (rows [][]string) {
 	for i := range l.nodes {
 		n := i + 1
 		rows = append(rows, []string{
@@ -178,10 +202,15 @@ func (l *local) show(advice func()) {
 			l.address(n, peerPort), l.logFile(n),
 		})
 	}
-	// An error means that nobody reads the output. The nodes keep running.
-	_ = table(l.out, rows)
-	advice()
-	_, _ = fmt.Fprintf(l.out, "ready bootstrap=%s data=%s\n", strings.Join(l.bootstrap(), ","), quoted(l.data))
+	return rows
+}
+
+// nodeName returns what messages call node i.
+func (l *local) nodeName(i int) string {
+	if l.name == "" {
+		return fmt.Sprint("node ", i)
+	}
+	return fmt.Sprintf("node %d of %s", i, l.name)
 }
 
 func (l *local) bootstrap() []string {
@@ -197,7 +226,7 @@ func (l *local) keep(ctx context.Context, i int, ready func()) error {
 	for served := false; ; {
 		state, was, err := l.runOnce(ctx, i, func(pid int) {
 			if l.serves(i, pid); served {
-				l.say(l.out, "node %d serves again pid=%d", i, pid)
+				l.say(l.out, "%s serves again pid=%d", l.nodeName(i), pid)
 			}
 			ready()
 		})
@@ -206,14 +235,14 @@ func (l *local) keep(ctx context.Context, i int, ready func()) error {
 		case err != nil || ctx.Err() != nil:
 			return err
 		case !served:
-			return fmt.Errorf("node %d did not start (%s); the last line of its log %s is: %s", i, state, l.logFile(i),
+			return fmt.Errorf("%s did not start (%s); the last line of its log %s is: %s", l.nodeName(i), state, l.logFile(i),
 				withLocalAdvice(l.lastWords(i)))
 		case l.restart == 0:
-			l.say(l.err, "node %d died (%s); it is not restarted", i, state)
+			l.say(l.err, "%s died (%s); it is not restarted", l.nodeName(i), state)
 			<-ctx.Done()
 			return nil
 		}
-		l.say(l.err, "node %d died (%s); it is started again in %s", i, state, l.restart)
+		l.say(l.err, "%s died (%s); it is started again in %s", l.nodeName(i), state, l.restart)
 		again := time.NewTimer(l.restart)
 		select {
 		case <-again.C:
@@ -256,7 +285,11 @@ func (l *local) runOnce(ctx context.Context, i int, ready func(pid int)) (state 
 	defer log.Close()
 	// When ctx ends, the node gets enough time for an orderly stop.
 	node := exec.CommandContext(ctx, self, l.arguments(i)...)
-	node.Cancel = func() error { return node.Process.Signal(syscall.SIGTERM) }
+	node.Cancel = func() error {
+		err := node.Process.Signal(syscall.SIGTERM)
+		_ = node.Process.Signal(syscall.SIGCONT) // for a node that is frozen; it fails if the node has exited
+		return err
+	}
 	node.WaitDelay = stopWithin + time.Second
 	node.Stderr = log
 	detach(node)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/cmd/demo"
 )
@@ -41,13 +43,40 @@ func (l *local) runDemo(ctx context.Context, flags *pflag.FlagSet) (err error) {
 	configs := demo.BrokerConfigs()
 	maps.Copy(configs, l.set)
 	l.set = configs
+	if l.linked {
+		p := l.pair()
+		return p.run(ctx, p.runDemo)
+	}
 	return l.run(ctx, func(ctx context.Context) error {
 		return demo.Run(ctx, demo.Options{
-			Bootstrap: l.bootstrap(), Registry: l.consoleURL(), Ready: func() { l.show(l.showDemo) },
-			Warn: func(err error) { l.say(l.err, "demo: %v; retrying", err) },
+			Bootstrap: l.bootstrap(), Registry: l.consoleURL(), Ready: func() { l.show(l.showDemo) }, Warn: l.warnOfDemo,
 		})
 	})
 }
+
+// runDemo runs the workload in the source, and creates the link once the topics exist.
+func (p *linkedPair) runDemo(ctx context.Context) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	l := p.source
+	err := demo.Run(ctx, demo.Options{
+		Bootstrap: l.bootstrap(), Registry: l.consoleURL(), WithoutTransaction: true,
+		Ready: func() {
+			if err := p.linkAndShow(ctx); err != nil {
+				stop(err)
+			}
+		},
+		Warn: func(err error) {
+			if errors.Is(err, kerr.InvalidRecord) {
+				err = fmt.Errorf("%s rejects producers while it follows the other cluster", l.name)
+			}
+			l.warnOfDemo(err)
+		},
+	})
+	return cmp.Or(err, context.Cause(ctx))
+}
+
+func (l *local) warnOfDemo(err error) { l.say(l.err, "demo: %v; retrying", err) }
 
 func (l *local) consoleURL() string { return "http://" + l.address(1, httpPort) }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -35,6 +36,10 @@ func (l *local) address(i, offset int) string {
 
 // checkPorts returns an error if a port of the cluster is in use. It runs before any node starts and creates its directory.
 func (l *local) checkPorts() error {
+	if l.linked {
+		p := l.pair()
+		return cmp.Or(p.source.checkPorts(), p.target.checkPorts())
+	}
 	for i := range l.nodes {
 		for _, offset := range portOffsets {
 			listener, err := net.Listen("tcp", l.address(i+1, offset))
@@ -42,11 +47,11 @@ func (l *local) checkPorts() error {
 			case err == nil:
 				_ = listener.Close() // it was only tried
 			case !errors.Is(err, syscall.EADDRINUSE):
-				return fmt.Errorf("node %d did not start: %w; choose other ports with --port", i+1, err)
+				return fmt.Errorf("%s did not start: %w; choose other ports with --port", l.nodeName(i+1), err)
 			case l.demo:
-				return fmt.Errorf("node %d did not start: %w; without --port, the demo picks free ports", i+1, err)
+				return fmt.Errorf("%s did not start: %w; without --port, the demo picks free ports", l.nodeName(i+1), err)
 			default:
-				return fmt.Errorf("node %d did not start: %w; %s", i+1, err, conflictAdvice)
+				return fmt.Errorf("%s did not start: %w; %s", l.nodeName(i+1), err, conflictAdvice)
 			}
 		}
 	}

@@ -90,15 +90,20 @@ func (w *town) until(start string) (before []string, line string) {
 // promised holds the addresses that freePort has looked at. A parallel test may not listen on its own ones yet.
 var promised sync.Map
 
-// freePort is a first port for `troupe local`, all of whose ports are free now.
-func freePort(t testing.TB) int {
+// freePort is a first port for `troupe local`, all of whose ports are free now, and so are those that lie higher by the shifts.
+func freePort(t testing.TB, shifts ...int) int {
 	t.Helper()
-	l := local{nodes: 3}
+	l, offsets := local{nodes: 3}, slices.Clone(portOffsets)
+	for _, shift := range shifts {
+		for _, offset := range portOffsets {
+			offsets = append(offsets, offset+shift)
+		}
+	}
 	for range 100 {
 		l.port = 29_000 + rand.IntN(3000) // with its offsets, above the ports that other test packages reserve first
 		free := true
 		for i := range 3 {
-			for _, offset := range portOffsets {
+			for _, offset := range offsets {
 				_, taken := promised.LoadOrStore(l.address(i+1, offset), true)
 				if free = free && !taken; !free {
 					continue
