@@ -99,8 +99,9 @@ func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {
 	}
 }
 
-func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
-	p := startSecured(t)
+// scrape returns the metrics of all nodes of a secured release.
+func scrape(t *testing.T, p *pods) string {
+	t.Helper()
 	var all strings.Builder
 	for _, n := range p.nodes {
 		q, err := http.NewRequest(http.MethodGet, "http://"+n.at["http"]+"/metrics", nil)
@@ -118,6 +119,18 @@ func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 		}
 		all.WriteString("\n" + text)
 	}
+	return all.String()
+}
+
+func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
+	p := startSecured(t)
+	linkFromAnotherCluster(t, p)
+	all := scrape(t, p)
+	const lag = "\ntroupe_cluster_link_lag_seconds{" // a node has it once it leads a copy
+	for until := time.Now().Add(2 * time.Minute); !strings.Contains(all, lag) && time.Now().Before(until); {
+		time.Sleep(100 * time.Millisecond)
+		all = scrape(t, p)
+	}
 	for _, file := range []string{"rules", "dashboard"} {
 		var names []string
 		path := filepath.Join(chart, "monitoring", map[string]string{"rules": "alerts.yaml", "dashboard": "dashboard.json"}[file])
@@ -129,7 +142,7 @@ func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 			t.Errorf("%s uses only the metrics %v", path, names)
 		}
 		for _, name := range names {
-			if !strings.Contains(all.String(), "\n"+name+" ") && !strings.Contains(all.String(), "\n"+name+"{") {
+			if !strings.Contains(all, "\n"+name+" ") && !strings.Contains(all, "\n"+name+"{") {
 				t.Errorf("%s uses %s, which no node has", path, name)
 			}
 		}

@@ -116,3 +116,39 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects Kafka clients, as too many are connected"
           description: The limit follows from the files that the process may open, and from max.connections.
+      - alert: TroupeClusterLinkBehind
+        expr: >-
+          max by (job, namespace, link) (troupe_cluster_link_lag_seconds) > 60
+          unless on (job, namespace, link) troupe_cluster_link_paused == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source"
+          description: A failover would lose the records of that time. `troupe link status` shows the lag of each topic.
+      - alert: TroupeClusterLinkTopicsFailed
+        expr: count by (job, namespace, link) (max by (job, namespace, link, topic) (troupe_cluster_link_failed) == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster link {{ $labels.link }} has stopped copying {{ $value }} topics"
+          description: They stay behind until you act, and so may the offsets of all groups. `troupe link status` shows the reasons.
+      - alert: TroupeClusterLinkProblems
+        expr: max by (job, namespace, link) (troupe_cluster_link_problems) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster link {{ $labels.link }} has problems that keep it from advancing"
+          description: The source may be unreachable, or the link's user may lack a permission. `troupe link status` names the problems.
+      - alert: TroupeClusterLinkSourceWritten
+        expr: count by (job, namespace, link) (max by (job, namespace, link, topic) (troupe_cluster_link_source_written) == 1)
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of the cluster link {{ $labels.link }} takes writes in {{ $value }} topics that have failed over"
+          description: The two clusters diverge. Stop the producers in the source, and run `troupe link failback`.
+      - alert: TroupeClusterLinkPaused
+        expr: max by (job, namespace, link) (troupe_cluster_link_paused) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster link {{ $labels.link }} has been paused for over an hour"
+          description: A failover would lose all records since then. Run `troupe link resume`, or finish an interrupted switchover.
