@@ -104,5 +104,16 @@ func TestProducersLearnThatATopicIsTheCopyOfALink(t *testing.T) {
 		if _, err := p.Publish(c.ctx, client.Message{Topic: "own", Key: []byte("k"), Value: []byte("x")}); err != nil {
 			t.Errorf("%s: got %v for a valid record after the rejected ones, want no error", name, err)
 		}
+		transactional := client.NewTransactionalPublisher(cl, name)
+		tx, err := transactional.Begin(c.ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := tx.Publish(c.ctx, client.Message{Topic: "orders"}); !strings.Contains(fmt.Sprint(err), msg.ReadOnlyLink) {
+			t.Errorf("%s, in a transaction: got %v, want %q", name, err, msg.ReadOnlyLink)
+		}
+		if err := tx.Abort(c.ctx); err != nil {
+			t.Errorf("%s: got %v for the abort, want no error", name, err)
+		}
 	}
 }
