@@ -54,11 +54,13 @@ type waitingFork struct {
 	past bool
 }
 
-// receiveFork handles the messages about forks. It is the last to see a message.
+// receiveFork handles the messages about forks, and the deletion of records for other nodes. It is the last to see a message.
 func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *msg.ForkPartition:
 		r.fork(c, m)
+	case *msg.AdvanceLogStart:
+		r.advanceLogStart(c, m)
 	case *msg.SurveyPartition:
 		r.survey(c, m)
 	case forksDue: // Idle looks at them

@@ -58,7 +58,7 @@ func (r *replicaActor) noteUse(c *actors.Context, m msg.Message) {
 		r.idleness.usedAt = c.Now()
 		r.setInUse(true)
 	case *msg.DeleteRecords, *msg.DescribePartition, *msg.Assign, *msg.RecoverUnsafe, *msg.Transfer, *msg.ForkPartition, *planCleaning,
-		*msg.SurveyPartition, *changeLog:
+		*msg.SurveyPartition, *msg.AdvanceLogStart, *changeLog:
 		r.idleness.usedAt = c.Now()
 	case tick: // the group is awake, and may write
 	default:

@@ -224,6 +224,9 @@ type FetchOffsets struct {
 	// RequireStable makes partitions fail with UNSTABLE_OFFSET_COMMIT that have an offset in an open transaction
 	// (KIP-447).
 	RequireStable bool `json:"RequireStable,omitempty"`
+	// AlsoPending makes All include the partitions whose only offset is in an open transaction, which Kafka's OffsetFetch leaves out.
+	// Release 28375a93 ignores it.
+	AlsoPending bool `json:"AlsoPending,omitempty"`
 }
 
 // DeleteOffsets deletes committed offsets of a group.

@@ -145,6 +145,23 @@ func (d *DeleteRecords) Answer(lowWatermark int64, err error) {
 // Refuse completes the request with err.
 func (d *DeleteRecords) Refuse(err error) { d.Answer(-1, err) }
 
+// AdvanceLogStart is DeleteRecords from another node. Release 28375a93 does not know the request.
+type AdvanceLogStart struct {
+	Completion
+	// Offset is DeleteRecords.Offset.
+	Offset int64 `json:"Offset"`
+	// LogStart is set with the response.
+	LogStart int64 `json:"-"`
+}
+
+// Local returns the request for the partition's leader, whose response completes a.
+func (a *AdvanceLogStart) Local() *DeleteRecords {
+	return &DeleteRecords{Offset: a.Offset, Done: func(logStart int64, err error) {
+		a.LogStart = logStart
+		a.Answer(err)
+	}}
+}
+
 // Configure sets a partition's topic configuration. The node sends it when the metadata image changes. It is not
 // answered.
 type Configure struct{ Config *TopicConfig }

@@ -5,6 +5,11 @@ import "github.com/troupe/troupe/actors/msg"
 // topicRequests describes the requests of actors/msg/controller.go.
 func topicRequests() []codec {
 	return []codec{
+		newCodec("AdvanceLogStart", 1, toPartition, func(q *msg.AdvanceLogStart) int64 { return q.LogStart },
+			func(q *msg.AdvanceLogStart, logStart int64) error {
+				q.LogStart = logStart
+				return nil
+			}),
 		newCodec("CreateTopics", 1, toController, createdTopics, setCreatedTopics),
 		newCodec("DeleteTopics", 1, toController, deletedTopics, setDeletedTopics),
 		newCodec("CreatePartitions", 1, toController, createPartitionsErrors, setCreatePartitionsErrors),

@@ -180,7 +180,11 @@ func (c *core) fetch(q *msg.FetchOffsets) error {
 		return err
 	}
 	if q.All {
-		for _, at := range g.offsets.partitions(nil) {
+		list := g.offsets.partitions
+		if q.AlsoPending {
+			list = g.partitions
+		}
+		for _, at := range list(nil) {
 			q.Offsets = append(q.Offsets, msg.CommittedOffset{Topic: at.topic, Partition: at.partition})
 		}
 	}

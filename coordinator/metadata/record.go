@@ -19,6 +19,12 @@ const StorageLevel = 4
 // BrokerLevel is the feature level from which on every node appends and reads for the clients of other nodes (gateway/broker).
 const BrokerLevel = 6
 
+// PendingOffsetsLevel is the feature level from which on every group coordinator knows msg.FetchOffsets.AlsoPending.
+const PendingOffsetsLevel = 7
+
+// LogStartLevel is the feature level from which on every partition accepts msg.AdvanceLogStart.
+const LogStartLevel = 7
+
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1
 

@@ -7,7 +7,7 @@
 // to any partition, through gateway/broker/produce on its leader. read.go reads any partition, through gateway/broker/fetch. groups.go
 // runs the members of consumer groups for clients, through gateway/broker/groups.
 //
-// Administration is in topics.go, topic_changes.go, auto_create.go, group_admin.go and transactions.go, with its limits in administer.go.
-// leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no client, nor
-// does Append: the caller has authorized the request.
+// Administration is in topics.go, topic_changes.go, auto_create.go, delete_records.go, group_admin.go and transactions.go, with its limits
+// in administer.go. leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no
+// client, nor do Append and DeleteRecordsHere: the caller has authorized the request.
 package broker

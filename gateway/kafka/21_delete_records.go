@@ -30,38 +30,12 @@ func (s *Server) deleteRecords(c *conn.Call, req *kmsg.DeleteRecordsRequest) {
 			out := &topic.Partitions[i]
 			out.Partition, out.LowWatermark = p.Partition, -1
 			out.ErrorCode = kerr.RequestTimedOut.Code // remains if the timeout passes before the partition answers
-			s.deletePartitionRecords(g, t.Topic, p.Partition, p.Offset, out)
+			deliver := g.Expect()
+			s.Broker.DeleteRecordsHere(t.Topic, p.Partition, p.Offset, func(low int64, err error) {
+				deliver(func() { out.LowWatermark, out.ErrorCode = low, msg.Code(err) })
+			})
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
 	g.Seal()
-}
-
-func (s *Server) deletePartitionRecords(g *route.Gather, topic string, partition int32, offset int64,
-	out *kmsg.DeleteRecordsResponseTopicPartition) {
-	set := func(low int64, err error) { out.LowWatermark, out.ErrorCode = low, msg.Code(err) }
-	image := s.Image()
-	t, ok := image.Topic(topic)
-	if !ok {
-		set(-1, kerr.UnknownTopicOrPartition)
-		return
-	}
-	if t.Internal {
-		set(-1, kerr.InvalidTopicException)
-		return
-	}
-	if cfg := s.configs.Topic(image, t); !cfg.Delete && cfg.Compact {
-		set(-1, kerr.PolicyViolation)
-		return
-	}
-	p, _, kafkaErr := s.findLocalLeader(t, partition)
-	if kafkaErr != nil {
-		set(-1, kafkaErr)
-		return
-	}
-	deliver := g.Expect()
-	q := &msg.DeleteRecords{Offset: offset, Done: func(low int64, err error) { deliver(func() { set(low, err) }) }}
-	if err := p.Post(q); err != nil {
-		q.Refuse(err)
-	}
 }

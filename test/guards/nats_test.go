@@ -54,7 +54,12 @@ var (
 			"empty": `{"topics":[<{},>{}]}`, "distinct": `{"validate_only":true,"topics":[<{"name":"@","partitions":1000},>{"name":"0"}]}`,
 			"configs": `{"topics":[{"name":"a","configs":{<"@":"",>"a":""}}]}`,
 		},
-		protocol.DeleteTopics:     nameLists,
+		protocol.DeleteTopics: nameLists,
+		protocol.DeleteRecords: {
+			"empty":    `{"offsets":[<{"offset":0},>{"offset":0}]}`,
+			"distinct": `{"offsets":[<{"topic":"guarded","partition":@,"offset":0},>{"topic":"a","offset":0}]}`,
+			"same":     `{"offsets":[<{"topic":"guarded","offset":0},>{"topic":"a","offset":0}]}`,
+		},
 		protocol.CreatePartitions: {"empty": `{"topics":[<{},>{}]}`, "distinct": `{"topics":[<{"name":"@"},>{"name":"0"}]}`},
 		protocol.AlterConfigs: {
 			"empty": `{"topics":[<{},>{}]}`, "set": `{"topics":[{"name":"guarded","set":{<"@":"",>"a":""}}]}`,

@@ -57,8 +57,7 @@ func (g *Groups) serve(q *Request) (passedOn bool, err error) {
 			return false, g.commitFor(body, q)
 		}
 	case *model.DescribeRequest:
-		g.describe(q)
-		return false, nil
+		return false, g.describe(body.Stable, q)
 	}
 	if s := g.find(key); s != nil && s.serves(q.From) {
 		return true, s.post(q)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -189,11 +190,16 @@ func (g *Groups) commitFound(found []model.Position, r *Request) {
 	})
 }
 
-// describe answers with a group's members and committed offsets.
-func (g *Groups) describe(r *Request) {
+// describe answers with a group's members and committed offsets. stable is model.DescribeRequest.Stable.
+func (g *Groups) describe(stable bool, r *Request) error {
 	group := r.Group
+	if level := g.o.Image().Level(); stable && level < metadata.PendingOffsetsLevel {
+		return msg.Errorf(kerr.UnsupportedVersion,
+			"describing group %s: the cluster has feature level %d, and stable needs %d: upgrade all nodes", group, level,
+			metadata.PendingOffsetsLevel)
+	}
 	g.describeAs(r.From, group, true, func(q *msg.DescribeGroup, err error) {
-		d := model.Description{Group: group, Members: []model.DescribedMember{}, Offsets: []model.Position{},
+		d := model.Description{Group: group, Members: []model.DescribedMember{}, Offsets: []model.Position{}, Stable: stable,
 			Error: model.ErrorOf(err)}
 		if err != nil {
 			r.respond(&d, d.Error)
@@ -212,7 +218,7 @@ func (g *Groups) describe(r *Request) {
 			return
 		}
 		offsets := func() *msg.FetchOffsets {
-			return &msg.FetchOffsets{Group: group, MemberEpoch: msg.Unassigned, All: true}
+			return &msg.FetchOffsets{Group: group, MemberEpoch: msg.Unassigned, All: true, RequireStable: stable, AlsoPending: stable}
 		}
 		coordinateWithRetry(g, r.From, group, 0, offsets, func(q *msg.FetchOffsets, err error) {
 			d.Error = model.ErrorOf(err)
@@ -221,11 +227,12 @@ func (g *Groups) describe(r *Request) {
 					continue
 				}
 				d.Offsets = append(d.Offsets, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
-					Metadata: o.Metadata})
+					Metadata: o.Metadata, Error: model.ErrorOf(o.Err)})
 			}
 			r.respond(&d, d.Error)
 		})
 	})
+	return nil
 }
 
 // describeAs describes a group of the consumer protocol, or a classic group if there is none.

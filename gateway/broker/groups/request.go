@@ -106,7 +106,7 @@ func sizeOf[T any](all []T, beside func(*T) int) int {
 
 func sizeOfMembership(m *model.Membership) int {
 	return len(m.Pattern) + len(m.Instance) + len(m.Client) + len(m.Reset) + len(m.OutOfRange) + len(m.Format) + len(m.Isolation) +
-		sizeOf(m.Topics, func(t *string) int { return len(*t) }) + sizeOfPositions(m.Owned)
+		len(m.Assignor) + sizeOf(m.Topics, func(t *string) int { return len(*t) }) + sizeOfPositions(m.Owned)
 }
 
 func sizeOfReceipt(r *model.Receipt) int {

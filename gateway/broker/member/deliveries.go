@@ -87,7 +87,7 @@ func (m *Member) receive(q *model.Receipt, restart bool) {
 	if known {
 		m.acknowledge(*q.After)
 		if m.settings.AutoCommit {
-			m.commitAcknowledged("", nil)
+			m.commitAcknowledged("", m.epoch, nil)
 		}
 	}
 	if restart && known {

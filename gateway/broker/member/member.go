@@ -88,6 +88,8 @@ type Member struct {
 type partition struct {
 	id    msg.TopicPartition
 	place Place
+	// since is the member epoch in which the partition was assigned, or 0 if the client brought it from another node.
+	since int32
 
 	// revoking means that the partition must be given up, revocationSent that the client knows this. assignmentSent
 	// means that the client knows that it has the partition.
@@ -275,6 +277,7 @@ func (m *Member) update(q *model.Membership) error {
 		next.Topics, next.Pattern = q.Topics, q.Pattern
 	}
 	next.Instance, next.Client = cmp.Or(q.Instance, next.Instance), cmp.Or(q.Client, next.Client)
+	next.Assignor = cmp.Or(q.Assignor, next.Assignor)
 	next.SessionMillis = cmp.Or(q.SessionMillis, next.SessionMillis, model.DefaultSessionMillis)
 	next.SessionMillis = clamp(next.SessionMillis, model.MinSessionMillis, model.MaxSessionMillis)
 	next.RebalanceMillis = cmp.Or(q.RebalanceMillis, next.RebalanceMillis)
@@ -356,6 +359,8 @@ func check(s *model.Membership) error {
 		return invalid("format %.40q: it is records, bare or batches", s.Format)
 	case s.Isolation != model.IsolationUncommitted && s.Isolation != model.IsolationCommitted:
 		return invalid("isolation %.40q: it is read_uncommitted or read_committed", s.Isolation)
+	case s.Assignor != "" && s.Assignor != model.AssignorUniform && s.Assignor != model.AssignorRange:
+		return invalid("invalid assignor: got %.40q, want uniform or range", s.Assignor)
 	}
 	for _, t := range s.Topics {
 		if !msg.ValidTopicName(t) {

@@ -28,7 +28,7 @@ func (m *Member) heartbeat() {
 	q := &msg.HeartbeatConsumer{
 		Group: m.group, MemberID: m.settings.Member, Epoch: m.epoch, ClientID: m.settings.Client, ClientHost: m.host,
 		InstanceID: optional(m.settings.Instance), RebalanceTimeout: m.rebalanceTimeout(),
-		Topics: append([]string{}, m.settings.Topics...), Owned: []msg.AssignedTopic{},
+		Topics: append([]string{}, m.settings.Topics...), Owned: []msg.AssignedTopic{}, Assignor: optional(m.settings.Assignor),
 	}
 	if m.settings.Pattern != "" {
 		q.Regex = &m.settings.Pattern
@@ -190,6 +190,9 @@ func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 		default:
 			p.assignmentSent = true
 		}
+	}
+	if !p.assignmentSent {
+		p.since = m.epoch
 	}
 	i, _ := slices.BinarySearchFunc(m.partitions, at, func(p *partition, at Place) int { return p.place.Compare(at) })
 	m.partitions = slices.Insert(m.partitions, i, p)

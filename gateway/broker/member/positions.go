@@ -93,11 +93,17 @@ func (m *Member) reset(p *partition, start, why string) {
 // Commit handles a commit request.
 func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
 	m.now, m.lastRequest = now, now
+	epoch := m.epoch
+	if m.settings.Managed && q.MemberEpoch > 0 && len(q.Offsets) > 0 {
+		// The coordinator accepts any partition in the current epoch, also one that another member has had since the client's. Only a
+		// managed client is sure to know the epoch of a partition before it gets its records.
+		epoch = q.MemberEpoch
+	}
 	if q.After != nil && m.ownsDelivery(*q.After) {
 		m.acknowledge(*q.After)
-		m.commitAcknowledged(reply, q.Offsets)
+		m.commitAcknowledged(reply, epoch, q.Offsets)
 	} else {
-		m.commit(reply, Commits(q.Offsets))
+		m.commit(reply, epoch, Commits(q.Offsets))
 	}
 	m.settle()
 }
@@ -117,7 +123,7 @@ func Commits(named []model.Position) []msg.CommittedOffset {
 }
 
 // commitAcknowledged commits the acknowledged records, and the offsets that the client named.
-func (m *Member) commitAcknowledged(reply string, named []model.Position) {
+func (m *Member) commitAcknowledged(reply string, epoch int32, named []model.Position) {
 	all := Commits(named)
 	for _, p := range m.partitions {
 		if p.done > p.committed {
@@ -126,21 +132,21 @@ func (m *Member) commitAcknowledged(reply string, named []model.Position) {
 			})
 		}
 	}
-	m.commit(reply, all)
+	m.commit(reply, epoch, all)
 }
 
-// commit commits offsets. A later pull or push without After begins there.
-func (m *Member) commit(reply string, offsets []msg.CommittedOffset) {
+// commit commits offsets in a member epoch. A later pull or push without After begins there.
+func (m *Member) commit(reply string, epoch int32, offsets []msg.CommittedOffset) {
 	if len(offsets) == 0 && reply == "" {
 		return
 	}
 	for _, o := range offsets {
-		if p := m.partition(Place{o.Topic, o.Partition}); p != nil && p.isOf(o.TopicID) && o.Offset >= 0 {
+		if p := m.partition(Place{o.Topic, o.Partition}); p != nil && p.isOf(o.TopicID) && o.Offset >= 0 && epoch >= p.since {
 			p.committed, p.done = o.Offset, max(p.done, o.Offset)
 		}
 	}
 	m.emit(Commit{Reply: reply, Request: &msg.CommitOffsets{
-		Group: m.group, Epoch: m.epoch, MemberID: m.settings.Member, InstanceID: optional(m.settings.Instance), KnowsEpochs: true,
+		Group: m.group, Epoch: epoch, MemberID: m.settings.Member, InstanceID: optional(m.settings.Instance), KnowsEpochs: true,
 		Retention: -1, Offsets: offsets,
 	}})
 }

@@ -63,6 +63,30 @@ type AlteredTopic struct {
 	Delete []string     `json:"delete,omitempty"`
 }
 
+// DeletedRecords names the offset in each partition before which records are to be deleted. -1 is the high watermark.
+type DeletedRecords struct {
+	Offsets []Position `json:"offsets"`
+}
+
+// UnmarshalJSON rejects a missing offset, which Position would turn into -1, and so into a request to delete all records.
+func (d *DeletedRecords) UnmarshalJSON(text []byte) error {
+	var given struct {
+		Offsets []struct {
+			Offset *int64 `json:"offset"`
+		} `json:"offsets"`
+	}
+	if err := json.Unmarshal(text, &given); err != nil {
+		return err
+	}
+	for i, o := range given.Offsets {
+		if o.Offset == nil {
+			return fmt.Errorf("offsets[%d] has no offset: want the first offset to keep, or -1 for the high watermark", i)
+		}
+	}
+	type fields DeletedRecords
+	return json.Unmarshal(text, (*fields)(d))
+}
+
 // Topics is the answer to list-topics and describe-topics.
 type Topics struct {
 	Topics []TopicInfo `json:"topics"`

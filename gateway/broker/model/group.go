@@ -99,6 +99,9 @@ type Membership struct {
 	// Instance is the group instance id of a static member (KIP-345). Client is shown in descriptions of the group.
 	Instance string `json:"instance,omitempty"`
 	Client   string `json:"client,omitempty"`
+	// Assignor is the server assignor that the member prefers (KIP-848): AssignorUniform or AssignorRange. The group uses the one that
+	// most members prefer, or else the first of group.consumer.assignors.
+	Assignor string `json:"assignor,omitempty"`
 	// SessionMillis is how long the client may be silent before it is removed from the group. RebalanceMillis is how
 	// long it may take to give up partitions; the default is RebalanceTimeout.
 	SessionMillis   int64 `json:"session_ms,omitempty"`
@@ -124,6 +127,10 @@ type Membership struct {
 	MemberEpoch int32      `json:"member_epoch,omitempty"`
 	Owned       []Position `json:"owned,omitempty"`
 }
+
+// The values of Membership.Assignor. AssignorRange gives a member the same partition numbers of all topics that have the same
+// subscribers and the same number of partitions.
+const AssignorUniform, AssignorRange = "uniform", "range"
 
 // Receipt acknowledges what a member received.
 type Receipt struct {
@@ -173,7 +180,8 @@ type CreditRequest struct {
 // it commits for a group that has none.
 type CommitRequest struct {
 	Member string `json:"member,omitempty"`
-	// MemberEpoch is needed if the node does not know the member.
+	// MemberEpoch is needed if the node does not know the member. If a Managed member sends it, Offsets are rejected for the
+	// partitions that it has lost since that epoch.
 	MemberEpoch int32      `json:"member_epoch,omitempty"`
 	After       *int64     `json:"after,omitempty"`
 	Offsets     []Position `json:"offsets,omitempty"`
@@ -207,7 +215,11 @@ type LeaveRequest struct {
 }
 
 // DescribeRequest is the payload of VerbDescribe.
-type DescribeRequest struct{}
+type DescribeRequest struct {
+	// Stable is Kafka's require_stable: each partition that has an offset in an open transaction is listed with the offset -1 and
+	// UNSTABLE_OFFSET_COMMIT, also if nothing was committed for it before.
+	Stable bool `json:"stable,omitempty"`
+}
 
 // The kinds of a Status: StatusEnd ends a response, and StatusIdle is sent between the records of a push.
 const StatusEnd, StatusIdle = "end", "idle"
@@ -231,7 +243,7 @@ type Status struct {
 	Error *Error `json:"error,omitempty"`
 }
 
-// OffsetsAnswer is the answer to commit and seek.
+// OffsetsAnswer is the answer to commit, seek and delete-records.
 type OffsetsAnswer struct {
 	Offsets []Position `json:"offsets"`
 	// Delivery is the number of the last delivery before a seek. Messages up to this number are from the old position.
@@ -249,7 +261,9 @@ type Description struct {
 	// Members are sorted by id, Offsets by topic and partition.
 	Members []DescribedMember `json:"members"`
 	Offsets []Position        `json:"offsets"`
-	Error   *Error            `json:"error,omitempty"`
+	// Stable confirms DescribeRequest.Stable, which earlier releases ignore. With an Error, Offsets say nothing.
+	Stable bool   `json:"stable,omitempty"`
+	Error  *Error `json:"error,omitempty"`
 }
 
 // DescribedMember is a member of a group, whether it uses the Kafka protocol or NATS.

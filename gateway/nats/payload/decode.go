@@ -25,6 +25,10 @@ func Decode(text []byte, request any) error {
 		if q.Names == nil {
 			return checkObject[model.Names](gjson.ParseBytes(text), "names")
 		}
+	case *model.DeletedRecords:
+		if q.Offsets == nil {
+			return checkObject[model.DeletedRecords](gjson.ParseBytes(text), "offsets")
+		}
 	case *model.NewTopics:
 		object := gjson.ParseBytes(text)
 		return cmp.Or(checkObject[model.NewTopics](object, "topics"), checkSpelling(object, "validate_only"))

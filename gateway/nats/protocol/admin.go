@@ -11,6 +11,8 @@ const (
 	CreateTopics = "create-topics"
 	// DeleteTopics: Names to TopicResults.
 	DeleteTopics = "delete-topics"
+	// DeleteRecords: DeletedRecords to OffsetsAnswer, with each partition's new log start or its error.
+	DeleteRecords = "delete-records"
 	// CreatePartitions: NewTopics to TopicResults. Partitions is the new total.
 	CreatePartitions = "create-partitions"
 	// AlterConfigs: AlteredTopics to TopicResults.

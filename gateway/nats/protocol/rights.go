@@ -58,6 +58,7 @@ func Requests() []Request {
 		{Verb: DescribeTopics, Rights: onTopic(msg.DescribeOperation), Note: "to see configs, DescribeConfigs, too; to create it, Create"},
 		{Verb: CreateTopics, Rights: onTopic(msg.CreateOperation), Note: "or cluster"},
 		{Verb: DeleteTopics, Rights: onTopic(msg.DeleteOperation), Note: "or All on cluster"},
+		{Verb: DeleteRecords, Rights: onTopic(msg.DeleteOperation)},
 		{Verb: CreatePartitions, Rights: onTopic(msg.AlterOperation)},
 		{Verb: AlterConfigs, Rights: onTopic(msg.AlterConfigsOperation)},
 		{Verb: DescribeCluster, Note: "nothing"},
