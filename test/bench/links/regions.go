@@ -87,8 +87,8 @@ func (r *region) connect(opts ...kgo.Opt) (*kgo.Client, error) {
 
 func (w *world) troupeNode(_ context.Context, r *region, dir, hidden string) (*exec.Cmd, error) {
 	return exec.Command(w.binary, "serve", "--data", dir+"/data", "--kafka", r.Kafka[0], "--kafka", "FAR="+hidden, "--kafka-advertise",
-		"FAR="+r.farKafka, "--set", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT", "--http", r.HTTP[0], "--peer", "off",
-		"--nats-routes", "off", "--nats", "off"), nil
+		"FAR="+r.farKafka, "--set", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT", "--http", r.HTTP[0],
+		"--peer", "off", "--nats-routes", "off", "--nats", "off"), nil
 }
 
 // kafkaNode has its controller at the region's address for HTTP.

@@ -74,7 +74,9 @@ func (w *world) lag(ctx context.Context, c *copier) error {
 			return err
 		}
 		now := time.Since(began)
-		fetches.EachRecord(func(r *kgo.Record) { lags = append(lags, (now-time.Duration(binary.BigEndian.Uint64(r.Value))).Seconds()*1000) })
+		for r := range fetches.RecordsAll() {
+			lags = append(lags, (now-time.Duration(binary.BigEndian.Uint64(r.Value))).Seconds()*1000)
+		}
 	}
 	lags = slices.Sorted(slices.Values(lags[warmUp:]))
 	w.table.Add("lag, p50 ms", c.name, lags[len(lags)/2])
