@@ -80,6 +80,8 @@ type backend interface {
 	newReader(ctx context.Context, topic string, c consumerConfig) (reader, error)
 	joinGroup(ctx context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession, error)
 	joinInTransactions(ctx context.Context, m transactionalMember) (transactionalSession, error)
+	joinWithoutReading(ctx context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (memberSession, error)
+	newFetcher(r *PartitionReader) (fetcher, error)
 	admin() Admin
 	close() error
 }

@@ -44,6 +44,11 @@
 // A transaction that fails has one of three errors, which say what happened to its messages: ErrAborted, ErrFenced and
 // ErrOutcomeUnknown. Transact deals with them itself.
 //
+// # Stream processing
+//
+// The package streams has state, windows and joins. It is built on a Member, which commits offsets of its choice in a transaction, and on
+// a PartitionReader. Both are there for other such libraries, too.
+//
 // # Security
 //
 // WithTLS encrypts the connections. WithPassword, WithToken, WithDelegationToken, or the certificate in the config of

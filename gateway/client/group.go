@@ -42,6 +42,8 @@ type GroupOption func(*groupConfig)
 type groupConfig struct {
 	start          Start
 	instanceID     string
+	memberName     string
+	copartitioned  bool
 	manualCommit   bool
 	commitInterval time.Duration
 	concurrency    int
@@ -109,6 +111,14 @@ func SessionTimeout(d time.Duration) GroupOption {
 // InstanceID makes the member a static one (KIP-345): if it restarts within the session timeout, it gets its
 // partitions back.
 func InstanceID(id string) GroupOption { return func(c *groupConfig) { c.instanceID = id } }
+
+// Copartitioned selects the range assignor: of topics with the same number of partitions, a member gets the same ones. All members of
+// the group must set it. Over Kafka's protocol, each rebalance then revokes all partitions.
+func Copartitioned() GroupOption { return func(c *groupConfig) { c.copartitioned = true } }
+
+// MemberName replaces the client's name (WithName) as the member's MemberInfo.ClientID, for example by an address at which other
+// members can reach it.
+func MemberName(name string) GroupOption { return func(c *groupConfig) { c.memberName = name } }
 
 // OnAssigned sets a function that is called with newly assigned partitions, before their first message is delivered.
 func OnAssigned(f func(context.Context, []TopicPartition)) GroupOption {

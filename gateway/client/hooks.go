@@ -1,6 +1,9 @@
 package client
 
-import "context"
+import (
+	"context"
+	"log/slog"
+)
 
 // Hooks are functions that a client calls as it works, for metrics and traces. Every field may be nil. They are
 // called on the client's goroutines, so they must be quick and safe for concurrent use. The package telemetry creates
@@ -16,6 +19,8 @@ type Hooks struct {
 	Receive func(ctx context.Context, m *Message) (context.Context, func(error))
 	// Rebalance is called after partitions were assigned to a group member, revoked, or lost.
 	Rebalance func(RebalanceInfo)
+	// Streams is called with what an application of the package streams has done.
+	Streams func(StreamsInfo)
 }
 
 // BatchInfo describes a batch that was acknowledged.
@@ -34,4 +39,23 @@ type RebalanceInfo struct {
 	// Lost partitions were taken away from the member without waiting for it: other members may already be reading
 	// them.
 	Lost []TopicPartition
+}
+
+// StreamsInfo counts events of a stream processing application since the last call.
+type StreamsInfo struct {
+	Application string
+	// Event is one of the names in docs/streams-operations.md, such as "processed" or "late".
+	Event string
+	// Step is the name of a step or a topic, or "".
+	Step  string
+	Count int64
+}
+
+// Observers returns the logger and the hooks of a client, for libraries on top of it. c is as for DescribeTopic.
+func Observers(c Client) (*slog.Logger, Hooks, error) {
+	inner, err := innerClient(c, "Observers")
+	if err != nil {
+		return nil, Hooks{}, err
+	}
+	return inner.cfg.log, inner.cfg.hooks, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -65,6 +66,12 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 	if c.instanceID != "" {
 		opts = append(opts, kgo.InstanceID(c.instanceID))
 	}
+	if c.memberName != "" {
+		opts = append(opts, kgo.ClientID(c.memberName))
+	}
+	if c.copartitioned {
+		opts = append(opts, kgo.Balancers(kgo.RangeBalancer()), kgo.Rack("")) // with racks, each topic would be assigned on its own
+	}
 	if c.readCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
@@ -80,6 +87,12 @@ func (s *kafkaGroupSession) addPartitions(partitions []TopicPartition) {
 	}
 	s.mu.Unlock()
 	s.listener.partitionsAssigned(partitions)
+}
+
+func (s *kafkaGroupSession) ownedPartitions() []TopicPartition {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(s.owned), compareTopicPartitions)
 }
 
 // removePartitions records that the member no longer owns these partitions, and returns those that it did own.
@@ -145,15 +158,7 @@ func (s *kafkaGroupSession) resubscribe(topics []string) {
 	if len(topics) == 0 {
 		return
 	}
-	s.mu.Lock()
-	var lost []TopicPartition
-	for tp := range s.owned {
-		if slices.Contains(topics, tp.Topic) {
-			lost = append(lost, tp)
-		}
-	}
-	s.mu.Unlock()
-	slices.SortFunc(lost, compareTopicPartitions)
+	lost := slices.DeleteFunc(s.ownedPartitions(), func(tp TopicPartition) bool { return !slices.Contains(topics, tp.Topic) })
 	s.listener.partitionsLost(s.removePartitions(lost))
 	s.cl.PurgeTopicsFromConsuming(topics...)
 	s.cl.AddConsumeTopics(topics...)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,10 +18,18 @@ type kafkaTransactions struct {
 	opts    []kgo.Opt
 	// unfinished reports that the last transaction may still be open.
 	unfinished bool
+
+	id string
+	// published reports that the current transaction has a message. franz-go ends no other, so endUnpublished does, if a Member has added
+	// offsets. It returns how many requests it has written.
+	published      atomic.Bool
+	endUnpublished func(ctx context.Context, commit bool) (int64, error)
+	// unusable is set if such a request may still arrive, and end the next transaction.
+	unusable error
 }
 
 func (b *kafkaBackend) newTransactionalSender(id string, timeout time.Duration, c publisherConfig) (transactionalSender, error) {
-	s := &kafkaTransactions{kafkaSender: newKafkaSender(c), backend: b}
+	s := &kafkaTransactions{kafkaSender: newKafkaSender(c), backend: b, id: id}
 	s.opts = append(s.kafkaSender.options(b.cfg), kgo.TransactionalID(id), kgo.TransactionTimeout(timeout))
 	var err error
 	s.cl, err = b.newKafkaClient(s.opts...)
@@ -33,6 +42,11 @@ func (s *kafkaTransactions) begin(ctx context.Context) error {
 			return err
 		}
 	}
+	if s.unusable != nil {
+		return s.unusable
+	}
+	s.published.Store(false)
+	s.endUnpublished = nil
 	err := s.beginWith(ctx)
 	if err != nil && loseProducer(err) {
 		// The cluster has forgotten the producer, or has aborted its last transaction. Nobody else has taken over its id, so it
@@ -73,7 +87,31 @@ func transactionError(err error) error {
 
 func (s *kafkaTransactions) interrupt() { s.budget.refuse(errTransactionEnded) }
 
+func (s *kafkaTransactions) send(ctx context.Context, m *Message, f *Future) {
+	s.published.Store(true)
+	s.kafkaSender.send(ctx, m, f)
+}
+
+// endOffsets ends a transaction that has offsets, and no messages.
+func (s *kafkaTransactions) endOffsets(ctx context.Context, commit bool) error {
+	end := s.endUnpublished
+	if s.endUnpublished = nil; end == nil || s.published.Load() {
+		return nil
+	}
+	sent, err := end(ctx, commit)
+	if err != nil || sent > 1 {
+		s.unusable = fmt.Errorf("%w: its last transaction has not ended in order", ErrFenced)
+	}
+	if err != nil {
+		return commitError(err, sent)
+	}
+	return nil
+}
+
 func (s *kafkaTransactions) commit(ctx context.Context) error {
+	if err := s.endOffsets(ctx, true); err != nil {
+		return err
+	}
 	sent := s.requestsWritten.endTransaction.Load()
 	err := s.cl.EndTransaction(ctx, kgo.TryCommit)
 	if err == nil {
@@ -100,6 +138,9 @@ func commitError(err error, sent int64) error {
 
 func (s *kafkaTransactions) abort(ctx context.Context) error {
 	s.unfinished = true
+	if err := s.endOffsets(ctx, false); errors.Is(err, ErrFenced) {
+		return err
+	}
 	if err := s.cl.AbortBufferedRecords(ctx); err != nil {
 		return wrapError("waiting for responses", err)
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,7 +18,7 @@ import (
 // as it is referenced. A topic that does not exist is created with one partition by the first message that is
 // published to it.
 //
-// It is safe for concurrent use and starts no goroutines.
+// It is safe for concurrent use. It starts no goroutines, except for a Member and a PartitionReader.
 type Memory struct {
 	mu           sync.Mutex // guards the fields below
 	topics       map[string]*memoryTopic
@@ -29,7 +30,9 @@ type Memory struct {
 }
 
 type memoryTopic struct {
+	id            TopicID
 	partitions    [][]memoryRecord
+	starts        map[int32]int64 // the messages before them are deleted
 	configs       map[string]string
 	nextPartition int32 // next partition for messages without a key
 }
@@ -38,6 +41,7 @@ type memoryTopic struct {
 type memoryRecord struct {
 	Message
 	transaction *memoryTransaction
+	deleted     bool
 }
 
 // readLog returns up to maxMessages messages of a log with offsets from next to end, and the offset to continue at.
@@ -47,7 +51,7 @@ func readLog(log []memoryRecord, next, end int64, committed bool, maxMessages in
 		if committed && r.transaction.open() {
 			break
 		}
-		if !committed || r.transaction.visible() {
+		if !r.deleted && (!committed || r.transaction.visible()) {
 			messages = append(messages, r.Message)
 		}
 	}
@@ -101,7 +105,9 @@ func (m *Memory) lookUpTopic(operation, topic string) (*memoryTopic, error) {
 }
 
 func newMemoryTopic(partitions int32, configs map[string]string) *memoryTopic {
-	return &memoryTopic{partitions: make([][]memoryRecord, partitions), configs: configs}
+	t := &memoryTopic{partitions: make([][]memoryRecord, partitions), starts: map[int32]int64{}, configs: configs}
+	_, _ = rand.Read(t.id[:]) // never fails
+	return t
 }
 
 // memorySender appends each message at once.
@@ -173,7 +179,7 @@ func (s *memorySender) append(m Message) (Ack, error) {
 		m.Time = s.backend.cfg.clock.Now()
 	}
 	m.Partition, m.Offset, m.Time = p, int64(len(t.partitions[p])), millis(m.Time)
-	t.partitions[p] = append(t.partitions[p], memoryRecord{m, transaction})
+	t.partitions[p] = append(t.partitions[p], memoryRecord{Message: m, transaction: transaction})
 	s.backend.notifyChange()
 	ack := Ack{Partition: p, Offset: m.Offset, Time: m.Time}
 	if s.cfg.acks == AcksNone {
@@ -202,7 +208,7 @@ func (t *memoryTopic) resolveOffsets(at Start) map[int32]int64 {
 				break
 			}
 		}
-		all[int32(p)] = at.in(int32(p)).offsetWithin(0, int64(len(log)), timed)
+		all[int32(p)] = at.in(int32(p)).offsetWithin(t.starts[int32(p)], int64(len(log)), timed)
 	}
 	return all
 }

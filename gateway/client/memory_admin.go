@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -143,7 +144,8 @@ func (a memoryAdmin) Group(_ context.Context, name string) (GroupInfo, error) {
 		info.State = "Empty"
 	}
 	for _, s := range g.members {
-		info.Members = append(info.Members, MemberInfo{ID: s.id, ClientID: s.backend.cfg.name, Host: "memory", Assigned: s.owned()})
+		info.Members = append(info.Members, MemberInfo{ID: s.id, ClientID: cmp.Or(s.cfg.memberName, s.backend.cfg.name), Host: "memory",
+			Assigned: s.owned()})
 	}
 	return info, nil
 }

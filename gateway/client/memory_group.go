@@ -14,7 +14,8 @@ import (
 // up partitions does so in its next poll, and only then does another member get them.
 type memoryGroup struct {
 	committed map[TopicPartition]int64
-	members   []*memoryGroupSession // in the order in which they joined
+	metadata  map[TopicPartition]string // of committed
+	members   []*memoryGroupSession     // in the order in which they joined
 	owners    map[TopicPartition]*memoryGroupSession
 }
 
@@ -40,7 +41,8 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 	defer b.mu.Unlock()
 	g := b.groups[group]
 	if g == nil {
-		g = &memoryGroup{committed: map[TopicPartition]int64{}, owners: map[TopicPartition]*memoryGroupSession{}}
+		g = &memoryGroup{committed: map[TopicPartition]int64{}, metadata: map[TopicPartition]string{},
+			owners: map[TopicPartition]*memoryGroupSession{}}
 		b.groups[group] = g
 	}
 	b.lastMemberID++
@@ -178,7 +180,7 @@ func (s *memoryGroupSession) commit(_ context.Context, next map[TopicPartition]i
 		if s.assignedTopics[tp] != s.backend.topics[tp.Topic] {
 			return errorf(kerr.UnknownTopicID, "committing for group %s: topic %s was deleted", s.groupName, tp.Topic)
 		}
-		s.group.committed[tp] = offset
+		s.group.committed[tp], s.group.metadata[tp] = offset, ""
 	}
 	return nil
 }

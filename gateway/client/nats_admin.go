@@ -91,18 +91,23 @@ func (a natsAdmin) Topic(ctx context.Context, name string) (TopicInfo, error) {
 
 // describeTopic looks up one topic.
 func (a natsAdmin) describeTopic(ctx context.Context, operation string, names model.Names) (TopicInfo, error) {
+	t, err := a.requestTopic(ctx, operation, names)
+	return natsTopicInfo(t), err
+}
+
+func (a natsAdmin) requestTopic(ctx context.Context, operation string, names model.Names) (none model.TopicInfo, _ error) {
 	var topics model.Topics
 	if err := a.request(ctx, operation, protocol.DescribeTopics, names, &topics); err != nil {
-		return TopicInfo{}, err
+		return none, err
 	}
 	if len(topics.Topics) != 1 {
-		return TopicInfo{}, errorf(kerr.UnknownTopicOrPartition, "%s: the response describes %d topics, want 1", operation,
+		return none, errorf(kerr.UnknownTopicOrPartition, "%s: the response describes %d topics, want 1", operation,
 			len(topics.Topics))
 	}
 	if t := topics.Topics[0]; t.Error != nil {
-		return TopicInfo{}, fromProtocolError(operation, t.Error)
+		return none, fromProtocolError(operation, t.Error)
 	}
-	return natsTopicInfo(topics.Topics[0]), nil
+	return topics.Topics[0], nil
 }
 
 func (a natsAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig) error {

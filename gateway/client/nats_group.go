@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,7 @@ type natsGroupSession struct {
 
 	mu          sync.Mutex // guards the fields below
 	memberEpoch int32
+	assignedAt  map[TopicPartition]int32         // the epoch with which each partition came
 	nextOffsets map[TopicPartition]int64         // next offset of each assigned partition; -1: the committed one
 	topicIDs    map[TopicPartition]model.TopicID // of each assigned partition
 	// paused holds the partitions whose messages are not wanted. dropped holds those of which messages arrived
@@ -52,7 +54,7 @@ func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string
 	return &natsGroupSession{
 		backend: b, group: group, memberID: nuid.Next(), topics: topics, cfg: c, listener: listener, requester: requester,
 		nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
-		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{},
+		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
 	}, nil
 }
 
@@ -199,10 +201,13 @@ func (s *natsGroupSession) membership() model.Membership {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := model.Membership{
-		Member: s.memberID, Topics: s.topics, Instance: s.cfg.instanceID, Client: s.backend.cfg.name,
+		Member: s.memberID, Topics: s.topics, Instance: s.cfg.instanceID, Client: cmp.Or(s.cfg.memberName, s.backend.cfg.name),
 		SessionMillis: s.cfg.sessionTimeout.Milliseconds(), RebalanceMillis: s.cfg.rebalanceTimeout().Milliseconds(),
 		Reset: model.FromEarliest, OutOfRange: model.FromEarliest, Format: model.FormatBatches, Managed: true,
 		MemberEpoch: s.memberEpoch,
+	}
+	if s.cfg.copartitioned {
+		m.Assignor = "range"
 	}
 	if s.cfg.start.kind == atLatest {
 		m.Reset = model.FromLatest
@@ -237,7 +242,7 @@ func (s *natsGroupSession) updateAssignment(status *model.Status) {
 		for _, n := range t.Partitions {
 			tp := TopicPartition{t.Topic, n}
 			if _, known := s.nextOffsets[tp]; !known {
-				s.nextOffsets[tp], s.topicIDs[tp] = -1, t.TopicID
+				s.nextOffsets[tp], s.topicIDs[tp], s.assignedAt[tp] = -1, t.TopicID, status.MemberEpoch
 				assigned = append(assigned, tp)
 			}
 		}
@@ -255,6 +260,7 @@ func (s *natsGroupSession) position(tp TopicPartition, offset int64) model.Posit
 func (s *natsGroupSession) removePartition(tp TopicPartition) {
 	delete(s.nextOffsets, tp)
 	delete(s.topicIDs, tp)
+	delete(s.assignedAt, tp)
 	delete(s.paused, tp)
 	delete(s.dropped, tp)
 }

@@ -23,7 +23,7 @@ func (noopListener) partitionsLost([]TopicPartition)     {}
 func newTestSession() *natsGroupSession {
 	return &natsGroupSession{
 		listener: noopListener{}, nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
-		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{},
+		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
 	}
 }
 

@@ -202,27 +202,34 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	if r.backend.cfg.rack != "" {
 		subject = protocol.FetchSubject // the node that the client is connected to chooses the replica
 	}
-	response, end, err := f.requester.request(r.ctx, subject(r.topic, f.partition), request, r.cfg.maxWait)
-	if err != nil {
-		return nil, err
-	}
-	var status model.FetchStatus
-	if err := json.Unmarshal(end.Data, &status); err != nil {
-		return nil, err
-	}
+	runs, status, err := f.requester.fetch(r.ctx, subject(r.topic, f.partition), request)
 	if status.Error != nil {
 		f.handleRefusal(&status)
-		return nil, status.Error
 	}
-	f.topicID = status.TopicID
-	runs, err := decodeRuns(response)
 	if err != nil {
 		return nil, err
 	}
-	if status.Messages != len(runs) {
-		return nil, fmt.Errorf("got %d of the response's %d messages", len(runs), status.Messages)
-	}
+	f.topicID = status.TopicID
 	return f.decodeMessages(runs, status.Next)
+}
+
+// fetch sends one fetch. If the status has an error, it is also returned as the error.
+func (r *natsRequester) fetch(ctx context.Context, subject string, request model.FetchRequest) (runs []batchRun, status model.FetchStatus,
+	err error) {
+	response, end, err := r.request(ctx, subject, request, time.Duration(request.WaitMillis)*time.Millisecond)
+	if err == nil {
+		err = json.Unmarshal(end.Data, &status)
+	}
+	if err != nil {
+		return nil, model.FetchStatus{}, err
+	}
+	if status.Error != nil {
+		return nil, status, status.Error
+	}
+	if runs, err = decodeRuns(response); err == nil && status.Messages != len(runs) {
+		return nil, status, fmt.Errorf("got %d of the response's %d messages", len(runs), status.Messages)
+	}
+	return runs, status, err
 }
 
 // handleRefusal decides where to continue if the log does not have the requested offset, or the topic was replaced.

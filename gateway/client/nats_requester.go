@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -141,6 +142,7 @@ func (r batchRun) decodeMessages() ([]Message, error) {
 		if b.Control() {
 			continue
 		}
+		all = slices.Grow(all, min(max(int(b.Count()), 0), len(b)))
 		for rec, err := range b.Records() {
 			if err != nil {
 				return nil, fmt.Errorf("reading %v from offset %d: %w", r.partition, r.startOffset, err)

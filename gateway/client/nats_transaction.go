@@ -27,6 +27,8 @@ type natsTransactions struct {
 	previous *model.Producer
 	// unfinished reports that the last transaction may still be open.
 	unfinished bool
+	// hasOffsets reports that a Member has added offsets to the current transaction.
+	hasOffsets bool
 
 	mu     sync.Mutex  // guards sender
 	sender *natsSender // of the current transaction; nil between transactions
@@ -66,6 +68,7 @@ func (s *natsTransactions) begin(ctx context.Context) error {
 		return err
 	}
 	s.setSender(sender)
+	s.hasOffsets = false
 	return nil
 }
 
@@ -108,7 +111,7 @@ func (s *natsTransactions) closeSender() {
 func (s *natsTransactions) commit(ctx context.Context) error {
 	published := s.currentSender().hasPublished()
 	s.closeSender()
-	if !published {
+	if !published && !s.hasOffsets {
 		return nil
 	}
 	return s.end(ctx, true)

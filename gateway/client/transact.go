@@ -216,6 +216,10 @@ type handlerError struct{ error }
 
 func (e handlerError) Unwrap() error { return e.error }
 
+// IsTransient reports whether an error of a Member, a PartitionReader or a transaction may not recur with new ones: the cluster could not
+// be reached, the member was removed, or the publisher was fenced. A denied permission is not transient, nor is a rejected message.
+func IsTransient(err error) bool { return repeatable(err) && !errors.Is(err, errUnreadable) }
+
 // repeatable reports whether a session that ended with err should be followed by another one.
 func repeatable(err error) bool {
 	var fromHandler handlerError

@@ -177,6 +177,11 @@ func (t *Transaction) Abort(ctx context.Context) error {
 }
 
 func (t *Transaction) commit(ctx context.Context) error {
+	return t.commitAfter(ctx, func() error { return nil })
+}
+
+// commitAfter commits unless prepare fails, which it calls when all messages are acknowledged.
+func (t *Transaction) commitAfter(ctx context.Context, prepare func() error) error {
 	if !t.startEnding() {
 		return t.endedBefore(ctx)
 	}
@@ -190,6 +195,9 @@ func (t *Transaction) commit(ctx context.Context) error {
 	cancel(nil)
 	if failure := t.firstFailure(); failure != nil {
 		err = failure
+	}
+	if err == nil {
+		err = prepare()
 	}
 	if err != nil {
 		err = t.abortFor(ctx, err)

@@ -43,6 +43,7 @@ type telemetry struct {
 	handled    metric.Int64Counter
 	batches    metric.Int64Histogram
 	rebalances metric.Int64Counter
+	streams    metric.Int64Counter
 }
 
 // Hooks creates the hooks for client.WithHooks.
@@ -60,7 +61,7 @@ func Hooks(o Options) (client.Hooks, error) {
 	if err := t.instruments(o.Meter.Meter(scope)); err != nil {
 		return client.Hooks{}, err
 	}
-	return client.Hooks{Publish: t.publish, Batch: t.batch, Receive: t.receive, Rebalance: t.rebalance}, nil
+	return client.Hooks{Publish: t.publish, Batch: t.batch, Receive: t.receive, Rebalance: t.rebalance, Streams: t.countStreams}, nil
 }
 
 func (t *telemetry) instruments(m metric.Meter) (err error) {
@@ -74,6 +75,10 @@ func (t *telemetry) instruments(m metric.Meter) (err error) {
 	}
 	if t.batches, err = m.Int64Histogram("troupe.client.batch.messages", metric.WithUnit("{message}"),
 		metric.WithDescription("Messages in a batch that was acknowledged")); err != nil {
+		return err
+	}
+	if t.streams, err = m.Int64Counter("troupe.client.streams.events", metric.WithUnit("{event}"),
+		metric.WithDescription("Records that a streams application has processed, restored or dropped, and its commits")); err != nil {
 		return err
 	}
 	t.rebalances, err = m.Int64Counter("troupe.client.group.rebalances", metric.WithUnit("{partition}"),
@@ -133,6 +138,12 @@ func (t *telemetry) rebalance(r client.RebalanceInfo) {
 				metric.WithAttributes(system, attribute.String("messaging.consumer.group.name", r.Group), attribute.String("change", what)))
 		}
 	}
+}
+
+func (t *telemetry) countStreams(s client.StreamsInfo) {
+	t.streams.Add(context.Background(), s.Count, metric.WithAttributes(system,
+		attribute.String("messaging.consumer.group.name", s.Application), attribute.String("event", s.Event),
+		attribute.String("step", s.Step)))
 }
 
 // headers gives propagators access to a message's headers.

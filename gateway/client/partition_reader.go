@@ -1,0 +1,238 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// PartitionReader reads the committed messages of chosen partitions, each at its own pace. It fetches about 256 KiB of each ahead, so a
+// partition that is not taken from is paused. It reads from leaders. It is safe for concurrent use.
+type PartitionReader struct {
+	cfg     *config
+	fetcher fetcher
+	ctx     context.Context
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+	ready   chan struct{}
+
+	mu         sync.Mutex
+	partitions map[TopicPartition]*readPartition
+}
+
+// Fetched is what a PartitionReader has of a partition.
+type Fetched struct {
+	Messages []Message
+	// Next is the offset after Messages, and after the aborted messages and markers that follow them.
+	Next int64
+	// End is the last stable offset, up to which the partition could be read when its leader last responded, or -1 before that.
+	End int64
+	// At is when the leader last responded.
+	At time.Time
+	// Reset reports that the log did not have the next offset any more, or not yet. Messages then begin at the start of the log.
+	Reset bool
+}
+
+// fetcher is the part of a PartitionReader that depends on the protocol.
+type fetcher interface {
+	// start fetches for a partition, on goroutines of its reader, until its context ends.
+	start(p *readPartition)
+	close()
+}
+
+const (
+	readAheadBytes = 256 << 10
+	// fetchWait is how long a fetch waits for messages.
+	fetchWait = 250 * time.Millisecond
+)
+
+// readPartition is a partition of a PartitionReader.
+type readPartition struct {
+	TopicPartition
+	topicID TopicID
+	reader  *PartitionReader
+	ctx     context.Context
+	cancel  context.CancelFunc
+	taken   chan struct{}
+
+	// The fields below are guarded by the reader's lock.
+	Fetched
+	bytes        int
+	err          error
+	unknownSince time.Time
+}
+
+// NewPartitionReader creates a reader, which must be closed. c must come from Connect or from a Memory, or wrap such a client.
+func NewPartitionReader(c Client) (*PartitionReader, error) {
+	inner, err := innerClient(c, "a PartitionReader")
+	if err != nil {
+		return nil, err
+	}
+	r := &PartitionReader{cfg: &inner.cfg, ready: make(chan struct{}, 1), partitions: map[TopicPartition]*readPartition{}}
+	ctx, done, err := inner.startLoop(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	r.ctx = ctx
+	if r.fetcher, err = inner.backend.newFetcher(r); err != nil {
+		cancel()
+		done()
+		return nil, err
+	}
+	closed := make(chan struct{})
+	context.AfterFunc(ctx, func() {
+		r.mu.Lock() // Assign starts no goroutine after this
+		signal(r.ready)
+		r.mu.Unlock()
+		r.work.Wait()
+		r.fetcher.close()
+		done()
+		close(closed)
+	})
+	r.cancel = func() { cancel(); <-closed }
+	return r, nil
+}
+
+// Close stops reading, and waits for that.
+func (r *PartitionReader) Close() { r.cancel() }
+
+// Assign reads a partition from an offset on, and discards what was read of it before. id is that of DescribeTopic.
+func (r *PartitionReader) Assign(tp TopicPartition, id TopicID, offset int64) {
+	r.Unassign(tp)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ctx.Err() != nil {
+		return
+	}
+	p := &readPartition{TopicPartition: tp, topicID: id, reader: r, taken: make(chan struct{}, 1), Fetched: Fetched{Next: offset, End: -1}}
+	p.ctx, p.cancel = context.WithCancel(r.ctx)
+	r.partitions[tp] = p
+	r.fetcher.start(p)
+}
+
+// Unassign stops reading a partition.
+func (r *PartitionReader) Unassign(tp TopicPartition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.partitions[tp]; p != nil {
+		p.cancel()
+		delete(r.partitions, tp)
+	}
+}
+
+// Ready returns a channel that gets a value when Take has something new for any partition.
+func (r *PartitionReader) Ready() <-chan struct{} { return r.ready }
+
+// Take returns what was fetched of a partition since the last call. It does not wait. What may heal is retried without an error. After an
+// error, as when the topic was deleted or created again, the partition is no longer read.
+func (r *PartitionReader) Take(tp TopicPartition) (Fetched, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.partitions[tp]
+	switch {
+	case r.ctx.Err() != nil:
+		return Fetched{}, ErrClosed
+	case p == nil:
+		return Fetched{}, errorf(kerr.InvalidRequest, "reading %v: it is not assigned to the reader", tp)
+	case p.err != nil:
+		return Fetched{}, p.err
+	}
+	taken := p.Fetched
+	if p.bytes > 0 || p.Reset {
+		signal(p.taken)
+	}
+	p.Messages, p.Reset, p.bytes = nil, false, 0
+	return taken, nil
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// position returns the offset to fetch, and how long that may wait. hasRoom is false while the partition is paused.
+func (p *readPartition) position() (offset int64, wait time.Duration, hasRoom bool) {
+	p.reader.mu.Lock()
+	defer p.reader.mu.Unlock()
+	if p.End >= 0 {
+		wait = fetchWait
+	}
+	return p.Next, wait, p.bytes < readAheadBytes && p.ctx.Err() == nil
+}
+
+// fetchAlone fetches for the partition on a goroutine of its own.
+func (p *readPartition) fetchAlone(fetch func(offset int64, wait time.Duration) (Fetched, error)) {
+	for p.ctx.Err() == nil {
+		offset, wait, hasRoom := p.position()
+		if !hasRoom {
+			select {
+			case <-p.taken:
+			case <-p.ctx.Done():
+			}
+			continue
+		}
+		got, err := fetch(offset, wait)
+		if p.deliver(offset, got, err); err != nil {
+			_ = p.reader.cfg.sleep(p.ctx, 2*minRejoinBackoff) // the loop ends with the context
+		}
+	}
+}
+
+// deliver takes over the result of a fetch from an offset.
+func (p *readPartition) deliver(from int64, got Fetched, err error) {
+	r := p.reader
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case p.ctx.Err() != nil || from != p.Next:
+		return
+	case err != nil:
+		p.fail(err)
+		return
+	}
+	switch p.At, p.unknownSince = r.cfg.clock.Now(), (time.Time{}); {
+	case got.Reset:
+		p.Messages, p.Next, p.End, p.Reset, p.bytes = nil, got.Next, -1, true, 0
+	case got.Next == p.Next && got.End == p.End:
+		return
+	case p.Messages == nil:
+		p.Messages, p.Next, p.End = got.Messages, got.Next, got.End
+	default:
+		p.Messages, p.Next, p.End = append(p.Messages, got.Messages...), got.Next, got.End
+	}
+	for i := range got.Messages {
+		p.bytes += got.Messages[i].size()
+	}
+	signal(r.ready)
+}
+
+// fail ends the reading, unless the error may pass. Nodes learn of a new topic at different times.
+func (p *readPartition) fail(err error) {
+	cfg := p.reader.cfg
+	response, isResponse := errors.AsType[*Error](err)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID):
+		if p.unknownSince.IsZero() {
+			p.unknownSince = cfg.clock.Now()
+		}
+		if cfg.clock.Now().Sub(p.unknownSince) < cfg.timeout {
+			return
+		}
+		err = errorf(kerr.UnknownTopicOrPartition, "reading %v: the topic was deleted", p.TopicPartition)
+	case errors.Is(err, errUnreadable) || errors.Is(err, ErrClosed):
+	case !isResponse || response.Retriable:
+		cfg.log.Debug("a fetch failed; it will be retried", "topic", p.Topic, "partition", p.Partition, "error", err)
+		return
+	}
+	p.err = err
+	p.cancel()
+	signal(p.reader.ready)
+}
+
+var errUnreadable = errors.New("a batch can't be decoded")

@@ -1,0 +1,160 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// TopicID distinguishes a topic from earlier and later ones with its name. It is zero before Kafka 2.8.
+type TopicID [16]byte
+
+// TopicDetails describes a topic in more detail than Admin.Topic.
+type TopicDetails struct {
+	TopicInfo
+	ID TopicID
+	// Configs are the effective configs, by Kafka's names. There are none without the permission DescribeConfigs. A Memory has only those
+	// that were set.
+	Configs map[string]string
+}
+
+// topicAdmin is what a protocol can do with topics beyond Admin, which can't get more methods.
+type topicAdmin interface {
+	details(ctx context.Context, name string) (TopicDetails, error)
+	deleteMessages(ctx context.Context, before map[TopicPartition]int64) error
+}
+
+// DescribeTopic describes a topic. It returns ErrUnknownTopic if there is none. c must come from Connect or from a Memory, or wrap such a
+// client.
+func DescribeTopic(ctx context.Context, c Client, name string) (TopicDetails, error) {
+	inner, err := innerClient(c, "DescribeTopic")
+	if err != nil {
+		return TopicDetails{}, err
+	}
+	ctx, cancel := inner.cfg.withTimeout(ctx)
+	defer cancel()
+	details, err := inner.backend.admin().(topicAdmin).details(ctx, name)
+	return details, wrapError("describing topic "+name, err)
+}
+
+// DeleteMessages deletes the messages of partitions before an offset each (Kafka's DeleteRecords). c is as for DescribeTopic.
+func DeleteMessages(ctx context.Context, c Client, before map[TopicPartition]int64) error {
+	inner, err := innerClient(c, "DeleteMessages")
+	if err != nil || len(before) == 0 {
+		return err
+	}
+	for tp, offset := range before {
+		if offset < 0 { // Kafka's protocol would take -1 for the end
+			return errorf(kerr.OffsetOutOfRange, "deleting messages of %v: got offset %d, want at least 0", tp, offset)
+		}
+	}
+	ctx, cancel := inner.cfg.withTimeout(ctx)
+	defer cancel()
+	return wrapError("deleting messages", inner.backend.admin().(topicAdmin).deleteMessages(ctx, before))
+}
+
+func (a *kafkaAdmin) details(ctx context.Context, name string) (TopicDetails, error) {
+	topics, err := a.cl.ListTopicsWithInternal(ctx, name)
+	t, listed := topics[name]
+	if err == nil && !listed {
+		err = kerr.UnknownTopicOrPartition
+	}
+	if err = errors.Join(err, t.Err); err != nil {
+		return TopicDetails{}, err
+	}
+	d := TopicDetails{TopicInfo: topicInfo(t), ID: TopicID(t.ID), Configs: map[string]string{}}
+	described, err := a.cl.DescribeTopicConfigs(ctx, name)
+	for _, resource := range described {
+		err = errors.Join(err, resource.Err)
+		for _, c := range resource.Configs {
+			if c.Value != nil {
+				d.Configs[c.Key] = *c.Value
+			}
+		}
+	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		err = nil
+	}
+	return d, err
+}
+
+func (a *kafkaAdmin) deleteMessages(ctx context.Context, before map[TopicPartition]int64) error {
+	offsets := kadm.Offsets{}
+	for tp, offset := range before {
+		offsets.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: offset})
+	}
+	deleted, err := a.cl.DeleteRecords(ctx, offsets)
+	if err != nil {
+		return err
+	}
+	return deleted.Error()
+}
+
+func (a natsAdmin) details(ctx context.Context, name string) (TopicDetails, error) {
+	t, err := a.requestTopic(ctx, "describing topic "+name, model.Names{Names: []string{name}})
+	var id model.TopicID
+	if err == nil {
+		err = id.UnmarshalText([]byte(t.ID))
+	}
+	return TopicDetails{TopicInfo: natsTopicInfo(t), ID: TopicID(id), Configs: t.Configs}, err
+}
+
+func (a natsAdmin) deleteMessages(ctx context.Context, before map[TopicPartition]int64) error {
+	var request model.DeletedRecords
+	for _, tp := range slices.SortedFunc(maps.Keys(before), compareTopicPartitions) {
+		request.Offsets = append(request.Offsets, model.Position{Topic: tp.Topic, Partition: tp.Partition, Offset: before[tp]})
+	}
+	for n := 0; ; n++ {
+		var response model.OffsetsAnswer
+		if err := a.request(ctx, "deleting messages", protocol.DeleteRecords, request, &response); err != nil {
+			return err
+		}
+		all := append(response.Offsets, model.Position{Error: response.Error})
+		failed := slices.IndexFunc(all, func(o model.Position) bool { return o.Error != nil })
+		if failed < 0 {
+			return nil
+		}
+		o := all[failed]
+		if !o.Error.Retriable || errors.Is(o.Error, kerr.UnknownTopicOrPartition) || a.backend.backOff(ctx, n) != nil {
+			return fromProtocolError(fmt.Sprint("deleting messages of ", TopicPartition{o.Topic, o.Partition}), o.Error)
+		}
+	}
+}
+
+func (a memoryAdmin) details(_ context.Context, name string) (TopicDetails, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	t, err := a.lookUpTopic("describing a topic", name)
+	if err != nil {
+		return TopicDetails{}, err
+	}
+	return TopicDetails{TopicInfo: t.describe(name), ID: t.id, Configs: maps.Clone(t.configs)}, nil
+}
+
+func (a memoryAdmin) deleteMessages(_ context.Context, before map[TopicPartition]int64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for tp, offset := range before {
+		t, err := a.lookUpTopic("deleting messages", tp.Topic)
+		switch {
+		case err != nil:
+			return err
+		case tp.Partition < 0 || int(tp.Partition) >= len(t.partitions):
+			return kerr.UnknownTopicOrPartition
+		case offset > int64(len(t.partitions[tp.Partition])):
+			return kerr.OffsetOutOfRange
+		}
+		for ; t.starts[tp.Partition] < offset; t.starts[tp.Partition]++ {
+			t.partitions[tp.Partition][t.starts[tp.Partition]] = memoryRecord{deleted: true}
+		}
+	}
+	return nil
+}
