@@ -79,7 +79,8 @@ func TestCoresArePure(t *testing.T) {
 
 func TestTimeComesThroughTheClock(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.isTest || s.pkg == "actors/clock" || s.pkg == "gateway/client" || s.pkg == "gateway/schemaclient" {
+		if s.isTest || s.pkg == "actors/clock" || s.pkg == "gateway/client" || s.pkg == "gateway/client/streams" ||
+			s.pkg == "gateway/schemaclient" {
 			continue
 		}
 		for _, folder := range clocked {

@@ -1,0 +1,78 @@
+package streams
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// App is one instance of an application. It uses one goroutine for all its tasks: to use more cores, run several.
+type App struct {
+	client   client.Client
+	topology *Topology
+	config   config
+	running  atomic.Bool
+	// unowned has the stores of tasks that run elsewhere, with the time since when. A store that was cleared has the zero time.
+	unowned map[string]time.Time
+
+	mu     sync.RWMutex // guards the fields below, and is held while a query reads
+	stores map[*storeSpec]servedStores
+	status Status
+}
+
+// New creates an instance. c must come from client.Connect or from a client.Memory.
+func New(c client.Client, t *Topology, opts ...Option) *App {
+	return &App{client: c, topology: t, config: configure(opts), unowned: map[string]time.Time{}, stores: map[*storeSpec]servedStores{},
+		status: Status{Counts: map[Event]int64{}}}
+}
+
+const (
+	firstBackoff = 100 * time.Millisecond
+	lastBackoff  = 5 * time.Second
+)
+
+// Run creates the internal topics, joins the other instances, and processes records until ctx ends. Then it commits, leaves, and returns
+// nil. It outlasts failures of the cluster, and returns an error only for what needs a person: an invalid topology, a missing topic or
+// permission, a failed record, or state that can't be used.
+func (a *App) Run(ctx context.Context) error {
+	parts, err := a.topology.parts()
+	log, hooks, clientErr := client.Observers(a.client)
+	if err := errors.Join(err, clientErr, a.config.check()); err != nil {
+		return err
+	}
+	if !a.running.CompareAndSwap(false, true) {
+		return fmt.Errorf("this instance of %s runs already: create another one with New", a.topology.name)
+	}
+	defer a.running.Store(false)
+	log = log.With("application", a.topology.name)
+	id := a.topology.name + "-" + cmp.Or(a.config.instance, fmt.Sprintf("%016x", rand.Uint64()))
+	warned := map[Event]bool{}
+	for backoff := firstBackoff; ; backoff = min(2*backoff, lastBackoff) {
+		s := newSession(a, parts, &environment{config: a.config, topology: a.topology, log: log, hooks: hooks, base: ctx,
+			globals: map[int]Store{}, counts: map[Event]int64{}, warned: warned})
+		err := s.run(id)
+		var transient sendError
+		switch retries := errors.As(err, &transient) && client.IsTransient(transient.error); {
+		case err == nil, ctx.Err() != nil && (retries || errors.Is(err, ctx.Err())):
+			return nil
+		case !retries:
+			return fmt.Errorf("application %s: %w", a.topology.name, err)
+		case s.commits > 0:
+			backoff = firstBackoff
+		}
+		log.Warn("the instance goes back to its last commit, and joins again", "error", err)
+		a.report(hooks, map[Event]int64{{Name: EventRejoined}: 1})
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(backoff):
+		}
+	}
+}

@@ -1,0 +1,199 @@
+package streams
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// refreshEvery is how often an idle task commits, so that its offsets don't expire and its checkpoints stay young.
+const refreshEvery = time.Minute
+
+// output is where a session publishes: in transactions, or without them.
+type output struct {
+	transactions *client.TransactionalPublisher
+	open         *client.Transaction
+	plain        client.Publisher
+	// failure is the first error of a message of plain.
+	failure atomic.Pointer[error]
+	// base is the context of Run, and lasting the same without its end, since the last commit comes after that.
+	base, lasting context.Context
+}
+
+// start connects. A first transaction aborts the one that an earlier session or process of this instance has left open.
+func (o *output) start(s *session, id string) (err error) {
+	changelogs := map[string]bool{}
+	for _, spec := range s.topology.stores {
+		changelogs[spec.topic] = spec.source != nil
+	}
+	opts := slices.Concat([]client.PublisherOption{client.Linger(min(5*time.Millisecond, s.commitEvery))}, s.publisher,
+		[]client.PublisherOption{client.WithAcks(client.AcksAll), client.PartitionBy(func(m *client.Message, partitions int) int32 {
+			if changelogs[m.Topic] {
+				return m.Partition
+			}
+			return client.ByKey(m, partitions)
+		})})
+	if o.base, o.lasting = s.base, context.WithoutCancel(s.base); s.atLeastOnce {
+		o.plain = s.app.client.Publisher(opts...)
+		return nil
+	}
+	o.transactions = client.NewTransactionalPublisher(s.app.client, id, client.TransactionTimeout(s.txnTimeout),
+		client.PublishWith(opts...))
+	first, err := o.transactions.Begin(s.base)
+	if err != nil {
+		return err
+	}
+	return first.Commit(s.base)
+}
+
+func (o *output) begin() (err error) {
+	if o.open == nil && o.transactions != nil {
+		o.open, err = o.transactions.Begin(o.lasting)
+	}
+	return err
+}
+
+func (o *output) send(ctx context.Context, m client.Message) (*client.Future, error) {
+	if ctx == o.base {
+		ctx = o.lasting
+	} else {
+		ctx = context.WithoutCancel(ctx)
+	}
+	if o.plain == nil {
+		if err := o.begin(); err != nil {
+			return nil, err
+		}
+		return o.open.PublishAsync(ctx, m), nil
+	}
+	f := o.plain.PublishAsync(ctx, m)
+	f.Then(o.note)
+	return f, nil
+}
+
+func (o *output) note(_ client.Ack, err error) {
+	if err != nil {
+		o.failure.CompareAndSwap(nil, new(err))
+	}
+}
+
+func (o *output) commit(member *client.Member, offsets map[client.TopicPartition]client.Offset) error {
+	if o.plain == nil {
+		if err := o.begin(); err != nil {
+			return err
+		}
+		tx := o.open
+		o.open = nil
+		ctx, cancel := context.WithTimeout(o.lasting, time.Minute)
+		defer cancel()
+		return member.CommitWith(ctx, tx, offsets)
+	}
+	if err := o.plain.Flush(o.lasting); err != nil {
+		return err
+	}
+	if err := o.failure.Load(); err != nil {
+		return *err
+	}
+	return member.Commit(o.lasting, offsets)
+}
+
+// close gives up what is not committed. If the cluster can't be reached, the transaction's timeout aborts it.
+func (o *output) close(base context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(base), 5*time.Second)
+	defer cancel()
+	if o.plain != nil {
+		_ = o.plain.Close(ctx)
+	} else if o.transactions != nil {
+		_ = o.transactions.Close(ctx)
+	}
+}
+
+// logged is the changes of one store in a commit, with the last of their messages.
+type logged struct {
+	state   *state
+	copy    *logCopy
+	entries []Entry
+	last    *client.Future
+}
+
+// commit commits the offsets, the output and the state of all tasks that have any.
+func (s *session) commit() error {
+	s.now = time.Now()
+	s.committed = s.now
+	offsets := map[client.TopicPartition]client.Offset{}
+	var tasks []*ownedTask
+	var changes []logged
+	for _, t := range s.tasks {
+		moved := slices.ContainsFunc(t.inputs, func(in *input) bool { return in.position() != in.committed })
+		if t.phase != running || !t.changed && !moved && s.now.Sub(t.committed) < refreshEvery {
+			continue
+		}
+		tasks, changes = append(tasks, t), append(changes, t.logChanges()...)
+		if t.err != nil {
+			return t.err
+		}
+		metadata := t.metadata()
+		for _, in := range t.inputs {
+			offsets[in.TopicPartition] = client.Offset{Offset: in.position(), Metadata: metadata}
+		}
+	}
+	if tasks == nil {
+		return nil
+	}
+	if err := s.output.commit(s.member, offsets); err != nil {
+		return sendError{err}
+	}
+	for _, c := range changes {
+		if err := c.apply(s); err != nil {
+			return err
+		}
+	}
+	for _, t := range tasks {
+		s.noteCommit(t)
+	}
+	s.commits++
+	s.count(EventCommitted, "", 1)
+	s.app.report(s.hooks, s.counts)
+	s.now = time.Now()
+	s.committed = s.now // a slow commit leaves time for records
+	return nil
+}
+
+func (t *ownedTask) logChanges() (changes []logged) {
+	t.ctx = t.base
+	for _, c := range t.copies {
+		l := logged{state: t.states[c.spec.index], copy: c}
+		l.entries = l.state.changes()
+		for _, e := range l.entries {
+			l.last = t.publish(client.Message{Topic: c.spec.topic, Partition: t.partition, Time: t.now, Key: []byte(e.Key), Value: e.Value})
+		}
+		changes = append(changes, l)
+	}
+	return changes
+}
+
+func (l logged) apply(s *session) error {
+	at := l.copy.cursors[0]
+	if l.last != nil {
+		ack, err := l.last.Wait(s.output.lasting)
+		if err != nil {
+			return sendError{err}
+		}
+		at.next = ack.Offset + 1
+	}
+	at.asOf = s.now
+	return l.state.apply(append(l.entries, l.copy.checkpoint(at)))
+}
+
+func (s *session) noteCommit(t *ownedTask) {
+	t.changed, t.committed = false, s.now
+	for _, in := range t.inputs {
+		if in.source.feeder != nil && in.position() != in.committed {
+			s.processed[in.TopicPartition] = in.position()
+		}
+		s.count(EventProcessed, in.Topic, in.processed)
+		in.committed, in.processed = in.position(), 0
+	}
+}

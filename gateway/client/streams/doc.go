@@ -1,0 +1,29 @@
+// Package streams processes streams with state, windows and joins, exactly once. It is a library on top of the Go client, as Kafka Streams
+// is on top of Kafka's, and works with Troupe over both protocols and with Apache Kafka.
+//
+//	t := streams.NewTopology("clicks-per-minute")
+//	clicks := streams.From(t, serde.Topic[string, Click]{Name: "clicks", Key: serde.String(), Value: serde.JSON[Click]()})
+//	counts := streams.CountWindows(clicks, "count", streams.Tumbling(time.Minute).Grace(10*time.Second).Final())
+//	counts.To(serde.Topic[streams.Windowed[string], int64]{Name: "counts", Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
+//	err := streams.New(c, t).Run(ctx)
+//
+// A Topology is built once, and can be run by any number of instances (App), or in a unit test (Driver). Steps that change a type are
+// functions, since methods can't have type parameters. Mistakes in a topology are returned by App.Run and NewDriver. docs/streams.md is
+// the manual.
+//
+// # Implementation
+//
+// Sources that are merged or joined form a part of the topology. A task runs a part for one partition number. An instance has one
+// goroutine (session.go), which takes records from its tasks in turn, and commits all of them in one transaction (commit.go). The consumer
+// group only assigns partitions and fences commits: a client.PartitionReader reads inputs, changelogs and global tables.
+//
+// A step writes to a buffer (state.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
+// the Store, together with the changelog's offset. So a Store always equals a prefix of its changelog, and every failure is handled alike:
+// the instance drops its buffers, joins again, and reads the rest of the changelog (restore.go), which also settles an unknown outcome.
+//
+// A changelog is not a fixed history. Compaction may remove tombstones that a Store has not seen, so an old one is discarded, as is one
+// whose topic was created again or truncated. Transactions of an earlier owner are waited out before a task runs.
+//
+// Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,
+// join_window.go and processor.go; then app.go, session.go, assignment.go, restore.go and commit.go.
+package streams

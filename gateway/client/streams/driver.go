@@ -1,0 +1,192 @@
+package streams
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/serde"
+)
+
+// Driver runs a topology in a unit test, without a cluster and without goroutines. Each topic has one partition, and each record is
+// processed to the end and committed before the call returns. Its clock begins in 1970, and moves only with Advance. It is not safe for
+// concurrent use. After an error, it does nothing more.
+type Driver struct {
+	env      *environment
+	tasks    []*task
+	decoders map[string]driverInput
+	// looped are messages that steps have written to a topic that the topology reads.
+	looped  []client.Message
+	written map[string][]client.Message
+	offsets map[string]int64
+	// heard is when each task last had a record, or followed the clock.
+	heard  map[*task]time.Time
+	silent map[*task]bool
+	err    error
+}
+
+type driverInput struct {
+	task    *task
+	decoder decoder
+}
+
+// NewDriver returns a Driver, or the mistakes of the topology. Of the options, those about failed records and silence have an effect.
+func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
+	parts, err := t.parts()
+	if err != nil {
+		return nil, err
+	}
+	d := &Driver{decoders: map[string]driverInput{}, written: map[string][]client.Message{}, offsets: map[string]int64{},
+		heard: map[*task]time.Time{}, silent: map[*task]bool{}}
+	d.env = &environment{config: configure(opts), topology: t, log: slog.New(slog.DiscardHandler), base: context.Background(),
+		now: time.UnixMilli(0), send: d.capture, globals: map[int]Store{}, counts: map[Event]int64{}, warned: map[Event]bool{}}
+	for _, spec := range t.stores {
+		if spec.source == nil {
+			d.env.globals[spec.index] = &memoryStore{}
+		}
+	}
+	for _, p := range parts {
+		task := newTask(d.env, p, 0, 1)
+		d.tasks = append(d.tasks, task)
+		for _, s := range p.sources {
+			d.decoders[s.topic] = driverInput{task, s.newDecoder()}
+		}
+		for _, spec := range p.stores {
+			task.states[spec.index], _ = openState(task, spec, &memoryStore{}) // an empty store in memory can't fail
+		}
+	}
+	return d, nil
+}
+
+func (d *Driver) capture(_ context.Context, m client.Message) (*client.Future, error) {
+	m.Offset = int64(len(d.written[m.Topic]))
+	d.written[m.Topic] = append(d.written[m.Topic], m)
+	if d.reads(m.Topic) {
+		d.looped = append(d.looped, m)
+	}
+	return nil, nil
+}
+
+func (d *Driver) global(topic string) Store {
+	if n := slices.IndexFunc(d.env.topology.stores, func(s *storeSpec) bool { return s.topic == topic }); n >= 0 {
+		return d.env.globals[n]
+	}
+	return nil
+}
+
+func (d *Driver) reads(topic string) bool {
+	return d.decoders[topic].task != nil || d.global(topic) != nil
+}
+
+// Publish processes messages one after the other. One without a time gets that of the clock.
+func (d *Driver) Publish(messages ...client.Message) error {
+	for _, m := range messages {
+		if !d.reads(m.Topic) {
+			return fmt.Errorf("publishing to %s: the topology does not read that topic", m.Topic)
+		}
+		if m.Time.IsZero() {
+			m.Time = d.env.now
+		}
+		d.looped = append(d.looped, m)
+		d.drain()
+	}
+	return d.err
+}
+
+// Send is Publish for a key and a value with their event time.
+func Send[K, V any](d *Driver, topic serde.Topic[K, V], key K, value V, at time.Time) error {
+	m, err := topic.Encode(d.env.base, key, value)
+	if err != nil {
+		return err
+	}
+	m.Time = at
+	return d.Publish(m)
+}
+
+// Advance moves the clock, which fires timers, and counts as silence.
+func (d *Driver) Advance(by time.Duration) error {
+	d.env.now = d.env.now.Add(by)
+	for _, t := range d.tasks {
+		if quiet := d.env.now.Sub(d.heard[t]); t.silence > 0 && (d.silent[t] || quiet >= t.silence) {
+			t.passTime(quiet)
+			d.heard[t], d.silent[t] = d.env.now, true
+		}
+		t.unsettled = true
+	}
+	d.drain()
+	return d.err
+}
+
+// Now returns the time of the clock.
+func (d *Driver) Now() time.Time { return d.env.now }
+
+func (d *Driver) drain() {
+	for d.commit(); len(d.looped) > 0 && d.err == nil; d.commit() {
+		m := d.looped[0]
+		d.looped, m.Partition, m.Offset = d.looped[1:], 0, d.offsets[m.Topic]
+		d.offsets[m.Topic]++
+		if store := d.global(m.Topic); store != nil {
+			d.err = store.Write(appendRow(nil, &m))
+			continue
+		}
+		in := d.decoders[m.Topic]
+		in.decoder.load(in.task, &m)
+		in.task.process(&m, in.decoder)
+		d.env.count(EventProcessed, m.Topic, 1)
+		d.heard[in.task], d.silent[in.task] = d.env.now, false
+	}
+}
+
+func (d *Driver) commit() {
+	for _, t := range d.tasks {
+		for t.unsettled && t.err == nil && d.err == nil {
+			t.settle()
+		}
+		if d.err == nil {
+			d.err = t.err
+		}
+		for _, spec := range t.part.stores {
+			if s := t.states[spec.index]; d.err == nil {
+				d.err = s.apply(s.changes())
+			}
+		}
+	}
+}
+
+// Messages returns all that the topology has written to a topic.
+func (d *Driver) Messages(topic string) []client.Message { return slices.Clone(d.written[topic]) }
+
+// Output is Messages with decoded keys and values. For a topic with tombstones, use serde.Nullable.
+func Output[K, V any](d *Driver, topic serde.Topic[K, V]) (records []Record[K, V], failed error) {
+	for _, m := range d.written[topic.Name] {
+		decoder := topic
+		if m.Key == nil {
+			decoder.Key = nil
+		}
+		key, value, err := decoder.Decode(d.env.base, m)
+		records, failed = append(records, Record[K, V]{key, value, m.Time, m.Headers}), errors.Join(failed, err)
+	}
+	return records, failed
+}
+
+// Counts returns what the topology has counted, as Status does.
+func (d *Driver) Counts() map[Event]int64 { return maps.Clone(d.env.counts) }
+
+func (d *Driver) view(spec *storeSpec, read func(servedStores) error) error {
+	served := servedStores{1, map[int32]Store{}}
+	if spec.index >= len(d.env.topology.stores) || d.env.topology.stores[spec.index] != spec {
+		return read(served)
+	}
+	served.stores[0] = d.env.globals[spec.index]
+	for _, t := range d.tasks {
+		if s := t.states[spec.index]; s != nil {
+			served.stores[0] = s.store
+		}
+	}
+	return read(served)
+}

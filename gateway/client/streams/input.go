@@ -1,0 +1,115 @@
+package streams
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// input is a partition that a task reads.
+type input struct {
+	client.TopicPartition
+	source  *source
+	decoder decoder
+	queue   []client.Message
+	// loaded is set if the first message is in the decoder, with this event time.
+	loaded bool
+	time   int64
+	// next is the offset after the queue, and end that up to which the partition can be read, or -1.
+	next, end int64
+	answered  time.Time
+	committed int64
+	processed int64 // records since the last commit
+}
+
+// position returns the offset to commit.
+func (in *input) position() int64 {
+	if len(in.queue) > 0 {
+		return in.queue[0].Offset
+	}
+	return in.next
+}
+
+// fill reports whether the input has a record.
+func (in *input) fill(t *ownedTask, reader *client.PartitionReader) bool {
+	if len(in.queue) == 0 {
+		got, err := reader.Take(in.TopicPartition)
+		if err != nil {
+			t.stop(sendError{err})
+			return false
+		}
+		if got.Reset && in.next > 0 {
+			in.reportReset(t, got)
+		}
+		in.queue, in.next, in.end, in.answered = got.Messages, got.Next, got.End, got.At
+	}
+	if len(in.queue) > 0 && !in.loaded {
+		in.time, in.loaded = in.decoder.load(t.task, &in.queue[0]), true
+	}
+	return in.loaded
+}
+
+func (in *input) reportReset(t *ownedTask, got client.Fetched) {
+	start := got.Next
+	if len(got.Messages) > 0 {
+		start = got.Messages[0].Offset
+	}
+	t.count(EventLost, in.Topic, max(start-in.next, 0))
+	t.log.Warn("an input does not have the next offset, and is read from its start", "partition", in.TopicPartition, "next", in.next,
+		"start", start)
+}
+
+func (in *input) isBehind() bool { return in.end < 0 || in.next < in.end }
+
+func (in *input) process(t *ownedTask) {
+	t.process(&in.queue[0], in.decoder)
+	in.queue, in.loaded = in.queue[1:], false
+	in.processed++
+	t.heard, t.silent = t.now, false
+}
+
+// nextInput returns the input whose first record is the earliest. It returns nil if an input without records has to be waited for.
+func (t *ownedTask) nextInput(reader *client.PartitionReader) (earliest *input) {
+	complete := true
+	for _, in := range t.inputs {
+		switch {
+		case in.fill(t, reader):
+			if earliest == nil || in.time < earliest.time || in.time == earliest.time && in.source.isTable && !earliest.source.isTable {
+				earliest = in
+			}
+		case in.isBehind() || t.err != nil:
+			return nil
+		default:
+			complete = false
+		}
+	}
+	switch {
+	case complete || earliest == nil:
+		t.idleSince = time.Time{}
+	case t.idleSince.IsZero():
+		t.idleSince = t.now
+	}
+	if !complete && t.now.Sub(t.idleSince) < t.maxIdle {
+		return nil
+	}
+	return earliest
+}
+
+// followClock implements CloseAfterSilence.
+func (t *ownedTask) followClock() {
+	if t.silence <= 0 {
+		return
+	}
+	for _, in := range t.inputs {
+		if len(in.queue) > 0 || in.isBehind() || t.now.Sub(in.answered) > unansweredAfter {
+			t.heard, t.silent = t.now, false
+		}
+	}
+	if quiet := t.now.Sub(t.heard).Truncate(time.Millisecond); t.silent || quiet >= t.silence {
+		t.passTime(quiet)
+		t.heard, t.silent = t.heard.Add(quiet), true
+	}
+}
+
+// unansweredAfter tells a partition that is silent from one that can't be reached.
+const unansweredAfter = 2 * time.Second

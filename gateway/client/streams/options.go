@@ -1,0 +1,96 @@
+package streams
+
+import (
+	"errors"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// Option changes how an application runs. A duration that is zero or negative selects the default.
+type Option func(*config)
+
+type config struct {
+	storage                    Storage
+	instance, address          string
+	commitEvery                time.Duration
+	sessionTimeout, txnTimeout time.Duration
+	maxIdle, silence           time.Duration
+	atLeastOnce, skipFailed    bool
+	deadLetters                string
+	replicas                   int16
+	publisher                  []client.PublisherOption
+}
+
+func configure(opts []Option) config {
+	var c config
+	for _, o := range opts {
+		o(&c)
+	}
+	if c.storage == nil {
+		c.storage = memoryStorage{}
+	}
+	for d, usual := range map[*time.Duration]time.Duration{
+		&c.commitEvery: 100 * time.Millisecond, &c.sessionTimeout: 10 * time.Second, &c.txnTimeout: 10 * time.Second,
+	} {
+		if *d <= 0 {
+			*d = usual
+		}
+	}
+	return c
+}
+
+func (c *config) check() error {
+	if !c.atLeastOnce && c.commitEvery > c.txnTimeout/2 {
+		return errors.Join(client.ErrOption, errors.New("CommitEvery must be at most half of TransactionTimeout"))
+	}
+	return nil
+}
+
+// WithStorage keeps state elsewhere than in memory. Two instances must not share a Storage.
+func WithStorage(s Storage) Option { return func(c *config) { c.storage = s } }
+
+// InstanceName names an instance, for example after its pod. No two that run may have the same name. After a crash, the next one with the
+// name aborts the open transaction at once, for which all others would wait until TransactionTimeout.
+func InstanceName(name string) Option { return func(c *config) { c.instance = name } }
+
+// Address sets what Locate returns for this instance, such as the URL at which the application answers queries.
+func Address(address string) Option { return func(c *config) { c.address = address } }
+
+// CommitEvery sets the time between commits, which is how long results wait until they are visible; 100 ms by default.
+func CommitEvery(d time.Duration) Option { return func(c *config) { c.commitEvery = d } }
+
+// SessionTimeout sets how long an instance may be silent before others take over its tasks; 10 s by default.
+func SessionTimeout(d time.Duration) Option { return func(c *config) { c.sessionTimeout = d } }
+
+// TransactionTimeout sets after how long an open transaction is aborted; 10 s by default. No record may take that long.
+func TransactionTimeout(d time.Duration) Option { return func(c *config) { c.txnTimeout = d } }
+
+// AtLeastOnce uses no transactions. After a failure, records may be processed again, and then count twice in state and output.
+func AtLeastOnce() Option { return func(c *config) { c.atLeastOnce = true } }
+
+// MaxIdle sets how long a task with several inputs waits for one that has no records, before it goes on with the others (Kafka's
+// max.task.idle.ms). By default it waits only for records that the cluster is known to have.
+func MaxIdle(d time.Duration) Option { return func(c *config) { c.maxIdle = d } }
+
+// CloseAfterSilence lets the stream time of a task advance with the machine's clock once it has had no records for this long, and no lag.
+// That closes its last windows, which otherwise wait for a later record. Records that arrive afterwards may be late.
+func CloseAfterSilence(d time.Duration) Option { return func(c *config) { c.silence = d } }
+
+// SkipFailed has a step log, count and skip a record that it can't decode or encode, or for which its function fails or panics. By default
+// that stops the application. What earlier steps have done with the record counts. An error of a Serde that is not serde.ErrInvalid, such
+// as that of an unreachable registry, always stops it.
+func SkipFailed() Option { return func(c *config) { c.skipFailed = true } }
+
+// DeadLetters is SkipFailed, and writes the input message to a topic, with headers that name its place, the step and the error.
+func DeadLetters(topic string) Option {
+	return func(c *config) { c.skipFailed, c.deadLetters = true, topic }
+}
+
+// Replicas sets the replication factor of new internal topics; that of the cluster by default.
+func Replicas(n int16) Option { return func(c *config) { c.replicas = n } }
+
+// PublishWith sets options for all that the application writes, such as client.Compress. The partitioner can't be replaced.
+func PublishWith(opts ...client.PublisherOption) Option {
+	return func(c *config) { c.publisher = append(c.publisher, opts...) }
+}

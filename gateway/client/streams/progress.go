@@ -1,0 +1,66 @@
+package streams
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// progress is what a task commits as the metadata of its offsets: a format name, its stream time, and a hash of each step that has state.
+type progress struct {
+	streamTime int64
+	steps      []string
+	// hasOffsets is set if any input has an offset, and isKnown if one has such metadata. A tool that sets offsets writes none.
+	hasOffsets, isKnown bool
+}
+
+const progressFormat = "streams/1"
+
+func stepHash(spec *storeSpec) string {
+	return strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(spec.name))), 36)
+}
+
+func (t *task) metadata() string {
+	fields := []string{progressFormat, strconv.FormatInt(t.streamTime, 10)}
+	for _, spec := range t.part.stores {
+		fields = append(fields, stepHash(spec))
+	}
+	return strings.Join(fields, " ")
+}
+
+// add takes over the offset of one input.
+func (p *progress) add(o client.Offset) {
+	p.hasOffsets = p.hasOffsets || o.Offset >= 0
+	fields := strings.Fields(o.Metadata)
+	if len(fields) < 2 || fields[0] != progressFormat {
+		return
+	}
+	if streamTime, err := strconv.ParseInt(fields[1], 10, 64); err == nil {
+		p.streamTime, p.steps, p.isKnown = max(p.streamTime, streamTime), append(p.steps, fields[2:]...), true
+	}
+}
+
+// check rejects restored state that does not belong to the offsets. Without transactions, state may be ahead of the first commit.
+func (p *progress) check(s *state) error {
+	t, listed := s.task, slices.Contains(p.steps, stepHash(s.spec))
+	place := fmt.Sprintf("step %s in partition %d", s.spec.name, t.partition)
+	switch {
+	case s.isNew && listed:
+		return fmt.Errorf("the state of %s is lost, as topic %s was deleted or emptied: reset the application, or rename the step to "+
+			"begin without state", place, s.spec.topic)
+	case s.isNew && p.hasOffsets:
+		t.log.Warn("a new step begins without state, and does not get the records that were processed before", "step", s.spec.name,
+			"partition", t.partition)
+	case s.isNew || t.atLeastOnce:
+	case !p.hasOffsets:
+		return fmt.Errorf("%s has state, but group %s has no offsets for its inputs, so records would count twice: reset the application, "+
+			"or set the group's offsets", place, t.topology.name)
+	case p.isKnown && !listed:
+		return fmt.Errorf("%s has state, but its inputs were processed without it since: rename the step, or reset the application", place)
+	}
+	return nil
+}

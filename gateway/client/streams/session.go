@@ -1,0 +1,254 @@
+package streams
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// session is an instance from joining its group until it stops or anything fails. All of it belongs to the goroutine of Run.
+type session struct {
+	*environment
+	*layout
+	app   *App
+	parts []*part
+
+	member     *client.Member
+	reader     *client.PartitionReader
+	output     output
+	rebalances chan rebalance
+	over       chan struct{}
+
+	owned        map[client.TopicPartition]bool
+	tasks        []*ownedTask
+	globalCopies []*logCopy
+	// hasGlobals is set once the global tables are complete.
+	hasGlobals bool
+	commits    int
+	// processed has the committed offsets of repartition topics that are not deleted yet.
+	processed map[client.TopicPartition]int64
+	// These are the times at which periodic work was last done.
+	committed, ticked, maintained, loggedProgress time.Time
+}
+
+// rebalance is a change of the assignment. done is closed when revoked partitions are committed and given up.
+type rebalance struct {
+	assigned, revoked []client.TopicPartition
+	done              chan struct{}
+}
+
+const (
+	// tick is the time between two looks at timers, at tasks that wait, and at the status.
+	tick = 100 * time.Millisecond
+	// maintainEvery is how often repartition topics are trimmed, and the topics are looked up again.
+	maintainEvery = 30 * time.Second
+	// recordsPerTurn is how many records a task processes before the next one does.
+	recordsPerTurn = 500
+)
+
+func newSession(a *App, parts []*part, e *environment) *session {
+	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
+		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}}
+	e.send, e.now = s.output.send, time.Now()
+	s.committed, s.maintained, s.loggedProgress = e.now, e.now, e.now
+	return s
+}
+
+func (s *session) run(transactionalID string) (err error) {
+	if s.layout, err = s.app.prepareTopics(s.base, s.parts); err != nil {
+		return err
+	}
+	if s.reader, err = client.NewPartitionReader(s.app.client); err != nil {
+		return err
+	}
+	defer s.reader.Close()
+	defer s.end()
+	if err := s.output.start(s, transactionalID); err != nil {
+		return sendError{err}
+	}
+	if err := errors.Join(s.openGlobals(), s.join()); err != nil {
+		return err
+	}
+	for busy := true; s.base.Err() == nil; {
+		if err := s.await(busy); err != nil {
+			return err
+		}
+		if busy, err = s.work(); err != nil {
+			return err
+		}
+	}
+	if err := s.commit(); err != nil {
+		return err
+	}
+	s.trim(context.WithoutCancel(s.base))
+	return nil
+}
+
+func (s *session) join() (err error) {
+	notify := func(r rebalance) {
+		select {
+		case s.rebalances <- r:
+		case <-s.over:
+		}
+	}
+	var topics []string
+	for _, source := range s.topology.sources {
+		topics = append(topics, source.topic)
+	}
+	s.member, err = client.Join(s.base, s.app.client, s.topology.name, topics, client.Copartitioned(),
+		client.SessionTimeout(s.sessionTimeout), client.MemberName(s.topology.name+addressSeparator+s.address),
+		client.OnAssigned(func(_ context.Context, assigned []client.TopicPartition) { notify(rebalance{assigned: assigned}) }),
+		client.OnRevoked(func(_ context.Context, revoked []client.TopicPartition) {
+			done := make(chan struct{})
+			notify(rebalance{revoked: revoked, done: done})
+			select {
+			case <-done:
+			case <-s.over:
+			}
+		}))
+	return err
+}
+
+// end aborts what is not committed, and then leaves, so that the next owners find no open transaction.
+func (s *session) end() {
+	s.app.unserveAll()
+	s.app.setTasks(nil)
+	for _, t := range s.tasks {
+		s.release(t)
+	}
+	s.output.close(s.base)
+	close(s.over)
+	if s.member != nil {
+		if err := s.member.Leave(); err != nil {
+			s.log.Warn("the instance could not leave its group, so others take over after the session timeout", "error", err)
+		}
+	}
+}
+
+// await handles a rebalance, and waits for anything to do unless the session is busy.
+func (s *session) await(busy bool) error {
+	if busy && len(s.rebalances) == 0 && s.member.Err() == nil {
+		return nil
+	}
+	select {
+	case r := <-s.rebalances:
+		return s.rebalance(r)
+	case <-s.member.Done():
+		return sendError{s.member.Err()}
+	case <-s.reader.Ready():
+	case <-s.base.Done():
+	case <-time.After(min(time.Until(s.ticked.Add(tick)), time.Until(s.committed.Add(s.commitEvery)))):
+	}
+	return nil
+}
+
+// work does one round, and reports whether there may be more to do at once.
+func (s *session) work() (busy bool, err error) {
+	s.now = time.Now()
+	ticks := s.now.Sub(s.ticked) >= tick
+	if ticks {
+		s.ticked = s.now
+		if err := s.startWaiting(); err != nil {
+			return false, err
+		}
+	}
+	if busy, err = s.restore(); err != nil {
+		return false, err
+	}
+	for _, t := range s.tasks {
+		if t.phase != running {
+			continue
+		}
+		busy = s.takeTurn(t, ticks) || busy
+		if t.err != nil {
+			return false, t.err
+		}
+		if s.now.Sub(s.committed) >= s.commitEvery {
+			if err := s.commit(); err != nil {
+				return false, err
+			}
+		}
+	}
+	if s.now.Sub(s.committed) >= s.commitEvery { // no task runs
+		s.committed = s.now
+	}
+	if ticks {
+		s.showProgress()
+	}
+	if s.now.Sub(s.maintained) >= maintainEvery {
+		return busy, s.maintain()
+	}
+	return busy, nil
+}
+
+// takeTurn processes records of a task until it has none, has had its share, or a commit is due.
+func (s *session) takeTurn(t *ownedTask, ticks bool) (busy bool) {
+	if ticks {
+		t.followClock()
+		t.unsettled = true
+	}
+	for range recordsPerTurn {
+		if t.unsettled {
+			t.settle()
+		} else if in := t.nextInput(s.reader); in != nil {
+			in.process(t)
+		} else {
+			return false
+		}
+		if s.now = time.Now(); t.err != nil || s.now.Sub(s.committed) >= s.commitEvery || s.base.Err() != nil {
+			break
+		}
+	}
+	return true
+}
+
+// progressEvery is the time between two lines in the log about a task that does not run yet.
+const progressEvery = 5 * time.Second
+
+func (s *session) showProgress() {
+	logs := s.now.Sub(s.loggedProgress) >= progressEvery
+	if logs {
+		s.loggedProgress = s.now
+	}
+	var tasks []TaskStatus
+	for _, t := range s.tasks {
+		status := t.status()
+		if tasks = append(tasks, status); logs && t.phase == waiting {
+			s.log.Info("a task waits for a transaction of its previous owner", "topics", status.Topics, "partition", t.partition)
+		} else if logs && t.phase == restoring {
+			s.log.Info("a task restores its state", "topics", status.Topics, "partition", t.partition, "offsets_left", status.ToRestore)
+		}
+	}
+	for _, c := range s.globalCopies {
+		if logs && !s.hasGlobals {
+			s.log.Info("reading a global table", "topic", c.topic.Name, "offsets_left", c.remaining())
+		}
+	}
+	s.app.setTasks(tasks)
+}
+
+// maintain commits first, since its requests may take longer than a transaction may.
+func (s *session) maintain() error {
+	s.maintained = s.now
+	if err := s.commit(); err != nil {
+		return err
+	}
+	s.trim(s.base)
+	for _, c := range s.globalCopies {
+		if now, err := s.app.client.Admin().Topic(s.base, c.topic.Name); err == nil && len(now.Partitions) != len(c.topic.Partitions) {
+			return sendError{fmt.Errorf("topic %s has got more partitions", c.topic.Name)}
+		}
+	}
+	return s.clearUnowned()
+}
+
+// trim deletes the processed records of repartition topics.
+func (s *session) trim(ctx context.Context) {
+	if err := client.DeleteMessages(ctx, s.app.client, s.processed); err != nil && ctx.Err() == nil {
+		s.log.Warn("repartition topics grow, as their processed records could not be deleted", "error", err)
+	}
+	clear(s.processed)
+}

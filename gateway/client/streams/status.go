@@ -1,0 +1,85 @@
+package streams
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// The names of events. Those of records count once their transaction is committed.
+const (
+	// EventProcessed counts the records of each input topic.
+	EventProcessed = "processed"
+	// EventLate, EventNull and EventFailed count the records that each step has left out, or that were late for one of their windows.
+	EventLate   = "late"
+	EventNull   = "null"
+	EventFailed = "failed"
+	// EventMisplaced counts records whose producer has chosen the partition otherwise than by murmur2 of the key.
+	EventMisplaced = "misplaced"
+	// EventLost counts the offsets of each input topic that retention has deleted before they were processed.
+	EventLost = "lost"
+	// EventRestored counts the records that were read into the state of each step.
+	EventRestored = "restored"
+	// EventCommitted counts commits, and EventRejoined the failures after which the instance went back to the last one.
+	EventCommitted = "committed"
+	EventRejoined  = "rejoined"
+)
+
+// Event is what is counted. Step is the name of a step or a topic, or "".
+type Event struct{ Name, Step string }
+
+// Status describes an instance as it was a moment ago.
+type Status struct {
+	Tasks  []TaskStatus
+	Counts map[Event]int64
+}
+
+// TaskStatus describes a task, which processes one partition of each of its topics.
+type TaskStatus struct {
+	Topics    []string
+	Partition int32
+	// Running is false while the task waits for transactions of its previous owner, for its state, or for global tables.
+	Running bool
+	// ToRestore is the number of offsets that its changelogs are ahead, and Lag that of its inputs, as far as they are known.
+	ToRestore, Lag int64
+}
+
+// Status returns the tasks of the instance, and what it has counted since New.
+func (a *App) Status() Status {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return Status{Tasks: slices.Clone(a.status.Tasks), Counts: maps.Clone(a.status.Counts)}
+}
+
+// report takes over counts, and clears them.
+func (a *App) report(hooks client.Hooks, counts map[Event]int64) {
+	a.mu.Lock()
+	for event, n := range counts {
+		a.status.Counts[event] += n
+	}
+	a.mu.Unlock()
+	for event, n := range counts {
+		if hooks.Streams != nil && n > 0 {
+			hooks.Streams(client.StreamsInfo{Application: a.topology.name, Event: event.Name, Step: event.Step, Count: n})
+		}
+	}
+	clear(counts)
+}
+
+func (a *App) setTasks(tasks []TaskStatus) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.status.Tasks = tasks
+}
+
+func (t *ownedTask) status() TaskStatus {
+	status := TaskStatus{Topics: t.part.topics(), Partition: t.partition, Running: t.phase == running}
+	for _, c := range t.copies {
+		status.ToRestore += c.remaining()
+	}
+	for _, in := range t.inputs {
+		status.Lag += max(in.end-in.position(), 0)
+	}
+	return status
+}

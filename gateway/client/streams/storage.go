@@ -1,0 +1,90 @@
+package streams
+
+import (
+	"sync"
+
+	"github.com/tidwall/btree"
+)
+
+// Storage keeps the state of an instance. It is a cache of the changelogs, and may be lost. The default is in memory.
+type Storage interface {
+	// Open returns the store with a name, which is empty at first. It is called again for the same name, and needs no closing.
+	Open(name string) (Store, error)
+}
+
+// Store is an ordered map of byte strings. One goroutine writes to it, while others may read. Nobody changes the values that are passed
+// or returned.
+type Store interface {
+	// Get returns nil if there is no such key. An empty value is not nil.
+	Get(key string) ([]byte, error)
+	// Scan returns the first entries with from <= key < to, limit at most, in order.
+	Scan(from, to string, limit int) ([]Entry, error)
+	// Write applies entries in order. Readers and a crash see all or none. A crash may lose the latest writes, but not earlier ones alone.
+	Write(entries []Entry) error
+	// Clear deletes all entries, like one Write.
+	Clear() error
+}
+
+// Entry is a key with its value. In a write, a nil value deletes the key.
+type Entry struct {
+	Key   string
+	Value []byte
+}
+
+// memoryStorage is used by one goroutine at a time.
+type memoryStorage map[string]*memoryStore
+
+func (m memoryStorage) Open(name string) (Store, error) {
+	if m[name] == nil {
+		m[name] = &memoryStore{}
+	}
+	return m[name], nil
+}
+
+type memoryStore struct {
+	mu      sync.RWMutex
+	entries btree.Map[string, []byte]
+}
+
+func (s *memoryStore) Get(key string) ([]byte, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	value, _ := s.entries.Get(key)
+	return value, nil
+}
+
+func (s *memoryStore) Scan(from, to string, limit int) ([]Entry, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return scanTree(&s.entries, from, to, limit), nil
+}
+
+func scanTree(tree *btree.Map[string, []byte], from, to string, limit int) (entries []Entry) {
+	tree.Ascend(from, func(key string, value []byte) bool {
+		if key < to {
+			entries = append(entries, Entry{key, value})
+		}
+		return key < to && len(entries) < limit
+	})
+	return entries
+}
+
+func (s *memoryStore) Write(entries []Entry) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range entries {
+		if e.Value == nil {
+			s.entries.Delete(e.Key)
+		} else {
+			s.entries.Set(e.Key, e.Value)
+		}
+	}
+	return nil
+}
+
+func (s *memoryStore) Clear() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.entries.Clear()
+	return nil
+}

@@ -1,0 +1,203 @@
+package streams
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"strconv"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// environment is what the tasks of an instance or a Driver share.
+type environment struct {
+	config
+	topology *Topology
+	log      *slog.Logger
+	hooks    client.Hooks
+	// base is the context of Run.
+	base context.Context
+	now  time.Time
+	send func(context.Context, client.Message) (*client.Future, error)
+	// globals are the stores of global tables, by storeSpec.index.
+	globals map[int]Store
+	counts  map[Event]int64
+	warned  map[Event]bool
+}
+
+// task runs a part of the topology for one partition number.
+type task struct {
+	*environment
+	part                  *part
+	partition, partitions int32
+	// states are those of the part, at their storeSpec.index.
+	states     []*state
+	streamTime int64
+
+	// ctx is for handlers, and current the message that causes what happens now, if any.
+	ctx     context.Context
+	current *client.Message
+	// err stops the task. Steps check it instead of returning errors, and nothing is committed once it is set.
+	err error
+	// budget is how many more entries may be swept before the instance does something else. unsettled is set if that was too little.
+	budget    int
+	unsettled bool
+	// changed is set if there is anything to commit.
+	changed bool
+}
+
+func newTask(e *environment, p *part, partition, partitions int32) *task {
+	return &task{environment: e, part: p, partition: partition, partitions: partitions, states: make([]*state, len(e.topology.stores)),
+		streamTime: -1, ctx: e.base, unsettled: true}
+}
+
+// process passes a message that is loaded into a decoder through the steps.
+func (t *task) process(m *client.Message, d decoder) {
+	var after func(error)
+	if t.hooks.Receive != nil {
+		t.ctx, after = t.hooks.Receive(t.base, m)
+	}
+	t.current, t.changed = m, true
+	d.deliver(t)
+	t.ctx, t.current = t.base, nil
+	if after != nil {
+		after(t.err)
+	}
+	t.settle()
+}
+
+// sweepBudget keeps transactions short when many windows close at once.
+const sweepBudget = 1000
+
+// settle closes windows and fires timers. No record may be processed while the task is unsettled.
+func (t *task) settle() {
+	t.budget, t.unsettled = sweepBudget, false
+	for _, spec := range t.part.stores {
+		if spec.settle != nil && t.err == nil && !t.unsettled {
+			spec.settle(t, t.states[spec.index])
+		}
+	}
+}
+
+// passTime advances stream time without a record.
+func (t *task) passTime(d time.Duration) {
+	if t.streamTime < 0 {
+		return
+	}
+	t.streamTime, t.unsettled = min(t.streamTime+d.Milliseconds(), lastTime), true
+	for _, spec := range t.part.stores {
+		if spec.followsTime {
+			t.states[spec.index].observe(0, t.streamTime)
+		}
+	}
+}
+
+func (t *task) stop(err error) {
+	if t.err == nil {
+		t.err = err
+	}
+}
+
+// sendError is an error of the cluster, as opposed to one of a step. Another session may get past it.
+type sendError struct{ error }
+
+func (e sendError) Unwrap() error { return e.error }
+
+func (t *task) publish(m client.Message) (f *client.Future) {
+	if t.err != nil {
+		return nil
+	}
+	t.changed = true
+	f, err := t.send(t.ctx, m)
+	if err != nil {
+		t.stop(sendError{err})
+	}
+	return f
+}
+
+func (e *environment) count(name, step string, n int64) { e.counts[Event{name, step}] += n }
+
+// drop counts a record that a step leaves out. The first one of each kind is logged.
+func (t *task) drop(name, step, text string) {
+	t.count(name, step, 1)
+	if event := (Event{name, step}); !t.warned[event] {
+		t.warned[event] = true
+		t.log.Warn(text+"; further ones are only counted", "step", step, "record", t.origin())
+	}
+}
+
+func (t *task) origin() string {
+	if t.current == nil {
+		return "a timer or a closed window"
+	}
+	return fmt.Sprintf("offset %d of %s[%d]", t.current.Offset, t.current.Topic, t.current.Partition)
+}
+
+// try calls a function of the application, and reports whether the step is to go on with the record.
+func (t *task) try(step string, f func() error) bool {
+	if err := protect(f); err != nil {
+		t.fail(step, err)
+		return false
+	}
+	return t.err == nil
+}
+
+func protect(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return f()
+}
+
+// fail deals with a record on which a step has failed, as the application has chosen.
+func (t *task) fail(step string, err error) {
+	if t.err != nil {
+		return
+	}
+	if !t.skipFailed || t.base.Err() != nil || errors.As(err, &unavailable{}) {
+		t.stop(fmt.Errorf("processing %s in step %s: %w", t.origin(), step, err))
+		return
+	}
+	t.count(EventFailed, step, 1)
+	t.log.Warn("a step has failed, and skips the record", "step", step, "record", t.origin(), "error", err)
+	if t.deadLetters != "" {
+		t.publish(t.deadLetter(step, err))
+	}
+}
+
+// deadLetter returns the input message with the headers that Kafka Streams adds (KIP-1034).
+func (t *task) deadLetter(step string, err error) client.Message {
+	const prefix, longestText = "__streams.errors.", 2000
+	m := client.Message{Topic: t.deadLetters, Time: t.now}
+	add := func(key, value string) {
+		m.Headers = append(m.Headers, client.Header{Key: prefix + key, Value: []byte(value[:min(len(value), longestText)])})
+	}
+	if from := t.current; from != nil {
+		m.Key, m.Value, m.Headers = from.Key, from.Value, append(m.Headers, from.Headers...)
+		add("topic", from.Topic)
+		add("partition", strconv.Itoa(int(from.Partition)))
+		add("offset", strconv.FormatInt(from.Offset, 10))
+	}
+	add("step", step)
+	add("message", err.Error())
+	return m
+}
+
+// stateKey returns the encoded key of a record for a step that goes by keys. It drops records without one.
+func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) (string, bool) {
+	if r.noKey {
+		t.drop(EventNull, keys.step, "a record without a key is dropped")
+		return "", false
+	}
+	key, ok := keys.encode(t, r.key)
+	if ok && t.partitions > 1 && client.ByKey(&client.Message{Key: key}, int(t.partitions)) != t.partition {
+		t.drop(EventMisplaced, keys.step, "a record is not in the partition that murmur2 chooses for its key, so queries and joins with "+
+			"repartitioned streams miss it: use Repartition, or that partitioner in its producer")
+	}
+	return string(key), ok
+}

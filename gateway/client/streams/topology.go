@@ -1,0 +1,190 @@
+package streams
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Topology describes the steps of an application. It must not be changed once it runs, and building it is not safe for concurrent use.
+type Topology struct {
+	name    string
+	sources []*source
+	stores  []*storeSpec
+	// outputs are the topics of the application's owner that steps write to.
+	outputs []string
+	names   map[string]bool
+	nodes   []node
+	errs    []error
+}
+
+// source is a topic that tasks read.
+type source struct {
+	topic string
+	// feeder is set for a repartition topic. It is a source of the part that writes it.
+	feeder *source
+	// isTable gives its records precedence over others with the same time.
+	isTable    bool
+	newDecoder func() decoder
+	// joined leads to the source that stands for the part.
+	joined *source
+}
+
+func (s *source) root() *source {
+	for s.joined != nil {
+		s = s.joined
+	}
+	return s
+}
+
+// connect puts two sources into one part.
+func (s *source) connect(other *source) {
+	if a, b := s.root(), other.root(); a != b {
+		b.joined = a
+	}
+}
+
+// storeSpec describes the state of a step.
+type storeSpec struct {
+	name  string
+	index int
+	// topic is the changelog. A global table has no source, and its topic is the one that it copies.
+	topic  string
+	source *source
+	// kind says how the state is to be read. Another one can't continue it.
+	kind string
+	// settle handles what has become due, such as windows that have closed. It may be nil.
+	settle func(*task, *state)
+	// followsTime is set if the state's first clock is the step's stream time.
+	followsTime bool
+}
+
+// node is a box of the diagram.
+type node struct {
+	label   string
+	isTopic bool
+	inputs  []int
+}
+
+var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
+
+// NewTopology creates the topology of an application. Its name is that of the consumer group, and begins those of the internal topics.
+func NewTopology(application string) *Topology {
+	t := &Topology{name: application, names: map[string]bool{}}
+	t.checkName("an application", application)
+	return t
+}
+
+func (t *Topology) reject(format string, args ...any) {
+	t.errs = append(t.errs, fmt.Errorf(format, args...))
+}
+
+func (t *Topology) checkName(of, name string) {
+	if !validName.MatchString(name) {
+		t.reject("invalid name of %s: got %q, want 1 to 100 letters, digits, '.', '_' and '-', beginning with a letter or a digit",
+			of, name)
+	}
+}
+
+// claimName reserves the name of a step that has an internal topic or state.
+func (t *Topology) claimName(name string) {
+	t.checkName("a step", name)
+	if t.names[name] {
+		t.reject("two steps have the name %q: give each its own", name)
+	}
+	t.names[name] = true
+}
+
+func (t *Topology) addSource(s *source) *source {
+	t.checkUnread(s.topic)
+	t.sources = append(t.sources, s)
+	return s
+}
+
+func (t *Topology) checkUnread(topic string) {
+	if slices.ContainsFunc(t.sources, func(s *source) bool { return s.topic == topic }) ||
+		slices.ContainsFunc(t.stores, func(s *storeSpec) bool { return s.topic == topic }) {
+		t.reject("topic %s is read twice: read it once, and pass the result to several steps", topic)
+	}
+}
+
+func (t *Topology) addStore(name, kind string, in *source) *storeSpec {
+	t.claimName(name)
+	s := &storeSpec{name: name, index: len(t.stores), topic: t.name + "-" + name + "-changelog", source: in, kind: kind}
+	t.stores = append(t.stores, s)
+	return s
+}
+
+func (t *Topology) addNode(label string, inputs ...int) int {
+	t.nodes = append(t.nodes, node{label: label, inputs: inputs})
+	return len(t.nodes) - 1
+}
+
+func (t *Topology) addTopicNode(topic string, inputs ...int) int {
+	n := t.addNode(topic, inputs...)
+	t.nodes[n].isTopic = true
+	return n
+}
+
+func (t *Topology) addOutput(topic string, from int) {
+	t.outputs = append(t.outputs, topic)
+	t.addTopicNode(topic, from)
+}
+
+// String returns the topology as a Mermaid flowchart, which GitHub and many editors draw.
+func (t *Topology) String() string {
+	var text strings.Builder
+	text.WriteString("flowchart TD\n")
+	escape := strings.NewReplacer(`"`, "#quot;", "#", "#35;", "<", "#lt;", "\n", " ").Replace
+	for n, box := range t.nodes {
+		shape := `  n%d["%s"]`
+		if box.isTopic {
+			shape = `  n%d[("%s")]`
+		}
+		fmt.Fprintf(&text, shape+"\n", n, escape(box.label))
+		for _, from := range box.inputs {
+			fmt.Fprintf(&text, "  n%d --> n%d\n", from, n)
+		}
+	}
+	return text.String()
+}
+
+// part is sources that are merged or joined, with the state of the steps behind them.
+type part struct {
+	sources []*source
+	stores  []*storeSpec
+}
+
+// parts checks the topology, and returns its parts.
+func (t *Topology) parts() ([]*part, error) {
+	if err := errors.Join(t.errs...); err != nil {
+		return nil, fmt.Errorf("invalid topology %s: %w", t.name, err)
+	}
+	if len(t.sources) == 0 {
+		return nil, fmt.Errorf("invalid topology %s: it reads no topic; begin with From or TableFrom", t.name)
+	}
+	var parts []*part
+	byRoot := map[*source]*part{}
+	for _, s := range t.sources {
+		if byRoot[s.root()] == nil {
+			byRoot[s.root()] = &part{}
+			parts = append(parts, byRoot[s.root()])
+		}
+		byRoot[s.root()].sources = append(byRoot[s.root()].sources, s)
+	}
+	for _, s := range t.stores {
+		if s.source != nil {
+			byRoot[s.source.root()].stores = append(byRoot[s.source.root()].stores, s)
+		}
+	}
+	return parts, nil
+}
+
+func (p *part) topics() (names []string) {
+	for _, s := range p.sources {
+		names = append(names, s.topic)
+	}
+	return names
+}
