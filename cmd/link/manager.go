@@ -23,7 +23,9 @@ type Options struct {
 	Admin *admin.Client
 	// Connect returns a client of this cluster that may write to linked topics.
 	Connect func() (*kgo.Client, error)
-	Log     zerolog.Logger
+	// DialAddress returns the address at which to dial one of a source. It may be nil.
+	DialAddress func(address string) string
+	Log         zerolog.Logger
 }
 
 // Manager runs this node's part of all links, and implements linkapi.Manager. It is safe for concurrent use.

@@ -34,7 +34,7 @@ func (r *runner) watchSource(ctx context.Context, link *msg.ClusterLink) {
 			continue
 		}
 		if source == nil {
-			if cl, err := connector(link)(ctx); err == nil {
+			if cl, err := r.manager.connector(link)(ctx); err == nil {
 				source = kadm.NewClient(cl)
 			}
 		}

@@ -95,7 +95,7 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	o := filterOf(&s).Options()
 	selects := o.Selected
 	o.Selected = func(topic string) bool { return selects(topic) && stateOf(m.image(), link, s.Prefix+topic) == "" }
-	o.Source, o.Timeout, o.BytesPerSecond = connector(link), requestTimeout, int(s.BytesPerSecond)
+	o.Source, o.Timeout, o.BytesPerSecond = m.connector(link), requestTimeout, int(s.BytesPerSecond)
 	o.ReplicationFactor = replicationFactor(&s)
 	if s.Prefix != "" { // they are about other names
 		o.ACLs, o.Quotas, o.Users = false, false, false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,20 +18,26 @@ import (
 const requestTimeout = 5 * time.Second
 
 // connector returns what connects to a link's source.
-func connector(link *msg.ClusterLink) func(context.Context) (*kgo.Client, error) {
+func (m *Manager) connector(link *msg.ClusterLink) func(context.Context) (*kgo.Client, error) {
 	return func(ctx context.Context) (*kgo.Client, error) {
 		opts, err := clientOptions(&link.Credentials)
 		if err != nil {
 			return nil, err
 		}
-		opts = append(opts, client.WithName("troupe-link-"+link.Name), client.WithTimeout(requestTimeout))
-		cl, err := client.ConnectKafka(ctx, "kafka://"+link.Settings.Bootstrap, opts, kgo.DialTimeout(requestTimeout),
-			kgo.MetadataMinAge(100*time.Millisecond))
+		opts = append(opts, client.WithName("troupe-link-"+link.Name), client.WithTimeout(requestTimeout), client.WithDialer(m.dial))
+		cl, err := client.ConnectKafka(ctx, "kafka://"+link.Settings.Bootstrap, opts, kgo.MetadataMinAge(100*time.Millisecond))
 		if err != nil {
 			return nil, fmt.Errorf("the source: %w", err)
 		}
 		return cl, nil
 	}
+}
+
+func (m *Manager) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if m.o.DialAddress != nil {
+		address = m.o.DialAddress(address)
+	}
+	return (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, network, address)
 }
 
 func clientOptions(c *msg.LinkCredentials) (opts []client.Option, err error) {

@@ -14,7 +14,7 @@ import (
 // startClusterLinks starts this node's part of the links from other clusters.
 func (n *Node) startClusterLinks(context.Context) error {
 	inside := n.gateways.inside.Load()
-	links := link.Start(link.Options{Node: n.o.ID, Admin: n.adminClient(), Log: n.log,
+	links := link.Start(link.Options{Node: n.o.ID, Admin: n.adminClient(), Log: n.log, DialAddress: n.o.DialAddress,
 		Connect: func() (*kgo.Client, error) { return inside.Client(auth.NewLinkClient()) }})
 	n.gateways.clusterLinks.Store(links)
 	links.Changed() // an image may have come in between

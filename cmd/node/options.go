@@ -117,8 +117,8 @@ type Options struct {
 	Dispatcher actors.Dispatcher
 	Listen     func(network, address string) (net.Listener, error)
 	Dial       peerlink.Dial
-	// DialAddress returns the address at which to dial an address that another node advertises. It is for networks with
-	// address translation. Nil means the advertised address.
+	// DialAddress returns the address at which to dial an address that another node, or the source of a cluster link, advertises.
+	// It is for networks with address translation. Nil means the advertised address.
 	DialAddress func(address string) string
 	Disk        wal.Disk
 	// Boot identifies the boot of the machine. "" means the kernel's boot id.
