@@ -45,6 +45,7 @@ type options struct {
 	secure      bool
 	users       map[string]string
 	superUsers  []string
+	name        string // tells the clusters of a Pair apart in logs
 }
 
 // Option configures a cluster.
@@ -88,6 +89,15 @@ func Direct() Option { return func(o *options) { o.direct = true } }
 // Start starts a cluster and waits until all its nodes serve. The cluster is stopped at the end of the test.
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
+	c := prepare(t, opts)
+	c.launchFirst()
+	c.awaitReady()
+	return c
+}
+
+// prepare returns a cluster that has its addresses, and no nodes yet.
+func prepare(t testing.TB, opts []Option) *Cluster {
+	t.Helper()
 	o := options{nodes: 3, room: 2, static: map[string]string{}, log: "info"}
 	for _, opt := range opts {
 		opt(&o)
@@ -97,15 +107,23 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Cleanup(c.end)
 	c.makeCertificates()
 	c.findPlaces()
-	for range o.nodes {
+	return c
+}
+
+func (c *Cluster) launchFirst() {
+	c.t.Helper()
+	for range c.o.nodes {
 		c.launch()
 	}
+}
+
+func (c *Cluster) awaitReady() {
+	c.t.Helper()
 	for _, n := range c.nodes {
 		if err := n.awaitReady(); err != nil {
-			t.Fatal(err)
+			c.t.Fatal(err)
 		}
 	}
-	return c
 }
 
 func (c *Cluster) findPlaces() {
@@ -157,7 +175,7 @@ func (c *Cluster) unusedNode() *Node {
 	i := len(c.nodes)
 	p := c.places[i]
 	n := &Node{ID: idOf(i), Kafka: p.kafka, NATS: p.nats, WebSocket: p.webSocket, HTTP: p.http, Peer: p.peer,
-		Dir: filepath.Join(c.dir, fmt.Sprint("node", idOf(i))), t: c.t}
+		Dir: filepath.Join(c.dir, fmt.Sprint("node", idOf(i))), t: c.t, cluster: c.o.name}
 	n.Disks = []string{n.Dir}
 	for d := 2; d <= c.o.disks; d++ {
 		n.Disks = append(n.Disks, fmt.Sprint(n.Dir, "-disk", d))

@@ -18,6 +18,19 @@
 //	client.Connect(ctx, "kafka://"+c.Node(1).Kafka, client.WithTLS(c.TLSConfig()), client.WithPassword("ann", "secret"))
 //	client.Connect(ctx, "nats://"+c.Node(1).NATS, client.WithTLS(c.TLSConfig()), client.WithPassword("ann", "secret"))
 //
+// StartPair starts two clusters, to rehearse the loss of one of them with a cluster link (docs/link-runbook.md):
+//
+//	p := cluster.StartPair(t, cluster.Nodes(1))
+//	p.Link()                  // West copies all topics of East
+//	p.AwaitCopied("orders")   // with the offsets of their groups
+//	p.Cut()                   // what East acknowledges from now on does not reach West
+//	p.East.KillAll()
+//	p.Failover()              // West takes producers: restart the application with p.West.Bootstrap()
+//	p.East.StartAll()
+//	p.Heal()
+//	forks := p.Failback()     // East follows West, and forks["orders"] has what West never got
+//	p.Switchover()            // East takes producers again, and nothing is lost
+//
 // A node runs in another process of the test's own binary. Importing this package is all that needs (child.go). Between
 // any two nodes there is a proxy in the test's process (wires.go), for their links and for the bus. A cut stops what
 // flows through it, as a network does that loses packets.

@@ -28,14 +28,15 @@ type Node struct {
 	Dir   string
 	Disks []string
 
-	t      testing.TB
-	spec   childSpec
-	log    *os.File
-	cmd    *exec.Cmd // nil while the node is stopped
-	input  io.WriteCloser
-	ready  chan struct{}
-	exited chan struct{}
-	boots  int
+	t       testing.TB
+	cluster string // "east " or "west " in a Pair
+	spec    childSpec
+	log     *os.File
+	cmd     *exec.Cmd // nil while the node is stopped
+	input   io.WriteCloser
+	ready   chan struct{}
+	exited  chan struct{}
+	boots   int
 }
 
 // hangAfter is a time that only a hang reaches. A start alone may wait 30 s for leaders, and a lost request 10 s for its timeout.
@@ -281,7 +282,8 @@ func (n *Node) keepLog(text string) {
 	if dir == "" {
 		return
 	}
-	name := fmt.Sprintf("%s-node%d.log", strings.ReplaceAll(n.t.Name(), "/", "-"), n.ID)
+	name := fmt.Sprintf("%s-%snode%d.log", n.t.Name(), n.cluster, n.ID)
+	name = strings.NewReplacer("/", "-", " ", "-").Replace(name)
 	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 		n.t.Log(err)
 	}
@@ -319,6 +321,6 @@ func (n *Node) end() {
 			text = text[cut:]
 			_, text, _ = strings.Cut(text, "\n")
 		}
-		n.t.Logf("node %d said:\n%s", n.ID, text)
+		n.t.Logf("%snode %d said:\n%s", n.cluster, n.ID, text)
 	}
 }

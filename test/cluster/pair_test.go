@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/troupe/troupe/test/long"
+)
+
+func TestPairRehearsesTheLossOfACluster(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	p := StartPair(t, Nodes(1), Room(0), Set("offsets.topic.num.partitions", "1"))
+	produce := func(value string) {
+		t.Helper()
+		if err := produceOne(t, p.Active(), "orders", value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(c *Cluster, topic string, want ...string) {
+		t.Helper()
+		if got := consume(t, c, topic, len(want)); !slices.Equal(got, want) {
+			t.Fatalf("%s in the %scluster: got %q, want %q", topic, c.o.name, got, want)
+		}
+	}
+	admin(t, p.East).create(t, "orders", 1, nil)
+	p.Link()
+	produce("copied")
+	p.AwaitCopied("orders")
+	p.Cut()
+	produce("cut off")
+	p.East.KillAll()
+	p.Failover()
+	produce("after the failover")
+	p.East.StartAll()
+	p.Heal()
+	expect(p.East, p.Failback()["orders"], "copied", "cut off")
+	p.Switchover()
+	if p.Active() != p.East {
+		t.Fatal("the active cluster: got West, want East")
+	}
+	produce("after the switchover")
+	p.AwaitCopied("orders")
+	for _, c := range []*Cluster{p.East, p.West} {
+		expect(c, "orders", "copied", "after the failover", "after the switchover")
+	}
+}
