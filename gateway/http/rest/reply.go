@@ -78,7 +78,7 @@ func errorOf(err error, from *auth.Client) *Error {
 		if code = codeForbidden; from.Principal == auth.Anonymous {
 			code = codeNoLogin
 		}
-	case kerr.PolicyViolation:
+	case kerr.PolicyViolation, kerr.InvalidRecord, kerr.InvalidTimestamp:
 		code = http.StatusUnprocessableEntity
 	case kerr.SaslAuthenticationFailed:
 		code = codeNoLogin
