@@ -3,6 +3,7 @@ package registry
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -204,6 +205,9 @@ func (s *Store) change(ctx context.Context, decide func(*catalog.Catalog) ([]rec
 		if err = s.log.Append(ctx, a.at, a.records); err == nil {
 			_ = s.refresh(ctx) // so that a read on this node finds it even if the leader is lost now
 			return nil
+		}
+		if errors.Is(err, storage.ErrCopy) && len(sent) == 1 { // an earlier attempt may have been written
+			return fail(notPermitted, "%v", err)
 		}
 		if !pause(ctx, clock.System(), writePause) {
 			return unavailable(fmt.Errorf("%w; the change may still have been made", err))

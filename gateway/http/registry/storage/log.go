@@ -172,6 +172,10 @@ func newPage(at Position, f fetched, limit int) (Page, error) {
 	return p, nil
 }
 
+// ErrCopy is the error of Append while an import or a cluster link writes the topic. Nothing was appended.
+var ErrCopy = errors.New("the schema registry is read-only while the topic " + msg.SchemasTopic +
+	" is being copied from another cluster: change the schemas there")
+
 // Append appends records together at a position, which is the end of what the caller has read. If others have written since,
 // the error is OFFSET_OUT_OF_RANGE. After any error the caller must read on to see whether the records were written.
 func (l *Log) Append(ctx context.Context, at Position, records []record.Record) error {
@@ -180,7 +184,7 @@ func (l *Log) Append(ctx context.Context, at Position, records []record.Record) 
 		return errStarting
 	}
 	if l.Image().Overrides(msg.TopicResource, msg.SchemasTopic)["accept.stored.batches"] == "true" {
-		return msg.Errorf(kerr.PolicyViolation, "the topic %s is being copied from another cluster: finish that first", msg.SchemasTopic)
+		return ErrCopy
 	}
 	q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: at.Topic}, Batches: record.Build(records, l.Clock.Now()), LeaderEpoch: -1,
 		Expected: &at.Offset, Own: true}
