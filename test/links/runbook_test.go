@@ -1,0 +1,259 @@
+package links
+
+import (
+	"bufio"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+// stateOf describes what commands may change of a link.
+func stateOf(link string, sites ...*site) (state string) {
+	for _, s := range sites {
+		status := s.status(link)
+		state += fmt.Sprintf("[version %d %s]", status.Version, status.State)
+	}
+	return state
+}
+
+// rehearse runs a command with --dry-run, then in earnest, and then again. Only the second run may change the link in either cluster.
+// It returns the output of that one.
+func (s *site) rehearse(other *site, args ...string) string {
+	s.t.Helper()
+	link := args[1]
+	before := stateOf(link, s, other)
+	contains(s.t, s.link(append(slices.Clone(args), "--dry-run")...), "would ")
+	check(s.t, equal("the link after "+args[0]+" --dry-run", stateOf(link, s, other), before))
+	out := s.link(args...)
+	contains(s.t, out, "done: ")
+	after := stateOf(link, s, other)
+	contains(s.t, s.link(args...), "nothing to change")
+	check(s.t, equal("the link after the second "+args[0], stateOf(link, s, other), after))
+	return out
+}
+
+var forkOfOrders = regexp.MustCompile(`orders-unreplicated-\w+`)
+
+// This test follows docs/link-runbook.md.
+func TestRunbookMovesClientsAndRecoversRecords(t *testing.T) {
+	p := startPair(t, 1)
+	east, west := visit(t, p.East), visit(t, p.West)
+	east.create(orders, 2)
+	east.create("idle", 1)
+	east.produce(orders, "a", "b")
+	west.rehearse(east, "create", "dr", "--from", east.kafka)
+	west.rehearse(east, "pause", "dr")
+	contains(t, west.linkFails(reversing("switchover", "dr", east)...), "nothing was changed")
+	west.rehearse(east, "resume", "dr")
+	west.awaitFollowing("dr", orders, "idle")
+	contains(t, west.linkFails(reversing("failback", "dr", east)...), "no topic of link dr has failed over")
+	east.commit(billing, orders, 2)
+	p.AwaitCopied(orders)
+
+	p.Cut()
+	east.produce(orders, "lost")
+	east.commit(billing, orders, 3)
+	p.East.KillAll()
+	contains(t, west.linkFails("failover", "dr"), "Type the name of the link", "nothing was changed")
+	west.rejectsProducers(orders)
+	west.rehearse(west, "failover", "dr", "--yes")
+	check(t, west.hasCommitted(billing, orders, 2))
+	west.produce(orders, "c", "d")
+
+	p.East.StartAll()
+	p.Heal()
+	west.awaitTopic("dr", orders, "has 1 more offset in the source", func(t linkapi.TopicStatus) bool {
+		return t.Source != nil && t.Source.Ahead == 1 && !t.Source.Written
+	})
+	contains(t, west.linkFails(reversing("switchover", "dr", east)...), "run `troupe link failback` first")
+	out := west.rehearse(east, reversing("failback", "dr", east)...)
+	contains(t, out, "orders-unreplicated-", "0:2 1:0")
+	east.awaitValues(forkOfOrders.FindString(out), "a", "b", "lost")
+	east.awaitValues(orders, "a", "b", "c", "d")
+	east.rejectsProducers(orders)
+	check(t, equal("the forks", len(east.status("dr").Forks), 1))
+
+	east.awaitFollowing("dr", orders, "idle")
+	east.rehearse(west, reversing("switchover", "dr", west)...)
+	check(t, east.hasCommitted(billing, orders, 2)) // not 3, which would skip c
+	west.rejectsProducers(orders)
+	east.produce(orders, "e")
+	west.awaitValues(orders, "a", "b", "c", "d", "e")
+	west.awaitCopy(orders, east)
+
+	west.rehearse(east, "delete", "dr")
+	west.rejectsProducers(orders)
+}
+
+func TestInterruptedSwitchover(t *testing.T) {
+	tests := map[string]func(t *testing.T, east, west *site){
+		"opens the source again at a signal":      testSignalOpensTheSource,
+		"opens the source again after max-pause":  testLongPauseOpensTheSource,
+		"is cancelled after a kill after demote":  testKilledSwitchoverIsCancelled,
+		"is not cancelled once the target's open": testPromotedSwitchoverIsNotCancelled,
+		"is ended by a failover in the source":    testFailoverOpensAClosedSource,
+	}
+	for _, step := range []linkapi.Action{linkapi.Demote, linkapi.Promote, linkapi.Follow, linkapi.Release} {
+		tests["is finished after a kill after "+string(step)] = func(t *testing.T, east, west *site) {
+			name := linkTopic("after-"+string(step), east, west)
+			killAfter(step, name, east, west)
+			east.rejectsProducers(name)
+			finishSwitchover(name, east, west, "a")
+		}
+	}
+	share(t, startPair(t, 1), tests)
+}
+
+// linkTopic creates a topic with the value "a", and a link of that name for it.
+func linkTopic(name string, east, west *site, configs ...string) string {
+	east.t.Helper()
+	east.create(name, 1, configs...)
+	east.produce(name, "a")
+	west.link("create", name, "--from", east.kafka, "--topic", name)
+	west.awaitFollowing(name, name)
+	return name
+}
+
+// finishSwitchover switches over, and checks that the values stay and that the link is reversed.
+func finishSwitchover(name string, east, west *site, values ...string) {
+	east.t.Helper()
+	west.link(reversing("switchover", name, east)...)
+	west.produce(name, "last")
+	east.rejectsProducers(name)
+	east.awaitValues(name, append(values, "last")...)
+	east.awaitCopy(name, west)
+	check(east.t, equal("the version of the link in its former target", west.status(name).Version, 0))
+}
+
+// killAfter runs a switchover through proxies, and kills it when a step has been taken, before it gets the response.
+func killAfter(step linkapi.Action, link string, east, west *site) {
+	t := east.t
+	t.Helper()
+	taken := make(chan struct{}, 1)
+	source, target := *east, *west
+	for _, s := range []*site{&source, &target} {
+		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.http})
+		proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+		proxy.ModifyResponse = func(r *http.Response) error {
+			if path.Base(r.Request.URL.Path) == string(step) && hasTaken(step, link, east, west) {
+				taken <- struct{}{}
+				<-r.Request.Context().Done()
+			}
+			return nil
+		}
+		server := httptest.NewServer(proxy)
+		defer server.Close()
+		s.http = server.Listener.Addr().String()
+	}
+	var out strings.Builder
+	cmd := target.command(reversing("switchover", link, &source)...)
+	cmd.Stdout, cmd.Stderr = &out, &out
+	check(t, cmd.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	select {
+	case <-taken:
+		check(t, cmd.Process.Kill())
+		<-ended
+	case err := <-ended:
+		t.Fatalf("the switchover: got the end %v, want the step %s:\n%s", err, step, &out)
+	}
+}
+
+// hasTaken tells a step from its dry run, and from a request that is pending.
+func hasTaken(step linkapi.Action, link string, east, west *site) bool {
+	switch step {
+	case linkapi.Demote:
+		out, _ := east.try("status", link)
+		return strings.Contains(out, string(linkapi.Closed))
+	case linkapi.Promote:
+		out, _ := west.try("status", link)
+		return strings.Contains(out, string(linkapi.FailedOver))
+	}
+	return true
+}
+
+// isAsBefore checks that the source takes producers, and that the link copies them.
+func isAsBefore(name string, east, west *site, values ...string) {
+	east.t.Helper()
+	east.produce(name, "again")
+	west.awaitValues(name, append(values, "again")...)
+	west.rejectsProducers(name)
+}
+
+func testKilledSwitchoverIsCancelled(t *testing.T, east, west *site) {
+	name := linkTopic("cancelled", east, west)
+	killAfter(linkapi.Demote, name, east, west)
+	east.rejectsProducers(name)
+	west.rejectsProducers(name)
+	contains(t, east.linkFails("resume", name), "not finished")
+	contains(t, east.linkFails("delete", name), "not finished")
+	west.rehearse(east, reversing("switchover", name, east, "--cancel")...)
+	isAsBefore(name, east, west, "a")
+	finishSwitchover(name, east, west, "a", "again")
+}
+
+func testPromotedSwitchoverIsNotCancelled(t *testing.T, east, west *site) {
+	name := linkTopic("promoted", east, west)
+	killAfter(linkapi.Promote, name, east, west)
+	west.produce(name, "b")
+	contains(t, west.linkFails(reversing("switchover", name, east, "--cancel")...), "can only be finished")
+	east.rejectsProducers(name)
+	before := stateOf(name, east, west)
+	west.link(reversing("switchover", name, east, "--dry-run")...)
+	check(t, equal("the link after --dry-run", stateOf(name, east, west), before))
+	finishSwitchover(name, east, west, "a", "b")
+}
+
+func testFailoverOpensAClosedSource(t *testing.T, east, west *site) {
+	name := linkTopic("stranded", east, west)
+	killAfter(linkapi.Demote, name, east, west)
+	east.link("failover", name, "--yes")
+	isAsBefore(name, east, west, "a")
+	finishSwitchover(name, east, west, "a", "again")
+}
+
+func testSignalOpensTheSource(t *testing.T, east, west *site) {
+	name := linkTopic("signalled", east, west)
+	producer := east.begin(name, "slow")
+	cmd := west.command(reversing("switchover", name, east)...)
+	stderr, err := cmd.StderrPipe()
+	check(t, err)
+	check(t, cmd.Start())
+	said, signalled := "", false
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		if said += lines.Text() + "\n"; !signalled && strings.Contains(said, "has an open transaction") {
+			signalled = true
+			check(t, cmd.Process.Signal(os.Interrupt))
+		}
+	}
+	if err := cmd.Wait(); err == nil {
+		t.Fatalf("the switchover: got success, want an error:\n%s", said)
+	}
+	contains(t, said, "the switchover is cancelled")
+	check(t, producer.EndTransaction(east.ctx(), kgo.TryCommit))
+	isAsBefore(name, east, west, "a", "slow")
+}
+
+// The pause may end at any moment, also while a request is in flight. On a busy machine the link may be too far behind to begin.
+func testLongPauseOpensTheSource(t *testing.T, east, west *site) {
+	name := linkTopic("slow", east, west)
+	producer := east.begin(name, "slow")
+	if out := west.linkFails(reversing("switchover", name, east, "--max-pause", "3s")...); !strings.Contains(out, "has not caught up") {
+		contains(t, out, "longer than --max-pause", "the switchover is cancelled")
+	}
+	check(t, producer.EndTransaction(east.ctx(), kgo.TryAbort))
+	isAsBefore(name, east, west, "a")
+}

@@ -1,0 +1,157 @@
+package links
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/troupe/troupe/test/cluster"
+)
+
+const adminPassword, linkPassword = "the-password-of-admin", "the-password-of-the-link"
+
+// secureSite is a cluster with TLS and ACLs, as its user admin sees it. The user link has the permissions that docs/links.md asks for.
+type secureSite struct {
+	*site
+	nodes *cluster.Cluster
+}
+
+func visitSecurely(t *testing.T, c *cluster.Cluster) secureSite {
+	s := secureSite{visit(t, c, kgo.DialTLSConfig(c.TLSConfig()), kgo.SASL(plain.Auth{User: "admin", Pass: adminPassword}.AsMechanism())), c}
+	s.flags = []string{"--client-config", s.properties("PLAIN", "admin", adminPassword)}
+	made, err := s.admin.AlterUserSCRAMs(s.ctx(), nil,
+		[]kadm.UpsertSCRAM{{User: "link", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: linkPassword}})
+	check(t, errors.Join(err, made.Error()))
+	s.grant(kadm.NewACLs().Allow("User:link").Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
+	s.grant(kadm.NewACLs().Allow("User:link").Groups("*").Operations(kadm.OpDescribe))
+	s.grant(kadm.NewACLs().Allow("User:link").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
+	return s
+}
+
+// properties writes a file of client properties, and returns its path.
+func (s secureSite) properties(mechanism, user, password string) string {
+	module := "scram.ScramLoginModule"
+	if mechanism == "PLAIN" {
+		module = "plain.PlainLoginModule"
+	}
+	file := filepath.Join(s.t.TempDir(), user+".properties")
+	check(s.t, os.WriteFile(file, fmt.Appendf(nil, "security.protocol=SASL_SSL\nsasl.mechanism=%s\n"+
+		"sasl.jaas.config=org.apache.kafka.common.security.%s required username=%q password=%q;\n"+
+		"ssl.truststore.type=PEM\nssl.truststore.location=%s\n", mechanism, module, user, password, s.nodes.AuthorityFile()), 0o600))
+	return file
+}
+
+func (s secureSite) forLink() string { return s.properties("SCRAM-SHA-512", "link", linkPassword) }
+
+func (s secureSite) grant(rule *kadm.ACLBuilder) {
+	s.t.Helper()
+	made, err := s.admin.CreateACLs(s.ctx(), rule.ResourcePatternType(kadm.ACLPatternLiteral))
+	check(s.t, err)
+	check(s.t, made[0].Err)
+}
+
+func reader(user string) *kadm.ACLBuilder {
+	return kadm.NewACLs().Allow("User:" + user).AllowHosts("*").Topics(orders).ResourcePatternType(kadm.ACLPatternLiteral).
+		Operations(kadm.OpRead)
+}
+
+func (s secureSite) revoke(rule *kadm.ACLBuilder) {
+	s.t.Helper()
+	deleted, err := s.admin.DeleteACLs(s.ctx(), rule)
+	check(s.t, err)
+	check(s.t, equal("the number of revoked ACLs", len(deleted[0].Deleted), 1))
+}
+
+// awaitReaders waits until exactly these users have an ACL for orders.
+func (s secureSite) awaitReaders(want ...string) {
+	s.t.Helper()
+	await(s.t, func() error {
+		found, err := s.admin.DescribeACLs(s.ctx(), kadm.NewACLs().Allow().AllowHosts().Topics(orders).
+			ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
+		check(s.t, err)
+		var got []string
+		for _, acl := range found[0].Described {
+			got = append(got, strings.TrimPrefix(acl.Principal, "User:"))
+		}
+		slices.Sort(got)
+		return equal("the readers of orders", got, want)
+	})
+}
+
+func (s secureSite) get(path string) string {
+	s.t.Helper()
+	q, err := http.NewRequestWithContext(s.ctx(), http.MethodGet, "https://"+s.http+path, nil)
+	check(s.t, err)
+	q.SetBasicAuth("admin", adminPassword)
+	r, err := (&http.Transport{TLSClientConfig: s.nodes.TLSConfig(), DisableKeepAlives: true}).RoundTrip(q)
+	check(s.t, err)
+	defer r.Body.Close()
+	text, err := io.ReadAll(r.Body)
+	check(s.t, errors.Join(err, equal("the status of GET "+path, r.StatusCode, http.StatusOK)))
+	return string(text)
+}
+
+func TestSecuredLinkFollowsACLsAndHidesItsPassword(t *testing.T) {
+	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"), cluster.LogLevel("debug"))
+	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
+	east.create(orders, 1)
+	east.produce(orders, "a")
+	east.commit(billing, orders, 1)
+	for _, user := range []string{"ann", "bob", "cem"} {
+		east.grant(reader(user))
+	}
+	west.grant(reader("own"))
+
+	create := []string{"create", "dr", "--from", east.kafka, "--from-config"}
+	shown := west.linkFails(append(create, east.properties("SCRAM-SHA-512", "link", linkPassword+"-with-a-typo"))...)
+	shown += west.link(append(create, east.forLink(), "--json")...)
+	p.AwaitCopied(orders)
+	check(t, west.hasCommitted(billing, orders, 1))
+	west.awaitReaders("ann", "bob", "cem", "own")
+	east.revoke(reader("ann"))
+	west.awaitReaders("bob", "cem", "own")
+	checkNeedsAlter(east, west)
+	shown += west.link("status", "dr") + west.link("list", "--json") + west.get("/admin/links/dr") + west.get("/metrics")
+
+	west.awaitFollowing("dr", orders)
+	shown += west.link(reversing("switchover", "dr", east.site, "--source-config", east.flags[1], "--reverse-config", west.forLink())...)
+	west.produce(orders, "b")
+	east.awaitValues(orders, "a", "b")
+	east.awaitReaders("bob", "cem", "own")
+	west.revoke(reader("bob"))
+	east.awaitReaders("cem", "own")
+
+	p.East.Node(1).Kill() // the credentials are in the metadata
+	p.East.Node(1).Start()
+	west.produce(orders, "c")
+	east.awaitValues(orders, "a", "b", "c")
+	shown += east.get("/admin/links") + p.East.Node(1).Log() + p.West.Node(1).Log()
+	for line := range strings.Lines(shown) {
+		if strings.Contains(line, linkPassword) || strings.Contains(line, adminPassword) {
+			t.Errorf("got %q, want no password in any output or log", line)
+		}
+	}
+}
+
+// checkNeedsAlter runs the commands as a user who may only describe the cluster.
+func checkNeedsAlter(east, west secureSite) {
+	before := stateOf("dr", west.site)
+	weak := *west.site
+	weak.flags = []string{"--client-config", west.forLink()}
+	for _, args := range [][]string{{"list"}, {"status", "dr"}, {"pause", "dr"}, {"failover", "dr", "--yes"}, {"delete", "dr"},
+		{"create", "other", "--from", east.kafka, "--from-config", east.forLink(), "--prefix", "other."}} {
+		contains(west.t, weak.linkFails(args...), "ALTER on CLUSTER")
+	}
+	contains(west.t, west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.forLink())...), "source", "ALTER on CLUSTER")
+	check(west.t, equal("the link after the rejected commands", stateOf("dr", west.site), before))
+}

@@ -1,0 +1,204 @@
+package links
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/parallel"
+	"github.com/troupe/troupe/test/program"
+)
+
+func TestMain(m *testing.M) { parallel.Main(m, 16) }
+
+// hangAfter is a time that only a hang reaches.
+const hangAfter = 40 * time.Second
+
+// startPair begins a long, parallel test with two clusters.
+func startPair(t *testing.T, nodes int, opts ...cluster.Option) *cluster.Pair {
+	t.Helper()
+	long.Test(t)
+	t.Parallel()
+	program.Troupe(t)
+	return cluster.StartPair(t, append(opts, cluster.Nodes(nodes), cluster.Room(0), cluster.Direct(),
+		cluster.Set("offsets.topic.num.partitions", "2"), cluster.Set("transaction.state.log.num.partitions", "2"),
+		cluster.Set("group.initial.rebalance.delay.ms", "0"), cluster.Set("log.cleaner.backoff.ms", "200"),
+		cluster.Set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"))...)
+}
+
+// share runs tests at the same time on one pair.
+func share(t *testing.T, p *cluster.Pair, tests map[string]func(t *testing.T, east, west *site)) {
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, visit(t, p.East), visit(t, p.West))
+		})
+	}
+}
+
+// site is a cluster as one test uses it.
+type site struct {
+	t *testing.T
+	// kafka and http are the addresses for commands, and flags their credentials. login has those of clients.
+	kafka, http, nats string
+	flags             []string
+	login             []kgo.Opt
+	client            *kgo.Client
+	admin             *kadm.Client
+}
+
+func visit(t *testing.T, c *cluster.Cluster, login ...kgo.Opt) *site {
+	t.Helper()
+	s := &site{t: t, kafka: strings.Join(c.Bootstrap(), ","), http: c.Node(1).HTTP, nats: c.NATS(), login: login}
+	s.client = s.connect()
+	s.admin = kadm.NewClient(s.client)
+	return s
+}
+
+func (s *site) options(more ...kgo.Opt) []kgo.Opt {
+	return slices.Concat(s.login, []kgo.Opt{kgo.SeedBrokers(strings.Split(s.kafka, ",")...), kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })}, more)
+}
+
+func (s *site) connect(opts ...kgo.Opt) *kgo.Client {
+	s.t.Helper()
+	cl, err := franz.NewClient(s.options(opts...)...)
+	check(s.t, err)
+	s.t.Cleanup(cl.Close)
+	return cl
+}
+
+// ctx returns a context for a request that must succeed.
+func (s *site) ctx() context.Context {
+	ctx, cancel := context.WithTimeout(s.t.Context(), hangAfter)
+	s.t.Cleanup(cancel)
+	return ctx
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// await repeats try until it returns nil.
+func await(t *testing.T, try func() error) {
+	t.Helper()
+	deadline := time.Now().Add(hangAfter)
+	for err := try(); err != nil; err = try() {
+		if time.Now().After(deadline) {
+			t.Fatalf("after %s: %v", hangAfter, err)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// equal returns an error unless two values print the same.
+func equal(what string, got, want any) error {
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		return fmt.Errorf("%s: got %v, want %v", what, got, want)
+	}
+	return nil
+}
+
+func contains(t *testing.T, got string, want ...string) {
+	t.Helper()
+	for _, part := range want {
+		if !strings.Contains(got, part) {
+			t.Fatalf("got %q, want %q in it", got, part)
+		}
+	}
+}
+
+// command returns `troupe link ARGS` for this cluster. It ignores the variables of the user who runs the tests.
+func (s *site) command(args ...string) *exec.Cmd {
+	all := slices.Concat([]string{"link"}, args, []string{"-b", s.kafka, "--operator", s.http, "--timeout", "1m"}, s.flags)
+	cmd := exec.CommandContext(s.ctx(), program.Troupe(s.t), all...)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TROUPE_") })
+	return cmd
+}
+
+func (s *site) try(args ...string) (string, error) {
+	out, err := s.command(args...).CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("troupe link %s: %w\n%s", strings.Join(args, " "), err, out)
+	}
+	return string(out), err
+}
+
+// link runs a command that must succeed, and returns its output.
+func (s *site) link(args ...string) string {
+	s.t.Helper()
+	out, err := s.try(args...)
+	check(s.t, err)
+	return out
+}
+
+// linkFails runs a command that must fail, and returns its output.
+func (s *site) linkFails(args ...string) string {
+	s.t.Helper()
+	out, err := s.try(args...)
+	if err == nil {
+		s.t.Fatalf("troupe link %s: got success, want an error:\n%s", strings.Join(args, " "), out)
+	}
+	return out
+}
+
+// status returns the zero value if there is no such link.
+func (s *site) status(name string) linkapi.Status {
+	s.t.Helper()
+	var links []linkapi.Status
+	check(s.t, json.Unmarshal([]byte(s.link("list", "--json")), &links))
+	for _, l := range links {
+		if l.Name == name {
+			return l
+		}
+	}
+	return linkapi.Status{}
+}
+
+// awaitTopic waits until a topic of a link is as wanted.
+func (s *site) awaitTopic(link, topic, want string, is func(linkapi.TopicStatus) bool) {
+	s.t.Helper()
+	await(s.t, func() error {
+		status := s.status(link)
+		if slices.ContainsFunc(status.Topics, func(t linkapi.TopicStatus) bool { return t.Topic == topic && is(t) }) {
+			return nil
+		}
+		time.Sleep(400 * time.Millisecond) // each look costs a process
+		got, _ := json.Marshal(status)
+		return fmt.Errorf("got %s, want that %s %s", got, topic, want)
+	})
+}
+
+// awaitFollowing waits until the lag of topics is known, which a switchover needs.
+func (s *site) awaitFollowing(link string, topics ...string) {
+	s.t.Helper()
+	for _, topic := range topics {
+		s.awaitTopic(link, topic, "follows", func(t linkapi.TopicStatus) bool { return t.State == linkapi.Following && t.LagSeconds != nil })
+	}
+}
+
+// reversing returns the arguments of a switchover or a failback from a source.
+func reversing(command, link string, source *site, more ...string) []string {
+	args := []string{command, link, "--source-operator", source.http}
+	if command == "switchover" {
+		args = append(args, "--max-pause", hangAfter.String())
+	}
+	return append(args, more...)
+}
