@@ -97,7 +97,11 @@ func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, 
 	change linkapi.Change) (*linkapi.Outcome, error) {
 	var changes []string
 	for shown := ""; ; {
-		outcome, err := o.changeLink(ctx, name, action, change)
+		request := ctx
+		if action == linkapi.Demote && ctx.Err() == nil { // it can't be taken back, so whoever reverts it must know its result
+			request = context.WithoutCancel(ctx)
+		}
+		outcome, err := o.changeLink(request, name, action, change)
 		if err != nil && ctx.Err() != nil && shown != "" {
 			return nil, fmt.Errorf("%w: %s", context.Cause(ctx), shown)
 		}
