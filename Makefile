@@ -15,7 +15,7 @@ TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{en
 LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
 # Packages whose long tests run under the race detector, and only there. The slowest start first.
 RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
-# The race detector has nothing to find in packages whose tests run on one goroutine, or whose nodes are a binary built without it.
+# The race detector has nothing to find in packages whose tests run on one goroutine, are all long, or whose nodes are a binary built without it.
 NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
@@ -23,7 +23,7 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
-	./test/copies ./test/guards ./test/upgrade
+	./test/copies ./test/guards ./test/upgrade ./test/links
 # Tests of the default set in RACE_LONG that only type-check the source or run the simulator.
 ONE_GOROUTINE = ^Test(ReleasedJSONFieldsStay|Sim)$$
 # The simulator runs on one goroutine, except in the tests that have real clients.

@@ -1,17 +1,17 @@
 package links
 
 import (
-	"encoding/json"
+	"bufio"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/cluster"
 )
 
@@ -22,6 +22,7 @@ type drill struct {
 	active, standby *site
 	nodes           map[*site]*cluster.Cluster
 	history         *history
+	round           int
 	stopLoad        func()
 	watcher         *watcher
 	// forked has the records in the forks of all failbacks, by topic.
@@ -42,10 +43,10 @@ func TestCopyIsAPrefixThroughFaultsAndReversals(t *testing.T) {
 	defer d.describeFailure()
 	minutes, _ := strconv.ParseFloat(os.Getenv("TROUPE_FAULT_MINUTES"), 64)
 	until := time.Now().Add(time.Duration(minutes * float64(time.Minute)))
-	for round := 0; round == 0 || time.Now().Before(until); round++ {
+	for ; d.round == 0 || time.Now().Before(until); d.round++ {
 		d.injectFaults()
 		d.switchOver()
-		if round == 0 { // a failover may repeat payments
+		if d.round == 0 { // a failover may repeat payments
 			d.checkPaidOnce()
 		}
 		d.failOverAndBack()
@@ -111,11 +112,41 @@ func (d *drill) injectFaults() {
 	d.awaitOffsets()
 }
 
+// reverse runs a switchover or a failback. After the first round of a soak, a node dies meanwhile, and the command is repeated.
+func (d *drill) reverse(command string, target, source *site) {
+	args := reversing(command, "dr", source)
+	if d.round == 0 {
+		target.link(args...)
+		return
+	}
+	cmd := target.command(args...)
+	stderr, err := cmd.StderrPipe()
+	check(d.t, err)
+	check(d.t, cmd.Start())
+	says := bufio.NewScanner(stderr)
+	if command == "failback" {
+		for says.Scan() && !strings.Contains(says.Text(), "rewinds") {
+		}
+	}
+	time.Sleep(rand.N(500 * time.Millisecond))
+	victim := d.nodes[[]*site{source, source, target}[rand.N(3)]].All()[rand.N(3)]
+	victim.Kill()
+	victim.Start()
+	for says.Scan() {
+		d.t.Log(says.Text())
+	}
+	d.t.Logf("the %s has ended with the error %v", command, cmd.Wait())
+	await(d.t, func() error {
+		_, err := target.try(args...)
+		return err
+	})
+}
+
 // switchOver keeps the producers and the job running in the source.
 func (d *drill) switchOver() {
 	d.t.Log("switching over")
 	d.standby.awaitFollowing("dr", topicsOfLoad...)
-	d.t.Log(d.standby.link(reversing("switchover", "dr", d.active)...))
+	d.reverse("switchover", d.standby, d.active)
 	d.stopLoad()
 	d.watcher.stop()
 	d.watcher.check(d.active)
@@ -157,14 +188,10 @@ func (d *drill) failOverAndBack() {
 	d.awaitLoad()
 
 	d.t.Log("failing back")
-	var result struct{ Forks []msg.LinkFork }
-	cmd := d.active.command(reversing("failback", "dr", lost, "--json")...)
-	cmd.Stderr = d.t.Output()
-	out, err := cmd.Output()
-	check(d.t, err)
-	check(d.t, json.Unmarshal(out, &result))
-	check(d.t, equal("the number of forks", len(result.Forks), len(topicsOfLoad)))
-	for _, f := range result.Forks {
+	d.reverse("failback", d.active, lost)
+	forks := lost.status("dr").Forks
+	check(d.t, equal("the number of forks", len(forks), len(topicsOfLoad)))
+	for _, f := range forks {
 		d.forked[f.Topic] = append(d.forked[f.Topic], lost.read(f.Fork)...)
 		lost.deleteTopic(f.Fork)
 	}

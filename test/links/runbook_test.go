@@ -2,7 +2,9 @@ package links
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -13,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -100,6 +103,7 @@ func TestRunbookMovesClientsAndRecoversRecords(t *testing.T) {
 func TestInterruptedSwitchover(t *testing.T) {
 	tests := map[string]func(t *testing.T, east, west *site){
 		"opens the source again at a signal":      testSignalOpensTheSource,
+		"awaits its request at a signal":          testSignalDuringDemote,
 		"opens the source again after max-pause":  testLongPauseOpensTheSource,
 		"is cancelled after a kill after demote":  testKilledSwitchoverIsCancelled,
 		"is not cancelled once the target's open": testPromotedSwitchoverIsNotCancelled,
@@ -247,7 +251,46 @@ func testSignalOpensTheSource(t *testing.T, east, west *site) {
 	isAsBefore(name, east, west, "a", "slow")
 }
 
-// The pause may end at any moment, also while a request is in flight. On a busy machine the link may be too far behind to begin.
+// The request that closes the source arrives after the signal, and the command must not end before it has undone that.
+func testSignalDuringDemote(t *testing.T, east, west *site) {
+	name := linkTopic("overtaken", east, west)
+	arrived, pass := make(chan struct{}, 1), make(chan struct{})
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: east.http})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		body, _ := io.ReadAll(q.Body) // the source rejects a part
+		if path.Base(q.URL.Path) == string(linkapi.Demote) && !bytes.Contains(body, []byte("dry_run")) {
+			select {
+			case arrived <- struct{}{}:
+			default:
+			}
+			<-pass
+		}
+		q.Body = io.NopCloser(bytes.NewReader(body))
+		proxy.ServeHTTP(w, q.WithContext(t.Context()))
+	}))
+	defer server.Close()
+	producer := east.begin(name, "slow") // so that it can't finish, however late it handles the signal
+	var out strings.Builder
+	cmd := west.command(reversing("switchover", name, &site{http: server.Listener.Addr().String()})...)
+	cmd.Stdout, cmd.Stderr = &out, &out
+	check(t, cmd.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	select {
+	case <-arrived:
+	case err := <-ended:
+		t.Fatalf("the switchover: got the end %v, want a request to demote:\n%s", err, &out)
+	}
+	time.AfterFunc(time.Second, func() { close(pass) })
+	check(t, cmd.Process.Signal(os.Interrupt))
+	<-ended
+	server.Close() // waits for the request
+	contains(t, out.String(), "the switchover is cancelled")
+	check(t, producer.EndTransaction(east.ctx(), kgo.TryCommit))
+	isAsBefore(name, east, west, "a", "slow")
+}
+
+// On a busy machine the link may be too far behind to begin.
 func testLongPauseOpensTheSource(t *testing.T, east, west *site) {
 	name := linkTopic("slow", east, west)
 	producer := east.begin(name, "slow")

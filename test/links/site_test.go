@@ -25,7 +25,7 @@ import (
 func TestMain(m *testing.M) { parallel.Main(m, 16) }
 
 // hangAfter is a time that only a hang reaches.
-const hangAfter = 40 * time.Second
+const hangAfter = 2 * time.Minute
 
 // startPair begins a long, parallel test with two clusters.
 func startPair(t *testing.T, nodes int, opts ...cluster.Option) *cluster.Pair {

@@ -45,6 +45,7 @@ func (w *watcher) look(ctx context.Context) error {
 	defer cancel()
 	offsets, err := w.target.admin.FetchOffsets(ctx, billing)
 	if err != nil {
+		w.target.client.ForceMetadataRefresh() // franz-go keeps a dead coordinator until its node leaves the metadata
 		return err
 	}
 	w.mu.Lock()
