@@ -27,6 +27,7 @@ type reversal struct {
 	linking
 	sourceOperator, sourceConfig string
 	reverseFrom, reverseConfig   string
+	cancel                       bool
 
 	name   string
 	source operator
@@ -75,6 +76,10 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 	err := r.look(ctx)
 	switch {
 	case err != nil:
+	case r.here == nil && r.there != nil && slices.ContainsFunc(r.there.Topics, hasFailedOver):
+		err = fmt.Errorf("link %s has failed over in the other cluster, which takes the producers: run `troupe link failback` there", name)
+	case r.here == nil && r.there != nil && r.cancel:
+		err = errReversed(name)
 	case r.here == nil && r.there != nil: // an earlier run has got to the last step
 		err = r.step(ctx, &r.operator, linkapi.Release, &linkapi.Handover{Source: r.there.Cluster, Target: r.there.SourceCluster})
 		err = cmp.Or(err, r.awaitRewind(ctx, nil))
@@ -89,6 +94,12 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 		return err
 	}
 	return r.print(c.OutOrStdout())
+}
+
+func hasFailedOver(t linkapi.TopicStatus) bool { return t.State == linkapi.FailedOver }
+
+func errReversed(link string) error {
+	return fmt.Errorf("link %s is reversed already: to move the producers back, run `troupe link switchover` in the other cluster", link)
 }
 
 func (r *reversal) look(ctx context.Context) (err error) {

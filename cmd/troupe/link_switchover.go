@@ -16,7 +16,6 @@ import (
 type switchover struct {
 	reversal
 	maxPause time.Duration
-	cancel   bool
 }
 
 func (s shell) linkSwitchover() *cobra.Command {
@@ -139,7 +138,7 @@ func (o *switchover) revert(ctx context.Context) error {
 			return err
 		}
 		if o.here == nil {
-			return fmt.Errorf("link %s is reversed already", o.name)
+			return errReversed(o.name)
 		}
 		h := o.handover(linkapi.Following, linkapi.Failed, linkapi.FailedOver)
 		if err := o.step(ctx, &o.operator, linkapi.Abort, h); err != nil {
