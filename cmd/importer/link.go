@@ -94,6 +94,21 @@ func (i *Importer) followConfigs(ctx context.Context, p *plan) error {
 	return nil
 }
 
+// CopyConfigs gives the copies of some topics the configs of their originals now. It is safe to call during Copy.
+func (i *Importer) CopyConfigs(ctx context.Context, wanted func(topic string) bool) error {
+	plans, err := i.plans(ctx)
+	for n := range plans {
+		if p := &plans[n]; wanted(p.name) && p.err != nil {
+			err = errors.Join(err, p.err)
+		} else if wanted(p.name) && p.state == Importing {
+			if failed := i.followConfigs(ctx, p); failed != nil {
+				err = errors.Join(err, fmt.Errorf("topic %s: %w", p.name, failed))
+			}
+		}
+	}
+	return err
+}
+
 // verdicts are what a refresh has found out about the topics of a link.
 type verdicts struct {
 	failures map[string]string

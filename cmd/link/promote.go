@@ -55,7 +55,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 		return err
 	}
 	if _, err := c.m.o.Admin.AskLink(c.m.coordinator(), msg.AskLink{Name: c.link.Name, Ends: ends}); err != nil {
-		c.out.Pending = fmt.Sprintf("the offsets of groups are not copied yet: %v", err)
+		c.out.Pending = fmt.Sprintf("the offsets of groups or the configs of topics are not copied yet: %v", err)
 		return nil
 	}
 	if len(topics) > topicsPerChange {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/importer"
@@ -189,7 +190,7 @@ func (r *runner) report() msg.LinkReport {
 // finalOffsetsTimeout is less than the timeout of requests between nodes.
 const finalOffsetsTimeout = 8 * time.Second
 
-// copyOffsets copies the offsets of groups for the last time. The runner may be nil.
+// copyOffsets copies the offsets of groups for the last time, and the configs, which the reverse link would revert. The runner may be nil.
 func (r *runner) copyOffsets(ends map[string][]int64) error {
 	if r == nil {
 		return errNotRunning
@@ -200,7 +201,10 @@ func (r *runner) copyOffsets(ends map[string][]int64) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), finalOffsetsTimeout)
 	defer cancel()
-	return i.CopyOffsets(ctx, ends)
+	var both errgroup.Group
+	both.Go(func() error { return i.CopyConfigs(ctx, func(topic string) bool { return ends[topic] != nil }) })
+	both.Go(func() error { return i.CopyOffsets(ctx, ends) })
+	return both.Wait()
 }
 
 var errNotRunning = errors.New("the link is not connected to its source")
