@@ -3,8 +3,6 @@ package links
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -88,20 +86,10 @@ func testConfigsAndRetention(t *testing.T, east, west *site) {
 		starts, err := west.admin.ListStartOffsets(west.ctx(), name)
 		return errors.Join(err, equal("the start of the copy", starts[name][0].Offset, 2))
 	})
-}
 
-// request sends JSON to the HTTP listener.
-func (s *site) request(method, path, body string) (status int, response string) {
-	s.t.Helper()
-	q, err := http.NewRequestWithContext(s.ctx(), method, "http://"+s.http+path, strings.NewReader(body))
-	check(s.t, err)
-	q.Header.Set("Content-Type", "application/json")
-	r, err := http.DefaultClient.Do(q)
-	check(s.t, err)
-	defer r.Body.Close()
-	text, err := io.ReadAll(r.Body)
-	check(s.t, err)
-	return r.StatusCode, strings.TrimSpace(string(text))
+	check(t, east.alter(name, "max.message.bytes", "70000")) // the reverse link would revert it
+	west.link(reversing("switchover", name, east)...)
+	west.awaitConfig(name, "max.message.bytes", "70000")
 }
 
 func (s *site) awaitResponse(method, path, body, want string) {

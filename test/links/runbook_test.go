@@ -81,8 +81,10 @@ func TestRunbookMovesClientsAndRecoversRecords(t *testing.T) {
 		return t.Source != nil && t.Source.Ahead == 1 && !t.Source.Written
 	})
 	contains(t, west.linkFails(reversing("switchover", "dr", east)...), "run `troupe link failback` first")
+	contains(t, east.linkFails(reversing("failback", "dr", west)...), "has failed over in the other cluster")
 	out := west.rehearse(east, reversing("failback", "dr", east)...)
 	contains(t, out, "orders-unreplicated-", "0:2 1:0")
+	contains(t, east.link("list"), "dr", "following")
 	east.awaitValues(forkOfOrders.FindString(out), "a", "b", "lost")
 	east.awaitValues(orders, "a", "b", "c", "d")
 	east.rejectsProducers(orders)
@@ -90,6 +92,7 @@ func TestRunbookMovesClientsAndRecoversRecords(t *testing.T) {
 
 	east.awaitFollowing("dr", orders, "idle")
 	east.rehearse(west, reversing("switchover", "dr", west)...)
+	contains(t, east.linkFails(reversing("switchover", "dr", west, "--cancel")...), "reversed already")
 	check(t, east.hasCommitted(billing, orders, 2)) // not 3, which would skip c
 	west.rejectsProducers(orders)
 	east.produce(orders, "e")

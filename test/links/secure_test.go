@@ -3,8 +3,6 @@ package links
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,7 +26,7 @@ type secureSite struct {
 
 func visitSecurely(t *testing.T, c *cluster.Cluster) secureSite {
 	s := secureSite{visit(t, c, kgo.DialTLSConfig(c.TLSConfig()), kgo.SASL(plain.Auth{User: "admin", Pass: adminPassword}.AsMechanism())), c}
-	s.flags = []string{"--client-config", s.properties("PLAIN", "admin", adminPassword)}
+	s.tls, s.flags = c.TLSConfig(), []string{"--client-config", s.properties("PLAIN", "admin", adminPassword)}
 	made, err := s.admin.AlterUserSCRAMs(s.ctx(), nil,
 		[]kadm.UpsertSCRAM{{User: "link", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: linkPassword}})
 	check(t, errors.Join(err, made.Error()))
@@ -88,42 +86,30 @@ func (s secureSite) awaitReaders(want ...string) {
 	})
 }
 
-func (s secureSite) get(path string) string {
-	s.t.Helper()
-	q, err := http.NewRequestWithContext(s.ctx(), http.MethodGet, "https://"+s.http+path, nil)
-	check(s.t, err)
-	q.SetBasicAuth("admin", adminPassword)
-	r, err := (&http.Transport{TLSClientConfig: s.nodes.TLSConfig(), DisableKeepAlives: true}).RoundTrip(q)
-	check(s.t, err)
-	defer r.Body.Close()
-	text, err := io.ReadAll(r.Body)
-	check(s.t, errors.Join(err, equal("the status of GET "+path, r.StatusCode, http.StatusOK)))
-	return string(text)
-}
-
 func TestSecuredLinkFollowsACLsAndHidesItsPassword(t *testing.T) {
 	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"), cluster.LogLevel("debug"))
 	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
 	east.create(orders, 1)
 	east.produce(orders, "a")
 	east.commit(billing, orders, 1)
-	for _, user := range []string{"ann", "bob", "cem"} {
+	for _, user := range []string{"ann", "bob", "cem", "dan"} {
 		east.grant(reader(user))
 	}
 	west.grant(reader("own"))
 
-	create := []string{"create", "dr", "--from", east.kafka, "--from-config"}
+	create := []string{"create", "dr", "--from", east.kafka, "--skip", "users", "--from-config"}
 	shown := west.linkFails(append(create, east.properties("SCRAM-SHA-512", "link", linkPassword+"-with-a-typo"))...)
 	shown += west.link(append(create, east.forLink(), "--json")...)
 	p.AwaitCopied(orders)
 	check(t, west.hasCommitted(billing, orders, 1))
-	west.awaitReaders("ann", "bob", "cem", "own")
+	west.awaitReaders("ann", "bob", "cem", "dan", "own")
 	east.revoke(reader("ann"))
-	west.awaitReaders("bob", "cem", "own")
+	west.awaitReaders("bob", "cem", "dan", "own")
 	checkNeedsAlter(east, west)
 	shown += west.link("status", "dr") + west.link("list", "--json") + west.get("/admin/links/dr") + west.get("/metrics")
 
 	west.awaitFollowing("dr", orders)
+	east.revoke(reader("dan")) // the reverse link must not bring it back
 	shown += west.link(reversing("switchover", "dr", east.site, "--source-config", east.flags[1], "--reverse-config", west.forLink())...)
 	west.produce(orders, "b")
 	east.awaitValues(orders, "a", "b")

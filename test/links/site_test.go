@@ -2,8 +2,11 @@ package links
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -56,8 +59,10 @@ type site struct {
 	kafka, http, nats string
 	flags             []string
 	login             []kgo.Opt
-	client            *kgo.Client
-	admin             *kadm.Client
+	// tls is nil unless the cluster is secured. HTTP requests log in as admin then.
+	tls    *tls.Config
+	client *kgo.Client
+	admin  *kadm.Client
 }
 
 func visit(t *testing.T, c *cluster.Cluster, login ...kgo.Opt) *site {
@@ -159,17 +164,41 @@ func (s *site) linkFails(args ...string) string {
 	return out
 }
 
-// status returns the zero value if there is no such link.
-func (s *site) status(name string) linkapi.Status {
+// request sends JSON to the HTTP listener.
+func (s *site) request(method, path, body string) (status int, response string) {
 	s.t.Helper()
-	var links []linkapi.Status
-	check(s.t, json.Unmarshal([]byte(s.link("list", "--json")), &links))
-	for _, l := range links {
-		if l.Name == name {
-			return l
-		}
+	q, err := http.NewRequestWithContext(s.ctx(), method, "http://"+s.http+path, strings.NewReader(body))
+	check(s.t, err)
+	q.Header.Set("Content-Type", "application/json")
+	if s.tls != nil {
+		q.URL.Scheme = "https"
+		q.SetBasicAuth("admin", adminPassword)
 	}
-	return linkapi.Status{}
+	r, err := (&http.Transport{TLSClientConfig: s.tls, DisableKeepAlives: true}).RoundTrip(q)
+	check(s.t, err)
+	defer r.Body.Close()
+	text, err := io.ReadAll(r.Body)
+	check(s.t, err)
+	return r.StatusCode, strings.TrimSpace(string(text))
+}
+
+func (s *site) get(path string) string {
+	s.t.Helper()
+	status, response := s.request(http.MethodGet, path, "")
+	if status != http.StatusOK {
+		s.t.Fatalf("GET %s: got %d %s, want 200", path, status, response)
+	}
+	return response
+}
+
+// status returns the zero value if there is no such link. It takes less time than a command.
+func (s *site) status(name string) (link linkapi.Status) {
+	s.t.Helper()
+	if status, response := s.request(http.MethodGet, "/admin/links/"+name, ""); status != http.StatusNotFound {
+		check(s.t, equal("the status of "+response, status, http.StatusOK))
+		check(s.t, json.Unmarshal([]byte(response), &link))
+	}
+	return link
 }
 
 // awaitTopic waits until a topic of a link is as wanted.
@@ -180,7 +209,6 @@ func (s *site) awaitTopic(link, topic, want string, is func(linkapi.TopicStatus)
 		if slices.ContainsFunc(status.Topics, func(t linkapi.TopicStatus) bool { return t.Topic == topic && is(t) }) {
 			return nil
 		}
-		time.Sleep(400 * time.Millisecond) // each look costs a process
 		got, _ := json.Marshal(status)
 		return fmt.Errorf("got %s, want that %s %s", got, topic, want)
 	})

@@ -21,7 +21,7 @@ import (
 )
 
 // TestImportedTopicsEqualTheirSource imports while producers write to the source and a consumer reads the copy. The command is killed
-// several times, and the target once.
+// several times, and the target once. Another node copies the same source with a cluster link.
 func TestImportedTopicsEqualTheirSource(t *testing.T) {
 	long.Test(t)
 	for name, start := range sources {
@@ -30,6 +30,7 @@ func TestImportedTopicsEqualTheirSource(t *testing.T) {
 			source := start(t)
 			target := process.Start(t)
 			create(t, source)
+			link := startLink(t, source)
 			writing, stop := context.WithCancel(t.Context())
 			var work sync.WaitGroup
 			defer work.Wait()
@@ -45,6 +46,8 @@ func TestImportedTopicsEqualTheirSource(t *testing.T) {
 				if round == 2 {
 					target.Kill()
 					target.Restart()
+					link.Kill()
+					link.Restart()
 					after := size(t, target.Bootstrap)
 					await(t, "the import goes on after the target's death", func() bool { return size(t, target.Bootstrap) > after+100 })
 				}
@@ -68,6 +71,7 @@ func TestImportedTopicsEqualTheirSource(t *testing.T) {
 				t.Errorf("the group billing has the offsets %s, want %s", got, want)
 			}
 			produce(t, client(t, target.Bootstrap), &kgo.Record{Topic: "orders", Value: []byte("the first record after the switch")})
+			link.failOver(t)
 		})
 	}
 }
