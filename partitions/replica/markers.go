@@ -45,10 +45,10 @@ func (c *Core) WriteMarkers(q *msg.WriteMarkers, now time.Time) {
 	c.answerMarkers([]*msg.WriteMarkers{q}, nil)
 }
 
-// takesMarker reports whether a valid marker is written. The offsets of a linked topic are those of another cluster, so it only takes a
-// marker that ends an open transaction. A producer may have added the partition to its transaction, and written nothing.
+// takesMarker reports whether a valid marker is written. The offsets of a linked or imported topic are those of another cluster, so it only
+// takes a marker that ends an open transaction. A producer may have added the partition to its transaction, and written nothing.
 func (c *Core) takesMarker(m *msg.Marker, now int64) bool {
-	if !c.TopicConfig.Linked {
+	if !c.TopicConfig.Linked && !c.TopicConfig.StoredBatches {
 		return true
 	}
 	p := c.producers.lookup(m.ProducerID, now)
