@@ -151,6 +151,7 @@ func (d *drill) switchOver() {
 	d.watcher.stop()
 	d.watcher.check(d.active)
 	d.active, d.standby = d.standby, d.active
+	check(d.t, equal("the forks after a switchover", d.standby.status("dr").Forks, []string{}))
 	d.checkEqual()
 	d.stopLoad, d.watcher = startLoad(d.active, d.history), watch(d.standby)
 	d.awaitLoad()

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/http/linkapi"
@@ -19,6 +21,7 @@ func TestLink(t *testing.T) {
 		"follows configs and deleted records":        testConfigsAndRetention,
 		"follows schemas":                            testSchemas,
 		"keeps copies read-only":                     testReadOnly,
+		"takes no marker into a copy":                testMarkersStayOut,
 		"holds offsets back at an open transaction":  testOffsetsWaitForOutput,
 		"copies both ways with prefixes":             testActiveActive,
 		"fails a topic that was created again":       testRecreatedTopic,
@@ -142,6 +145,30 @@ func testReadOnly(t *testing.T, east, west *site) {
 	}
 	east.produce(name, "b")
 	west.awaitValues(name, "a", "b")
+	west.awaitCopy(name, east)
+}
+
+// A transaction ends with a marker in each partition that it has tried to write to. In a copy, that would take the offset of a record.
+func testMarkersStayOut(t *testing.T, east, west *site) {
+	name := linkTopic("unmarked", east, west)
+	west.awaitValues(name, "a")
+	west.create("marked", 1)
+	producer := west.begin("marked", "accepted")
+	id, epoch, err := producer.ProducerID(west.ctx())
+	check(t, err)
+	add := kmsg.NewPtrAddPartitionsToTxnRequest() // as clients do before they produce, unless they know KIP-890
+	add.TransactionalID, add.ProducerID, add.ProducerEpoch = "marked-accepted", id, epoch
+	add.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: name, Partitions: []int32{0}}}
+	added, err := add.RequestWith(west.ctx(), west.client)
+	check(t, err)
+	check(t, kerr.ErrorForCode(added.Topics[0].Partitions[0].ErrorCode))
+	check(t, producer.EndTransaction(west.ctx(), kgo.TryAbort))
+	await(t, func() error {
+		described, err := west.admin.DescribeTransactions(west.ctx(), "marked-accepted")
+		return errors.Join(err, equal("the transaction", described["marked-accepted"].State, "CompleteAbort"))
+	})
+	check(t, equal("the end of the copy", endsOf(west.read(name)), []int64{1}))
+	east.produce(name, "b")
 	west.awaitCopy(name, east)
 }
 
