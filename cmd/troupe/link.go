@@ -98,7 +98,7 @@ func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, 
 	var changes []string
 	for shown := ""; ; {
 		request := ctx
-		if action == linkapi.Demote && ctx.Err() == nil { // it can't be taken back, so whoever reverts it must know its result
+		if action == linkapi.Demote && ctx.Err() == nil { // it can't be taken back, so a revert must wait for its result
 			request = context.WithoutCancel(ctx)
 		}
 		outcome, err := o.changeLink(request, name, action, change)
