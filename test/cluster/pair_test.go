@@ -3,12 +3,9 @@ package cluster
 import (
 	"slices"
 	"testing"
-
-	"github.com/troupe/troupe/test/long"
 )
 
 func TestPairRehearsesTheLossOfACluster(t *testing.T) {
-	long.Test(t)
 	t.Parallel()
 	p := StartPair(t, Nodes(1), Room(0), Set("offsets.topic.num.partitions", "1"))
 	produce := func(value string) {

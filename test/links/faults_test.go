@@ -53,6 +53,8 @@ func TestCopyIsAPrefixThroughFaultsAndReversals(t *testing.T) {
 	}
 	d.stopLoad()
 	d.checkEqual()
+	d.watcher.stop()
+	d.watcher.check(d.active)
 }
 
 // describeFailure logs the link as each node sees it.

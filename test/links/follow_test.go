@@ -118,10 +118,9 @@ func testSchemas(t *testing.T, east, west *site) {
 	west.awaitResponse("POST", "/subjects/c/versions", `{"schema": "\"long\""}`, `"id":3`)
 	east.awaitResponse("GET", "/schemas/ids/3/schema", "", `"long"`)
 
-	// An id that only one cluster has given out before a failover means something else after the failback.
-	east.link("pause", "schemas")
-	west.awaitResponse("POST", "/subjects/d/versions", `{"schema": "\"float\""}`, `"id":4`)
+	// Both clusters give out the next id after a failover. The failback must replace the schema that the former source has for it.
 	east.link("failover", "schemas", "--yes")
+	west.awaitResponse("POST", "/subjects/d/versions", `{"schema": "\"float\""}`, `"id":4`)
 	east.awaitResponse("POST", "/subjects/d/versions", `{"schema": "\"double\""}`, `"id":4`)
 	east.link(reversing("failback", "schemas", west)...)
 	west.awaitResponse("GET", "/schemas/ids/4/schema", "", `"double"`)
@@ -138,7 +137,8 @@ func testReadOnly(t *testing.T, east, west *site) {
 	defer overNATS.Close()
 	_, err = overNATS.Publisher().Publish(west.ctx(), client.Message{Topic: name, Value: []byte("over NATS")})
 	contains(t, fmt.Sprint(err), "link")
-	for config, value := range map[string]string{"link.name": "", "link.path": "x", "import.source": "x", "accept.stored.batches": "false"} {
+	changes := map[string]string{"link.name": "", "link.path": "x", "import.source": "x", "accept.stored.batches": "false"}
+	for config, value := range changes {
 		if west.alter(name, config, value) == nil {
 			t.Errorf("changing %s of the copy: got success, want an error", config)
 		}
@@ -247,6 +247,9 @@ func testMissedTombstone(t *testing.T, east, west *site) {
 		"min.cleanable.dirty.ratio=0.001")
 	west.awaitValues(name, "a")
 	west.link("pause", name)
+	west.awaitTopic(name, name, "falls behind, as its last fetch has ended", func(t linkapi.TopicStatus) bool {
+		return t.LagSeconds != nil && *t.LagSeconds > 2
+	})
 	check(t, east.client.ProduceSync(east.ctx(), &kgo.Record{Topic: name, Key: []byte("a")}).FirstErr())
 	await(t, func() error {
 		check(t, east.client.ProduceSync(east.ctx(), &kgo.Record{Topic: name, Key: []byte("b"), Value: []byte("b")}).FirstErr())

@@ -32,7 +32,8 @@ type history struct {
 // record returns a record with an id that sorts after all earlier ones.
 func (h *history) record(topic string, partition int32, key string, value []byte) *kgo.Record {
 	id := fmt.Appendf(nil, "%09d", h.lastID.Add(1))
-	return &kgo.Record{Topic: topic, Partition: partition, Key: []byte(key), Value: value, Headers: []kgo.RecordHeader{{Key: "id", Value: id}}}
+	headers := []kgo.RecordHeader{{Key: "id", Value: id}}
+	return &kgo.Record{Topic: topic, Partition: partition, Key: []byte(key), Value: value, Headers: headers}
 }
 
 func (h *history) add(r *kgo.Record) {

@@ -107,7 +107,8 @@ func (s *site) readPartition(ctx context.Context, t *kmsg.MetadataResponseTopic,
 	for {
 		from, request := kmsg.NewFetchRequestTopicPartition(), kmsg.NewPtrFetchRequest()
 		from.Partition, from.FetchOffset, from.PartitionMaxBytes = p.Partition, into.next, 1<<20
-		request.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{from}}}
+		request.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID,
+			Partitions: []kmsg.FetchRequestTopicPartition{from}}}
 		request.IsolationLevel = 1
 		response, err := request.RequestWith(ctx, s.client.Broker(int(p.Leader)))
 		if err != nil {

@@ -22,11 +22,10 @@ import (
 	"github.com/troupe/troupe/gateway/http/linkapi"
 )
 
-// stateOf describes what commands may change of a link.
+// stateOf returns the versions of a link, which every change increases.
 func stateOf(link string, sites ...*site) (state string) {
 	for _, s := range sites {
-		status := s.status(link)
-		state += fmt.Sprintf("[version %d %s]", status.Version, status.State)
+		state += fmt.Sprintf("[version %d]", s.status(link).Version)
 	}
 	return state
 }
@@ -197,6 +196,7 @@ func isAsBefore(name string, east, west *site, values ...string) {
 	east.t.Helper()
 	east.produce(name, "again")
 	west.awaitValues(name, append(values, "again")...)
+	west.awaitFollowing(name, name)
 	west.rejectsProducers(name)
 }
 

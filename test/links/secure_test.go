@@ -25,7 +25,8 @@ type secureSite struct {
 }
 
 func visitSecurely(t *testing.T, c *cluster.Cluster) secureSite {
-	s := secureSite{visit(t, c, kgo.DialTLSConfig(c.TLSConfig()), kgo.SASL(plain.Auth{User: "admin", Pass: adminPassword}.AsMechanism())), c}
+	login := kgo.SASL(plain.Auth{User: "admin", Pass: adminPassword}.AsMechanism())
+	s := secureSite{visit(t, c, kgo.DialTLSConfig(c.TLSConfig()), login), c}
 	s.tls, s.flags = c.TLSConfig(), []string{"--client-config", s.properties("PLAIN", "admin", adminPassword)}
 	made, err := s.admin.AlterUserSCRAMs(s.ctx(), nil,
 		[]kadm.UpsertSCRAM{{User: "link", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: linkPassword}})
@@ -138,6 +139,7 @@ func checkNeedsAlter(east, west secureSite) {
 		{"create", "other", "--from", east.kafka, "--from-config", east.forLink(), "--prefix", "other."}} {
 		contains(west.t, weak.linkFails(args...), "ALTER on CLUSTER")
 	}
-	contains(west.t, west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.forLink())...), "source", "ALTER on CLUSTER")
+	out := west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.forLink())...)
+	contains(west.t, out, "source", "ALTER on CLUSTER")
 	check(west.t, equal("the link after the rejected commands", stateOf("dr", west.site), before))
 }

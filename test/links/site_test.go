@@ -218,7 +218,9 @@ func (s *site) awaitTopic(link, topic, want string, is func(linkapi.TopicStatus)
 func (s *site) awaitFollowing(link string, topics ...string) {
 	s.t.Helper()
 	for _, topic := range topics {
-		s.awaitTopic(link, topic, "follows", func(t linkapi.TopicStatus) bool { return t.State == linkapi.Following && t.LagSeconds != nil })
+		s.awaitTopic(link, topic, "follows", func(t linkapi.TopicStatus) bool {
+			return t.State == linkapi.Following && t.LagSeconds != nil
+		})
 	}
 }
 
