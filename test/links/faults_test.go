@@ -118,7 +118,13 @@ func (d *drill) injectFaults() {
 func (d *drill) reverse(command string, target, source *site) {
 	args := reversing(command, "dr", source)
 	if d.round == 0 {
-		target.link(args...)
+		await(d.t, func() error { // while leaders return to a restarted node, the lag is unknown for a moment
+			out, err := target.try(args...)
+			if !strings.Contains(out, "nothing was changed") {
+				check(d.t, err)
+			}
+			return err
+		})
 		return
 	}
 	cmd := target.command(args...)
