@@ -160,21 +160,21 @@ type LinkReport struct {
 	Returned map[string]ReturnedTopic `json:"returned,omitempty"`
 }
 
-// CopyProgress is how far a node has copied a partition.
+// CopyProgress is how far a node has copied a partition. Its names in JSON are short, as a report has one for each.
 type CopyProgress struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
+	Topic     string `json:"t"`
+	Partition int32  `json:"p"`
 	// Next is the end of the copy. Start and End are the log start and the high watermark of the source, as last heard.
-	Next  int64 `json:"next"`
-	Start int64 `json:"start,omitempty"`
-	End   int64 `json:"end"`
+	Next  int64 `json:"n"`
+	Start int64 `json:"s,omitempty"`
+	End   int64 `json:"e"`
 	// Open is set if the copy waits for an open transaction.
 	Open bool `json:"open,omitempty"`
 	// Verified is set once the end of the copy was compared with the source, and Checked while no comparison is due.
-	Verified bool `json:"verified,omitempty"`
-	Checked  bool `json:"checked,omitempty"`
+	Verified bool `json:"v,omitempty"`
+	Checked  bool `json:"c,omitempty"`
 	// Behind is the age of the last moment of which the copy has all records, or -1 if that is unknown.
-	Behind  time.Duration `json:"behind"`
+	Behind  time.Duration `json:"b"`
 	Failure string        `json:"failure,omitempty"`
 	// Stale is set if the node no longer copies the partition.
 	Stale bool `json:"stale,omitempty"`

@@ -71,6 +71,8 @@ type NewTopic struct {
 	Assignment [][]NodeID `json:"Assignment"`
 	// Configs holds the topic's config overrides. A nil value is refused with INVALID_CONFIG, as in Kafka.
 	Configs map[string]*string `json:"Configs"`
+	// ByLink is set if a cluster link asks for it. Nobody else may change what makes a topic a link's copy.
+	ByLink bool `json:"ByLink,omitempty"`
 	// Prepared, if not nil, says what logs the partitions begin with. ID is then the topic's id, and Assignment has all
 	// replicas. Only for clusters with metadata.StorageLevel.
 	Prepared *PreparedTopic `json:"Prepared,omitempty"`
@@ -109,7 +111,9 @@ type ExpandedTopic struct {
 	Count int32 `json:"Count"`
 	// Assignment, if not empty, holds the nodes of each new partition's replicas.
 	Assignment [][]NodeID `json:"Assignment"`
-	Err        error      `json:"-"`
+	// ByLink is that of NewTopic.
+	ByLink bool  `json:"ByLink,omitempty"`
+	Err    error `json:"-"`
 }
 
 // ResourceType is Kafka's config resource type.
@@ -138,7 +142,9 @@ type AlteredResource struct {
 	// (IncrementalAlterConfigs).
 	Replace bool       `json:"Replace"`
 	Ops     []ConfigOp `json:"Ops"`
-	Err     error      `json:"-"`
+	// ByLink is that of NewTopic.
+	ByLink bool  `json:"ByLink,omitempty"`
+	Err    error `json:"-"`
 }
 
 // ConfigOpKind is the kind of change to an override (KIP-339).

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -23,7 +24,7 @@ import (
 // finishes. All links share the other.
 const (
 	importLedger = "__troupe_import"
-	linkLedger   = "__troupe_link"
+	linkLedger   = msg.LinkLedgerTopic
 )
 
 // ledger is what an import has to remember for the next process: the ACLs and quotas that it has created, and checkpoints. A key begins

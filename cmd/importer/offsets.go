@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,8 @@ type snapshot struct {
 	ends map[place]int64
 	// taken is when the offsets were requested.
 	taken time.Time
+	// final is set in a switchover. Offsets then also go back, as after a reset, or a group would skip records here.
+	final bool
 	// waitsFor is the partition that was last found not to have passed its end.
 	waitsFor atomic.Pointer[string]
 }
@@ -104,8 +107,11 @@ func (i *Importer) CopyOffsets(ctx context.Context, ends map[string][]int64) err
 	if !i.Offsets {
 		return nil
 	}
-	s := &snapshot{taken: time.Now(), ends: map[place]int64{}}
+	s, copied := &snapshot{taken: time.Now(), ends: map[place]int64{}, final: true}, byName(i.copied())
 	for topic, partitions := range ends {
+		if copied[topic] == nil { // as right after a start
+			return fmt.Errorf("the link's coordinator has not looked at topic %s yet", topic)
+		}
 		for n, end := range partitions {
 			s.ends[place{topic, int32(n)}] = end
 		}
@@ -131,6 +137,7 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 	for _, c := range all {
 		end, exists := s.ends[place{c.Topic, c.Partition}]
 		at := min(c.Source, end)
+		c.used = c.used && !s.final
 		if !exists || topics[c.Topic] == nil || !c.moves(at) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -43,6 +44,12 @@ func (c *change) demote(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if len(open) > 0 && !created {
+		if err := c.checkReverse(ctx); err != nil {
+			return rejected("link %s of the source would not work as the reverse link, so nothing was changed; correct it there with "+
+				"`troupe link create --replace`: %v", c.link.Name, err)
+		}
+	}
 	if len(open) > 0 {
 		if waitsFor := c.unconfirmed(open, 0); waitsFor != "" {
 			return rejected("%s; nothing was changed", waitsFor)
@@ -57,7 +64,7 @@ func (c *change) demote(ctx context.Context) error {
 	if !c.DryRun {
 		c.out.Pending, err = await(ctx, c.drain)
 	}
-	return err
+	return cmp.Or(err, c.checkSelection())
 }
 
 // prepareReverse describes the paused link from the target, and checks that it will work.
@@ -66,7 +73,18 @@ func (c *change) prepareReverse(ctx context.Context) error {
 		return err
 	}
 	c.link.SourceCluster, c.link.Paused = c.Handover.Target, true
-	planned, _, err := c.plan(ctx)
+	if err := c.checkReverse(ctx); err != nil {
+		return rejected("the reverse link would not work, so nothing was changed; check --reverse-from and --reverse-config: %v", err)
+	}
+	c.say("create link %s in the source, from cluster %s", c.link.Name, c.link.SourceCluster)
+	return nil
+}
+
+// checkReverse checks that the link can read the topics of the handover in the target.
+func (c *change) checkReverse(ctx context.Context) error {
+	following := *c
+	following.link.Topics = nil // a link leaves out those that are closed or open
+	planned, _, err := following.plan(ctx)
 	readable := map[string]bool{}
 	for _, p := range planned {
 		readable[p.Topic] = p.Unreadable == nil
@@ -76,19 +94,23 @@ func (c *change) prepareReverse(ctx context.Context) error {
 			err = fmt.Errorf("it would not copy %s: the link must select it, and its user needs DescribeConfigs on it", p.Topic)
 		}
 	}
-	if err != nil {
-		return rejected("the reverse link would not work, so nothing was changed; check --reverse-from and --reverse-config: %v", err)
-	}
-	c.say("create link %s in the source, from cluster %s", c.link.Name, c.link.SourceCluster)
-	return nil
+	return err
 }
 
 // checkSelection rejects a switchover that would leave behind a topic which the link has not copied yet.
 func (c *change) checkSelection() error {
-	if !c.Handover.Planned || c.Settings == nil {
+	if left := c.leftBehind(c.Settings); left != nil {
+		return rejected("the link has not copied topic %s yet: try again when `troupe link status` shows it", left[0])
+	}
+	return nil
+}
+
+// leftBehind returns the topics that a link selects, and that are not part of its switchover.
+func (c *change) leftBehind(settings *msg.LinkSettings) (left []string) {
+	if !c.Handover.Planned || settings == nil {
 		return nil
 	}
-	listed, filter := map[string]bool{}, filterOf(c.Settings)
+	listed, filter := map[string]bool{}, filterOf(settings)
 	for _, p := range c.Handover.Topics {
 		listed[p.Topic] = true
 	}
@@ -96,10 +118,10 @@ func (c *change) checkSelection() error {
 		path := strings.Split(c.image.Overrides(msg.TopicResource, t.Name)[msg.LinkPathConfig], ",")
 		returning := linkOf(c.image, t.Name) != "" && slices.Contains(path, c.Handover.Target)
 		if !t.Internal && filter.Selects(t.Name) && !listed[t.Name] && !returning {
-			return rejected("the link has not copied topic %s yet: try again when `troupe link status` shows it", t.Name)
+			left = append(left, t.Name)
 		}
 	}
-	return nil
+	return left
 }
 
 // closeTopics notes that the topics of the handover are closed, and returns those that were open, with their new configs.
@@ -226,8 +248,12 @@ func (c *change) follow(ctx context.Context) (err error) {
 	shared := map[string][]int64{}
 	for _, p := range c.Handover.Topics {
 		shared[p.Topic] = p.Ends
+		if _, exists := c.image.Topic(p.Topic); exists && linkOf(c.image, p.Topic) != c.link.Name {
+			return rejected("topic %s was opened here meanwhile, so BOTH CLUSTERS TAKE PRODUCERS: choose the one that keeps them, and run "+
+				"`troupe link failback` there", p.Topic)
+		}
 	}
-	c.out.Changes = []string{}
+	c.out.Changes, c.out.LeftBehind = []string{}, c.leftBehind(&c.link.Settings)
 	for _, p := range c.out.Points {
 		entry := c.link.Topics[p.Topic]
 		if entry.ID == p.Origin && isPrefix(shared[p.Topic], p.Ends) {

@@ -25,7 +25,7 @@ func (c *change) failover(ctx context.Context) error {
 	}
 	if whole {
 		c.link.FailedOver = true
-		c.say("stop link %s for good", c.link.Name)
+		c.say("stop link %s", c.link.Name)
 	}
 	if len(chosen) > topicsPerChange && !c.DryRun {
 		chosen, c.out.Pending = chosen[:topicsPerChange], "more topics have to be opened"

@@ -119,8 +119,8 @@ func (m *Manager) follow(ctx context.Context, links []*msg.ClusterLink) {
 	before, now := *m.runners.Load(), map[string]*runner{}
 	for _, link := range links {
 		r := before[link.Name]
-		if r == nil || r.link.SourceCluster != link.SourceCluster {
-			r = &runner{manager: m, log: m.o.Log.With().Str("link", link.Name).Logger()}
+		if r == nil || r.link.SourceCluster != link.SourceCluster || r.prefix != link.Settings.Prefix {
+			r = &runner{manager: m, prefix: link.Settings.Prefix, log: m.o.Log.With().Str("link", link.Name).Logger()}
 		}
 		if now[link.Name] = r; r.link != link {
 			r.restart(ctx, link)

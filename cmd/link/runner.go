@@ -21,6 +21,7 @@ import (
 type runner struct {
 	manager *Manager
 	log     zerolog.Logger
+	prefix  string
 	// link, cancel and work belong to the manager's goroutine.
 	link   *msg.ClusterLink
 	cancel context.CancelFunc
@@ -35,6 +36,8 @@ type runner struct {
 	// problems are those beside the importer's, by what they concern.
 	problems map[string]string
 	returned map[string]returnedTopic
+	// unknownSince has the topics of which the lag of a partition led here is unknown, for metrics.
+	unknownSince map[string]time.Time
 }
 
 // retryPause is the time between two attempts to reach the source.
@@ -170,7 +173,7 @@ func (r *runner) report() msg.LinkReport {
 		if c.Stale = true; c.Behind >= 0 {
 			c.Behind += time.Since(r.lastAt)
 		}
-		if !known[place{c.Topic, c.Partition}] {
+		if _, exists := r.manager.image().Topic(r.prefix + c.Topic); exists && !known[place{c.Topic, c.Partition}] {
 			report.Partitions = append(report.Partitions, c)
 		}
 	}

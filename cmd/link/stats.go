@@ -1,6 +1,13 @@
 package link
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
 
 // Stats describe this node's part of a link, for metrics.
 type Stats struct {
@@ -45,6 +52,9 @@ func (m *Manager) Stats() (all []Stats) {
 				own.Failed = own.Failed || c.Failure != ""
 			}
 		}
+		for source, since := range r.unknownLags(image, link, report.Partitions) {
+			of(source).LagSeconds = max(of(source).LagSeconds, time.Since(since).Seconds())
+		}
 		for source := range report.Failures {
 			of(source).Failed = true
 		}
@@ -56,4 +66,26 @@ func (m *Manager) Stats() (all []Stats) {
 		all = append(all, s)
 	}
 	return all
+}
+
+// unknownLags returns since when the lag of topics has been found unknown, as after a restart while the source is down. They are at least
+// that far behind, and an alert on the lag must not clear.
+func (r *runner) unknownLags(image *metadata.Image, link *msg.ClusterLink, partitions []msg.CopyProgress) map[string]time.Time {
+	known := map[place]bool{}
+	for _, c := range partitions {
+		known[place{c.Topic, c.Partition}] = c.Behind >= 0
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	unknown := map[string]time.Time{}
+	for _, t := range copiesOf(image, link) {
+		source := strings.TrimPrefix(t.Name, r.prefix)
+		for p := range int32(len(t.Partitions)) {
+			if !known[place{source, p}] && r.manager.leaderOf(msg.TopicPartition{Topic: t.ID, Partition: p}) == r.manager.o.Node {
+				unknown[source] = cmp.Or(r.unknownSince[source], time.Now())
+			}
+		}
+	}
+	r.unknownSince = unknown
+	return unknown
 }

@@ -78,6 +78,9 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 	case err != nil:
 	case r.here == nil && r.there != nil && slices.ContainsFunc(r.there.Topics, hasFailedOver):
 		err = fmt.Errorf("link %s has failed over in the other cluster, which takes the producers: run `troupe link failback` there", name)
+	case r.here == nil && r.there != nil && slices.ContainsFunc(r.there.Topics, isClosed):
+		err = fmt.Errorf("link %s was deleted here during a switchover, and the other cluster is closed: `troupe link failover %[1]s` there "+
+			"opens it", name)
 	case r.here == nil && r.there != nil && r.cancel:
 		err = errReversed(name)
 	case r.here == nil && r.there != nil: // an earlier run has got to the last step
@@ -97,6 +100,8 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 }
 
 func hasFailedOver(t linkapi.TopicStatus) bool { return t.State == linkapi.FailedOver }
+
+func isClosed(t linkapi.TopicStatus) bool { return t.State == linkapi.Closed }
 
 func errReversed(link string) error {
 	return fmt.Errorf("link %s is reversed already: to move the producers back, run `troupe link switchover` in the other cluster", link)
@@ -187,15 +192,20 @@ func (r *reversal) step(ctx context.Context, to *operator, action linkapi.Action
 
 // complete has the closed topics of the source follow those that are open here.
 func (r *reversal) complete(ctx context.Context, h *linkapi.Handover) error {
-	err := r.step(ctx, &r.source, linkapi.Follow, h)
-	if err == nil {
-		err = r.step(ctx, &r.operator, linkapi.Release, h)
+	followed, err := r.send(ctx, &r.source, linkapi.Follow, linkapi.Change{DryRun: r.dryRun, Handover: h})
+	if err != nil {
+		return fmt.Errorf("%w\nthis cluster takes producers, and the source does not follow it yet: run the command again", err)
 	}
+	err = r.step(ctx, &r.operator, linkapi.Release, h)
 	if err == nil {
 		err = r.awaitRewind(ctx, r.there)
 	}
 	if err != nil {
 		return fmt.Errorf("%w\nthis cluster takes producers and the source does not, but it may not follow yet: run the command again", err)
+	}
+	if followed.LeftBehind != nil {
+		return fmt.Errorf("the switchover is done, except for topics that were created in the source meanwhile, and still take producers "+
+			"there: %s; move their records, as with `troupe import --topic`", printable(someOf(followed.LeftBehind), ""))
 	}
 	return nil
 }

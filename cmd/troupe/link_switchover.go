@@ -47,14 +47,17 @@ func (s shell) linkSwitchover() *cobra.Command {
 }
 
 func (o *switchover) switchOver(ctx context.Context) error {
+	if err := o.awaitLag(ctx); err != nil {
+		return err
+	}
 	if err := o.check(); err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
 	h := o.handover(linkapi.Following, linkapi.FailedOver)
+	h.Planned = true
 	if len(o.handover(linkapi.Following).Topics) == 0 { // an earlier run has opened them
 		return o.complete(ctx, h)
 	}
-	h.Planned = true
 	demotion, err := o.demotion(ctx, h)
 	if err != nil {
 		return err
@@ -77,6 +80,22 @@ func (o *switchover) switchOver(ctx context.Context) error {
 		return fmt.Errorf("%w\nthe switchover is cancelled, and the source takes producers", err)
 	}
 	return o.complete(ctx, h)
+}
+
+// awaitLag gives a link that has just started, as after a reversal, a few seconds to hear from its source.
+func (o *switchover) awaitLag(ctx context.Context) error {
+	isUnknown := func(t linkapi.TopicStatus) bool { return t.State == linkapi.Following && t.LagSeconds == nil }
+	for began := time.Now(); o.here.State == linkapi.Following && slices.ContainsFunc(o.here.Topics, isUnknown) &&
+		time.Since(began) < 5*time.Second; {
+		sleep(ctx, 4*linkRetry)
+		if err := o.look(ctx); err != nil {
+			return err
+		}
+		if o.here == nil {
+			return fmt.Errorf("link %s was deleted or reversed meanwhile", o.name)
+		}
+	}
+	return nil
 }
 
 // check rejects a switchover that would not get done within its pause.

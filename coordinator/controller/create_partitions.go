@@ -30,7 +30,7 @@ func (r *round) addPartitions(t *msg.ExpandedTopic, validateOnly bool) error {
 	if !ok {
 		return unknownTopic(t.Name)
 	}
-	if err := r.checkNotReversed(topic); err != nil {
+	if err := r.checkGrowth(topic, t.ByLink); err != nil {
 		return err
 	}
 	has, want := len(topic.Partitions), int(t.Count)

@@ -67,8 +67,11 @@ func (r *round) linkChanges(q *msg.AlterLink) ([]metadata.Record, error) {
 // keepLinked keeps a topic's link from being changed by AlterConfigs: only a failover or a switchover opens it to producers.
 func (r *round) keepLinked(a *msg.AlteredResource, before, after map[string]string) error {
 	link, exists := r.image().Link(msg.LinkOf(before))
-	if a.Type != msg.TopicResource || !exists {
+	switch {
+	case a.Type != msg.TopicResource:
 		return nil
+	case !exists:
+		return r.checkNotClaimed(msg.LinkOf(after), a.ByLink)
 	}
 	for _, key := range msg.CopyConfigs {
 		old, had := before[key]
@@ -85,19 +88,45 @@ func (r *round) keepLinked(a *msg.AlteredResource, before, after map[string]stri
 	return nil
 }
 
+// checkNotClaimed keeps a client from passing its topic off as the copy of a link, which would fail, and block every switchover.
+func (r *round) checkNotClaimed(link string, byLink bool) error {
+	if _, exists := r.image().Link(link); exists && !byLink {
+		return msg.Errorf(kerr.PolicyViolation, "only link %s itself can set %s=%s", link, msg.LinkNameConfig, link)
+	}
+	return nil
+}
+
+// checkGrowth keeps the partitions of a copy those of its original.
+func (r *round) checkGrowth(t *metadata.Topic, byLink bool) error {
+	if err := r.checkNotReversed(t); err != nil {
+		return err
+	}
+	if link, exists := r.image().Link(msg.LinkOf(r.image().Overrides(msg.TopicResource, t.Name))); exists && !byLink {
+		return msg.Errorf(kerr.PolicyViolation, "topic %s is a copy of link %s: add the partitions in its source", t.Name, link.Name)
+	}
+	return nil
+}
+
 // checkReserved keeps the name of a topic that a failback has deleted in order to create it again. A producer's request for its
 // metadata would otherwise create an ordinary topic in between. It also keeps a fork from filling the ledger.
 func (r *round) checkReserved(t *msg.NewTopic) error {
 	if t.Name == msg.LinkLedgerTopic && t.Prepared != nil {
 		return msg.Errorf(kerr.PolicyViolation, "topic %s is reserved for cluster links: choose another name", t.Name)
 	}
+	var owner string
+	if name := t.Configs[msg.LinkNameConfig]; name != nil {
+		owner = *name
+	}
 	for _, link := range r.image().Links() {
-		owner := t.Configs[msg.LinkNameConfig]
-		if link.Topics[t.Name].State == msg.TopicRewinding && (owner == nil || *owner != link.Name) {
+		switch {
+		case link.Topics[t.Name].State != msg.TopicRewinding:
+		case owner == link.Name:
+			return nil
+		default:
 			return msg.Errorf(kerr.PolicyViolation, "topic %s is being rebuilt by the failback of link %s", t.Name, link.Name)
 		}
 	}
-	return nil
+	return r.checkNotClaimed(owner, t.ByLink)
 }
 
 // checkNotReversed keeps the partitions of a topic that is about to follow its former copy. With more, it would be copied anew.

@@ -183,7 +183,7 @@ func TestTopicGetsNoPartitionsWhileItsLinkIsReversed(t *testing.T) {
 	} {
 		l := newLinkTest(t)
 		grow := func(count int32) error {
-			q := &msg.CreatePartitions{Topics: []*msg.ExpandedTopic{{Name: "orders", Count: count}}}
+			q := &msg.CreatePartitions{Topics: []*msg.ExpandedTopic{{Name: "orders", Count: count, ByLink: true}}}
 			l.want("the request for partitions", l.s.decideOne(t, q), nil)
 			return q.Topics[0].Err
 		}

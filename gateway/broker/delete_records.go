@@ -35,7 +35,7 @@ func (b *Broker) DeleteRecords(client *auth.Client, q model.DeletedRecords, done
 		}
 		if err := b.authorize(rights.DeleteRecords, client, "delete-records", at.Topic); err != nil {
 			finish(-1, err)
-		} else if id, err := b.findDeletable(at); err != nil {
+		} else if id, err := b.findDeletable(client, at); err != nil {
 			finish(-1, err)
 		} else {
 			b.deleteAtLeader(id, at.Offset, finish)
@@ -45,8 +45,8 @@ func (b *Broker) DeleteRecords(client *auth.Client, q model.DeletedRecords, done
 }
 
 // DeleteRecordsHere advances the log start of a partition that this node leads. It authorizes nothing. With an error, logStart is -1.
-func (b *Broker) DeleteRecordsHere(topic string, partition int32, offset int64, done func(logStart int64, err error)) {
-	id, err := b.findDeletable(model.Position{Topic: topic, Partition: partition})
+func (b *Broker) DeleteRecordsHere(client *auth.Client, topic string, partition int32, offset int64, done func(logStart int64, err error)) {
+	id, err := b.findDeletable(client, model.Position{Topic: topic, Partition: partition})
 	if err != nil {
 		done(-1, err)
 		return
@@ -55,7 +55,7 @@ func (b *Broker) DeleteRecordsHere(topic string, partition int32, offset int64, 
 }
 
 // findDeletable looks up a partition, and checks that clients may delete records of its topic.
-func (b *Broker) findDeletable(at model.Position) (id msg.TopicPartition, err error) {
+func (b *Broker) findDeletable(client *auth.Client, at model.Position) (id msg.TopicPartition, err error) {
 	image := b.o.Image()
 	t, ok := image.Topic(at.Topic)
 	switch {
@@ -68,6 +68,10 @@ func (b *Broker) findDeletable(at model.Position) (id msg.TopicPartition, err er
 	}
 	if cfg := b.o.Configs.Topic(image, t); !cfg.Delete && cfg.Compact {
 		return id, msg.Errorf(kerr.PolicyViolation, "its cleanup.policy has no delete")
+	}
+	// After a switchover, the original would follow.
+	if link, exists := image.Link(msg.LinkOf(image.Overrides(msg.TopicResource, t.Name))); exists && !client.IsLink() {
+		return id, msg.Errorf(kerr.PolicyViolation, "it is a copy of link %s: delete the records in its source", link.Name)
 	}
 	if !t.Has(at.Partition) {
 		return id, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no such partition")

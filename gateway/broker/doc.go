@@ -9,5 +9,5 @@
 //
 // Administration is in topics.go, topic_changes.go, auto_create.go, delete_records.go, group_admin.go and transactions.go, with its limits
 // in administer.go. leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no
-// client, nor do Append and DeleteRecordsHere: the caller has authorized the request.
+// client, nor does Append: the caller has authorized the request, as it has for DeleteRecordsHere.
 package broker

@@ -26,10 +26,12 @@ func (s *Server) createTopics(c *conn.Call, req *kmsg.CreateTopicsRequest) {
 	if !s.chargeNewTopics(c, req) {
 		return
 	}
+	byLink := c.Client().IsLink()
 	build := func() *msg.CreateTopics {
 		q := &msg.CreateTopics{ValidateOnly: req.ValidateOnly}
 		for i := range req.Topics {
 			q.Topics = append(q.Topics, newTopic(&req.Topics[i]))
+			q.Topics[i].ByLink = byLink
 		}
 		return q
 	}

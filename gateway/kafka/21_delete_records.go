@@ -31,7 +31,7 @@ func (s *Server) deleteRecords(c *conn.Call, req *kmsg.DeleteRecordsRequest) {
 			out.Partition, out.LowWatermark = p.Partition, -1
 			out.ErrorCode = kerr.RequestTimedOut.Code // remains if the timeout passes before the partition answers
 			deliver := g.Expect()
-			s.Broker.DeleteRecordsHere(t.Topic, p.Partition, p.Offset, func(low int64, err error) {
+			s.Broker.DeleteRecordsHere(c.Client(), t.Topic, p.Partition, p.Offset, func(low int64, err error) {
 				deliver(func() { out.LowWatermark, out.ErrorCode = low, msg.Code(err) })
 			})
 		}

@@ -21,16 +21,17 @@ func (s *Server) createPartitions(c *conn.Call, req *kmsg.CreatePartitionsReques
 	if !s.chargeNewPartitions(c, req) {
 		return
 	}
-	build := func() *msg.CreatePartitions { return createPartitionsRequest(req) }
+	byLink := c.Client().IsLink()
+	build := func() *msg.CreatePartitions { return createPartitionsRequest(req, byLink) }
 	s.Broker.DecideNewPartitions(requestTimeout(req.TimeoutMillis), build, func(q *msg.CreatePartitions, err error) {
 		c.Reply(createPartitionsResponse(req, q, err))
 	})
 }
 
-func createPartitionsRequest(req *kmsg.CreatePartitionsRequest) *msg.CreatePartitions {
+func createPartitionsRequest(req *kmsg.CreatePartitionsRequest, byLink bool) *msg.CreatePartitions {
 	q := &msg.CreatePartitions{ValidateOnly: req.ValidateOnly}
 	for _, t := range req.Topics {
-		topic := &msg.ExpandedTopic{Name: t.Topic, Count: t.Count}
+		topic := &msg.ExpandedTopic{Name: t.Topic, Count: t.Count, ByLink: byLink}
 		for _, a := range t.Assignment {
 			topic.Assignment = append(topic.Assignment, slices.Clone(a.Replicas))
 		}

@@ -14,7 +14,8 @@ import (
 func init() { register(0, 1, (*Server).incrementalAlterConfigs) }
 
 func (s *Server) incrementalAlterConfigs(c *conn.Call, req *kmsg.IncrementalAlterConfigsRequest) {
-	askController(s, alterTimeout, func() *msg.AlterConfigs { return incrementalAlterConfigsRequest(req) },
+	byLink := c.Client().IsLink()
+	askController(s, alterTimeout, func() *msg.AlterConfigs { return incrementalAlterConfigsRequest(req, byLink) },
 		func(q *msg.AlterConfigs, requestErr error) {
 			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 			for i, r := range req.Resources {
@@ -29,10 +30,10 @@ func (s *Server) incrementalAlterConfigs(c *conn.Call, req *kmsg.IncrementalAlte
 }
 
 // incrementalAlterConfigsRequest returns the request to the controller.
-func incrementalAlterConfigsRequest(req *kmsg.IncrementalAlterConfigsRequest) *msg.AlterConfigs {
+func incrementalAlterConfigsRequest(req *kmsg.IncrementalAlterConfigsRequest, byLink bool) *msg.AlterConfigs {
 	q := &msg.AlterConfigs{ValidateOnly: req.ValidateOnly}
 	for _, r := range req.Resources {
-		altered := &msg.AlteredResource{Type: msg.ResourceType(r.ResourceType), Name: r.ResourceName}
+		altered := &msg.AlteredResource{Type: msg.ResourceType(r.ResourceType), Name: r.ResourceName, ByLink: byLink}
 		for _, cfg := range r.Configs {
 			altered.Ops = append(altered.Ops, msg.ConfigOp{Kind: msg.ConfigOpKind(cfg.Op), Name: cfg.Name, Value: cfg.Value})
 		}

@@ -143,6 +143,13 @@ func testReadOnly(t *testing.T, east, west *site) {
 			t.Errorf("changing %s of the copy: got success, want an error", config)
 		}
 	}
+	copied := client.TopicPartition{Topic: name}
+	contains(t, fmt.Sprint(client.DeleteMessages(west.ctx(), overNATS, map[client.TopicPartition]int64{copied: 1})), "in its source")
+	contains(t, fmt.Sprint(overNATS.Admin().AddPartitions(west.ctx(), name, 2)), "in its source")
+	claim := map[string]string{"link.name": name, "accept.stored.batches": "true"}
+	contains(t, fmt.Sprint(overNATS.Admin().CreateTopic(west.ctx(), "pretender", client.TopicConfig{Configs: claim})), "only link")
+	west.create("pretender", 1)
+	contains(t, fmt.Sprint(overNATS.Admin().SetTopicConfigs(west.ctx(), "pretender", claim)), "only link")
 	east.produce(name, "b")
 	west.awaitValues(name, "a", "b")
 	west.awaitCopy(name, east)

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // stateOf returns the versions of a link, which every change increases.
@@ -110,6 +111,10 @@ func TestInterruptedSwitchover(t *testing.T) {
 		"is cancelled after a kill after demote":  testKilledSwitchoverIsCancelled,
 		"is not cancelled once the target's open": testPromotedSwitchoverIsNotCancelled,
 		"is ended by a failover in the source":    testFailoverOpensAClosedSource,
+		"reports a source that was opened again":  testReopenedSourceIsReported,
+		"reports a topic that came too late":      testLateTopicIsReported,
+		"reports a link that was deleted":         testDeletedLinkIsReported,
+		"carries a reset of offsets back":         testResetOffsetsComeBack,
 	}
 	for _, step := range []linkapi.Action{linkapi.Demote, linkapi.Promote, linkapi.Follow, linkapi.Release} {
 		tests["is finished after a kill after "+string(step)] = func(t *testing.T, east, west *site) {
@@ -302,4 +307,51 @@ func testLongPauseOpensTheSource(t *testing.T, east, west *site) {
 	}
 	check(t, producer.EndTransaction(east.ctx(), kgo.TryAbort))
 	isAsBefore(name, east, west, "a")
+}
+
+func testReopenedSourceIsReported(t *testing.T, east, west *site) {
+	name := linkTopic("reopened", east, west)
+	killAfter(linkapi.Promote, name, east, west)
+	east.link("failover", name, "--yes")
+	contains(t, west.linkFails(reversing("switchover", name, east)...), "failback")
+	east.produce(name, "east")
+	west.produce(name, "west")
+	west.link(reversing("failback", name, east)...)
+	east.awaitValues(name, "a", "west")
+}
+
+func testLateTopicIsReported(t *testing.T, east, west *site) {
+	const name = "tardy"
+	east.create(name, 1)
+	east.produce(name, "a")
+	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	west.awaitFollowing(name, name)
+	killAfter(linkapi.Promote, name, east, west)
+	west.link("pause", name) // or it might copy the topic in time
+	east.create(name+"-too", 1)
+	contains(t, west.linkFails(reversing("switchover", name, east)...), "the switchover is done, except", name+"-too")
+	west.produce(name, "b")
+	east.awaitValues(name, "a", "b")
+}
+
+func testDeletedLinkIsReported(t *testing.T, east, west *site) {
+	name := linkTopic("deleted", east, west)
+	killAfter(linkapi.Demote, name, east, west)
+	west.link("delete", name)
+	contains(t, west.linkFails(reversing("switchover", name, east)...), "the other cluster is closed")
+	east.link("failover", name, "--yes")
+	east.produce(name, "b")
+}
+
+func testResetOffsetsComeBack(t *testing.T, east, west *site) {
+	name := linkTopic("replayed", east, west)
+	member := east.connect(kgo.ConsumerGroup(name), kgo.ConsumeTopics(name))
+	check(t, member.CommitRecords(east.ctx(), franz.Poll(t, member, 1).Records()...))
+	member.Close()
+	west.link(reversing("switchover", name, east)...)
+	check(t, west.hasCommitted(name, name, 1))
+	west.commit(name, name, 0)
+	east.awaitFollowing(name, name)
+	east.link(reversing("switchover", name, west)...)
+	check(t, east.hasCommitted(name, name, 0))
 }

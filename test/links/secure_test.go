@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 )
 
@@ -142,4 +143,56 @@ func checkNeedsAlter(east, west secureSite) {
 	out := west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.forLink())...)
 	contains(west.t, out, "source", "ALTER on CLUSTER")
 	check(west.t, equal("the link after the rejected commands", stateOf("dr", west.site), before))
+}
+
+func (s secureSite) setPassword(user, password string) {
+	made, err := s.admin.AlterUserSCRAMs(s.ctx(), nil,
+		[]kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: password}})
+	check(s.t, errors.Join(err, made.Error()))
+}
+
+// awaitLogin waits until a password is accepted, or rejected.
+func (s secureSite) awaitLogin(user, password string, want bool) {
+	s.t.Helper()
+	await(s.t, func() error {
+		c, err := client.Connect(s.ctx(), "kafka://"+s.kafka, client.WithTLS(s.tls), client.WithPassword(user, password))
+		if err == nil {
+			c.Close()
+		} else if !errors.Is(err, client.ErrLogin) {
+			return err
+		}
+		return equal(user+" is accepted with "+password, err == nil, want)
+	})
+}
+
+func TestUsersFollowWithTheirPasswords(t *testing.T) {
+	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"))
+	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
+	east.create(orders, 1)
+	for _, user := range []string{"ann", "bob", "both"} {
+		east.setPassword(user, "first")
+	}
+	west.setPassword("both", "own")
+	create := []string{"create", "dr", "--from", east.kafka, "--from-config", east.forLink()}
+	contains(t, west.link(append(create, "--dry-run")...), "Alter on the cluster")
+	for _, s := range []secureSite{east, west} {
+		s.grant(kadm.NewACLs().Allow("User:link").Clusters().Operations(kadm.OpAlter))
+	}
+	contains(t, west.link(create...), `user "both", which has a password of its own`)
+	west.awaitLogin("ann", "first", true)
+	west.awaitLogin("bob", "first", true)
+	deleted, err := east.admin.AlterUserSCRAMs(east.ctx(), []kadm.DeleteSCRAM{{User: "bob", Mechanism: kadm.ScramSha256}}, nil)
+	check(t, errors.Join(err, deleted.Error()))
+	west.awaitLogin("bob", "first", false)
+
+	west.awaitFollowing("dr", orders)
+	east.setPassword("ann", "second")
+	west.link(reversing("switchover", "dr", east.site, "--source-config", east.flags[1], "--reverse-config", west.forLink())...)
+	west.awaitLogin("ann", "second", true)
+	west.setPassword("cem", "first")
+	east.awaitLogin("cem", "first", true) // so the reverse link has seen ann
+	west.setPassword("ann", "third")
+	east.awaitLogin("ann", "third", true)
+	west.awaitLogin("both", "own", true)
+	east.awaitLogin("both", "first", true)
 }

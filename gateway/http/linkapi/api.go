@@ -94,6 +94,8 @@ type Outcome struct {
 	Topics []TopicStatus `json:"topics,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`
+	// LeftBehind is the result of Follow in a switchover: topics that were created in the source too late to be part of it.
+	LeftBehind []string `json:"left_behind,omitempty"`
 }
 
 // State is the state of a link or of one of its topics.
