@@ -3,6 +3,7 @@ package streams
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -122,7 +123,7 @@ func (s Stream[K, V]) Branch(conditions ...func(K, V) bool) []Stream[K, V] {
 			branches[n].next.send(t, r)
 		}
 	})
-	return branches
+	return slices.Clone(branches)
 }
 
 // Merge returns the records of all streams, ordered by time as far as they have arrived. Their topics must be co-partitioned.
