@@ -42,7 +42,7 @@ func (w *windowStep[K, V, A]) addToSession(t *task, r record[K, V]) {
 	for _, old := range near {
 		s.put(prefix+number(old.end), nil)
 		s.put(byEventTime.key(old.end, key), nil)
-		if !w.final && (old.start != start || old.end != end) {
+		if !w.final && start != end { // as in Kafka Streams, also if the session keeps its bounds
 			w.out.send(t, record[Windowed[K], A]{key: windowed(r.key, old.start, old.end), time: old.end, headers: r.headers,
 				deleted: true})
 		}
