@@ -61,12 +61,9 @@ func joinTable[K, V, T, O any](s Stream[K, V], table Table[K, T], kind joinKind,
 	table.needLookups(kind.name)
 	out, isNull := derive[O](s, kind.name, nil), nullTest[V]()
 	connect(out, table.changes)
+	s.topology.keepNullKeys(out.node, kind)
 	s.each(func(t *task, r record[K, V]) {
-		if r.noKey && !kind.left {
-			t.drop(EventNull, kind.name, "a record without a key is dropped")
-			return
-		}
-		if t.dropsNull(kind.name, isNull(r.value)) {
+		if t.dropsNullKey(kind.name, r.noKey && !kind.left) || t.dropsNull(kind.name, isNull(r.value)) {
 			return
 		}
 		var value T
@@ -174,11 +171,15 @@ func lookUp[K, V, G, T, O any](s Stream[K, V], table GlobalTable[G, T], key func
 		return derive[O](s, "lookup", nil)
 	}
 	out, isNull, step := derive[O](s, "lookup", nil, table.node), nullTest[V](), table.stored.spec.name
+	s.topology.keepNullKeys(out.node, kind)
+	isNullKey := nullTest[G]()
 	s.each(func(t *task, r record[K, V]) {
 		var value T
 		var found bool
 		ok := !t.dropsNull(step, isNull(r.value)) && t.try(step, func() (err error) {
-			value, found, err = table.get(t, key(r.key, r.value))
+			if wanted := key(r.key, r.value); !t.dropsNullKey(step, !kind.left && isNullKey(wanted)) {
+				value, found, err = table.get(t, wanted)
+			}
 			return err
 		})
 		if !ok || !found && !kind.left {

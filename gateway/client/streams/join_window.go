@@ -66,6 +66,7 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	description := fmt.Sprintf("%s from %v before to %v after", kind.name, w.Before, w.After)
 	out := derive[O](l, name+": "+description, nil)
 	connect(out, r)
+	l.topology.keepNullKeys(out.node, kind)
 	spec := l.topology.addStore(name, description, l.source)
 	before, after, grace := w.Before.Milliseconds(), w.After.Milliseconds(), w.Grace.Milliseconds()
 	left := &joinSide[K, L]{newKeyValues(spec, l.keys, l.values), "l", before, after, grace, before + after + grace, kind.left,

@@ -196,13 +196,19 @@ func Rekey[K, V, L any](s Stream[K, V], name string, keys serde.Serde[L], key fu
 }
 
 // Repartition moves each record to the partition of its key, through the topic APPLICATION-NAME-repartition. That gets as many partitions
-// as the topics that the result is joined or merged with, or else as the stream's own.
+// as the topics that the result is joined or merged with, or else as the stream's own. Records without a key are dropped, unless a left or
+// outer join follows.
 func (s Stream[K, V]) Repartition(name string) Stream[K, V] {
 	s.topology.claimName(name)
 	s.needSerdes(name, true)
 	topic := serde.Topic[K, V]{Name: s.topology.name + "-" + name + "-repartition", Key: s.keys, Value: s.values}
-	s.each(writer(topic))
-	return read(s.topology, topic, &source{feeder: s.source}, nil, s.node)
+	out, write := read(s.topology, topic, &source{feeder: s.source}, nil, s.node), writer(topic)
+	s.each(func(t *task, r record[K, V]) {
+		if !t.dropsNullKey(name, r.noKey && !s.topology.nodes[out.node].keepsNullKeys) {
+			write(t, r)
+		}
+	})
+	return out
 }
 
 // To writes the records to a topic, which must exist, with their event time as the timestamp.

@@ -189,6 +189,13 @@ func Aggregate[K, V, A any](s Stream[K, V], name string, a Aggregator[K, V, A]) 
 	return table
 }
 
+func (t *task) dropsNullKey(step string, isNull bool) bool {
+	if isNull {
+		t.drop(EventNull, step, "a record without a key is dropped")
+	}
+	return isNull
+}
+
 func (t *task) dropsNull(step string, isNull bool) bool {
 	if isNull {
 		t.drop(EventNull, step, "a record with a null value is dropped")

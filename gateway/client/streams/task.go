@@ -190,8 +190,7 @@ func (t *task) deadLetter(step string, err error) client.Message {
 
 // stateKey returns the encoded key of a record for a step that goes by keys. It drops records without one.
 func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) (string, bool) {
-	if r.noKey {
-		t.drop(EventNull, keys.step, "a record without a key is dropped")
+	if t.dropsNullKey(keys.step, r.noKey) {
 		return "", false
 	}
 	key, ok := keys.encode(t, r.key)

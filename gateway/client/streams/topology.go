@@ -66,6 +66,8 @@ type node struct {
 	label   string
 	isTopic bool
 	inputs  []int
+	// keepsNullKeys is set if a later step has results for records without a key.
+	keepsNullKeys bool
 }
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
@@ -126,6 +128,26 @@ func (t *Topology) addTopicNode(topic string, inputs ...int) int {
 	n := t.addNode(topic, inputs...)
 	t.nodes[n].isTopic = true
 	return n
+}
+
+// upstream returns a node and all that lead to it.
+func (t *Topology) upstream(n int) map[int]bool {
+	found := map[int]bool{n: true}
+	for ; n >= 0; n-- { // inputs are older than their node
+		for _, from := range t.nodes[n].inputs {
+			if found[n] {
+				found[from] = true
+			}
+		}
+	}
+	return found
+}
+
+// keepNullKeys has the repartitioning before a left or outer join pass on records without a key.
+func (t *Topology) keepNullKeys(join int, kind joinKind) {
+	for n := range t.upstream(join) {
+		t.nodes[n].keepsNullKeys = t.nodes[n].keepsNullKeys || kind.left
+	}
 }
 
 func (t *Topology) addOutput(topic string, from int) {
