@@ -114,15 +114,20 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], kind joinKi
 		}
 		return row, hasLeft, hasRight, ok
 	}
+	// If the sides have a common input, one record may have deleted the key in both before either change arrives.
+	related, ofLeft := false, out.topology.upstream(left.changes.node)
+	for n := range right.changes.topology.upstream(right.changes.node) {
+		related = related || ofLeft[n]
+	}
 	left.changes.each(func(t *task, change record[K, L]) {
-		if row, _, hasRight, ok := join(t, change.key); ok && (hasRight || kind.left || change.deleted) {
-			row.time, row.headers = max(row.time, change.time), change.headers
+		if row, _, hasRight, ok := join(t, change.key); ok && (hasRight || !change.wasAbsent && (kind.left || related && change.deleted)) {
+			row.time, row.headers, row.wasAbsent = max(row.time, change.time), change.headers, change.wasAbsent && row.deleted
 			out.next.send(t, row)
 		}
 	})
 	right.changes.each(func(t *task, change record[K, R]) {
-		if row, hasLeft, _, ok := join(t, change.key); ok && (hasLeft || kind.right || change.deleted) {
-			row.time, row.headers = max(row.time, change.time), change.headers
+		if row, hasLeft, _, ok := join(t, change.key); ok && (hasLeft || !change.wasAbsent && (kind.right || related && change.deleted)) {
+			row.time, row.headers, row.wasAbsent = max(row.time, change.time), change.headers, change.wasAbsent && row.deleted
 			out.next.send(t, row)
 		}
 	})

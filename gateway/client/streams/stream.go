@@ -40,6 +40,8 @@ type record[K, V any] struct {
 	headers []client.Header
 	// noKey stands for a null key, and deleted for a tombstone, whatever the types.
 	noKey, deleted bool
+	// wasAbsent is set in a tombstone for a key that its table is known not to have had.
+	wasAbsent bool
 }
 
 func withValue[K, V, W any](r record[K, V], value W) record[K, W] {

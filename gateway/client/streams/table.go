@@ -54,10 +54,12 @@ func (kv *keyValues[K, V]) update(t *task, entry string, r record[K, V], next *r
 			return
 		}
 	}
+	s := t.states[kv.spec.index]
 	if r.deleted = data == nil; !r.deleted {
 		data = timed(r.time, data)
 	}
-	t.states[kv.spec.index].put(entry, data)
+	r.wasAbsent = r.deleted && s.get(entry) == nil
+	s.put(entry, data)
 	next.send(t, r)
 }
 
