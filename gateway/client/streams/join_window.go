@@ -84,9 +84,7 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 			out.next.send(t, withValue(b, result))
 		}
 	}
-	l.each(joinReceiver(left, right, emitLeft))
-	r.each(joinReceiver(right, left, emitRight))
-	spec.followsTime, spec.settle = true, func(t *task, s *state) {
+	endWaits := func(t *task, s *state) {
 		s.sweep(secondIndex, s.clocks[joinTime]-grace-1, func(_ int64, id string, data []byte) {
 			if id[:1] == left.tag {
 				emitAlone(t, left, id, data, emitLeft)
@@ -94,6 +92,11 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 				emitAlone(t, right, id, data, emitRight)
 			}
 		})
+	}
+	l.each(joinReceiver(left, right, emitLeft, endWaits))
+	r.each(joinReceiver(right, left, emitRight, endWaits))
+	spec.followsTime, spec.settle = true, func(t *task, s *state) {
+		endWaits(t, s)
 		s.sweep(byEventTime, s.clocks[joinTime]-1, func(_ int64, id string, _ []byte) {
 			s.put(keyRange(id[joinIDBytes:])+id[:joinIDBytes], nil)
 		})
@@ -114,16 +117,16 @@ func emitAlone[K, V, W any](t *task, side *joinSide[K, V], id string, data []byt
 }
 
 func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit func(*task, record[K, V], W, bool),
-) func(*task, record[K, V]) {
+	endWaits func(*task, *state)) func(*task, record[K, V]) {
 	isNull := nullTest[V]()
 	return func(t *task, r record[K, V]) {
 		var none W
 		s := t.states[own.spec.index]
+		now := s.observe(joinTime, r.time) // also for a record that is dropped
 		if t.dropsNull(own.spec.name, isNull(r.value)) {
 			return
 		}
 		if r.noKey && own.isOuter {
-			s.observe(joinTime, r.time)
 			emit(t, r, none, false)
 			return
 		}
@@ -135,10 +138,12 @@ func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit 
 		if !ok {
 			return
 		}
-		if r.time+own.after+own.grace < s.observe(joinTime, r.time) {
+		if r.time+own.after+own.grace < now {
 			own.late(t, r)
 		}
 		matched := other.match(t, key, r.time-own.before, r.time+own.after, func(time int64, value W) {
+			// Older results go first, or a following window would close before they arrive.
+			t.settleNow(s, endWaits)
 			pair := r
 			pair.time = max(r.time, time)
 			emit(t, pair, value, true)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"runtime/debug"
 	"strconv"
 	"time"
@@ -80,6 +81,14 @@ func (t *task) settle() {
 			spec.settle(t, t.states[spec.index])
 		}
 	}
+}
+
+// settleNow settles a step in the middle of a record, whatever the budget. The record is not to blame for failures in that.
+func (t *task) settleNow(s *state, settle func(*task, *state)) {
+	budget, current := t.budget, t.current
+	t.budget, t.current = math.MaxInt, nil
+	settle(t, s)
+	t.budget, t.current = budget, current
 }
 
 // passTime advances stream time without a record.
