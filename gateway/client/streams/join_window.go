@@ -69,6 +69,10 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	l.topology.keepNullKeys(out.node, kind)
 	spec := l.topology.addStore(name, description, l.source)
 	before, after, grace := w.Before.Milliseconds(), w.After.Milliseconds(), w.Grace.Milliseconds()
+	spec.delay = max(l.delay, r.delay)
+	if out.delay = spec.delay; kind.left {
+		out.delay += max(before, after) + grace
+	}
 	left := &joinSide[K, L]{newKeyValues(spec, l.keys, l.values), "l", before, after, grace, before + after + grace, kind.left,
 		lateReceiver(l, name, w.LateTopic, out.node)}
 	right := &joinSide[K, R]{newKeyValues(spec, l.keys, r.values), "r", after, before, grace, left.keep, kind.right,

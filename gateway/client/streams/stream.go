@@ -22,6 +22,8 @@ type Stream[K, V any] struct {
 	values serde.Serde[V]
 	// moved is set if a record may be in another partition than its key belongs to.
 	moved bool
+	// delay is how many milliseconds of stream time earlier steps of the task may hold a record back.
+	delay int64
 }
 
 // Record is a record with its event time.
@@ -63,7 +65,7 @@ func (s Stream[K, V]) each(receive func(*task, record[K, V])) { *s.next = append
 // derive returns the output of a step that keeps the keys.
 func derive[W, K, V any](s Stream[K, V], label string, values serde.Serde[W], others ...int) Stream[K, W] {
 	return Stream[K, W]{topology: s.topology, source: s.source, node: s.topology.addNode(label, append([]int{s.node}, others...)...),
-		next: &receivers[K, W]{}, keys: s.keys, values: values, moved: s.moved}
+		next: &receivers[K, W]{}, keys: s.keys, values: values, moved: s.moved, delay: s.delay}
 }
 
 // From reads a topic, from its start if the application has not read it before. A record's event time is its timestamp. A null key
@@ -135,7 +137,7 @@ func (s Stream[K, V]) Merge(others ...Stream[K, V]) Stream[K, V] {
 	for _, other := range others {
 		connect(out, other)
 		other.each(out.next.send)
-		out.moved = out.moved || other.moved
+		out.moved, out.delay = out.moved || other.moved, max(out.delay, other.delay)
 	}
 	return out
 }

@@ -37,6 +37,8 @@ type task struct {
 	// states are those of the part, at their storeSpec.index.
 	states     []*state
 	streamTime int64
+	// silentTime is how far passTime has moved stream time. Steps follow it one by one, after those before them have settled.
+	silentTime int64
 
 	// ctx is for handlers, and current the message that causes what happens now, if any.
 	ctx     context.Context
@@ -52,7 +54,7 @@ type task struct {
 
 func newTask(e *environment, p *part, partition, partitions int32) *task {
 	return &task{environment: e, part: p, partition: partition, partitions: partitions, states: make([]*state, len(e.topology.stores)),
-		streamTime: -1, ctx: e.base, unsettled: true}
+		streamTime: -1, silentTime: -1, ctx: e.base, unsettled: true}
 }
 
 // process passes a message that is loaded into a decoder through the steps.
@@ -77,9 +79,13 @@ const sweepBudget = 1000
 func (t *task) settle() {
 	t.budget, t.unsettled = sweepBudget, false
 	for _, spec := range t.part.stores {
-		if spec.settle != nil && t.err == nil && !t.unsettled {
-			spec.settle(t, t.states[spec.index])
+		if spec.settle == nil || t.err != nil || t.unsettled {
+			continue
 		}
+		if spec.followsTime {
+			t.states[spec.index].observe(0, t.silentTime-spec.delay)
+		}
+		spec.settle(t, t.states[spec.index])
 	}
 }
 
@@ -96,12 +102,8 @@ func (t *task) passTime(d time.Duration) {
 	if t.streamTime < 0 {
 		return
 	}
-	t.streamTime, t.unsettled = min(t.streamTime+d.Milliseconds(), lastTime), true
-	for _, spec := range t.part.stores {
-		if spec.followsTime {
-			t.states[spec.index].observe(0, t.streamTime)
-		}
-	}
+	t.streamTime = min(t.streamTime+d.Milliseconds(), lastTime)
+	t.silentTime, t.unsettled = t.streamTime, true
 }
 
 func (t *task) stop(err error) {

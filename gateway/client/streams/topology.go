@@ -57,8 +57,9 @@ type storeSpec struct {
 	kind string
 	// settle handles what has become due, such as windows that have closed. It may be nil.
 	settle func(*task, *state)
-	// followsTime is set if the state's first clock is the step's stream time.
+	// followsTime is set if the state's first clock is the step's stream time. In silence, it stays behind by the delay of its input.
 	followsTime bool
+	delay       int64
 }
 
 // node is a box of the diagram.

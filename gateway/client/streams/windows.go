@@ -127,7 +127,7 @@ func AggregateWindows[K, V, A any](s Stream[K, V], name string, w Windows, a Agg
 	a.check(s.topology, name)
 	w.check(s.topology, name)
 	spec := s.topology.addStore(name, a.kind+" in "+w.describe(), s.source)
-	spec.followsTime = true
+	spec.followsTime, spec.delay = true, s.delay
 	out := Stream[Windowed[K], A]{topology: s.topology, source: s.source, next: &receivers[Windowed[K], A]{}, keys: WindowKeys(s.keys),
 		values: a.Serde, moved: true, node: s.topology.addNode(a.kind+" "+name+": "+w.describe(), s.node)}
 	step := windowStep[K, V, A]{keyValues: newKeyValues(spec, s.keys, a.Serde), aggregator: a, out: out.next, final: w.final,
