@@ -64,6 +64,7 @@ func Process[K, V, S, W any](s Stream[K, V], name string, p Processor[K, V, S, W
 		stored.spec.settle = func(t *task, s *state) {
 			fire(t, s, byEventTime, t.streamTime)
 			fire(t, s, secondIndex, t.now.UnixMilli())
+			t.unsettled = t.unsettled || isDue(s.first[byEventTime], t.streamTime) // if a timer of the clock has set one
 		}
 	}
 	return out

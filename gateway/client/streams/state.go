@@ -161,14 +161,13 @@ func pageEnd(page []Entry, size int, to string) string {
 
 // sweep deletes and visits the entries of an index up to a time, in order, as far as the task's budget allows.
 func (s *state) sweep(i index, upTo int64, visit func(time int64, rest string, value []byte)) {
-	isDue := func(key string) bool { return key != i.end() && numberAt(key, 1) <= upTo }
 	from := s.first[i]
-	if !isDue(from) {
+	if !isDue(from, upTo) {
 		return
 	}
 	s.first[i] = i.end()
 	for key, value := range s.scan(from, i.end()) {
-		if !isDue(key) || s.task.budget <= 0 || s.first[i] < key { // the last if a visit has added an earlier entry
+		if !isDue(key, upTo) || s.task.budget <= 0 || s.first[i] < key { // the last if a visit has added an earlier entry
 			s.first[i] = min(s.first[i], key)
 			break
 		}
@@ -179,8 +178,11 @@ func (s *state) sweep(i index, upTo int64, visit func(time int64, rest string, v
 		s.put(key, nil)
 		visit(numberAt(key, 1), key[9:], value)
 	}
-	s.task.unsettled = s.task.unsettled || isDue(s.first[i])
+	s.task.unsettled = s.task.unsettled || isDue(s.first[i], upTo)
 }
+
+// isDue reports whether a key of an index is not its end, and has a time up to the given one.
+func isDue(key string, upTo int64) bool { return len(key) > 1 && numberAt(key, 1) <= upTo }
 
 // changes returns what is to be committed.
 func (s *state) changes() []Entry {
