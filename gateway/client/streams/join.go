@@ -132,8 +132,10 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], kind joinKi
 		}
 	})
 	return Table[K, O]{changes: out, get: func(t *task, key K) (O, int64, bool) {
-		row, _, _, ok := join(t, key)
-		return row.value, row.time, ok && !row.deleted
+		if row, _, _, ok := join(t, key); ok && !row.deleted {
+			return row.value, row.time, true
+		}
+		return *new(O), 0, false
 	}}
 }
 
