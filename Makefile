@@ -23,7 +23,7 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
-	./test/copies ./test/guards ./test/upgrade ./test/links
+	./test/copies ./test/guards ./test/upgrade ./test/streams/differential ./test/links
 # Tests of the default set in RACE_LONG that only type-check the source or run the simulator.
 ONE_GOROUTINE = ^Test(ReleasedJSONFieldsStay|Sim)$$
 # The simulator runs on one goroutine, except in the tests that have real clients.
