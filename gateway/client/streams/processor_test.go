@@ -77,6 +77,8 @@ func TestTimersSetAndCancelTimers(t *testing.T) {
 	d.send("in b=then,set:b:20@1")
 	d.send("in a=x@50", "a=timer@10", "e=timer@5", "b=timer@20", "b=timer@20", "f=timer@25", "d=timer@40")
 	d.send("in a=x@51", "g=timer@51")
+	d.send("in a=set:a:60,set:b:60,then,cancel:b:60@52")
+	d.send("in a=x@60", "a=timer@60")
 	d.wantEntries(0)
 }
 
