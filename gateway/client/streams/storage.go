@@ -6,7 +6,8 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Storage keeps the state of an instance. It is a cache of the changelogs, and may be lost. The default is in memory.
+// Storage keeps the state of an instance. It is a cache of the changelogs, and may be lost. The default is in memory, and package disk
+// has another.
 type Storage interface {
 	// Open returns the store with a name, which is empty at first. It is called again for the same name, and needs no closing.
 	Open(name string) (Store, error)
@@ -30,6 +31,9 @@ type Entry struct {
 	Key   string
 	Value []byte
 }
+
+// InMemory returns the Storage that an instance has by default.
+func InMemory() Storage { return memoryStorage{} }
 
 // memoryStorage is used by one goroutine at a time.
 type memoryStorage map[string]*memoryStore
@@ -61,7 +65,7 @@ func (s *memoryStore) Scan(from, to string, limit int) ([]Entry, error) {
 
 func scanTree(tree *btree.Map[string, []byte], from, to string, limit int) (entries []Entry) {
 	tree.Ascend(from, func(key string, value []byte) bool {
-		if key < to {
+		if key < to && limit > 0 {
 			entries = append(entries, Entry{key, value})
 		}
 		return key < to && len(entries) < limit

@@ -1,0 +1,251 @@
+// Package disk keeps the state of a stream processing application on disk, in Pebble. State may then be larger than memory, and an
+// instance that restarts reads only the rest of its changelogs.
+//
+//	storage, err := disk.Open("/var/lib/app/state")
+//	if err != nil {
+//		return err
+//	}
+//	defer storage.Close()
+//	return streams.New(c, t, streams.WithStorage(storage)).Run(ctx)
+//
+// All stores share one database, and so its cache and its log. Each has a prefix for its keys. Writes are not synced: the changelogs have
+// what a crash loses, and the log's order ensures that it is only the latest writes.
+package disk
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/troupe/troupe/gateway/client/streams"
+)
+
+var (
+	// ErrInUse is returned by Open if the directory is open already, in this process or another.
+	ErrInUse = errors.New("another instance uses it: give each instance a directory of its own")
+	// ErrCorrupt is returned by Open, or by the first read that meets the damage and by all calls after it.
+	ErrCorrupt = errors.New("it is corrupt: delete the directory, and the state is restored from the changelogs")
+)
+
+// Option changes how a Storage works.
+type Option func(*options)
+
+type options struct {
+	cacheBytes int64
+	files      vfs.FS
+}
+
+const defaultCacheBytes, leastCacheBytes = 64 << 20, 1 << 20
+
+// CacheBytes sets the memory for the cache and the write buffers of all stores together; 64 MiB by default, and at least 1 MiB.
+func CacheBytes(n int64) Option { return func(o *options) { o.cacheBytes = n } }
+
+// Storage is a streams.Storage in a directory, for one instance.
+type Storage struct {
+	dir  string
+	lock *pebble.Lock
+	// damage is the first corruption that was found. A compaction that meets one can't end, so later writes would stall.
+	damage atomic.Pointer[error]
+
+	mu sync.RWMutex // is held while db is used, which is nil after Close
+	db *pebble.DB
+}
+
+// Open opens the state in a directory, which it creates if needed. Nothing else may be kept there.
+func Open(dir string, opts ...Option) (*Storage, error) {
+	o := options{cacheBytes: defaultCacheBytes, files: vfs.Default}
+	for _, set := range opts {
+		set(&o)
+	}
+	switch {
+	case dir == "":
+		return nil, errors.New("the directory for state has no name")
+	case o.cacheBytes < leastCacheBytes:
+		return nil, fmt.Errorf("invalid CacheBytes: got %d, want at least %d", o.cacheBytes, leastCacheBytes)
+	}
+	s := &Storage{dir: dir}
+	if err := s.open(o); err != nil {
+		return nil, s.describe(err)
+	}
+	return s, nil
+}
+
+func (s *Storage) open(o options) error {
+	if err := o.files.MkdirAll(s.dir, 0o700); err != nil {
+		return err
+	}
+	dir, err := filepath.Abs(s.dir) // within a process, locks go by name
+	if err != nil {
+		return err
+	}
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = resolved
+	}
+	names, err := o.files.List(dir)
+	if err != nil {
+		return err
+	}
+	if s.lock, err = pebble.LockDirectory(dir, o.files); err != nil {
+		if errors.As(err, new(*fs.PathError)) || errors.Is(err, syscall.ENOLCK) {
+			return err
+		}
+		return ErrInUse
+	}
+	settings := s.settings(o)
+	// Without its manifest, a database would begin anew, and take checkpoints from its log.
+	settings.ErrorIfNotExists = slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".sst") })
+	if s.db, err = pebble.Open(dir, settings); err == nil {
+		return nil
+	}
+	if errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(syscall.Errno)) {
+		err = fmt.Errorf("%w (%w)", ErrCorrupt, err)
+	}
+	return errors.Join(err, s.lock.Close())
+}
+
+func (s *Storage) settings(o options) *pebble.Options {
+	settings := &pebble.Options{
+		FS: o.files, Lock: s.lock, Logger: quiet{s}, CacheSize: o.cacheBytes,
+		// Space is freed after Clear also if no more is written.
+		FlushDelayDeleteRange: 10 * time.Second,
+		// Write buffers are taken from the cache, and there are usually two.
+		MemTableSize: uint64(min(o.cacheBytes/4, 64<<20)), MemTableStopWritesThreshold: 3,
+		// From this version on, damage within the log is told from its torn end.
+		FormatMajorVersion: pebble.FormatWALSyncChunks,
+		EventListener:      &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) { s.noteDamage(info.Details) }},
+	}
+	settings.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
+	return settings
+}
+
+// quiet is Pebble's logger. Pebble calls Fatalf if it can't write its log or its manifest, and can't go on.
+type quiet struct{ storage *Storage }
+
+func (quiet) Infof(string, ...any)  {}
+func (quiet) Errorf(string, ...any) {}
+func (q quiet) Fatalf(format string, args ...any) {
+	panic(q.storage.describe(fmt.Errorf(format, args...)))
+}
+
+func (s *Storage) describe(err error) error { return fmt.Errorf("state in %s: %w", s.dir, err) }
+
+func (s *Storage) noteDamage(err error) {
+	s.damage.CompareAndSwap(nil, new(s.describe(fmt.Errorf("%w (%w)", ErrCorrupt, err))))
+}
+
+// Close syncs the state and releases the directory. Call it after Run has returned.
+func (s *Storage) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.db == nil {
+		return nil
+	}
+	err := errors.Join(s.db.Close(), s.lock.Close())
+	if s.db = nil; err != nil {
+		return s.describe(err)
+	}
+	return nil
+}
+
+// use calls f unless the storage is closed or corrupt.
+func (s *Storage) use(f func(*pebble.DB) error) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.db == nil {
+		return s.describe(fs.ErrClosed)
+	}
+	if s.damage.Load() == nil {
+		switch err := f(s.db); {
+		case err == nil:
+			return nil
+		case !pebble.IsCorruptionError(err):
+			return s.describe(err)
+		default:
+			s.noteDamage(err)
+		}
+	}
+	return *s.damage.Load()
+}
+
+// Open implements streams.Storage.
+func (s *Storage) Open(name string) (streams.Store, error) {
+	return &store{s, string(binary.AppendUvarint(nil, uint64(len(name)))) + name}, nil
+}
+
+// store has the keys that consist of its name, a zero and the application's key. As the name follows its length, no other begins with it.
+type store struct {
+	storage *Storage
+	name    string
+}
+
+func (s *store) appendKey(to []byte, key string) []byte {
+	return append(append(append(slices.Grow(to, len(s.name)+1+len(key)), s.name...), 0), key...)
+}
+
+func (s *store) Get(key string) (value []byte, _ error) {
+	err := s.storage.use(func(db *pebble.DB) error {
+		found, closer, err := db.Get(s.appendKey(nil, key))
+		if err == pebble.ErrNotFound {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		value = append([]byte{}, found...)
+		return closer.Close()
+	})
+	return value, err
+}
+
+func (s *store) Scan(from, to string, limit int) (entries []streams.Entry, _ error) {
+	err := s.storage.use(func(db *pebble.DB) error {
+		it, err := db.NewIter(&pebble.IterOptions{LowerBound: s.appendKey(nil, from), UpperBound: s.appendKey(nil, max(from, to))})
+		if err != nil {
+			return err
+		}
+		for more := limit > 0 && it.First(); more; more = len(entries) < limit && it.Next() {
+			entries = append(entries, streams.Entry{Key: string(it.Key()[len(s.name)+1:]), Value: append([]byte{}, it.Value()...)})
+		}
+		return it.Close() // also returns the error that has ended the loop
+	})
+	if err != nil {
+		return nil, err
+	}
+	return entries, nil
+}
+
+func (s *store) Write(entries []streams.Entry) error {
+	return s.storage.use(func(db *pebble.DB) (err error) {
+		batch := db.NewBatch()
+		defer batch.Close()
+		var key []byte
+		for _, e := range entries {
+			if key = s.appendKey(key[:0], e.Key); e.Value == nil {
+				err = batch.Delete(key, nil)
+			} else {
+				err = batch.Set(key, e.Value, nil)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return batch.Commit(pebble.NoSync)
+	})
+}
+
+func (s *store) Clear() error {
+	return s.storage.use(func(db *pebble.DB) error {
+		return db.DeleteRange([]byte(s.name+"\x00"), []byte(s.name+"\x01"), pebble.NoSync)
+	})
+}
