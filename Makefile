@@ -21,7 +21,10 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
 	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/overview ./gateway/broker/model \
 	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
-	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile
+	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
+	./cmd/demo/revenue
+# Nor is it worth compiling Pebble a second time for the few lines around it.
+NO_GOROUTINES += ./gateway/client/streams/disk
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
 	./test/copies ./test/guards ./test/upgrade ./test/streams/differential ./test/links
 # Tests of the default set in RACE_LONG that only type-check the source or run the simulator.
