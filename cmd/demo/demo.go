@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/demo/revenue"
 	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/avroserde"
@@ -41,9 +42,10 @@ func BrokerConfigs() map[string]string {
 type Options struct {
 	Bootstrap []string // Kafka listeners, HOST:PORT
 	Registry  string   // URL of the schema registry
-	// WithoutTransaction leaves out the open transaction, which would hold back a cluster link and its switchover.
-	WithoutTransaction bool
-	// Ready is called once, when the transaction is open and every group has committed an offset.
+	// WithoutTransactions leaves out the open transaction, which would hold back a cluster link and its switchover, and the stream
+	// processing application.
+	WithoutTransactions bool
+	// Ready is called once, when the transaction is open and shipping, analytics and billing have committed an offset.
 	Ready func()
 	// Warn gets the error of a step that is retried, unless the step's previous attempt failed, too. Calls may be concurrent.
 	Warn func(error)
@@ -76,13 +78,13 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("parsing the schema of orders: %w", err)
 	}
 	if w.retry(ctx, w.createTopics) && w.retry(ctx, s.produceBacklog) {
-		w.operate(ctx, s)
+		w.operate(ctx, s, registry)
 	}
 	return nil
 }
 
-// operate runs the producer, the groups and the transaction until ctx ends.
-func (w *workload) operate(ctx context.Context, s *shop) {
+// operate runs the producer, the groups, the transaction and the application until ctx ends.
+func (w *workload) operate(ctx context.Context, s *shop, registry *serde.Registry) {
 	var ready, running sync.WaitGroup
 	start := func(part func(ctx context.Context, ready func())) {
 		ready.Add(1)
@@ -92,8 +94,13 @@ func (w *workload) operate(ctx context.Context, s *shop) {
 			part(ctx, done)
 		})
 	}
-	if !w.WithoutTransaction {
+	if !w.WithoutTransactions {
 		start(w.holdTransaction)
+		running.Go(func() {
+			if w.retry(ctx, w.produceCustomers) {
+				w.retry(ctx, func(ctx context.Context) error { return w.sumRevenue(ctx, registry) })
+			}
+		})
 	}
 	for _, g := range groups {
 		start(func(ctx context.Context, ready func()) {
@@ -133,12 +140,19 @@ func produce(ctx context.Context, cl *kgo.Client, records ...*kgo.Record) error 
 }
 
 func (w *workload) createTopics(ctx context.Context) error {
-	configs := kafkaclient.Pointers(map[string]string{"retention.bytes": "4194304", "segment.bytes": "1048576"})
-	for _, t := range []struct {
+	type topic struct {
 		name       string
 		partitions int32
-	}{{Orders, 3}, {Payments, 1}} {
-		_, err := w.admin.CreateTopic(ctx, t.partitions, -1, configs, t.name)
+		configs    map[string]string
+	}
+	bySize := map[string]string{"retention.bytes": "4194304", "segment.bytes": "1048576"}
+	topics := []topic{{Orders, 3, bySize}, {Payments, 1, bySize}}
+	if !w.WithoutTransactions {
+		topics = append(topics, topic{revenue.Customers.Name, 3, map[string]string{"cleanup.policy": "compact"}},
+			topic{revenue.Results.Name, 1, bySize})
+	}
+	for _, t := range topics {
+		_, err := w.admin.CreateTopic(ctx, t.partitions, -1, kafkaclient.Pointers(t.configs), t.name)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return fmt.Errorf("creating topic %s: %w", t.name, err)
 		}

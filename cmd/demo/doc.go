@@ -1,7 +1,8 @@
-// Package demo is the workload of `troupe local --demo`: a small shop with one healthy consumer group and two that need attention.
+// Package demo is the workload of `troupe local --demo`: a small shop with two healthy consumer groups and two that need attention.
 //
 //	producer ── 10/s ──▶ orders (Avro) ──▶ shipping    keeps up
-//	                                   └─▶ analytics   reads 5 records/s, so its lag grows
+//	                                   ├─▶ analytics   reads 5 records/s, so its lag grows
+//	                                   └─▶ revenue     a stream processing application (package revenue)
 //	producer ──  2/s ──▶ payments      ──▶ billing     read_committed, and waits for the transaction
 //	refunds, a transaction that is never committed ──▲
 //

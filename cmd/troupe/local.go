@@ -51,13 +51,13 @@ func (s shell) local() *cobra.Command {
 			"serve clients, it prints a table of them and one line, `ready bootstrap=HOST:PORT,… data=DIR`. Each node logs to\n" +
 			"DIR/nodeN.log. To test how your clients handle a failure, kill a node by its process id. It is restarted after\n" +
 			"--restart-after.\n\n" +
-			"With --demo, the cluster runs a workload to look at: orders with a schema, a healthy consumer group, a slow one, and one\n" +
-			"that waits for an open transaction. It prints the console's URL and five commands to try. It picks free ports, and a\n" +
-			"temporary directory that it removes when it exits.\n\n" +
+			"With --demo, the cluster runs a workload to look at: orders with a schema, a healthy consumer group, a slow one, one that\n" +
+			"waits for an open transaction, and a stream processing application. It prints the console's URL and five commands to\n" +
+			"try. It picks free ports, and a temporary directory that it removes when it exits.\n\n" +
 			"With --linked, it starts two clusters of --nodes each, in DIR/east and DIR/west, and the link dr from east to west. The\n" +
 			"ports of west are 10 higher. It creates the topic orders, and prints the commands to rehearse a switchover, a failover\n" +
 			"and a failback. The ready line has the addresses of the link's source, and then `target=HOST:PORT,…`. With --demo, the\n" +
-			"workload runs in east, without the open transaction, for which a switchover would wait.",
+			"workload runs in east, without the application and the open transaction, for which a switchover would wait.",
 		Example: "  troupe local --demo\n  troupe local --linked --demo\n  troupe local --nodes 5 --port 19092 --data /tmp/cluster",
 		Args:    arguments(cobra.NoArgs),
 	}

@@ -60,7 +60,7 @@ func (p *linkedPair) runDemo(ctx context.Context) error {
 	defer stop(nil)
 	l := p.source
 	err := demo.Run(ctx, demo.Options{
-		Bootstrap: l.bootstrap(), Registry: l.consoleURL(), WithoutTransaction: true,
+		Bootstrap: l.bootstrap(), Registry: l.consoleURL(), WithoutTransactions: true,
 		Ready: func() {
 			if err := p.linkAndShow(ctx); err != nil {
 				stop(err)

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/demo"
+	"github.com/troupe/troupe/cmd/demo/revenue"
 )
 
 // runningDemo is `troupe local --demo`, and what it has printed.
@@ -83,6 +84,12 @@ func heldBack(ctx context.Context, admin *kadm.Client) (int64, error) {
 	return end[demo.Payments][0].Offset - stable[demo.Payments][0].Offset, errors.Join(err1, err2, end.Error(), stable.Error())
 }
 
+// results measures the number of offsets of the application's results that are committed.
+func results(ctx context.Context, admin *kadm.Client) (int64, error) {
+	stable, err := admin.ListCommittedOffsets(ctx, revenue.Results.Name)
+	return stable[revenue.Results.Name][0].Offset, errors.Join(err, stable.Error())
+}
+
 // interrupt presses Ctrl-C, and checks that the demo exits and removes its directory.
 func (d *runningDemo) interrupt() {
 	d.t.Helper()
@@ -110,6 +117,7 @@ func TestTheDemoShowsWhatItPromisesAndSurvivesAKill(t *testing.T) {
 		response.Body.Close()
 	}
 	d.await("payments behind the transaction", 1, heldBack)
+	d.await("results of "+revenue.Application, 0, results)
 	wants := []string{`^(\{.*"product":"\w+".*\}\n){5}$`, "verdict: group analytics", "verdict: group billing", "created orders-test", "^$"}
 	if len(d.toPaste) != len(wants) {
 		t.Fatalf("got the lines %q, want %d", d.toPaste, len(wants))
