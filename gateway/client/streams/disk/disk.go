@@ -116,12 +116,14 @@ func (s *Storage) open(o options) error {
 }
 
 func (s *Storage) settings(o options) *pebble.Options {
+	buffer := min(o.cacheBytes/4, 64<<20) // write buffers are taken from the cache, and there are usually two
 	settings := &pebble.Options{
 		FS: o.files, Lock: s.lock, Logger: quiet{s}, CacheSize: o.cacheBytes,
 		// Space is freed after Clear also if no more is written.
 		FlushDelayDeleteRange: 10 * time.Second,
-		// Write buffers are taken from the cache, and there are usually two.
-		MemTableSize: uint64(min(o.cacheBytes/4, 64<<20)), MemTableStopWritesThreshold: 3,
+		MemTableSize:          uint64(buffer), MemTableStopWritesThreshold: 3,
+		// With scattered keys, each compaction of the first level rewrites all of the next. So it waits for about as much as that has.
+		L0CompactionThreshold: 12, L0StopWritesThreshold: 24, LBaseMaxBytes: 5 * buffer,
 		// From this version on, damage within the log is told from its torn end.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
 		EventListener:      &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) { s.noteDamage(info.Details) }},
