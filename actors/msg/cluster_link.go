@@ -140,6 +140,8 @@ type AskLink struct {
 	Name string `json:"name"`
 	// Brief leaves out the partitions.
 	Brief bool `json:"brief,omitempty"`
+	// Trial has the node fail if the link lacks a permission for what it copies beside records.
+	Trial bool `json:"trial,omitempty"`
 	// Ends, if it is set, has the node copy the offsets of groups now. It holds the final ends of the partitions, by topic.
 	Ends map[string][]int64 `json:"ends,omitempty"`
 

@@ -16,12 +16,20 @@ import (
 type cluster struct {
 	name    string
 	isOwn   bool
+	ofLink  bool
 	timeout time.Duration
 
 	mu       sync.Mutex
 	throttle time.Duration // the last delay that a quota has demanded
 	resumes  time.Time     // when it ends
 	shrunk   int           // how often fetchBytes is halved
+}
+
+func (c *cluster) user() string {
+	if c.ofLink {
+		return "the link's user"
+	}
+	return "the import's user"
 }
 
 // denial is the error of a request that lacks a permission.
@@ -32,7 +40,7 @@ type denial struct {
 }
 
 func (d *denial) Error() string {
-	return fmt.Sprintf("%s denies the import's user %s (%s)", d.cluster.name, d.permission, d.code.Message)
+	return fmt.Sprintf("%s denies %s %s (%s)", d.cluster.name, d.cluster.user(), d.permission, d.code.Message)
 }
 
 // Unwrap hides the codes of the source, for which the command line would advise `troupe acl add`.
@@ -69,8 +77,7 @@ func (c *cluster) quotaProblem() string {
 	if c.isOwn {
 		quotas = "producer_byte_rate, " + quotas
 	}
-	return fmt.Sprintf("a quota of %s delays requests by %v: raise %s or request_percentage for the import's user", c.name, c.throttle,
-		quotas)
+	return fmt.Sprintf("a quota of %s delays requests by %v: raise %s or request_percentage for %s", c.name, c.throttle, quotas, c.user())
 }
 
 // request sends a request to a node. A client sends nothing while a quota's delay lasts, so the timeout begins after it.

@@ -107,7 +107,7 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	for _, admin := range []*kadm.Client{i.source, i.target} {
 		admin.SetTimeoutMillis(int32(o.Timeout.Milliseconds()))
 	}
-	if o.Link != nil {
+	if i.from.ofLink = o.Link != nil; o.Link != nil {
 		i.ledger.topic, i.sourceLedger = linkLedger, &ledger{topic: linkLedger, cluster: i.from, client: client}
 	}
 	if err = i.checkClusters(ctx); err == nil {

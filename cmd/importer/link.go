@@ -66,8 +66,8 @@ func (i *Importer) planLink(p *plan, from, to *clusterView) {
 		p.conflict = errors.New("the topic was deleted and created again in the source; fork the copy if you need its records, and " +
 			"delete it: the new topic is copied then")
 	case p.state == Unrelated || p.state == Finished:
-		p.conflict = fmt.Errorf("topic %s exists here, and is no read-only copy of that of the source; exclude it, delete it here, or "+
-			"give the link a prefix", i.here(p.name))
+		p.conflict = fmt.Errorf("topic %s exists here, and is no read-only copy of that of the source; exclude it, give the link a "+
+			"prefix, or fork it if you need its records and delete it here", i.here(p.name))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 )
 
 // snapshot holds committed offsets of the source, and where its partitions ended after these were read. A job commits its input offsets
@@ -101,12 +102,14 @@ func (i *Importer) commitSnapshot(ctx context.Context) (done bool, err error) {
 // CopyOffsets copies the offsets of groups now, and ACLs, quotas and users. The source must have no open transaction in these topics, and
 // the copies must have reached its ends, which must not change any more.
 func (i *Importer) CopyOffsets(ctx context.Context, ends map[string][]int64) error {
-	var rules sync.WaitGroup
-	rules.Go(func() { i.copyRules(ctx) }) // what fails here has been a problem of the link before
-	defer rules.Wait()
-	if !i.Offsets {
-		return nil
+	var both errgroup.Group
+	if both.Go(func() error { return i.copyRules(ctx) }); i.Offsets {
+		both.Go(func() error { return i.copyFinalOffsets(ctx, ends) })
 	}
+	return both.Wait()
+}
+
+func (i *Importer) copyFinalOffsets(ctx context.Context, ends map[string][]int64) error {
 	s, copied := &snapshot{taken: time.Now(), ends: map[place]int64{}, final: true}, byName(i.copied())
 	for topic, partitions := range ends {
 		if copied[topic] == nil { // as right after a start

@@ -40,41 +40,51 @@ type ruleKind[R comparable] struct {
 // rulePrefix begins the keys of the ledger for the rules of a kind that come from a cluster.
 func rulePrefix(kind, cluster string) string { return fmt.Sprintf("%s/1 %s ", kind, cluster) }
 
+// The values of the ledger's entries for rules.
+const (
+	copiedHere = "created"
+	// handedOver marks a rule that came from a cluster which now follows this one. That cluster's link owns it there, so it takes over what
+	// was revoked or changed here since a failover.
+	handedOver = "handed over"
+)
+
 // follow adds the rules of the source, and deletes those that an import has added and the source no longer has. The ledger has a rule
 // before the cluster does, so no interruption leaves one without an owner. A link also owns the rules that both clusters had before,
 // since after a switchover it must revoke them. It leaves alone those that the source has copied from here: a rule that is revoked here
 // would come back.
 func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	entries, ledgerErr := i.ledger.load(ctx) // first, so that the listing is newer than what another process has entered
-	r, returning, err := k.listWithOrigins(ctx, i)
+	r, theirs, err := k.listWithOrigins(ctx, i)
 	if err != nil || len(r.source)+len(r.here)+len(entries) == 0 {
 		return err
 	}
 	prefix := rulePrefix(k.name, i.sourceCluster)
 	follows := func(name string) bool {
 		have, exists := r.here[name]
-		return !returning(name) && (!k.keepsOwn || !exists || have == r.source[name] || entries[prefix+name] != "")
+		return theirs[name] != copiedHere &&
+			(!k.keepsOwn || !exists || have == r.source[name] || entries[prefix+name] != "" || theirs[name] == handedOver)
 	}
 	var missing, revoked []R
 	owned, released := map[string]string{}, map[string]string{}
 	for _, name := range r.missing() {
 		if follows(name) {
-			missing, owned[prefix+name] = append(missing, r.source[name]), "created"
+			missing, owned[prefix+name] = append(missing, r.source[name]), copiedHere
 		}
 	}
 	for name := range r.source {
-		if _, known := entries[prefix+name]; i.Link != nil && !known && follows(name) {
-			owned[prefix+name] = "created"
+		if i.Link != nil && entries[prefix+name] != copiedHere && follows(name) {
+			owned[prefix+name] = copiedHere
 		}
 	}
 	for key := range entries {
 		name, ours := strings.CutPrefix(key, prefix)
-		if _, stays := r.source[name]; !ours || stays {
-			continue
+		if _, stays := r.source[name]; ours && !stays {
+			released[key] = ""
 		}
-		released[key] = ""
-		if rule, exists := r.here[name]; exists {
-			revoked = append(revoked, rule)
+	}
+	for _, name := range r.extra() {
+		if entries[prefix+name] != "" || theirs[name] == handedOver {
+			revoked = append(revoked, r.here[name])
 		}
 	}
 	if ledgerErr == nil {
@@ -93,36 +103,41 @@ func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	return errors.Join(added, i.ledger.store(ctx, released))
 }
 
-// listWithOrigins also tells which rules a link of the source has copied from this cluster. That link may add or delete one during the
-// listing, so its ledger is read before and after it.
-func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[R], returning func(name string) bool, err error) {
-	theirs := func() (map[string]string, error) {
+// listWithOrigins also returns the entries that the source's ledger has for rules from this cluster, by their names. A link there may add
+// or delete one during the listing, so it is read before and after that.
+func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[R], theirs map[string]string, err error) {
+	theirs = map[string]string{}
+	read := func() error {
 		if i.Link == nil || !i.sourceHasLinks.Load() {
-			return nil, nil
+			return nil
 		}
-		return i.sourceLedger.load(ctx)
+		entries, err := i.sourceLedger.load(ctx)
+		for key, value := range entries {
+			if name, ours := strings.CutPrefix(key, rulePrefix(k.name, i.targetCluster)); ours && theirs[name] != copiedHere {
+				theirs[name] = value
+			}
+		}
+		return err
 	}
-	before, err := theirs()
-	if err != nil {
-		return r, nil, err
+	if err = read(); err == nil {
+		r, err = k.list(ctx)
 	}
-	if r, err = k.list(ctx); err != nil {
-		return r, nil, err
+	if err == nil {
+		err = read()
 	}
-	after, err := theirs()
-	prefix := rulePrefix(k.name, i.targetCluster)
-	return r, func(name string) bool { return before[prefix+name] != "" || after[prefix+name] != "" }, err
+	return r, theirs, err
 }
 
-// ReleaseRules has this cluster's links forget which ACLs, quotas and users come from a cluster. They stay, whatever that cluster revokes.
-func ReleaseRules(ctx context.Context, target *kgo.Client, timeout time.Duration, sourceCluster string) error {
+// ReleaseRules ends the ownership of this cluster's links for the ACLs, quotas and users that come from a cluster. They stay, whatever that
+// cluster revokes. reversed is set if it follows this one now.
+func ReleaseRules(ctx context.Context, target *kgo.Client, timeout time.Duration, sourceCluster string, reversed bool) error {
 	l := &ledger{topic: linkLedger, cluster: &cluster{name: "this cluster", isOwn: true, timeout: timeout}, client: target}
 	entries, err := l.load(ctx)
 	released := map[string]string{}
 	for key := range entries {
 		for _, kind := range []string{aclKind, quotaKind, userKind} {
 			if strings.HasPrefix(key, rulePrefix(kind, sourceCluster)) {
-				released[key] = ""
+				released[key] = map[bool]string{true: handedOver}[reversed]
 			}
 		}
 	}

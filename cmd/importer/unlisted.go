@@ -108,9 +108,9 @@ func (i *Importer) unlisted(ctx context.Context) (notes []string) {
 
 // hidesGroups reports whether the user has Describe neither on all groups nor on the cluster, which DescribeAcls needs too.
 func (i *Importer) hidesGroups(ctx context.Context) bool {
-	if _, err := describeACLs(ctx, i.sourceClient); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	if _, err := i.source.FetchOffsets(ctx, probeName); !errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return false
 	}
-	_, err := i.source.FetchOffsets(ctx, probeName)
-	return errors.Is(err, kerr.GroupAuthorizationFailed)
+	_, err := describeACLs(ctx, i.sourceClient)
+	return errors.Is(err, kerr.ClusterAuthorizationFailed)
 }

@@ -245,7 +245,7 @@ func (c *change) releaseRules(ctx context.Context, source string) error {
 	target, err := c.m.o.Connect()
 	if err == nil {
 		defer target.Close()
-		err = importer.ReleaseRules(ctx, target, requestTimeout, source)
+		err = importer.ReleaseRules(ctx, target, requestTimeout, source, c.Handover != nil)
 	}
 	if err != nil {
 		return fmt.Errorf("link %s is deleted, but its ACLs and quotas still count as those of cluster %s: %w", c.link.Name, source, err)

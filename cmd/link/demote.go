@@ -84,14 +84,17 @@ func (c *change) prepareReverse(ctx context.Context) error {
 func (c *change) checkReverse(ctx context.Context) error {
 	following := *c
 	following.link.Topics = nil // a link leaves out those that are closed or open
-	planned, _, err := following.plan(ctx)
+	planned, notes, err := following.plan(ctx)
+	for _, note := range notes {
+		c.say("have the reverse link leave out %s", note)
+	}
 	readable := map[string]bool{}
 	for _, p := range planned {
 		readable[p.Topic] = p.Unreadable == nil
 	}
 	for _, p := range c.Handover.Topics {
 		if err == nil && !readable[p.Topic] {
-			err = fmt.Errorf("it would not copy %s: the link must select it, and its user needs DescribeConfigs on it", p.Topic)
+			err = fmt.Errorf("it would not copy %s: the link must select it, and its user needs Read and DescribeConfigs on it", p.Topic)
 		}
 	}
 	return err
@@ -99,15 +102,15 @@ func (c *change) checkReverse(ctx context.Context) error {
 
 // checkSelection rejects a switchover that would leave behind a topic which the link has not copied yet.
 func (c *change) checkSelection() error {
-	if left := c.leftBehind(c.Settings); left != nil {
+	if left := c.leftBehind(c.Settings); left != nil && c.Handover.Planned {
 		return rejected("the link has not copied topic %s yet: try again when `troupe link status` shows it", left[0])
 	}
 	return nil
 }
 
-// leftBehind returns the topics that a link selects, and that are not part of its switchover.
+// leftBehind returns the topics that a link selects, and that are not part of its reversal.
 func (c *change) leftBehind(settings *msg.LinkSettings) (left []string) {
-	if !c.Handover.Planned || settings == nil {
+	if !c.Handover.Planned && !c.Handover.Whole || settings == nil {
 		return nil
 	}
 	listed, filter := map[string]bool{}, filterOf(settings)

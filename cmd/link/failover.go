@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -18,7 +19,7 @@ func (c *change) failover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.out.Topics, c.out.Changes = chosen, []string{}
+	c.out.Topics, c.out.Changes, c.out.Warnings = chosen, []string{}, warningsOf(status)
 	whole := c.Topics == nil && !c.link.FailedOver
 	if len(chosen) == 0 && !whole {
 		return nil
@@ -54,6 +55,20 @@ func (c *change) failover(ctx context.Context) error {
 		}
 	}
 	return c.store(ctx, configs)
+}
+
+// warningsOf says what a failover loses beyond the lag of its topics.
+func warningsOf(s *linkapi.Status) (warnings []string) {
+	if s.State == linkapi.Paused {
+		warnings = append(warnings, "the link is paused: the source may have more than the lag shows")
+	}
+	for _, t := range s.Topics {
+		if t.State == linkapi.Failed {
+			warnings = append(warnings, fmt.Sprintf("topic %s has failed, and the offsets of all groups may be as old as that: %s", t.Topic,
+				t.Failure))
+		}
+	}
+	return append(warnings, s.Problems...)
 }
 
 // chooseTopics returns the requested topics that are not open yet.

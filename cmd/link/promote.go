@@ -2,8 +2,11 @@ package link
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -37,6 +40,13 @@ func (c *change) promote(ctx context.Context) (err error) {
 	if len(points) == 0 {
 		return nil
 	}
+	if c.DryRun { // before the source is closed
+		_, err := c.m.o.Admin.AskLink(c.m.coordinator(), msg.AskLink{Name: c.link.Name, Trial: true})
+		if errors.Is(err, kerr.PolicyViolation) {
+			return err
+		}
+		return nil
+	}
 	// Once a topic is open, abort fails, so the source stays closed.
 	if len(points) == len(c.Handover.Topics) && c.link.Version != c.Handover.Version {
 		return rejected("link %s was changed during the switchover", c.link.Name)
@@ -51,11 +61,11 @@ func (c *change) promote(ctx context.Context) (err error) {
 		topics, ends[p.Topic] = append(topics, t), p.Ends
 	}
 	c.out.Pending, err = await(ctx, func() (string, error) { return c.lagging(topics, ends) })
-	if err != nil || c.out.Pending != "" || c.DryRun {
+	if err != nil || c.out.Pending != "" {
 		return err
 	}
 	if _, err := c.m.o.Admin.AskLink(c.m.coordinator(), msg.AskLink{Name: c.link.Name, Ends: ends}); err != nil {
-		c.out.Pending = fmt.Sprintf("the offsets of groups or the configs of topics are not copied yet: %v", err)
+		c.out.Pending = fmt.Sprintf("the last offsets of groups, configs, ACLs, quotas or users are not copied yet: %v", err)
 		return nil
 	}
 	if len(topics) > topicsPerChange {

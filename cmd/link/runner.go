@@ -51,7 +51,7 @@ func (r *runner) restart(ctx context.Context, link *msg.ClusterLink) {
 	r.mu.Unlock()
 	ctx, r.cancel = context.WithCancel(ctx)
 	r.work.Go(func() { r.rewindAll(ctx, link) })
-	if link.Paused {
+	if link.Paused && !link.FailedOver {
 		return
 	}
 	r.work.Go(func() { r.watchSource(ctx, link) })
@@ -208,6 +208,24 @@ func (r *runner) copyOffsets(ends map[string][]int64) error {
 	both.Go(func() error { return i.CopyConfigs(ctx, func(topic string) bool { return ends[topic] != nil }) })
 	both.Go(func() error { return i.CopyOffsets(ctx, ends) })
 	return both.Wait()
+}
+
+// checkPermissions leaves other obstacles to the switchover itself. The runner may be nil.
+func (r *runner) checkPermissions() error {
+	if r == nil {
+		return nil
+	}
+	i := r.importer.Load()
+	if i == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), finalOffsetsTimeout)
+	defer cancel()
+	if err := i.CheckPermissions(ctx); err != nil {
+		return rejected("the switchover would lose what the link can't copy; grant that, or leave it out with `troupe link create "+
+			"--replace --skip`:\n%v", err)
+	}
+	return nil
 }
 
 var errNotRunning = errors.New("the link is not connected to its source")

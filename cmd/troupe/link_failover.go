@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/gateway/http/linkapi"
@@ -44,6 +46,9 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 	if err := printLinkedTopics(shown, planned.Topics); err != nil {
 		return err
 	}
+	for _, warning := range planned.Warnings {
+		fmt.Fprintln(shown, "warning:", printable(warning, "\n"))
+	}
 	if l.dryRun || len(planned.Changes) == 0 {
 		return l.printOutcome(out, planned)
 	}
@@ -57,6 +62,6 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	outcome.Topics = planned.Topics
+	outcome.Topics, outcome.Warnings = planned.Topics, planned.Warnings
 	return l.printOutcome(out, outcome)
 }

@@ -44,6 +44,8 @@ type reversed struct {
 	PausedSeconds float64 `json:"paused_seconds,omitempty"`
 	// Forks are the topics of the former source with records that this cluster lacks.
 	Forks []msg.LinkFork `json:"forks,omitempty"`
+	// LeftBehind are topics of the former source that were never copied.
+	LeftBehind []string `json:"left_behind,omitempty"`
 }
 
 // linkRetry is the pause before a pending step is sent again.
@@ -64,7 +66,7 @@ func (s shell) reversalFlags(c *cobra.Command, r *reversal) {
 // run finds out the state of both clusters, and calls steps.
 func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context) error) error {
 	if r.sourceOperator == "" {
-		return misusef("--source-operator HOST:PORT is required: the HTTP listener of a node of the link's source")
+		return misusef("--source-operator HOST:PORT is required: the HTTP listener of a node of the link's source, which must be Troupe")
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -96,7 +98,11 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 	if err != nil {
 		return err
 	}
-	return r.print(c.OutOrStdout())
+	if err := r.print(c.OutOrStdout()); err != nil || r.result.LeftBehind == nil {
+		return err
+	}
+	return fmt.Errorf("the link is reversed, except for topics that were created in the source too late to be copied: %s; they still take "+
+		"producers there, and no other cluster has their records", printable(someOf(r.result.LeftBehind), ""))
 }
 
 func hasFailedOver(t linkapi.TopicStatus) bool { return t.State == linkapi.FailedOver }
@@ -203,10 +209,7 @@ func (r *reversal) complete(ctx context.Context, h *linkapi.Handover) error {
 	if err != nil {
 		return fmt.Errorf("%w\nthis cluster takes producers and the source does not, but it may not follow yet: run the command again", err)
 	}
-	if followed.LeftBehind != nil {
-		return fmt.Errorf("the switchover is done, except for topics that were created in the source meanwhile, and still take producers "+
-			"there: %s; move their records, as with `troupe import --topic`", printable(someOf(followed.LeftBehind), ""))
-	}
+	r.result.LeftBehind = followed.LeftBehind
 	return nil
 }
 
@@ -272,6 +275,7 @@ func (s shell) linkFailback() *cobra.Command {
 
 func (r *reversal) failBack(ctx context.Context) error {
 	h := r.handover(linkapi.FailedOver)
+	h.Whole = r.here.State == linkapi.FailedOver
 	if len(h.Topics) == 0 && r.there != nil {
 		return r.awaitRewind(ctx, nil)
 	}

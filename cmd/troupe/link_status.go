@@ -100,6 +100,9 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 	if err := printLinkedTopics(out, l.Topics); err != nil {
 		return err
 	}
+	if len(l.Topics) == 0 {
+		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection")
+	}
 	if len(l.Skipped) > 0 {
 		fmt.Fprintf(out, "skipped, as the source has copied them from this cluster: %s\n", printable(someOf(l.Skipped), ""))
 	}

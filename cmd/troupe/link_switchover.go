@@ -67,6 +67,9 @@ func (o *switchover) switchOver(ctx context.Context) error {
 	if _, err := o.send(ctx, &o.source, linkapi.Demote, trial); err != nil {
 		return err
 	}
+	if _, err := o.send(ctx, &o.operator, linkapi.Promote, linkapi.Change{DryRun: true, Handover: h}); err != nil {
+		return fmt.Errorf("%w\nnothing was changed", err)
+	}
 	if o.dryRun {
 		o.result.Changes = append(o.result.Changes, "open the copies to producers once they have all records, and reverse the link")
 		return nil
@@ -116,6 +119,9 @@ func (o *switchover) check() error {
 		case o.here.State != linkapi.Following:
 			return fmt.Errorf("link %s is %s: see `troupe link status %s`", o.name, o.here.State, o.name)
 		case !begun && (t.LagSeconds == nil || *t.LagSeconds > o.maxPause.Seconds()):
+			if t.OpenTransaction {
+				return fmt.Errorf("topic %s waits for an open transaction: `troupe txn list` in the source shows it", t.Topic)
+			}
 			records, behind := describeLag(&t)
 			return fmt.Errorf("topic %s has not caught up (lag %s, behind %s): wait until it is less than --max-pause behind",
 				t.Topic, records, behind)

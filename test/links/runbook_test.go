@@ -329,7 +329,7 @@ func testLateTopicIsReported(t *testing.T, east, west *site) {
 	killAfter(linkapi.Promote, name, east, west)
 	west.link("pause", name) // or it might copy the topic in time
 	east.create(name+"-too", 1)
-	contains(t, west.linkFails(reversing("switchover", name, east)...), "the switchover is done, except", name+"-too")
+	contains(t, west.linkFails(reversing("switchover", name, east)...), "the link is reversed, except", name+"-too")
 	west.produce(name, "b")
 	east.awaitValues(name, "a", "b")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/http/linkapi"
 	"github.com/troupe/troupe/test/cluster"
 )
 
@@ -195,4 +196,32 @@ func TestUsersFollowWithTheirPasswords(t *testing.T) {
 	east.awaitLogin("ann", "third", true)
 	west.awaitLogin("both", "own", true)
 	east.awaitLogin("both", "first", true)
+
+	// What is revoked after a failover stays so in both clusters.
+	west.grant(reader("cem"))
+	east.awaitReaders("cem")
+	east.link("pause", "dr")
+	contains(t, east.link("failover", "dr", "--yes"), "warning: the link is paused")
+	west.produce(orders, "stray")
+	east.awaitTopic("dr", orders, "a returned source", func(s linkapi.TopicStatus) bool { return s.Source != nil })
+	east.revoke(reader("cem"))
+	east.setPassword("ann", "fourth")
+	west.create("uncopied", 1)
+	contains(t, east.linkFails(reversing("failback", "dr", west.site, "--source-config", west.flags[1], "--reverse-config",
+		east.forLink())...), "too late to be copied: uncopied", "unreplicated")
+	west.awaitLogin("ann", "fourth", true)
+	west.awaitReaders()
+}
+
+func TestSwitchoverNeedsThePermissionsForAllThatTheLinkCopies(t *testing.T) {
+	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"))
+	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
+	east.create(orders, 1)
+	east.setPassword("weak", linkPassword)
+	east.grant(kadm.NewACLs().Allow("User:weak").Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
+	west.link("create", "dr", "--from", east.kafka, "--from-config", east.properties("SCRAM-SHA-256", "weak", linkPassword))
+	west.awaitFollowing("dr", orders)
+	contains(t, west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.flags[1], "--reverse-config",
+		west.forLink())...), "hides groups", "ACLs: ", "nothing was changed")
+	east.produce(orders, "a")
 }

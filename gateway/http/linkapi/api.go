@@ -69,6 +69,8 @@ type Handover struct {
 	Target string `json:"target"`
 	// Version is the one that the link must have, in the target for Promote and in the source for Reopen.
 	Version int64 `json:"version,omitempty"`
+	// Whole is set for the failback of a link that has failed over as a whole.
+	Whole bool `json:"whole,omitempty"`
 	// Planned is set for a switchover: the topics must be all that the link selects.
 	Planned bool    `json:"planned,omitempty"`
 	Topics  []Point `json:"topics"`
@@ -92,9 +94,11 @@ type Outcome struct {
 	Pending string `json:"pending,omitempty"`
 	// Topics are those that Create selects, or those of a Failover as they were before.
 	Topics []TopicStatus `json:"topics,omitempty"`
+	// Warnings are what went wrong with the link before a Failover.
+	Warnings []string `json:"warnings,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`
-	// LeftBehind is the result of Follow in a switchover: topics that were created in the source too late to be part of it.
+	// LeftBehind is the result of Follow: topics that were created in the source too late to be copied.
 	LeftBehind []string `json:"left_behind,omitempty"`
 }
 
