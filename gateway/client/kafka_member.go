@@ -25,12 +25,17 @@ type kafkaMember struct {
 // lastWithoutEpochBump is the last version of TxnOffsetCommit and EndTxn before KIP-890.
 const lastWithoutEpochBump = 4
 
+// lastWithTopicNames is the last version of OffsetCommit and OffsetFetch that needs no topic ids.
+const lastWithTopicNames = 9
+
 func (b *kafkaBackend) joinWithoutReading(_ context.Context, group string, topics []string, c groupConfig,
 	listener rebalanceListener) (memberSession, error) {
 	m := &kafkaMember{kafkaGroupSession: b.newGroupSession(group, listener)}
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), lastWithoutEpochBump)
 	versions.SetMaxKeyVersion(int16(kmsg.EndTxn), lastWithoutEpochBump)
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetCommit), lastWithTopicNames)
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), lastWithTopicNames)
 	paused := make(chan struct{})
 	defer close(paused)
 	var err error
