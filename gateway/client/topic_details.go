@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -61,16 +62,26 @@ func DeleteMessages(ctx context.Context, c Client, before map[TopicPartition]int
 	return wrapError("deleting messages", inner.backend.admin().(topicAdmin).deleteMessages(ctx, before))
 }
 
+// details does not use franz-go's cache of metadata, which may have an earlier topic with the name.
 func (a *kafkaAdmin) details(ctx context.Context, name string) (TopicDetails, error) {
-	topics, err := a.cl.ListTopicsWithInternal(ctx, name)
-	t, listed := topics[name]
-	if err == nil && !listed {
-		err = kerr.UnknownTopicOrPartition
-	}
-	if err = errors.Join(err, t.Err); err != nil {
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
+	r, err := q.RequestWith(ctx, a.franz)
+	if err != nil {
 		return TopicDetails{}, err
 	}
-	d := TopicDetails{TopicInfo: topicInfo(t), ID: TopicID(t.ID), Configs: map[string]string{}}
+	if len(r.Topics) != 1 {
+		return TopicDetails{}, kerr.UnknownTopicOrPartition
+	}
+	t := r.Topics[0]
+	if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+		return TopicDetails{}, err
+	}
+	d := TopicDetails{TopicInfo: TopicInfo{Name: name}, ID: t.TopicID, Configs: map[string]string{}}
+	for _, p := range t.Partitions {
+		d.Partitions = append(d.Partitions, PartitionInfo{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR})
+	}
+	slices.SortFunc(d.Partitions, func(p, q PartitionInfo) int { return int(p.Partition - q.Partition) })
 	described, err := a.cl.DescribeTopicConfigs(ctx, name)
 	for _, resource := range described {
 		err = errors.Join(err, resource.Err)
