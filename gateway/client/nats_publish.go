@@ -43,6 +43,9 @@ type natsSender struct {
 	budget  budget
 	// transaction is set if all messages belong to one transaction.
 	transaction *model.Transaction
+	// interrupted is closed by interrupt, when the transaction takes no more messages.
+	interrupted chan struct{}
+	interrupt   func()
 	// inbox is the prefix of the reply subjects, and responses the subscription to them.
 	inbox     string
 	responses *nats.Subscription
@@ -88,6 +91,8 @@ func (b *natsBackend) newNATSSender(c publisherConfig, transaction *model.Transa
 		topics: map[string]*natsTopic{}, awaitingResponse: map[uint64]sentBatch{}, transaction: transaction,
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.interrupted = make(chan struct{})
+	s.interrupt = sync.OnceFunc(func() { s.budget.refuse(errTransactionEnded); close(s.interrupted) })
 	var err error
 	if s.responses, err = b.nc.Subscribe(s.inbox+"*", s.handleResponse); err != nil {
 		return nil, wrapNATSError("subscribing to responses", err)

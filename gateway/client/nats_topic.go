@@ -61,6 +61,8 @@ func (s *natsSender) findTopic(ctx context.Context, name string) (*natsTopic, er
 	select {
 	case <-t.ready:
 		return t, t.err
+	case <-s.interrupted:
+		return nil, errTransactionEnded
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -92,7 +92,7 @@ func (s *natsTransactions) flush(ctx context.Context) error { return s.currentSe
 
 func (s *natsTransactions) interrupt() {
 	if sender := s.currentSender(); sender != nil {
-		sender.budget.refuse(errTransactionEnded)
+		sender.interrupt()
 	}
 }
 
