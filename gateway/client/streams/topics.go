@@ -29,7 +29,7 @@ var (
 func (a *App) prepareTopics(ctx context.Context, parts []*part) (*layout, error) {
 	l := &layout{topics: map[string]client.TopicDetails{}, partitions: map[*part]int32{}}
 	for _, name := range a.externalTopics() {
-		details, err := client.DescribeTopic(ctx, a.client, name)
+		details, err := a.awaitTopic(ctx, name)
 		if errors.Is(err, client.ErrUnknownTopic) {
 			return nil, fmt.Errorf("topic %s does not exist: create it first (%w)", name, client.ErrUnknownTopic)
 		} else if err != nil {
@@ -127,7 +127,7 @@ func (a *App) internalTopic(ctx context.Context, name string, want client.TopicC
 	return details, nil
 }
 
-// awaitTopic describes a new topic, of which nodes learn at different times.
+// awaitTopic describes a topic that may be new. Nodes learn of it at different times.
 func (a *App) awaitTopic(ctx context.Context, name string) (client.TopicDetails, error) {
 	for attempt := 1; ; attempt++ {
 		details, err := client.DescribeTopic(ctx, a.client, name)
