@@ -228,7 +228,8 @@ func Locate[K any](ctx context.Context, a *App, table Partitioned[K], key K) (ad
 		if !slices.Contains(m.Assigned, tp) {
 			continue
 		}
-		if _, address, _ = strings.Cut(m.ClientID, addressSeparator); address == "" {
+		address, found := strings.CutPrefix(m.ClientID, a.topology.name+addressSeparator)
+		if !found {
 			return "", fmt.Errorf("the instance that has %v has no address: run it with the option Address", tp)
 		}
 		return address, nil

@@ -98,8 +98,12 @@ func (s *session) join() (err error) {
 	for _, source := range s.topology.sources {
 		topics = append(topics, source.topic)
 	}
+	name := "" // that of the client
+	if s.address != "" {
+		name = s.topology.name + addressSeparator + s.address
+	}
 	s.member, err = client.Join(s.base, s.app.client, s.topology.name, topics, client.Copartitioned(),
-		client.SessionTimeout(s.sessionTimeout), client.MemberName(s.topology.name+addressSeparator+s.address),
+		client.SessionTimeout(s.sessionTimeout), client.MemberName(name),
 		client.OnAssigned(func(_ context.Context, assigned []client.TopicPartition) { notify(rebalance{assigned: assigned}) }),
 		client.OnRevoked(func(_ context.Context, revoked []client.TopicPartition) {
 			done := make(chan struct{})
