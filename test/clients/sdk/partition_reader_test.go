@@ -1,0 +1,203 @@
+package sdk
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// reading is a reader of the first partition of a topic.
+type reading struct {
+	*client.PartitionReader
+	w  *world
+	tp client.TopicPartition
+	id client.TopicID
+}
+
+func (w *world) readPartition(c client.Client, topic string, from int64) reading {
+	w.Helper()
+	details, err := client.DescribeTopic(w.ctx(), c, topic)
+	w.must(err)
+	r := reading{w: w, tp: client.TopicPartition{Topic: topic}, id: details.ID}
+	r.PartitionReader, err = client.NewPartitionReader(c)
+	w.must(err)
+	w.Cleanup(r.Close)
+	r.Assign(r.tp, r.id, from)
+	return r
+}
+
+// until takes what Ready announces, up to an offset at which the partition ends.
+func (r reading) until(end int64) (values []string, reset bool) {
+	r.w.Helper()
+	for timeout := time.After(patience); ; {
+		got, err := r.Take(r.tp)
+		r.w.must(err)
+		for _, m := range got.Messages {
+			values = append(values, string(m.Value))
+		}
+		if reset = reset || got.Reset; got.Next == end && got.End == end {
+			return values, reset
+		}
+		select {
+		case <-r.Ready():
+		case <-timeout:
+			r.w.Fatalf("got next offset %d and end %d, want both at %d", got.Next, got.End, end)
+		}
+	}
+}
+
+func (r reading) want(end int64, wantReset bool, want ...string) {
+	r.w.Helper()
+	values, reset := r.until(end)
+	same(r.w.T, "the messages", values, want)
+	same(r.w.T, "Reset", reset, wantReset)
+}
+
+func (w *world) end(c client.Client, topic string) int64 {
+	w.Helper()
+	ends, err := c.Admin().Offsets(w.ctx(), topic, client.Latest())
+	w.must(err)
+	return ends[0]
+}
+
+func aPartitionReaderWaitsForOpenTransactionsAndPassesAbortedOnes(t *testing.T, w *world) {
+	c := w.connect()
+	topic := w.topic(c, 1)
+	r := w.readPartition(c, topic, 0)
+	r.want(0, false)
+	w.publish(c, topic, "first")
+	p := client.NewTransactionalPublisher(c, "reader "+topic)
+	open := func() *client.Transaction {
+		tx := w.begin(p)
+		_, err := tx.Publish(w.ctx(), message(topic, "aborted"))
+		w.must(err)
+		return tx
+	}
+	tx := open()
+	w.publish(c, topic, "behind")
+	r.want(1, false, "first")
+	w.must(tx.Abort(w.ctx()))
+	w.must(open().Abort(w.ctx()))
+	end, values := w.end(c, topic), []string{}
+	w.eventually("the reader has passed the aborted messages", func() bool {
+		got, err := r.Take(r.tp)
+		w.must(err)
+		for _, m := range got.Messages {
+			values = append(values, string(m.Value))
+		}
+		return got.Next >= end && got.Next == got.End
+	})
+	same(t, "the messages after the open transaction", values, []string{"behind"})
+}
+
+func aPartitionThatIsNotTakenFromHoldsNoOtherUp(t *testing.T, w *world) {
+	const messages = 3000 // more than a fetch has of any protocol
+	c := w.connect()
+	full, other := w.topic(c, 1), w.readPartition(c, w.topic(c, 1), 0)
+	var want []string
+	for n := range messages {
+		want = append(want, fmt.Sprint(n, strings.Repeat(".", 1000)))
+	}
+	for n := 0; n < messages; n += 500 {
+		w.publish(c, full, want[n:n+500]...)
+	}
+	details, err := client.DescribeTopic(w.ctx(), c, full)
+	w.must(err)
+	paused := reading{other.PartitionReader, w, client.TopicPartition{Topic: full}, details.ID}
+	paused.Assign(paused.tp, paused.id, 0)
+	for n := range int64(5) {
+		w.publish(c, other.tp.Topic, "small")
+		other.want(n+1, false, "small")
+	}
+	got, err := paused.Take(paused.tp)
+	if w.must(err); len(got.Messages) == messages {
+		t.Errorf("got all %d messages at once, want the partition to be paused", messages)
+	}
+	paused.want(messages, false, want[len(got.Messages):]...)
+}
+
+func aPartitionReaderBeginsAtTheStartIfItsOffsetIsGone(t *testing.T, w *world) {
+	c := w.connect()
+	tp := client.TopicPartition{Topic: w.topic(c, 1)}
+	w.publish(c, tp.Topic, "a", "b", "c", "d")
+	w.must(client.DeleteMessages(w.ctx(), c, map[client.TopicPartition]int64{tp: 2}))
+	r := w.readPartition(c, tp.Topic, 1)
+	r.want(4, true, "c", "d")
+	r.Assign(tp, r.id, 3)
+	r.want(4, false, "d")
+	r.Assign(tp, r.id, 9)
+	r.want(4, true, "c", "d")
+	r.Unassign(tp)
+	if _, err := r.Take(tp); err == nil {
+		t.Error("got no error for a partition that is not assigned, want one")
+	}
+	r.Close()
+	if _, err := r.Take(tp); !errors.Is(err, client.ErrClosed) {
+		t.Errorf("got %v after Close, want ErrClosed", err)
+	}
+}
+
+func aPartitionReaderFailsIfItsTopicIsMadeAgain(t *testing.T, w *world) {
+	c := w.connect()
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "old")
+	clock := &leapingClock{}
+	r := w.readPartition(w.connect(client.WithClock(clock)), topic, 0)
+	r.want(1, false, "old")
+	w.must(c.Admin().DeleteTopic(w.ctx(), topic))
+	w.must(c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 1}))
+	w.publish(c, topic, "new", "newer")
+	w.eventually("the reader fails", func() bool {
+		clock.ahead.Add(int64(time.Minute))
+		got, err := r.Take(r.tp)
+		if len(got.Messages) > 0 || err != nil && !errors.Is(err, client.ErrUnknownTopic) {
+			t.Fatalf("got %v and %v, want no messages and ErrUnknownTopic", got.Messages, err)
+		}
+		return err != nil
+	})
+}
+
+// leapingClock is ahead of the machine's. Its timers take real time.
+type leapingClock struct{ ahead atomic.Int64 }
+
+func (c *leapingClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+
+func (*leapingClock) AfterFunc(d time.Duration, f func()) (stop func() bool) {
+	return time.AfterFunc(d, f).Stop
+}
+
+func aTopicIsDescribedWithItsIDAndConfigs(t *testing.T, w *world) {
+	c := w.connect()
+	topic := w.topic(c, 1)
+	before, err := client.DescribeTopic(w.ctx(), c, topic)
+	w.must(errors.Join(err, c.Admin().DeleteTopic(w.ctx(), topic)))
+	if _, err := client.DescribeTopic(w.ctx(), c, topic); !errors.Is(err, client.ErrUnknownTopic) {
+		t.Errorf("got %v for a deleted topic, want ErrUnknownTopic", err)
+	}
+	w.must(c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 2, Configs: map[string]string{"cleanup.policy": "compact"}}))
+	got, err := client.DescribeTopic(w.ctx(), c, topic)
+	if w.must(err); got.ID == before.ID || len(got.Partitions) != 2 || got.Configs["cleanup.policy"] != "compact" {
+		t.Errorf("got %+v, want two compacted partitions, and another id than %v", got, before.ID)
+	}
+}
+
+func messagesAreDeletedUpToAnOffset(t *testing.T, w *world) {
+	c := w.connect()
+	tp := client.TopicPartition{Topic: w.topic(c, 1)}
+	w.publish(c, tp.Topic, "a", "b", "c")
+	for offset, wantErr := range map[int64]bool{-1: true, 1: false, 2: false, 4: true} {
+		if err := client.DeleteMessages(w.ctx(), c, map[client.TopicPartition]int64{tp: offset}); (err != nil) != wantErr {
+			t.Errorf("deleting before %d: got %v, want an error: %v", offset, err, wantErr)
+		}
+	}
+	same(t, "the messages", w.committedValues(c, tp.Topic), []string{"c"})
+	err := client.DeleteMessages(w.ctx(), c, map[client.TopicPartition]int64{{Topic: "missing"}: 0})
+	if !errors.Is(err, client.ErrUnknownTopic) {
+		t.Errorf("got %v for a missing topic, want ErrUnknownTopic", err)
+	}
+}
