@@ -150,9 +150,13 @@ func (m *kafkaMember) commitIn(ctx context.Context, s *kafkaTransactions, id str
 	}
 	err = m.requestInTransaction(ctx, &kmsg.AddOffsetsToTxnRequest{TransactionalID: s.id, ProducerID: producer, ProducerEpoch: epoch,
 		Group: m.group})
-	if err == nil {
-		err = m.requestInTransaction(ctx, q)
+	if err != nil {
+		return err
 	}
+	sent := m.requestsWritten.transactionOffsets.Load()
+	err = m.requestInTransaction(ctx, q)
+	_, isResponse := errors.AsType[*kerr.Error](err)
+	s.strayOffsets = s.strayOffsets || m.requestsWritten.transactionOffsets.Load()-sent > 1 || err != nil && !isResponse
 	return err
 }
 

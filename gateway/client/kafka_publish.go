@@ -122,13 +122,15 @@ func (s *kafkaSender) offset(r *kgo.Record) int64 {
 
 // requestCounter counts the requests that were written, even if only in part. franz-go reports neither whether a record
 // was in one of them, nor how often it has sent the end of a transaction.
-type requestCounter struct{ produce, endTransaction atomic.Int64 }
+type requestCounter struct{ produce, transactionOffsets, endTransaction atomic.Int64 }
 
 func (n *requestCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, written int, _, _ time.Duration, _ error) {
 	switch {
 	case written == 0:
 	case key == int16(kmsg.Produce):
 		n.produce.Add(1)
+	case key == int16(kmsg.TxnOffsetCommit):
+		n.transactionOffsets.Add(1)
 	case key == int16(kmsg.EndTxn):
 		n.endTransaction.Add(1)
 	}

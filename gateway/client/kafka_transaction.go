@@ -24,7 +24,10 @@ type kafkaTransactions struct {
 	// offsets. It returns how many requests it has written.
 	published      atomic.Bool
 	endUnpublished func(ctx context.Context, commit bool) (int64, error)
-	// unusable is set if such a request may still arrive, and end the next transaction.
+	// strayOffsets reports that a request with the current transaction's offsets may still be on its way.
+	strayOffsets bool
+	// unusable is set if a request of such a transaction may still arrive. The next one has the same epoch, so it would be ended, or get
+	// earlier offsets.
 	unusable error
 }
 
@@ -46,7 +49,7 @@ func (s *kafkaTransactions) begin(ctx context.Context) error {
 		return s.unusable
 	}
 	s.published.Store(false)
-	s.endUnpublished = nil
+	s.endUnpublished, s.strayOffsets = nil, false
 	err := s.beginWith(ctx)
 	if err != nil && loseProducer(err) {
 		// The cluster has forgotten the producer, or has aborted its last transaction. Nobody else has taken over its id, so it
@@ -99,7 +102,7 @@ func (s *kafkaTransactions) endOffsets(ctx context.Context, commit bool) error {
 		return nil
 	}
 	sent, err := end(ctx, commit)
-	if err != nil || sent > 1 {
+	if err != nil || sent > 1 || s.strayOffsets {
 		s.unusable = fmt.Errorf("%w: its last transaction has not ended in order", ErrFenced)
 	}
 	if err != nil {
