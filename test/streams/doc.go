@@ -1,0 +1,3 @@
+// Package streams tests that applications of gateway/client/streams have each result exactly once while instances and nodes fail: in the
+// simulator, with real processes, and with Apache Kafka. In the simulator, Kafka's protocol needs go test -tags synctests.
+package streams

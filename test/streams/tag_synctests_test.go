@@ -1,0 +1,5 @@
+//go:build synctests
+
+package streams
+
+var simulated = []string{"nats", "kafka"}

@@ -1,0 +1,6 @@
+//go:build !synctests
+
+package streams
+
+// simulated are the protocols that the simulator can run in this build.
+var simulated = []string{"nats"}
