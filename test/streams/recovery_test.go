@@ -167,3 +167,13 @@ func TestTasksThatStayKeepTheirState(t *testing.T) {
 		}
 	})
 }
+
+func TestInstanceWithoutTransactionsContinuesWhereAnotherStopped(t *testing.T) {
+	withCounter(t, 1, func(t *testing.T, c *counting) {
+		a := c.start("a", streams.AtLeastOnce())
+		c.process("x", "y")
+		must(t, a.Stop())
+		c.start("b", streams.AtLeastOnce())
+		c.process("x")
+	})
+}
