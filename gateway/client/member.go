@@ -103,12 +103,12 @@ func (m *Member) Committed(ctx context.Context, partitions ...TopicPartition) (m
 	ctx, cancel := m.group.client.cfg.withTimeout(ctx)
 	defer cancel()
 	offsets, err := m.session.stableOffsets(ctx, partitions)
-	return offsets, wrapError("looking up the offsets of group "+m.group.name, err)
+	return offsets, m.orEnd(wrapError("looking up the offsets of group "+m.group.name, err))
 }
 
 // Commit commits offsets of the member's partitions.
 func (m *Member) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
-	return m.commit(ctx, nil, offsets)
+	return m.orEnd(m.commit(ctx, nil, offsets))
 }
 
 // CommitWith commits a transaction of a TransactionalPublisher together with offsets of the member's partitions. It needs no messages.
@@ -117,7 +117,7 @@ func (m *Member) CommitWith(ctx context.Context, tx *Transaction, offsets map[To
 	if tx.managed {
 		return errTransactionManaged
 	}
-	return tx.commitAfter(ctx, func() error {
+	return m.orEnd(tx.commitAfter(ctx, func() error {
 		switch {
 		case tx.client != m.group.client:
 			return fmt.Errorf("%w: the transaction and the member belong to different clients", ErrOption)
@@ -125,16 +125,34 @@ func (m *Member) CommitWith(ctx context.Context, tx *Transaction, offsets map[To
 			return nil
 		}
 		return m.commit(ctx, tx.sender, offsets)
-	})
+	}))
 }
 
-// commit retries while the member has not heard yet of the group's latest rebalance.
+// orEnd returns why the member has ended, if that has cut a request short. ErrClosed would say that the client can't be used any more.
+func (m *Member) orEnd(err error) error {
+	cause := m.Err()
+	if cause == nil || errors.Is(cause, ErrClosed) || !errors.Is(err, ErrClosed) && !errors.Is(err, context.Canceled) {
+		return err
+	}
+	for _, outcome := range []error{ErrOutcomeUnknown, ErrFenced, ErrAborted} {
+		if errors.Is(err, outcome) {
+			return fmt.Errorf("%w: %w", outcome, cause)
+		}
+	}
+	return cause
+}
+
+// commit retries while the member has not heard yet of the group's latest rebalance. A rejection may be the only notice of a loss.
 func (m *Member) commit(ctx context.Context, in transactionalSender, offsets map[TopicPartition]Offset) error {
 	cfg := &m.group.client.cfg
 	ctx, cancel := cfg.withTimeout(ctx)
 	defer cancel()
 	for {
-		err := m.session.commitOffsets(ctx, in, offsets, func() error { return m.checkOwner(offsets) })
+		var notOwner error
+		err := m.session.commitOffsets(ctx, in, offsets, func() error { notOwner = m.checkOwner(offsets); return notOwner })
+		if notOwner == nil && errors.Is(err, kerr.UnknownMemberID) {
+			m.end(errPartitionsLost(m.group.name))
+		}
 		stale := errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.RebalanceInProgress)
 		if !stale || cfg.sleep(ctx, minRejoinBackoff) != nil {
 			return wrapError("committing for group "+m.group.name, err)
