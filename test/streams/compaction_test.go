@@ -19,8 +19,8 @@ func TestStateIsRestoredFromACompactedChangelog(t *testing.T) {
 	for name, urlOf := range protocols {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			node := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.LogLevel("warn"), cluster.Set("log.cleaner.backoff.ms", "50"),
-				cluster.Set("group.initial.rebalance.delay.ms", "0"))
+			node := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.LogLevel("warn"),
+				cluster.Set("log.cleaner.backoff.ms", "50"), cluster.Set("group.initial.rebalance.delay.ms", "0"))
 			c, err := client.Connect(t.Context(), urlOf(node), client.WithTimeout(2*time.Minute))
 			must(t, err)
 			defer c.Close()

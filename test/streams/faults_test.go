@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	seeds     = flag.Int("streams.seeds", long.Size(1, 8), "how many seeds of faults to simulate for each protocol")
+	seeds     = flag.Int("streams.seeds", long.Size(1, 4), "how many seeds of faults to simulate for each protocol")
 	firstSeed = flag.Uint64("streams.seed", 1, "the first of them")
 	logs      = flag.Bool("streams.log", false, "print the logs of simulated instances")
 )

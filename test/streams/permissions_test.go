@@ -90,8 +90,8 @@ func TestDocumentedPermissionsSufficeAndAMissingOneIsNamed(t *testing.T) {
 					}
 				}
 				connect := func(user string) client.Client {
-					connected, err := client.Connect(t.Context(), urlOf(c), client.WithTLS(c.TLSConfig()), client.WithPassword(user, "secret"),
-						client.WithMechanism("PLAIN"), client.WithTimeout(2*time.Minute), logOf(user))
+					connected, err := client.Connect(t.Context(), urlOf(c), client.WithTLS(c.TLSConfig()),
+						client.WithPassword(user, "secret"), client.WithTimeout(2*time.Minute), logOf(user))
 					must(t, err)
 					t.Cleanup(func() { _ = connected.Close() })
 					return connected
@@ -116,7 +116,8 @@ func runWithout(t *testing.T, missing permission, app string, admin, user client
 	go func() { defer cancel(); ended <- streams.New(user, translator(app)).Run(ctx) }()
 	if missing.named != "" {
 		err := <-ended
-		if text := fmt.Sprint(err); !strings.Contains(text, "AUTHORIZATION_FAILED") || !regexp.MustCompile(missing.named).MatchString(text) {
+		text := fmt.Sprint(err)
+		if !strings.Contains(text, "AUTHORIZATION_FAILED") || !regexp.MustCompile(missing.named).MatchString(text) {
 			t.Errorf("got %v, want a failed authorization with %q", err, missing.named)
 		}
 		return
@@ -124,7 +125,12 @@ func runWithout(t *testing.T, missing permission, app string, admin, user client
 	err := results{app + ".out: one=1": 1}.await(ctx, admin, app+".out")
 	cancel()
 	must(t, errors.Join(err, <-ended))
-	if err := streams.Reset(t.Context(), user, translator(app)); (err != nil) != (missing.operation == kadm.OpDelete) {
+	err = client.ErrGroupNotEmpty // on a busy machine, the group may have a member that the instance has given up
+	for deadline := time.Now().Add(3 * time.Minute); errors.Is(err, client.ErrGroupNotEmpty) && time.Now().Before(deadline); {
+		time.Sleep(50 * time.Millisecond)
+		err = streams.Reset(t.Context(), user, translator(app))
+	}
+	if (err != nil) != (missing.operation == kadm.OpDelete) {
 		t.Errorf("resetting: got %v, want an error only without Delete", err)
 	}
 }

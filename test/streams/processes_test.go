@@ -195,8 +195,8 @@ func TestEachResultComesOnceWhileProcessesAreKilledAndStopped(t *testing.T) {
 	for name, urlOf := range protocols {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"), cluster.Set("default.replication.factor", "3"),
-				cluster.Set("group.initial.rebalance.delay.ms", "0"))
+			c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"),
+				cluster.Set("default.replication.factor", "3"), cluster.Set("group.initial.rebalance.delay.ms", "0"))
 			b := openBusiness(t, urlOf(c), 3)
 			all := []*process{startProcess(t, urlOf(c), "a"), startProcess(t, urlOf(c), "b"), startProcess(t, urlOf(c), "c")}
 			b.check(all, func() {

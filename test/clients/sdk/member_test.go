@@ -8,15 +8,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
 
 type offsets = map[client.TopicPartition]client.Offset
-
-// shortSession is the least that brokers accept, and makes heartbeats frequent.
-const shortSession = 6 * time.Second
 
 // joined is a Member with the partitions that it was told of.
 type joined struct {
@@ -47,8 +43,8 @@ func (w *world) join(c client.Client, group string, topics []string, opts ...cli
 		}
 	}
 	var err error
-	j.Member, err = client.Join(w.ctx(), c, group, topics,
-		append(opts, client.OnAssigned(note(true)), client.OnRevoked(note(false)), client.OnLost(note(false)))...)
+	j.Member, err = client.Join(w.ctx(), c, group, topics, append(opts, client.SessionTimeout(patience),
+		client.OnAssigned(note(true)), client.OnRevoked(note(false)), client.OnLost(note(false)))...)
 	w.must(err)
 	w.Cleanup(func() { _ = j.Leave() })
 	return j
@@ -81,8 +77,8 @@ func copartitionedMembersGetEqualNumbersAndShowTheirNames(t *testing.T, w *world
 	c := w.connect()
 	topics := []string{w.topic(c, 4), w.topic(c, 4)}
 	group := "join " + topics[0]
-	a := w.join(c, group, topics, client.Copartitioned(), client.MemberName("a"), client.SessionTimeout(shortSession))
-	b := w.join(c, group, topics, client.Copartitioned(), client.MemberName("b"), client.SessionTimeout(shortSession))
+	a := w.join(c, group, topics, client.Copartitioned(), client.MemberName("a"))
+	b := w.join(c, group, topics, client.Copartitioned(), client.MemberName("b"))
 	w.eventually("each member has the same two numbers of both topics", func() bool {
 		w.must(errors.Join(a.Err(), b.Err()))
 		ofA, ofB := a.partitions(), b.partitions()

@@ -65,7 +65,7 @@ func (w *world) end(c client.Client, topic string) int64 {
 	return ends[0]
 }
 
-func aPartitionReaderWaitsForOpenTransactionsAndPassesAbortedOnes(t *testing.T, w *world) {
+func aPartitionReaderWaitsForTransactionsAndPassesAbortedOnes(t *testing.T, w *world) {
 	c := w.connect()
 	topic := w.topic(c, 1)
 	r := w.readPartition(c, topic, 0)
@@ -179,7 +179,8 @@ func aTopicIsDescribedWithItsIDAndConfigs(t *testing.T, w *world) {
 	if _, err := client.DescribeTopic(w.ctx(), c, topic); !errors.Is(err, client.ErrUnknownTopic) {
 		t.Errorf("got %v for a deleted topic, want ErrUnknownTopic", err)
 	}
-	w.must(c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 2, Configs: map[string]string{"cleanup.policy": "compact"}}))
+	compacted := map[string]string{"cleanup.policy": "compact"}
+	w.must(c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 2, Configs: compacted}))
 	got, err := client.DescribeTopic(w.ctx(), c, topic)
 	if w.must(err); got.ID == before.ID || len(got.Partitions) != 2 || got.Configs["cleanup.policy"] != "compact" {
 		t.Errorf("got %+v, want two compacted partitions, and another id than %v", got, before.ID)

@@ -55,7 +55,7 @@ var behaviour = []struct {
 	{"a member commits offsets with and without messages", aMemberCommitsOffsetsWithAndWithoutMessages},
 	{"a member commits nothing for partitions that it has not", aMemberCommitsNothingForPartitionsThatItHasNot},
 	{"a fenced publisher commits no offsets", aFencedPublisherCommitsNoOffsets},
-	{"a partition reader waits for open transactions and passes aborted ones", aPartitionReaderWaitsForOpenTransactionsAndPassesAbortedOnes},
+	{"a partition reader waits for transactions and passes aborted ones", aPartitionReaderWaitsForTransactionsAndPassesAbortedOnes},
 	{"a partition that is not taken from holds no other up", aPartitionThatIsNotTakenFromHoldsNoOtherUp},
 	{"a partition reader begins at the start if its offset is gone", aPartitionReaderBeginsAtTheStartIfItsOffsetIsGone},
 	{"a partition reader fails if its topic is made again", aPartitionReaderFailsIfItsTopicIsMadeAgain},
