@@ -8,6 +8,8 @@ LONG_FLAGS = -p 3 -timeout 15m -vet=off
 # By default the race detector maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
 RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 $(GORACE)" $(GO_TEST) $(LONG_FLAGS) -race
 SIM_TAGS = -tags invariants,synctests
+# Packages whose long tests need those tags.
+SIMULATED = ./test/sim ./test/streams
 
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
@@ -48,8 +50,8 @@ test: ## the default set of tests
 	$(GO_TEST) ./...
 
 test-long: ## the long tests, then `make race`; those that lack Java, Python, Node, Chromium, kcat or root are skipped
-	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(filter-out $(RACE_LONG) ./test/sim,$(LONG))
-	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(SIM_TAGS) ./test/sim
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(filter-out $(RACE_LONG) $(SIMULATED),$(LONG))
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(SIM_TAGS) $(SIMULATED)
 	@$(MAKE) --no-print-directory race
 
 race: ## the race detector, on all code that has goroutines; needs a C compiler
