@@ -12,10 +12,14 @@ import (
 )
 
 // natsPartitionFetcher fetches each partition with a goroutine of its own.
-type natsPartitionFetcher struct{ backend *natsBackend }
+type natsPartitionFetcher struct {
+	backend *natsBackend
+	// slots limit the fetches of backlogs in flight, as a node disconnects a client that is slow to read many megabytes.
+	slots chan struct{}
+}
 
 func (b *natsBackend) newFetcher(*PartitionReader) (fetcher, error) {
-	return natsPartitionFetcher{b}, nil
+	return natsPartitionFetcher{b, make(chan struct{}, 16)}, nil
 }
 
 func (natsPartitionFetcher) close() {}
@@ -29,6 +33,14 @@ func (f natsPartitionFetcher) start(p *readPartition) {
 		p.fetchAlone(func(offset int64, wait time.Duration) (Fetched, error) {
 			if err != nil {
 				return Fetched{}, err
+			}
+			if wait == 0 {
+				select {
+				case f.slots <- struct{}{}:
+					defer func() { <-f.slots }()
+				case <-p.ctx.Done():
+					return Fetched{}, p.ctx.Err()
+				}
 			}
 			got, err := fetchCommitted(p, requester, offset, wait)
 			return got, wrapNATSError(fmt.Sprint("reading ", p.TopicPartition), err)

@@ -160,7 +160,7 @@ func signal(c chan struct{}) {
 func (p *readPartition) position() (offset int64, wait time.Duration, hasRoom bool) {
 	p.reader.mu.Lock()
 	defer p.reader.mu.Unlock()
-	if p.End >= 0 {
+	if p.End >= 0 && p.Next >= p.End {
 		wait = fetchWait
 	}
 	return p.Next, wait, p.bytes < readAheadBytes && p.ctx.Err() == nil

@@ -375,3 +375,53 @@ func TestGlobalTableIsCompleteBeforeTheFirstLookup(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklogInOrderIsNotLateAfterRepartitioning(t *testing.T) {
+	inWorld(t, []string{"clicks"}, func(w world) {
+		const records = 12_000
+		p := w.Publisher()
+		for n := range records {
+			p.PublishAsync(w.Context(), client.Message{Topic: "clicks", Key: fmt.Append(nil, n), Value: fmt.Append(nil, n%7),
+				Time: time.Unix(int64(n), 0)})
+		}
+		topology := streams.NewTopology("app")
+		clicks := streams.From(topology, textTopic("clicks"))
+		byPage := streams.Rekey(clicks, "by-page", serde.String(), func(_, v string) string { return v })
+		streams.CountWindows(byPage, "n", streams.Tumbling(time.Minute))
+		app, stop := w.start(topology)
+		w.must(stop())
+		counts := app.Status().Counts
+		late, all := counts[streams.Event{Name: streams.EventLate, Step: "n"}],
+			counts[streams.Event{Name: streams.EventProcessed, Step: "app-by-page-repartition"}]
+		if late != 0 || all != records {
+			w.Errorf("got %d late records of %d, want 0 of %d", late, all, records)
+		}
+	})
+}
+
+func TestRenamedTableDoesNotBeginEmpty(t *testing.T) {
+	inWorld(t, []string{"users"}, func(w world) {
+		before, after := streams.NewTopology("app"), streams.NewTopology("app")
+		streams.TableFrom(before, "one", textTopic("users"))
+		streams.TableFrom(after, "other", textTopic("users"))
+		_, stop := w.start(before)
+		w.publish("users", "ann=Ann")
+		w.must(stop())
+		w.wantFailure(after, "would miss the first 1 offsets")
+	})
+}
+
+func TestFilteredRecordDoesNotAdvanceStreamTime(t *testing.T) {
+	topology, in := streams.NewTopology("app"), textTopic("clicks")
+	plausible := streams.From(topology, in).Filter(func(_, v string) bool { return v != "future" })
+	streams.CountWindows(plausible, "n", streams.Tumbling(time.Minute))
+	d, err := streams.NewDriver(topology, streams.CloseAfterSilence(time.Second))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(streams.Send(d, in, "k", "", time.Unix(1, 0)), streams.Send(d, in, "k", "future", time.Unix(3000, 0)),
+		d.Advance(2*time.Second), streams.Send(d, in, "k", "", time.Unix(4, 0)))
+	if got := d.Counts()[streams.Event{Name: streams.EventLate, Step: "n"}]; got != 0 || err != nil {
+		t.Errorf("got %d late records and %v, want none", got, err)
+	}
+}

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,6 +14,8 @@ type ownedTask struct {
 	*task
 	phase  phase
 	inputs []*input
+	// next has the record that is next in the current turn.
+	next *input
 	// copies are those of the part's stores, in their order.
 	copies []*logCopy
 	// before is what the previous owner has committed.
@@ -238,7 +241,7 @@ func (s *session) start(t *ownedTask) error {
 		s.reader.Unassign(client.TopicPartition{Topic: c.topic.Name, Partition: t.partition})
 		state, err := openState(t.task, c.spec, c.store)
 		if err == nil {
-			err = t.before.check(state)
+			err = cmp.Or(t.checkNewTable(state), t.before.check(state))
 		}
 		if err != nil {
 			return err
@@ -248,8 +251,20 @@ func (s *session) start(t *ownedTask) error {
 	}
 	for _, in := range t.inputs {
 		s.reader.Assign(in.TopicPartition, s.topics[in.Topic].ID, in.next)
+		in.drained = s.now
 	}
 	t.phase, t.heard, t.committed = running, s.now, s.now
 	s.log.Debug("a task runs", "topics", t.part.topics(), "partition", t.partition)
+	return nil
+}
+
+// checkNewTable rejects a table that would lack the records of its topic before the group's offset.
+func (t *ownedTask) checkNewTable(s *state) error {
+	for _, in := range t.inputs {
+		if in.source.table == s.spec && s.isNew && in.next > 0 {
+			return fmt.Errorf("table %s has no state, and would miss the first %d offsets of %v: set the offsets of group %s for "+
+				"that topic to 0, or reset the application", s.spec.name, in.next, in.TopicPartition, t.topology.name)
+		}
+	}
 	return nil
 }

@@ -108,6 +108,8 @@ func (d *topicDecoder[K, V]) load(t *task, m *client.Message) int64 {
 		}
 		if d.eventTime != nil {
 			r.time = d.eventTime(r.key, r.value).UnixMilli()
+		} else if r.time == -1 {
+			return errors.New("invalid event time: the record has no timestamp; read its topic with FromAt")
 		}
 		return checkTime(r.time)
 	})
@@ -132,6 +134,7 @@ func (d *topicDecoder[K, V]) deliver(t *task) {
 		t.fail(d.topic.Name, d.err)
 		return
 	}
-	t.streamTime = max(t.streamTime, d.first.time)
+	t.inputTime = d.first.time
 	d.next.send(t, d.first)
+	t.inputTime = -1
 }

@@ -163,6 +163,9 @@ func (d *Driver) Messages(topic string) []client.Message { return slices.Clone(d
 
 // Output is Messages with decoded keys and values. For a topic with tombstones, use serde.Nullable.
 func Output[K, V any](d *Driver, topic serde.Topic[K, V]) (records []Record[K, V], failed error) {
+	if !slices.Contains(d.env.topology.outputs, topic.Name) && topic.Name != d.env.deadLetters && d.written[topic.Name] == nil {
+		return nil, fmt.Errorf("reading %s: the topology does not write to that topic", topic.Name)
+	}
 	for _, m := range d.written[topic.Name] {
 		decoder := topic
 		if m.Key == nil {

@@ -17,9 +17,10 @@ type input struct {
 	time   int64
 	// next is the offset after the queue, and end that up to which the partition can be read, or -1.
 	next, end int64
-	answered  time.Time
-	committed int64
-	processed int64 // records since the last commit
+	// answered is when its leader last responded, and drained when a record was last taken from the queue.
+	answered, drained time.Time
+	committed         int64
+	processed         int64 // records since the last commit
 }
 
 // position returns the offset to commit.
@@ -63,7 +64,7 @@ func (in *input) isBehind() bool { return in.end < 0 || in.next < in.end }
 
 func (in *input) process(t *ownedTask) {
 	t.process(&in.queue[0], in.decoder)
-	in.queue, in.loaded = in.queue[1:], false
+	in.queue, in.loaded, in.drained = in.queue[1:], false, t.now
 	in.processed++
 	t.heard, t.silent = t.now, false
 }

@@ -159,7 +159,7 @@ func (c *Context[K, S, W]) Emit(r Record[K, W]) error {
 	return c.task.err
 }
 
-// StreamTime returns the latest event time of the task's inputs.
+// StreamTime returns the latest event time of the task's input records that have reached a step with state.
 func (c *Context[K, S, W]) StreamTime() time.Time { return time.UnixMilli(max(c.task.streamTime, 0)) }
 
 // Now returns the time of the machine, or that of a Driver.

@@ -45,8 +45,6 @@ const (
 	tick = 100 * time.Millisecond
 	// maintainEvery is how often repartition topics are trimmed, and the topics are looked up again.
 	maintainEvery = 30 * time.Second
-	// recordsPerTurn is how many records a task processes before the next one does.
-	recordsPerTurn = 500
 )
 
 func newSession(a *App, parts []*part, e *environment) *session {
@@ -162,13 +160,10 @@ func (s *session) work() (busy bool, err error) {
 	if busy, err = s.restore(); err != nil {
 		return false, err
 	}
-	for _, t := range s.tasks {
-		if t.phase != running {
-			continue
-		}
-		busy = s.takeTurn(t, ticks) || busy
-		if t.err != nil {
-			return false, t.err
+	for _, tasks := range s.teams() {
+		more, err := s.takeTurn(tasks, ticks)
+		if busy = busy || more; err != nil {
+			return false, err
 		}
 		if s.now.Sub(s.committed) >= s.commitEvery {
 			if err := s.commit(); err != nil {
@@ -186,27 +181,6 @@ func (s *session) work() (busy bool, err error) {
 		return busy, s.maintain()
 	}
 	return busy, nil
-}
-
-// takeTurn processes records of a task until it has none, has had its share, or a commit is due.
-func (s *session) takeTurn(t *ownedTask, ticks bool) (busy bool) {
-	if ticks {
-		t.followClock()
-		t.unsettled = true
-	}
-	for range recordsPerTurn {
-		if t.unsettled {
-			t.settle()
-		} else if in := t.nextInput(s.reader); in != nil {
-			in.process(t)
-		} else {
-			return false
-		}
-		if s.now = time.Now(); t.err != nil || s.now.Sub(s.committed) >= s.commitEvery || s.base.Err() != nil {
-			break
-		}
-	}
-	return true
 }
 
 // progressEvery is the time between two lines in the log about a task that does not run yet.

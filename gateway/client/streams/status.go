@@ -43,6 +43,8 @@ type TaskStatus struct {
 	Running bool
 	// ToRestore is the number of offsets that its changelogs are ahead, and Lag that of its inputs, as far as they are known.
 	ToRestore, Lag int64
+	// LagUnknown is set until all its inputs have responded.
+	LagUnknown bool
 }
 
 // Status returns the tasks of the instance, and what it has counted since New.
@@ -79,7 +81,7 @@ func (t *ownedTask) status() TaskStatus {
 		status.ToRestore += c.remaining()
 	}
 	for _, in := range t.inputs {
-		status.Lag += max(in.end-in.position(), 0)
+		status.Lag, status.LagUnknown = status.Lag+max(in.end-in.position(), 0), status.LagUnknown || in.end < 0
 	}
 	return status
 }

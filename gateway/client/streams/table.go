@@ -70,7 +70,10 @@ func newTable[K, V, A any](s Stream[K, V], name, kind string, values serde.Serde
 
 // TableFrom reads a topic as a table, in the order of its offsets. A null value deletes its key, and records without a key are dropped.
 func TableFrom[K, V any](t *Topology, name string, topic serde.Topic[K, V]) Table[K, V] {
-	return ToTable(read(t, topic, &source{isTable: true}, nil), name)
+	from := &source{isTable: true}
+	table := ToTable(read(t, topic, from, nil), name)
+	from.table = table.stored.spec
+	return table
 }
 
 // ToTable is TableFrom for a stream.

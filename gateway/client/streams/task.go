@@ -35,8 +35,10 @@ type task struct {
 	part                  *part
 	partition, partitions int32
 	// states are those of the part, at their storeSpec.index.
-	states     []*state
-	streamTime int64
+	states []*state
+	// streamTime follows the input records that reach a step with state, so one that is filtered out does not count. inputTime is the
+	// time of the current one, or -1.
+	streamTime, inputTime int64
 	// silentTime is how far passTime has moved stream time. Steps follow it one by one, after those before them have settled.
 	silentTime int64
 
@@ -54,7 +56,7 @@ type task struct {
 
 func newTask(e *environment, p *part, partition, partitions int32) *task {
 	return &task{environment: e, part: p, partition: partition, partitions: partitions, states: make([]*state, len(e.topology.stores)),
-		streamTime: -1, silentTime: -1, ctx: e.base, unsettled: true}
+		streamTime: -1, inputTime: -1, silentTime: -1, ctx: e.base, unsettled: true}
 }
 
 // process passes a message that is loaded into a decoder through the steps.
@@ -175,24 +177,28 @@ func (t *task) fail(step string, err error) {
 		return
 	}
 	t.count(EventFailed, step, 1)
-	t.log.Warn("a step has failed, and skips the record", "step", step, "record", t.origin(), "error", err)
+	t.log.Warn("a step has failed, and skips the record", "step", step, "record", t.origin(), "error", shorten(err.Error()))
 	if t.deadLetters != "" {
 		t.publish(t.deadLetter(step, err))
 	}
 }
 
+// shorten bounds the text of an error, which may quote a whole record.
+func shorten(text string) string { return text[:min(len(text), 2000)] }
+
 // deadLetter returns the input message with the headers that Kafka Streams adds (KIP-1034).
 func (t *task) deadLetter(step string, err error) client.Message {
-	const prefix, longestText = "__streams.errors.", 2000
+	const prefix = "__streams.errors."
 	m := client.Message{Topic: t.deadLetters, Time: t.now}
 	add := func(key, value string) {
-		m.Headers = append(m.Headers, client.Header{Key: prefix + key, Value: []byte(value[:min(len(value), longestText)])})
+		m.Headers = append(m.Headers, client.Header{Key: prefix + key, Value: []byte(shorten(value))})
 	}
 	if from := t.current; from != nil {
 		m.Key, m.Value, m.Headers = from.Key, from.Value, append(m.Headers, from.Headers...)
 		add("topic", from.Topic)
 		add("partition", strconv.Itoa(int(from.Partition)))
 		add("offset", strconv.FormatInt(from.Offset, 10))
+		add("timestamp", strconv.FormatInt(from.Time.UnixMilli(), 10))
 	}
 	add("step", step)
 	add("message", err.Error())
@@ -201,6 +207,7 @@ func (t *task) deadLetter(step string, err error) client.Message {
 
 // stateKey returns the encoded key of a record for a step that goes by keys. It drops records without one.
 func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) (string, bool) {
+	t.streamTime = max(t.streamTime, t.inputTime)
 	if t.dropsNullKey(keys.step, r.noKey) {
 		return "", false
 	}

@@ -118,7 +118,7 @@ func TestEachKindOfStepStopsOrSkipsOrWritesADeadLetter(t *testing.T) {
 				d.wantCount(streams.EventFailed, step, 1)
 			}
 			lettered.wantDeadLetter("a", "bad",
-				map[string]string{"own": "header", "topic": "in", "partition": "0", "offset": "1", "step": step})
+				map[string]string{"own": "header", "topic": "in", "partition": "0", "offset": "1", "timestamp": "2", "step": step})
 		})
 	}
 }
@@ -131,7 +131,7 @@ func TestOnlyInvalidDataOfASerdeIsSkipped(t *testing.T) {
 	}
 	d := reading(errors.Join(serde.ErrInvalid, errBadValue))
 	d.send("in a=bad@99") // does not move stream time
-	d.wantDeadLetter("a", "bad", map[string]string{"topic": "in", "partition": "0", "offset": "0", "step": "in"})
+	d.wantDeadLetter("a", "bad", map[string]string{"topic": "in", "partition": "0", "offset": "0", "timestamp": "99", "step": "in"})
 	d.send("in a=x@1", "a[0,10]=x@1")
 	wantErrorWith(t, reading(errors.New("no registry")).Publish(parseMessage("in a=bad@1")), "decoding the value: no registry")
 }

@@ -22,8 +22,11 @@ var (
 	changelogConfigs = map[string]string{"cleanup.policy": "compact", "segment.bytes": "67108864"}
 	// Records of a repartition topic are deleted when they are processed, however old their event time is.
 	repartitionConfigs = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
-		"segment.bytes": "67108864", "message.timestamp.type": "CreateTime"}
+		"segment.bytes": "67108864", "message.timestamp.type": "CreateTime", futureLimit: "9223372036854775807"}
 )
+
+// futureLimit is the config that rejects timestamps in the future. Kafka has it since 3.6.
+const futureLimit = "message.timestamp.after.max.ms"
 
 // prepareTopics checks the topics of the application's owner, and creates the internal ones.
 func (a *App) prepareTopics(ctx context.Context, parts []*part) (*layout, error) {
@@ -109,7 +112,12 @@ func (l *layout) countPartitions(parts []*part) error {
 func (a *App) internalTopic(ctx context.Context, name string, want client.TopicConfig) (client.TopicDetails, error) {
 	details, err := client.DescribeTopic(ctx, a.client, name)
 	if errors.Is(err, client.ErrUnknownTopic) {
-		if err = a.client.Admin().CreateTopic(ctx, name, want); err == nil || errors.Is(err, client.ErrTopicExists) {
+		if err = a.client.Admin().CreateTopic(ctx, name, want); errors.Is(err, client.ErrInvalidConfig) {
+			want.Configs = maps.Clone(want.Configs)
+			delete(want.Configs, futureLimit)
+			err = a.client.Admin().CreateTopic(ctx, name, want)
+		}
+		if err == nil || errors.Is(err, client.ErrTopicExists) {
 			details, err = a.awaitTopic(ctx, name)
 		}
 	}

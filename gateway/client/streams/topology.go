@@ -26,7 +26,9 @@ type source struct {
 	// feeder is set for a repartition topic. It is a source of the part that writes it.
 	feeder *source
 	// isTable gives its records precedence over others with the same time.
-	isTable    bool
+	isTable bool
+	// table is the state of the TableFrom that reads it.
+	table      *storeSpec
 	newDecoder func() decoder
 	// joined leads to the source that stands for the part.
 	joined *source
@@ -178,6 +180,8 @@ func (t *Topology) String() string {
 type part struct {
 	sources []*source
 	stores  []*storeSpec
+	// repartitions is set if a step writes to a repartition topic.
+	repartitions bool
 }
 
 // parts checks the topology, and returns its parts.
@@ -196,6 +200,11 @@ func (t *Topology) parts() ([]*part, error) {
 			parts = append(parts, byRoot[s.root()])
 		}
 		byRoot[s.root()].sources = append(byRoot[s.root()].sources, s)
+	}
+	for _, s := range t.sources {
+		if s.feeder != nil {
+			byRoot[s.feeder.root()].repartitions = true
+		}
 	}
 	for _, s := range t.stores {
 		if s.source != nil {

@@ -1,0 +1,102 @@
+package streams
+
+import (
+	"container/heap"
+	"slices"
+	"time"
+)
+
+// recordsPerTurn is how many records are processed before other tasks have their turn.
+const recordsPerTurn = 500
+
+// teams returns the tasks that run, in the groups that take a turn together. Those that write to a repartition topic are one group, and go
+// by event time. Otherwise the records of one would be late for the windows that those of another have closed.
+func (s *session) teams() (teams [][]*ownedTask) {
+	for _, p := range s.parts {
+		var tasks []*ownedTask
+		for _, t := range s.tasks {
+			if t.part == p && t.phase == running {
+				tasks = append(tasks, t)
+			}
+		}
+		if p.repartitions && tasks != nil {
+			teams = append(teams, tasks)
+		} else {
+			teams = slices.AppendSeq(teams, slices.Chunk(tasks, 1))
+		}
+	}
+	return teams
+}
+
+// takeTurn processes the earliest records of some tasks until they have none, have had their share, or a commit is due.
+func (s *session) takeTurn(tasks []*ownedTask, ticks bool) (busy bool, _ error) {
+	var queue byNextRecord
+	complete := true
+	for _, t := range tasks {
+		if ticks {
+			t.followClock()
+		}
+		if ticks || t.unsettled {
+			t.settle()
+		}
+		if t.next = t.nextInput(s.reader); t.err != nil {
+			return false, t.err
+		}
+		if busy, complete = busy || t.unsettled, complete && (t.next != nil || !t.awaitsFetch()); t.next != nil {
+			queue = append(queue, t)
+		}
+	}
+	if busy || !complete {
+		return busy, nil
+	}
+	heap.Init(&queue)
+	for range recordsPerTurn {
+		if len(queue) == 0 {
+			return false, nil
+		}
+		t := queue[0]
+		if s.processNext(t); t.err != nil || t.unsettled || s.now.Sub(s.committed) >= s.commitEvery || s.base.Err() != nil {
+			return true, t.err
+		}
+		switch t.next = t.nextInput(s.reader); {
+		case t.next != nil:
+			heap.Fix(&queue, 0)
+		case t.err != nil || t.awaitsFetch():
+			return false, t.err
+		default:
+			heap.Pop(&queue)
+		}
+	}
+	return true, nil
+}
+
+func (s *session) processNext(t *ownedTask) {
+	began, in := s.now, t.next
+	offset := in.position()
+	in.process(t)
+	if s.now = time.Now(); !s.atLeastOnce && s.now.Sub(began) > s.txnTimeout/2 {
+		s.log.Warn("a record has taken so long that its transaction may be aborted, again and again: raise TransactionTimeout",
+			"partition", in.TopicPartition, "offset", offset, "took", s.now.Sub(began))
+	}
+}
+
+// awaitsFetch reports whether records are on their way to a task. A partition that can't be reached does not hold up the others.
+func (t *ownedTask) awaitsFetch() bool {
+	return slices.ContainsFunc(t.inputs, func(in *input) bool {
+		return len(in.queue) == 0 && in.isBehind() && min(t.now.Sub(in.answered), t.now.Sub(in.drained)) < unansweredAfter
+	})
+}
+
+// byNextRecord is a heap of tasks that have a record.
+type byNextRecord []*ownedTask
+
+func (q byNextRecord) Len() int           { return len(q) }
+func (q byNextRecord) Less(a, b int) bool { return q[a].next.time < q[b].next.time }
+func (q byNextRecord) Swap(a, b int)      { q[a], q[b] = q[b], q[a] }
+func (q *byNextRecord) Push(t any)        { *q = append(*q, t.(*ownedTask)) }
+
+func (q *byNextRecord) Pop() any {
+	last := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return last
+}
