@@ -160,12 +160,7 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 	c.awaitTotals(t, map[string]float64{"troupe_cluster_nodes_draining": 0, "troupe_partitions_led": 7})
 	c.Node(2).awaitUndrained(t, 3, leads)
 	c.Node(3).awaitReadiness(t)
-	_, text := c.Node(1).get("/metrics")
-	for _, name := range manualMetrics(t) {
-		if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") {
-			t.Errorf("the manual names %s, which node 1 does not show", name)
-		}
-	}
+	c.Node(1).checkManualMetrics(t, false)
 	const elections, lost = "troupe_partitions_elections_total", `troupe_link_lost_total{peer="3"}`
 	first, second := c.Node(1).awaitLinks(t, c), c.Node(2).awaitLinks(t, c) // a stall may have broken a link before
 	c.Node(3).Kill()
@@ -194,4 +189,17 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 		status, body := last.get("/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "0 of 2 other nodes are linked")
 	})
+}
+
+// checkManualMetrics checks that a node shows the metrics that the manual names: either those of cluster links, or all others.
+func (n *Node) checkManualMetrics(t *testing.T, ofLinks bool) {
+	t.Helper()
+	const links = "troupe_cluster_link_"
+	_, text := n.get("/metrics")
+	for _, name := range manualMetrics(t) {
+		shown := strings.Contains(text, "\n"+name+" ") || strings.Contains(text, "\n"+name+"{")
+		if !shown && name != links && strings.HasPrefix(name, links) == ofLinks {
+			t.Errorf("the manual names %s, which node %d does not show", name, n.ID)
+		}
+	}
 }

@@ -24,6 +24,7 @@ func TestPairRehearsesTheLossOfACluster(t *testing.T) {
 	p.Link()
 	produce("copied")
 	p.AwaitCopied("orders")
+	p.West.Node(1).checkManualMetrics(t, true)
 	p.Cut()
 	produce("cut off")
 	p.East.KillAll()
