@@ -15,6 +15,8 @@ type laneKey struct{ node, slot int32 }
 const (
 	// fewestLanes are used while the source has fewer nodes than that.
 	fewestLanes = 4
+	// fewestLinkLanes replace them in a link. Its source is far away, and a connection carries only a window per round trip.
+	fewestLinkLanes = 12
 	// laneBytes is the size of the responses of all lanes together, unless each would be smaller than chunkBytes.
 	laneBytes = fewestLanes * fetchBytes
 )
@@ -36,8 +38,11 @@ func (i *Importer) openLanes(ctx context.Context, work *sync.WaitGroup) {
 			leaders[at.Leader] = true
 		}
 	}
-	nodes := int32(max(len(leaders), 1))
-	i.slots.Store((fewestLanes + nodes - 1) / nodes)
+	nodes, lanes := int32(max(len(leaders), 1)), int32(fewestLanes)
+	if i.Link != nil {
+		lanes = fewestLinkLanes
+	}
+	i.slots.Store((lanes + nodes - 1) / nodes)
 	used := map[laneKey]bool{}
 	for _, t := range topics {
 		for _, p := range t.partitions {

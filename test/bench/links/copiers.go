@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,6 +33,7 @@ func (w *world) withAll(withKafka bool, measure func(context.Context, *copier) e
 			}
 		}
 		for _, c := range w.copiers {
+			syscall.Sync() // or Troupe's syncs would wait for what Kafka has left in the page cache
 			if err := measure(ctx, c); err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
@@ -109,7 +111,7 @@ func (w *world) createLink(ctx context.Context, c *copier) error {
 	return w.link(ctx, c.target, "create", linkName, "--from", c.source.farKafka, "--exclude", "mirrored")
 }
 
-// mirrorProperties tune MirrorMaker 2 for the distance: as many connections as a link has, fetches as large, and large batches.
+// mirrorProperties tune MirrorMaker 2 for the distance, with large fetches and batches. On two cores, 12 tasks are slower than 4.
 const mirrorProperties = `clusters=a,b
 a.bootstrap.servers=%s
 b.bootstrap.servers=%s
