@@ -51,6 +51,10 @@ type instance struct {
 
 // start returns when the instance has connected. Its transactions do not time out in a test.
 func (c *counting) start(name string, opts ...streams.Option) instance {
+	return c.startWith(name, func(c client.Client) client.Client { return c }, opts...)
+}
+
+func (c *counting) startWith(name string, wrap func(client.Client) client.Client, opts ...streams.Option) instance {
 	w, apps := &wire{}, make(chan *streams.App, 1)
 	opts = append([]streams.Option{streams.SessionTimeout(sessionTimeout), streams.TransactionTimeout(10 * time.Minute)}, opts...)
 	running := c.StartRaw(name, func(ctx context.Context, e sim.Endpoint) error {
@@ -65,7 +69,7 @@ func (c *counting) start(name string, opts ...streams.Option) instance {
 		}
 		defer w.repair()
 		defer connected.Close()
-		app := streams.New(connected, counter(), opts...)
+		app := streams.New(wrap(connected), counter(), opts...)
 		apps <- app
 		return app.Run(ctx)
 	})

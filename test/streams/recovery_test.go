@@ -1,8 +1,10 @@
 package streams
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -149,6 +151,43 @@ func TestPausedInstanceCommitsNothingAfterItWasReplaced(t *testing.T) {
 		})
 		a.Resume()
 		c.process("x")
+		must(t, b.Stop())
+		c.process("x")
+	})
+}
+
+// lateEnds is a client that calls before ahead of its first request for the ends of a topic.
+type lateEnds struct {
+	client.Client
+	before func()
+}
+
+type lateAdmin struct {
+	client.Admin
+	before func()
+}
+
+func (c lateEnds) Unwrap() client.Client { return c.Client }
+func (c lateEnds) Admin() client.Admin   { return lateAdmin{c.Client.Admin(), c.before} }
+
+func (a lateAdmin) Offsets(ctx context.Context, topic string, at client.Start) (map[int32]int64, error) {
+	a.before()
+	return a.Admin.Offsets(ctx, topic, at)
+}
+
+// The instance has read that the group has no offsets, and then finds the state that its successor has committed.
+func TestInstanceThatWasReplacedWhileItStartedATaskJoinsAgain(t *testing.T) {
+	withCounter(t, 1, func(t *testing.T, c *counting) {
+		hasOffsets, proceed := make(chan struct{}), make(chan struct{})
+		a := c.startWith("a", func(inner client.Client) client.Client {
+			return lateEnds{inner, sync.OnceFunc(func() { close(hasOffsets); <-proceed })}
+		})
+		<-hasOffsets
+		a.Pause()
+		b := c.start("b")
+		c.process("x")
+		close(proceed)
+		a.Resume()
 		must(t, b.Stop())
 		c.process("x")
 	})

@@ -3,6 +3,7 @@ package streams
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -178,14 +179,14 @@ func (s *session) startWaiting() error {
 
 // resume takes over the committed offsets, if all are stable.
 func (t *ownedTask) resume(offsets map[client.TopicPartition]client.Offset) bool {
-	t.before = progress{streamTime: -1}
+	t.before = progress{streamTime: -1, offsets: map[client.TopicPartition]client.Offset{}}
 	for _, in := range t.inputs {
 		o, stable := offsets[in.TopicPartition]
 		if !stable {
 			return false
 		}
 		in.next, in.committed = max(o.Offset, 0), max(o.Offset, 0)
-		t.before.add(o)
+		t.before.add(in.TopicPartition, o)
 	}
 	t.streamTime = t.before.streamTime
 	return true
@@ -240,11 +241,11 @@ func (s *session) start(t *ownedTask) error {
 	for _, c := range t.copies {
 		s.reader.Unassign(client.TopicPartition{Topic: c.topic.Name, Partition: t.partition})
 		state, err := openState(t.task, c.spec, c.store)
-		if err == nil {
-			err = cmp.Or(t.checkNewTable(state), t.before.check(state))
-		}
 		if err != nil {
 			return err
+		}
+		if mismatch := cmp.Or(t.checkNewTable(state), t.before.check(state)); mismatch != nil {
+			return cmp.Or(s.checkOffsetsUnchanged(t), mismatch)
 		}
 		t.states[c.spec.index] = state
 		s.app.serve(c.spec, t.partition, t.partitions, c.store)
@@ -255,6 +256,19 @@ func (s *session) start(t *ownedTask) error {
 	}
 	t.phase, t.heard, t.committed = running, s.now, s.now
 	s.log.Debug("a task runs", "topics", t.part.topics(), "partition", t.partition)
+	return nil
+}
+
+// checkOffsetsUnchanged returns an error if another owner has committed since the task read its offsets. The instance was replaced
+// then, and its state is newer than those offsets.
+func (s *session) checkOffsetsUnchanged(t *ownedTask) error {
+	offsets, err := s.member.Committed(s.base, slices.Collect(maps.Keys(t.before.offsets))...)
+	if err == nil && !maps.Equal(offsets, t.before.offsets) {
+		err = fmt.Errorf("another instance has taken over partition %d while its state was restored", t.partition)
+	}
+	if err != nil {
+		return sendError{err}
+	}
 	return nil
 }
 

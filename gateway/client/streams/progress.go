@@ -14,6 +14,7 @@ import (
 type progress struct {
 	streamTime int64
 	steps      []string
+	offsets    map[client.TopicPartition]client.Offset
 	// hasOffsets is set if any input has an offset, and isKnown if one has such metadata. A tool that sets offsets writes none.
 	hasOffsets, isKnown bool
 }
@@ -33,7 +34,8 @@ func (t *task) metadata() string {
 }
 
 // add takes over the offset of one input.
-func (p *progress) add(o client.Offset) {
+func (p *progress) add(input client.TopicPartition, o client.Offset) {
+	p.offsets[input] = o
 	p.hasOffsets = p.hasOffsets || o.Offset >= 0
 	fields := strings.Fields(o.Metadata)
 	if len(fields) < 2 || fields[0] != progressFormat {
