@@ -263,6 +263,8 @@ type DescribeGroup struct {
 	Group string `json:"Group"`
 	// Consumer selects a group of the consumer protocol, otherwise of the classic protocol.
 	Consumer bool `json:"Consumer"`
+	// Share selects a share group instead.
+	Share bool `json:"Share,omitempty"`
 
 	// The answer.
 	State        string `json:"-"`

@@ -21,6 +21,8 @@ const (
 	Read   Service = 2
 	// ReadFollower is Read at a replica that does not lead. A node that does not know a service rejects the call.
 	ReadFollower Service = 3
+	// Share acquires and acknowledges records of a share group.
+	Share Service = 8
 )
 
 const (

@@ -23,6 +23,7 @@ import (
 var local = []string{
 	"Append", "Wait", "DeleteRecords", "StopNode",
 	"JoinGroup", "SyncGroup", "HeartbeatGroup", "LeaveGroup",
+	"HeartbeatShare", "ResetShares", "DeleteShares",
 }
 
 func TestEveryRequestHasCodecOrIsLocal(t *testing.T) {

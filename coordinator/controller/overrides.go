@@ -72,6 +72,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		if err := r.checkRacks(t, key, changed[key]); err != nil {
 			return err
 		}
+		if err := r.checkDeadLetters(t, key, changed[key]); err != nil {
+			return err
+		}
 		switch k, _ := configs.Lookup(t, key); {
 		case name != "" && k.ClusterWide:
 			return msg.Errorf(configError(t), "%s can't be set for a single node: set it for all nodes", key)
@@ -85,6 +88,17 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 	}
 	if err := configs.Check(t, r.effectiveConfigs(t, name, all)); err != nil {
 		return msg.Errorf(configError(t), "%v", err)
+	}
+	return nil
+}
+
+// checkDeadLetters rejects a group's dead-letter topic that does not accept dead letters.
+func (r *round) checkDeadLetters(t msg.ResourceType, key, value string) error {
+	if t != msg.GroupResource || key != configs.DeadLetterTopic || strings.TrimSpace(value) == "" {
+		return nil
+	}
+	if err := r.node.CheckDeadLetterTopic(r.image(), strings.TrimSpace(value)); err != nil {
+		return msg.Errorf(kerr.InvalidConfig, "invalid %s: %v", key, err)
 	}
 	return nil
 }

@@ -24,10 +24,12 @@ func (c *core) describe(q *msg.DescribeGroup) error {
 	want := typeClassic
 	if q.Consumer {
 		want = typeConsumer
+	} else if q.Share {
+		want = typeShare
 	}
 	g, ok := c.find(q.Group)
 	switch {
-	case q.Consumer && q.Group == "":
+	case want != typeClassic && q.Group == "":
 		return kerr.InvalidGroupID
 	case !ok:
 		return msg.Errorf(kerr.GroupIDNotFound, "Group %s not found.", q.Group)

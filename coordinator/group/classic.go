@@ -36,6 +36,7 @@ const consumerType = "consumer"
 // protocols of every member; joining is the number of members with a parked join; a sync is parked only while the group
 // is completing.
 type classic struct {
+	committing
 	state classicState
 	since time.Time // since when the group is in this state
 	// protocolType is the members' protocol type, or "" for a group that never had members.

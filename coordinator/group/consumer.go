@@ -19,6 +19,7 @@ import (
 // The following always holds: targetEpoch <= epoch; no member's epoch is above targetEpoch; no partition has two
 // owners, where a member owns what it is assigned and what it has not revoked yet; owners lists exactly that.
 type consumer struct {
+	committing
 	epoch   int32
 	members memberList[consumerMember]
 	statics map[string]string // instance id to member id
@@ -375,13 +376,18 @@ func (c *core) timesOf(g *group) consumerTimes {
 	if k.times.image == c.image {
 		return k.times
 	}
+	k.times = c.resolveTimes(g, typeConsumer)
+	return k.times
+}
+
+// resolveTimes resolves the configs of a group that begin with a prefix.
+func (c *core) resolveTimes(g *group, prefix string) consumerTimes {
 	layers := c.settings.layers
 	layers.Own = c.image.Overrides(msg.GroupResource, g.id)
 	number := func(name string) time.Duration {
-		return milliseconds(parseNumber(configs.Resolve(msg.GroupResource, name, layers).Value))
+		return milliseconds(parseNumber(configs.Resolve(msg.GroupResource, prefix+name, layers).Value))
 	}
-	k.times = consumerTimes{c.image, number("consumer.session.timeout.ms"), number("consumer.heartbeat.interval.ms")}
-	return k.times
+	return consumerTimes{c.image, number(".session.timeout.ms"), number(".heartbeat.interval.ms")}
 }
 
 // A large group pauses between two targets, so that ten thousand members which join at once don't cause as many

@@ -69,7 +69,11 @@ func (o Options) statelog() statelog.Options {
 // admit refuses what clients add to the log while the disk is full.
 func (o Options) admit(id msg.TopicPartition, q statelog.Request) error {
 	switch q := q.(type) {
-	case *msg.CommitOffsets, *msg.JoinGroup:
+	case *msg.CommitOffsets, *msg.JoinGroup, *msg.LoadShares, *msg.SaveShares, *msg.ResetShares:
+	case *msg.HeartbeatShare:
+		if q.Epoch != 0 {
+			return nil
+		}
 	case *msg.HeartbeatConsumer:
 		if q.Epoch != 0 {
 			return nil // it is not joining, and most heartbeats write nothing

@@ -39,6 +39,8 @@ type core struct {
 	nextExpiry time.Time
 	patterns   patterns
 	lags       lags
+	// describing has the requests that wait for the ends of logs.
+	describing []shareQuestion
 	usage      usage
 	out        statelog.Effects
 }
@@ -115,9 +117,30 @@ func (c *core) Handle(q request, now time.Time) {
 	case *msg.ExplainGroup:
 		c.answer(q, c.explain(q))
 	default:
-		c.answer(q, msg.Errorf(kerr.InvalidRequest, "a group coordinator does not know the request %T", q))
+		c.handleShare(q)
 	}
 	c.assertGroups()
+}
+
+// handleShare processes a request about a share group.
+func (c *core) handleShare(q request) {
+	switch q := q.(type) {
+	case *msg.HeartbeatShare:
+		c.answer(q, c.heartbeatShare(q))
+	case *msg.LoadShares:
+		c.answer(q, c.loadShares(q))
+	case *msg.SaveShares:
+		c.saveShares(q)
+		c.answer(q, nil)
+	case *msg.DescribeShares:
+		c.describeShares(q)
+	case *msg.ResetShares:
+		c.answer(q, c.resetShares(q))
+	case *msg.DeleteShares:
+		c.answer(q, c.deleteShares(q))
+	default:
+		c.answer(q, msg.Errorf(kerr.InvalidRequest, "a group coordinator does not know the request %T", q))
+	}
 }
 
 // Tick handles everything that is due.
@@ -170,6 +193,7 @@ func (c *core) setAlarm(g *group, at time.Time) {
 // Stop answers all parked requests, because the core is about to be discarded.
 func (c *core) Stop(err error) {
 	c.refuseRegistrations(err)
+	c.refuseShareQuestions(err)
 	for _, g := range c.sorted() {
 		g.kind.refuseParked(c, g, err)
 	}

@@ -64,9 +64,11 @@ func (c *core) forgetTopics(gone map[string][]msg.TopicID) {
 	if len(gone) == 0 {
 		return
 	}
+	isGone := func(at namedPartition, v offset) bool { return slices.Contains(gone[at.topic], v.topic) }
 	for _, g := range c.sorted() {
 		if g.mentions(gone) {
-			c.dropOffsets(g, func(at namedPartition, v offset) bool { return slices.Contains(gone[at.topic], v.topic) })
+			c.dropOffsets(g, isGone)
+			g.kind.forgetTopics(c, g, isGone)
 		}
 	}
 }
@@ -74,7 +76,7 @@ func (c *core) forgetTopics(gone map[string][]msg.TopicID) {
 // mentions reports whether the group has offsets, committed or pending, for one of the topics.
 func (g *group) mentions(topics map[string][]msg.TopicID) bool {
 	some := false
-	for topic := range g.offsets {
+	for topic := range g.kind.positions(g) {
 		some = some || topics[topic] != nil
 	}
 	for _, pending := range g.pending {
@@ -90,10 +92,12 @@ func (g *group) mentions(topics map[string][]msg.TopicID) bool {
 // The image is at least as recent as that time. Offsets committed later may belong to a topic that the image doesn't
 // have yet.
 func (c *core) forgetMissedDeletions(before time.Time) {
+	isGone := func(_ namedPartition, v offset) bool {
+		_, there := c.image.TopicByID(v.topic)
+		return !there && v.topic != (msg.TopicID{}) && v.committed < before.UnixMilli()
+	}
 	for _, g := range c.sorted() {
-		c.dropOffsets(g, func(_ namedPartition, v offset) bool {
-			_, there := c.image.TopicByID(v.topic)
-			return !there && v.topic != (msg.TopicID{}) && v.committed < before.UnixMilli()
-		})
+		c.dropOffsets(g, isGone)
+		g.kind.forgetTopics(c, g, isGone)
 	}
 }

@@ -29,6 +29,7 @@ type group struct {
 const (
 	typeClassic  = "classic"
 	typeConsumer = "consumer"
+	typeShare    = "share"
 )
 
 // unused reports whether the group has no state worth keeping.

@@ -7,7 +7,7 @@ import (
 )
 
 // kind is the part of a group that depends on its type: the members, their assignments, and the rules that follow from them.
-// classic and consumer implement it. The group's offsets, journal, lags and alarm are the same for all kinds.
+// classic, consumer and shared implement it. The group's offsets, journal, lags and alarm are the same for all kinds.
 //
 // A method that takes a group gets the one that it belongs to. join, leave and expire may convert that group to another kind, so
 // callers must read g.kind again afterwards.
@@ -34,6 +34,8 @@ type description interface {
 	describe(c *core, q *msg.DescribeGroup)
 	// assignments returns the partitions of each member, as far as the coordinator can read them.
 	assignments(c *core) []memberPartitions
+	// positions returns how far the group has read, as its lag counts it.
+	positions(g *group) offsets
 	// reads reports whether a member subscribes to a topic.
 	reads(c *core, topic string) bool
 	// subscribedPatterns returns the patterns that members subscribe to.
@@ -87,6 +89,8 @@ type lifecycle interface {
 	deadline() time.Time
 	// expire handles the deadlines that have passed.
 	expire(c *core, g *group)
+	// forgetTopics removes what the kind keeps about deleted topics. gone gets what positions returns.
+	forgetTopics(c *core, g *group, gone func(namedPartition, offset) bool)
 	// forgetAccess is called when the topics that members may describe have changed.
 	forgetAccess()
 	// refuseParked responds to all parked requests with an error.
@@ -100,6 +104,12 @@ type lifecycle interface {
 	// assertMembers checks the invariants that hold after every event.
 	assertMembers()
 }
+
+// committing is the part of a kind whose members commit offsets.
+type committing struct{}
+
+func (committing) positions(g *group) offsets                                    { return g.offsets }
+func (committing) forgetTopics(*core, *group, func(namedPartition, offset) bool) {}
 
 // kindAs returns the state of a group if it is of kind K. g may be nil. This test is only for the requests and records that belong
 // to one kind, and for conversions. Everything else goes through the interface.

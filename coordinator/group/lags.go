@@ -79,7 +79,7 @@ func (c *core) measureLags() {
 		for _, t := range read {
 			logs += len(t.Partitions) - topics[t.ID]
 			topics[t.ID] = len(t.Partitions)
-			seen += 1 + len(g.offsets[t.Name])
+			seen += 1 + len(g.kind.positions(g)[t.Name])
 		}
 		seen += 1 + g.kind.size() + assigned
 	}
@@ -152,7 +152,7 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 		for _, t := range read {
 			logs, found := topics[t.ID]
 			known = known && found
-			lag += logs.lag(g.offsets[t.Name])
+			lag += logs.lag(g.kind.positions(g)[t.Name])
 		}
 		if known {
 			g.lags.add(c.now, lag)
@@ -175,7 +175,7 @@ func (c *core) existingTopicsRead(g *group) (all []*metadata.Topic, assigned int
 // topicsRead returns the topics that a group has committed offsets for or whose partitions are assigned, sorted. The number of the
 // assigned partitions is a measure of what that has cost.
 func (c *core) topicsRead(g *group) (all []string, assigned int) {
-	all = slices.Collect(maps.Keys(g.offsets))
+	all = slices.Collect(maps.Keys(g.kind.positions(g)))
 	for _, m := range g.kind.assignments(c) {
 		for _, t := range m.topics {
 			all, assigned = append(all, t.topic), assigned+len(t.partitions)

@@ -46,8 +46,9 @@ func (p commitRate) rate(v offset) float64 {
 // progress describes every partition that the group has committed or that is assigned to a member, sorted.
 func (c *core) progress(g *group) []msg.GroupProgress {
 	all := map[namedPartition]msg.GroupProgress{}
-	for _, at := range g.offsets.partitions(nil) {
-		v, _ := g.offsets.get(at)
+	positions := g.kind.positions(g)
+	for _, at := range positions.partitions(nil) {
+		v, _ := positions.get(at)
 		all[at] = msg.GroupProgress{Topic: at.topic, Partition: at.partition, Committed: v.offset, At: time.UnixMilli(v.committed),
 			Rate: g.commitRates[at].rate(v)}
 	}

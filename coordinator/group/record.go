@@ -19,7 +19,11 @@ const (
 	targetKey       = 6
 	targetMemberKey = 7
 	currentKey      = 8
+	shareMemberKey  = 10
+	shareGroupKey   = 11
 	regexKey        = 16 // topics that a pattern matched: ignored, and computed again
+	// shareStateKey is not in Kafka, which has a topic for that. Its tools skip keys that they don't know.
+	shareStateKey = 1000
 )
 
 // keyOf starts a key with its version and the group's id.

@@ -96,6 +96,7 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 		c.receiveRegistration(m)
 	case logsRead:
 		c.receiveLogs(m.question)
+		c.receiveShareLogs(m.question)
 	}
 }
 

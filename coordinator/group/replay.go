@@ -42,6 +42,8 @@ func (c *core) replay(r record.Record) error {
 		err = c.replayEpoch(version, id, r.Value)
 	case memberKey, targetMemberKey, currentKey:
 		err = c.replayMember(version, id, &k, r.Value)
+	case shareGroupKey, shareMemberKey, shareStateKey:
+		err = c.replayShare(version, id, &k, r.Value)
 	default: // the topics that a pattern matched, and records from later versions
 	}
 	if err != nil {

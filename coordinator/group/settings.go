@@ -20,6 +20,7 @@ type settings struct {
 	retention              time.Duration // offsets.retention.minutes
 	expiryInterval         time.Duration // offsets.retention.check.interval.ms
 	consumerMaxSize        int           // group.consumer.max.size
+	shareMaxSize           int           // group.share.max.size
 	assignors              []string      // group.consumer.assignors, the default one first
 	migration              string        // group.consumer.migration.policy, in lower case
 	maxRecord              int           // max.message.bytes of the offsets topic
@@ -51,6 +52,7 @@ func settingsOf(image *metadata.Image, node msg.NodeID, static map[string]string
 		retention:       milliseconds(number("offsets.retention.minutes") * time.Minute.Milliseconds()),
 		expiryInterval:  milliseconds(number("offsets.retention.check.interval.ms")),
 		consumerMaxSize: int(number("group.consumer.max.size")),
+		shareMaxSize:    int(number("group.share.max.size")),
 		assignors:       strings.Split(text("group.consumer.assignors"), ","),
 		migration:       strings.ToLower(text("group.consumer.migration.policy")),
 		producerExpiry:  milliseconds(number("producer.id.expiration.ms")),

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/broker/producer"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/gateway/validate"
@@ -73,6 +74,7 @@ type Broker struct {
 	decoder       *expand.Decoder
 	groups        *groups.Groups
 	groupClient   *groupclient.Client
+	shares        *share.Shares
 }
 
 // New creates a broker.
@@ -80,6 +82,7 @@ func New(o Options) *Broker {
 	b := &Broker{o: o, administering: budget.New(2 * maxAdministering), reader: newReader(&o)}
 	b.openAppends()
 	b.openGroups()
+	b.openShares()
 	return b
 }
 

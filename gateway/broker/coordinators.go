@@ -43,6 +43,8 @@ func createsGroup(q route.Request) bool {
 		return true
 	case *msg.HeartbeatConsumer:
 		return q.Epoch >= 0
+	case *msg.LoadShares:
+		return q.Workers.Count > 0
 	}
 	return false
 }

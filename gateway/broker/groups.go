@@ -38,9 +38,10 @@ func (b *Broker) CheckMember(c *auth.Client, group string) error {
 	return rights.JoinGroup.Check(b.o.Authority, c, group)
 }
 
-// CloseGroups stops the sessions of members, like groups.Groups.Close, and cancels all decoding. Decoder().Wait returns when that has
-// ended, for which connections may have to be closed first.
+// CloseGroups stops the sessions of members, like groups.Groups.Close, ends the waits of share groups, and cancels all decoding.
+// Decoder().Wait returns when that has ended, for which connections may have to be closed first.
 func (b *Broker) CloseGroups(ctx context.Context) {
 	b.decoder.Close(fetch.ErrLeaderMoves)
+	b.shares.Close()
 	b.groups.Close(ctx)
 }

@@ -15,8 +15,9 @@ import (
 // type 2.
 //
 // The coordinator is the leader of the key's partition of the offsets topic or the transactions topic. That topic is
-// created if it does not exist yet. The address is the one that the node advertises for the client's listener. There are
-// no coordinators for share groups: their keys fail with COORDINATOR_NOT_AVAILABLE, on which clients retry.
+// created if it does not exist yet. The address is the one that the node advertises for the client's listener. Share
+// groups have group coordinators, too. Keys of type 2, with which Kafka's brokers find the state of one, fail with
+// COORDINATOR_NOT_AVAILABLE.
 func init() { register(0, 6, (*Server).findCoordinator) }
 
 // Key types.
@@ -32,7 +33,7 @@ func (s *Server) findCoordinator(c *conn.Call, req *kmsg.FindCoordinatorRequest)
 	case kind < 0 || kind > shareKey || kind == shareKey && c.Version < 6:
 		s.answerCoordinators(c, req, nil, msg.Errorf(kerr.InvalidRequest, "this version does not support the coordinator type"))
 	case kind == shareKey:
-		s.answerCoordinators(c, req, nil, msg.Errorf(kerr.CoordinatorNotAvailable, "this cluster has no coordinators for share groups"))
+		s.answerCoordinators(c, req, nil, msg.Errorf(kerr.CoordinatorNotAvailable, "group coordinators have the state of share groups"))
 	case kind == transactionKey:
 		s.Broker.EnsureTransactionsTopic(func(topic *metadata.Topic, err error) { s.answerCoordinators(c, req, topic, err) })
 	default:

@@ -38,6 +38,9 @@ func (s *Server) features(image *metadata.Image) []feature {
 		all = append(all, feature{name: configs.TransactionVersion, lowest: 0, level: s.configs.Node().TransactionVersion(image),
 			highest: int16(msg.TransactionV2)}) // KIP-890
 	}
+	if image.Level() >= metadata.QueuesLevel {
+		all = append(all, feature{name: "share.version", lowest: 1, level: 1, highest: 1}) // share groups (KIP-932)
+	}
 	return all
 }
 

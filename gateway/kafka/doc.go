@@ -48,6 +48,15 @@
 //   - An OffsetFetch with an unknown member id and no member epoch is handled like one from a client that is not a
 //     member.
 //
+// # Differences in share groups
+//
+//   - share.partition.max.record.locks counts locked records. In Kafka it limits the span from the first unfinished record to the last
+//     delivered one, so one slow record stops its partition.
+//   - The members that hold locks or wait get equal parts of that limit, and requests that wait together get equal parts of what
+//     arrives. In Kafka the first few take everything.
+//   - A partition that is added to a topic which the group reads is delivered from its start, whatever share.auto.offset.reset.
+//   - APIs 83 to 87, which Kafka's brokers use among themselves, and the topic __share_group_state don't exist.
+//
 // # Differences in transactions
 //
 //   - While a transaction is ending, the producer's next request waits. Kafka returns CONCURRENT_TRANSACTIONS at once, and
@@ -141,4 +150,11 @@
 //	69  ConsumerGroupDescribe          Describe on group and topic (all that are assigned)
 //	74  ListConfigResources            DescribeConfigs on cluster
 //	75  DescribeTopicPartitions        Describe on topic
+//	76  ShareGroupHeartbeat            Read on group, Describe on topic
+//	77  ShareGroupDescribe             Describe on group and topic (all that are subscribed)
+//	78  ShareFetch                     Read on group and topic; ids from v1
+//	79  ShareAcknowledge               Read on group and topic; ids from v1
+//	90  DescribeShareGroupOffsets      Describe on group and topic
+//	91  AlterShareGroupOffsets         Read on group and topic
+//	92  DeleteShareGroupOffsets        Delete on group, Read on topic
 package kafka

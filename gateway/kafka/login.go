@@ -43,6 +43,8 @@ type connectionState struct {
 	// waiter is that of the waiting fetch, or nil.
 	waiter atomic.Pointer[fetchWaiter]
 	login  login
+	// shareSessions has those that it has opened. The mutex of Server.shareSessions guards it.
+	shareSessions []*shareSession
 }
 
 func stateOf(c *conn.Connection) *connectionState { return c.State().(*connectionState) }

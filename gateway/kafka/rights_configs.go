@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -27,7 +29,10 @@ func checkDescribeConfigs(a *asker, req *kmsg.DescribeConfigsRequest) bool {
 
 func checkAlterConfigs(a *asker, req *kmsg.AlterConfigsRequest) bool {
 	refused := withhold(&req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool {
-		return a.may(rights.AlterConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName)
+		return a.may(rights.AlterConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName) &&
+			!slices.ContainsFunc(r.Configs, func(c kmsg.AlterConfigsRequestResourceConfig) bool {
+				return !a.mayDirectDeadLetters(r.ResourceType, c.Name, c.Value)
+			})
 	})
 	if len(refused) == 0 {
 		return true
@@ -36,8 +41,7 @@ func checkAlterConfigs(a *asker, req *kmsg.AlterConfigsRequest) bool {
 		for _, r := range refused {
 			out := kmsg.NewAlterConfigsResponseResource()
 			out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-			rule := rights.AlterConfigs(msg.ResourceType(r.ResourceType))
-			out.ErrorCode, out.ErrorMessage = rule.Code().Code, missing(rule, "the resource")
+			out.ErrorCode, out.ErrorMessage = a.configDenial(r.ResourceType, r.ResourceName)
 			resp.Resources = append(resp.Resources, out)
 		}
 	})
@@ -45,7 +49,10 @@ func checkAlterConfigs(a *asker, req *kmsg.AlterConfigsRequest) bool {
 
 func checkIncrementalAlterConfigs(a *asker, req *kmsg.IncrementalAlterConfigsRequest) bool {
 	refused := withhold(&req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool {
-		return a.may(rights.AlterConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName)
+		return a.may(rights.AlterConfigs(msg.ResourceType(r.ResourceType)), r.ResourceName) &&
+			!slices.ContainsFunc(r.Configs, func(c kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
+				return !a.mayDirectDeadLetters(r.ResourceType, c.Name, c.Value)
+			})
 	})
 	if len(refused) == 0 {
 		return true
@@ -54,8 +61,7 @@ func checkIncrementalAlterConfigs(a *asker, req *kmsg.IncrementalAlterConfigsReq
 		for _, r := range refused {
 			out := kmsg.NewIncrementalAlterConfigsResponseResource()
 			out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-			rule := rights.AlterConfigs(msg.ResourceType(r.ResourceType))
-			out.ErrorCode, out.ErrorMessage = rule.Code().Code, missing(rule, "the resource")
+			out.ErrorCode, out.ErrorMessage = a.configDenial(r.ResourceType, r.ResourceName)
 			resp.Resources = append(resp.Resources, out)
 		}
 	})

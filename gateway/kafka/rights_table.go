@@ -69,6 +69,17 @@ var needs = map[string]need{
 	},
 	"DeleteGroups": {rules: of(rights.DeleteGroup), check: checks(checkDeleteGroups)},
 
+	// Share groups.
+	"ShareGroupHeartbeat": {rules: of(rights.JoinGroup, rights.Subscribe), check: checks(checkShareGroupHeartbeat)},
+	"ShareGroupDescribe": {
+		rules: of(rights.DescribeGroup, rights.SeeAssignment), check: checks(checkShareGroupDescribe), note: "all that are subscribed",
+	},
+	"ShareFetch":                {rules: of(rights.JoinGroup, rights.Consume), check: checkShareFetchGroup, byID: 1},
+	"ShareAcknowledge":          {rules: of(rights.JoinGroup, rights.Consume), check: checkShareAcknowledge, byID: 1},
+	"DescribeShareGroupOffsets": {rules: of(rights.DescribeGroup, rights.SeeOffsets)},
+	"AlterShareGroupOffsets":    {rules: of(rights.CommitOffsets, rights.CommitTopic), check: checkAlterShareOffsets},
+	"DeleteShareGroupOffsets":   {rules: of(rights.DeleteOffsets, rights.CommitTopic), check: checkDeleteShareOffsets},
+
 	// Transactions.
 	"AddPartitionsToTxn": {
 		rules: of(rights.ProduceInTransaction, rights.Produce), check: checks(checkAddPartitionsToTxn),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/validate"
@@ -23,6 +24,7 @@ type Server struct {
 	waitingFetches *budget.Budget
 	configs        *validate.Configs
 	sessions       *sessionCache
+	shareSessions  shareSessions
 	rackBytes      rackBytes
 	// rightsVersion counts the changes of clients' rights.
 	rightsVersion atomic.Uint64
@@ -47,12 +49,14 @@ func New(o Options) *Server {
 	s.waitingFetches = budget.New(2 * maxWaitingFetchBytes)
 	s.configs = validate.NewConfigs(o.Node, o.Static)
 	s.sessions = newSessionCache(s.Limits.FetchSessions, o.Random)
+	s.shareSessions = shareSessions{memory: budget.New(2 * maxShareSessionBytes), all: map[shareMember]*shareSession{},
+		slots: budget.New(2 * s.configs.BrokerNumber(metadata.Empty(), "group.share.max.share.sessions"))}
 	s.connections = conn.New(conn.Options{
 		APIs: s.bindAPIs(), Requests: s.requestBudget, Expansion: s.Expansion,
 		MaxConnections: s.maxConnections, MaxRequestBytes: s.Limits.MaxRequestBytes,
 		IdleTimeout: s.Limits.IdleTimeout, StallTimeout: s.Limits.StallTimeout,
-		NewState: func() any { return new(connectionState) },
-		Admit:    s.admit, Logins: s.logins(), Meter: meter{o.Quotas}, AllowConnection: o.Quotas.AllowConnection,
+		NewState: func() any { return new(connectionState) }, Closed: s.endShareSessions,
+		Admit: s.admit, Logins: s.logins(), Meter: meter{o.Quotas}, AllowConnection: o.Quotas.AllowConnection,
 		Clock: o.Clock, Log: o.Log, Registerer: o.Registerer,
 	})
 	s.registerMetrics()

@@ -24,7 +24,7 @@ var cores = []string{
 	// The coordinators of a node share a Meter.
 	"!coordinator/txn/meter.go",
 	"actors/network/bus/presence/*.go", "actors/network/relay/routes.go",
-	"gateway/broker/member/*.go", "gateway/nats/protocol/*.go", "gateway/broker/model/*.go",
+	"gateway/broker/member/*.go", "gateway/nats/protocol/*.go", "gateway/broker/model/*.go", "gateway/broker/queue/*.go",
 	"gateway/client/order/*.go", "gateway/client/outbox/*.go",
 }
 

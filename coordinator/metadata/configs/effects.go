@@ -22,8 +22,9 @@ const (
 		"writes them uncompressed."
 	assignedAtOnce = "Accepted; has no effect here: a new assignment takes only milliseconds, so it is computed at once, during the " +
 		"heartbeat that requires it."
-	allGroupProtocols = "Accepted; has no effect here: the classic and the consumer protocol are always enabled."
-	noShare           = "Accepted; has no effect here: share groups are not supported yet."
+	allGroupProtocols = "Accepted; has no effect here: the classic, the consumer and the share protocol are always enabled."
+	ownShareAssignor  = "Accepted; has no effect here: each member reads all partitions of its topics, unless there are very many."
+	ownShareState     = "Accepted; has no effect here: the state of share groups is stored in __consumer_offsets."
 	noStreams         = "Accepted; has no effect here: streams groups are not supported yet."
 	coordinatorWaits  = "Accepted; has no effect here: the coordinator responds when the previous transaction has ended, so nothing " +
 		"is retried."

@@ -24,54 +24,46 @@ var groupKeys = []*Key{
 		Name: "share.assignment.interval.ms", Type: Int, Default: is("1000"), allowed: atLeast(0),
 		Synonym: "group.share.assignment.interval.ms",
 		Doc:     "The minimum time between two computations of this share group's assignment.",
-		Effect:  noShare,
+		Effect:  assignedAtOnce,
 	},
 	{
 		Name: "share.auto.offset.reset", Type: String, Default: is("latest"), allowed: offsetReset,
 		Doc: "Where a share group starts in a partition that it has never read: latest, earliest, or by_duration: with an ISO 8601 " +
 			"duration before the present time.",
-		Effect: noShare,
 	},
 	{
 		Name: "share.delivery.count.limit", Type: Int, Default: is("5"), allowed: atLeast(2),
 		Synonym: "group.share.delivery.count.limit",
 		Doc:     "How many times a record is delivered to this share group before it is archived.",
-		Effect:  noShare,
 	},
 	{
 		Name: "share.heartbeat.interval.ms", Type: Int, Default: is("5000"), allowed: atLeast(1),
 		Synonym: "group.share.heartbeat.interval.ms",
 		Doc:     "How often the members of this share group send a heartbeat.",
-		Effect:  noShare,
 	},
 	{
 		Name: "share.isolation.level", Type: String, Default: is("read_uncommitted"), allowed: oneOf("read_committed", "read_uncommitted"),
 		Doc: "Whether this share group sees records of open and aborted transactions (read_uncommitted) or not " +
 			"(read_committed).",
-		Effect: noShare,
 	},
 	{
 		Name: "share.partition.max.record.locks", Type: Int, Default: is("2000"), allowed: atLeast(100),
 		Synonym: "group.share.partition.max.record.locks",
 		Doc:     "How many records of one partition may be locked by members of this share group at the same time.",
-		Effect:  noShare,
 	},
 	{
 		Name: "share.record.lock.duration.ms", Type: Int, Default: is("30000"), allowed: atLeast(1000),
 		Synonym: "group.share.record.lock.duration.ms",
 		Doc:     "How long a member of this share group keeps a record locked before it is delivered to another member.",
-		Effect:  noShare,
 	},
 	{
 		Name: "share.renew.acknowledge.enable", Type: Boolean, Default: is("true"),
-		Doc:    "Whether members of this share group may renew their lock on a record before it expires.",
-		Effect: noShare,
+		Doc: "Whether members of this share group may renew their lock on a record before it expires.",
 	},
 	{
 		Name: "share.session.timeout.ms", Type: Int, Default: is("45000"), allowed: atLeast(1),
 		Synonym: "group.share.session.timeout.ms",
 		Doc:     "How long a member of this share group may be silent before it is removed.",
-		Effect:  noShare,
 	},
 	{
 		Name: "streams.assignment.interval.ms", Type: Int, Default: is("1000"), allowed: atLeast(0),

@@ -396,7 +396,9 @@ func (c *Connection) close() {
 	close(c.done)
 	c.Verified() // it is not waiting for a login any more
 	_ = c.socket.Close()
-	c.server.removeConnection(c)
+	if c.server.removeConnection(c); c.server.Closed != nil {
+		c.server.Closed(c)
+	}
 }
 
 // abandon closes the connection when its goroutine ends, and interrupts the unanswered calls, whose Abandoned is true

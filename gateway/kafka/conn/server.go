@@ -44,8 +44,10 @@ type Options struct {
 	Logins Logins
 	// NewState returns what the caller keeps for a new connection (Connection.State); nil if it keeps nothing.
 	NewState func() any
-	Clock    clock.Clock
-	Log      zerolog.Logger
+	// Closed is called once for each connection that has closed, on any goroutine; nil if nothing is to be done.
+	Closed func(*Connection)
+	Clock  clock.Clock
+	Log    zerolog.Logger
 	// Registerer registers the metrics. If nil, they are not exported.
 	Registerer prometheus.Registerer
 }

@@ -1,0 +1,113 @@
+package configs
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// The names of the configs for dead letters (KIP-1191): of a group, of the topic that takes them, and of the broker.
+const (
+	DeadLetterTopic    = "errors.deadletterqueue.topic.name"
+	AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
+	deadLetterPrefix   = "errors.deadletterqueue.topic.name.prefix"
+)
+
+// These configs of share groups are not in Kafka 4.3.
+var (
+	queueGroupKeys = []*Key{
+		{
+			Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Default: is("false"), whenSet: true,
+			Doc: "Whether a dead letter has the key, the value and the headers of its record. Otherwise it only says where that is.",
+		},
+		{
+			Name: DeadLetterTopic, Type: String, Default: is(""), whenSet: true,
+			Doc: "The topic that gets a dead letter for each record that this share group rejects or fails to process. Without one, such " +
+				"records are dropped. The topic needs " + AcceptsDeadLetters + ", and setting this needs Write on it.",
+		},
+		{
+			Name: "share.ordering", Type: String, Default: is("none"), allowed: oneOf("none", "key"), whenSet: true,
+			Doc: "Not in Kafka: with key, a record is delivered to this share group only after the previous one with its key is finished.",
+		},
+		{
+			Name: "share.retry.backoff.max.ms", Type: Int, Default: is("300000"), allowed: between(0, 86_400_000), whenSet: true,
+			Doc: "Not in Kafka: up to which share.retry.backoff.ms doubles with each delivery.",
+		},
+		{
+			Name: "share.retry.backoff.ms", Type: Int, Default: is("0"), allowed: between(0, 86_400_000), whenSet: true,
+			Doc: "Not in Kafka: how long a record waits for its second delivery to this share group, after a release or an expired lock.",
+		},
+	}
+	queueTopicKeys = []*Key{{
+		Name: AcceptsDeadLetters, Type: Boolean, Default: is("false"), whenSet: true,
+		Doc: "Whether share groups may write their dead letters to this topic.",
+	}}
+	queueBrokerKeys = []*Key{{
+		Name: deadLetterPrefix, Type: String, Default: is("dlq."), whenSet: true, ClusterWide: true,
+		Doc: "With what the names of dead-letter topics have to begin. If it is empty, any name is allowed.",
+	}}
+)
+
+// ShareGroup is the parsed part of a group's configs that the leaders of its partitions need.
+type ShareGroup struct {
+	Lock, Backoff, MaxBackoff      time.Duration
+	MaxLocks, DeliveryLimit        int
+	Ordered, Renews, CopiesRecords bool
+	Isolation                      msg.Isolation
+	// A new group begins at the start of the log if Earliest is set, or else with the records of the last Back.
+	Earliest    bool
+	Back        time.Duration
+	DeadLetters string
+}
+
+// ShareGroup returns the configs of a share group on the node.
+func (n Node) ShareGroup(d Dynamic, id string) ShareGroup {
+	layers := n.Group(d, id)
+	text := func(name string) string { return trim(*Resolve(msg.GroupResource, name, layers).Value) }
+	number := func(name string) int {
+		n, _ := strconv.Atoi(text(name)) // it was validated when it was set
+		return n
+	}
+	millis := func(name string) time.Duration { return time.Duration(number(name)) * time.Millisecond }
+	g := ShareGroup{
+		Lock: millis("share.record.lock.duration.ms"), Backoff: millis("share.retry.backoff.ms"),
+		MaxBackoff: millis("share.retry.backoff.max.ms"), MaxLocks: number("share.partition.max.record.locks"),
+		DeliveryLimit: number("share.delivery.count.limit"), Ordered: text("share.ordering") == "key",
+		Renews:        strings.EqualFold(text("share.renew.acknowledge.enable"), "true"),
+		CopiesRecords: strings.EqualFold(text("errors.deadletterqueue.copy.record.enable"), "true"),
+		Earliest:      text("share.auto.offset.reset") == "earliest", DeadLetters: text(DeadLetterTopic),
+	}
+	if text("share.isolation.level") == "read_committed" {
+		g.Isolation = msg.ReadCommitted
+	}
+	if back, found := strings.CutPrefix(text("share.auto.offset.reset"), "by_duration:"); found {
+		g.Back = parseISODuration(back)
+	}
+	return g
+}
+
+// parseISODuration parses what offsetReset allows. The result is at most a hundred years.
+func parseISODuration(text string) time.Duration {
+	parts, seconds := duration.FindStringSubmatch(text), 0.0
+	for i, unit := range []float64{1: 86400, 3: 3600, 4: 60, 5: 1} {
+		if i < len(parts) && unit > 0 && parts[i] != "" {
+			n, _ := strconv.ParseFloat(strings.ReplaceAll(parts[i][:len(parts[i])-1], ",", "."), 64)
+			seconds += n * unit
+		}
+	}
+	return time.Duration(min(seconds, 100*365*86400) * float64(time.Second))
+}
+
+// CheckDeadLetterTopic returns why share groups may not write to a topic, or nil.
+func (n Node) CheckDeadLetterTopic(d Dynamic, topic string) error {
+	if prefix := trim(*Resolve(msg.BrokerResource, deadLetterPrefix, n.Broker(d)).Value); !strings.HasPrefix(topic, prefix) {
+		return fmt.Errorf("got the topic %.255q, want one that begins with %q (%s)", topic, prefix, deadLetterPrefix)
+	}
+	if !strings.EqualFold(trim(d.Overrides(msg.TopicResource, topic)[AcceptsDeadLetters]), "true") || msg.InternalTopic(topic) {
+		return fmt.Errorf("topic %.255q does not exist or takes no dead letters: create it with %s=true", topic, AcceptsDeadLetters)
+	}
+	return nil
+}

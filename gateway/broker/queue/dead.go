@@ -1,0 +1,112 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+const (
+	// MaxReasonBytes is how much is kept of a reason.
+	MaxReasonBytes = 1024
+	// keptReasons bounds their memory while dead letters can't be written. Further ones get the standard text.
+	keptReasons = 1024
+)
+
+// The headers of a dead letter (KIP-1191), which all begin with LetterHeaders. Their values are text.
+const (
+	LetterHeaders    = "__dlq.errors."
+	TopicHeader      = LetterHeaders + "topic"
+	PartitionHeader  = LetterHeaders + "partition"
+	OffsetHeader     = LetterHeaders + "offset"
+	GroupHeader      = LetterHeaders + "group"
+	DeliveriesHeader = LetterHeaders + "delivery.count"
+	ReasonHeader     = LetterHeaders + "message"
+)
+
+// Dying is a record that is given up, and needs a dead letter.
+type Dying struct {
+	Offset     int64
+	Deliveries int
+	Reason     string
+}
+
+func (q *Queue) giveUp(e *entry, why phase) {
+	if q.changed = true; q.settings.DeadLetters {
+		q.set(e, why, 0)
+		return
+	}
+	q.tally.Dropped++
+	q.totals.Dropped++
+	q.set(e, finished, 0)
+}
+
+func (q *Queue) keepReason(offset int64, reason string) {
+	if reason != "" && len(q.reasons) < keptReasons {
+		q.reasons[offset] = strings.ToValidUTF8(strings.Clone(reason[:min(len(reason), MaxReasonBytes)]), "")
+	}
+}
+
+// dropDying finishes the dying records of a group that has no dead letters any more.
+func (q *Queue) dropDying() {
+	if q.settings.DeadLetters || q.Counts().Dying == 0 {
+		return
+	}
+	for i := range q.entries {
+		if e := &q.entries[i]; e.phase >= rejected {
+			q.giveUp(e, e.phase)
+		}
+	}
+	clear(q.reasons)
+	q.tidy()
+}
+
+// Dying returns the first n dying records.
+func (q *Queue) Dying(n int) (all []Dying) {
+	n = min(n, q.Counts().Dying)
+	for at := 0; len(all) < n; at++ {
+		switch e := &q.entries[at]; e.phase {
+		case rejected:
+			all = append(all, Dying{e.offset, int(e.deliveries), cmp.Or(q.reasons[e.offset], "rejected by a member of the group")})
+		case exhausted:
+			all = append(all, Dying{e.offset, int(e.deliveries), cmp.Or(q.reasons[e.offset], "the delivery limit was reached")})
+		}
+	}
+	return all
+}
+
+// Archive finishes dying records whose dead letters are durable.
+func (q *Queue) Archive(written []Dying) {
+	for _, d := range written {
+		if e := q.find(d.Offset); e != nil && e.phase >= rejected {
+			q.tally.DeadLettered++
+			q.totals.DeadLettered++
+			delete(q.reasons, d.Offset)
+			q.set(e, finished, 0)
+		}
+	}
+	q.tidy()
+}
+
+// Reopen has a finished record delivered again, with all its attempts. It does nothing for one that is still to be delivered. It returns
+// false if that has to be repeated later: the queue is full, or the record is still dying. With key order the record comes after
+// those with its key that have been read.
+func (q *Queue) Reopen(offset int64, key Key) bool {
+	at := q.search(offset)
+	switch e := q.find(offset); {
+	case e != nil:
+		return e.phase < rejected
+	case offset >= q.next:
+		return true
+	case q.Unfinished() >= maxUnfinished+leastRoom || q.ranges >= 2*maxRanges:
+		return false
+	case at < len(q.entries) && q.entries[at].offset == offset:
+		q.counts[finished]--
+	default:
+		q.entries = slices.Insert(q.entries, at, entry{})
+	}
+	q.entries[at] = entry{offset: offset, endsBatch: true}
+	q.admit(&q.entries[at], key, ready)
+	q.changed, q.delivered = true, max(q.delivered, offset+1)
+	return true
+}

@@ -1,0 +1,18 @@
+// Package queue decides about the deliveries of one partition to one share group: which record goes to which member, for how long it
+// is locked, and when it is retried or given up. It is a pure state machine that knows offsets and hashes of keys, but no records, no
+// protocol and no other package of the broker. Nodes run it in gateway/broker/share, and the Go client in its Memory.
+//
+// The caller reads the log in order, and tells the queue of each record (Add). From then on a record is in one of these states:
+//
+//	blocked ──▶ ready ──▶ locked ──▶ finished        accepted, or given up in a group without dead letters
+//	              ▲         │  ╰───▶ dying ──▶ finished    rejected or out of attempts; finished once its dead letter is written
+//	              ╰─ delayed ◀╯                            released, or its lock has expired
+//
+// Only unfinished records take memory, so a slow one holds nothing up. In a group with key order, a record is blocked until the
+// previous one with its key is finished, and that is saved.
+//
+// Save returns all that must survive a failover. Locks are not part of it: a restored queue delivers their records again, with the same
+// delivery count. An acknowledgement may be confirmed only after a state that was taken later is durable.
+//
+// Reading order: queue.go, acquire.go, acknowledge.go, order.go, dead.go, state.go.
+package queue

@@ -1,0 +1,25 @@
+// Package share serves share groups: it hands the records of this node's partitions to their members, under locks, for every protocol.
+//
+// A node has one actor for each group that reads there. It runs a gateway/broker/queue for each partition that the node leads, loads its
+// state from the group's coordinator on first use, and drops it when nobody has asked for a while. So a queue costs nothing while it
+// is not used.
+//
+//	Kafka's ShareFetch and ShareAcknowledge ─────────────▶ Shares.Serve ──▶ the group's actor ──▶ reads the log's view
+//	NATS, HTTP ──▶ Take, Acknowledge ──▶ send, on any node ──╯                   ├──▶ saves states at the coordinator
+//	                                                                             ╰──▶ appends dead letters
+//
+// Guarantees:
+//
+//   - An acknowledgement is confirmed only when the coordinator has committed a state that contains it.
+//   - Loading a state fences its previous owner, whose acknowledgements fail from then on. Records are acquired only within the
+//     leader's lease, and for a member's first request only after the coordinator has confirmed the ownership. So a confirmed record
+//     never comes again, and a reset takes effect at once.
+//   - A dead letter is committed before its record is finished, so it is written at least once.
+//
+// The log may change under a queue. Records that retention or compaction have removed are finished without a delivery, and their dead
+// letters have no copy. Markers are never delivered, nor are aborted records with read_committed. If the log has lost its end, the state
+// is cut there. A fork or a restored topic has another id, and so no state.
+//
+// Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, partition.go, log.go, sync.go and dead_letters.go. For
+// workers without a Kafka client: workers.go, take.go, remote.go.
+package share

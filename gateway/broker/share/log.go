@@ -1,0 +1,240 @@
+package share
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/wal/record"
+)
+
+const (
+	// windowBytes is how much of a log is read at a time. A partition caches keptWindows of these.
+	windowBytes = 256 << 10
+	keptWindows = 6
+	// stepBytes is how much one request has read ahead, before others get their turn.
+	stepBytes = 4 * windowBytes
+)
+
+// window has the batches to deliver from one offset to before another.
+type window struct {
+	from, to int64
+	batches  []batch
+	size     int
+}
+
+type batch struct {
+	record.Batch
+	// offsets are those of its records, if compaction has removed some and they were needed.
+	offsets []int64
+}
+
+func (b *batch) isWhole() bool { return b.Count() == b.LastOffsetDelta()+1 }
+
+// errLater means that the partition is stirred when there may be memory, or its log is open.
+var errLater = errors.New("the log can't be read at the moment")
+
+// frameMemory implements msg.FrameMemory.
+type frameMemory struct{ budget.Reservation }
+
+func (m *frameMemory) ReserveFrame(bytes int) bool { return m.GrowAtOnce(bytes) }
+
+// windowAt returns the window with an offset that lies in the readable part of the log.
+func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, error) {
+	for i, w := range slices.Backward(p.windows) {
+		if w.from <= offset && offset < w.to {
+			p.windows = append(slices.Delete(p.windows, i, i+1), w)
+			return w, nil
+		}
+	}
+	memory := &frameMemory{a.o.Memory.For(p.principal)}
+	defer memory.Release()
+	read, err := view.Read(msg.ReadRequest{Offset: offset, MaxBytes: windowBytes, AtLeastOne: true, Isolation: a.config.Isolation,
+		Later: true, Memory: memory})
+	if err != nil {
+		return nil, err
+	}
+	defer read.Release()
+	w := &window{from: offset, to: offset}
+	for run, err := range msg.Runs(&read, offset, windowBytes) {
+		if err != nil {
+			return nil, err
+		}
+		run.Bytes = bytes.Clone(run.Bytes)
+		for b := range run.Batches() { // Runs has parsed them
+			w.batches = append(w.batches, batch{Batch: b})
+		}
+		w.to, w.size = run.Next, w.size+len(run.Bytes)
+	}
+	if w.to == offset {
+		if a.retrySoon(p); view.State().Idle {
+			a.awaitLog(p, offset)
+		}
+		return nil, errLater
+	}
+	if p.problem = ""; len(p.windows) == keptWindows {
+		p.windows = slices.Delete(p.windows, 0, 1)
+	}
+	p.windows = append(p.windows, w)
+	return w, nil
+}
+
+// after returns the batches that end at or after an offset.
+func (w *window) after(offset int64) []batch {
+	at, _ := slices.BinarySearchFunc(w.batches, offset, func(b batch, offset int64) int { return int(min(max(b.LastOffset()-offset, -1), 1)) })
+	return w.batches[at:]
+}
+
+// batchAt returns the batch that covers an offset, or nil if the log has none to deliver.
+func (a *actor) batchAt(p *partition, view msg.View, offset int64) (*batch, error) {
+	if state := view.State(); offset < state.LogStart || offset >= state.HighWatermark {
+		return nil, nil
+	}
+	w, err := a.windowAt(p, view, offset)
+	if err != nil {
+		return nil, err
+	}
+	if rest := w.after(offset); len(rest) > 0 && rest[0].BaseOffset() <= offset {
+		return &rest[0], nil
+	}
+	return nil, nil
+}
+
+// has reports whether a batch has a record at an offset that it covers. If that can't be found out, the client has to.
+func (a *actor) has(p *partition, b *batch, offset int64) bool {
+	if b.isWhole() {
+		return true
+	}
+	if b.offsets == nil && a.visit(p, b.Batch, func(e record.Entry) { b.offsets = append(b.offsets, e.Offset) }) != nil {
+		b.offsets = nil
+		return true
+	}
+	_, found := slices.BinarySearch(b.offsets, offset)
+	return found
+}
+
+// readAhead adds records to the queue, until it has enough for a demand, or about that many bytes are read.
+func (a *actor) readAhead(p *partition, view msg.View, d queue.Demand, enough int) error {
+	state := view.State()
+	p.queue.Skip(state.LogStart)
+	for read := 0; p.queue.Next() < state.Readable(a.config.Isolation) && p.queue.Wants(d) && !p.crowded; {
+		if ready := p.queue.Counts().Ready; read >= stepBytes && ready == 0 {
+			p.unread = true
+			a.stir(p)
+			return errLater
+		} else if read >= max(min(enough, stepBytes), 1) && ready > 0 {
+			break
+		}
+		size, err := a.addBatch(p, view)
+		if read += size; err != nil {
+			return err
+		}
+	}
+	return state.CheckEnd(p.queue.Next())
+}
+
+// restore reads the records of a loaded state, and reports whether it has all.
+func (a *actor) restore(p *partition, view msg.View) bool {
+	p.queue.Skip(view.State().LogStart)
+	for read := 0; p.queue.Restoring(); {
+		size, err := a.addBatch(p, view)
+		switch read += size; {
+		case errors.Is(err, errLater):
+			return false
+		case err != nil:
+			a.close(p, err)
+			return false
+		case read >= stepBytes:
+			a.stir(p)
+			return false
+		}
+	}
+	return true
+}
+
+// addBatch adds the records of the next batch to the queue, and returns its size.
+func (a *actor) addBatch(p *partition, view msg.View) (size int, _ error) {
+	q := p.queue
+	w, err := a.windowAt(p, view, q.Next())
+	if err != nil {
+		return 0, err
+	}
+	rest := w.after(q.Next())
+	if len(rest) == 0 {
+		q.Skip(w.to)
+		return windowBytes - min(w.size, windowBytes-1), nil // what it has left out had to be read
+	}
+	b, room := &rest[0], true
+	last := b.LastOffset()
+	if a.config.Ordered || !b.isWhole() {
+		err = a.visit(p, b.Batch, func(e record.Entry) { room = room && q.Add(e.Offset, queue.KeyOf(e.Key), e.Offset == last) })
+	}
+	if errors.Is(err, errLater) || err != nil && !b.isWhole() {
+		return 0, err
+	} else if err != nil || !a.config.Ordered && b.isWhole() { // members fail to decode it, too, which leads to dead letters
+		for offset := max(b.BaseOffset(), q.Next()); room && offset <= last; offset++ {
+			room = q.Add(offset, 0, offset == last)
+		}
+	}
+	if room {
+		q.Skip(last + 1)
+	}
+	return len(b.Batch), nil
+}
+
+var filters = sync.Pool{New: func() any { return new(record.Filter) }}
+
+// withFilter calls f with a filter, and with the memory to decode a batch.
+func (a *actor) withFilter(p *partition, b record.Batch, f func(*record.Filter) error) error {
+	memory := a.o.Memory.For(p.principal)
+	defer memory.Release()
+	need := b.DecoderMemory()
+	if need > stepBytes && !memory.GrowAtOnce(need) {
+		a.retrySoon(p)
+		return errLater
+	}
+	filter := filters.Get().(*record.Filter)
+	if need <= 8*stepBytes {
+		defer filters.Put(filter)
+	}
+	if err := f(filter); err != nil {
+		return fmt.Errorf("reading partition %d of %s at offset %d: %w", p.id.Partition, p.topic, b.BaseOffset(), err)
+	}
+	return nil
+}
+
+// visit calls f for each record of a batch.
+func (a *actor) visit(p *partition, b record.Batch, f func(record.Entry)) error {
+	return a.withFilter(p, b, func(filter *record.Filter) error {
+		return filter.Select(b, func(e record.Entry) bool {
+			f(e)
+			return false
+		})
+	})
+}
+
+// trim returns a batch with only the records at some offsets, or else the whole one.
+func (a *actor) trim(p *partition, b record.Batch, offsets []int64) (trimmed []byte) {
+	err := a.withFilter(p, b, func(filter *record.Filter) (err error) {
+		err = filter.Select(b, func(e record.Entry) bool {
+			keeps := len(offsets) > 0 && offsets[0] == e.Offset
+			if keeps {
+				offsets = offsets[1:]
+			}
+			return keeps
+		})
+		if err == nil {
+			trimmed, err = filter.AppendTo(nil, 0)
+		}
+		return err
+	})
+	if err != nil {
+		return b
+	}
+	return trimmed
+}

@@ -1,0 +1,254 @@
+package share
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+const (
+	// partitionLife is how long the state of a partition stays loaded while nobody uses it.
+	partitionLife = 30 * time.Second
+	// recordBytes is about what an unfinished record takes. A partition may always have fewRecords.
+	recordBytes = 80
+	fewRecords  = 128
+)
+
+// partition is a group's state in a partition that this node leads.
+type partition struct {
+	id    msg.TopicPartition
+	topic string
+	// hosted is the log, which this node leads in epoch.
+	hosted msg.Partition
+	epoch  int32
+	// queue is nil until the state is loaded. owner is the coordinator's token for it.
+	queue *queue.Queue
+	owner uint64
+	// confirmed is the number of the last request that had arrived when the coordinator was last asked, and agreed, that this node owns it.
+	confirmed int64
+	closed    bool
+	used      time.Time
+	// problem is why records could not be read.
+	problem string
+
+	// waiters has the requests that wait for records, of which there are waiting, and some that no longer do.
+	waiters []*call
+	waiting int
+	// unread is set while the log has records that could not be looked at yet.
+	unread bool
+	// alarm rings when the offset awaited can be read.
+	alarm   *msg.Alarm
+	awaited int64
+	// seen is up to where the log could be read at the last look.
+	seen int64
+	// windows caches batches, those used last at the end.
+	windows []*window
+
+	// unsaved has the acknowledgements that the next save confirms, and reopening those that are not applied yet.
+	unsaved, reopening []pendingAcks
+	// resave is set if the last save has failed.
+	stirred, dirty, resave bool
+	letters                letters
+
+	// principal has opened it, and pays for slot and memory.
+	principal    auth.Principal
+	slot, memory budget.Reservation
+	crowded      bool
+}
+
+func (p *partition) serves() bool { return !p.closed && p.queue != nil && !p.queue.Restoring() }
+
+func (p *partition) isReadyFor(c *call) bool { return p.serves() && p.confirmed >= c.member.since }
+
+// leading returns a partition that this node leads, with its view.
+func (a *actor) leading(id msg.TopicPartition) (msg.Partition, msg.View, error) {
+	if t, exists := a.image.TopicByID(id.Topic); !exists {
+		return nil, nil, kerr.UnknownTopicID
+	} else if !t.Has(id.Partition) {
+		return nil, nil, kerr.UnknownTopicOrPartition
+	}
+	hosted, here := a.o.Directory.Partition(id)
+	if !here {
+		return nil, nil, errNotLed
+	}
+	view := hosted.View()
+	if err := view.State().Err; err != nil {
+		return nil, nil, err
+	} else if !view.State().Leads(a.o.Node) {
+		return nil, nil, errNotLed
+	}
+	return hosted, view, nil
+}
+
+// viewOf returns the latest view of a partition. If its leadership has changed, it closes it and returns nil.
+func (a *actor) viewOf(p *partition) msg.View {
+	if p.closed {
+		return nil
+	}
+	hosted, view, err := a.leading(p.id)
+	if err == nil && view.State().Epoch == p.epoch {
+		p.hosted = hosted
+		return view
+	}
+	a.close(p, err)
+	return nil
+}
+
+// openPartition returns a partition, and begins to load its state if it is new.
+func (a *actor) openPartition(c *call, id msg.TopicPartition) (*partition, error) {
+	if p := a.partitions[id]; p != nil && a.viewOf(p) != nil {
+		p.used = a.now
+		return p, nil
+	}
+	hosted, view, err := a.leading(id)
+	if err != nil {
+		return nil, err
+	}
+	t, _ := a.image.TopicByID(id.Topic)
+	p := &partition{id: id, topic: t.Name, hosted: hosted, epoch: view.State().Epoch, used: a.now, principal: c.Principal,
+		slot: a.open.For(c.Principal), memory: a.queueBytes.For(c.Principal)}
+	if !p.slot.TryGrow(1) {
+		return nil, errTooMany
+	}
+	a.partitions[id], a.list, a.sync.unloaded = p, append(a.list, p), append(a.sync.unloaded, p)
+	a.running.partitions.Store(int64(len(a.partitions)))
+	return p, nil
+}
+
+// close drops a partition with its locks. Its waiters get err, or nothing, and their next request loads it again. Acknowledgements that
+// it has accepted are still saved, unless the next owner comes first.
+func (a *actor) close(p *partition, err error) {
+	if p.closed {
+		return
+	}
+	p.closed = true
+	delete(a.partitions, p.id)
+	a.running.partitions.Store(int64(len(a.partitions)))
+	for _, c := range p.waiters {
+		if c.waits && err != nil {
+			c.response.Deliveries = append(c.response.Deliveries, Delivery{Partition: p.id, Err: err})
+		}
+		a.endFetch(c)
+	}
+	if err == nil {
+		err = errNotLed
+	}
+	if a.settle(p.reopening, err); p.queue != nil {
+		a.count(p.queue.TakeTally())
+	}
+	p.release()
+}
+
+func (p *partition) release() {
+	if p.alarm != nil {
+		p.alarm.PutOff()
+	}
+	p.waiters, p.reopening, p.windows = nil, nil, nil
+	p.slot.Release()
+	p.memory.Release()
+}
+
+// stir has a partition attended to when the mailbox is empty.
+func (a *actor) stir(p *partition) {
+	if !p.stirred {
+		p.stirred, a.stirred = true, append(a.stirred, p)
+	}
+}
+
+// retrySoon is for a partition that has found no memory.
+func (a *actor) retrySoon(p *partition) {
+	p.unread = true
+	a.wake(a.now.Add(2 * tickSpacing))
+}
+
+// attend does all that a partition can do now.
+func (a *actor) attend(p *partition) {
+	view := a.viewOf(p)
+	if view == nil || p.queue == nil || p.queue.Restoring() && !a.restore(p, view) {
+		return
+	}
+	p.seen = view.State().Readable(a.config.Isolation)
+	a.reopen(p, view)
+	a.serveWaiters(p)
+	if p.closed {
+		return
+	}
+	if a.sendDeadLetters(p, view); p.queue.Changed() {
+		a.markDirty(p)
+	}
+	a.wake(p.queue.Deadline())
+}
+
+// awaitRecords has the log wake a partition that requests wait for. While there are unread records, they wait for locks instead.
+func (a *actor) awaitRecords(p *partition) {
+	if p.waiting > 0 && p.serves() && p.queue.Next() >= p.seen {
+		a.awaitLog(p, p.queue.Next())
+	}
+}
+
+// awaitLog stirs a partition when an offset can be read, or its leadership changes.
+func (a *actor) awaitLog(p *partition, offset int64) {
+	if p.alarm != nil && !p.alarm.Expired() && p.awaited == offset {
+		return
+	} else if p.alarm != nil {
+		p.alarm.PutOff()
+	}
+	p.awaited, p.alarm = offset, &msg.Alarm{To: a.ctx.Self(), With: task(func(current *actor) {
+		if current == a {
+			a.stir(p)
+		}
+	})}
+	if p.hosted.Post(&msg.Wait{Offset: offset, Isolation: a.config.Isolation, Epoch: p.epoch, Waiter: p.alarm}) != nil {
+		p.alarm = nil // it has stopped, which the next tick sees
+	}
+}
+
+// settleMemory reserves what a partition keeps. If there is no room, it drops the cache, and stops reading ahead.
+func (p *partition) settleMemory() {
+	records := max(0, p.queue.Unfinished()-fewRecords) * recordBytes
+	need := records
+	for _, w := range p.windows {
+		need += w.size
+	}
+	const unit = 32 << 10
+	need = (need + unit - 1) / unit * unit
+	switch held := p.memory.Held(); {
+	case need <= held:
+		if p.crowded = false; need < held {
+			p.memory.Shrink(need)
+		}
+	case p.memory.TryGrow(need - held):
+		p.crowded = false
+	default:
+		p.memory.Correct(records - held)
+		p.windows, p.crowded = nil, records > 0
+	}
+}
+
+// tidyPartition frees what a partition does not need, and closes one that is not used.
+func (a *actor) tidyPartition(p *partition) {
+	if a.viewOf(p) == nil {
+		return
+	}
+	busy := p.waiting > 0 || len(p.unsaved)+len(p.reopening) > 0 || p.dirty && p.queue != nil && p.queue.Changed()
+	if p.queue != nil {
+		a.count(p.queue.TakeTally())
+		counts := p.queue.Counts()
+		busy = busy || counts.Locked+counts.Dying > 0
+		if counts.Ready == 0 || a.now.Sub(p.used) > tidyEvery {
+			p.windows = nil
+		}
+		p.settleMemory()
+		a.stir(p)
+	}
+	if busy {
+		p.used = a.now
+	} else if a.now.Sub(p.used) >= partitionLife || p.queue == nil {
+		a.close(p, nil)
+	}
+}

@@ -1,0 +1,117 @@
+package share
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+// Request is what a member asks of one node. Its parts are carried out in the order of the fields. Its JSON is sent to other nodes.
+type Request struct {
+	Group  string `json:"group"`
+	Member string `json:"member"`
+	// Worker is set for a member that sends no heartbeats. Its requests create the group, and keep it from being reset.
+	Worker bool `json:"worker,omitempty"`
+	// Principal selects the shares of budgets. It never grants access.
+	Principal auth.Principal `json:"principal"`
+
+	// Cancel, unless it is 0, ends the wait of the member's request with that ID.
+	Cancel uint64 `json:"cancel,omitempty"`
+	Acks   []Acks `json:"acks,omitempty"`
+	// Leave ends the member's waits, and releases its records.
+	Leave bool `json:"leave,omitempty"`
+
+	// Records are acquired from Partitions, and from those of Topics that the node leads.
+	ID           uint64               `json:"id,omitempty"`
+	Partitions   []msg.TopicPartition `json:"-"`
+	Topics       []msg.TopicID        `json:"topics,omitempty"`
+	MaxRecords   int                  `json:"maxRecords,omitempty"`
+	WholeBatches bool                 `json:"-"`
+	// MaxBytes may be exceeded by the first batch.
+	MaxBytes int           `json:"maxBytes,omitempty"`
+	Wait     time.Duration `json:"wait,omitempty"`
+	// Memory grows by the batches of the response. It may be nil.
+	Memory *budget.Reservation `json:"-"`
+}
+
+// Cancellation returns the request that ends the wait of this one.
+func (q *Request) Cancellation() *Request {
+	return &Request{Group: q.Group, Member: q.Member, Worker: q.Worker, Principal: q.Principal, Cancel: q.ID}
+}
+
+// Acks are the acknowledgements for one partition.
+type Acks struct {
+	Partition msg.TopicPartition `json:"partition"`
+	List      []queue.Ack        `json:"list,omitempty"`
+	// Reopen, instead of List, has the offsets of finished records that are to be delivered again.
+	Reopen []int64 `json:"reopen,omitempty"`
+}
+
+// Response is the result of a Request.
+type Response struct {
+	// Acked has the outcome of each of the Acks.
+	Acked []Acked
+	// Deliveries has the partitions that have records or an error.
+	Deliveries []Delivery
+	// Lock is how long the records are locked.
+	Lock time.Duration
+}
+
+// Acked is the outcome of Acks.
+type Acked struct {
+	// Err is INVALID_RECORD_STATE or INVALID_REQUEST if nothing was applied. After other errors the records may come again, or not.
+	Err error
+	// Gone has the offsets to reopen that the log no longer has.
+	Gone []int64
+}
+
+// Delivery is what a member has acquired from a partition.
+type Delivery struct {
+	Partition msg.TopicPartition
+	// Ranges ascend. Batches has their records, and may have others. They must not be changed.
+	Ranges  []queue.Range
+	Batches [][]byte
+	Err     error
+}
+
+// Bytes returns the size of all batches.
+func (r *Response) Bytes() (n int) {
+	for i := range r.Deliveries {
+		for _, b := range r.Deliveries[i].Batches {
+			n += len(b)
+		}
+	}
+	return n
+}
+
+// failed returns the response to a request that was not carried out.
+func failed(q *Request, err error) *Response {
+	r := &Response{Acked: make([]Acked, len(q.Acks))}
+	for i := range r.Acked {
+		r.Acked[i].Err = err
+	}
+	for _, id := range q.Partitions {
+		r.Deliveries = append(r.Deliveries, Delivery{Partition: id, Err: err})
+	}
+	for _, topic := range q.Topics {
+		r.Deliveries = append(r.Deliveries, Delivery{Partition: msg.TopicPartition{Topic: topic, Partition: -1}, Err: err})
+	}
+	return r
+}
+
+// Returns is the acknowledgements that take back the deliveries of a response which no application will see.
+func (r *Response) Returns() (all []Acks) {
+	for _, d := range r.Deliveries {
+		acks := Acks{Partition: d.Partition}
+		for _, taken := range d.Ranges {
+			acks.List = append(acks.List, queue.Ack{First: taken.First, Last: taken.Last, Outcome: queue.Return})
+		}
+		if acks.List != nil {
+			all = append(all, acks)
+		}
+	}
+	return all
+}

@@ -1,0 +1,265 @@
+package share
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/queue"
+)
+
+const (
+	// reportEvery is how often the coordinator hears of workers and partitions while nothing changes.
+	reportEvery = msg.ShareReportLife / 4
+	// A request to the coordinator has at most syncPartitions, and not much more than syncBytes. A response to a load has a state for each.
+	syncPartitions, loadPartitions = 1000, 64
+	syncBytes                      = 256 << 10
+	// saveRate limits the bytes per second of large states, which are written whole for each acknowledgement.
+	saveRate = 4 << 20
+	// firstRetry and lastRetry bound the pause after a failure.
+	firstRetry, lastRetry = 20 * time.Millisecond, 500 * time.Millisecond
+)
+
+// syncer is what the actor has to do with the coordinator. One load and one save are in flight at a time, so a save has all that has
+// changed during the previous one.
+type syncer struct {
+	unloaded, dirty []*partition
+	loading, saving bool
+	sequence        int64
+	// reports is set if a save is due even without partitions.
+	reports  bool
+	reported time.Time
+	// Nothing is sent before resume. pause is the last one after a failure.
+	resume  time.Time
+	pause   time.Duration
+	failure error
+}
+
+func (s *syncer) isQuiet() bool { return !s.loading && !s.saving && !s.reports && len(s.dirty) == 0 }
+
+func (s *syncer) lastFailure() string {
+	if s.failure == nil {
+		return ""
+	}
+	return " (" + s.failure.Error() + ")"
+}
+
+// markDirty has a partition included in the next save, which also confirms its ownership.
+func (a *actor) markDirty(p *partition) {
+	if !p.dirty && p.queue != nil {
+		p.dirty, a.sync.dirty = true, append(a.sync.dirty, p)
+	}
+}
+
+func (a *actor) reportIfDue() {
+	if a.now.Sub(a.sync.reported) < reportEvery {
+		return
+	}
+	a.sync.reported, a.sync.reports = a.now, a.sync.reports || a.workers > 0
+	for _, p := range a.list {
+		a.markDirty(p)
+	}
+}
+
+func (a *actor) isPaused() bool {
+	if a.now.Before(a.sync.resume) {
+		a.wake(a.sync.resume)
+		return true
+	}
+	return false
+}
+
+// noteOutcome pauses after a failure.
+func (a *actor) noteOutcome(err error) {
+	s := &a.sync
+	if s.failure = err; err == nil {
+		s.pause = 0
+		return
+	}
+	s.pause = min(max(2*s.pause, firstRetry), lastRetry)
+	s.resume = a.now.Add(s.pause)
+}
+
+// passes reports whether an error of the coordinator may go away by itself.
+func passes(err error) bool {
+	return kerr.IsRetriable(kerr.ErrorForCode(msg.Code(err))) || msg.Code(err) == kerr.UnknownServerError.Code
+}
+
+func (a *actor) sendLoads() {
+	s := &a.sync
+	if s.loading || len(s.unloaded) == 0 || a.isPaused() {
+		return
+	}
+	q := &msg.LoadShares{Group: a.group, Workers: msg.ShareWorkers{Node: a.o.Node, Count: a.workers}}
+	var sent []*partition
+	s.unloaded = slices.DeleteFunc(s.unloaded, func(p *partition) bool {
+		view := a.viewOf(p)
+		if view == nil || len(sent) == loadPartitions {
+			return view == nil
+		}
+		start, err := a.firstOffset(p, view)
+		if err == nil {
+			q.Partitions, sent = append(q.Partitions, msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart}), append(sent, p)
+		} else if !errors.Is(err, errLater) {
+			a.close(p, err)
+		}
+		return !errors.Is(err, errLater)
+	})
+	if s.loading = sent != nil; s.loading {
+		post, arrivals := a.poster(), a.arrivals
+		a.o.Coordinate(a.group, q, func(err error) { post(func(a *actor) { a.loaded(q, sent, arrivals, err) }) })
+	}
+}
+
+// firstOffset returns where the group begins if it has no state.
+func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
+	state := view.State()
+	switch {
+	case !state.ServesAsLeader(a.o.Node, a.now):
+		a.wake(a.now.Add(5 * tickSpacing))
+		return 0, errLater
+	case a.config.Earliest:
+		return state.LogStart, nil
+	case a.config.Back > 0 && state.Idle && state.LogStart < state.Readable(a.config.Isolation):
+		a.awaitLog(p, state.LogStart) // opens it
+		return 0, errLater
+	case a.config.Back > 0 && !state.Idle:
+		if found, err := view.OffsetForTime(max(0, a.now.Add(-a.config.Back).UnixMilli()), a.config.Isolation); err != nil || found.Offset >= 0 {
+			return found.Offset, err
+		}
+	}
+	return state.Latest(a.config.Isolation)
+}
+
+func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, failure error) {
+	a.sync.loading = false
+	var retried error
+	for i, p := range sent {
+		got, err := &q.Partitions[i], failure
+		if err == nil {
+			err = got.Err
+		}
+		view := a.viewOf(p)
+		switch {
+		case view == nil:
+			continue
+		case err != nil && passes(err):
+			a.sync.unloaded, retried = append(a.sync.unloaded, p), err
+			continue
+		case err == nil:
+			s := &got.State
+			p.queue, err = queue.New(a.settings(), queue.State{Start: s.Start, Finished: s.Finished, Ranges: s.Ranges,
+				Totals: queue.Totals{DeadLettered: s.DeadLettered, Dropped: s.Dropped}}, view.State().HighWatermark)
+		}
+		if err != nil {
+			a.close(p, err)
+			continue
+		}
+		p.owner, p.confirmed = got.Owner, arrivals
+		if a.stir(p); arrivals < a.arrivals {
+			a.markDirty(p) // for members that have come meanwhile
+		}
+	}
+	a.noteOutcome(retried)
+}
+
+// saving is a partition of a save, with the acknowledgements that this confirms.
+type saving struct {
+	*partition
+	acks []pendingAcks
+}
+
+func (a *actor) sendSaves() {
+	s := &a.sync
+	if s.saving || len(s.dirty) == 0 && !s.reports || a.isPaused() {
+		return
+	}
+	s.sequence++
+	q := &msg.SaveShares{Group: a.group, Workers: msg.ShareWorkers{Node: a.o.Node, Count: a.workers}, Sequence: s.sequence}
+	var sent []saving
+	size := 0
+	for len(s.dirty) > 0 && len(sent) < syncPartitions && size < syncBytes {
+		p := s.dirty[0]
+		if p.dirty, s.dirty = false, s.dirty[1:]; p.closed && len(p.unsaved) == 0 {
+			continue
+		}
+		saved := p.describe()
+		if saved.State != nil {
+			size += len(saved.State.Ranges)
+		}
+		q.Partitions, sent, p.unsaved = append(q.Partitions, saved), append(sent, saving{p, p.unsaved}), nil
+	}
+	if len(sent) == 0 && !s.reports {
+		return
+	}
+	if s.saving, s.reports = true, false; size > saveRate/200 {
+		s.resume = a.now.Add(time.Duration(size) * time.Second / saveRate)
+	}
+	post, arrivals := a.poster(), a.arrivals
+	a.o.Coordinate(a.group, q, func(err error) { post(func(a *actor) { a.saved(q, sent, arrivals, err) }) })
+}
+
+// describe returns what the coordinator is told of a partition.
+func (p *partition) describe() msg.SavedShare {
+	counts := p.queue.Counts()
+	saved := msg.SavedShare{ID: p.id, Owner: p.owner, Activity: msg.ShareActivity{Locked: counts.Locked, Retrying: counts.Delayed,
+		Blocked: counts.Blocked, Dying: counts.Dying, Problem: p.explain()}}
+	if !p.queue.Restoring() && (p.queue.Changed() || p.resave) {
+		s := p.queue.Save()
+		p.resave = false
+		saved.State = &msg.ShareState{Start: s.Start, Finished: s.Finished, Ranges: s.Ranges, DeadLettered: s.DeadLettered,
+			Dropped: s.Dropped}
+	}
+	return saved
+}
+
+func (p *partition) explain() string {
+	switch counts := p.queue.Counts(); {
+	case p.problem != "":
+		return p.problem
+	case counts.Dying > 0 && p.letters.failure != nil:
+		return "dead letters can't be written: " + p.letters.failure.Error()
+	case counts.Ready > 0:
+		return ""
+	case p.queue.Full() && counts.Blocked > counts.Delayed:
+		return "the next records all wait for earlier ones with their keys"
+	case p.queue.Full():
+		return "no further records are delivered until some of those that are retried have finished"
+	case p.crowded:
+		return "the node has no memory for further unfinished records"
+	}
+	return ""
+}
+
+func (a *actor) saved(q *msg.SaveShares, sent []saving, arrivals int64, failure error) {
+	a.sync.saving = false
+	if errors.Is(failure, kerr.GroupIDNotFound) && len(sent) == 0 {
+		failure = nil // no group has ever been used
+	}
+	a.noteOutcome(failure)
+	for i, s := range sent {
+		p, got := s.partition, &q.Partitions[i]
+		switch {
+		case failure != nil && !p.closed:
+			p.unsaved, p.resave = append(s.acks, p.unsaved...), p.resave || got.State != nil
+			p.unsaved = slices.DeleteFunc(p.unsaved, func(w pendingAcks) bool { return !w.call.unsaved[w.index] })
+			a.markDirty(p)
+		case failure != nil:
+			p.resave = true
+			a.settle(s.acks, errNotLed)
+		case got.Err != nil:
+			a.close(p, nil)
+			a.settle(append(s.acks, p.unsaved...), msg.Errorf(kerr.InvalidRecordState, "the locks have ended: %v", got.Err))
+			p.unsaved = nil
+		default:
+			if p.confirmed = arrivals; got.State != nil {
+				p.queue.Saved()
+			}
+			a.settle(s.acks, nil)
+			a.stir(p)
+		}
+	}
+}

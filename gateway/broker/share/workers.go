@@ -1,0 +1,197 @@
+package share
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/broker/rights"
+)
+
+// A worker is a member without a session: it may send each request to any node, and its name is all that ties them together. These
+// methods authorize and bound its requests. Their callbacks are called once, on any goroutine, and must not block.
+
+const (
+	// MaxNameBytes limits the name of a worker, and that of its group.
+	MaxNameBytes = 255
+	// MaxRecords limits the records of one request: those to take, the acknowledgements, or those to reopen.
+	MaxRecords = 1000
+)
+
+// Worker identifies a worker.
+type Worker struct {
+	Client      *auth.Client
+	Group, Name string
+}
+
+func (w Worker) request() *Request {
+	principal := auth.PrincipalOf(w.Client)
+	return &Request{Group: w.Group, Member: principal.String() + "\x00" + w.Name, Worker: true, Principal: principal}
+}
+
+// check returns an error unless a worker may read topics.
+func (s *Shares) check(w Worker, topics ...string) error {
+	if err := rights.JoinGroup.Check(s.o.Authority, w.Client, w.Group); err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		if err := rights.Consume.Check(s.o.Authority, w.Client, topic); err != nil {
+			return err
+		}
+	}
+	isValid := func(name string) bool { return name != "" && len(name) <= MaxNameBytes && utf8.ValidString(name) }
+	switch {
+	case !isValid(w.Group):
+		return msg.Errorf(kerr.InvalidGroupID, "invalid group: got %.300q, want text of 1 to %d bytes", w.Group, MaxNameBytes)
+	case !isValid(w.Name):
+		return msg.Errorf(kerr.InvalidRequest, "invalid worker: got %.300q, want text of 1 to %d bytes", w.Name, MaxNameBytes)
+	}
+	return s.checkLevel()
+}
+
+func (s *Shares) checkLevel() error {
+	if level := s.o.Image().Level(); level < metadata.QueuesLevel {
+		return msg.Errorf(kerr.UnsupportedVersion, "the cluster has feature level %d, and share groups need %d: upgrade all nodes", level,
+			metadata.QueuesLevel)
+	}
+	return nil
+}
+
+var errBusy = msg.Errorf(kerr.ThrottlingQuotaExceeded, "the client has %d requests for share groups in flight on this node: try again",
+	maxWorkerCalls)
+
+// Settlement is what a worker says about records of one partition, in any order.
+type Settlement struct {
+	Topic     string
+	Partition int32
+	Acks      []queue.Ack
+	// Reopen, instead of Acks, has the offsets of finished records that the group is to get again.
+	Reopen []int64
+}
+
+// Acknowledge carries out settlements. done gets the outcome of each, or an error if none was tried.
+func (s *Shares) Acknowledge(w Worker, all []Settlement, done func([]Acked, error)) {
+	topics, records := map[string]bool{}, 0
+	for _, one := range all {
+		topics[one.Topic], records = true, records+max(1, len(one.Acks)+len(one.Reopen))
+	}
+	slot := s.busy.For(auth.PrincipalOf(w.Client))
+	err := s.check(w, slices.Sorted(maps.Keys(topics))...)
+	if err == nil && records > MaxRecords {
+		err = msg.Errorf(kerr.InvalidRequest, "got %d acknowledgements, want at most %d in one request", records, MaxRecords)
+	} else if err == nil && !slot.TryGrow(1+records/16) {
+		err = errBusy
+	}
+	if err != nil {
+		done(nil, err)
+		return
+	}
+	outcomes := make([]Acked, len(all))
+	requests, places := map[msg.NodeID]*Request{}, map[msg.NodeID][]int{}
+	for i, one := range all {
+		acks, err := s.resolve(one)
+		if outcomes[i].Err = err; err != nil {
+			continue
+		}
+		leader := s.o.Leadership(acks.Partition).Leader
+		if requests[leader] == nil {
+			requests[leader] = w.request()
+		}
+		requests[leader].Acks, places[leader] = append(requests[leader].Acks, acks), append(places[leader], i)
+	}
+	s.sendAll(requests, func(node msg.NodeID, r *Response) {
+		for i, place := range places[node] {
+			outcomes[place] = r.Acked[i]
+		}
+	}, func() {
+		slot.Release()
+		done(outcomes, nil)
+	})
+}
+
+func (s *Shares) resolve(one Settlement) (Acks, error) {
+	t, exists := s.o.Image().Topic(one.Topic)
+	if !exists || !t.Has(one.Partition) {
+		return Acks{}, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %d of %.255s", one.Partition, one.Topic)
+	}
+	acks := Acks{Partition: msg.TopicPartition{Topic: t.ID, Partition: one.Partition}}
+	if len(one.Reopen) > 0 {
+		acks.Reopen = slices.Compact(slices.Sorted(slices.Values(one.Reopen)))
+		return acks, nil
+	}
+	acks.List = slices.SortedFunc(slices.Values(one.Acks), func(a, b queue.Ack) int { return cmp.Compare(a.First, b.First) })
+	for i := range acks.List {
+		a := &acks.List[i]
+		if err := a.Check(); err != nil {
+			return Acks{}, msg.Errorf(kerr.InvalidRequest, "%v", err)
+		}
+		a.Reason = a.Reason[:min(len(a.Reason), queue.MaxReasonBytes)]
+	}
+	return acks, nil
+}
+
+// sendAll sends a request to each of some nodes. It calls each with their responses, one at a time, and then done.
+func (s *Shares) sendAll(requests map[msg.NodeID]*Request, each func(msg.NodeID, *Response), done func()) {
+	if len(requests) == 0 {
+		done()
+	}
+	var mu sync.Mutex
+	missing := len(requests)
+	for _, node := range slices.Sorted(maps.Keys(requests)) {
+		s.send(node, requests[node], func(r *Response) {
+			mu.Lock()
+			each(node, r)
+			missing--
+			last := missing == 0
+			if mu.Unlock(); last {
+				done()
+			}
+		})
+	}
+}
+
+// Leave ends a worker's waits, and releases its records without a backoff, on each node that responds.
+func (s *Shares) Leave(w Worker, done func(error)) {
+	slot := s.busy.For(auth.PrincipalOf(w.Client))
+	if err := s.check(w); err != nil {
+		done(err)
+		return
+	} else if !slot.TryGrow(1) {
+		done(errBusy)
+		return
+	}
+	requests := map[msg.NodeID]*Request{}
+	for _, node := range s.o.Image().Nodes() {
+		if !node.Fenced {
+			requests[node.ID] = w.request()
+			requests[node.ID].Leave = true
+		}
+	}
+	s.sendAll(requests, func(msg.NodeID, *Response) {}, func() {
+		slot.Release()
+		done(nil)
+	})
+}
+
+// Describe returns how far a group has come in the topics that a client may see.
+func (s *Shares) Describe(c *auth.Client, group string, done func(*msg.DescribeShares, error)) {
+	if err := cmp.Or(rights.DescribeGroup.Check(s.o.Authority, c, group), s.checkLevel()); err != nil {
+		done(nil, err)
+		return
+	}
+	q := &msg.DescribeShares{Group: group}
+	s.o.Coordinate(group, q, func(err error) {
+		q.Partitions = slices.DeleteFunc(q.Partitions, func(p msg.DescribedShare) bool {
+			return !rights.ListedTopic.Shows(s.o.Authority, c, p.Topic)
+		})
+		done(q, err)
+	})
+}
