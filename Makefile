@@ -9,7 +9,7 @@ LONG_FLAGS = -p 3 -timeout 15m -vet=off
 RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 $(GORACE)" $(GO_TEST) $(LONG_FLAGS) -race
 SIM_TAGS = -tags invariants,synctests
 # Packages whose long tests need those tags.
-SIMULATED = ./test/sim ./test/streams
+SIMULATED = ./test/sim ./test/streams ./test/queues
 
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
@@ -24,7 +24,7 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/overview ./gateway/broker/model \
 	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
-	./cmd/demo/revenue
+	./cmd/demo/revenue ./gateway/broker/queue
 # Nor is it worth compiling Pebble a second time for the few lines around it.
 NO_GOROUTINES += ./gateway/client/streams/disk
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \

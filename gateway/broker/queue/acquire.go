@@ -10,9 +10,12 @@ import (
 // Demand is a member's request for records.
 type Demand struct {
 	Member string
-	// Max is the number of records that it wants. With WholeBatches it also takes the rest of the last one's batch.
+	// Max is the number of records that it wants. With WholeBatches it also takes the rest of the last one's batch, up to a quarter of
+	// the locks.
 	Max          int
 	WholeBatches bool
+	// New is set until the member has acknowledged something.
+	New bool
 	// Waiting is the number of requests that wait for this queue, this one included.
 	Waiting int
 	// Unread is the number of offsets that the log has from Next on.
@@ -38,8 +41,8 @@ const (
 	Stop
 )
 
-// share returns how many more locks a member may have. Those that hold locks or wait get equal parts of the limit. While others hold
-// locks, it gets a quarter of the free ones at most, which leaves some for members that have not come yet.
+// share returns how many more locks a member may have. Those that hold locks or wait get equal parts of the limit. It never gets all
+// that others have left, and a new one even less, as the next members may be about to come.
 func (q *Queue) share(d Demand) int {
 	held, members := q.holders.held(d.Member), len(q.holders.byMember)
 	if held == 0 {
@@ -47,10 +50,12 @@ func (q *Queue) share(d Demand) int {
 	}
 	free := q.settings.MaxLocks - q.counts[locked]
 	n := min(free, max(1, q.settings.MaxLocks/max(members, d.Waiting))-held)
-	if q.counts[locked] > held {
+	if d.New {
+		n = min(n, max(1, free/(members+2)))
+	} else if q.counts[locked] > held {
 		n = min(n, max(1, free/4))
 	}
-	return n
+	return min(n, max(d.Max, q.settings.MaxLocks/4))
 }
 
 // Wants reports whether more of the log should be added before a demand is served.

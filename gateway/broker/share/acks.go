@@ -55,7 +55,7 @@ func (a *actor) apply(c *call, p *partition, acks *Acks) error {
 	if p == nil || !p.serves() || a.viewOf(p) == nil {
 		return msg.Errorf(kerr.InvalidRecordState, "%v: its lock has ended, or was lost with a failover", queue.ErrNotHeld)
 	}
-	p.used = a.now
+	p.used, c.member.acknowledges = a.now, true
 	a.stir(p)
 	switch err := p.queue.Acknowledge(c.Member, acks.List, !c.Worker, a.now); {
 	case errors.Is(err, queue.ErrInvalid):

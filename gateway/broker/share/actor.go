@@ -59,9 +59,9 @@ type actor struct {
 // member is a client that has sent requests lately.
 type member struct {
 	// since is the number of its first request.
-	since  int64
-	worker bool
-	seen   time.Time
+	since                int64
+	worker, acknowledges bool
+	seen                 time.Time
 	// fetches are its requests that wait for records.
 	fetches []*call
 }

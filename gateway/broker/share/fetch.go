@@ -127,7 +127,8 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 		a.wake(a.now.Add(5 * tickSpacing)) // the lease is renewed, or another node leads
 		return false
 	}
-	d := queue.Demand{Member: c.Member, Max: c.MaxRecords - c.records, WholeBatches: c.WholeBatches, Waiting: waiting}
+	d := queue.Demand{Member: c.Member, Max: c.MaxRecords - c.records, WholeBatches: c.WholeBatches, Waiting: waiting,
+		New: !c.member.acknowledges}
 	err := a.readAhead(p, view, d, c.MaxBytes-c.bytes)
 	out := gatherer{actor: a, partition: p, view: view, call: c}
 	d.Unread = max(0, p.seen-p.queue.Next())

@@ -1,0 +1,58 @@
+//go:build synctests
+
+package queues
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/sim"
+)
+
+var (
+	seeds     = flag.Int("queues.seeds", long.Size(4, 16), "how many seeds of faults to simulate")
+	firstSeed = flag.Uint64("queues.seed", 1, "the first of them")
+)
+
+func TestEachJobIsAcceptedOrDeadLetteredInTheSimulator(t *testing.T) {
+	sim.Test(t, *seeds, func(t *testing.T, s *sim.Scenario) {
+		const steps, step = 100, 250 * time.Millisecond
+		r := s.Rand()
+		s.CreateTopic("jobs", partitions)
+		s.CreateTopic("dlq.jobs", 1)
+		endpoints := make(chan sim.Endpoint, 1)
+		s.StartRaw("operator", func(ctx context.Context, e sim.Endpoint) error {
+			endpoints <- e
+			<-ctx.Done()
+			return nil
+		})
+		e := <-endpoints
+		f := newFactory(t, s.Client(), e.Dial, e.Brokers,
+			promises{lock: 15 * time.Second, limit: 3, ordered: r.IntN(2) == 0, steady: r.IntN(4) == 0})
+		workers := make([]*sim.Instance, 7)
+		for n := range workers {
+			seed := r.Uint64()
+			workers[n] = s.StartRaw(fmt.Sprint("w", n), func(ctx context.Context, e sim.Endpoint) error {
+				f.work(ctx, e.Name, e.Dial, seed)
+				return nil
+			})
+		}
+		if !f.steady {
+			s.FailNodes(steps * step)
+		}
+		for range steps {
+			f.publish(r, 6)
+			if w := workers[r.IntN(len(workers))]; !f.steady && r.IntN(10) == 0 {
+				w.Pause()
+				time.AfterFunc(s.Between(0, 3*time.Second), w.Resume)
+			}
+			time.Sleep(step)
+		}
+		time.Sleep(3 * time.Second)
+		f.verify()
+	}, sim.Seed(*firstSeed))
+}
