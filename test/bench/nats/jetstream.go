@@ -2,98 +2,13 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"net"
-	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strconv"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe/troupe/test/bench/trio"
 )
-
-// streamNodeArgument is the first argument of this program when it runs as a JetStream node. The second is a streamNode
-// as JSON.
-const streamNodeArgument = "jetstream-node"
-
-// streamNode configures one node of a JetStream cluster.
-type streamNode struct {
-	Number  int
-	Clients string
-	Routes  []string // of all nodes
-	Dir     string
-	Always  bool // sync before each answer
-}
-
-func runStreamNode(text string) {
-	var n streamNode
-	if err := json.Unmarshal([]byte(text), &n); err != nil {
-		fatal(err)
-	}
-	o := &server.Options{
-		ServerName: fmt.Sprint("node", n.Number), NoSigs: true, JetStream: true, StoreDir: n.Dir, SyncAlways: n.Always,
-		JetStreamMaxStore: 20 << 30, JetStreamMaxMemory: 1 << 30, Cluster: server.ClusterOpts{Name: "bench"},
-	}
-	o.Host, o.Port = split(n.Clients)
-	o.Cluster.Host, o.Cluster.Port = split(n.Routes[n.Number])
-	for _, at := range n.Routes {
-		o.Routes = append(o.Routes, &url.URL{Scheme: "nats", Host: at})
-	}
-	s, err := server.NewServer(o)
-	if err != nil {
-		fatal(err)
-	}
-	s.Start()
-	s.WaitForShutdown()
-}
-
-func fatal(err error) {
-	fmt.Fprintln(os.Stderr, "nats:", err)
-	os.Exit(1)
-}
-
-func split(address string) (host string, port int) {
-	host, text, err := net.SplitHostPort(address)
-	if err != nil {
-		fatal(err)
-	}
-	if port, err = strconv.Atoi(text); err != nil {
-		fatal(err)
-	}
-	return host, port
-}
-
-// startJetStream starts a JetStream cluster.
-func startJetStream(ctx context.Context, dir, name string, always bool) (*trio.Cluster, error) {
-	at, err := trio.FreeAddresses(2 * trio.Nodes)
-	if err != nil {
-		return nil, err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	c := &trio.Cluster{Name: name}
-	for i := range trio.Nodes {
-		text, err := json.Marshal(streamNode{Number: i, Clients: at[i], Routes: at[trio.Nodes:],
-			Dir: filepath.Join(dir, fmt.Sprint(name, i)), Always: always})
-		if err != nil {
-			return c, err
-		}
-		if err := c.Start(dir, exec.Command(self, streamNodeArgument, string(text))); err != nil {
-			return c, err
-		}
-		c.NATS = append(c.NATS, "nats://"+at[i])
-	}
-	return c, nil
-}
 
 // streams uses JetStream through its own client.
 type streams struct {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
 )
 
 // options are the command-line flags.
@@ -28,10 +29,7 @@ type options struct {
 }
 
 func main() {
-	if len(os.Args) == 3 && os.Args[1] == streamNodeArgument {
-		runStreamNode(os.Args[2])
-		return
-	}
+	trio.BecomeJetStreamNode()
 	var o options
 	o.Flags(1, 20*time.Minute)
 	flag.StringVar(&o.contenders, "contenders", "", "only contenders whose names contain one of these, with commas between")

@@ -34,7 +34,7 @@ func open(ctx context.Context, o options, dir string) (contenders []contender, e
 		if !o.wanted(s.name) {
 			continue
 		}
-		c, err := startJetStream(ctx, dir, s.name, s.always)
+		c, err := trio.LaunchJetStream(dir, s.name, trio.Nodes, s.always)
 		if c != nil {
 			clusters = append(clusters, c)
 		}
