@@ -46,7 +46,8 @@ type workersReport struct {
 }
 
 func newShare() *shared {
-	return &shared{epoch: firstEpoch, states: map[namedPartition]*shareState{}, progress: offsets{}, workers: map[msg.NodeID]workersReport{}}
+	return &shared{epoch: firstEpoch, states: map[namedPartition]*shareState{}, progress: offsets{},
+		workers: map[msg.NodeID]workersReport{}}
 }
 
 // shareGroup returns a share group. With create, a missing one is created.

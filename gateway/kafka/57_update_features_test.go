@@ -78,7 +78,7 @@ func TestTransactionVersionCanBeLoweredAndRaised(t *testing.T) {
 			Version: 2, TimeoutMillis: 60_000, ValidateOnly: step.dryRun, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
 				{Feature: "transaction.version", MaxVersionLevel: step.level, UpgradeType: step.kind}}})
 		versions, level := roundTrip[*kmsg.ApiVersionsResponse](c, newAPIVersionsRequest(4)), int16(0)
-		if len(versions.FinalizedFeatures) > 1 {
+		if versions.FinalizedFeatures[1].Name == "transaction.version" {
 			level = versions.FinalizedFeatures[1].MaxVersionLevel
 		}
 		if highest := versions.SupportedFeatures[1].MaxVersion; resp.ErrorCode != step.wantCode || level != step.wantLevel || highest != 2 {

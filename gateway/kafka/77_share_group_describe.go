@@ -54,7 +54,8 @@ func fillShareGroupDescription(q *msg.DescribeGroup, out *kmsg.ShareGroupDescrib
 			ClientHost: m.ClientHost, SubscribedTopicNames: m.Topics}
 		for _, t := range m.Assigned {
 			d.Assignment.TopicPartitions = append(d.Assignment.TopicPartitions,
-				kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{TopicID: t.Topic, Topic: t.Name, Partitions: t.Partitions})
+				kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{TopicID: t.Topic, Topic: t.Name,
+					Partitions: t.Partitions})
 		}
 		out.Members = append(out.Members, d)
 	}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,7 +52,8 @@ func (s *Server) shareFetch(c *conn.Call, req *kmsg.ShareFetchRequest) {
 	if err == nil {
 		partitions, err = x.continueSession(named, forgotten)
 	}
-	a := &shareFetchAnswer{ShareFetchResponse: req.ResponseKind().(*kmsg.ShareFetchResponse), memory: s.fetchBudget.For(c.Client().Principal)}
+	a := &shareFetchAnswer{ShareFetchResponse: req.ResponseKind().(*kmsg.ShareFetchResponse),
+		memory: s.fetchBudget.For(c.Client().Principal)}
 	if err != nil {
 		a.fail(c, err)
 		return
@@ -110,11 +112,19 @@ func (a *shareFetchAnswer) fail(c *conn.Call, err error) {
 	c.Finish(a)
 }
 
+// shareFetchCode returns the code for a partition's error. Java's consumer throws an exception for those that it does not expect.
+func shareFetchCode(err error) int16 {
+	if errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.ThrottlingQuotaExceeded) {
+		return kerr.ReplicaNotAvailable.Code
+	}
+	return msg.Code(err)
+}
+
 func (a *shareFetchAnswer) finish(x *shareExchange, r *share.Response) {
 	a.AcquisitionLockTimeoutMillis = x.lockMillis(r)
 	for _, id := range x.sorted() {
 		o, p := x.outcomes[id], kmsg.NewShareFetchResponseTopicPartition()
-		p.Partition, p.ErrorCode, p.ErrorMessage = id.Partition, msg.Code(o.Err), errorText(o.Err)
+		p.Partition, p.ErrorCode, p.ErrorMessage = id.Partition, shareFetchCode(o.Err), errorText(o.Err)
 		p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = msg.Code(o.ackErr), errorText(o.ackErr)
 		x.call.Failed(p.ErrorCode)
 		x.call.Failed(p.AcknowledgeErrorCode)

@@ -63,6 +63,33 @@ func dialAs(s *Server, addr string, t *testing.T, p auth.Principal) *client {
 	return c
 }
 
+// failAllButShareOffsets lets the requests pass whose topics are denied in the response of the coordinator.
+func failAllButShareOffsets(m msg.Message) error {
+	switch m.(type) {
+	case *msg.DescribeShares, *msg.ResetShares, *msg.DeleteShares:
+		return failWith(nil).Post(m)
+	}
+	return failWith(kerr.InvalidRequest).Post(m)
+}
+
+// inShareSession opens a session for a request that needs one.
+func inShareSession(c *client, req kmsg.Request) kmsg.Request {
+	var group, member *string
+	switch q := req.(type) {
+	case *kmsg.ShareFetchRequest:
+		group, member, q.ShareSessionEpoch, q.ForgottenTopicsData = q.GroupID, q.MemberID, 1, nil
+		q.MaxRecords, q.ShareAcquireMode, q.IsRenewAck = 1, 0, false
+	case *kmsg.ShareAcknowledgeRequest:
+		group, member, q.ShareSessionEpoch = q.GroupID, q.MemberID, 1
+		q.Topics[0].Partitions[0].AcknowledgementBatches = []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+			{AcknowledgeTypes: []int8{1}}}
+	default:
+		return req
+	}
+	roundTrip[kmsg.Response](c, &kmsg.ShareFetchRequest{Version: 1, GroupID: group, MemberID: member})
+	return req
+}
+
 // The rights that the table names are enough, and none of them can be left out.
 func TestAPIsNeedTheRightsOfTheTable(t *testing.T) {
 	env := newTestEnv(t)
@@ -71,11 +98,11 @@ func TestAPIsNeedTheRightsOfTheTable(t *testing.T) {
 	env.createTopic(msg.OffsetsTopic, 1)
 	env.createTopic(secret, 2)
 	server, addr := env.startServer(env.withRights, func(o *Options) {
-		o.At = func(msg.NodeID, string) msg.Target { return failWith(kerr.InvalidRequest) }
+		o.At = func(msg.NodeID, string) msg.Target { return fakeCoordinator(failAllButShareOffsets) }
 	})
 	c := dialAs(server, addr, t, auth.User("ann"))
 	refused := func(a *api) bool {
-		resp := roundTrip[kmsg.Response](c, secretRequest(a, a.min, false))
+		resp := roundTrip[kmsg.Response](c, inShareSession(c, secretRequest(a, a.min, false)))
 		return slices.ContainsFunc(errorCodes(reflect.ValueOf(resp)), func(code int16) bool { return slices.Contains(refusals, code) })
 	}
 	for _, a := range registeredAPIs() {

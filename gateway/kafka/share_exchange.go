@@ -139,7 +139,8 @@ func (x *shareExchange) serve(respond func(*share.Response)) {
 	shares.Serve(q, func(r *share.Response) {
 		responded.Store(true)
 		if rightsVersion != x.rightsVersion.Load() && len(r.Deliveries) > 0 { // the next request is checked again
-			shares.Serve(&share.Request{Group: q.Group, Member: q.Member, Principal: q.Principal, Acks: r.Returns()}, func(*share.Response) {})
+			undo := &share.Request{Group: q.Group, Member: q.Member, Principal: q.Principal, Acks: r.Returns()}
+			shares.Serve(undo, func(*share.Response) {})
 			r.Deliveries = nil
 		}
 		for i, a := range r.Acked {

@@ -47,7 +47,8 @@ type shareSession struct {
 func (x *shareExchange) continueSession(named, forgotten []msg.TopicPartition) ([]msg.TopicPartition, error) {
 	q, all, connection := &x.request, &x.shareSessions, x.call.Connection()
 	if q.Group == "" || q.Member == "" || len(q.Member) > share.MaxNameBytes || len(q.Group) > math.MaxInt16 {
-		return nil, msg.Errorf(kerr.InvalidRequest, "a share session needs a group, and a member id of at most %d bytes", share.MaxNameBytes)
+		return nil, msg.Errorf(kerr.InvalidRequest, "a share session needs a group, and a member id of at most %d bytes",
+			share.MaxNameBytes)
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -59,7 +60,8 @@ func (x *shareExchange) continueSession(named, forgotten []msg.TopicPartition) (
 		s = &shareSession{shareMember: key, principal: q.Principal, connection: connection, slot: all.slots.For(q.Principal),
 			memory: all.memory.For(q.Principal)}
 		if x.call.Abandoned() || !s.slot.TryGrow(1) {
-			return nil, msg.Errorf(kerr.ShareSessionLimitReached, "the client has as many sessions as group.share.max.share.sessions allows")
+			return nil, msg.Errorf(kerr.ShareSessionLimitReached,
+				"the client has as many sessions as group.share.max.share.sessions allows")
 		}
 		state := stateOf(connection)
 		all.all[key], state.shareSessions = s, append(state.shareSessions, s)
@@ -74,7 +76,8 @@ func (x *shareExchange) continueSession(named, forgotten []msg.TopicPartition) (
 	s.epoch = nextSessionEpoch(s.epoch)
 	if !s.update(named, forgotten) {
 		all.remove(s)
-		return nil, msg.Errorf(kerr.ShareSessionLimitReached, "the client's share sessions would take more than %d MiB", maxShareSessionBytes>>20)
+		return nil, msg.Errorf(kerr.ShareSessionLimitReached, "the client's share sessions would take more than %d MiB",
+			maxShareSessionBytes>>20)
 	}
 	return s.partitions, nil
 }

@@ -95,7 +95,8 @@ type job struct {
 func (m *member) fetch(n int32, wait time.Duration) (jobs []job, size int, _ error) {
 	resp, err := call[*kmsg.ShareFetchResponse](m.connection, 2, &kmsg.ShareFetchRequest{GroupID: &m.group, MemberID: &m.id,
 		ShareSessionEpoch: m.epoch, MaxWaitMillis: int32(wait.Milliseconds()), MaxBytes: 1 << 20, MaxRecords: n, ShareAcquireMode: 1,
-		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: m.topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: m.partition}}}}})
+		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: m.topic,
+			Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: m.partition}}}}})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -138,7 +139,8 @@ func (m *member) acknowledge(jobs []job, outcome func(job) int8) error {
 	}
 	resp, err := call[*kmsg.ShareAcknowledgeResponse](m.connection, 2, &kmsg.ShareAcknowledgeRequest{GroupID: &m.group, MemberID: &m.id,
 		ShareSessionEpoch: m.epoch,
-		Topics:            []kmsg.ShareAcknowledgeRequestTopic{{TopicID: m.topic, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}}})
+		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: m.topic,
+			Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}}})
 	if err != nil {
 		return err
 	}

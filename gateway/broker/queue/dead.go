@@ -8,7 +8,7 @@ import (
 
 const (
 	// MaxReasonBytes is how much is kept of a reason.
-	MaxReasonBytes = 1024
+	MaxReasonBytes = 1 << 10
 	// keptReasons bounds their memory while dead letters can't be written. Further ones get the standard text.
 	keptReasons = 1024
 )

@@ -268,7 +268,8 @@ func (m *model) step(b *bench, r *rand.Rand, s Settings) {
 
 func (m *model) deliver(b *bench, s Settings, member string, offset int64) {
 	if m.done[offset] || m.holder[offset] != "" || len(m.holder) >= s.MaxLocks {
-		b.t.Fatalf("got offset %d, which is done (%v) or held (%q), beside %d locks", offset, m.done[offset], m.holder[offset], len(m.holder))
+		b.t.Fatalf("got offset %d, which is done (%v) or held (%q), beside %d locks", offset, m.done[offset], m.holder[offset],
+			len(m.holder))
 	}
 	for before, key := range b.log[:offset] {
 		if s.Ordered && key != 0 && key == b.log[offset] && !m.doneSaved[int64(before)] {

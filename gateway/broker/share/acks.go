@@ -88,7 +88,8 @@ func (a *actor) leave(member string) {
 }
 
 var errNoRoom = msg.Errorf(kerr.ThrottlingQuotaExceeded,
-	"the group has too many unfinished records, or is still writing a dead letter for one of these: try again when its workers have caught up")
+	"the group has too many unfinished records, or is still writing a dead letter for one of these: try again when its workers have "+
+		"caught up")
 
 // reopen carries out the requests to deliver records again, until one has to wait for the log.
 func (a *actor) reopen(p *partition, view msg.View) {

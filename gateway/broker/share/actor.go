@@ -195,8 +195,8 @@ func (a *actor) tidy() {
 	a.tidied = a.now
 	for _, c := range a.calls {
 		if !c.responded && a.now.Sub(c.arrived) > c.Wait+coordinatorWait {
-			a.giveUp(c, msg.Errorf(kerr.RequestTimedOut, "the coordinator of group %.255s has not responded within %v: try again%s", a.group,
-				coordinatorWait, a.sync.lastFailure()))
+			a.giveUp(c, msg.Errorf(kerr.RequestTimedOut, "the coordinator of group %.255s has not responded within %v: try again%s",
+				a.group, coordinatorWait, a.sync.lastFailure()))
 		}
 	}
 	a.calls = slices.DeleteFunc(a.calls, (*call).isResponded)

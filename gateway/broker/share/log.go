@@ -2,6 +2,7 @@ package share
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -86,7 +87,7 @@ func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, er
 
 // after returns the batches that end at or after an offset.
 func (w *window) after(offset int64) []batch {
-	at, _ := slices.BinarySearchFunc(w.batches, offset, func(b batch, offset int64) int { return int(min(max(b.LastOffset()-offset, -1), 1)) })
+	at, _ := slices.BinarySearchFunc(w.batches, offset, func(b batch, offset int64) int { return cmp.Compare(b.LastOffset(), offset) })
 	return w.batches[at:]
 }
 
@@ -122,7 +123,7 @@ func (a *actor) has(p *partition, b *batch, offset int64) bool {
 func (a *actor) readAhead(p *partition, view msg.View, d queue.Demand, enough int) error {
 	state := view.State()
 	p.queue.Skip(state.LogStart)
-	for read := 0; p.queue.Next() < state.Readable(a.config.Isolation) && p.queue.Wants(d) && !p.crowded; {
+	for read := 0; p.queue.Next() < state.Readable(a.config.Isolation) && p.queue.Wants(d) && !p.isCrowded(); {
 		if ready := p.queue.Counts().Ready; read >= stepBytes && ready == 0 {
 			p.unread = true
 			a.stir(p)
@@ -171,14 +172,15 @@ func (a *actor) addBatch(p *partition, view msg.View) (size int, _ error) {
 	}
 	b, room := &rest[0], true
 	last := b.LastOffset()
+	add := func(offset int64, key queue.Key) { room = room && !p.isCrowded() && q.Add(offset, key, offset == last) }
 	if a.config.Ordered || !b.isWhole() {
-		err = a.visit(p, b.Batch, func(e record.Entry) { room = room && q.Add(e.Offset, queue.KeyOf(e.Key), e.Offset == last) })
+		err = a.visit(p, b.Batch, func(e record.Entry) { add(e.Offset, queue.KeyOf(e.Key)) })
 	}
 	if errors.Is(err, errLater) || err != nil && !b.isWhole() {
 		return 0, err
 	} else if err != nil || !a.config.Ordered && b.isWhole() { // members fail to decode it, too, which leads to dead letters
 		for offset := max(b.BaseOffset(), q.Next()); room && offset <= last; offset++ {
-			room = q.Add(offset, 0, offset == last)
+			add(offset, 0)
 		}
 	}
 	if room {

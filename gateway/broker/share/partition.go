@@ -58,7 +58,8 @@ type partition struct {
 	// principal has opened it, and pays for slot and memory.
 	principal    auth.Principal
 	slot, memory budget.Reservation
-	crowded      bool
+	// tight is set while there is no more of that memory.
+	tight bool
 }
 
 func (p *partition) serves() bool { return !p.closed && p.queue != nil && !p.queue.Restoring() }
@@ -208,26 +209,30 @@ func (a *actor) awaitLog(p *partition, offset int64) {
 	}
 }
 
-// settleMemory reserves what a partition keeps. If there is no room, it drops the cache, and stops reading ahead.
+// settleMemory reserves what a partition keeps, and finds out whether it may keep more. If not, it drops the cache.
 func (p *partition) settleMemory() {
+	const unit = 32 << 10
 	records := max(0, p.queue.Unfinished()-fewRecords) * recordBytes
-	need := records
+	need, spare := records, 0
 	for _, w := range p.windows {
 		need += w.size
 	}
-	const unit = 32 << 10
-	need = (need + unit - 1) / unit * unit
-	switch held := p.memory.Held(); {
-	case need <= held:
-		if p.crowded = false; need < held {
-			p.memory.Shrink(need)
-		}
-	case p.memory.TryGrow(need - held):
-		p.crowded = false
-	default:
-		p.memory.Correct(records - held)
-		p.windows, p.crowded = nil, records > 0
+	if need = (need + unit - 1) / unit * unit; need == p.memory.Held() && need > 0 && !p.tight {
+		return
 	}
+	if records > stepBytes {
+		spare = maxQueueBytes / 4 // for the partitions that are not stuck
+	}
+	p.memory.Correct(need - p.memory.Held())
+	if p.tight = p.memory.GrowUpTo(unit, spare) < unit; p.tight {
+		p.windows, need = nil, records
+	}
+	p.memory.Shrink(need)
+}
+
+// isCrowded reports whether a partition has as many records as the memory allows.
+func (p *partition) isCrowded() bool {
+	return p.tight && p.queue.Unfinished() >= fewRecords && !p.queue.Restoring()
 }
 
 // tidyPartition frees what a partition does not need, and closes one that is not used.

@@ -102,7 +102,8 @@ func (a *actor) sendLoads() {
 		}
 		start, err := a.firstOffset(p, view)
 		if err == nil {
-			q.Partitions, sent = append(q.Partitions, msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart}), append(sent, p)
+			q.Partitions = append(q.Partitions, msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart})
+			sent = append(sent, p)
 		} else if !errors.Is(err, errLater) {
 			a.close(p, err)
 		}
@@ -127,7 +128,8 @@ func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
 		a.awaitLog(p, state.LogStart) // opens it
 		return 0, errLater
 	case a.config.Back > 0 && !state.Idle:
-		if found, err := view.OffsetForTime(max(0, a.now.Add(-a.config.Back).UnixMilli()), a.config.Isolation); err != nil || found.Offset >= 0 {
+		found, err := view.OffsetForTime(max(0, a.now.Add(-a.config.Back).UnixMilli()), a.config.Isolation)
+		if err != nil || found.Offset >= 0 {
 			return found.Offset, err
 		}
 	}
@@ -159,6 +161,7 @@ func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, fai
 			continue
 		}
 		p.owner, p.confirmed = got.Owner, arrivals
+		p.settleMemory()
 		if a.stir(p); arrivals < a.arrivals {
 			a.markDirty(p) // for members that have come meanwhile
 		}
@@ -228,7 +231,7 @@ func (p *partition) explain() string {
 		return "the next records all wait for earlier ones with their keys"
 	case p.queue.Full():
 		return "no further records are delivered until some of those that are retried have finished"
-	case p.crowded:
+	case p.isCrowded():
 		return "the node has no memory for further unfinished records"
 	}
 	return ""

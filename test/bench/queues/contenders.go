@@ -48,7 +48,8 @@ func start(ctx context.Context, dir, name string, nodes int) (c contender, err e
 type shares struct{ *trio.Cluster }
 
 func (s shares) fill(ctx context.Context, queue string, n int) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Kafka...), kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Kafka...), kgo.ProducerBatchMaxBytes(16<<10),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}
