@@ -13,7 +13,6 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
-	"github.com/troupe/troupe/wal"
 )
 
 // replicaActor is the actor around a replica.Core: it moves messages, and owns the log. It lives from an opening of the log to its
@@ -121,6 +120,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		TickInterval:   r.host.o.TickInterval,
 		ProducerExpiry: r.host.o.ProducerExpiry,
 		Census:         &r.host.census,
+		Keys:           &r.host.keys,
 		Logger:         c.Log(),
 		Expired:        r.reportExpired,
 	}, c.Now())
@@ -288,6 +288,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 	r.noteReaders(c.Now())
 	r.drain(c)
 	r.handleEarly(c)
+	r.advanceKeys(c)
 	for r.core.CanPropose() {
 		r.propose(c.Now())
 		r.drain(c)
@@ -496,5 +497,3 @@ func (r *replicaActor) producers() []msg.ProducerState {
 	defer r.mu.Unlock()
 	return r.core.Producers()
 }
-
-var _ Log = diskLog{(*wal.Log)(nil)}

@@ -24,6 +24,7 @@
 //	view.go            shows what is committed to readers
 //	waiters.go         wakes the readers that wait for it
 //	transactions.go    passes questions to the coordinators of transactions, and their answers to the core
+//	keys.go            loads a leader's key index, for conditional writes and lookups
 //
 // # The replicas of a node
 //

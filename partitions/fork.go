@@ -54,7 +54,7 @@ type waitingFork struct {
 	past bool
 }
 
-// receiveFork handles the messages about forks, and the deletion of records for other nodes. It is the last to see a message.
+// receiveFork handles the messages about forks and keys, and the deletion of records for other nodes. It is the last to see a message.
 func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *msg.ForkPartition:
@@ -63,6 +63,10 @@ func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 		r.advanceLogStart(c, m)
 	case *msg.SurveyPartition:
 		r.survey(c, m)
+	case *msg.FindKey:
+		r.core.FindKey(m)
+	case keyStepDone:
+		r.continueKeys(c, m)
 	case forksDue: // Idle looks at them
 	default:
 		c.Log().Error().Type("message", m).Msg("a partition does not know this message")

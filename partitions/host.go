@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 )
@@ -60,6 +61,8 @@ type HostOptions struct {
 	RetentionInterval time.Duration
 	// ProducerExpiry is producer.id.expiration.ms; 0 means a day.
 	ProducerExpiry time.Duration
+	// MaxKeys limits the key indexes of all partitions, as keyindex.Node says; 0 means no limit.
+	MaxKeys int64
 	// ReleaseMemory is called when many partitions have become idle. It may take a while. nil is allowed.
 	ReleaseMemory func()
 	// IdleAfter is how long nobody has to write to a partition until its log is closed and its actor stopped. If it has
@@ -91,6 +94,8 @@ type Host struct {
 	elections  *elections
 	occupancy  occupancy
 	forkers    atomic.Uint64 // numbers them
+	keys       keyindex.Node
+	keyLoaders keyLoaders
 
 	// mu guards starting and stopping.
 	mu       sync.Mutex
@@ -125,7 +130,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	h := &Host{o: o, store: store, alone: []msg.NodeID{o.Node}, deleting: map[msg.TopicPartition]bool{}}
 	h.linkNews, h.elections = newLinkNews(o.System), newElections(o.System, o.Farthest)
 	h.occupancy.open, h.occupancy.inUse = map[msg.TopicPartition]*hosted{}, map[msg.TopicPartition]bool{}
-	h.census.Max = nodeProducers
+	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
 	if o.Files != nil {
 		h.files = newFiles(h)
 	}

@@ -58,7 +58,7 @@ func (r *replicaActor) noteUse(c *actors.Context, m msg.Message) {
 		r.idleness.usedAt = c.Now()
 		r.setInUse(true)
 	case *msg.DeleteRecords, *msg.DescribePartition, *msg.Assign, *msg.RecoverUnsafe, *msg.Transfer, *msg.ForkPartition, *planCleaning,
-		*msg.SurveyPartition, *msg.AdvanceLogStart, *changeLog:
+		*msg.SurveyPartition, *msg.AdvanceLogStart, *changeLog, *msg.FindKey, keyStepDone:
 		r.idleness.usedAt = c.Now()
 	case tick: // the group is awake, and may write
 	default:
@@ -135,7 +135,7 @@ func (r *replicaActor) checkIdle(c *actors.Context) {
 		return
 	}
 	if !r.cleaning.Load() && !r.recovering && r.finishing == nil && len(r.forks) == 0 {
-		if log := r.closedLog(c); log != nil && r.closeIdle(c) {
+		if log := r.closedLog(c); log != nil && !r.core.KeepsKeys() && r.closeIdle(c) {
 			r.idleness.log = log
 			return
 		}

@@ -72,4 +72,6 @@ func (s DiskStore) Open(name string) (Log, error) {
 
 type diskLog struct{ *wal.Log }
 
+var _ Log = diskLog{}
+
 func (l diskLog) Reader() Reader { return l.Log.Reader() }

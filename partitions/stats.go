@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/partitions/replica"
 )
 
@@ -19,6 +20,8 @@ type Stats struct {
 	// ExpiredByTime, ExpiredBySize and ExpiredByOldTimestamps count the offsets that retention has deleted in partitions that are led
 	// here, by their replica.ExpiryCause. ExpiredBytes are the bytes of all of them.
 	ExpiredByTime, ExpiredBySize, ExpiredByOldTimestamps, ExpiredBytes uint64
+	// Keys are the counters of conditional writes and key indexes.
+	Keys keyindex.Stats
 }
 
 // counters are the running values of Stats.
@@ -35,7 +38,7 @@ func (h *Host) Stats() Stats {
 	return Stats{
 		Elections: c.elections.Load(), Taken: c.taken.Load(), FileBytesIn: c.filesIn.Load(), FileBytesOut: c.filesOut.Load(),
 		Cleanings: c.cleanings.Load(), CleaningFailures: c.cleaningFailures.Load(), CleanedBytes: c.cleanedBytes.Load(),
-		KeptBytes: c.keptBytes.Load(), ExpiredBytes: c.expiredBytes.Load(),
+		KeptBytes: c.keptBytes.Load(), ExpiredBytes: c.expiredBytes.Load(), Keys: h.keys.Stats(),
 		ExpiredByTime: c.expiredRecords[replica.ExpiredByTime].Load(), ExpiredBySize: c.expiredRecords[replica.ExpiredBySize].Load(),
 		ExpiredByOldTimestamps: c.expiredRecords[replica.ExpiredByOldTimestamps].Load(),
 	}

@@ -15,6 +15,9 @@ type AppendRecords struct {
 	// Own marks one batch that a node has built for its own state. The topic's rules for the records of clients don't apply to it,
 	// and the load of other partitions does not keep it out.
 	Own bool
+	// Conditional means that records have conditions, so that they are rejected if the topic does not evaluate these. It needs
+	// metadata.QueuesLevel.
+	Conditional bool
 }
 
 // AppendedRecords is the result of AppendRecords.

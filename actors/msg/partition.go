@@ -26,6 +26,8 @@ type Append struct {
 	// nothing is appended and the answer is OFFSET_OUT_OF_RANGE. So a writer that has read the log up to this offset
 	// knows that nobody has written since.
 	Expected *int64
+	// Conditions must be set if and only if the topic has conditional writes. Otherwise the request is refused with a retriable error.
+	Conditions *Conditions
 	// Stored is set for the batches of a backup, an import or a link.
 	Stored bool
 	// Transaction is set if a producer writes transactional batches: the partition registers itself with the producer's
@@ -212,6 +214,9 @@ type TopicConfig struct {
 	MessageIDTime  time.Duration
 	// MaxProducerIDs is max.producer.ids.per.partition, 0 for no limit.
 	MaxProducerIDs int
+	// Conditions is conditional.writes, or NoConditions while StoredBatches is set. MaxKeys is conditional.writes.max.keys.
+	Conditions ConditionMode
+	MaxKeys    int64
 	// KeySchema and ValueSchema are confluent.key.schema.validation, confluent.value.schema.validation, and how subjects are named.
 	KeySchema, ValueSchema SchemaRule
 }

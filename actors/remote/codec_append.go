@@ -9,6 +9,7 @@ import (
 // A call of the service Append, with numbers as varints and text with its length in front. The head of the request is:
 //
 //	topic id (16 bytes), partition, leader epoch, identified (0 or 1), own (0 or 1), whether an offset is expected (0 or 1), that offset
+//	and then 1 if the append is conditional, else nothing
 //
 // Its body is the batches. The head of the response is the error (AppendError). Without one, the body is:
 //
@@ -23,8 +24,12 @@ func EncodeAppend(q *msg.AppendRecords) []byte {
 	if q.Expected != nil {
 		expected = *q.Expected
 	}
-	return appendInts(append(make([]byte, 0, 48), q.Partition.Topic[:]...),
+	head := appendInts(append(make([]byte, 0, 48), q.Partition.Topic[:]...),
 		int64(q.Partition.Partition), int64(q.LeaderEpoch), bit(q.Identified), bit(q.Own), bit(q.Expected != nil), expected)
+	if q.Conditional {
+		head = appendInts(head, 1)
+	}
+	return head
 }
 
 // DecodeAppend returns a request without its batches.
@@ -35,6 +40,7 @@ func DecodeAppend(head []byte) (q msg.AppendRecords, err error) {
 	if expects, offset := r.int() != 0, r.int(); expects {
 		q.Expected = &offset
 	}
+	q.Conditional = len(r.rest) > 0 && r.int() == 1
 	if r.err != nil {
 		return q, msg.Malformedf("a request to append can't be read: %v", r.err)
 	}

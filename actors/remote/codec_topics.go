@@ -17,6 +17,10 @@ func topicRequests() []codec {
 		newCodec("AllocateProducerIDs", 1, toController, producerIDs, setProducerIDs),
 		newCodec("ForkPartition", 1, toPartition, forkedPartitionOf, setForkedPartition),
 		newCodec("SurveyPartition", 1, toPartition, surveyedPartitionOf, setSurveyedPartition),
+		newCodec("FindKey", 1, toPartition, func(q *msg.FindKey) int64 { return q.Offset }, func(q *msg.FindKey, offset int64) error {
+			q.Offset = offset
+			return nil
+		}),
 	}
 }
 

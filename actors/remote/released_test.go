@@ -19,7 +19,7 @@ var release = flag.String("release", "", "record a request of each type, as rele
 
 // unreleased are the requests that no release knows yet. Empty it when you record a release.
 var unreleased = []string{"SurveyPartition", "ReadThroughput", "AlterLink", "AskLink", "AdvanceLogStart", "LoadShares", "SaveShares",
-	"DescribeShares"}
+	"DescribeShares", "FindKey"}
 
 // actorNames has a name of each kind of actor that accepts requests from other nodes.
 var actorNames = []string{

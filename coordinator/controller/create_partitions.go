@@ -33,6 +33,9 @@ func (r *round) addPartitions(t *msg.ExpandedTopic, validateOnly bool) error {
 	if err := r.checkGrowth(topic, t.ByLink); err != nil {
 		return err
 	}
+	if err := r.checkKeysStay(t); err != nil {
+		return err
+	}
 	has, want := len(topic.Partitions), int(t.Count)
 	if want == has {
 		return msg.Errorf(kerr.InvalidPartitions, "Topic already has %d partition(s).", has)

@@ -83,6 +83,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 				key)
 		}
 	}
+	if err := r.checkConditions(t, name, changed); err != nil {
+		return err
+	}
 	if len(all) == 0 {
 		return nil
 	}

@@ -71,9 +71,10 @@ func (c *Core) Append(a *msg.Append) { c.queue.push(a) }
 // Queued returns the size in bytes of the requests that wait to be proposed.
 func (c *Core) Queued() int { return c.queue.bytes }
 
-// CanPropose reports whether requests wait, in-flight proposals leave room for more, and leadership is not changing.
+// CanPropose reports whether requests wait, in-flight proposals leave room for more, leadership is not changing, and no key index has to
+// be loaded first.
 func (c *Core) CanPropose() bool {
-	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !c.leadershipMoves()
+	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !c.leadershipMoves() && !c.awaitsKeys()
 }
 
 // Propose proposes the waiting requests, or as many of them as one frame takes. Call it when no more requests are at
@@ -122,7 +123,7 @@ func (c *Core) proposeGroup(group []*msg.Append, size int, now time.Time) {
 			c.refuse(a, err)
 		case verdict != nil:
 			c.answerDuplicate(a, verdict)
-		default:
+		case c.meetsConditions(a):
 			c.useRegistration(a, d.now)
 			d.add(a)
 		}
@@ -210,6 +211,8 @@ func (d *draft) withdraw(err error) {
 		c.refuse(a, refusal)
 	}
 	c.answerMarkers(d.proposal.markers, refusal)
+	c.releaseHeld(d.proposal, false)
+	c.dropKeys()
 	c.unwritten = c.unwritten[:len(c.unwritten)-len(d.written)]
 	c.proposals.dropNewest()
 	c.next = d.base

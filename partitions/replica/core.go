@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -38,6 +39,8 @@ type Config struct {
 	ProducerExpiry time.Duration
 	// Census counts the producers of all partitions of the node; nil means that there are no others.
 	Census *Census
+	// Keys is shared by the key indexes of the node. It may be nil if the topic never has conditional writes.
+	Keys *keyindex.Node
 	// Expired is called at the leader when retention has deleted records. It may be nil.
 	Expired func(Expiry)
 	// Logger may be nil.
@@ -90,6 +93,7 @@ type Core struct {
 	progress
 
 	producers *producers
+	keys      keyState
 	transactions
 	members        membership
 	onlyMember     bool         // this replica is the group's only member
@@ -414,7 +418,11 @@ func (c *Core) Elected() bool { return c.role == msg.Leader }
 func (c *Core) LeaderKnown() bool { return c.lead != raft.None }
 
 // Configure sets the topic's configuration.
-func (c *Core) Configure(cfg *msg.TopicConfig) { c.TopicConfig = cfg }
+func (c *Core) Configure(cfg *msg.TopicConfig) {
+	if c.TopicConfig = cfg; cfg.Conditions != msg.KeyConditions {
+		c.dropKeys()
+	}
+}
 
 // Epoch returns the leader epoch: raft's term.
 func (c *Core) Epoch() int32 { return int32(min(c.term, math.MaxInt32)) }

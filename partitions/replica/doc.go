@@ -45,6 +45,7 @@
 //			continue
 //		}
 //		drain()
+//		load(core.AdvanceKeys(now)) // nil unless requests wait for a key index; ends with core.KeysLoaded
 //		for core.CanPropose() {
 //			core.Propose(now)
 //			drain()
@@ -82,6 +83,7 @@
 //	append.go     gathers waiting requests into one frame, checks epochs and sequences, and stamps offsets and leader
 //	              epoch
 //	proposals.go  keeps the proposed frame, and the requests that wait for its commit
+//	conditions.go checks the conditions of conditional writes; keys.go has the key index loaded, and serves lookups
 //	lend.go       lets raft hold a frame without a copy
 //	ready.go      gets the frame back from raft, to be written here and sent to the other members, which acknowledge it
 //	              once it is durable

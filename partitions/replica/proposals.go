@@ -18,6 +18,7 @@ type proposal struct {
 	frame   wal.Frame
 	appends []*msg.Append
 	markers []*msg.WriteMarkers
+	held    []answer // conflicts and lookups that have seen the frame
 }
 
 // proposals are the in-flight proposals, by ascending index.
@@ -89,6 +90,7 @@ type answer struct {
 	deleteRecords *msg.DeleteRecords
 	markers       *msg.WriteMarkers
 	transfer      *msg.Transfer
+	lookup        *msg.FindKey
 	logStart      int64
 	err           error
 }
@@ -108,6 +110,8 @@ func (c *Core) Answer() {
 			a.deleteRecords.Answer(a.logStart, a.err)
 		case a.markers != nil:
 			a.markers.Answer(a.err)
+		case a.lookup != nil:
+			a.lookup.Answer(a.err)
 		default:
 			a.transfer.Answer(a.err)
 		}
@@ -152,6 +156,7 @@ func (c *Core) completeProposals(enough bool) {
 		} else {
 			c.answerMarkers(p.markers, nil)
 		}
+		c.releaseHeld(p, err == nil && term == p.term)
 		n++
 	}
 	if n > 0 {
@@ -170,6 +175,7 @@ func (c *Core) replacedError() error {
 func (c *Core) Abort(err error) {
 	c.failProposals(err)
 	c.failRegistrations(err)
+	c.failLookups(err)
 	for _, a := range c.queue.waiting() {
 		c.refuse(a, err)
 	}
@@ -186,7 +192,9 @@ func (c *Core) failProposals(err error) {
 			c.refuse(a, err)
 		}
 		c.answerMarkers(p.markers, err)
+		c.releaseHeld(p, false)
 	}
+	c.dropKeys()
 	c.proposals.pop(len(c.proposals.all()))
 	for _, a := range c.unwritten {
 		c.refuse(a, err)
@@ -202,5 +210,5 @@ func (c *Core) failProposals(err error) {
 // Busy reports whether any request still waits for its answer.
 func (c *Core) Busy() bool {
 	return len(c.queue.waiting())+len(c.proposals.all())+len(c.unwritten)+len(c.logStartProposals)+len(c.answers)+len(c.transfer.requests)+
-		len(c.transfer.heldRefusals) > 0 || c.registrations.waiting()
+		len(c.transfer.heldRefusals)+len(c.keys.lookups) > 0 || c.registrations.waiting()
 }

@@ -72,13 +72,13 @@ func is(value string) *string { return &value }
 
 // catalogue lists the keys of each resource type, sorted by name.
 var catalogue = map[msg.ResourceType][]*Key{
-	msg.TopicResource: sorted(topicKeys, queueTopicKeys),
+	msg.TopicResource: sorted(topicKeys, queueTopicKeys, conditionTopicKeys),
 	msg.GroupResource: sorted(groupKeys, queueGroupKeys),
 	msg.BrokerResource: sorted(
 		schemaKeys,
 		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys,
 		groupCoordinatorKeys, shareKeys, queueBrokerKeys, streamsKeys, transactionKeys, securityKeys, saslKeys, oauthKeys, tlsKeys,
-		countKeys,
+		countKeys, conditionBrokerKeys,
 	),
 }
 

@@ -50,6 +50,7 @@ func Topic(l Layers) msg.TopicConfig {
 		KeySchema:          r.schemaRule("key"),
 		ValueSchema:        r.schemaRule("value"),
 	}
+	r.readConditions(&c)
 	if c.Compact { // as in Kafka, since the tail is never compacted
 		c.SegmentTime = min(c.SegmentTime, c.MaxCompactionLag)
 	}

@@ -1,0 +1,31 @@
+package controller
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// checkConditions checks a topic that turns on conditional writes. A leader of an earlier release would ignore the conditions.
+func (r *round) checkConditions(t msg.ResourceType, name string, changed map[string]string) error {
+	switch level := r.image().Level(); {
+	case t != msg.TopicResource || msg.ParseConditionMode(changed[msg.ConditionsConfig]) == msg.NoConditions:
+	case msg.InternalTopic(name) || name == msg.SchemasTopic:
+		return msg.Errorf(kerr.InvalidConfig, "%s can't be set for topic %s, which the nodes write themselves", msg.ConditionsConfig, name)
+	case level < metadata.QueuesLevel:
+		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes", msg.ConditionsConfig,
+			metadata.QueuesLevel, level)
+	}
+	return nil
+}
+
+// checkKeysStay rejects more partitions for a topic with a key index: keys would move to partitions in which they pass as absent. The
+// copy of a link follows its source.
+func (r *round) checkKeysStay(t *msg.ExpandedTopic) error {
+	if !t.ByLink && msg.ParseConditionMode(r.image().Overrides(msg.TopicResource, t.Name)[msg.ConditionsConfig]) == msg.KeyConditions {
+		return msg.Errorf(kerr.PolicyViolation, "topic %s has %s=key, and its keys would move to other partitions: copy its records to "+
+			"a topic with more partitions", t.Name, msg.ConditionsConfig)
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+func TestConditionalWritesNeedTheirLevelAndATopicOfClients(t *testing.T) {
+	for _, c := range []struct {
+		level       int
+		topic, mode string
+		want        int16
+	}{
+		{metadata.QueuesLevel, "t", "key", 0},
+		{metadata.QueuesLevel - 1, "t", "none", 0},
+		{metadata.QueuesLevel - 1, "t", " partition", kerr.InvalidConfig.Code},
+		{metadata.QueuesLevel, msg.OffsetsTopic, "key", kerr.InvalidConfig.Code},
+		{metadata.QueuesLevel, msg.SchemasTopic, "key", kerr.InvalidConfig.Code},
+	} {
+		r := newLeadingCore("d").core.newRound()
+		r.draft = metadata.Empty().Draft()
+		if err := r.draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: c.level}); err != nil {
+			t.Fatal(err)
+		}
+		configs := map[string]string{msg.ConditionsConfig: c.mode}
+		if err := r.checkOverrides(msg.TopicResource, c.topic, configs, configs); msg.Code(err) != c.want {
+			t.Errorf("%+v: got %v, want code %d", c, err, c.want)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package configs
+
+import "github.com/troupe/troupe/actors/msg"
+
+// The limits of key indexes: a topic config and a broker config.
+const (
+	MaxKeys        = "conditional.writes.max.keys"
+	MaxKeysPerNode = "conditional.writes.max.keys.per.node"
+)
+
+var conditionTopicKeys = []*Key{
+	{
+		Name: msg.ConditionsConfig, Type: String, Default: is("none"), allowed: oneOf(msg.ConditionModes...),
+		Doc: "Not in Kafka: the conditions that records may have in their Troupe-If headers. partition allows one on the partition's " +
+			"end offset. key also allows those on the record's key, and lookups by key: each leader then keeps an index of its keys " +
+			"in memory, and the topic takes no transactions and no further partitions.",
+	},
+	{
+		Name: MaxKeys, Type: Long, Default: is("10000000"), allowed: atLeast(1),
+		Doc: "Not in Kafka: how many keys a partition may have if conditional.writes is key. A batch with a further key is rejected " +
+			"with POLICY_VIOLATION. Existing keys can still be written and deleted.",
+	},
+}
+
+var conditionBrokerKeys = []*Key{
+	{
+		Name: MaxKeysPerNode, Type: Long, Default: is("20000000"), allowed: between(1, 1<<40), ReadOnly: true,
+		Doc: "Not in Kafka: how many keys the key indexes of all partitions that the node leads may have before new keys are " +
+			"rejected. Each takes up to 50 bytes, and the limit is reduced to what fits into a fifth of --memory. Indexes that are " +
+			"rebuilt after a failover may exceed it by half.",
+	},
+}
+
+// readConditions sets the fields for conditional writes. A copy takes its records as the original has decided them, without conditions.
+func (r topicReader) readConditions(c *msg.TopicConfig) {
+	if !c.StoredBatches {
+		c.Conditions = msg.ParseConditionMode(r.read(msg.ConditionsConfig).text)
+	}
+	if c.Conditions != msg.NoConditions {
+		c.MaxKeys = r.read(MaxKeys).whole
+		c.TrustCompressed = false // all records are read anyway, and their offsets must be right
+	}
+}
