@@ -182,6 +182,9 @@ func TestNATSRequestsNeedTheRightsOfTheTable(t *testing.T) {
 		if r.Verb == protocol.VerbCommit || r.Verb == protocol.VerbSeek {
 			body = strings.Replace(body, `"member":"m",`, "", 1) // no member, which would have to join first
 		}
+		if r.Verb == protocol.Lookup {
+			body = `{"topic":"orders","key":"k"}` // it takes no other members
+		}
 		_, answer := s.request(eve, subject, body)
 		return strings.Contains(answer.Header.Get(protocol.ErrorName)+string(answer.Data), "AUTHORIZATION_FAILED")
 	}

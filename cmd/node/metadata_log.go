@@ -46,6 +46,7 @@ func (n *Node) startActors(context.Context) error {
 		RetentionInterval: n.durationConfig("log.retention.check.interval.ms"),
 		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
 		IdleAfter:         n.o.IdleAfter,
+		MaxKeys:           n.maxKeys(),
 		ReleaseMemory:     n.releaseMemory,
 		Frames:            n.deps.frames,
 		Farthest:          n.farthestRoundTrip,

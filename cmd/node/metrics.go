@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/access"
 	"github.com/troupe/troupe/gateway/nats/publish"
+	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -89,6 +90,7 @@ func (n *Node) registerMetrics() {
 		collector[actors.Stats]{n, actorMetrics, func(n *Node) actors.Stats { return n.actors.system.Stats() }},
 		collector[wal.Stats]{n, walMetrics, func(n *Node) wal.Stats { return n.directories.Stats() }},
 		collector[partitionSums]{n, partitionMetrics, (*Node).sumPartitions},
+		collector[keyindex.Stats]{n, keyMetrics, (*Node).keyStats},
 		collector[transactionStats]{n, transactionMetrics, (*Node).transactionStats},
 		collector[clusterStatus]{n, clusterMetrics, (*Node).clusterStatus},
 		collector[bus.Stats]{n, busMetrics, func(n *Node) bus.Stats { return n.network.bus.Stats() }},

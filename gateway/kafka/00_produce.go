@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -66,6 +67,8 @@ type produceRequest struct {
 	checks  validate.Request
 	// transaction is that of the request's transactional batches, or nil.
 	transaction *msg.AppendTransaction
+	// conditional means that the request has model.ConditionalTag.
+	conditional bool
 	// next is the index of the first batch not yet posted. Only the connection's goroutine uses it and reposter.
 	next     int
 	reposter msg.Reposter
@@ -89,6 +92,7 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 	p := &produceRequest{server: s, call: c, frame: c.Frame(), acks: req.Acks, resp: req.ResponseKind().(*kmsg.ProduceResponse)}
 	p.checks.Memory = c
 	p.setTransaction(req)
+	_, p.conditional = findTag(&req.UnknownTags, model.ConditionalTag)
 	p.validate(req)
 	if p.pending = len(p.appends); p.pending == 0 {
 		p.answer()
@@ -200,6 +204,10 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 		return
 	}
 	batch, refusal := p.validateBatch(requested.Records, image, config, now)
+	var conditions *msg.Conditions
+	if refusal == nil {
+		batch, refusal = p.checks.ReadConditions(batch, config, p.conditional, &conditions)
+	}
 	if refusal == nil {
 		refusal = p.checks.AwaitSchemas(batch, topic.Name, config, p.server.Schemas)
 	}
@@ -209,7 +217,7 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	}
 	p.appends = append(p.appends, producedBatch{partition: partition, target: target, out: out, batch: [1]record.Batch{batch}})
 	a := &p.appends[len(p.appends)-1]
-	a.Append = msg.Append{Batches: a.batch[:], Acks: p.acks, LeaderEpoch: -1, Sink: p, Slot: len(p.appends) - 1}
+	a.Append = msg.Append{Batches: a.batch[:], Acks: p.acks, LeaderEpoch: -1, Conditions: conditions, Sink: p, Slot: len(p.appends) - 1}
 	if batch.Transactional() {
 		a.Transaction = p.transaction
 	}

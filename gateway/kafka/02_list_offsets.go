@@ -39,6 +39,9 @@ var timestampMinVersion = map[int64]int16{
 
 func (s *Server) listOffsets(c *conn.Call, req *kmsg.ListOffsetsRequest) {
 	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+	if s.lookUpKey(c, req, resp) {
+		return
+	}
 	image, counts := s.Image(), countNamedPartitions(req)
 	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, 0, len(req.Topics))
 	for i := range req.Topics {

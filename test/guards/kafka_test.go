@@ -88,6 +88,9 @@ func produceInputs() []input {
 	}
 	return append(sortedInputs(bombs, func(name string, b bomb) input { return produce(name, b, "large") }),
 		produce("recompressed", bombs["zstd value"], "recompressed", "compression.type=lz4"),
+		produce("key index, value", bombs["zstd value"], "indexed", "conditional.writes=key"),
+		produce("key index, headers", bombs["million headers"], "indexed", "conditional.writes=key"),
+		produce("conditions, records", bombs["zstd records"], "conditional", "conditional.writes=partition"),
 		kafkaInput("uncompressed", false, func(_ *testing.T, _ *node, size scale) (kmsg.Request, []byte) {
 			return produceRequest(existing, encodeBatch(record.None, 1, appendRecord(nil, 0, size.of(maxProduceBytes), 0), time.Now())), nil
 		}))

@@ -60,6 +60,7 @@ var (
 			"distinct": `{"offsets":[<{"topic":"guarded","partition":@,"offset":0},>{"topic":"a","offset":0}]}`,
 			"same":     `{"offsets":[<{"topic":"guarded","offset":0},>{"topic":"a","offset":0}]}`,
 		},
+		protocol.Lookup:           {"key": `{"topic":"guarded","key":"<k>"}`, "topic": `{"key":"","topic":"<t>"}`},
 		protocol.CreatePartitions: {"empty": `{"topics":[<{},>{}]}`, "distinct": `{"topics":[<{"name":"@"},>{"name":"0"}]}`},
 		protocol.AlterConfigs: {
 			"empty": `{"topics":[<{},>{}]}`, "set": `{"topics":[{"name":"guarded","set":{<"@":"",>"a":""}}]}`,

@@ -20,6 +20,9 @@ type Error struct {
 	Message string `json:"message"`
 	// Retriable means that the same request may succeed later. Message says whether this one took effect.
 	Retriable bool `json:"retriable"`
+	// CurrentOffset is set for the conflict of a conditional write: the partition's end offset, or the offset of the key's latest record,
+	// or -1 if the key is absent.
+	CurrentOffset *int64 `json:"current_offset,omitempty"`
 }
 
 func (e *Error) Error() string { return e.Message + " (" + e.Name + ")" }
@@ -40,7 +43,7 @@ func ErrorOf(err error) *Error {
 	if err == error(k) {
 		message = k.Description
 	}
-	return &Error{Code: k.Code, Name: nameOf(k), Message: message, Retriable: k.Retriable}
+	return &Error{Code: k.Code, Name: nameOf(k), Message: message, Retriable: k.Retriable, CurrentOffset: CurrentOffset(k.Code, message)}
 }
 
 // InPartition puts the operation, such as "reading", and the partition in front of an error's message. It keeps the code, and returns nil

@@ -33,7 +33,8 @@ func (q *Queue) AddBuilt(e *Entry, b record.Batch, config *msg.TopicConfig, now 
 
 // admitBuilt makes b the only batch of an entry, if the topic accepts it.
 func (q *Queue) admitBuilt(e *Entry, b record.Batch) error {
-	b, bad := Admit(new(validate.Request), b, q.all.o.Image(), e.config, e.now)
+	e.Conditions = nil
+	b, bad := e.admit(new(validate.Request), b)
 	if bad != nil {
 		return q.rejection(bad)
 	}
@@ -57,7 +58,7 @@ func (q *Queue) AddBatches(e *Entry, batches []byte, config *msg.TopicConfig, no
 		return
 	}
 	if err := q.admit(e, batches, func(b record.Batch) (record.Batch, *validate.Refusal) {
-		return Admit(new(validate.Request), b, q.all.o.Image(), config, now)
+		return e.admit(new(validate.Request), b)
 	}); err != nil {
 		e.Refuse(err)
 		return
@@ -85,7 +86,7 @@ func (q *Queue) validate(e *Entry, batches []byte) error {
 		all.validations <- struct{}{}
 		e.memory.validates = true
 		defer func() { e.memory.validates = false; <-all.validations }()
-		return Admit(request, b, all.o.Image(), e.config, e.now)
+		return e.admit(request, b)
 	})
 	if err == nil && all.o.Schemas != nil {
 		err = q.awaitSchemas(e, request, yieldingSchemas{all.o.Schemas, q.validations})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -17,6 +18,8 @@ type Entry struct {
 	Done Sink
 	// Unheard means that nobody would learn of an error, so the entry waits for its validation without a limit.
 	Unheard bool
+	// Conditional means that records have conditions, so that they are rejected if the topic does not evaluate these.
+	Conditional bool
 
 	queue *Queue
 	// config and now are those with which the entry is validated.
@@ -38,6 +41,15 @@ type Sink interface{ Completed() }
 
 func (e *Entry) begin(q *Queue, config *msg.TopicConfig, now time.Time) {
 	e.queue, e.config, e.now, e.Sink = q, config, now, e
+}
+
+// admit is Admit for one of the entry's batches. It also reads the batch's conditions and keys.
+func (e *Entry) admit(checks *validate.Request, b record.Batch) (record.Batch, *validate.Refusal) {
+	b, bad := Admit(checks, b, e.queue.all.o.Image(), e.config, e.now)
+	if bad != nil {
+		return nil, bad
+	}
+	return checks.ReadConditions(b, e.config, e.Conditional, &e.Conditions)
 }
 
 // Appended implements msg.AppendSink.

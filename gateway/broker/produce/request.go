@@ -47,6 +47,7 @@ func (all *Queues) Accept(given msg.AppendRecords, size int) (*Request, error) {
 	q := all.Of(topic, at.Partition)
 	r := &Request{given: given}
 	r.Entry.Append, r.Done = msg.Append{Acks: -1, LeaderEpoch: given.LeaderEpoch, Expected: given.Expected}, r
+	r.Conditional = given.Conditional
 	r.begin(q, all.o.Configs.Topic(image, topic), now)
 	all.mu.Lock()
 	defer all.mu.Unlock()

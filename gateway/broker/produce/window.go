@@ -258,10 +258,15 @@ func (w *window) settle(e *Entry, now time.Time) (complete []*Entry) {
 			resolve(d.entry)
 		}
 	}
-	if e.Err != nil && !errors.Is(e.Err, kerr.NotEnoughReplicas) {
+	if e.Err != nil && !provesNoAppend(e.Err) {
 		w.valid = false
 	}
 	return complete
+}
+
+// provesNoAppend reports whether a partition's error leaves no doubt. Conflicts of conditional writes are frequent.
+func provesNoAppend(err error) bool {
+	return errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.PolicyViolation)
 }
 
 func (w *window) add(id messageID, at place, now time.Time) {

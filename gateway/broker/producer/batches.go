@@ -132,7 +132,7 @@ func (l *lane) attempt() {
 	if l.producer != nil {
 		b.StampProducer(l.producer.id, 0, l.producer.next[l.at])
 	}
-	q := msg.AppendRecords{Partition: l.at, Batches: b, LeaderEpoch: -1, Identified: l.identified}
+	q := msg.AppendRecords{Partition: l.at, Batches: b, LeaderEpoch: -1, Identified: l.identified, Conditional: l.conditional}
 	l.o.Append(l.topic, q, attemptTimeout, l.appended)
 }
 
@@ -182,10 +182,11 @@ func (l *lane) appended(a msg.AppendedRecords, err error) {
 		l.o.Clock.AfterFunc(l.pause, l.attempt)
 		return
 	}
-	l.putProducer(err == nil || !wasUnsure && (isAboutRecords(err) || isPassing(err) || errors.Is(err, kerr.NotEnoughReplicas)))
+	l.putProducer(err == nil ||
+		!wasUnsure && (isAboutRecords(err) || isPassing(err) || isAny(err, kerr.NotEnoughReplicas, kerr.OffsetOutOfRange)))
 	switch {
 	case !running:
-	case len(invalid) > 0 && len(l.batch) > 1:
+	case len(invalid) > 0 && len(l.batch) > 1 && !l.conditional:
 		l.o.Clock.AfterFunc(0, func() { l.sift(invalid) })
 	default:
 		l.proceed()

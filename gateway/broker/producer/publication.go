@@ -85,7 +85,9 @@ type Publication struct {
 	size  int
 	// identified means that the leader recognizes the records by their message ids. It is set before the first batch is sent.
 	identified bool
-	held       budget.Reservation
+	// conditional means that records have conditions. Then all are one batch.
+	conditional bool
+	held        budget.Reservation
 
 	mu    sync.Mutex
 	timer clock.Timer
@@ -106,6 +108,7 @@ func (p *Producer) Begin(owner auth.Principal, topic string, records []model.Out
 	r := &Publication{Producer: p, topic: topic, held: p.publishing.For(owner), done: done, records: records, failure: errNotSent}
 	for i := range records {
 		r.size += sizeOf(&records[i])
+		r.conditional = r.conditional || msg.HasCondition(records[i].Headers)
 	}
 	r.mu.Lock()
 	r.timer = p.o.Clock.AfterFunc(timeout, r.Cancel)
@@ -204,6 +207,10 @@ func (r *Publication) distribute() {
 		r.failure, r.outcomes = nil, make([]model.Published, len(r.records))
 		r.identified = len(r.records) > 0 && r.records[0].ID != "" && r.o.Configs.Topic(image, topic).MessageIDCount > 0
 		groups := r.partition(topic)
+		if r.failure = r.checkConditional(image, topic, groups); r.failure != nil {
+			r.outcomes = nil
+			return
+		}
 		for _, partition := range slices.Sorted(maps.Keys(groups)) {
 			l := &lane{Publication: r, at: msg.TopicPartition{Topic: topic.ID, Partition: partition}, batches: r.split(groups[partition])}
 			l.setError(groups[partition], errNotSent)

@@ -90,11 +90,7 @@ func publishEvent(q *request) (any, error) {
 			return nil, err
 		}
 	}
-	sent := []model.Outgoing{one}
-	if err := q.identify(sent); err != nil {
-		return nil, err
-	}
-	all, err := q.api.o.Broker().AwaitPublish(q.Context(), q.client, q.PathValue("topic"), sent)
+	all, err := q.publish([]model.Outgoing{one})
 	if err != nil {
 		return nil, err
 	}

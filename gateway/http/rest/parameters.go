@@ -19,12 +19,14 @@ var (
 
 // parameters are those that routes take beside the parts of their paths, by their patterns.
 var parameters = map[string][]parameter{
-	"POST /topics/{topic}":                        {identified},
-	"POST /topics/{topic}/partitions/{partition}": {identified},
+	"POST /topics/{topic}":                        {identified, ifEndOffset, ifKeyOffset, ifKeyAbsent},
+	"POST /topics/{topic}/partitions/{partition}": {identified, ifEndOffset, ifKeyOffset, ifKeyAbsent},
 	"POST /events/{topic}": {
 		{Name: "key", In: "query", Description: "the key of the record", Schema: aText},
 		{Name: "partition", In: "query", Description: "the partition; without it, the key chooses one", Schema: aNumber}, identified,
+		ifEndOffset, ifKeyOffset, ifKeyAbsent,
 	},
+	lookupPattern: lookupParameters,
 	"GET /events/{topic}": {
 		{Name: "after", In: "query", Description: "the position after which to read on, from the last response", Schema: aText},
 		{Name: "from", In: "query", Description: "where to begin: earliest, latest or a time", Schema: aText},

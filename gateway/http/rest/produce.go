@@ -107,10 +107,7 @@ func (q *request) produce(partition int32) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := q.identify(records); err != nil {
-		return nil, err
-	}
-	all, err := q.api.o.Broker().AwaitPublish(q.Context(), q.client, topic, records)
+	all, err := q.publish(records)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,8 @@ import (
 type Error struct {
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
+	// CurrentOffset is that of model.Error, for a conflict.
+	CurrentOffset *int64 `json:"current_offset,omitempty"`
 
 	// pause is how long the client must wait before it tries again, 0 if that does not matter.
 	pause time.Duration
@@ -72,6 +74,9 @@ func errorOf(err error, from *auth.Client) *Error {
 		return &Error{Code: http.StatusTooManyRequests, Message: err.Error(), pause: t.Pause}
 	}
 	e := model.ErrorOf(err)
+	if e.CurrentOffset != nil {
+		return &Error{Code: codeConflict, Message: e.Message, CurrentOffset: e.CurrentOffset}
+	}
 	code := codeFailed
 	switch kerr.TypedErrorForCode(e.Code) {
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:

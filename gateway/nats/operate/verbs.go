@@ -18,6 +18,7 @@ var verbs = map[string]func(*request){
 	protocol.CreateTopics:     createTopics,
 	protocol.DeleteTopics:     call((*broker.Broker).DeleteTopics),
 	protocol.DeleteRecords:    call((*broker.Broker).DeleteRecords),
+	protocol.Lookup:           call((*broker.Broker).Lookup),
 	protocol.CreatePartitions: call((*broker.Broker).CreatePartitions),
 	protocol.AlterConfigs:     call((*broker.Broker).AlterConfigs),
 	protocol.InitProducerID:   func(r *request) { r.api.o.Broker.InitProducerID(r.from, finish[model.Producer](r)) },

@@ -13,6 +13,8 @@ const (
 	DeleteTopics = "delete-topics"
 	// DeleteRecords: DeletedRecords to OffsetsAnswer, with each partition's new log start or its error.
 	DeleteRecords = "delete-records"
+	// Lookup: KeyQuery to KeyResult, with the latest record of a key.
+	Lookup = "lookup"
 	// CreatePartitions: NewTopics to TopicResults. Partitions is the new total.
 	CreatePartitions = "create-partitions"
 	// AlterConfigs: AlteredTopics to TopicResults.

@@ -29,6 +29,9 @@ const (
 	// Batch means that the payload is whole record batches. Its value is their magic, which must be BatchMagic.
 	Batch      = "Troupe-Batch"
 	BatchMagic = "2"
+	// ConditionalBatch takes the place of BatchMagic if records have conditions. They are then rejected wherever these would not be
+	// evaluated, also by nodes of earlier releases.
+	ConditionalBatch = BatchMagic + ";conditional"
 	// TimeoutMillis limits how long the node waits for the acks; the default is 30 s.
 	TimeoutMillis = "Troupe-Timeout-Ms"
 	// Mark makes the receiving node send an empty reply when it reaches this message, which is not a record. Nodes use

@@ -59,6 +59,7 @@ func Requests() []Request {
 		{Verb: CreateTopics, Rights: onTopic(msg.CreateOperation), Note: "or cluster"},
 		{Verb: DeleteTopics, Rights: onTopic(msg.DeleteOperation), Note: "or All on cluster"},
 		{Verb: DeleteRecords, Rights: onTopic(msg.DeleteOperation)},
+		{Verb: Lookup, Rights: onTopic(msg.ReadOperation)},
 		{Verb: CreatePartitions, Rights: onTopic(msg.AlterOperation)},
 		{Verb: AlterConfigs, Rights: onTopic(msg.AlterConfigsOperation)},
 		{Verb: DescribeCluster, Note: "nothing"},

@@ -107,7 +107,8 @@ func (a *appender) collect(p *parsedMessage) {
 	}
 	limit := min(maxBatchBytes, a.config.MaxMessageBytes-record.HeaderSize)
 	// A record that the topic may not accept because of its schema gets a batch of its own, so that it neither delays nor spoils others.
-	suspect := validate.CheckSchema(&p.record, a.topic, a.config, a.api.o.Schemas) != nil
+	// So does one with a condition.
+	suspect := p.conditional || validate.CheckSchema(&p.record, a.topic, a.config, a.api.o.Schemas) != nil
 	if q := a.unfinished; q != nil && (suspect || q.alone || q.Acks != acks || q.timeout != p.timeout || q.identified() != identified ||
 		p.producer >= 0 || a.size+size > limit) {
 		a.seal()
@@ -136,7 +137,7 @@ func (a *appender) collect(p *parsedMessage) {
 // newPending returns an empty append with the message's timeout.
 func (a *appender) newPending(p *parsedMessage, acks int16) *pendingAppend {
 	q := &pendingAppend{appender: a, timeout: p.timeout}
-	q.Acks, q.LeaderEpoch, q.Done = acks, -1, q
+	q.Acks, q.LeaderEpoch, q.Done, q.Conditional = acks, -1, q, p.conditional
 	if p.transactionalID != "" {
 		q.Transaction = &msg.AppendTransaction{TransactionalID: p.transactionalID, Version: msg.TransactionV2}
 	}

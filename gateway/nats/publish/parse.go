@@ -32,6 +32,8 @@ type parsedMessage struct {
 	mark bool
 	// batch means that the payload is record batches, and record is not used.
 	batch bool
+	// conditional means that the record has conditions, or that the batches are declared to.
+	conditional bool
 	// id is the message id, nil if there is none.
 	id []byte
 }
@@ -63,6 +65,9 @@ func (p *parsedMessage) read(m *wire.Message, now int64, headers []record.Header
 		if own {
 			headers = append(headers, record.Header{Key: text(f.Name), Value: f.Value})
 		}
+	}
+	if err := p.noteConditions(headers[first:]); err != nil {
+		return headers, err
 	}
 	if p.batch {
 		headers, p.id = headers[:first], nil
@@ -106,7 +111,8 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 			err = p.bad(f, "a transactional id is not empty")
 		}
 	case protocol.Batch:
-		if p.batch = string(f.Value) == protocol.BatchMagic; !p.batch {
+		p.conditional = string(f.Value) == protocol.ConditionalBatch
+		if p.batch = p.conditional || string(f.Value) == protocol.BatchMagic; !p.batch {
 			err = p.bad(f, "record batches have magic "+protocol.BatchMagic)
 		}
 	case protocol.Mark:
@@ -119,7 +125,7 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 	case protocol.EncodedHeader:
 		headers, err = p.encoded(f, headers)
 	default:
-		return !protocol.Reserved(text(f.Name)), headers, nil
+		return !protocol.Reserved(text(f.Name)) || msg.IsCondition(text(f.Name)), headers, nil
 	}
 	return false, headers, err
 }

@@ -82,6 +82,10 @@ func (api *API) route(p *parsedMessage) (*route, error) {
 
 // send appends a message to its partition if this node leads it, and otherwise forwards it to the leader's node.
 func (api *API) send(r *route, p *parsedMessage) {
+	if err := r.checkConditions(api, p); err != nil {
+		api.refuseTo(p.message.Reply, err)
+		return
+	}
 	partition := r.pick(api, p)
 	id := msg.TopicPartition{Topic: r.topic.ID, Partition: partition}
 	at, known := api.o.Directory.Leadership(id)

@@ -55,6 +55,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.directory }} on {{ $labels.instance }} will be full within a day"
           description: Shorten the retention of large topics, enlarge the disk, or add a node.
+      - alert: TroupeKeyIndexAlmostFull
+        expr: troupe_key_index_keys / troupe_key_index_max_keys > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The key indexes on {{ $labels.instance }} have {{ $value | humanizePercentage }} of the keys that they may have"
+          description: At the limit, new keys are rejected. Add a node, or raise conditional.writes.max.keys.per.node and --memory.
       - alert: TroupeNodesFenced
         expr: max by (job, namespace) (troupe_cluster_nodes_fenced) > 0
         for: 5m
