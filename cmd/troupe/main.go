@@ -18,6 +18,7 @@ const (
 	exitFailed  = 1 // the command was valid, but has failed
 	exitMisused = 2 // invalid commands, flags, arguments or settings
 	exitStorage = 3 // serve: a sync has failed, so the data on the disk can't be trusted any more
+	exitUnmet   = 4 // produce: the condition does not hold; lookup: the key is absent
 
 	exitBrokenPipe = 141 // what a shell reports for a process that SIGPIPE has ended
 )
@@ -136,7 +137,7 @@ func (s shell) root() *cobra.Command {
 	root.SetFlagErrorFunc(explainFlagError)
 	root.AddCommand(s.serve(), s.local(), s.config(), s.topic(), s.cluster(), s.partition(), s.group(), s.txn(), s.user(), s.acl(),
 		s.quota(), s.token(), s.produce(), s.consume(), s.perf(), s.logCommand(), s.importCommand(), s.link(), s.cert(),
-		simCommand(), s.schema(), s.rpkRegistry(), versionCommand())
+		simCommand(), s.schema(), s.rpkRegistry(), s.lookUpKey(), versionCommand())
 	decimalCommands(root)
 	strict(root)
 	addSpellings(root)

@@ -22,6 +22,7 @@ type producing struct {
 	acks          string
 	maxBatchBytes int32
 	whole         bool // each file is one record
+	conditions    conditionFlags
 }
 
 func (s shell) produce() *cobra.Command {
@@ -62,6 +63,7 @@ func (s shell) produce() *cobra.Command {
 	f.Int32Var(&p.maxBatchBytes, "max-batch-bytes", 1_000_012, "the maximum size of a batch; larger records are rejected")
 	f.BoolVar(&p.whole, "whole", false, "store each FILE as one record")
 	p.schemas.addFlags(c, &p.remote)
+	p.conditions.addFlags(c)
 	c.MarkFlagsMutuallyExclusive("key", "key-separator")
 	return c
 }
@@ -88,6 +90,9 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 		return err
 	}
 	defer cl.Close()
+	if condition, given := p.conditions.condition(c); given {
+		return p.produceIf(c, cl, condition, topic, files)
+	}
 	exists, err := p.checkTopic(c.Context(), cl, topic)
 	if err != nil {
 		return err

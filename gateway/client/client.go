@@ -98,6 +98,8 @@ type client struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 
+	conditional conditionalState
+
 	mu         sync.Mutex
 	closed     bool
 	publishers []closer

@@ -75,6 +75,11 @@
 //
 // docs/testing-applications.md has the whole example.
 //
+// # Conditional writes
+//
+// PublishIf appends messages only if a partition ends at an offset, or a key was last written at one. Lookup returns the latest message of
+// a key. docs/conditional-writes.md has an example.
+//
 // # Options
 //
 // A size, a number of messages or a timeout that is zero or negative selects the default, so that an application can

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,6 +24,8 @@ type kafkaBackend struct {
 	cfg         *config
 	seeds       seeds
 	adminClient *kafkaAdmin
+	// knowsConditions is set once the cluster has shown that it evaluates conditions.
+	knowsConditions atomic.Bool
 }
 
 func connectKafka(ctx context.Context, hosts []string, cfg *config) (backend, error) {

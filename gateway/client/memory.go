@@ -162,6 +162,9 @@ func (s *memorySender) append(m Message) (Ack, error) {
 		t = newMemoryTopic(1, nil)
 		s.backend.topics[m.Topic] = t
 	}
+	if transaction != nil && t.hasKeyIndex() {
+		return Ack{}, errKeyIndex(kerr.InvalidRecord, operation, "transactions")
+	}
 	n := len(t.partitions)
 	p := s.cfg.partitioner(&m, n)
 	if p < 0 {

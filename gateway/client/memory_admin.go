@@ -67,7 +67,7 @@ func checkConfigs(operation string, configs map[string]string) error {
 			}
 		}
 	}
-	return nil
+	return checkConditionsConfig(operation, configs)
 }
 
 func (a memoryAdmin) DeleteTopic(_ context.Context, name string) error {
@@ -90,6 +90,9 @@ func (a memoryAdmin) AddPartitions(_ context.Context, topic string, total int32)
 	t, err := a.lookUpTopic("adding partitions", topic)
 	if err != nil {
 		return err
+	}
+	if t.hasKeyIndex() {
+		return errKeyIndex(kerr.PolicyViolation, "adding partitions to "+topic, "further partitions")
 	}
 	if int(total) <= len(t.partitions) {
 		return errorf(kerr.InvalidPartitions, "giving topic %s %d partitions: it has %d", topic, total, len(t.partitions))

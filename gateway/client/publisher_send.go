@@ -41,6 +41,10 @@ func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, p.err)
 		return f
 	}
+	if err := rejectConditionHeaders(&m); err != nil {
+		f.resolve(Ack{}, err)
+		return f
+	}
 	if hook := p.client.cfg.hooks.Publish; hook != nil {
 		f.hook = hook(ctx, &m)
 	}

@@ -138,6 +138,10 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 			hook(ack, err)
 		}
 	}
+	if err := rejectConditionHeaders(&m); err != nil {
+		f.resolve(Ack{}, err)
+		return f
+	}
 	t.sender.send(ctx, &m, f)
 	return f
 }
