@@ -88,6 +88,19 @@ func (q *Queue) Archive(written []Dying) {
 	q.tidy()
 }
 
+// CanReopen reports whether Reopen succeeds for all of some offsets.
+func (q *Queue) CanReopen(offsets []int64) bool {
+	more := 0
+	for _, offset := range offsets {
+		if e := q.find(offset); e != nil && e.phase >= rejected {
+			return false
+		} else if e == nil && offset < q.next {
+			more++
+		}
+	}
+	return more == 0 || q.Unfinished()+more <= maxUnfinished+leastRoom && q.ranges < 2*maxRanges
+}
+
 // Reopen has a finished record delivered again, with all its attempts. It does nothing for one that is still to be delivered. It returns
 // false if that has to be repeated later: the queue is full, or the record is still dying. With key order the record comes after
 // those with its key that have been read.

@@ -110,13 +110,15 @@ func (a *actor) reopen(p *partition, view msg.View) {
 	}
 }
 
+// reopenOffsets reopens all records or none. Otherwise some could be finished by the time that the request is repeated, and come twice.
 func (a *actor) reopenOffsets(p *partition, view msg.View, offsets []int64) (gone []int64, _ error) {
+	found, keys := []int64{}, map[int64]queue.Key{}
 	for len(offsets) > 0 {
 		b, err := a.batchAt(p, view, offsets[0])
 		if err != nil {
 			return nil, err
 		}
-		n, keys := 1, map[int64]queue.Key{}
+		n := 1
 		if b != nil {
 			n, _ = slices.BinarySearch(offsets, b.LastOffset()+1)
 			err = a.visit(p, b.Batch, func(e record.Entry) {
@@ -129,13 +131,19 @@ func (a *actor) reopenOffsets(p *partition, view msg.View, offsets []int64) (gon
 			return nil, err
 		}
 		for _, offset := range offsets[:n] {
-			if key, exists := keys[offset]; !exists {
+			if _, exists := keys[offset]; exists {
+				found = append(found, offset)
+			} else {
 				gone = append(gone, offset)
-			} else if !p.queue.Reopen(offset, key) {
-				return nil, errNoRoom
 			}
 		}
 		offsets = offsets[n:]
+	}
+	if !p.queue.CanReopen(found) {
+		return nil, errNoRoom
+	}
+	for _, offset := range found {
+		p.queue.Reopen(offset, keys[offset])
 	}
 	return gone, nil
 }
