@@ -94,6 +94,8 @@ func (s *Shares) Acknowledge(w Worker, all []Settlement, done func([]Acked, erro
 		done(nil, err)
 		return
 	}
+	// One that only reopens records is not counted as a worker: the group would seem to be served, and could not be reset.
+	works := slices.ContainsFunc(all, func(one Settlement) bool { return len(one.Reopen) == 0 })
 	outcomes := make([]Acked, len(all))
 	requests, places := map[msg.NodeID]*Request{}, map[msg.NodeID][]int{}
 	for i, one := range all {
@@ -104,6 +106,7 @@ func (s *Shares) Acknowledge(w Worker, all []Settlement, done func([]Acked, erro
 		leader := s.o.Leadership(acks.Partition).Leader
 		if requests[leader] == nil {
 			requests[leader] = w.request()
+			requests[leader].Worker = works
 		}
 		requests[leader].Acks, places[leader] = append(requests[leader].Acks, acks), append(places[leader], i)
 	}
