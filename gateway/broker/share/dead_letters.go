@@ -77,6 +77,7 @@ func (a *actor) lettersWritten(p *partition, written []queue.Dying, err error) {
 			Msg("dead letters can't be written; their records stay unfinished, and this is retried")
 	}
 	if l.inFlight, l.failure = false, err; err != nil {
+		a.letterFailures.Add(1)
 		l.resume = a.now.Add(letterRetry)
 		return
 	}

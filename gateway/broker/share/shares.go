@@ -59,7 +59,8 @@ type Shares struct {
 	open, queueBytes, busy, transit *budget.Budget
 	closing                         chan struct{}
 	// lastID numbers the requests of workers, and turn their calls of Take.
-	lastID, turn atomic.Uint64
+	lastID, turn   atomic.Uint64
+	letterFailures atomic.Int64
 
 	mu     sync.Mutex
 	groups map[string]*running
@@ -195,13 +196,15 @@ type Stats struct {
 	// Groups and Partitions are in use now.
 	Groups, Partitions int
 	queue.Tally
+	// LetterFailures counts the failed attempts to write dead letters.
+	LetterFailures int64
 }
 
 // Stats returns the current metrics.
 func (s *Shares) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stats := Stats{Groups: len(s.groups), Tally: s.tally}
+	stats := Stats{Groups: len(s.groups), Tally: s.tally, LetterFailures: s.letterFailures.Load()}
 	for _, r := range s.groups {
 		stats.Partitions += int(r.partitions.Load())
 	}
