@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -35,7 +36,9 @@ func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (GroupInfo,
 	switch {
 	case g.State == "Dead" || g.Err != nil:
 		// It is not a group of the classic protocol. It may be one of KIP-848's.
-		if info, err = a.describeConsumerGroup(ctx, name); err != nil {
+		if info, err = a.describeConsumerGroup(ctx, name); errors.Is(err, kerr.GroupIDNotFound) {
+			return a.describeShareGroup(ctx, name)
+		} else if err != nil {
 			return GroupInfo{}, err
 		}
 	default:
@@ -87,6 +90,30 @@ func (a *kafkaAdmin) describeConsumerGroup(ctx context.Context, name string) (Gr
 			for p := range partitions {
 				topics[topic] = append(topics[topic], p)
 			}
+		}
+		info.Members = append(info.Members, MemberInfo{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost,
+			Assigned: flattenPartitions(topics)})
+	}
+	return info, nil
+}
+
+// describeShareGroup describes a share group, which has no committed offsets.
+func (a *kafkaAdmin) describeShareGroup(ctx context.Context, name string) (GroupInfo, error) {
+	described, err := a.cl.DescribeShareGroups(ctx, name)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || ctx.Err() != nil && err != nil {
+		return GroupInfo{}, err
+	}
+	g, found := described[name]
+	if !found || errors.Is(g.Err, kerr.UnsupportedVersion) { // the cluster has no share groups
+		return GroupInfo{}, kerr.GroupIDNotFound
+	} else if g.Err != nil {
+		return GroupInfo{}, g.Err
+	}
+	info := GroupInfo{Name: name, State: g.GroupState, Committed: map[TopicPartition]int64{}}
+	for _, m := range g.Members {
+		topics := map[string][]int32{}
+		for _, t := range m.Assignment.Sorted() {
+			topics[t.Topic] = t.Partitions
 		}
 		info.Members = append(info.Members, MemberInfo{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost,
 			Assigned: flattenPartitions(topics)})

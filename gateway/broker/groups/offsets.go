@@ -198,7 +198,7 @@ func (g *Groups) describe(stable bool, r *Request) error {
 			"describing group %s: the cluster has feature level %d, and stable needs %d: upgrade all nodes", group, level,
 			metadata.PendingOffsetsLevel)
 	}
-	g.describeAs(r.From, group, true, func(q *msg.DescribeGroup, err error) {
+	g.describeAs(r.From, consumerType, group, func(q *msg.DescribeGroup, err error) {
 		d := model.Description{Group: group, Members: []model.DescribedMember{}, Offsets: []model.Position{}, Stable: stable,
 			Error: model.ErrorOf(err)}
 		if err != nil {
@@ -206,7 +206,9 @@ func (g *Groups) describe(stable bool, r *Request) error {
 			return
 		}
 		d.State, d.Protocol, d.Epoch = q.State, "consumer", q.Epoch
-		if !q.Consumer {
+		if q.Share {
+			d.Protocol = "share"
+		} else if !q.Consumer {
 			d.Protocol = "classic"
 		}
 		for i := range q.Members {
@@ -235,12 +237,24 @@ func (g *Groups) describe(stable bool, r *Request) error {
 	return nil
 }
 
-// describeAs describes a group of the consumer protocol, or a classic group if there is none.
-func (g *Groups) describeAs(from *Caller, group string, consumer bool, done func(*msg.DescribeGroup, error)) {
-	build := func() *msg.DescribeGroup { return &msg.DescribeGroup{Group: group, Consumer: consumer} }
+// groupType is a type of group, in the order in which describeAs tries them.
+type groupType int
+
+const (
+	consumerType groupType = iota
+	classicType
+	shareType
+)
+
+// describeAs describes a group of the wanted type. If there is no consumer group it tries a classic one, and then a share group.
+func (g *Groups) describeAs(from *Caller, wanted groupType, group string, done func(*msg.DescribeGroup, error)) {
+	build := func() *msg.DescribeGroup {
+		return &msg.DescribeGroup{Group: group, Consumer: wanted == consumerType, Share: wanted == shareType}
+	}
 	coordinateWithRetry(g, from, group, 0, build, func(q *msg.DescribeGroup, err error) {
-		if consumer && errors.Is(err, kerr.GroupIDNotFound) {
-			g.describeAs(from, group, false, done)
+		hasNext := wanted == consumerType || wanted == classicType && g.o.Image().Level() >= metadata.QueuesLevel
+		if hasNext && errors.Is(err, kerr.GroupIDNotFound) {
+			g.describeAs(from, wanted+1, group, done)
 			return
 		}
 		done(q, err)
