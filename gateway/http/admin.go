@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/http/redrive"
 )
 
 // These requests have no counterpart in Kafka's protocol. Any node accepts them:
@@ -35,6 +36,8 @@ import (
 //	POST /admin/balance                   balance replicas and leaders now
 //	POST /admin/logs/verify?rate=BYTES    check the logs of this node, reading BYTES per second; one line for each
 //	GET  /admin/groups/GROUP/why          recent events of a consumer group, and why it lags
+//	GET  /admin/groups/GROUP/queue        the records of a share group by their state, and why it is behind (queues.go)
+//	POST /admin/groups/GROUP/redrive      send the next dead letters of a share group back
 //	GET  /admin/transactions/ID/why       recent events of a transactional id, and what its transaction waits for
 //	POST /admin/transactions/ID/abort     abort the open transaction of a transactional id, and fence its producer
 //	GET  /admin/links                     the links from other clusters, with their topics and lag (links.go)
@@ -83,6 +86,7 @@ type administration struct {
 	broker          func() *broker.Broker
 	links           func() linkapi.Manager
 	recoverMetadata func(context.Context) error
+	redrive         *redrive.Sender
 	verifyLogs      func(ctx context.Context, rate int64, report func(Verified)) error
 }
 
@@ -125,6 +129,7 @@ func (a *administration) routes() []route {
 		}
 		all = append(all, one)
 	}
+	all = append(all, a.queueRoutes()...)
 	for i := range all {
 		all[i].administers, all[i].answer = true, checkQuery(adminParameters[all[i].pattern], all[i].answer)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/console"
+	"github.com/troupe/troupe/gateway/http/redrive"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
@@ -62,6 +63,7 @@ func (o *Options) makeAPIs() {
 	if clk == nil {
 		clk = clock.System()
 	}
+	o.redrive = &redrive.Sender{Broker: o.Broker, Authority: o.Authority}
 	o.rest = rest.New(rest.Options{Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
 		Broker: o.Broker, Clock: clk, Log: o.Log})
 }
@@ -107,6 +109,7 @@ func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 	pages := console.New(console.Options{
 		Kafka: o.Kafka, Admin: o.Admin, Broker: o.Broker, Client: clientOf, Authority: o.Authority,
 		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log, Listeners: o.Listeners, Links: o.linkManager,
+		Redrive:     o.redrive,
 		Administers: func(q *http.Request) error { return gate.checkAddress(o.AdminAnywhere, q) },
 	})
 	mux.Handle(console.Root, o.knownHosts(afterLogin(o.Authority, pages)))
@@ -168,7 +171,7 @@ func routes(o Options, gate *access) []route {
 	}
 	if o.Admin != nil {
 		a := &administration{access: gate, client: o.Admin, broker: o.Broker, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs,
-			links: o.linkManager}
+			links: o.linkManager, redrive: o.redrive}
 		all = append(all, a.routes()...)
 	}
 	return all

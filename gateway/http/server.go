@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console"
 	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/http/redrive"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
@@ -76,6 +77,8 @@ type Options struct {
 	schemas *registry.Registry
 	serde   *serde.Serde
 	rest    *rest.API
+	// redrive is shared by /admin and the console. makeAPIs sets it, too.
+	redrive *redrive.Sender
 	// Hosts are the names of this node in URLs, beside those that nobody else can have.
 	Hosts []string
 	// Origins are web sites whose pages may send every request, as scheme://host[:port], beside the node's own. A proxy that passes

@@ -74,6 +74,7 @@ var httpBodies = map[string]bodies{
 	"POST /admin/links/{link}/{action}": {
 		"points": `{"handover":{"topics":[<{},>{}]}}`, "ends": `{"handover":{"topics":[{"ends":[<0,>0]}]}}`, "topics": `{"topics":[<"",>""]}`,
 	},
+	"POST /admin/groups/{group}/redrive": {"ranges": `{"topic":"x","ranges":[<{},>{}]}`},
 	"POST /admin/topics/{topic}/fork": {
 		"ends": `{"topic":"fork","ends":[<0,>0]}`, "configs": `{"topic":"fork","configs":{<"@":"",>"a":""}}`,
 	},
@@ -119,6 +120,7 @@ var httpBodies = map[string]bodies{
 	"POST /console/api/nodes/{node}/undrain":      noBody,
 	"POST /console/api/transactions/{id}/abort":   noBody,
 	"POST /console/api/groups/{group}/offsets":    offsetLists,
+	"POST /console/api/groups/{group}/redrive":    {"ranges": `{"topic":"x","ranges":[<{},>{}]}`},
 	"POST /console/api/topics":                    {"settings": `{"name":"x","partitions":1,"replicas":1,"settings":{<"@":"",>"a":""}}`},
 	"POST /console/api/topics/{topic}/messages":   {"headers": `{"headers":[<{},>{}]}`, "value": `{"value":{"text":"<x>"}}`},
 	"POST /console/api/topics/{topic}/partitions": {"count": `{"partitions":2000000000}`},

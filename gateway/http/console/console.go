@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/http/redrive"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
@@ -39,6 +40,8 @@ type Options struct {
 	Administers func(*http.Request) error
 	// Links returns the manager of the cluster links, or nil while the node is starting.
 	Links func() linkapi.Manager
+	// Redrive sends the dead letters of share groups back.
+	Redrive *redrive.Sender
 	// Serde decodes keys and values by their schemas. It is nil if there is no schema registry.
 	Serde *serde.Serde
 	// Memory is the budget to which the reservations of requests belong. Nil has no limit.

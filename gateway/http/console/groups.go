@@ -23,6 +23,7 @@ var groupRoutes = []route{
 	{"DELETE groups/{group}", deleteGroup},
 	{"GET groups/{group}/offsets", previewOffsets},
 	{"POST groups/{group}/offsets", commitOffsets},
+	{"POST groups/{group}/redrive", sendDeadLettersBack},
 }
 
 // Groups is the response to GET groups.
@@ -75,7 +76,7 @@ func showAttention(q *request) (any, error) {
 // Group is the response to GET groups/{group}.
 type Group struct {
 	Name string `json:"name"`
-	// Type is the protocol: classic or consumer. Assignor is the strategy by which partitions are assigned.
+	// Type is the protocol: classic, consumer or share. Assignor is the strategy by which partitions are assigned.
 	Type        string   `json:"type"`
 	State       string   `json:"state"`
 	Assignor    string   `json:"assignor"`
@@ -117,7 +118,7 @@ func showGroup(q *request) (any, error) {
 	return g, nil
 }
 
-// describeGroup finds a group in either protocol.
+// describeGroup finds a group of any type.
 func describeGroup(q *request, admin *kadm.Client, name string) (*Group, error) {
 	classic, err := admin.DescribeGroups(q.Context(), name)
 	if err != nil {
@@ -136,7 +137,7 @@ func describeGroup(q *request, admin *kadm.Client, name string) (*Group, error) 
 	}
 	c := consumers[name]
 	if errors.Is(c.Err, kerr.GroupIDNotFound) {
-		return nil, fail(http.StatusNotFound, "There is no group %s. Without members, a group is forgotten when its offsets expire.", name)
+		return describeShareGroup(q, admin, name)
 	}
 	if errors.Is(c.Err, kerr.TopicAuthorizationFailed) {
 		rest := consumerGroup(&c)

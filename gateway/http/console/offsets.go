@@ -77,10 +77,7 @@ func previewOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("group")
-	committed, err := admin.FetchOffsets(q.Context(), name)
-	if err == nil {
-		err = committed.Error()
-	}
+	committed, _, err := overview.Positions(q.Context(), admin, name)
 	if err != nil {
 		return nil, adminErr("reading the committed offsets of group "+name, err, "")
 	}
@@ -202,6 +199,9 @@ func commitOffsets(q *request) (any, error) {
 	failed := slices.DeleteFunc(answers.Sorted(), func(o kadm.OffsetResponse) bool { return o.Err == nil })
 	if len(failed) == 0 {
 		return nil, nil
+	}
+	if errors.Is(failed[0].Err, kerr.GroupIDNotFound) { // as a share group responds
+		return nil, setShareStarts(q, admin, name, offsets)
 	}
 	if errors.Is(failed[0].Err, kerr.UnknownMemberID) {
 		return nil, fail(http.StatusConflict, "The group %s has members, which would continue at their own positions. Stop them first.",

@@ -24,6 +24,8 @@ type TopicGroups struct {
 type TopicGroup struct {
 	Group string `json:"group"`
 	State string `json:"state"`
+	// Share is set for a share group, whose start offsets take the place of committed ones.
+	Share bool `json:"share,omitempty"`
 	// Members counts the members that have partitions of the topic. It is -1 if that is not known.
 	Members int `json:"members"`
 	// Lag is the sum over the partitions, -1 if one of them is not known.
@@ -77,9 +79,14 @@ func listTopicGroups(q *request) (any, error) {
 	starts, _ := admin.ListStartOffsets(ctx, topic) // the lag of partitions that are missing is not known
 	ends, _ := admin.ListEndOffsets(ctx, topic)
 	logs := overview.NewTopicLogs(topic, len(t.Partitions), starts, ends)
+	shares := shareOffsetsOf(ctx, admin, listed)
 	for _, g := range listed {
 		one := TopicGroup{Group: g.ID, State: g.State, Members: members[g.ID], Lag: -1, Partitions: []GroupPosition{}, Uncommitted: -1}
-		if offsets, found := committed[g.ID]; found && offsets.Err == nil && offsets.Fetched.Error() == nil {
+		if starts, isShare := shares[g.ID]; isShare {
+			if one.Share = true; starts.Err == nil {
+				one.measureShares(logs, starts.Offsets[topic])
+			}
+		} else if offsets, found := committed[g.ID]; found && offsets.Err == nil && offsets.Fetched.Error() == nil {
 			one.measure(logs, offsets.Fetched[topic])
 		}
 		response.Groups = append(response.Groups, one)
@@ -126,6 +133,12 @@ func readersOf(ctx context.Context, admin *kadm.Client, topic string, listed []m
 		described, _ := admin.DescribeConsumerGroups(ctx, names["consumer"]...)
 		for _, g := range described {
 			count(consumerGroup(&g), g.Err)
+		}
+	}
+	if len(names[overview.ShareType]) > 0 {
+		described, _ := admin.DescribeShareGroups(ctx, names[overview.ShareType]...)
+		for _, g := range described {
+			count(shareGroup(&g), g.Err)
 		}
 	}
 	return all

@@ -96,6 +96,9 @@ func (a *Attention) candidates(in inquiry, listed []msg.ListedGroup) []msg.Liste
 		if len(g.Topics) == 0 || !rights.GroupDetails.Shows(in.authority, in.client, g.ID) || slices.ContainsFunc(g.Topics, hidden) {
 			return true
 		}
+		if keepsProgress(g.ID) {
+			return true
+		}
 		if g.Lag < 0 {
 			a.Unknown++
 		}
@@ -143,7 +146,7 @@ func (a *Attention) findGroups(in inquiry, names []string) {
 	})
 	until := in.Clock.Now().Add(askTimeout) // a round takes longer if a node is silent
 	late := func() bool { return in.Clock.Now().After(until) }
-	a.judge(names, func(name string) *Verdict { return in.explain(reports[name]).Verdict }, late)
+	a.judge(names, func(name string) *Verdict { return in.verdict(reports[name]) }, late)
 }
 
 // judge gets the verdicts of suspicious groups, so that harmless ones at the head of the list don't hide the others.

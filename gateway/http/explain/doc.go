@@ -3,9 +3,10 @@
 // answer with it.
 //
 // Its functions wait for responses. Callers check the permission for the group or the transactional id, and this package those for
-// its topics, and for transactions that the client did not name. It only sends requests that the last release knows.
+// its topics, and for transactions that the client did not name. It only sends requests that all nodes know.
 //
 // Reading order: group.go collects the facts, from logs.go and blocker.go. group_lag.go judges each partition, and group_verdict.go the
 // group, with the history of its lag (group_trend.go) and without what its members are not going to read (group_aside.go).
 // group_failover.go keeps members from being blamed for a node's failure. attention.go looks for trouble in all groups and transactions.
+// queue.go and queue_verdict.go do for share groups what group.go and group_verdict.go do for the others.
 package explain

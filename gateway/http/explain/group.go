@@ -31,6 +31,8 @@ type GroupStory struct {
 	Lags []msg.GroupLag `json:"lags,omitempty"`
 	// Partial means that topics are left out for lack of permission, and with them the events, the history and the reasons.
 	Partial bool `json:"partial,omitempty"`
+	// Queue is set for a share group. The committed offsets of Partitions are its start offsets then.
+	Queue *Queue `json:"queue,omitempty"`
 }
 
 // rateSpan is the time over which the growth of the logs is measured.
@@ -48,7 +50,7 @@ func Group(c *admin.Client, authority *auth.Authority, client *auth.Client, name
 			return nil, msg.Errorf(rights.SeeAssignment.Code(), "this request needs DESCRIBE on all topics of the group")
 		}
 	}
-	return inquiry{c, authority, client}.explain(g), nil
+	return inquiry{c, authority, client}.story(g)
 }
 
 // VisibleGroup is like Group, but a client that can't describe all topics of the group gets the offsets and lags in the others, as it
@@ -59,6 +61,9 @@ func VisibleGroup(c *admin.Client, authority *auth.Authority, client *auth.Clien
 		return nil, err
 	}
 	in := inquiry{c, authority, client}
+	if s, err := in.queueStory(g); s != nil || err != nil {
+		return s, err
+	}
 	visible := slices.DeleteFunc(slices.Clone(g.Partitions), func(p msg.GroupProgress) bool {
 		return !rights.ListedTopic.Shows(authority, client, p.Topic)
 	})

@@ -12,7 +12,8 @@ import (
 )
 
 // prepared has what the tests of a page need of the cluster, and can't do themselves.
-var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction, "links": startSource}
+var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction, "links": startSource,
+	"queues": rejectJobs}
 
 // startSource starts a cluster that a link can copy from.
 func startSource(t *testing.T, _ *cluster.Cluster) {

@@ -62,6 +62,8 @@ export default class GroupReset extends Page {
     const changed = current ? this.moves.filter((m) => m.from !== m.to) : [];
     return html`
       ${members.length ? this.occupied(members) : nothing}
+      ${this.group.type === 'share' ? html`<div class="notice">These are the start offsets of a share group. After a reset it gets all records from
+        there on, also those that it had finished.</div>` : nothing}
       <form class="panel" @submit=${(e) => this.reset(e, changed)}>
         <div class="body stack">
           <fieldset>

@@ -4,9 +4,10 @@ import { chart } from '../chart.js';
 import { Page } from '../page.js';
 import { count, events, figure, numbers, panel, plural, table } from '../ui.js';
 import { remove, uncommittedNote, words } from './groups.js';
+import { queueFigures, queuePartitions, redriveButton } from './queue.js';
 import { withTransaction } from './transactions.js';
 
-/** A consumer group: its lag and the reasons, its members, and what happened to it. */
+/** A consumer group or a share group: its lag and the reasons, its members, and what happened to it. */
 export default class Group extends Page {
   title = this.params.name;
   every = 5000;
@@ -23,14 +24,19 @@ export default class Group extends Page {
     else story.then(() => signal.aborted || this.update());
   }
 
+  close() {
+    this.closed = true;
+  }
+
   crumbs() {
     return [['Groups', '/groups']];
   }
 
   actions() {
     if (!this.group) return nothing;
-    return html`<a class="button" href="/console/groups/${part(this.params.name)}/reset">Reset offsets</a>
-      ${this.group.members.length || this.group.members_hidden ? nothing : html`<button class="danger" @click=${() => remove(this, this.params.name)}>Delete</button>`}`;
+    return html`${redriveButton(this, this.story?.queue)}
+      <a class="button" href="/console/groups/${part(this.params.name)}/reset">Reset offsets</a>
+      ${this.group.state === 'Stable' || this.group.members.length || this.group.members_hidden ? nothing : html`<button class="danger" @click=${() => remove(this, this.params.name, this.group.type)}>Delete</button>`}`;
   }
 
   view() {
@@ -39,17 +45,18 @@ export default class Group extends Page {
     const lag = !v || (story.partial ? v.unknown_partitions === story.partitions.length : v.reason === 'unknown') ? undefined : v.lag;
     return html`
       ${v ? this.verdict(v) : nothing}
-      <div class="figures">
+      ${story?.queue ? queueFigures(this, story.queue) : g.type === 'share' ? nothing : html`<div class="figures">
         ${figure(`${lag !== undefined && (story.partial || v.unknown_partitions) ? '≥ ' : ''}${count(lag)}`, lag === 1 ? 'record behind' : 'records behind', { kind: v?.problem ? 'warn' : '' })}
         ${figure(perSecond(v?.committed_per_s), 'records read')}
         ${figure(perSecond(v?.produced_per_s), v?.produced_sampled ? 'records arriving, in a sample of 1 s' : 'records arriving')}
         ${figure(g.members_hidden ? '–' : count(g.members.length), g.members.length === 1 ? 'member' : 'members')}
         ${figure(words(g.state), `${g.type} protocol${g.assignor ? `, ${g.assignor}` : ''}`)}
         ${figure(`Node ${g.coordinator}`, 'coordinates the group')}
-      </div>
+      </div>`}
       ${story ? this.progress(story, lag) : this.failure ? html`<div class="notice warn" role="alert">The lag is not known: ${this.failure.message}</div>` : html`<div class="empty" aria-busy="true">Measuring the lag…</div>`}
       <h2>Members</h2>
       ${table(this, g.members, memberColumns, { empty: g.members_hidden ? 'The members are shown only with permission to describe all topics of the group.'
+        : g.type === 'share' ? 'No Kafka clients. Workers that use NATS or HTTP are only counted.'
         : 'No members. Consumers that join the group continue at the committed offsets.' })}
       ${story && !story.partial
         ? html`<h2>What happened</h2>
@@ -63,7 +70,7 @@ export default class Group extends Page {
     return html`
       ${story.partial ? nothing : panel('Lag in the last hour', html`<div class="body">${chart([{ name: 'records behind', points }], (n) => count(Math.round(n)), 10)}</div>`)}
       <h2>Partitions</h2>
-      ${table(this, story.partitions, partitionColumns, { sort: '-Lag', empty: story.partial ? 'None that you have permission to describe.'
+      ${story.queue ? queuePartitions(this, story.queue) : table(this, story.partitions, partitionColumns, { sort: '-Lag', empty: story.partial ? 'None that you have permission to describe.'
         : 'The group has committed no offsets, and no partitions are assigned.' })}`;
   }
 

@@ -4,7 +4,7 @@ import { attention } from '../attention.js';
 import { Page } from '../page.js';
 import { badge, confirm, count, plural, table } from '../ui.js';
 
-/** All consumer groups, first those that need attention. */
+/** All groups, first those that need attention. */
 export default class Groups extends Page {
   title = 'Groups';
   every = 5000;
@@ -42,8 +42,8 @@ export default class Groups extends Page {
       { title: 'Lag', value: (g) => g.lag, cell: (g) => html`<span class=${isUnread(g) ? 'warn' : ''}>${count(g.lag)}</span>`, number: true },
       { title: 'Members', value: (g) => g.members, cell: (g) => count(g.members), number: true },
       { title: 'Topics', value: (g) => g.topics.join(' '), cell: (g) => (g.members < 0 ? '–' : topics(g.topics)) },
-      { title: 'Protocol', value: (g) => (g.kind && g.kind !== 'consumer' ? `${g.type}, ${g.kind}` : g.type) },
-      { title: '', cell: (g) => (g.members || !g.name ? nothing : html`<button @click=${() => remove(this, g.name)} aria-label="Delete ${g.name}">Delete</button>`) },
+      { title: 'Protocol', value: (g) => (g.kind && g.kind !== 'consumer' && g.kind !== g.type ? `${g.type}, ${g.kind}` : g.type) },
+      { title: '', cell: (g) => (isUsed(g) || !g.name ? nothing : html`<button @click=${() => remove(this, g.name, g.type)} aria-label="Delete ${g.name}">Delete</button>`) },
     ];
   }
 }
@@ -56,7 +56,10 @@ export const silentNotice = (silent) => (silent
 export const uncommittedNote = html`Consumers read these with <code>auto.offset.reset=earliest</code>, and skip them with <code>latest</code>.`;
 
 const link = (g) => `/console/groups/${part(g.name)}`;
-const isUnread = (g) => !g.members && g.lag > 0;
+// A share group is stable without members if it has workers that use NATS or HTTP.
+const isUsed = (g) => g.members || g.state === 'Stable';
+// A group with this prefix only remembers which dead letters were sent back.
+const isUnread = (g) => !isUsed(g) && g.lag > 0 && !g.name.startsWith('__redrive.');
 const urgency = (g) => (isUnread(g) ? 3 : g.state !== 'Stable' && g.state !== 'Empty' ? 2 : g.lag > 0 ? 1 : 0);
 
 function topics(names) {
@@ -72,10 +75,12 @@ function state(name, unread, stable) {
 }
 
 /** Deletes a group after a question. */
-export async function remove(page, name) {
+export async function remove(page, name, type) {
   const done = await confirm({
     title: `Delete the group ${name}?`,
-    text: html`<p>Its committed offsets are deleted. Consumers that join it again begin where their <code>auto.offset.reset</code> says. The records stay.</p>`,
+    text: type === 'share'
+      ? html`<p>It forgets which records are finished. Workers that join it again begin where <code>share.auto.offset.reset</code> says. The records stay.</p>`
+      : html`<p>Its committed offsets are deleted. Consumers that join it again begin where their <code>auto.offset.reset</code> says. The records stay.</p>`,
     button: 'Delete group',
     danger: true,
     act: async () => {

@@ -24,7 +24,7 @@ export default class Groups extends TopicPage {
 const isCaughtUp = (g) => g.state === 'Stable' && g.lag === 0;
 
 const columns = [
-  { title: 'Group', value: (g) => g.group, cell: (g) => html`<a href="/console/groups/${part(g.group)}">${g.group}</a>` },
+  { title: 'Group', value: (g) => g.group, cell: (g) => html`<a href="/console/groups/${part(g.group)}">${g.group}</a>${g.share ? html` ${badge('share group')}` : nothing}` },
   { title: 'State', value: (g) => g.state, cell: (g) => badge(words(g.state).toLowerCase(), isCaughtUp(g) ? 'good' : 'quiet') },
   { title: 'Members that read it', value: (g) => g.members, cell: (g) => count(g.members), number: true },
   { title: 'Lag', value: (g) => g.lag, cell: (g) => count(g.lag), number: true },
@@ -33,6 +33,6 @@ const columns = [
 
 const byPartition = (g) => html`<details><summary>${plural(g.partitions.length + g.uncommitted_partitions, 'partition')}</summary>
   ${g.partitions.map((p) => html`<div class="line">
-    Partition ${p.partition}: ${count(p.lag)} behind, at offset ${count(p.committed)} of ${count(p.end)}</div>`)}
-  ${g.uncommitted_partitions ? html`<div class="line">${plural(g.uncommitted_partitions, 'partition')} without a committed offset</div>` : nothing}
+    Partition ${p.partition}: ${count(p.lag)} behind, ${g.share ? 'finished up to' : 'at'} offset ${count(p.committed)} of ${count(p.end)}</div>`)}
+  ${g.uncommitted_partitions ? html`<div class="line">${plural(g.uncommitted_partitions, 'partition')} without a ${g.share ? 'start' : 'committed'} offset</div>` : nothing}
 </details>`;

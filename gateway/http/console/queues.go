@@ -1,0 +1,86 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/http/redrive"
+	"github.com/troupe/troupe/gateway/overview"
+)
+
+// describeShareGroup is the last resort of describeGroup.
+func describeShareGroup(q *request, admin *kadm.Client, name string) (*Group, error) {
+	g, err := overview.DescribeShareGroup(q.Context(), admin, name)
+	switch {
+	case errors.Is(err, kerr.GroupIDNotFound):
+		return nil, fail(http.StatusNotFound, "There is no group %s. Without members, a group is forgotten when its offsets expire.", name)
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return &Group{Name: name, Type: overview.ShareType, Coordinator: -1, Members: []Member{}, MembersHidden: true}, nil
+	case err != nil:
+		return nil, adminErr("describing group "+name, err, "")
+	}
+	return shareGroup(&g), nil
+}
+
+func shareGroup(g *kadm.DescribedShareGroup) *Group {
+	v := &Group{Name: g.GroupID, Type: overview.ShareType, State: g.GroupState, Assignor: g.Assignor, Coordinator: g.Coordinator.NodeID,
+		Members: []Member{}}
+	for _, m := range g.Members {
+		one := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: []Share{}}
+		for _, topic := range slices.Sorted(maps.Keys(m.Assignment)) {
+			one.Assigned = append(one.Assigned, Share{topic, slices.Sorted(maps.Keys(m.Assignment[topic]))})
+		}
+		v.Members = append(v.Members, one)
+	}
+	return v
+}
+
+// shareOffsetsOf returns the offsets of those groups that are share groups.
+func shareOffsetsOf(ctx context.Context, admin *kadm.Client, listed []msg.ListedGroup) kadm.DescribedShareGroupsOffsets {
+	var names []string
+	for _, g := range listed {
+		if g.Type == overview.ShareType {
+			names = append(names, g.ID)
+		}
+	}
+	return overview.ShareOffsets(ctx, admin, names...)
+}
+
+// measureShares is measure for a share group. Its positions are start offsets, and partitions without one have no lag yet.
+func (g *TopicGroup) measureShares(logs overview.TopicLogs, starts map[int32]kadm.ShareOffset) {
+	for _, n := range slices.Sorted(maps.Keys(starts)) {
+		if int(n) < len(logs.Ends) {
+			g.Partitions = append(g.Partitions, GroupPosition{n, starts[n].StartOffset, logs.Ends[n], starts[n].Lag})
+		}
+	}
+	g.Lag, g.Uncommitted = overview.ShareLag(starts), len(logs.Ends)-len(g.Partitions)
+}
+
+func setShareStarts(q *request, admin *kadm.Client, name string, starts kadm.Offsets) error {
+	err := overview.SetShareStarts(q.Context(), admin, name, starts)
+	if errors.Is(err, kerr.NonEmptyGroup) {
+		return fail(http.StatusConflict, "The group %s has workers. Stop them, and wait %v.", name, msg.ShareReportLife)
+	}
+	return adminErr("setting the start offsets of group "+name, err, "")
+}
+
+// sendDeadLettersBack takes one step of a run, as POST /admin/groups/{group}/redrive does.
+func sendDeadLettersBack(q *request) (any, error) {
+	if err := q.require(rights.JoinGroup, q.PathValue("group")); err != nil {
+		return nil, err
+	}
+	var plan redrive.Plan
+	if err := q.decode(&plan); err != nil {
+		return nil, err
+	}
+	q.call.AllowWaiting()
+	return q.console.o.Redrive.Send(q.Context(), q.client, q.PathValue("group"), plan)
+}

@@ -1,0 +1,59 @@
+package http
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/http/redrive"
+)
+
+// maxRedriveBody limits the body of a request. It has room for the ranges of 10,000 partitions.
+const maxRedriveBody = 1 << 20
+
+func (a *administration) queueRoutes() []route {
+	return []route{
+		{pattern: "GET /admin/groups/{group}/queue", needs: []need{{rights.DescribeGroup, "group"}},
+			note: "to see its topics, on them, too", answer: newBounded(maxAdminReads, a.started(a.describeQueue))},
+		{pattern: "POST /admin/groups/{group}/redrive", needs: []need{{rights.JoinGroup, "group"}},
+			note: "and on its topics and its dead-letter topic", answer: http.HandlerFunc(a.serveRedrive)},
+	}
+}
+
+func (a *administration) describeQueue(c *admin.Client, q *http.Request) (any, error) {
+	queue, err := explain.DescribeQueue(c, a.access.authority, clientOf(q), q.PathValue("group"))
+	return queue, asNotFound(err)
+}
+
+// asNotFound gives a missing group the status 404, which the older routes for groups don't.
+func asNotFound(err error) error {
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return notFound{err}
+	}
+	return err
+}
+
+type notFound struct{ error }
+
+func (e notFound) Unwrap() []error { return []error{e.error, kerr.ResourceNotFound} }
+
+func (a *administration) serveRedrive(w http.ResponseWriter, q *http.Request) {
+	a.started(func(_ *admin.Client, q *http.Request) (any, error) {
+		var plan redrive.Plan
+		if q.ContentLength != 0 {
+			if err := readStrictly(w, q, maxRedriveBody, &plan); err != nil {
+				return nil, msg.Errorf(kerr.InvalidRequest, "invalid body: want none, or the field next of the previous response: %v", err)
+			}
+		}
+		progress, err := a.redrive.Send(q.Context(), clientOf(q), q.PathValue("group"), plan)
+		if errors.Is(err, kerr.TopicAuthorizationFailed) {
+			return nil, &missingRight{"READ on the group's topics and on its dead-letter topic", kerr.TopicAuthorizationFailed}
+		}
+		return progress, asNotFound(err)
+	})(w, q)
+}
