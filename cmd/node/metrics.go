@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/gateway/broker/groups"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/access"
 	"github.com/troupe/troupe/gateway/nats/publish"
@@ -98,6 +99,7 @@ func (n *Node) registerMetrics() {
 		collector[remote.Stats]{n, messengerMetrics, func(n *Node) remote.Stats { return n.network.messenger.Stats() }},
 		collector[access.Stats]{n, loginMetrics, func(n *Node) access.Stats { return n.loginStats() }},
 		collector[groups.Stats]{n, consumerMetrics, func(n *Node) groups.Stats { return n.consumerStats() }},
+		collector[share.Stats]{n, shareMetrics, (*Node).shareStats},
 		collector[*budget.Budget]{n, expansionMetrics, func(n *Node) *budget.Budget { return n.expansion }},
 		linkCollector{n},
 		directoryCollector{n},

@@ -110,6 +110,19 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have not confirmed the end of a transaction"
           description: Consumers with read_committed wait there. The partitions have no leader, or their nodes are cut off.
+      - alert: TroupeQueueDropsRecords
+        expr: increase(troupe_share_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Share groups on {{ $labels.instance }} have dropped {{ $value | humanize }} records"
+          description: They were rejected or failed too often, without a dead-letter topic. `troupe group describe` shows the count of a group.
+      - alert: TroupeDeadLettersNotWritten
+        expr: rate(troupe_share_dead_letter_failures_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't write the dead letters of a share group"
+          description: Their records stay unfinished. The node's log names the group, and `troupe group why` the cause.
       - alert: TroupeCompactionFails
         expr: increase(troupe_cleaner_failures_total[1h]) > 0
         labels: {severity: warning}
