@@ -56,7 +56,7 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 		return err
 	}
 	// Offsets that are committed later could be ahead of the records.
-	if b.backup.Groups, err = groupsOf(ctx, b.admin, topic); err != nil {
+	if err := b.readGroups(ctx); err != nil {
 		return err
 	}
 	starts, err := b.listOffsets(ctx, b.admin.ListStartOffsets)

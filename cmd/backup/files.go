@@ -40,6 +40,8 @@ type Backup struct {
 	Partitions []Partition       `json:"partitions"`
 	// Groups is missing in backups of earlier releases.
 	Groups []Group `json:"groups,omitempty"`
+	// ShareGroups are apart from them, as earlier releases would restore them as consumer groups.
+	ShareGroups []ShareGroup `json:"share_groups,omitempty"`
 }
 
 // Partition describes the records of a partition, which have the offsets from Start up to but not including End.

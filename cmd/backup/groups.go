@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/gateway/overview"
 )
 
 // Group has the offsets that a consumer group had committed in the topic when the backup began.
@@ -22,12 +25,22 @@ type Offset struct {
 	Metadata  string `json:"metadata,omitempty"`
 }
 
-// groupsOf returns the committed offsets of all groups in a topic, as far as the client may see them.
-func groupsOf(ctx context.Context, admin *kadm.Client, topic string) ([]Group, error) {
-	listed, err := admin.ListGroups(ctx)
+// readGroups adds the offsets of all groups in the topic, as far as the client may see them.
+func (b *backingUp) readGroups(ctx context.Context) error {
+	listed, err := b.admin.ListGroups(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("listing the groups: %w", err)
+		return fmt.Errorf("listing the groups: %w", err)
 	}
+	if err := b.readShareGroups(ctx, listed); err != nil {
+		return err
+	}
+	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType == overview.ShareType })
+	b.backup.Groups, err = groupsOf(ctx, b.admin, listed, b.backup.Topic)
+	return err
+}
+
+// groupsOf returns the committed offsets of consumer groups in a topic.
+func groupsOf(ctx context.Context, admin *kadm.Client, listed kadm.ListedGroups, topic string) ([]Group, error) {
 	var all []Group
 	for name, r := range admin.FetchManyOffsets(ctx, listed.Groups()...) {
 		if r.Err != nil {
@@ -53,18 +66,24 @@ func groupsOf(ctx context.Context, admin *kadm.Client, topic string) ([]Group, e
 
 // limitGroups moves offsets that are beyond the end of the backup there.
 func (b *Backup) limitGroups() {
-	for _, g := range b.Groups {
-		for i, o := range g.Offsets {
+	limit := func(offsets []Offset) {
+		for i, o := range offsets {
 			if int(o.Partition) < len(b.Partitions) {
-				g.Offsets[i].At = min(o.At, b.Partitions[o.Partition].End)
+				offsets[i].At = min(o.At, b.Partitions[o.Partition].End)
 			}
 		}
+	}
+	for _, g := range b.Groups {
+		limit(g.Offsets)
+	}
+	for _, g := range b.ShareGroups {
+		limit(g.Offsets)
 	}
 }
 
 // restoreGroups commits the offsets of the backup in the new topic. The groups must have no members.
 func (r *restoring) restoreGroups(ctx context.Context) error {
-	var failed error
+	failed := r.restoreShareGroups(ctx)
 	for _, g := range r.backup.Groups {
 		offsets := kadm.Offsets{}
 		for _, o := range g.Offsets {

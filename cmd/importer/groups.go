@@ -9,9 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/overview"
 )
 
-// Committed is a committed offset of a consumer group. Here is -1 if there is none in the target.
+// Committed is a committed offset of a consumer group, or a start offset of a share group. Here is -1 if there is none in the target.
 type Committed struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -28,8 +30,10 @@ type Committed struct {
 type groupOffsets struct {
 	// groups are the groups with such offsets, by name.
 	groups map[string][]Committed
-	// active are groups that have members in the source, share those whose state can't be read.
+	// active are groups that have members in the source, share those whose start offsets it has no API for.
 	active, share []string
+	// isShare has all share groups.
+	isShare map[string]bool
 }
 
 // groupBatch is how many groups one request asks for.
@@ -37,7 +41,7 @@ const groupBatch = 200
 
 // sourceOffsets returns the offsets that groups have committed for topics in the source. The error names what is missing from them.
 func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) bool) (*groupOffsets, error) {
-	found := &groupOffsets{groups: map[string][]Committed{}}
+	found := &groupOffsets{groups: map[string][]Committed{}, isShare: map[string]bool{}}
 	groups, listErr := i.source.ListGroups(ctx)
 	if listErr != nil {
 		listErr = fmt.Errorf("listing the groups of the source: %w", i.from.explain(listErr, "Describe on the cluster"))
@@ -46,14 +50,19 @@ func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) 
 	for _, g := range groups.Sorted() {
 		switch {
 		case i.ExcludesGroup != nil && i.ExcludesGroup(g.Group):
-		case g.ProtocolType == "share":
-			found.share = append(found.share, g.Group)
+		case g.ProtocolType == overview.ShareType:
+			found.isShare[g.Group] = true
 		default:
 			names = append(names, g.Group)
 		}
 	}
 	fetched, err := fetchOffsets(ctx, i.from, i.source, names)
-	for _, name := range names {
+	var errShares error
+	found.share, errShares = fetchStarts(ctx, i.from, i.source, sortedKeys(found.isShare), fetched)
+	for _, name := range found.share {
+		i.sayOnce("share group %s is left out, as the source does not tell its offsets: %v", name, overview.ErrNoShareAPI)
+	}
+	for _, name := range sortedKeys(fetched) {
 		for _, o := range fetched[name].Sorted() {
 			if wanted(o.Topic) && o.At >= 0 {
 				found.groups[name] = append(found.groups[name],
@@ -64,7 +73,7 @@ func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) 
 			found.active = append(found.active, name)
 		}
 	}
-	return found, errors.Join(listErr, err)
+	return found, errors.Join(listErr, err, errShares)
 }
 
 // compareOffsets adds what this cluster has to the offsets of the source, and returns them sorted by group. It leaves out the groups
@@ -78,7 +87,10 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 		return nil, fmt.Errorf("listing the groups of this cluster: %w", err)
 	}
 	names := sortedKeys(found.groups)
-	fetched, err := fetchOffsets(ctx, i.to, i.target, names)
+	shares := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !found.isShare[name] })
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return found.isShare[name] })
+	fetched, err := fetchOffsets(ctx, i.to, i.target, others)
+	_, errShares := fetchStarts(ctx, i.to, i.target, shares, fetched)
 	for _, name := range names {
 		here, ok := fetched[name]
 		if !ok {
@@ -88,11 +100,13 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 			if o, ok := here.Lookup(i.here(c.Topic), c.Partition); ok {
 				c.Here = o.At
 			}
-			c.used = groups[name].ProtocolType != ""
+			if c.used = groups[name].ProtocolType != ""; found.isShare[name] {
+				c.used = i.starts.usedHere(&c, i.here(c.Topic))
+			}
 			all = append(all, c)
 		}
 	}
-	return all, err
+	return all, errors.Join(err, errShares)
 }
 
 // fetchOffsets returns the offsets of the groups that can be read, and an error that names the others.

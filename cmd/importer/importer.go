@@ -67,6 +67,7 @@ type Importer struct {
 	pending    atomic.Pointer[snapshot] // offsets that wait for records
 	committing sync.Mutex
 	committed  time.Time // when the offsets were read that were committed last
+	starts     shareStarts
 
 	copyingRules sync.Mutex
 
@@ -214,6 +215,7 @@ func (i *Importer) follow(ctx context.Context, finish bool) error {
 		if !i.coordinates() {
 			i.pending.Store(nil)
 			i.problem("committing offsets", nil)
+			i.problem(shareConfigsProblem, nil)
 		}
 		if i.pending.Load() != nil {
 			_, err := i.commitSnapshot(ctx)

@@ -37,6 +37,7 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	s, topics := &snapshot{taken: time.Now()}, byName(i.copied())
 	var unread error
 	s.offsets, unread = i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
+	i.copyShareConfigs(ctx, s.offsets)
 	if all, err := i.compareOffsets(ctx, s.offsets); err == nil && !slices.ContainsFunc(all, func(c Committed) bool {
 		return c.moves(c.Source)
 	}) {
@@ -124,6 +125,7 @@ func (i *Importer) copyFinalOffsets(ctx context.Context, ends map[string][]int64
 	if s.offsets, err = i.sourceOffsets(kadm.RequireStable(ctx), func(topic string) bool { return ends[topic] != nil }); err != nil {
 		return err
 	}
+	i.copyShareConfigs(ctx, s.offsets)
 	return i.commitOffsets(ctx, s)
 }
 
@@ -136,7 +138,7 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 	}
 	i.committed = s.taken
 	all, unread := i.compareOffsets(ctx, s.offsets)
-	due, topics := map[string]kadm.Offsets{}, byName(i.copied())
+	commits, starts, topics := map[string]kadm.Offsets{}, map[string]kadm.Offsets{}, byName(i.copied())
 	for _, c := range all {
 		end, exists := s.ends[place{c.Topic, c.Partition}]
 		at := min(c.Source, end)
@@ -144,13 +146,17 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 		if !exists || topics[c.Topic] == nil || !c.moves(at) {
 			continue
 		}
+		due := commits
+		if s.offsets.isShare[c.Group] {
+			due = starts
+		}
 		if due[c.Group] == nil {
 			due[c.Group] = kadm.Offsets{}
 		}
 		offsets := due[c.Group]
 		offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: c.metadata})
 	}
-	return errors.Join(unread, i.commit(ctx, due))
+	return errors.Join(unread, i.commit(ctx, commits), i.setStarts(ctx, starts))
 }
 
 // commit commits the offsets of several groups.

@@ -172,6 +172,7 @@ var foreignConfigs = []string{"leader.replication.throttled.replicas", "follower
 // all topics. If the topic exists, they are compared with its own.
 func (p *plan) compareConfigs(from, to, defaults map[string]kadm.Config, replicas int16) {
 	p.configs = map[string]*string{}
+	from, to, defaults = withConsent(from), withConsent(to), withConsent(defaults)
 	for _, key := range slices.Sorted(maps.Keys(from)) {
 		c := from[key]
 		def, known := defaults[key]

@@ -88,7 +88,8 @@ func noteGroups(r *importer.Report, note func(string, ...any)) {
 		note("groups with members in the source, which may still commit there: %s", strings.Join(r.ActiveGroups, ", "))
 	}
 	if len(r.ShareGroups) > 0 {
-		note("share groups can't be copied: %s", strings.Join(r.ShareGroups, ", "))
+		note("share groups that can't be copied, as a source before Kafka 4.1 does not tell their offsets: %s",
+			strings.Join(r.ShareGroups, ", "))
 	}
 }
 

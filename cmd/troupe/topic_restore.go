@@ -57,7 +57,8 @@ func (s shell) topicRestore() *cobra.Command {
 	c.Flags().StringVar(&r.name, "as", "", "the `NAME` of the new topic; by default that of the topic in the backup")
 	c.Flags().Int16Var(&r.replicas, "replication-factor", -1, "the replication factor; -1 for the cluster's default")
 	c.Flags().Var(assignments{&r.configs}, "set", "a topic config that replaces that of the backup, `KEY=VALUE`"+unitsHelp)
-	c.Flags().BoolVar(&r.groups, "groups", false, "also commit the offsets that groups had; they must have no members")
+	c.Flags().BoolVar(&r.groups, "groups", false,
+		"also set the offsets that groups had, and the configs of share groups; they must have no members")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only check the backup; create nothing")
 	return c
 }
@@ -99,7 +100,7 @@ func (r *restoring) warnOfGaps() {
 			"cluster's defaults, and retention may delete its records at once: "+
 			"give the original's cleanup.policy and retention.ms with --set")
 	}
-	if r.groups && len(r.backup.Groups) == 0 {
+	if r.groups && len(r.backup.Groups)+len(r.backup.ShareGroups) == 0 {
 		fmt.Fprintln(r.says,
 			"warning: --groups commits nothing: a backup has only the offsets of groups that its user was allowed to describe")
 	}
