@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -83,7 +84,7 @@ func Run(ctx context.Context, o Options) error {
 	return nil
 }
 
-// operate runs the producer, the groups, the transaction and the application until ctx ends.
+// operate runs the producer, the groups, the queue, the transaction and the application until ctx ends.
 func (w *workload) operate(ctx context.Context, s *shop, registry *serde.Registry) {
 	var ready, running sync.WaitGroup
 	start := func(part func(ctx context.Context, ready func())) {
@@ -107,6 +108,7 @@ func (w *workload) operate(ctx context.Context, s *shop, registry *serde.Registr
 			w.retry(ctx, func(ctx context.Context) error { return w.consume(ctx, g, ready) })
 		})
 	}
+	running.Go(func() { w.runQueue(ctx, running.Go) })
 	running.Go(func() { w.repeat(ctx, saleInterval, s.sell) })
 	if ready.Wait(); ctx.Err() == nil {
 		w.Ready()
@@ -146,7 +148,9 @@ func (w *workload) createTopics(ctx context.Context) error {
 		configs    map[string]string
 	}
 	bySize := map[string]string{"retention.bytes": "4194304", "segment.bytes": "1048576"}
-	topics := []topic{{Orders, 3, bySize}, {Payments, 1, bySize}}
+	letters := map[string]string{"errors.deadletterqueue.group.enable": "true"}
+	maps.Copy(letters, bySize)
+	topics := []topic{{Orders, 3, bySize}, {Payments, 1, bySize}, {Emails, 1, bySize}, {DeadLetters, 1, letters}}
 	if !w.WithoutTransactions {
 		topics = append(topics, topic{revenue.Customers.Name, 3, map[string]string{"cleanup.policy": "compact"}},
 			topic{revenue.Results.Name, 1, bySize})

@@ -118,6 +118,10 @@ func TestTheDemoShowsWhatItPromisesAndSurvivesAKill(t *testing.T) {
 	}
 	d.await("payments behind the transaction", 1, heldBack)
 	d.await("results of "+revenue.Application, 0, results)
+	d.await("dead letters of "+demo.Queue, 0, func(ctx context.Context, admin *kadm.Client) (int64, error) {
+		ends, err := admin.ListEndOffsets(ctx, demo.DeadLetters)
+		return ends[demo.DeadLetters][0].Offset, err
+	})
 	wants := []string{`^(\{.*"product":"\w+".*\}\n){5}$`, "verdict: group analytics", "verdict: group billing", "created orders-test", "^$"}
 	if len(d.toPaste) != len(wants) {
 		t.Fatalf("got the lines %q, want %d", d.toPaste, len(wants))

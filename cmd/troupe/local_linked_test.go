@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"net"
 	"os"
 	"os/exec"
@@ -12,8 +13,11 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/demo"
+	"github.com/troupe/troupe/gateway/overview"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -112,6 +116,10 @@ func TestTheLinkedDemoContinuesAfterARehearsal(t *testing.T) {
 	west := &runningDemo{town: r.town, bootstrap: r.target, dir: r.dir}
 	shipped := committed(demo.HealthyGroup)
 	west.await("offsets that are copied after the failback", west.await("offsets in west", 0, shipped)+20, shipped)
+	west.await("the start offset of the queue in west", 0, func(ctx context.Context, admin *kadm.Client) (int64, error) {
+		starts, _, err := overview.Positions(ctx, admin, demo.Queue)
+		return starts[demo.Emails][0].At, err
+	})
 	west.interrupt()
 }
 
