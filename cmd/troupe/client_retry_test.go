@@ -25,8 +25,8 @@ func TestDescribeOutlastsRefusedConnections(t *testing.T) {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}))
 	var out strings.Builder
-	r := remote{timeout: hangAfter}
-	if err := r.describeGroups(test.ctx, kadm.NewClient(cl), &out, []string{"billing"}); !strings.Contains(out.String(), "lag 2,") {
+	r := operator{remote: remote{timeout: hangAfter}}
+	if err := r.describeGroups(test.ctx, kadm.NewClient(cl), &out, &out, []string{"billing"}); !strings.Contains(out.String(), "lag 2,") {
 		t.Errorf("got %q and %v, want a lag of 2", &out, err)
 	}
 }

@@ -13,11 +13,12 @@ import (
 func (s shell) group() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "group",
-		Short: "List, describe, explain, reset and delete consumer groups",
+		Short: "List, describe, explain, configure, reset and delete consumer groups and share groups",
 		Args:  holdsCommands,
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(s.groupList(), s.groupDescribe(), s.groupReset(), s.groupDelete(), s.groupWhy())
+	c.AddCommand(s.groupList(), s.groupDescribe(), s.groupReset(), s.groupDelete(), s.groupWhy(), s.groupDeleteOffsets(), s.groupAlter(),
+		s.groupConfigs(), s.groupRedrive())
 	return c
 }
 
@@ -98,7 +99,7 @@ type groupMember struct {
 	owned map[string][]int32
 }
 
-// membership describes a group of either type, classic or consumer (KIP-848).
+// membership describes a group of any type: classic, consumer (KIP-848) or share (KIP-932).
 func membership(ctx context.Context, admin *kadm.Client, name string) (*groupView, error) {
 	classic, err := admin.DescribeGroups(ctx, name)
 	if err != nil {
@@ -115,7 +116,7 @@ func membership(ctx context.Context, admin *kadm.Client, name string) (*groupVie
 	}
 	g := consumers[name]
 	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return nil, noGroup(name)
+		return shareMembership(ctx, admin, name)
 	}
 	if g.Err != nil {
 		return nil, fmt.Errorf("describing group %s: %w", name, g.Err)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/http/explain"
 	"github.com/troupe/troupe/gateway/overview"
 )
 
@@ -26,10 +27,12 @@ type groupView struct {
 	Coordinator int32            `json:"coordinator"`
 	Members     []groupMember    `json:"members"`
 	Partitions  []groupPartition `json:"partitions"`
+	// Queue is set for a share group, if an HTTP listener has responded.
+	Queue *explain.Queue `json:"queue,omitempty"`
 }
 
 // groupPartition is a partition of a topic that is assigned to a member, or in which the group has a committed offset.
-// Committed, End and Lag are -1 if they are not known.
+// Committed, End and Lag are -1 if they are not known. In a share group, Committed is the start offset.
 type groupPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -40,17 +43,21 @@ type groupPartition struct {
 }
 
 func (s shell) groupDescribe() *cobra.Command {
-	var r remote
+	var r operator
 	var watch time.Duration
 	c := &cobra.Command{
 		Use:   "describe GROUP…",
 		Short: "Show groups with their members, assigned partitions and lag",
 		Long: "Shows each partition of the topics that a group reads or has committed offsets in: the committed offset, the end of the\n" +
 			"log, the lag in records, and the member that the partition is assigned to. Without a committed offset, the lag counts\n" +
-			"from the start of the log.",
+			"from the start of the log.\n\n" +
+			"For a share group it shows the start offset, before which all records are finished, and what the lag consists of: records\n" +
+			"that are WAITING for a worker, LOCKED by one, RETRYING after a backoff, BLOCKED by an earlier one with their key, or DYING\n" +
+			"until their dead letter is written. DEAD and DROPPED count those that were ever given up, with and without a dead letter.\n" +
+			"These counts come from the HTTP listener of any node (--operator).",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
-	c.ValidArgsFunction = completeGroups(&r)
+	c.ValidArgsFunction = completeGroups(&r.remote)
 	c.RunE = func(c *cobra.Command, names []string) error {
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -60,7 +67,7 @@ func (s shell) groupDescribe() *cobra.Command {
 		}
 		defer admin.Close()
 		for {
-			if err := r.describeGroups(ctx, admin, c.OutOrStdout(), names); err != nil || watch == 0 {
+			if err := r.describeGroups(ctx, admin, c.OutOrStdout(), c.ErrOrStderr(), names); err != nil || watch == 0 {
 				return err
 			}
 			select {
@@ -70,18 +77,21 @@ func (s shell) groupDescribe() *cobra.Command {
 			}
 		}
 	}
-	s.remoteFlags(c, &r)
+	s.operatorFlags(c, &r)
 	c.Flags().DurationVar(&watch, "watch", 0, "repeat every `DURATION`, until interrupted")
 	c.Flags().Lookup("watch").NoOptDefVal = "2s"
 	return c
 }
 
-func (r *remote) describeGroups(ctx context.Context, admin *kadm.Client, out io.Writer, names []string) error {
+func (r *operator) describeGroups(ctx context.Context, admin *kadm.Client, out, warnings io.Writer, names []string) error {
 	all := []*groupView{}
 	for _, name := range names {
 		v, err := retried(ctx, r.timeout, func() (*groupView, error) { return viewGroup(ctx, admin, name) })
 		if v == nil {
 			return err
+		}
+		if v.Type == overview.ShareType {
+			r.addQueue(ctx, v, warnings)
 		}
 		all = append(all, v)
 	}
@@ -102,6 +112,9 @@ func viewGroup(ctx context.Context, admin *kadm.Client, name string) (*groupView
 	v, err := membership(ctx, admin, name)
 	if err != nil {
 		return nil, err
+	}
+	if v.Type == overview.ShareType {
+		return v.addShares(ctx, admin)
 	}
 	committed, err := admin.FetchOffsets(ctx, name)
 	if err != nil {
@@ -203,6 +216,9 @@ func (v *groupView) totalLag() (lag int64) {
 }
 
 func (v *groupView) print(out io.Writer) error {
+	if v.Type == overview.ShareType {
+		return v.printShares(out)
+	}
 	fmt.Fprintf(out, "%s: %s, %s, %s, lag %s, coordinated by node %d\n", printable(v.Group, ""), v.Type, v.State,
 		counted(int64(len(v.Members)), "member"), known(v.totalLag()), v.Coordinator)
 	hosts := map[string]string{}

@@ -17,7 +17,9 @@ import (
 func addLags(ctx context.Context, admin *kadm.Client, groups []listedGroup) error {
 	var names []string
 	for _, g := range groups {
-		names = append(names, g.Group)
+		if g.Protocol != overview.ShareType {
+			names = append(names, g.Group)
+		}
 	}
 	committed := admin.FetchManyOffsets(ctx, names...)
 	var errOffsets error
@@ -41,7 +43,7 @@ func addLags(ctx context.Context, admin *kadm.Client, groups []listedGroup) erro
 			groups[i].Lag = v.lagIn(logs, committed[g.Group].Fetched)
 		}
 	}
-	return cmp.Or(errOffsets, errMembers, errRanges)
+	return cmp.Or(errOffsets, errMembers, errRanges, addShareLags(ctx, admin, groups))
 }
 
 // lagIn returns the lag in all partitions of the group's topics, or -1. Unlike measure, it does not visit those without an offset.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/gateway/overview"
 )
 
 // listedGroup is a line of group list.
@@ -36,6 +38,9 @@ func (s shell) groupList() *cobra.Command {
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		if !c.Flags().Changed("type") { // the flag's default is that of a release without share groups
+			types = append(types, overview.ShareType)
+		}
 		cl, err := r.connect(c.Context())
 		if err != nil {
 			return err
@@ -67,7 +72,8 @@ func (s shell) groupList() *cobra.Command {
 	s.remoteFlags(c, &r)
 	lags.addFlag(c)
 	c.Flags().StringSliceVar(&states, "state", nil, "only groups in this `STATE`: Stable, Empty, PreparingRebalance, …")
-	c.Flags().StringSliceVar(&types, "type", []string{"classic", "consumer"}, "only groups of this `TYPE`")
+	c.Flags().StringSliceVar(&types, "type", []string{"classic", "consumer"},
+		"only groups of this `TYPE`: classic, consumer or share; without this flag, share groups are listed, too")
 	return c
 }
 
@@ -82,7 +88,9 @@ func listGroups(ctx context.Context, admin *kadm.Client, types, states []string)
 	all := []listedGroup{}
 	for i, kind := range types {
 		for _, g := range listed[i] {
-			all = append(all, listedGroup{g.Group, g.State, kind, g.ProtocolType, g.Coordinator, -1})
+			if !strings.EqualFold(kind, overview.ShareType) || g.ProtocolType == overview.ShareType { // old brokers ignore the filter
+				all = append(all, listedGroup{g.Group, g.State, kind, g.ProtocolType, g.Coordinator, -1})
+			}
 		}
 	}
 	slices.SortFunc(all, func(a, b listedGroup) int { return strings.Compare(a.Group, b.Group) })

@@ -27,6 +27,8 @@ type resetting struct {
 	by      int64
 	file    string
 	execute bool
+	// share is set by the flag, or when the group turns out to be a share group.
+	share bool
 }
 
 // movedOffset is the change that group reset makes to one partition. From is -1 if the group had committed nothing.
@@ -54,7 +56,8 @@ func (s shell) groupReset() *cobra.Command {
 		Long: "Changes the committed offsets of a group, in the partitions of --topic or else in all partitions of the topics in which\n" +
 			"it has committed any, also those without a committed offset. Without --execute it only shows the new offsets.\n\n" +
 			"An offset outside of a log is replaced by the nearest one in it, with a warning. But --to OFFSET fails if none of the\n" +
-			"chosen partitions of a topic has that offset.",
+			"chosen partitions of a topic has that offset.\n\n" +
+			"In a share group it changes the start offsets. The group then gets all records from there on, also finished ones.",
 		Example: "  troupe group reset billing --to start\n" +
 			"  troupe group reset billing --topic orders --to 2h --execute\n" +
 			"  troupe group reset billing --topic orders:3 --by -100 --execute\n" +
@@ -82,19 +85,21 @@ func (s shell) groupReset() *cobra.Command {
 		"a `FILE` with lines TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET, as kafka-consumer-groups.sh --export writes them; "+
 			"with a heading, it may have other columns, too")
 	f.BoolVar(&q.execute, "execute", false, "commit the new offsets, instead of only showing them")
+	f.BoolVar(&q.share, "share", false, "if the group does not exist, create a share group instead of a consumer group")
 	c.MarkFlagsMutuallyExclusive("to", "by", "from-file")
 	c.MarkFlagsOneRequired("to", "by", "from-file")
 	return c
 }
 
 func (q *resetting) run(ctx context.Context, admin *kadm.Client, out, warnings io.Writer, group string, by bool) error {
-	committed, err := admin.FetchOffsets(ctx, group)
-	if err == nil {
-		err = committed.Error()
-	}
+	committed, share, err := overview.Positions(ctx, admin, group)
 	if err != nil {
 		return fmt.Errorf("requesting the committed offsets of group %s: %w", group, err)
 	}
+	if q.share && !share && len(committed) > 0 {
+		return fmt.Errorf("--share: group %s is a consumer group; delete it, or use another name", group)
+	}
+	q.share = q.share || share
 	var moves []movedOffset
 	switch {
 	case q.file != "":
@@ -126,10 +131,10 @@ func (q *resetting) run(ctx context.Context, admin *kadm.Client, out, warnings i
 		fmt.Fprintf(out, "group %s had no committed offsets\n", printable(group, ""))
 	}
 	if q.execute {
-		if err := commitMoves(ctx, admin, group, moves); err != nil {
+		if err := q.commitMoves(ctx, admin, group, moves); err != nil {
 			return err
 		}
-	} else if g, err := membership(ctx, admin, group); err == nil && len(g.Members) > 0 { // the preview is right without it, too
+	} else if g, err := membership(ctx, admin, group); err == nil && g.isUsed() { // the preview is right without it, too
 		fmt.Fprintf(warnings, "warning: group %s has members, so --execute will be rejected; stop them first: `troupe group describe` "+
 			"shows them\n", printable(group, ""))
 	}
@@ -217,10 +222,13 @@ func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group stri
 	return moves, nil
 }
 
-func commitMoves(ctx context.Context, admin *kadm.Client, group string, moves []movedOffset) error {
+func (q *resetting) commitMoves(ctx context.Context, admin *kadm.Client, group string, moves []movedOffset) error {
 	offsets := kadm.Offsets{}
 	for _, m := range moves {
 		offsets.Add(kadm.Offset{Topic: m.Topic, Partition: m.Partition, At: m.To, LeaderEpoch: -1})
+	}
+	if q.share {
+		return setShareStarts(ctx, admin, group, offsets)
 	}
 	answers, err := admin.CommitOffsets(ctx, group, offsets)
 	if err != nil {

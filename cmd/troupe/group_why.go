@@ -22,6 +22,7 @@ func (s shell) groupWhy() *cobra.Command {
 			"rebalance, and how long each phase took.\n" +
 			"Then explains the lag of each partition: it is assigned to no member, or its member waits for an open transaction, does\n" +
 			"not poll, does not commit, or is slower than the producers. It ends with one verdict for the group.\n" +
+			"For a share group it tells whether records wait for workers, for a retry, for their key, or for their dead letter.\n" +
 			"The request goes to the HTTP listener of any node (--operator). A new coordinator does not know the events before it\n" +
 			"took over.",
 		Args: arguments(cobra.ExactArgs(1)),
@@ -68,6 +69,9 @@ func explainGroup(w io.Writer, group string, story *explain.GroupStory) {
 	if v.Uncommitted > 0 {
 		fmt.Fprintf(w, "of its lag of %d, %d is in %s without a committed offset, where auto.offset.reset decides what is read\n", v.Lag,
 			v.UncommittedLag, counted(int64(v.Uncommitted), "partition"))
+	}
+	if story.Queue != nil {
+		noteGivenUp(w, story.Queue)
 	}
 	for _, step := range steps {
 		fmt.Fprintln(w, printable(step, ""))

@@ -54,7 +54,7 @@ func kafkaReference(t *testing.T, page *markdown) {
 		"advertised once all nodes are upgraded. The [permissions](#permissions) apply while ACLs are enforced.")
 	page.table("key | API | versions | permissions", rows)
 	page.block("## Unsupported APIs")
-	page.block("These are not advertised. Most serve Kafka's own nodes, share groups, streams groups or client telemetry.")
+	page.block("These are not advertised. Most serve Kafka's own nodes, streams groups or client telemetry.")
 	page.block("%s.", strings.Join(missing, ", "))
 	addComment(page, "# "+sections)
 	page.block("## Each API")

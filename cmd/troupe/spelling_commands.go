@@ -22,8 +22,7 @@ var commandAliases = map[string]string{
 const (
 	deleteRecordsAdvice = "no command deletes records; Kafka's kafka-delete-records.sh does, and so does retention: " +
 		"`troupe topic alter TOPIC --set retention.ms=1h`"
-	deleteOffsetsAdvice = "`troupe group delete GROUP` deletes a group with all its offsets, and Kafka's " +
-		"kafka-consumer-groups.sh --delete-offsets those of one topic"
+	deleteOffsetsAdvice = "use `troupe group delete-offsets GROUP --topic TOPIC`"
 )
 
 // commandAdvice is for the commands of rpk whose arguments or effects differ from those of ours.
@@ -34,7 +33,6 @@ var commandAdvice = map[string]string{
 	"topic trim":             deleteRecordsAdvice,
 	"topic delete-records":   deleteRecordsAdvice,
 	"group offset-delete":    deleteOffsetsAdvice,
-	"group delete-offsets":   deleteOffsetsAdvice,
 	"group seek":             "use `troupe group reset GROUP --to POSITION --execute`; a number is an offset there, not a timestamp",
 	"cluster health":         "use `troupe cluster status`, or in scripts `troupe cluster check HOST:PORT`",
 	"cluster logdirs":        "`troupe cluster status` shows the bytes of each node, and `troupe topic list` those of each topic",

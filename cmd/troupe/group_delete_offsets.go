@@ -1,0 +1,79 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/overview"
+)
+
+func (s shell) groupDeleteOffsets() *cobra.Command {
+	var r remote
+	var topics []string
+	c := &cobra.Command{
+		Use:   "delete-offsets GROUP --topic TOPIC",
+		Short: "Delete a group's offsets in some topics",
+		Long: "A share group must have no members. It forgets which records of these topics are finished, and begins there as\n" +
+			"share.auto.offset.reset says. In a consumer group, no member may subscribe to these topics.",
+		Args: arguments(cobra.ExactArgs(1)),
+	}
+	c.ValidArgsFunction = completeGroups(&r)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(topics) == 0 {
+			return misusef("name the topics with --topic; `troupe group delete` deletes a group with all its offsets")
+		}
+		admin, err := r.admin(c.Context())
+		if err != nil {
+			return err
+		}
+		defer admin.Close()
+		group := args[0]
+		positions, share, err := overview.Positions(c.Context(), admin, group)
+		if err != nil {
+			return fmt.Errorf("requesting the offsets of group %s: %w", group, err)
+		}
+		deleted, failed := []string{}, map[string]error{}
+		for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+			if err := deleteOffsets(c.Context(), admin, group, share, topic, slices.Collect(maps.Keys(positions[topic]))); err != nil {
+				failed[topic] = fmt.Errorf("deleting the offsets of group %s in %s: %w", group, topic, err)
+			} else if deleted = append(deleted, topic); !r.asJSON {
+				fmt.Fprintf(c.OutOrStdout(), "deleted the offsets of %s in %s\n", printable(group, ""), topic)
+			}
+		}
+		if r.asJSON {
+			err = printJSON(c.OutOrStdout(), deleted)
+		}
+		return errors.Join(err, eachOf(failed))
+	}
+	s.remoteFlags(c, &r)
+	c.Flags().StringSliceVar(&topics, "topic", nil, "the `TOPIC` whose offsets are deleted; repeat, or separate with commas")
+	return c
+}
+
+func deleteOffsets(ctx context.Context, admin *kadm.Client, group string, share bool, topic string, partitions []int32) error {
+	if len(partitions) == 0 {
+		return fmt.Errorf("it has none there; `troupe group describe %s` shows its topics", shellWord(group))
+	}
+	if share {
+		deleted, err := admin.DeleteShareGroupOffsets(ctx, group, topic)
+		if errors.Is(err, kerr.NonEmptyGroup) {
+			return hasWorkers(group)
+		}
+		return cmp.Or(err, deleted.Error())
+	}
+	var all kadm.TopicsSet
+	all.Add(topic, partitions...)
+	deleted, err := admin.DeleteOffsets(ctx, group, all)
+	if err = cmp.Or(err, deleted.Error()); errors.Is(err, kerr.GroupSubscribedToTopic) || errors.Is(err, kerr.NonEmptyGroup) {
+		return fmt.Errorf("its members read the topic; stop them first: `troupe group describe %s` shows them", shellWord(group))
+	}
+	return err
+}

@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/overview"
+)
+
+// shareMembership is the last resort of membership.
+func shareMembership(ctx context.Context, admin *kadm.Client, name string) (*groupView, error) {
+	g, err := overview.DescribeShareGroup(ctx, admin, name)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, noGroup(name)
+	} else if err != nil {
+		return nil, fmt.Errorf("describing group %s: %w", name, err)
+	}
+	v := &groupView{Group: name, Type: overview.ShareType, State: g.GroupState, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID,
+		Members: []groupMember{}, Partitions: []groupPartition{}}
+	for _, m := range g.Members {
+		v.Members = append(v.Members, groupMember{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Topics: m.SubscribedTopicNames})
+	}
+	return v, nil
+}
+
+// addShares adds the partitions that a share group has read, with their start offsets in the place of committed ones. If only some
+// leaders fail to respond, it returns both the group and an error.
+func (v *groupView) addShares(ctx context.Context, admin *kadm.Client) (*groupView, error) {
+	g := overview.ShareOffsets(ctx, admin, v.Group)[v.Group]
+	if g.Err != nil {
+		return nil, fmt.Errorf("requesting the start offsets of group %s: %w", v.Group, g.Err)
+	}
+	for _, o := range g.Offsets.Sorted() {
+		v.Partitions = append(v.Partitions, groupPartition{Topic: o.Topic, Partition: o.Partition, Committed: o.StartOffset, Lag: o.Lag})
+	}
+	ranges, err := listLogRanges(ctx, admin, v.topics())
+	for i, p := range v.Partitions {
+		v.Partitions[i].End = overview.OffsetIn(ranges.ends, p.Topic, p.Partition)
+	}
+	return v, err
+}
+
+// addShareLags sets the lags of the share groups in a list.
+func addShareLags(ctx context.Context, admin *kadm.Client, groups []listedGroup) (err error) {
+	var names []string
+	for _, g := range groups {
+		if g.Protocol == overview.ShareType {
+			names = append(names, g.Group)
+		}
+	}
+	described := overview.ShareOffsets(ctx, admin, names...)
+	for i, listed := range groups {
+		g := described[listed.Group]
+		if g.Err != nil && !lacksRight(g.Err) {
+			err = g.Err
+		}
+		if g.Err == nil && len(g.Offsets) > 0 {
+			var v groupView
+			g.Offsets.Each(func(o kadm.ShareOffset) { v.Partitions = append(v.Partitions, groupPartition{Lag: o.Lag}) })
+			groups[i].Lag = v.totalLag()
+		}
+	}
+	return err
+}
+
+// addQueue adds what Kafka's protocol does not tell of a share group. The description is of use without it.
+func (o *operator) addQueue(ctx context.Context, v *groupView, warnings io.Writer) {
+	var queue explain.Queue
+	if err := o.ask(ctx, http.MethodGet, "/admin/groups/"+url.PathEscape(v.Group)+"/queue", &queue); err == nil {
+		v.Queue = &queue
+	} else if ctx.Err() == nil {
+		fmt.Fprintf(warnings, "warning: the states of the records of group %s are not known: %s\n", printable(v.Group, ""),
+			printable(err.Error(), ""))
+	}
+}
+
+func (v *groupView) printShares(out io.Writer) error {
+	members, lag := counted(int64(len(v.Members)), "member"), v.totalLag()
+	if q := v.Queue; q != nil && q.Workers > 0 {
+		members += " and " + counted(int64(q.Workers), "worker") + " over NATS or HTTP"
+	}
+	if q := v.Queue; q != nil && q.Verdict.Unknown == 0 {
+		lag = q.Total.Lag // of the same moment as the table
+	}
+	fmt.Fprintf(out, "%s: %s, %s, %s, lag %s, coordinated by node %d\n", printable(v.Group, ""), v.Type, v.State, members, known(lag),
+		v.Coordinator)
+	if v.Queue != nil {
+		return printQueue(out, v.Queue)
+	} else if len(v.Partitions) == 0 {
+		return nil
+	}
+	rows := [][]string{{"TOPIC", "PARTITION", "START", "END", "LAG"}}
+	for _, p := range v.Partitions {
+		rows = append(rows, []string{p.Topic, fmt.Sprint(p.Partition), known(p.Committed), known(p.End), known(p.Lag)})
+	}
+	return table(out, rows)
+}
+
+func printQueue(out io.Writer, q *explain.Queue) (err error) {
+	rows := [][]string{{"TOPIC", "PARTITION", "START", "END", "LAG", "WAITING", "LOCKED", "RETRYING", "BLOCKED", "DYING", "DEAD",
+		"DROPPED"}}
+	for _, p := range q.Partitions {
+		row := []string{p.Topic}
+		for _, n := range []int64{int64(p.Partition), p.Start, p.End, p.Lag, p.Waiting, p.Locked, p.Retrying, p.Blocked, p.Dying,
+			p.DeadLettered, p.Dropped} {
+			row = append(row, known(n))
+		}
+		rows = append(rows, row)
+	}
+	if len(q.Partitions) > 0 {
+		err = table(out, rows)
+	}
+	fmt.Fprintf(out, "verdict: group %s %s\n", printable(q.Group, ""), printable(q.Verdict.Why, ""))
+	noteGivenUp(out, q)
+	return err
+}
+
+// noteGivenUp says what has become of the records that a share group has given up, and what to do about them.
+func noteGivenUp(out io.Writer, q *explain.Queue) {
+	group := printable(shellWord(q.Group), "")
+	if n := q.Total.DeadLettered; n > 0 && q.DeadLetterTopic != "" {
+		fmt.Fprintf(out, "%s so far; `troupe group redrive %s` sends back those in %s that were not sent before\n",
+			counted(n, "dead letter"), group, printable(q.DeadLetterTopic, ""))
+	}
+	if n := q.Total.Dropped; n > 0 && q.Drops {
+		fmt.Fprintf(out, "%s dropped so far; to keep such records, run `troupe group alter %s --set %s=TOPIC`\n", counted(n, "record"),
+			group, configs.DeadLetterTopic)
+	}
+}
+
+// isUsed reports whether a group has members, or workers over NATS or HTTP, which only its state shows.
+func (v *groupView) isUsed() bool {
+	return len(v.Members) > 0 || v.Type == overview.ShareType && v.State == "Stable"
+}
+
+// hasWorkers is the error for a change that needs a share group without members.
+func hasWorkers(group string) error {
+	return fmt.Errorf("group %s has members or workers; stop them, and wait %v: `troupe group describe %s` shows them", group,
+		msg.ShareReportLife, shellWord(group))
+}
+
+func setShareStarts(ctx context.Context, admin *kadm.Client, group string, starts kadm.Offsets) error {
+	if err := overview.SetShareStarts(ctx, admin, group, starts); errors.Is(err, kerr.NonEmptyGroup) {
+		return hasWorkers(group)
+	} else if err != nil {
+		return fmt.Errorf("setting the start offsets of share group %s: %w", group, err)
+	}
+	return nil
+}
