@@ -4,8 +4,10 @@ package msg
 // sends it to its own node or to another one. Unlike Append, it is no message to an actor.
 type AppendRecords struct {
 	Partition TopicPartition
-	// Batches are complete batches outside of a transaction. Either all are appended, or none; but see Identified.
+	// Batches are complete batches. Either all are appended, or none; but see Identified.
 	Batches []byte
+	// TransactionalID is set if they are part of a transaction, of TransactionV2. It needs metadata.QueuesLevel.
+	TransactionalID string
 	// LeaderEpoch and Expected are those of Append. Mind that -1 stands for any epoch.
 	LeaderEpoch int32
 	Expected    *int64

@@ -219,6 +219,8 @@ type TopicConfig struct {
 	MaxKeys    int64
 	// KeySchema and ValueSchema are confluent.key.schema.validation, confluent.value.schema.validation, and how subjects are named.
 	KeySchema, ValueSchema SchemaRule
+	// Delay is set for a staging topic.
+	Delay DelayConfig
 }
 
 // LimitsCompactionLag reports whether the topic is compacted, and has a max.compaction.lag.ms.

@@ -8,8 +8,8 @@ import (
 
 // A call of the service Append, with numbers as varints and text with its length in front. The head of the request is:
 //
-//	topic id (16 bytes), partition, leader epoch, identified (0 or 1), own (0 or 1), whether an offset is expected (0 or 1), that offset
-//	and then 1 if the append is conditional, else nothing
+//	topic id (16 bytes), partition, leader epoch, identified (0 or 1), own (0 or 1), whether an offset is expected (0 or 1), that offset,
+//	and only if either is set: conditional (0 or 1), the transactional id
 //
 // Its body is the batches. The head of the response is the error (AppendError). Without one, the body is:
 //
@@ -26,8 +26,8 @@ func EncodeAppend(q *msg.AppendRecords) []byte {
 	}
 	head := appendInts(append(make([]byte, 0, 48), q.Partition.Topic[:]...),
 		int64(q.Partition.Partition), int64(q.LeaderEpoch), bit(q.Identified), bit(q.Own), bit(q.Expected != nil), expected)
-	if q.Conditional {
-		head = appendInts(head, 1)
+	if q.Conditional || q.TransactionalID != "" {
+		head = appendText(appendInts(head, bit(q.Conditional)), q.TransactionalID)
 	}
 	return head
 }
@@ -40,7 +40,10 @@ func DecodeAppend(head []byte) (q msg.AppendRecords, err error) {
 	if expects, offset := r.int() != 0, r.int(); expects {
 		q.Expected = &offset
 	}
-	q.Conditional = len(r.rest) > 0 && r.int() == 1
+	if len(r.rest) > 0 {
+		q.Conditional = r.int() == 1
+		q.TransactionalID = string(r.take(r.count(1)))
+	}
 	if r.err != nil {
 		return q, msg.Malformedf("a request to append can't be read: %v", r.err)
 	}

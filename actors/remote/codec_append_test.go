@@ -50,3 +50,15 @@ func FuzzAppend(f *testing.F) {
 		})
 	})
 }
+
+func TestAppendNamesItsTransactionAtTheEnd(t *testing.T) {
+	q := exampleAppend
+	q.TransactionalID = "id"
+	head := EncodeAppend(&q)
+	if got, want := hex.EncodeToString(head), hex.EncodeToString(EncodeAppend(&exampleAppend))+"046964"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, q) {
+		t.Errorf("got %+v, %v, want %+v", got, err, q)
+	}
+}

@@ -87,7 +87,7 @@ func makeEmptyDir(dir string) error {
 	return err
 }
 
-// readConfigs adds the configs that were set for the topic, without those of an import.
+// readConfigs adds the configs that were set for the topic, without those of an import and of delayed delivery.
 func (b *backingUp) readConfigs(ctx context.Context) error {
 	all, err := kafkaclient.ConfigsOfTopic(ctx, b.admin, b.backup.Topic)
 	if err != nil {
@@ -95,7 +95,8 @@ func (b *backingUp) readConfigs(ctx context.Context) error {
 	}
 	b.backup.Configs = map[string]string{}
 	for _, c := range all {
-		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(msg.CopyConfigs, c.Key) {
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(msg.CopyConfigs, c.Key) &&
+			!slices.Contains(msg.DelayConfigs, c.Key) {
 			b.backup.Configs[c.Key] = *c.Value
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/wal/record"
@@ -61,7 +62,10 @@ func created(responses kadm.CreateTopicResponses, err error) error {
 func (r *restoring) create(ctx context.Context) (err error) {
 	configs := map[string]string{}
 	maps.Copy(configs, r.backup.Configs)
-	delete(configs, "leader.racks") // this cluster may not have those racks
+	delete(configs, "leader.racks")        // this cluster may not have those racks
+	for _, key := range msg.DelayConfigs { // the troupe command of an earlier release keeps them in a backup
+		delete(configs, key)
+	}
 	maps.Copy(configs, r.Configs)
 	partitions := int32(len(r.backup.Partitions))
 	err = created(r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name))

@@ -177,7 +177,7 @@ func (p *plan) compareConfigs(from, to, defaults map[string]kadm.Config, replica
 		c := from[key]
 		def, known := defaults[key]
 		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
-		local := slices.Contains(foreignConfigs, key) || slices.Contains(msg.CopyConfigs, key)
+		local := slices.Contains(foreignConfigs, key) || slices.Contains(msg.CopyConfigs, key) || slices.Contains(msg.DelayConfigs, key)
 		if c.Sensitive || c.Value == nil || local || !known && !own {
 			continue
 		}

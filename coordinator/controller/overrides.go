@@ -89,6 +89,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 	if len(all) == 0 {
 		return nil
 	}
+	if err := r.checkDelays(t, name, all); err != nil {
+		return err
+	}
 	if err := configs.Check(t, r.effectiveConfigs(t, name, all)); err != nil {
 		return msg.Errorf(configError(t), "%v", err)
 	}

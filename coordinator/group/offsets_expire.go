@@ -1,6 +1,11 @@
 package group
 
-import "time"
+import (
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // expireOffsets removes expired offsets, and then groups without any remaining state. It runs every
 // offsets.retention.check.interval.ms. While a transaction has an offset for a partition, none expires there.
@@ -15,6 +20,9 @@ func (c *core) expireOffsets() {
 }
 
 func (c *core) expired(g *group, topic string, v offset) bool {
+	if strings.HasPrefix(g.id, msg.DelayGroupPrefix) { // without its cursor, a scheduler would deliver records again
+		return false
+	}
 	if v.expires >= 0 {
 		return c.now.UnixMilli() >= v.expires
 	}

@@ -61,6 +61,11 @@ func (q *Request) admit(b record.Batch, config *msg.TopicConfig, now time.Time) 
 	if len(b) > config.MaxMessageBytes {
 		return nil, tooLarge(len(b), config)
 	}
+	if config.Delay.Target != "" {
+		if bad := q.checkDelays(b, &config.Delay, now); bad != nil {
+			return nil, bad
+		}
+	}
 	if b.LogAppendTime() {
 		if bad := q.checkAppendTime(b, config); bad != nil {
 			return nil, bad
@@ -103,6 +108,11 @@ func (q *Request) checkAppendTime(b record.Batch, config *msg.TopicConfig) *Refu
 
 // CheckRecord checks one record against its topic's rules for keys and timestamps.
 func CheckRecord(r *record.Record, config *msg.TopicConfig, now time.Time) *Refusal {
+	if config.Delay.Target != "" {
+		if bad := checkDelay(r, &config.Delay, now); bad != nil {
+			return bad
+		}
+	}
 	if config.Compact && r.Key == nil {
 		return Refuse(kerr.InvalidRecord, "the record has no key, and the topic is compacted")
 	}

@@ -57,6 +57,9 @@ func (c *Configs) Topic(image *metadata.Image, t *metadata.Topic) *msg.TopicConf
 		return config
 	}
 	parsed := configs.Topic(c.node.Topic(image, t.Name))
+	if parsed.Delay.Target != "" {
+		c.adoptTarget(image, t.Name, &parsed)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.image != image {

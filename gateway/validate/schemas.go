@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,7 +37,7 @@ func (q *Request) checkSchemas(b record.Batch, topic string, config *msg.TopicCo
 	if bad := q.checkDecompressed(); bad != nil {
 		return bad, false
 	}
-	check := schemaCheck{known: known, topic: topic}
+	check := schemaCheck{known: known, topic: cmp.Or(config.Delay.Target, topic)}
 	index := int32(-1)
 	for r, err := range b.RecordsWithin(q.reserveScratch) {
 		if err != nil {
@@ -62,7 +63,7 @@ func CheckSchema(r *record.Record, topic string, config *msg.TopicConfig, known 
 	if !NeedsSchemas(config) || known == nil {
 		return nil
 	}
-	check := schemaCheck{known: known, topic: topic}
+	check := schemaCheck{known: known, topic: cmp.Or(config.Delay.Target, topic)}
 	if problem := check.record(r, config); problem != "" {
 		return Refuse(kerr.InvalidRecord, problem)
 	}

@@ -36,7 +36,8 @@ var arrows = []struct {
 	{"gateway/nats/protocol", []string{"actors/msg", "wal/record", "gateway/broker/model"}},
 	{"gateway/client/serde", []string{"gateway/client", "gateway/schemaclient", "gateway/schemaid", "gateway/http/registry/schema",
 		"gateway/http/registry/avro", "gateway/http/registry/jsonschema", "gateway/http/registry/protobuf/indexes"}},
-	{"gateway/client", []string{"wal/record", "gateway/client", "gateway/nats/protocol", "gateway/broker/model", "gateway/broker/queue"}},
+	{"gateway/client", []string{"wal/record", "gateway/client", "gateway/nats/protocol", "gateway/broker/model", "gateway/broker/queue",
+		"gateway/due"}},
 	{"gateway/nats/wire", []string{"actors", "gateway/nats/server"}},
 	{"gateway/nats/server", []string{"actors"}},
 	{"gateway/nats", append([]string{"gateway/nats"}, belowProtocols...)},
@@ -47,10 +48,11 @@ var arrows = []struct {
 	{"gateway/kafka", append([]string{"gateway/kafka"}, belowProtocols...)},
 	{"gateway/http", append([]string{"gateway/http", "gateway/kafka/inprocess", "gateway/overview", "gateway/schemaid"},
 		belowProtocols...)},
+	{"gateway/due", []string{"actors/msg", "wal/record"}},
 	{"gateway/schemaid", []string{"wal/record"}},
 	{"gateway/schemaclient", []string{"gateway/schemaid", "gateway/http/registry/schema"}},
 	{"gateway/overview", []string{"gateway/auth"}},
-	{"gateway/validate", []string{"actors", "wal/record", "coordinator/metadata", "gateway/schemaid"}},
+	{"gateway/validate", []string{"actors", "wal/record", "coordinator/metadata", "gateway/schemaid", "gateway/due"}},
 	{"cmd/node/datadir", []string{"wal", "actors/msg", "coordinator/bootstrap"}},
 	{"cmd/node/joining", []string{"actors", "coordinator/bootstrap", "coordinator/metadata", "cmd/node/datadir"}},
 	{"cmd/node/replicas", []string{"actors/msg", "coordinator/metadata", "partitions"}},
@@ -65,7 +67,7 @@ var arrows = []struct {
 
 // belowProtocols is what all protocols build on.
 var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "gateway/broker", "gateway/auth", "gateway/quota",
-	"gateway/budget", "gateway/validate"}
+	"gateway/budget", "gateway/validate", "gateway/due"}
 
 // These packages import nothing of the repository. All code may import the first, and every test the others.
 const (

@@ -72,7 +72,7 @@ func is(value string) *string { return &value }
 
 // catalogue lists the keys of each resource type, sorted by name.
 var catalogue = map[msg.ResourceType][]*Key{
-	msg.TopicResource: sorted(topicKeys, queueTopicKeys, conditionTopicKeys),
+	msg.TopicResource: sorted(topicKeys, queueTopicKeys, conditionTopicKeys, delayKeys),
 	msg.GroupResource: sorted(groupKeys, queueGroupKeys),
 	msg.BrokerResource: sorted(
 		schemaKeys,

@@ -51,6 +51,7 @@ func Topic(l Layers) msg.TopicConfig {
 		ValueSchema:        r.schemaRule("value"),
 	}
 	r.readConditions(&c)
+	r.applyDelay(&c)
 	if c.Compact { // as in Kafka, since the tail is never compacted
 		c.SegmentTime = min(c.SegmentTime, c.MaxCompactionLag)
 	}

@@ -140,7 +140,7 @@ func remainingRacks(image *metadata.Image, list string) string {
 func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *msg.NewTopic {
 	topic := &msg.NewTopic{Name: q.Name, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	configs := maps.Clone(image.Overrides(msg.TopicResource, q.Source))
-	for _, key := range msg.CopyConfigs { // the fork of a topic that is being imported or linked is an ordinary topic
+	for _, key := range slices.Concat(msg.CopyConfigs, msg.DelayConfigs) { // the fork of an imported, linked or staging topic is ordinary
 		delete(configs, key)
 	}
 	if racks, pinned := configs["leader.racks"]; pinned {

@@ -48,6 +48,9 @@ func (all *Queues) Accept(given msg.AppendRecords, size int) (*Request, error) {
 	r := &Request{given: given}
 	r.Entry.Append, r.Done = msg.Append{Acks: -1, LeaderEpoch: given.LeaderEpoch, Expected: given.Expected}, r
 	r.Conditional = given.Conditional
+	if given.TransactionalID != "" {
+		r.Transaction = &msg.AppendTransaction{TransactionalID: given.TransactionalID, Version: msg.TransactionV2}
+	}
 	r.begin(q, all.o.Configs.Topic(image, topic), now)
 	all.mu.Lock()
 	defer all.mu.Unlock()

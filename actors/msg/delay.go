@@ -1,0 +1,28 @@
+package msg
+
+import "time"
+
+// The topic configs of delayed delivery. A staging topic names its target, and the target consents by naming the staging topic.
+const (
+	DelayTargetConfig = "troupe.delay.target"
+	DelaySourceConfig = "troupe.delay.source"
+	DelayMaxConfig    = "troupe.delay.max.ms"
+)
+
+// DelayConfigs are the configs that a fork, backup, import or link leaves out: the copy would deliver the original's records again.
+var DelayConfigs = []string{DelayTargetConfig, DelaySourceConfig, DelayMaxConfig}
+
+// DelayGroupPrefix and the name of a staging topic make the id of the group whose offsets say which records were delivered. They never
+// expire.
+const DelayGroupPrefix = "__troupe_delay."
+
+// DelayConfig is the part of TopicConfig for a staging topic. It is zero for all others.
+type DelayConfig struct {
+	Target string        // troupe.delay.target
+	Max    time.Duration // troupe.delay.max.ms
+	// The other fields depend on the target, so only the configs of gateway/validate have them. Closed is why the target takes no records
+	// from this topic, or "". NeedsKey and BatchBytes are the target's rules for a copy.
+	Closed     string
+	NeedsKey   bool
+	BatchBytes int
+}
