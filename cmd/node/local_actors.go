@@ -7,6 +7,7 @@ import (
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/coordinator/txn"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/delay"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -21,6 +22,7 @@ type localActors struct {
 	// transactions are the transaction coordinators, with the same rule.
 	transactions     *statelog.Coordinators
 	transactionMeter txn.Meter
+	schedulers       *delay.Schedulers
 	// admin sends requests to the controller. See adminClient.
 	admin *admin.Client
 }

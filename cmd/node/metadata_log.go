@@ -55,6 +55,7 @@ func (n *Node) startActors(context.Context) error {
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
 		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.Table.Get,
 	}, n.deps.store)
+	n.actors.schedulers = n.newSchedulers()
 	n.actors.replicas = replicas.New(replicas.Options{
 		Node: n.configs(), Directory: id.Directory, Host: n.actors.host, Logs: n.deps.logs, Log: n.log,
 		Revisit: func(id msg.TopicID) {
@@ -162,6 +163,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 			links.Changed()
 		}
 		n.followCoordinators(i)
+		n.actors.schedulers.Follow(i, c.Created, c.Reconfigured, c.Deleted, c.Moved)
 		n.actors.replicas.Remove(c.Deleted)
 		n.forgetLeaders(c.Deleted)
 		if c.Nodes || c.Quorum {
@@ -189,6 +191,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.quotas.Apply(i)
 	n.followCoordinators(i)
 	close(n.startup.upToDate)
+	n.actors.schedulers.Follow(i, i.Topics())
 }
 
 // followCoordinators starts and stops the coordinators of groups and transactions, as their topics' replicas do.
@@ -210,6 +213,7 @@ func (n *Node) applyTransferRate(i *metadata.Image) {
 // leadershipChanged is called for every partition on this node whose leadership has changed, on the partition's step.
 func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 	n.network.announcer.LeadershipChanged(id, s)
+	n.actors.schedulers.LeadershipChanged(id)
 	if d := n.gateways.publishers.Load(); d != nil {
 		d.LeadershipChanged(id, s)
 	}

@@ -104,6 +104,7 @@ func (n *Node) registerMetrics() {
 		linkCollector{n},
 		directoryCollector{n},
 		clusterLinkCollector{n},
+		delayCollector{n},
 	)
 	if n.o.TLS != nil {
 		n.registry.MustRegister(n.newExpiryGauge())

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/cmd/node/replicas"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/partitions/replica"
@@ -31,6 +32,8 @@ type dependencies struct {
 	bus       remote.Bus
 	nats      NATS
 	routes    msg.Endpoint
+	// broker has the contract of delay.Options.Broker.
+	broker func() *broker.Broker
 	// updatePeers is called with every image whose nodes differ from the previous one.
 	updatePeers func(*metadata.Image)
 	// shown has the contract of partitions.HostOptions.Published.
@@ -48,7 +51,7 @@ func (n *Node) setDependencies(context.Context) error {
 	n.deps = dependencies{
 		store: store, logs: replicas.ListLogs(store), transport: n.network.transport, files: n.network.relay, actors: n.network.actorLink,
 		bus: n.network.bus, nats: n.network.bus,
-		routes: n.routesAddress(), updatePeers: n.updatePeers,
+		routes: n.routesAddress(), updatePeers: n.updatePeers, broker: n.gateways.broker.Load,
 	}
 	return nil
 }
@@ -134,6 +137,10 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 		transport: s.Transport(func() *partitions.Host { return n.actors.host }),
 		actors:    s.Actors, updatePeers: func(*metadata.Image) {},
 		shown: s.Shown, assertionFailed: s.AssertionFailed,
+		broker: func() *broker.Broker { // otherwise only a client that connects opens it
+			(&Simulated{n}).Kafka()
+			return n.gateways.broker.Load()
+		},
 	}
 	if err := n.startActors(n.lifetime.running); err != nil {
 		return nil, fmt.Errorf("starting simulated node %d: %w", o.ID, err)

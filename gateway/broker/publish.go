@@ -60,8 +60,14 @@ func (b *Broker) PreparePublish(c *auth.Client, topic string, done func(error)) 
 }
 
 // Publish appends records to a topic as a producer.Publication, after PreparePublish. The records must not be changed until done
-// is called, which happens once, on any goroutine. cancel makes that happen at once, with what is known by then.
+// is called, which happens once, on any goroutine. cancel makes that happen at once, with what is known by then. Records with a due
+// time go to the topic's staging topic.
 func (b *Broker) Publish(c *auth.Client, topic string, records []model.Outgoing, done func([]model.Published, error)) (cancel func()) {
+	topic, err := b.destination(c, topic, records)
+	if err != nil {
+		done(nil, err)
+		return func() {}
+	}
 	p := b.producer.Begin(auth.PrincipalOf(c), topic, records, publishTimeout, done)
 	b.PreparePublish(c, topic, func(err error) {
 		if err == nil {

@@ -1,0 +1,151 @@
+package schedule
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/troupe/troupe/gateway/due"
+)
+
+// world is a staging partition, and the dumb twin of its cursor: a flag for each record.
+type world struct {
+	*testing.T
+	*Schedule
+	random    *rand.Rand
+	now       int64
+	log       []int64 // due times by offset; 0 for a record that is not committed
+	delivered []bool
+	logStart  int64
+	stored    due.Cursor
+}
+
+func (w *world) restart() {
+	w.Schedule = New(w.stored, w.logStart, int64(len(w.log)), 4+w.random.IntN(30))
+}
+
+func (w *world) scan(scan Scan, wanted bool) {
+	if !wanted {
+		return
+	}
+	if scan.From < w.logStart {
+		w.Fatalf("got a scan from offset %d, want at least the log start %d", scan.From, w.logStart)
+	}
+	next := min(scan.To, scan.From+1+w.random.Int64N(20))
+	for offset := scan.From; offset < next; offset++ {
+		if w.log[offset] != 0 {
+			w.Add(scan, Entry{Position: due.Position{Due: w.log[offset], Offset: offset}})
+		}
+	}
+	w.Scanned(scan, next)
+}
+
+// deliver takes a round, which is lost with the scheduler unless it is committed.
+func (w *world) deliver(committed bool) {
+	room := 1 + w.random.IntN(8)
+	taken, cursor := w.Take(w.now, func(Entry) bool { room--; return room >= 0 })
+	if !committed {
+		w.restart()
+	}
+	if !committed || len(taken) == 0 {
+		return
+	}
+	for _, e := range taken {
+		if e.Due >= w.now || w.delivered[e.Offset] {
+			w.Fatalf("at %d: got %+v, delivered before: %t; want a record that is due, once", w.now, e, w.delivered[e.Offset])
+		}
+		w.delivered[e.Offset] = true
+	}
+	w.stored = cursor
+	for offset := w.logStart; offset < int64(len(w.log)); offset++ {
+		if got := cursor.Delivered(due.Position{Due: w.log[offset], Offset: offset}); w.log[offset] != 0 && got != w.delivered[offset] {
+			w.Fatalf("offset %d in cursor %+v: got delivered %t, want %t", offset, cursor, got, w.delivered[offset])
+		}
+	}
+}
+
+func (w *world) step(appends bool) {
+	switch n := w.random.IntN(100); {
+	case n < 15 && appends:
+		for range w.random.IntN(8) {
+			w.log = append(w.log, []int64{0, w.now - w.random.Int64N(50), w.now + w.random.Int64N(400), w.now + 100}[w.random.IntN(4)])
+			w.delivered = append(w.delivered, false)
+		}
+	case n < 35:
+		w.scan(w.Tail(int64(len(w.log))))
+	case n < 55:
+		w.scan(w.Refill())
+	case n < 80:
+		w.deliver(!appends || w.random.IntN(20) > 0)
+	case n < 85:
+		w.logStart = max(w.logStart, w.Checkpoint())
+	case n < 88:
+		w.SetCapacity(4 + w.random.IntN(30))
+		w.Upcoming(w.now+100, func(Entry) bool { return true })
+	default:
+		w.now += w.random.Int64N(15) - 3 // clocks of leaders differ
+	}
+	if len(w.nearest) > w.capacity {
+		w.Fatalf("got %d records in memory, want at most %d", len(w.nearest), w.capacity)
+	}
+}
+
+func TestEveryRecordIsTakenOnceAndNotEarlyThroughRestarts(t *testing.T) {
+	for seed := range uint64(100) {
+		w := &world{T: t, random: rand.New(rand.NewPCG(seed, 0)), now: 1000}
+		w.restart()
+		for range 1000 {
+			w.step(true)
+		}
+		for n := 0; n < 1_000_000 && (!w.Empty() || w.scanned < int64(len(w.log))); n++ {
+			w.step(false)
+		}
+		for offset, at := range w.log {
+			if at != 0 && !w.delivered[offset] {
+				t.Fatalf("seed %d: got offset %d pending at %d, want it delivered since %d", seed, offset, w.now, at)
+			}
+		}
+		if got := w.Checkpoint(); got != int64(len(w.log)) || !w.Empty() {
+			t.Fatalf("seed %d: got checkpoint %d and %d pending, want the log's end %d and none", seed, got, w.Pending(), len(w.log))
+		}
+	}
+}
+
+func TestABacklogBeyondTheCapacityIsTakenInOrder(t *testing.T) {
+	w := &world{T: t, random: rand.New(rand.NewPCG(1, 0)), now: 1000}
+	for range 500 {
+		w.log = append(w.log, 1+w.random.Int64N(100))
+	}
+	w.restart()
+	var last due.Position
+	for count := 0; count < len(w.log); {
+		w.scan(w.Tail(int64(len(w.log))))
+		w.scan(w.Refill())
+		taken, _ := w.Take(w.now, func(Entry) bool { return true })
+		for _, e := range taken {
+			if !last.Before(e.Position) {
+				t.Fatalf("got %+v after %+v, want ascending positions", e.Position, last)
+			}
+			last, count = e.Position, count+1
+		}
+	}
+}
+
+func TestARecordWithoutADueTimeKeepsTheLog(t *testing.T) {
+	s := New(due.Cursor{}, 5, 7, 4)
+	scan, _ := s.Tail(7)
+	s.Skip(scan, 5)
+	s.Add(scan, Entry{Position: due.Position{Due: 10, Offset: 6}})
+	s.Scanned(scan, 7)
+	taken, cursor := s.Take(11, func(Entry) bool { return true })
+	if got := s.Checkpoint(); len(taken) != 1 || got != 5 || cursor.Start > 5 {
+		t.Errorf("got %v, %+v and checkpoint %d, want one record, and offset 5 kept", taken, cursor, got)
+	}
+}
+
+func TestACursorBeyondARewoundLogHidesNoNewRecord(t *testing.T) {
+	s := New(due.Cursor{Start: 8, End: 9, Last: due.Position{Due: 20, Offset: 8}}, 0, 5, 4)
+	scan, _ := s.Tail(6)
+	if pending, _ := s.Add(scan, Entry{Position: due.Position{Due: 10, Offset: 5}}); scan.From != 5 || !pending {
+		t.Errorf("got a scan from %d and pending %t, want 5 and true", scan.From, pending)
+	}
+}

@@ -1,0 +1,229 @@
+package delay
+
+import (
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/delay/schedule"
+	"github.com/troupe/troupe/gateway/due"
+)
+
+const (
+	// pollInterval is the wait for what nobody announces: a renewed lease, or the node's broker.
+	pollInterval = 100 * time.Millisecond
+	// longestSleep bounds the wait for a due time, since timers don't follow a clock that is set.
+	longestSleep = 10 * time.Second
+	// The pause after a failure doubles from firstBackoff to longestBackoff.
+	firstBackoff, longestBackoff = 50 * time.Millisecond, 5 * time.Second
+	// cleanInterval is the least time between two moves of the log start.
+	cleanInterval = 2 * time.Second
+)
+
+// scheduler is the actor that delivers the records of one staging partition.
+type scheduler struct {
+	*lead
+	all    *Schedulers
+	broker *broker.Broker
+	log    zerolog.Logger
+	self   actors.Ref
+	txn    *transactions
+
+	// producer is nil until the transactional id is initialized, and after a failure. stored is the cursor that is known to be committed.
+	producer *msg.Producer
+	stored   due.Cursor
+	// schedule is nil until it is built from stored.
+	schedule *schedule.Schedule
+	copies   copies
+	// round was taken from the schedule, and is not known to be committed. busy means that a call of txn is in flight.
+	round *round
+	busy  bool
+	// No call of txn begins before notBefore. failures counts those that have failed in a row.
+	notBefore time.Time
+	failures  int
+
+	// logStart is the highest log start that the schedule expects. A higher one means that somebody else has deleted records.
+	logStart int64
+	// untidy means that the log start may be able to advance, which is tried at nextClean.
+	untidy    bool
+	nextClean time.Time
+
+	// timer ends at timerAt. alarm waits for the partition at alarmAt.
+	timer   clock.Timer
+	timerAt time.Time
+	alarm   *msg.Alarm
+	alarmAt int64
+	// wakeAt is the earliest time that the current step has asked for, or zero.
+	wakeAt time.Time
+}
+
+// event makes a scheduler run a function, if there is one, and then a step. One that was meant for an earlier incarnation is ignored.
+type event struct {
+	to  *scheduler
+	run func(now time.Time)
+}
+
+func (event) Bytes() int { return 0 }
+
+func newScheduler(all *Schedulers, l *lead) *scheduler {
+	s := &scheduler{lead: l, all: all, broker: all.o.Broker()}
+	s.log = all.o.Log.With().Str("topic", l.topic).Int32("partition", l.id.Partition).Logger()
+	s.txn = &transactions{o: &all.o, broker: s.broker, staging: l.id, topic: l.topic}
+	return s
+}
+
+func (s *scheduler) Started(c *actors.Context) error {
+	s.self = c.Self()
+	s.post(nil)
+	return nil
+}
+
+func (s *scheduler) Receive(c *actors.Context, m msg.Message) {
+	if e, ok := m.(event); ok && e.to == s && e.run != nil {
+		e.run(c.Now())
+	}
+}
+
+// Idle does a bounded amount of work, and arranges for the next step.
+func (s *scheduler) Idle(c *actors.Context) {
+	now := c.Now()
+	s.wakeAt = time.Time{}
+	if partition, view := s.broker.Reader().Led(s.id); partition == nil {
+		s.wake(now.Add(pollInterval))
+	} else if err := s.step(stagedLog{partition, view}, now); err != nil {
+		s.forget()
+		s.fail(err, now)
+		s.wake(s.notBefore)
+	}
+	s.publishGauges()
+	switch {
+	case s.wakeAt.IsZero():
+	case !s.wakeAt.After(now):
+		s.post(nil)
+	case s.timer == nil || s.wakeAt.Before(s.timerAt):
+		if s.timer != nil {
+			s.timer.Stop()
+		}
+		s.timer, s.timerAt = c.After(s.wakeAt.Sub(now), event{s, func(time.Time) { s.timer = nil }}), s.wakeAt
+	}
+}
+
+func (s *scheduler) Stopped(*actors.Context) {
+	s.txn.stopped.Store(true)
+	if s.alarm != nil {
+		s.alarm.PutOff()
+	}
+}
+
+// post can be called from any goroutine.
+func (s *scheduler) post(run func(now time.Time)) {
+	_ = s.self.Post(event{s, run}) // a scheduler that has stopped needs no step
+}
+
+// wake asks for a step at a time, at the latest.
+func (s *scheduler) wake(at time.Time) {
+	if s.wakeAt.IsZero() || at.Before(s.wakeAt) {
+		s.wakeAt = at
+	}
+}
+
+// step works on a partition whose lease this node holds. An error is one of the log.
+func (s *scheduler) step(log stagedLog, now time.Time) error {
+	state := log.view.State()
+	if state.LogStart > s.logStart && !s.busy {
+		s.forget()
+		s.logStart = state.LogStart
+	}
+	if s.schedule == nil && state.LogStart >= state.LastStable { // an unused partition needs no coordinators
+		s.failures = 0
+		s.await(log, state.LastStable)
+		return nil
+	}
+	records, copyBytes := s.all.share()
+	if s.schedule == nil && s.producer != nil {
+		s.schedule, s.copies = schedule.New(s.stored, state.LogStart, state.LastStable, records), copies{}
+	}
+	if s.schedule != nil {
+		s.schedule.SetCapacity(records)
+		s.copies.limit = copyBytes
+		if err := s.read(log, now); err != nil {
+			return err
+		}
+		s.clean(log, now)
+	}
+	switch {
+	case s.busy:
+	case now.Before(s.notBefore):
+		s.wake(s.notBefore)
+	case s.producer == nil:
+		s.open()
+	default:
+		s.deliver(now)
+	}
+	return nil
+}
+
+// forget drops all that was derived from the log. It is built again from the cursor that the coordinator has then.
+func (s *scheduler) forget() {
+	s.schedule, s.copies, s.round, s.producer = nil, copies{}, nil, nil
+}
+
+// fail pauses the delivery. Failovers cause a few failures in a row, so only later ones are warnings.
+func (s *scheduler) fail(err error, now time.Time) {
+	backoff := min(firstBackoff<<min(s.failures, 10), longestBackoff)
+	s.failures++
+	s.notBefore = now.Add(backoff)
+	level := zerolog.DebugLevel
+	if s.failures%60 == 4 {
+		level = zerolog.WarnLevel
+	}
+	s.log.WithLevel(level).Err(err).Msg("delivering delayed records failed; they stay pending, and the node keeps trying")
+}
+
+// open fences other schedulers, and finds out what was delivered.
+func (s *scheduler) open() {
+	s.busy = true
+	s.txn.open(func(p msg.Producer, cursor due.Cursor, err error) {
+		s.post(func(now time.Time) {
+			if s.busy = false; err != nil {
+				s.fail(err, now)
+				return
+			}
+			if s.round != nil && cursor == s.round.cursor {
+				s.committed()
+			} else if cursor != s.stored { // another leader has delivered, or this is the start
+				s.forget()
+			}
+			s.producer, s.stored = &p, cursor
+		})
+	})
+}
+
+// clean advances the log start over the delivered records.
+func (s *scheduler) clean(log stagedLog, now time.Time) {
+	switch {
+	case !s.untidy || s.round != nil:
+		return
+	case now.Before(s.nextClean):
+		s.wake(s.nextClean)
+		return
+	}
+	s.untidy, s.nextClean = false, now.Add(cleanInterval)
+	start := s.schedule.Checkpoint()
+	if start <= log.view.State().LogStart {
+		return
+	}
+	s.logStart = max(s.logStart, start)
+	q := &msg.DeleteRecords{Offset: start, Done: func(_ int64, err error) {
+		if err != nil {
+			s.post(func(time.Time) { s.untidy = true })
+		}
+	}}
+	if err := log.partition.Post(q); err != nil {
+		q.Refuse(err)
+	}
+}
