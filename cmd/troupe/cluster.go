@@ -108,8 +108,8 @@ func (o *operator) send(ctx context.Context, method, path string, body io.Reader
 	}
 	if a.StatusCode != http.StatusOK {
 		defer a.Body.Close()
-		var failed httpapi.Failure
-		if json.NewDecoder(a.Body).Decode(&failed) != nil || failed.Error == "" {
+		failed := decodeFailure(a.Body)
+		if failed.Error == "" {
 			return nil, fmt.Errorf("%s responded to %s with %s; check that --operator is the HTTP listener of a node", o.http, path,
 				a.Status)
 		}
@@ -120,6 +120,22 @@ func (o *operator) send(ctx context.Context, method, path string, body io.Reader
 		return nil, o.refusal(who, a.StatusCode, failed)
 	}
 	return a, nil
+}
+
+// decodeFailure decodes an error of the routes for operators, or of the REST API. It has no text if the body is neither.
+func decodeFailure(body io.Reader) httpapi.Failure {
+	var failed struct {
+		httpapi.Failure
+		Message string `json:"message"`
+		Status  int    `json:"error_code"`
+	}
+	if json.NewDecoder(body).Decode(&failed) != nil {
+		return httpapi.Failure{}
+	}
+	if failed.Error == "" && failed.Status != 0 {
+		failed.Error = failed.Message
+	}
+	return failed.Failure
 }
 
 // nodeID parses a node id.

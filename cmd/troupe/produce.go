@@ -23,6 +23,7 @@ type producing struct {
 	maxBatchBytes int32
 	whole         bool // each file is one record
 	conditions    conditionFlags
+	due           dueTime
 }
 
 func (s shell) produce() *cobra.Command {
@@ -64,6 +65,7 @@ func (s shell) produce() *cobra.Command {
 	f.BoolVar(&p.whole, "whole", false, "store each FILE as one record")
 	p.schemas.addFlags(c, &p.remote)
 	p.conditions.addFlags(c)
+	p.due.addFlags(c)
 	c.MarkFlagsMutuallyExclusive("key", "key-separator")
 	return c
 }
@@ -75,6 +77,9 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	}
 	if p.whole && len(files) == 0 {
 		return misusef("--whole needs files, as in `troupe produce %s --whole FILE`", topic)
+	}
+	if err := p.due.check(c); err != nil {
+		return err
 	}
 	if err := p.lines.check(); err != nil {
 		return err
@@ -102,6 +107,7 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	defer d.cancel(nil)
 	var notCreated error
 	err = p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message) error {
+		m.DeliverAt, m.Delay = p.due.at, p.due.delay
 		if err := d.send(m); err != nil || exists {
 			return err
 		}

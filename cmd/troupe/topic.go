@@ -17,7 +17,7 @@ func (s shell) topic() *cobra.Command {
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(s.topicCreate(), s.topicList(), s.topicDescribe(), s.topicAlter(), s.topicDelete(), s.topicFork(), s.topicBackup(),
-		s.topicRestore(), unlisted(s.produce()), unlisted(s.consume()))
+		s.topicRestore(), s.topicDelayed(), unlisted(s.produce()), unlisted(s.consume()))
 	return c
 }
 

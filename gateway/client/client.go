@@ -93,10 +93,11 @@ type closer interface {
 
 // client implements Client over any protocol.
 type client struct {
-	cfg     config
-	backend backend
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
+	cfg      config
+	backend  backend
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	stagings stagings
 
 	conditional conditionalState
 

@@ -25,6 +25,7 @@ type Memory struct {
 	groups       map[string]*memoryGroup
 	publishers   map[string]*memoryTransactions // by transactional id
 	lastMemberID int
+	delayed      []memoryDelayed // by due time
 	// changed is closed and replaced after every change that a waiting call may be interested in.
 	changed chan struct{}
 }
@@ -80,8 +81,9 @@ func (b *memoryBackend) admin() Admin { return memoryAdmin{b.Memory} }
 
 func (b *memoryBackend) close() error { return nil }
 
-// notifyChange wakes all waiting calls. The caller holds mu.
+// notifyChange delivers the delayed messages that are due, and wakes all waiting calls. The caller holds mu.
 func (m *Memory) notifyChange() {
+	m.deliverDue()
 	close(m.changed)
 	m.changed = make(chan struct{})
 }
@@ -182,6 +184,9 @@ func (s *memorySender) append(m Message) (Ack, error) {
 		m.Time = s.backend.cfg.clock.Now()
 	}
 	m.Partition, m.Offset, m.Time = p, int64(len(t.partitions[p])), millis(m.Time)
+	if err := s.backend.schedule(t, &m); err != nil {
+		return Ack{}, err
+	}
 	t.partitions[p] = append(t.partitions[p], memoryRecord{Message: m, transaction: transaction})
 	s.backend.notifyChange()
 	ack := Ack{Partition: p, Offset: m.Offset, Time: m.Time}

@@ -116,6 +116,7 @@ func (a memoryAdmin) SetTopicConfigs(_ context.Context, topic string, configs ma
 		t.configs = map[string]string{}
 	}
 	maps.Copy(t.configs, configs)
+	a.notifyChange()
 	return nil
 }
 

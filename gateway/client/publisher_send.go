@@ -48,7 +48,7 @@ func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
 	if hook := p.client.cfg.hooks.Publish; hook != nil {
 		f.hook = hook(ctx, &m)
 	}
-	p.sender.send(ctx, &m, f)
+	p.client.sendOrStage(ctx, p.sender, &m, f)
 	return f
 }
 

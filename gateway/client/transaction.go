@@ -142,7 +142,7 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, err)
 		return f
 	}
-	t.sender.send(ctx, &m, f)
+	t.client.sendOrStage(ctx, t.sender, &m, f)
 	return f
 }
 

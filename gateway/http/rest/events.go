@@ -82,6 +82,7 @@ func publishEvent(q *request) (any, error) {
 	}
 	one := model.Outgoing{Record: record.Record{Value: value}, Partition: model.AnyPartition}
 	given := q.URL.Query()
+	one.Headers = dueTimeInQuery(given)
 	if given.Has("key") {
 		one.Key = []byte(given.Get("key"))
 	}

@@ -25,7 +25,10 @@ var parameters = map[string][]parameter{
 		{Name: "key", In: "query", Description: "the key of the record", Schema: aText},
 		{Name: "partition", In: "query", Description: "the partition; without it, the key chooses one", Schema: aNumber}, identified,
 		ifEndOffset, ifKeyOffset, ifKeyAbsent,
+		{Name: "deliver_at", In: "query", Description: "when to deliver it: milliseconds since 1970, or RFC 3339", Schema: aText},
+		{Name: "delay_ms", In: "query", Description: "after how many milliseconds to deliver it", Schema: aNumber},
 	},
+	"GET /topics/{topic}/delayed": {{Name: "limit", In: "query", Description: "how many records to list at most", Schema: aNumber}},
 	lookupPattern: lookupParameters,
 	"GET /events/{topic}": {
 		{Name: "after", In: "query", Description: "the position after which to read on, from the last response", Schema: aText},

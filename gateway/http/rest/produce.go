@@ -42,6 +42,9 @@ type newRecord struct {
 	Partition     *int32          `json:"partition"`
 	// Timestamp is in milliseconds since 1970.
 	Timestamp *int64 `json:"timestamp"`
+	// DeliverAt or DelayMillis make it a delayed record.
+	DeliverAt   json.RawMessage `json:"deliver_at"`
+	DelayMillis json.RawMessage `json:"delay_ms"`
 }
 
 // Produced is the answer to the requests that publish records. It has one offset for each, in their order.
@@ -188,6 +191,9 @@ func (q *request) encodeRecord(to *model.Outgoing, given *newRecord, keys, value
 	err = cmp.Or(keys.checkHeader(schemaid.Key(r), given.KeyEncoding), values.checkHeader(schemaid.Value(r), given.ValueEncoding))
 	if err != nil {
 		return "headers", err
+	}
+	if to.Headers, err = withDueTime(to.Headers, given.DeliverAt, given.DelayMillis); err != nil {
+		return "due time", err
 	}
 	if given.Timestamp != nil {
 		if to.Timestamp = *given.Timestamp; to.Timestamp < 1 {

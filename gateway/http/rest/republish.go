@@ -30,6 +30,7 @@ func (q *request) encodeEvent(to *model.Outgoing, given *newEvent, keys, values 
 	if part, err = q.encodeRecord(to, &r, keys, values, partition); err != nil || !isNull(given.HeaderList.RawMessage) {
 		return part, err
 	}
-	to.Headers, err = q.decodeHeaderObject(given.Headers)
+	headers, err := q.decodeHeaderObject(given.Headers)
+	to.Headers = append(headers, to.Headers...) // that of a due time
 	return "headers", err
 }

@@ -133,5 +133,5 @@ type route struct {
 // table returns all routes.
 func (a *API) table() []route {
 	own := route{"GET /openapi.json", "nothing", []string{typeJSON}, nil, OpenAPI{}, describeAPI}
-	return append(slices.Concat(metadataRoutes, produceRoutes, eventRoutes, lookupRoutes, consumeRoutes, assignRoutes), own)
+	return append(slices.Concat(metadataRoutes, delayedRoutes, produceRoutes, eventRoutes, lookupRoutes, consumeRoutes, assignRoutes), own)
 }

@@ -30,6 +30,8 @@ type grant struct {
 	pass func(acc *account, m *wire.Message)
 	// err is why the account may not publish on the subject, or nil.
 	err error
+	// staging is why it may not publish delayed messages there, or nil.
+	staging error
 	// fetch means that an error is answered as for a fetch. records means that the message can name a transaction.
 	fetch, records bool
 }
@@ -53,6 +55,9 @@ func (acc *account) receive(m *wire.Message) {
 	err := g.err
 	if err == nil && g.records {
 		err = acc.checkTransaction(m.Header)
+	}
+	if err == nil && g.staging != nil && isDelayed(m.Header) {
+		err = g.staging
 	}
 	if err != nil {
 		acc.refuse(m, g, err)
@@ -107,7 +112,7 @@ func (acc *account) decide(subject string) *grant {
 		if err == nil && at.Kind == protocol.Publish && at.Partition < 0 {
 			err = acc.checkCreation(at.Topic)
 		}
-		return &grant{pass: (*account).publish, err: err, records: true}
+		return &grant{pass: (*account).publish, err: err, staging: acc.checkStaging(at.Topic), records: true}
 	case protocol.Fetch:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(rights.Consume, at.Topic),
 			fetch: true}

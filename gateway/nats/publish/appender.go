@@ -48,6 +48,8 @@ func (a *appender) accept(p *parsedMessage) {
 	err := a.prepare()
 	switch {
 	case err != nil:
+	case a.redirects(p):
+		a.api.stage(a.topic, a.id.Partition, p)
 	case p.batch:
 		a.acceptBatches(p)
 	default:

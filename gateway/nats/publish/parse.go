@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/wal/record"
@@ -34,6 +35,8 @@ type parsedMessage struct {
 	batch bool
 	// conditional means that the record has conditions, or that the batches are declared to.
 	conditional bool
+	// delayed means that the record has a due time, and belongs into a staging topic.
+	delayed bool
 	// id is the message id, nil if there is none.
 	id []byte
 }
@@ -122,6 +125,8 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 			err = p.bad(f, "an id has 1 to 255 bytes")
 		}
 		return true, headers, err
+	case protocol.DeliverAt, protocol.DelayMillis, due.AtHeader, due.DelayHeader:
+		p.delayed, headers = true, append(headers, record.Header{Key: strings.ToLower(text(f.Name)), Value: f.Value})
 	case protocol.EncodedHeader:
 		headers, err = p.encoded(f, headers)
 	default:
@@ -183,6 +188,7 @@ func (p *parsedMessage) encoded(f wire.Field, headers []record.Header) ([]record
 	if !has {
 		value = nil
 	}
+	p.delayed = p.delayed || due.IsHeader(string(name))
 	return append(headers, record.Header{Key: string(name), Value: value}), nil
 }
 

@@ -34,6 +34,10 @@ func (api *API) receive(m *wire.Message) {
 	if p == nil {
 		return
 	}
+	if p.delayed {
+		api.stageReceived(p)
+		return
+	}
 	r := api.routes[text(m.Subject)]
 	if r == nil {
 		var err error
@@ -52,8 +56,7 @@ func (api *API) receive(m *wire.Message) {
 func (api *API) route(p *parsedMessage) (*route, error) {
 	at := protocol.Parse(string(p.message.Subject))
 	if at.Kind != protocol.Publish {
-		return nil, msg.Errorf(kerr.InvalidTopicException, "publishing to %.300q: no topic, or no partition, can have this name",
-			p.message.Subject)
+		return nil, errInvalidSubject(p)
 	}
 	topic, ok := api.image.Topic(at.Topic)
 	_, creating := api.creating.waiting[at.Topic]
@@ -78,6 +81,10 @@ func (api *API) route(p *parsedMessage) (*route, error) {
 			"publishing to %s: there is no such topic, and auto.create.topics.enable is false", at.Topic)
 	}
 	return nil, api.createTopic(at.Topic, p)
+}
+
+func errInvalidSubject(p *parsedMessage) error {
+	return msg.Errorf(kerr.InvalidTopicException, "publishing to %.300q: no topic, or no partition, can have this name", p.message.Subject)
 }
 
 // send appends a message to its partition if this node leads it, and otherwise forwards it to the leader's node.

@@ -1,0 +1,37 @@
+package access
+
+import (
+	"encoding/base64"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/due"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/wire"
+)
+
+// checkStaging returns why the account may not publish delayed messages to a topic. They are appended to its staging topic.
+func (acc *account) checkStaging(topic string) error {
+	if staging := configs.DelaySource(acc.image.Overrides(msg.TopicResource, topic)); staging != "" {
+		return acc.check(rights.Produce, staging)
+	}
+	return nil
+}
+
+// isDelayed reports whether a message has a due time.
+func isDelayed(header []byte) bool {
+	for f := range wire.Fields(header) {
+		switch string(f.Name) {
+		case protocol.DeliverAt, protocol.DelayMillis, due.AtHeader, due.DelayHeader:
+			return true
+		case protocol.EncodedHeader:
+			encoded, _, _ := strings.Cut(string(f.Value), " ")
+			if name, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(encoded, protocol.EncodedNothing)); due.IsHeader(string(name)) {
+				return true
+			}
+		}
+	}
+	return false
+}
