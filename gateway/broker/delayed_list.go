@@ -68,8 +68,8 @@ func (b *Broker) AwaitDelayed(ctx context.Context, c *auth.Client, topic string,
 		err = b.visitStaged(ctx, c, staging, int32(p), cursors[p].Start, func(r *fetch.Record) bool {
 			at, invalid := due.Time(r.Headers, r.Timestamp)
 			if position := (due.Position{Due: at, Offset: r.Offset}); invalid == nil && !cursors[p].Delivered(position) {
-				d.Pending++
-				d.Next = append(d.Next, DelayedRecord{position, r.Partition, bytes.Clone(r.Key[:min(len(r.Key), maxListedKey)]), len(r.Value)})
+				key := bytes.Clone(r.Key[:min(len(r.Key), maxListedKey)])
+				d.Pending, d.Next = d.Pending+1, append(d.Next, DelayedRecord{position, r.Partition, key, len(r.Value)})
 			}
 			if len(d.Next) > 2*limit {
 				d.keepNext(limit)

@@ -32,7 +32,8 @@ func TestAStagingTopicRejectsWhatItCouldNotDeliver(t *testing.T) {
 		}
 		wantRefusal(t, CheckRecord(&r, config, requestTime), kerr.InvalidRecord, cause)
 	}
-	_, bad := new(Request).Admit(gzipped(t, record.Record{Key: key, Value: make([]byte, maxStagedBytes), Headers: soon}), config, requestTime)
+	valid.Value = make([]byte, maxStagedBytes)
+	_, bad := new(Request).Admit(gzipped(t, valid), config, requestTime)
 	wantRefusal(t, bad, kerr.MessageTooLarge, "may expand to 24 MiB")
 }
 

@@ -192,13 +192,14 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 }
 
 // checkManualMetrics checks that a node shows the metrics that the manual names: either those of cluster links, or all others.
+// test/delays checks those of staging topics.
 func (n *Node) checkManualMetrics(t *testing.T, ofLinks bool) {
 	t.Helper()
 	const links = "troupe_cluster_link_"
 	_, text := n.get("/metrics")
 	for _, name := range manualMetrics(t) {
 		shown := strings.Contains(text, "\n"+name+" ") || strings.Contains(text, "\n"+name+"{")
-		if !shown && name != links && strings.HasPrefix(name, links) == ofLinks {
+		if !shown && name != links && !strings.HasPrefix(name, "troupe_delay_") && strings.HasPrefix(name, links) == ofLinks {
 			t.Errorf("the manual names %s, which node %d does not show", name, n.ID)
 		}
 	}

@@ -142,6 +142,9 @@ func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 			t.Errorf("%s uses only the metrics %v", path, names)
 		}
 		for _, name := range names {
+			if strings.HasPrefix(name, "troupe_delay_") { // test/delays checks these, on a node with a staging topic
+				continue
+			}
 			if !strings.Contains(all, "\n"+name+" ") && !strings.Contains(all, "\n"+name+"{") {
 				t.Errorf("%s uses %s, which no node has", path, name)
 			}

@@ -14,8 +14,8 @@ import (
 
 const (
 	// readAhead is how long before its due time a record is read. Records that are due together can be anywhere in the log, and a batch
-	// is read once for all of them.
-	readAhead = 2 * time.Second
+	// is read once for all of them. A plan is made every half of it, which leaves the other half for reading.
+	readAhead = 4 * time.Second
 	// copyOverhead is roughly the memory of a copy besides its bytes.
 	copyOverhead = 160
 	// leastRead is the size of a read for a single record, and nearOffsets the distance up to which one read serves several.

@@ -113,7 +113,7 @@ func (s *scheduler) scan(log stagedLog, scan schedule.Scan, now time.Time) error
 	}
 	if skipped == 0 && s.schedule.Skipped() > 0 {
 		s.log.Warn().Int64("from_offset", scan.From).
-			Msg("a staging topic has records without a due time; they are not delivered, and no later ones are deleted until you delete them")
+			Msg("a staging topic has records without a due time; they are not delivered, and keep later ones on disk: delete them")
 	}
 	s.schedule.Scanned(scan, min(next, scan.To))
 	s.untidy = true

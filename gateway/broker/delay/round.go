@@ -119,7 +119,7 @@ func (s *scheduler) isDue(now time.Time) bool {
 	case !ready && len(s.copies.missing) == 0:
 		s.wake(now) // for a plan
 	case wait > 0:
-		s.wake(now.Add(wait))
+		s.wake(now.Add(min(wait, readAhead/4))) // for the next plan, too
 	}
 	return found && ready && wait <= 0
 }
@@ -155,6 +155,9 @@ func (s *scheduler) checkRound(config *msg.TopicConfig, now time.Time) error {
 			r.Timestamp = now.UnixMilli()
 			if bad := validate.CheckRecord(&r, config, now); bad != nil {
 				return fmt.Errorf("%s rejects a record: %s; change its configs back, or delete the record", to.name, bad.Message)
+			}
+			if size := record.HeaderSize + validate.CopySize(&r); size > to.batchBytes {
+				return fmt.Errorf("a record takes %d bytes, and max.message.bytes of %s is %d: raise that", size, to.name, to.batchBytes)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ const (
 	// maxScheduled bounds the pending records that are in memory, with 24 bytes each.
 	maxScheduled, leastScheduled = 1 << 20, 1 << 10
 	// maxCopyBytes bounds the copies that are read ahead. One scheduler has no use for more than enoughCopyBytes.
-	maxCopyBytes, leastCopyBytes, enoughCopyBytes = 64 << 20, 64 << 10, 8 << 20
+	maxCopyBytes, leastCopyBytes, enoughCopyBytes = 64 << 20, 64 << 10, 16 << 20
 )
 
 // Options configure Schedulers.

@@ -34,7 +34,7 @@ type transactions struct {
 	broker  *broker.Broker
 	staging msg.TopicPartition
 	topic   string
-	// stopped ends all retries.
+	// stopped ends all retries. A round that needs none is completed, so that it leaves no open transaction.
 	stopped atomic.Bool
 }
 
@@ -43,25 +43,24 @@ func (t *transactions) id() string {
 	return fmt.Sprintf("%s%s.%d", msg.DelayGroupPrefix, t.staging.Topic, t.staging.Partition)
 }
 
-var errStopped = errors.New("the scheduler has stopped")
-
 // retry repeats an idempotent request while its errors are retriable.
 func (t *transactions) retry(attempt func(done func(error)), done func(error)) {
 	clock := t.o.System.Clock()
 	deadline := clock.Now().Add(retryFor)
 	var try func()
 	try = func() {
-		if t.stopped.Load() {
-			done(errStopped)
-			return
-		}
 		attempt(func(err error) {
-			retriable := err != nil && (model.ErrorOf(err).Retriable || errors.Is(err, kerr.ConcurrentTransactions))
-			if retriable && clock.Now().Before(deadline) {
-				clock.AfterFunc(retryInterval, try)
-			} else {
+			if err == nil || !model.ErrorOf(err).Retriable && !errors.Is(err, kerr.ConcurrentTransactions) || clock.Now().After(deadline) {
 				done(err)
+				return
 			}
+			clock.AfterFunc(retryInterval, func() {
+				if t.stopped.Load() {
+					done(err)
+				} else {
+					try()
+				}
+			})
 		})
 	}
 	try()
@@ -117,7 +116,7 @@ func (t *transactions) commit(p msg.Producer, r *round, now time.Time, done func
 		last := waiting == 0
 		mu.Unlock()
 		if last && failure != nil {
-			done(p, failure)
+			t.abort(p, func() { done(p, failure) })
 		} else if last {
 			t.end(p, done)
 		}
@@ -161,4 +160,11 @@ func (t *transactions) end(p msg.Producer, done func(next msg.Producer, err erro
 			done(err)
 		})
 	}, func(err error) { done(next, err) })
+}
+
+// abort makes one attempt to let the target's read_committed consumers continue before the next call of open, which ends the transaction
+// in any case.
+func (t *transactions) abort(p msg.Producer, done func()) {
+	q := &msg.EndTransaction{Producer: p, Version: msg.TransactionV2}
+	t.broker.Router().Send(route.Transactions, p.TransactionalID, q, func(error) { done() })
 }

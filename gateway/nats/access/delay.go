@@ -28,7 +28,8 @@ func isDelayed(header []byte) bool {
 			return true
 		case protocol.EncodedHeader:
 			encoded, _, _ := strings.Cut(string(f.Value), " ")
-			if name, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(encoded, protocol.EncodedNothing)); due.IsHeader(string(name)) {
+			name, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(encoded, protocol.EncodedNothing)) // if invalid, it is rejected
+			if due.IsHeader(string(name)) {
 				return true
 			}
 		}
