@@ -172,3 +172,12 @@ groups:
         annotations:
           summary: "The cluster link {{ $labels.link }} has been paused for over an hour"
           description: A failover would lose all records since then. Run `troupe link resume`, or finish an interrupted switchover.
+      - alert: TroupeDelayedRecordsOverdue
+        expr: >-
+          max by (job, namespace, topic) (troupe_delay_overdue_seconds) > 60
+          or max by (job, namespace, topic) (troupe_delay_failing_partitions) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The records of the staging topic {{ $labels.topic }} are not delivered on time"
+          description: None is lost. The log of the partition's leader has the cause, and `troupe topic delayed` lists the records.
