@@ -77,6 +77,7 @@ func (l *ledger) publish(ctx context.Context, p client.Publisher, delay time.Dur
 	}
 	if m.Value[len(m.Value)-1]%2 == 0 && delay > 0 {
 		m.DeliverAt, m.Delay = time.Time{}, delay
+		m.Time = time.UnixMilli(1) // so that the client can't mistake the leader's time for this one
 		dueAt(time.Time{})
 	}
 	p.PublishAsync(ctx, m).Then(func(ack client.Ack, err error) {
