@@ -91,7 +91,7 @@ func (s *scheduler) read(log stagedLog, now time.Time) error {
 }
 
 func (s *scheduler) scan(log stagedLog, scan schedule.Scan, now time.Time) error {
-	soon, skipped := now.Add(readAhead).UnixMilli(), s.schedule.Skipped()
+	soon, skipped := now.Add(s.copies.ahead).UnixMilli(), s.schedule.Skipped()
 	next, err := log.visit(scan.From, readBytes, func(r *record.Record) bool {
 		if r.Offset >= scan.To {
 			return false
@@ -139,6 +139,9 @@ func (s *scheduler) readCopies(log stagedLog, now time.Time) error {
 			return err
 		case len(c.missing) > 0 && c.missing[0].Offset < next:
 			return fmt.Errorf("reading offset %d: the pending record is no longer in the log", c.missing[0].Offset)
+		}
+		if len(c.missing) == 0 {
+			c.planRead(now)
 		}
 		if s.proceed(log, from, next, now); next == from {
 			break
