@@ -73,6 +73,8 @@ func CheckDelays(topic string, overrides map[string]string) error {
 		return fmt.Errorf("%s is internal, and can't take part in delayed delivery", topic)
 	case target == topic || source == topic:
 		return fmt.Errorf("%s can't be its own staging topic: create another one, such as %s.delayed", topic, topic)
+	case msg.ParseConditionMode(overrides[msg.ConditionsConfig]) == msg.KeyConditions:
+		return fmt.Errorf("a topic with %s=key can't take part in delayed delivery, which needs transactions", msg.ConditionsConfig)
 	case target == "":
 		return nil
 	case source != "":

@@ -22,6 +22,7 @@ func TestContradictingDelayConfigsAreRejected(t *testing.T) {
 	for want, overrides := range map[string]map[string]string{
 		"its own staging topic":  {target: "t"},
 		"exclude each other":     {target: "a", source: "b"},
+		"needs transactions":     {source: "a", msg.ConditionsConfig: "key"},
 		"has no effect":          {source: "a", msg.DelayMaxConfig: "5"},
 		"invalid retention.ms":   {target: "a", "retention.ms": "5"},
 		"invalid cleanup.policy": {target: "a", "cleanup.policy": "compact"},

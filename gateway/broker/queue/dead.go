@@ -88,7 +88,7 @@ func (q *Queue) Archive(written []Dying) {
 	q.tidy()
 }
 
-// CanReopen reports whether Reopen succeeds for all of some offsets.
+// CanReopen reports whether offsets may be reopened now: the queue has room, and none of their records is still dying.
 func (q *Queue) CanReopen(offsets []int64) bool {
 	more := 0
 	for _, offset := range offsets {
@@ -101,18 +101,13 @@ func (q *Queue) CanReopen(offsets []int64) bool {
 	return more == 0 || q.Unfinished()+more <= maxUnfinished+leastRoom && q.ranges < 2*maxRanges
 }
 
-// Reopen has a finished record delivered again, with all its attempts. It does nothing for one that is still to be delivered. It returns
-// false if that has to be repeated later: the queue is full, or the record is still dying. With key order the record comes after
-// those with its key that have been read.
-func (q *Queue) Reopen(offset int64, key Key) bool {
+// Reopen has a finished record delivered again, with all its attempts, after CanReopen. It does nothing for one that is still to be
+// delivered. With key order the record comes after those with its key that have been read.
+func (q *Queue) Reopen(offset int64, key Key) {
 	at := q.search(offset)
-	switch e := q.find(offset); {
-	case e != nil:
-		return e.phase < rejected
-	case offset >= q.next:
-		return true
-	case q.Unfinished() >= maxUnfinished+leastRoom || q.ranges >= 2*maxRanges:
-		return false
+	switch {
+	case offset >= q.next || q.find(offset) != nil:
+		return
 	case at < len(q.entries) && q.entries[at].offset == offset:
 		q.counts[finished]--
 	default:
@@ -121,5 +116,4 @@ func (q *Queue) Reopen(offset int64, key Key) bool {
 	q.entries[at] = entry{offset: offset, endsBatch: true}
 	q.admit(&q.entries[at], key, ready)
 	q.changed, q.delivered = true, max(q.delivered, offset+1)
-	return true
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -165,8 +166,7 @@ func (a *actor) letterOf(p *partition, d queue.Dying, original record.Record) re
 }
 
 func isInstruction(key string) bool {
-	const prefix = "troupe-"
-	return key == msg.MessageIDHeader || len(key) > len(prefix) && strings.EqualFold(key[:len(prefix)], prefix)
+	return key == msg.MessageIDHeader || msg.IsCondition(key) || due.IsHeader(key)
 }
 
 func sizeOf(r *record.Record) int {
