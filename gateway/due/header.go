@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -19,9 +18,6 @@ const (
 	// DelayHeader is the milliseconds, in decimal, from the append to the staging topic until the record is due.
 	DelayHeader = "troupe-delay-ms"
 )
-
-// conditionPrefix begins the headers of conditional writes. They were about the staging topic, not about the target.
-const conditionPrefix = "troupe-if-"
 
 // The topic configs, for clients. DefaultMax is the default of MaxConfig.
 const (
@@ -99,4 +95,4 @@ func Check(headers []record.Header, now time.Time, limit time.Duration) (int64, 
 }
 
 // StagingOnly reports whether a header is left out of the copy that is delivered.
-func StagingOnly(key string) bool { return IsHeader(key) || strings.HasPrefix(key, conditionPrefix) }
+func StagingOnly(key string) bool { return IsHeader(key) || msg.IsCondition(key) }
