@@ -182,8 +182,11 @@ func TestNATSRequestsNeedTheRightsOfTheTable(t *testing.T) {
 		if r.Verb == protocol.VerbCommit || r.Verb == protocol.VerbSeek {
 			body = strings.Replace(body, `"member":"m",`, "", 1) // no member, which would have to join first
 		}
-		if r.Verb == protocol.Lookup {
-			body = `{"topic":"orders","key":"k"}` // it takes no other members
+		if own, strict := map[string]string{
+			protocol.VerbTake: `{"topics":["orders"]}`, protocol.VerbAck: `{"acks":[{"receipt":"orders:0:0:m","outcome":"accept"}]}`,
+			protocol.AlterGroupConfigs: `{"group":"orders","set":{"share.ordering":"key"}}`, protocol.Lookup: `{"topic":"orders","key":"k"}`,
+		}[r.Verb]; strict {
+			body = own
 		}
 		_, answer := s.request(eve, subject, body)
 		return strings.Contains(answer.Header.Get(protocol.ErrorName)+string(answer.Data), "AUTHORIZATION_FAILED")

@@ -1,12 +1,14 @@
 package nats
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/groups"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/manual"
 )
@@ -39,7 +41,7 @@ func TestRightsOfGroupRequestsAreThoseOfTheBroker(t *testing.T) {
 		if r.Kind != protocol.GroupRequest {
 			continue
 		}
-		rule := groups.Rules[r.Verb]
+		rule := cmp.Or(groups.Rules[r.Verb], rights.JoinGroup) // that of all requests to share groups
 		if want := (protocol.Right{Operation: rule.Operation(), Resource: rule.Resource()}); r.Rights[0] != want {
 			t.Errorf("%s: got %v, want %v", r.Subject, r.Rights[0], want)
 		}

@@ -15,6 +15,8 @@ type Caller struct {
 	ID string
 	// Revoked reports whether the client is gone and its credentials are no longer valid. It may be nil.
 	Revoked func() bool
+	// Listens reports whether the client still waits for responses at an address, which is given without ID. It may be nil.
+	Listens func(address string) bool
 }
 
 // Output takes the responses to a client's requests. It is safe for concurrent use, and does not block. An address is the Reply of a

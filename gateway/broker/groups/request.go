@@ -56,6 +56,9 @@ func (q *Request) Reject(err error) {
 	q.Out.Refuse(q.Reply, err)
 }
 
+// Release releases a request that was admitted, and that its protocol serves itself.
+func (q *Request) Release() { q.release() }
+
 func (q *Request) release() {
 	q.Body = nil // the request may still wait for a coordinator
 	q.queued.Release()

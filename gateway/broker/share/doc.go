@@ -21,5 +21,5 @@
 // is cut there. A fork or a restored topic has another id, and so no state.
 //
 // Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, partition.go, log.go, sync.go and dead_letters.go. For
-// workers without a Kafka client: workers.go, take.go, remote.go.
+// workers without a Kafka client: workers.go, take.go, interrupt.go, receipts.go, remote.go.
 package share

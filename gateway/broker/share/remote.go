@@ -33,6 +33,9 @@ type wireDelivery struct {
 	Error     *model.Error       `json:"error,omitempty"`
 }
 
+// failureBytes is how much text of failed acknowledgements a response has, since its head is limited. Further ones keep only their code.
+const failureBytes = 64 << 10
+
 // callMargin is how much longer than its wait a call may take. The other node responds sooner if it is alive.
 const callMargin = coordinatorWait + 3*tidyEvery
 
@@ -88,8 +91,15 @@ func (s *Shares) serveCall(in *remote.Incoming) {
 
 func encodeResponse(r *Response) (head []byte, batches [][]byte) {
 	w := wireResponse{Lock: r.Lock}
+	room := failureBytes
 	for _, a := range r.Acked {
-		w.Acked = append(w.Acked, wireAcked{model.ErrorOf(a.Err), a.Gone})
+		failure := model.ErrorOf(a.Err)
+		if failure != nil {
+			if room -= len(failure.Message); room < 0 {
+				failure = &model.Error{Code: failure.Code, Message: "the acknowledgement has failed, like many others of the request"}
+			}
+		}
+		w.Acked = append(w.Acked, wireAcked{failure, a.Gone})
 	}
 	failures := 0
 	for _, d := range r.Deliveries {

@@ -61,6 +61,7 @@ type Shares struct {
 	// lastID numbers the requests of workers, and turn their calls of Take.
 	lastID, turn   atomic.Uint64
 	letterFailures atomic.Int64
+	takings        takings
 
 	mu     sync.Mutex
 	groups map[string]*running

@@ -57,7 +57,7 @@ func (t *Taken) Release() {
 	}
 }
 
-// Return takes all deliveries back, for a response that can't reach its worker.
+// Return takes back the ranges that Deliveries has now, for a response that can't reach its worker.
 func (t *Taken) Return() {
 	if t.undo != nil {
 		t.undo()
@@ -79,6 +79,7 @@ func (s *Shares) Take(q Take, done func(*Taken, error)) (cancel func()) {
 		done(nil, err)
 		return func() {}
 	}
+	s.takings.add(t)
 	t.step(func() {})
 	return func() { t.step(func() { t.finish(&Taken{}, nil) }) }
 }
@@ -94,7 +95,10 @@ func (q *Take) check() error {
 	case q.Wait < 0 || q.Wait > MaxTakeWait:
 		return msg.Errorf(kerr.InvalidRequest, "invalid wait: got %v, want 0 to %v", q.Wait, MaxTakeWait)
 	}
-	return nil
+	if at := slices.IndexFunc(q.Topics, msg.InternalTopic); at >= 0 {
+		return msg.Errorf(kerr.InvalidTopicException, "invalid topic: %s is internal, and workers can't read it", q.Topics[at])
+	}
+	return model.CheckWorkerName(q.Name)
 }
 
 // taking is a Take under way.
@@ -115,8 +119,8 @@ type taking struct {
 	names   map[msg.TopicID]string
 	timer   clock.Timer
 	// failure is the last error, and served is set once a node has responded without one.
-	failure          error
-	served, finished bool
+	failure                       error
+	served, interrupted, finished bool
 	// later is run when mu is released, as responses may come at once.
 	later []func()
 }
@@ -144,6 +148,9 @@ func (t *taking) advance() {
 	}
 	wait, wakeAt := min(max(t.deadline.Sub(now), 0), legWait), now.Add(legWait)
 	untried := slices.IndexFunc(nodes, func(n msg.NodeID) bool { _, asked := t.rest[n]; return !asked })
+	if t.interrupted {
+		untried = -1
+	}
 	switch {
 	case untried >= 0 && len(nodes) > 1:
 		if len(t.legs) == 0 || !now.Before(t.nextTry) {
@@ -164,7 +171,7 @@ func (t *taking) advance() {
 				t.begin(node, wait)
 			}
 		}
-	case len(t.legs) == 0 && t.served:
+	case t.served && (len(t.legs) == 0 || now.Sub(t.deadline) >= legWait): // a node that hangs must not keep the worker from the others
 		t.finish(&Taken{}, nil)
 	case len(t.legs) == 0:
 		t.finish(nil, cmp.Or(t.failure, error(msg.Errorf(kerr.LeaderNotAvailable, "the topics have no leaders at the moment: try again"))))
@@ -237,8 +244,9 @@ func (t *taking) receive(node msg.NodeID, q *Request, names map[msg.TopicID]stri
 	}
 	taken.undo = func() {
 		undo := t.q.request()
-		undo.Acks = r.Returns()
-		t.send(node, undo, func(*Response) {}) // if that fails, the locks expire
+		if undo.Acks = (&Response{Deliveries: taken.Deliveries}).Returns(); undo.Acks != nil {
+			t.send(node, undo, func(*Response) {}) // if that fails, the locks expire
+		}
 	}
 	switch {
 	case taken.Deliveries != nil && !t.finished && t.recheck() == nil:
@@ -265,10 +273,16 @@ func (t *taking) finish(taken *Taken, err error) {
 		t.timer.Stop()
 	}
 	t.slot.Release()
+	t.takings.remove(t)
+	t.cancelLegs()
+	t.later = append(t.later, func() { t.done(taken, err) })
+}
+
+// cancelLegs ends the waits at the nodes.
+func (t *taking) cancelLegs() {
 	for _, node := range slices.Sorted(maps.Keys(t.legs)) {
 		if q := t.legs[node]; q.Wait > 0 {
 			t.later = append(t.later, func() { t.send(node, q.Cancellation(), func(*Response) {}) })
 		}
 	}
-	t.later = append(t.later, func() { t.done(taken, err) })
 }

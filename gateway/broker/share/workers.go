@@ -164,7 +164,7 @@ func (s *Shares) sendAll(requests map[msg.NodeID]*Request, each func(msg.NodeID,
 // Leave ends a worker's waits, and releases its records without a backoff, on each node that responds.
 func (s *Shares) Leave(w Worker, done func(error)) {
 	slot := s.busy.For(auth.PrincipalOf(w.Client))
-	if err := s.check(w); err != nil {
+	if err := s.Interrupt(w); err != nil {
 		done(err)
 		return
 	} else if !slot.TryGrow(1) {

@@ -88,6 +88,7 @@ func (a *API) enter(client *auth.Client, dial func() (net.Conn, error)) (*accoun
 		acc = &account{api: a, client: client, name: a.newName(), opened: make(chan struct{}), grants: map[string]*grant{},
 			caller: &groups.Caller{Client: client, ID: a.inbox + token + "."}, fetchHeader: consume.FetchHeader(client)}
 		acc.caller.Revoked = acc.revoked
+		acc.caller.Listens = func(subject string) bool { return a.server.HasSubscribers(acc.name, subject) }
 		a.accounts[key], a.byName[acc.name] = acc, acc
 		a.byInbox.Store(token, acc)
 	}

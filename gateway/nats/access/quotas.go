@@ -18,14 +18,14 @@ func (acc *account) throttled(fetch *wire.Message) bool {
 	return pause > 0
 }
 
-var deliveryField = []byte("\r\n" + protocol.DeliveryHeader + ": ")
+var deliveryField, lockField = []byte("\r\n" + protocol.DeliveryHeader + ": "), []byte("\r\n" + protocol.LockHeader + ": ")
 
-// isDelivery reports whether records are for a member of a group: only these have a delivery number.
+// isDelivery reports whether records are for a member of a group: only these have a delivery number or a lock.
 func isDelivery(m *wire.Message) bool {
 	if _, bare := protocol.PositionTopic(m.Reply); bare {
 		return !bytes.HasSuffix(m.Reply, []byte(".0"))
 	}
-	return bytes.Contains(m.Header, deliveryField)
+	return bytes.Contains(m.Header, deliveryField) || bytes.Contains(m.Header, lockField)
 }
 
 // charge charges records to the account's principal. The sessions of group members have charged theirs.

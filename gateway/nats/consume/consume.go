@@ -78,7 +78,7 @@ func Open(o Options) (*Consumers, error) {
 	}
 	var err error
 	if c.dispatcher, err = o.System.Spawn(actors.Spec{Name: "native-dispatcher", MailboxBytes: 2 * groups.MaxQueuedBytes,
-		New: func() actors.Actor { return dispatcher{o.Broker.Groups()} }}); err != nil {
+		New: func() actors.Actor { return dispatcher{o.Broker.Groups(), c} }}); err != nil {
 		c.conn.Close()
 		c.tails.Close()
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)

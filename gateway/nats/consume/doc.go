@@ -9,6 +9,7 @@
 //
 //	requests  requests.go decodes the requests on GroupSubject, on one actor, and passes them to gateway/broker/groups. It encodes
 //	          what comes back as messages (sender.go, message.go)
+//	workers   workers.go passes the requests to share groups to gateway/broker/share, and handover.go sends the records that they take
 //	reader    one actor per partition that this node leads, except for idle ones that nobody reads. It answers
 //	          LeaderFetchSubject, and publishes the tail (tail.go). gateway/broker/fetch reads and waits for it
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader

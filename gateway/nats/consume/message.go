@@ -23,13 +23,14 @@ type outgoing struct {
 	record *record.Record // nil to send the run's batches
 	bare   bool           // the reply subject says where the record is
 	tail   bool           // several leaders publish on the subject, so the record must not be split
+	more   []byte         // further fields of the header
 }
 
 // appendHeader appends the message's header without its end, so that more fields can follow. If the record's key and
 // headers are too large, it leaves them out and adds protocol.OmittedHeader.
 func (o *outgoing) appendHeader(h []byte) []byte {
 	if h = wire.AppendHeader(h); !o.bare {
-		h = o.appendPlace(h)
+		h = append(o.appendPlace(h), o.more...)
 	}
 	if o.record == nil {
 		return appendNumber(h, protocol.CountHeader, int64(o.run.Count))

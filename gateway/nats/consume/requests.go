@@ -18,7 +18,10 @@ import (
 
 // dispatcher is the actor that decodes group requests. The connection's reading goroutine can't do that: decoding may
 // be slower than requests arrive, and the server drops a connection that does not keep up.
-type dispatcher struct{ groups *groups.Groups }
+type dispatcher struct {
+	groups    *groups.Groups
+	consumers *Consumers
+}
 
 func (dispatcher) Started(*actors.Context) error { return nil }
 func (dispatcher) Idle(*actors.Context)          {}
@@ -27,6 +30,9 @@ func (dispatcher) Stopped(*actors.Context)       {}
 // Receive implements actors.Actor.
 func (d dispatcher) Receive(_ *actors.Context, m msg.Message) {
 	q := m.(undecodedRequest)
+	if d.consumers.serveWorker(q) {
+		return
+	}
 	err := d.groups.Authorize(q.Request)
 	if err == nil {
 		err = q.decode()

@@ -17,6 +17,9 @@ import (
 // stands in place of the one that says what to do, or if a misspelled member would make it do the opposite. Other unknown members are
 // ignored, as clients send them.
 func Decode(text []byte, request any) error {
+	if _, strict := request.(*model.AlteredGroup); strict {
+		return DecodeStrictly(text, request)
+	}
 	if err := json.Unmarshal(text, request); err != nil {
 		return err
 	}

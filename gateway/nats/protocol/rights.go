@@ -48,6 +48,10 @@ func Requests() []Request {
 		{Verb: VerbLeave, Rights: []Right{readGroup}},
 		{Verb: VerbDescribe, Rights: []Right{{msg.DescribeOperation, msg.GroupACLResource}},
 			Note: "to see members and offsets, on their topics, too"},
+		{Verb: VerbTake, Rights: []Right{readGroup, readTopic}},
+		{Verb: VerbAck, Rights: []Right{readGroup, readTopic}},
+		{Verb: VerbCancelTake, Rights: []Right{readGroup}},
+		{Verb: VerbLeaveQueue, Rights: []Right{readGroup}},
 	} {
 		r.Kind, r.Subject = GroupRequest, Prefix+group+".<group>."+r.Verb
 		all = append(all, r)
@@ -68,6 +72,8 @@ func Requests() []Request {
 		{Verb: EndTransaction, Rights: []Right{transaction}},
 		{Verb: ListGroups, Note: "nothing; lists the groups with Describe, or all with Describe on cluster"},
 		{Verb: DeleteGroups, Rights: []Right{{msg.DeleteOperation, msg.GroupACLResource}}},
+		{Verb: AlterGroupConfigs, Rights: []Right{{msg.AlterConfigsOperation, msg.GroupACLResource}},
+			Note: "to set a dead-letter topic, Write on it, too"},
 	} {
 		r.Kind, r.Subject = AdminRequest, Prefix+admin+"."+r.Verb
 		all = append(all, r)

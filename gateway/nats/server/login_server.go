@@ -238,6 +238,12 @@ func (s *LoginServer) Subscriptions(f func(account, subject string)) error {
 	return nil
 }
 
+// HasSubscribers reports whether a connection in an account subscribes to a subject.
+func (s *LoginServer) HasSubscribers(account, subject string) bool {
+	found, err := s.server.LookupAccount(account)
+	return err == nil && found.SubscriptionInterest(subject)
+}
+
 // SubscriptionChanges returns a number that is different after clients have subscribed or unsubscribed.
 func (s *LoginServer) SubscriptionChanges() uint64 {
 	stats, err := s.server.Subsz(nil)

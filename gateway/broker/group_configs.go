@@ -1,0 +1,47 @@
+package broker
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
+)
+
+// AlterGroupConfigs changes the configs of a group, which need not exist yet.
+func (b *Broker) AlterGroupConfigs(client *auth.Client, q model.AlteredGroup, done func(struct{}, error)) {
+	err := rights.AlterGroupConfigs.Check(b.o.Authority, client, q.Group)
+	if target := strings.TrimSpace(q.Set[configs.DeadLetterTopic]); err == nil && target != "" {
+		err = rights.Produce.Check(b.o.Authority, client, target) // the broker will write there for the client
+	}
+	if err == nil && (q.Group == "" || len(q.Set)+len(q.Delete) == 0) {
+		err = msg.Errorf(kerr.InvalidRequest, "altering the configs of a group: name the group, and configs to set or to delete")
+	}
+	if err != nil {
+		done(struct{}{}, err)
+		return
+	}
+	build := func() *msg.AlterConfigs {
+		one := &msg.AlteredResource{Type: msg.GroupResource, Name: q.Group}
+		for _, name := range slices.Sorted(maps.Keys(q.Set)) {
+			one.Ops = append(one.Ops, msg.ConfigOp{Kind: msg.ConfigSet, Name: name, Value: new(q.Set[name])})
+		}
+		for _, name := range q.Delete {
+			one.Ops = append(one.Ops, msg.ConfigOp{Kind: msg.ConfigDelete, Name: name})
+		}
+		return &msg.AlterConfigs{Resources: []*msg.AlteredResource{one}}
+	}
+	admin.Decide(b.o.Admin, defaultChangeTimeout, build, func(c *msg.AlterConfigs, err error) {
+		if err == nil {
+			err = c.Resources[0].Err
+		}
+		done(struct{}{}, err)
+	})
+}
