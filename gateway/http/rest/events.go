@@ -182,7 +182,13 @@ func timeOf(millis int64) time.Time {
 
 // writeEvent writes a record as an Event, in one line.
 func writeEvent(w *jsonstream.Writer, r *fetch.Record) {
-	w.Raw(`{"partition":`)
+	w.Raw("{")
+	writeEventMembers(w, r)
+	w.Raw("}")
+}
+
+func writeEventMembers(w *jsonstream.Writer, r *fetch.Record) {
+	w.Raw(`"partition":`)
 	w.Int(int64(r.Partition))
 	w.Raw(`,"offset":`)
 	w.Int(r.Offset)
@@ -203,5 +209,4 @@ func writeEvent(w *jsonstream.Writer, r *fetch.Record) {
 		w.Raw(`,"header_list":`)
 		w.Headers(r.Headers)
 	}
-	w.Raw("}")
 }

@@ -38,6 +38,9 @@ var parameters = map[string][]parameter{
 		{Name: "wait", In: "query", Description: "how many seconds to wait for an event", Schema: aNumber},
 		{Name: "Last-Event-ID", In: "header", Description: "like after, for a stream", Schema: aText},
 	},
+	takeRoute:    takeParameters,
+	releaseRoute: {delayParameter, reasonParameter},
+	rejectRoute:  {reasonParameter},
 	"GET " + instance + "/records": {
 		{Name: "timeout", In: "query", Description: "how many milliseconds to wait for records", Schema: aNumber},
 		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber},

@@ -45,7 +45,7 @@ type API struct {
 }
 
 // Roots are the first parts of the paths that an API serves.
-var Roots = []string{"brokers", "topics", "events", "consumers", "openapi.json"}
+var Roots = []string{"brokers", "topics", "events", "consumers", "queues", "openapi.json"}
 
 // New returns an API.
 func New(o Options) *API {
@@ -133,5 +133,6 @@ type route struct {
 // table returns all routes.
 func (a *API) table() []route {
 	own := route{"GET /openapi.json", "nothing", []string{typeJSON}, nil, OpenAPI{}, describeAPI}
-	return append(slices.Concat(metadataRoutes, delayedRoutes, produceRoutes, eventRoutes, lookupRoutes, consumeRoutes, assignRoutes), own)
+	return append(slices.Concat(metadataRoutes, delayedRoutes, produceRoutes, eventRoutes, lookupRoutes, consumeRoutes, assignRoutes,
+		queueRoutes), own)
 }
