@@ -30,6 +30,13 @@
 //
 //	err := c.Group("billing", []string{"orders"}, client.Concurrency(16)).Run(ctx, func(ctx context.Context, m client.Message) error {
 //
+// # Queues
+//
+// RunWorker handles messages as a worker of a share group. Any number of workers share a partition, and each message is acknowledged,
+// retried or rejected on its own (docs/queue-workers.md):
+//
+//	err := client.RunWorker(ctx, c, "mailers", []string{"emails"}, func(ctx context.Context, job client.Job) error {
+//
 // # Transactions
 //
 // Transact reads messages as a member of a group, and publishes the results in the transaction that commits the group's
@@ -94,7 +101,7 @@
 // # Implementation
 //
 // The package must not depend on the insides of a broker. Beside its own subpackages it imports only the record
-// format (wal/record) and the definition of the NATS API (gateway/nats/protocol).
+// format (wal/record), the definition of the NATS API (gateway/nats/protocol), and the state machine of a queue (gateway/broker/queue).
 //
 // Reading order: client.go, publisher.go, consumer.go and group.go are what applications see. publisher_send.go,
 // consumer_read.go and group_run.go implement them for all protocols, and define the interfaces that each protocol
@@ -102,5 +109,5 @@
 // transaction_publisher.go and transact.go, and transaction_sender.go has the interfaces. The implementations are nats_*.go
 // for NATS, kafka_*.go for Kafka's protocol, with franz-go, and memory*.go for the cluster in memory. The package outbox
 // decides what is sent to a partition, and sent again; the package order decides in which order messages are handled
-// and what may be committed.
+// and what may be committed. worker.go has the workers of share groups; worker_run.go and worker_acks.go implement them.
 package client

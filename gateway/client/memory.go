@@ -26,6 +26,7 @@ type Memory struct {
 	publishers   map[string]*memoryTransactions // by transactional id
 	lastMemberID int
 	delayed      []memoryDelayed // by due time
+	shareGroups  map[string]*memoryShareGroup
 	// changed is closed and replaced after every change that a waiting call may be interested in.
 	changed chan struct{}
 }

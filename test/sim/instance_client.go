@@ -50,6 +50,24 @@ type instanceClient struct {
 // Unwrap lets client.NewTransactionalPublisher use the client.
 func (c instanceClient) Unwrap() client.Client { return c.Client }
 
+// WrapJobHandler lets client.RunWorker follow the instance's pauses and its death.
+func (c instanceClient) WrapJobHandler(handle client.JobHandler) client.JobHandler {
+	i := c.instance
+	return func(ctx context.Context, job client.Job) error {
+		if err := i.awaitRunning(); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(i.alive, cancel)()
+		err := handle(ctx, job)
+		if err == nil {
+			i.checkHandledAlive(&job.Message)
+		}
+		return err
+	}
+}
+
 func (c instanceClient) Consumer(topic string, opts ...client.ConsumerOption) client.Consumer {
 	return instanceConsumer{c.Client.Consumer(topic, opts...), c.instance}
 }

@@ -1,0 +1,193 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// takeWait is how long a take waits at the node.
+const takeWait = 10 * time.Second
+
+// natsWorker implements workerSession over NATS.
+type natsWorker struct {
+	*workerConfig
+	backend *natsBackend
+	name    string
+}
+
+func (b *natsBackend) joinQueue(_ context.Context, c *workerConfig) (workerSession, error) {
+	return &natsWorker{c, b, rand.Text()[:16]}, nil
+}
+
+func (b *natsBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {
+	err := b.request(ctx, operation, protocol.AdminSubject(protocol.AlterGroupConfigs), model.AlteredGroup{Group: group, Set: configs},
+		&struct{}{})
+	return explainOldCluster(operation, err)
+}
+
+// explainOldCluster replaces the errors with which a node says that it, or another one, has no share groups.
+func explainOldCluster(operation string, err error) error {
+	e, ok := errors.AsType[*Error](err)
+	if ok && (e.Code == kerr.UnsupportedVersion.Code || e.Code == kerr.InvalidRequest.Code &&
+		(strings.Contains(e.Message, "a group has no request") || strings.Contains(e.Message, "there is no such verb"))) {
+		return errNoQueues(operation)
+	}
+	return err
+}
+
+func (s *natsWorker) isKafka() bool { return false }
+
+func (s *natsWorker) take(ctx context.Context, n int) ([]*heldJob, error) {
+	messages, err := s.requestJobs(ctx, n)
+	jobs, errDecoding := decodeJobs(messages)
+	if refused := s.backend.refusal(); err != nil && refused != nil {
+		return jobs, refused
+	}
+	return jobs, explainOldCluster(s.operation(), wrapNATSError(s.operation(), errors.Join(err, errDecoding)))
+}
+
+// requestJobs returns the messages with records, also if the response is incomplete. Each request has a subscription of its own: once
+// that has ended, the node returns what it would have sent.
+func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.Msg, _ error) {
+	b := s.backend
+	connected, end := b.whileConnected(context.Background())
+	defer end()
+	ctx, cancel := context.WithTimeout(connected, takeWait+b.cfg.timeout)
+	defer cancel()
+	sub, err := b.nc.SubscribeSync(b.nc.NewInbox())
+	if err != nil {
+		return nil, err
+	}
+	defer sub.Unsubscribe() // fails if the connection is closed, which has ended the subscription as well
+	request, _ := json.Marshal(model.TakeRequest{Worker: s.name, Topics: s.topics, MaxRecords: n, WaitMillis: int32(takeWait.Milliseconds()),
+		Format: model.FormatBatches})
+	if err := errors.Join(sub.SetPendingLimits(-1, -1),
+		b.nc.PublishRequest(protocol.GroupSubject(s.group, protocol.VerbTake), sub.Subject, request)); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(stop, func() {
+		request, _ := json.Marshal(model.WorkerRequest{Worker: s.name})
+		if b.nc.Publish(protocol.GroupSubject(s.group, protocol.VerbCancelTake), request) != nil {
+			cancel()
+		}
+	})()
+	for {
+		switch m, err := sub.NextMsgWithContext(ctx); {
+		case err != nil:
+			return messages, err
+		case m.Header.Get(protocol.ErrorName) != "":
+			return messages, protocol.ParseError(m.Header.Get(protocol.ErrorName), m.Data)
+		case m.Header.Get(protocol.StatusHeader) != "":
+			return messages, nil
+		default:
+			messages = append(messages, m)
+		}
+	}
+}
+
+// decodeJobs returns the jobs of those partitions that have arrived whole. The locks of the others expire.
+func decodeJobs(messages []*nats.Msg) (jobs []*heldJob, failure error) {
+	first := 0
+	for i, m := range messages {
+		if m.Header.Get(protocol.ContinuesHeader) == "" {
+			decoded, err := decodePartitionJobs(messages[first : i+1])
+			jobs, failure, first = append(jobs, decoded...), errors.Join(failure, err), i+1
+		}
+	}
+	return jobs, failure
+}
+
+func decodePartitionJobs(parts []*nats.Msg) (jobs []*heldJob, _ error) {
+	runs, errRuns := decodeRuns(parts)
+	acquired, errAcquired := protocol.ParseAcquired(parts[0].Header.Get(protocol.AcquiredHeader))
+	lock, errLock := strconv.Atoi(parts[0].Header.Get(protocol.LockHeader))
+	if err := errors.Join(errRuns, errAcquired, errLock); err != nil {
+		return nil, fmt.Errorf("invalid response: %w", err)
+	}
+	messages, err := runs[0].decodeMessages()
+	for _, m := range messages {
+		for len(acquired) > 0 && acquired[0].Last < m.Offset {
+			acquired = acquired[1:]
+		}
+		if len(acquired) > 0 && acquired[0].First <= m.Offset {
+			jobs = append(jobs, &heldJob{Job: Job{m, acquired[0].Deliveries}, lock: time.Duration(lock) * time.Millisecond})
+		}
+	}
+	return jobs, err
+}
+
+var outcomeNames = map[queue.Outcome]string{queue.Accept: model.OutcomeAccept, queue.Release: model.OutcomeRelease,
+	queue.Reject: model.OutcomeReject, queue.Renew: model.OutcomeRenew, queue.Return: model.OutcomeReturn}
+
+// continues reports whether an acknowledgement can share the receipt of the one before it, with which it then succeeds or fails.
+func (a *jobAck) continues(before *jobAck) bool {
+	return a.job.take == before.job.take && a.job.id().TopicPartition == before.job.id().TopicPartition && a.First == before.Last+1 &&
+		a.Outcome == before.Outcome && a.Reason == before.Reason && a.Delay == nil && before.Delay == nil && !a.repeated && !before.repeated
+}
+
+func (s *natsWorker) acknowledge(ctx context.Context, acks []jobAck) []error {
+	var request model.JobAcks
+	var starts []int // where each receipt begins in acks
+	for from, to := 0, 1; from < len(acks); from, to = to, to+1 {
+		for to < len(acks) && acks[to].continues(&acks[to-1]) {
+			to++
+		}
+		a := &acks[from]
+		receipt := model.JobReceipt{Topic: a.job.Topic, Partition: a.job.Partition, First: a.First, Last: acks[to-1].Last, Worker: s.name}
+		one := model.JobAck{Receipt: receipt.String(), Outcome: outcomeNames[a.Outcome], Reason: a.Reason}
+		if a.Delay != nil {
+			one.DelayMillis = new((*a.Delay + time.Millisecond - 1).Milliseconds())
+		}
+		request.Acks, starts = append(request.Acks, one), append(starts, from)
+	}
+	results, err := s.request(ctx, protocol.VerbAck, request)
+	errs := make([]error, len(acks))
+	for i := range errs {
+		errs[i] = err
+	}
+	starts = append(starts, len(acks))
+	for _, f := range results.Failed {
+		if f.Index < 0 || f.Index >= len(request.Acks) {
+			continue
+		}
+		for i := starts[f.Index]; i < starts[f.Index+1]; i++ {
+			errs[i] = fromProtocolError("the node responds", f.Error)
+		}
+	}
+	return errs
+}
+
+func (s *natsWorker) leave(ctx context.Context) error {
+	_, err := s.request(ctx, protocol.VerbLeaveQueue, model.WorkerRequest{Worker: s.name})
+	return err
+}
+
+// request sends a request once. The error is that of the whole request.
+func (s *natsWorker) request(ctx context.Context, verb string, request any) (results model.AckResults, _ error) {
+	ctx, end := s.backend.whileConnected(ctx)
+	defer end()
+	payload, _ := json.Marshal(request) // it has only plain values
+	m, err := s.backend.nc.RequestWithContext(ctx, protocol.GroupSubject(s.group, verb), payload)
+	switch {
+	case errors.Is(err, context.Canceled):
+		err = nats.ErrDisconnected
+	case err == nil:
+		if err = json.Unmarshal(m.Data, &results); err == nil && results.Error != nil && len(results.Failed) == 0 {
+			err = results.Error
+		}
+	}
+	return results, wrapNATSError("sending "+verb, err)
+}

@@ -1,0 +1,179 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/queue"
+)
+
+// Job is a message that is locked for one worker of a share group.
+type Job struct {
+	Message
+	// DeliveryCount is 1 for the first delivery. The group gives a message up after share.delivery.count.limit deliveries.
+	DeliveryCount int
+}
+
+// JobHandler handles a job. Its result is the job's acknowledgement:
+//
+//	nil                  accepts it
+//	Reject(err)          gives it up, with err's text in its dead letter
+//	RetryAfter(d, err)   has it delivered again after d
+//	any other error      has it delivered again after the group's backoff, and so does a panic
+//
+// A job that is out of attempts is given up, with the text of its last error. The context ends with the cause ErrLockLost when the
+// worker finds that the job's lock has ended. It does not end when the worker is stopped.
+type JobHandler func(ctx context.Context, job Job) error
+
+// ErrLockLost means that a worker no longer holds a job: its lock has expired, or was lost with a failover. Unless the job is finished,
+// the group delivers it again.
+var ErrLockLost = newError(kerr.InvalidRecordState)
+
+// RunWorker handles the messages of topics as a worker of a share group, until ctx ends or the cluster rejects the worker. Workers of all
+// protocols can share a group. Delivery is at least once. A new group begins with the next message that is published: see
+// SetGroupConfigs.
+//
+// The worker renews the locks of its jobs, acknowledges them in batches, and retries while the cluster is unavailable. When ctx ends,
+// it waits for the running handlers, acknowledges their jobs, gives the others back, and leaves the group.
+//
+// It returns nil after such a stop, unless acknowledgements have failed and there is no OnAckFailure. The topics must exist. The error
+// from a cluster without share groups is errors.ErrUnsupported.
+//
+// Kafka's protocol has limits that NATS and Memory do not:
+//
+//   - It can't carry a delay or a reason. The job is released with the group's backoff, or rejected with a standard text, and what
+//     RetryAfter or Reject has lost is reported like a failed acknowledgement, as errors.ErrUnsupported.
+//   - A job that is given back has used up an attempt.
+//   - The worker takes further jobs only when all that it has are finished, as franz-go would accept them otherwise.
+//
+// c is as for DescribeTopic. If it has the method WrapJobHandler(JobHandler) JobHandler, as the clients of test/sim do, handle is passed
+// through it.
+func RunWorker(ctx context.Context, c Client, group string, topics []string, handle JobHandler, opts ...WorkerOption) error {
+	inner, err := innerClient(c, "RunWorker")
+	if err != nil {
+		return err
+	}
+	cfg := workerConfig{group: group, topics: slices.Compact(slices.Sorted(slices.Values(topics))), prefetch: -1}
+	for _, o := range opts {
+		o(&cfg)
+	}
+	cfg.concurrency = positiveOr(cfg.concurrency, 1)
+	if group == "" || len(topics) == 0 || handle == nil {
+		return fmt.Errorf("%w: a worker needs a group, a topic and a handler", ErrOption)
+	}
+	ctx, done, err := inner.startLoop(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	session, err := joinQueue(ctx, inner, &cfg)
+	if err != nil {
+		if ctx.Err() != nil {
+			return loopError(ctx)
+		}
+		return err
+	}
+	return errors.Join(newWorker(ctx, &inner.cfg, &cfg, session, wrapJobHandler(c, handle)).run(), loopError(ctx))
+}
+
+// joinQueue fails for a missing topic, for which Kafka's protocol would wait without a word. Other errors show when the worker takes jobs.
+func joinQueue(ctx context.Context, c *client, cfg *workerConfig) (workerSession, error) {
+	for _, topic := range cfg.topics {
+		if _, err := c.Admin().Topic(ctx, topic); errors.Is(err, ErrUnknownTopic) {
+			return nil, err
+		}
+	}
+	return c.backend.(queueBackend).joinQueue(ctx, cfg)
+}
+
+func wrapJobHandler(c Client, handle JobHandler) JobHandler {
+	if wrapper, ok := c.(interface{ WrapJobHandler(JobHandler) JobHandler }); ok {
+		handle = wrapper.WrapJobHandler(handle)
+	}
+	if wrapper, ok := c.(interface{ Unwrap() Client }); ok {
+		return wrapJobHandler(wrapper.Unwrap(), handle)
+	}
+	return handle
+}
+
+// WorkerOption changes the configuration of a worker.
+type WorkerOption func(*workerConfig)
+
+type workerConfig struct {
+	group       string
+	topics      []string
+	concurrency int
+	// prefetch is negative for the default.
+	prefetch     int
+	onAckFailure func(Job, error)
+}
+
+func (c *workerConfig) operation() string { return "working for share group " + c.group }
+
+// WorkerConcurrency lets a worker run up to n handlers at the same time; 1 by default. Jobs with the same key may run together, unless
+// the group has share.ordering=key.
+func WorkerConcurrency(n int) WorkerOption { return func(c *workerConfig) { c.concurrency = n } }
+
+// Prefetch is how many jobs a worker may hold beyond those that it runs. It may be 0. By default the worker holds as many as its handlers
+// finish in 50 ms, and gives back those that have waited for a second. Over Kafka's protocol the default is three for each handler.
+func Prefetch(n int) WorkerOption { return func(c *workerConfig) { c.prefetch = n } }
+
+// OnAckFailure sets the function that is called for each job whose handler has returned, but whose acknowledgement was not confirmed:
+// the job may be delivered again. The worker waits for the function. Without one, RunWorker reports such failures when it returns.
+func OnAckFailure(f func(Job, error)) WorkerOption {
+	return func(c *workerConfig) { c.onAckFailure = f }
+}
+
+// verdict is the error of Reject and RetryAfter.
+type verdict struct {
+	outcome queue.Outcome
+	delay   *time.Duration
+	cause   error
+}
+
+func (v *verdict) Error() string {
+	switch {
+	case v.cause != nil:
+		return v.cause.Error()
+	case v.delay != nil:
+		return fmt.Sprint("retry after ", *v.delay)
+	}
+	return "rejected"
+}
+
+func (v *verdict) Unwrap() error { return v.cause }
+
+// Reject returns the result of a JobHandler that gives its job up. cause may be nil; the first 1,024 bytes of its text are kept.
+func Reject(cause error) error { return &verdict{outcome: queue.Reject, cause: cause} }
+
+// RetryAfter returns the result of a JobHandler that has its job delivered again after a delay, instead of the group's backoff. A delay
+// above 24 hours is reduced to that, and reported like a failed acknowledgement. cause is as for Reject.
+func RetryAfter(delay time.Duration, cause error) error {
+	return &verdict{outcome: queue.Release, delay: new(max(delay, 0)), cause: cause}
+}
+
+// SetGroupConfigs sets configs of a group, by Kafka's names. The group need not exist, and configs that are not named keep their values.
+// Set share.auto.offset.reset=earliest before the first worker starts, for a share group to get the messages that are already there.
+// c is as for DescribeTopic.
+func SetGroupConfigs(ctx context.Context, c Client, group string, configs map[string]string) error {
+	inner, err := innerClient(c, "SetGroupConfigs")
+	if err != nil || len(configs) == 0 {
+		return err
+	}
+	if group == "" {
+		return fmt.Errorf("%w: a group needs a name", ErrOption)
+	}
+	ctx, cancel := inner.cfg.withTimeout(ctx)
+	defer cancel()
+	return inner.backend.(queueBackend).setGroupConfigs(ctx, "setting configs of group "+group, group, configs)
+}
+
+// errNoQueues is the error from a cluster that has no share groups.
+func errNoQueues(operation string) error {
+	return fmt.Errorf("%s: %w: the cluster has no share groups yet: upgrade all its nodes", operation, errors.ErrUnsupported)
+}

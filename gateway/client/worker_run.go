@@ -1,0 +1,264 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/queue"
+)
+
+const (
+	// prefetchTime is how much work a worker holds by default beyond what it runs. That hides the round trip of a take.
+	prefetchTime = 50 * time.Millisecond
+	// prefetchPatience is how long such a job waits for a handler, before it is given back for another worker.
+	prefetchPatience = time.Second
+	// lockCheckInterval is how often the locks are looked at. The shortest lasts a second.
+	lockCheckInterval = 100 * time.Millisecond
+	// workerBackoff is the pause after a request has failed. For takes it doubles up to a second.
+	workerBackoff = 50 * time.Millisecond
+)
+
+// worker is a running call of RunWorker. Its fields belong to the goroutine of run. Handlers and requests have goroutines of their own,
+// each of which ends by sending one function to events.
+type worker struct {
+	*workerConfig
+	client  *config
+	session workerSession
+	handle  JobHandler
+	// ctx ends when the worker is to stop. failure is why, if it has ended it itself.
+	ctx     context.Context
+	stop    context.CancelFunc
+	failure error
+	events  chan func()
+
+	// held has the latest delivery of each job that is not acknowledged yet. waiting has those that have not begun, in order.
+	held    map[jobID]*heldJob
+	waiting []*heldJob
+	running int
+	// duration is the moving average of the handlers' time. measured counts its samples, so that a single quick job decides little.
+	duration time.Duration
+	measured int
+
+	taking      bool
+	takes       int64
+	failedTakes int
+
+	acks ackState
+}
+
+func newWorker(ctx context.Context, client *config, c *workerConfig, session workerSession, handle JobHandler) *worker {
+	w := &worker{workerConfig: c, client: client, session: session, handle: handle, held: map[jobID]*heldJob{},
+		events: make(chan func(), min(c.concurrency, jobsPerRequest)+2)}
+	w.ctx, w.stop = context.WithCancel(ctx)
+	return w
+}
+
+func (w *worker) run() error {
+	defer w.stop()
+	stopping, check := w.ctx.Done(), make(chan struct{}, 1)
+	var stopTimer func() bool
+	for {
+		w.beginJobs()
+		w.sendAcks()
+		w.takeJobs()
+		if w.ctx.Err() != nil && !w.taking && w.running == 0 && !w.acks.inFlight {
+			break
+		}
+		if stopTimer == nil && len(w.held) > 0 {
+			stopTimer = w.client.clock.AfterFunc(lockCheckInterval, func() { check <- struct{}{} })
+		}
+		select {
+		case event := <-w.events:
+			for event(); len(w.events) > 0; {
+				(<-w.events)()
+			}
+		case <-check:
+			stopTimer = nil
+			w.checkLocks()
+		case <-stopping:
+			stopping = nil
+		}
+	}
+	if stopTimer != nil {
+		stopTimer()
+	}
+	ctx, cancel := w.client.withTimeout(context.Background())
+	defer cancel()
+	if err := w.session.leave(ctx); err != nil { // it holds nothing any more, and the group forgets it soon
+		w.client.log.Warn("a worker could not leave its share group", "group", w.group, "error", err)
+	}
+	return errors.Join(w.failure, w.unreportedFailures())
+}
+
+// ahead returns how many jobs the worker wants beyond those that it can run.
+func (w *worker) ahead() int {
+	if w.prefetch >= 0 {
+		return w.prefetch
+	}
+	pace := max(w.duration/time.Duration(w.concurrency), 1)
+	return int(min(int64(prefetchTime/pace), int64(2*w.measured), jobsPerRequest))
+}
+
+// takeJobs begins a take, if there is room for enough jobs.
+func (w *worker) takeJobs() {
+	ahead := w.ahead()
+	n := min(w.concurrency-w.running+ahead-len(w.waiting), jobsPerRequest)
+	switch {
+	case w.taking || w.ctx.Err() != nil || n <= 0 || len(w.waiting) > ahead/2:
+		return
+	case w.session.isKafka() && (len(w.held) > 0 || w.acks.inFlight):
+		return
+	}
+	w.taking = true
+	failures := w.failedTakes
+	go func() {
+		if failures > 0 {
+			_ = w.client.sleep(w.ctx, min(workerBackoff<<min(failures-1, 10), time.Second)) // a stop is noticed below
+		}
+		var jobs []*heldJob
+		var err error
+		if w.ctx.Err() == nil {
+			jobs, err = w.session.take(w.ctx, n)
+		}
+		w.events <- func() { w.took(jobs, err) }
+	}()
+}
+
+func (w *worker) took(jobs []*heldJob, err error) {
+	now := w.client.clock.Now()
+	w.taking = false
+	w.takes++
+	for _, j := range jobs {
+		if earlier := w.held[j.id()]; earlier != nil {
+			w.lose(earlier)
+		}
+		if j.expires.IsZero() {
+			j.expires = now.Add(j.lock)
+		}
+		j.take, j.taken, j.renewAt = w.takes, now, j.expires.Add(-2*j.lock/3)
+		w.held[j.id()], w.waiting = j, append(w.waiting, j)
+	}
+	switch {
+	case err == nil || w.ctx.Err() != nil:
+		w.failedTakes = 0
+	case mayPass(err):
+		w.failedTakes++
+		w.client.log.Warn("a worker could not take jobs, and tries again", "group", w.group, "error", err)
+	default:
+		w.failure = err
+		w.stop()
+	}
+}
+
+// mayPass reports whether a request is worth repeating. Errors without a code are those of a connection.
+func mayPass(err error) bool {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Retriable || e.Code == kerr.UnknownServerError.Code
+	}
+	return !slices.ContainsFunc([]error{ErrClosed, ErrLogin, ErrTLS, errors.ErrUnsupported}, func(final error) bool {
+		return errors.Is(err, final)
+	})
+}
+
+// beginJobs starts handlers. After a stop it gives the waiting jobs back, once the worker's own take can't get them again.
+func (w *worker) beginJobs() {
+	for ; len(w.waiting) > 0; w.waiting[0], w.waiting = nil, w.waiting[1:] {
+		switch j := w.waiting[0]; {
+		case j.lost:
+		case w.ctx.Err() == nil && w.running < w.concurrency:
+			w.begin(j)
+		case w.ctx.Err() != nil && !w.taking:
+			w.settle(newJobAck(j, queue.Return))
+		default:
+			return
+		}
+	}
+}
+
+func (w *worker) begin(j *heldJob) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(w.ctx))
+	j.cancel = cancel
+	w.running++
+	go func() {
+		began, err := w.client.clock.Now(), errHandlerExited
+		defer func() {
+			cancel(nil)
+			took := w.client.clock.Now().Sub(began)
+			w.events <- func() { w.finish(j, err, took) }
+		}()
+		err = w.callHandler(ctx, j.Job)
+	}()
+}
+
+var errHandlerExited = errors.New("the handler has called runtime.Goexit")
+
+func (w *worker) callHandler(ctx context.Context, job Job) (err error) {
+	var report func(error)
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("panic: %v", r)
+			w.client.log.Error("a job's handler has panicked", "group", w.group, "panic", r, "stack", string(debug.Stack()))
+		}
+		if report != nil {
+			report(err)
+		}
+	}()
+	if receive := w.client.hooks.Receive; receive != nil {
+		ctx, report = receive(ctx, &job.Message)
+	}
+	return w.handle(ctx, job)
+}
+
+// finish acknowledges a job whose handler has returned.
+func (w *worker) finish(j *heldJob, result error, took time.Duration) {
+	w.running, j.cancel = w.running-1, nil
+	w.measured = min(w.measured+1, jobsPerRequest)
+	w.duration += (took - w.duration) / time.Duration(min(w.measured, 8))
+	if result != nil {
+		w.client.log.Warn("a job has failed", "group", w.group, "topic", j.Topic, "partition", j.Partition, "offset", j.Offset,
+			"delivery", j.DeliveryCount, "error", result)
+	}
+	w.settle(w.ackOf(j, result))
+}
+
+// lose takes note that a job's lock has ended. Its acknowledgement must not be sent any more, as it would apply to a later delivery.
+func (w *worker) lose(j *heldJob) {
+	if j.lost = true; j.cancel != nil {
+		j.cancel(ErrLockLost)
+	}
+	w.forget(j)
+}
+
+func (w *worker) forget(j *heldJob) {
+	if w.held[j.id()] == j {
+		delete(w.held, j.id())
+	}
+}
+
+// checkLocks renews the locks of which a third is over, and gives back prefetched jobs if the handlers have become slow.
+func (w *worker) checkLocks() {
+	now := w.client.clock.Now()
+	w.waiting = slices.DeleteFunc(w.waiting, func(j *heldJob) bool {
+		stale := !j.lost && w.prefetch < 0 && !w.session.isKafka() && now.Sub(j.taken) >= prefetchPatience
+		if stale {
+			w.settle(newJobAck(j, queue.Return))
+			w.measured = 0
+		}
+		return stale || j.lost
+	})
+	for _, j := range w.held {
+		switch {
+		case j.settled:
+		case !now.Before(j.expires):
+			w.lose(j)
+		case !j.renewAt.IsZero() && !now.Before(j.renewAt):
+			j.renewAt, w.acks.renewals = time.Time{}, append(w.acks.renewals, newJobAck(j, queue.Renew))
+		}
+	}
+}

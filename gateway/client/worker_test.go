@@ -1,0 +1,146 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// workshop is a queue in a Memory, in virtual time.
+type workshop struct {
+	*testing.T
+	c     Client
+	began time.Time
+
+	mu   sync.Mutex
+	seen []string
+}
+
+func inWorkshop(t *testing.T, jobs int, configs map[string]string, test func(*workshop)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &workshop{T: t, c: NewMemory().Connect(), began: time.Now()}
+		defer w.c.Close()
+		err := errors.Join(SetGroupConfigs(t.Context(), w.c, "g", map[string]string{"share.auto.offset.reset": "earliest"}),
+			SetGroupConfigs(t.Context(), w.c, "g", configs))
+		for p := w.c.Publisher(); jobs > 0 && err == nil; jobs-- {
+			_, err = p.Publish(t.Context(), Message{Topic: "jobs"})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		test(w)
+	})
+}
+
+// run runs a worker for a time, and notes when it begins each job.
+func (w *workshop) run(d time.Duration, handle JobHandler, opts ...WorkerOption) error {
+	ctx, cancel := context.WithTimeout(w.Context(), d)
+	defer cancel()
+	return RunWorker(ctx, w.c, "g", []string{"jobs"}, func(ctx context.Context, job Job) error {
+		w.mu.Lock()
+		w.seen = append(w.seen, fmt.Sprintf("%d#%d at %v", job.Offset, job.DeliveryCount, time.Since(w.began).Round(time.Second)))
+		w.mu.Unlock()
+		return handle(ctx, job)
+	}, opts...)
+}
+
+func (w *workshop) want(err error, seen ...string) {
+	w.Helper()
+	if err != nil || !slices.Equal(w.seen, seen) {
+		w.Errorf("got %q and error %v, want %q", w.seen, err, seen)
+	}
+}
+
+func taking(d time.Duration) JobHandler {
+	return func(ctx context.Context, _ Job) error {
+		time.Sleep(d)
+		return ctx.Err()
+	}
+}
+
+func TestWorkerRenewsRunningAndWaitingJobs(t *testing.T) {
+	inWorkshop(t, 3, nil, func(w *workshop) {
+		w.want(w.run(5*time.Minute, taking(time.Minute), Prefetch(2)), "0#1 at 0s", "1#1 at 1m0s", "2#1 at 2m0s")
+	})
+}
+
+func TestWorkerGivesPrefetchedJobsBackWhenItsHandlerBecomesSlow(t *testing.T) {
+	inWorkshop(t, 4, nil, func(w *workshop) {
+		other := make(chan error)
+		time.AfterFunc(5*time.Second, func() { other <- w.run(time.Second, taking(0)) })
+		err := w.run(time.Minute, func(_ context.Context, job Job) error {
+			if job.Offset == 1 {
+				time.Sleep(20 * time.Second)
+			}
+			return nil
+		})
+		w.want(errors.Join(err, <-other), "0#1 at 0s", "1#1 at 0s", "2#1 at 5s", "3#1 at 5s")
+	})
+}
+
+func TestRetryAfterReplacesTheGroupsBackoff(t *testing.T) {
+	inWorkshop(t, 1, map[string]string{"share.retry.backoff.ms": "10000"}, func(w *workshop) {
+		w.want(w.run(time.Hour, func(_ context.Context, job Job) error {
+			if job.DeliveryCount == 3 {
+				return RetryAfter(time.Second, nil)
+			}
+			return errors.New("no route")
+		}), "0#1 at 0s", "0#2 at 10s", "0#3 at 30s", "0#4 at 31s", "0#5 at 1m51s")
+	})
+}
+
+func TestLostLockEndsTheHandlerAndIsReported(t *testing.T) {
+	inWorkshop(t, 1, map[string]string{"share.renew.acknowledge.enable": "false"}, func(w *workshop) {
+		var cause error
+		err := w.run(time.Minute, func(ctx context.Context, job Job) error {
+			if job.DeliveryCount == 1 {
+				<-ctx.Done()
+				cause = context.Cause(ctx)
+			}
+			return nil
+		})
+		if !errors.Is(cause, ErrLockLost) || !errors.Is(err, ErrLockLost) {
+			w.Errorf("got the cause %v and the result %v, want ErrLockLost for both", cause, err)
+		}
+		w.want(nil, "0#1 at 0s", "0#2 at 30s")
+	})
+}
+
+func TestCloseStopsAWorkerAfterItsHandler(t *testing.T) {
+	inWorkshop(t, 2, nil, func(w *workshop) {
+		time.AfterFunc(time.Second, func() { w.c.Close() })
+		if err := w.run(time.Minute, taking(5*time.Second)); !errors.Is(err, ErrClosed) {
+			w.Errorf("got %v, want ErrClosed", err)
+		}
+		w.want(nil, "0#1 at 0s")
+	})
+}
+
+func TestWorkerExplainsAClusterWithoutShareGroups(t *testing.T) {
+	for name, failure := range map[string]*model.Error{
+		"an old node":         {Code: kerr.InvalidRequest.Code, Name: "INVALID_REQUEST", Message: `a group has no request "take"`},
+		"a low feature level": model.ErrorOf(kerr.UnsupportedVersion),
+	} {
+		n := newFakeNode(t, 1)
+		n.subscribe(t, protocol.GroupAny, func(m *nats.Msg) { respond(m, protocol.Failure{Error: failure}) })
+		c, err := Connect(t.Context(), n.url, WithTimeout(time.Minute))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := RunWorker(t.Context(), c, "g", []string{"orders"}, taking(0)); !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("%s: got %v, want errors.ErrUnsupported", name, err)
+		}
+		c.Close()
+	}
+}
