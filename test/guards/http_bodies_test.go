@@ -95,6 +95,14 @@ var httpBodies = map[string]bodies{
 	"POST " + consumer + "/positions/beginning":   partitionLists,
 	"POST " + consumer + "/positions/end":         partitionLists,
 
+	takeRoute:                                noBody,
+	"POST /queues/{group}/accept/{receipt}":  noBody,
+	"POST /queues/{group}/release/{receipt}": noBody,
+	"POST /queues/{group}/reject/{receipt}":  noBody,
+	"POST /queues/{group}/renew/{receipt}":   noBody,
+	"POST /queues/{group}/return/{receipt}":  noBody,
+	"POST /queues/{group}/ack":               jobAcks,
+
 	"POST /subjects/{subject}":                                  schemas,
 	"POST /subjects/{subject}/versions":                         schemas,
 	"POST /contexts/{context}/subjects/{subject}/versions":      {"subschemas": schemas["subschemas"]},

@@ -45,7 +45,7 @@ func httpEntries(t *testing.T) (all []entry) {
 				return routeSender(n, route, topic, httpRequest{query: httpReads[route][name], stream: name == "stream"})
 			})...)
 		}
-		all = append(all, entry{"http " + route, inputs})
+		all = append(all, entry{"http " + route, append(inputs, httpTakes(route)...)})
 	}
 	return all
 }

@@ -72,6 +72,14 @@ var (
 		protocol.EndTransaction:   {"id": `{"transactional_id":"<t>"}`},
 		protocol.ListGroups:       {},
 		protocol.DeleteGroups:     nameLists,
+
+		protocol.VerbTake:       {"topics": `{"topics":[<"@",>"0"]}`, "worker": `{"topics":["guarded"],"worker":"<w>"}`},
+		protocol.VerbAck:        jobAcks,
+		protocol.VerbCancelTake: {"worker": `{"worker":"<w>"}`},
+		protocol.VerbLeaveQueue: {"worker": `{"worker":"<w>"}`},
+		protocol.AlterGroupConfigs: {
+			"set": `{"group":"g","set":{<"@":"",>"a":""}}`, "delete": `{"group":"g","delete":[<"@",>""]}`,
+		},
 	}
 )
 
@@ -88,7 +96,7 @@ func natsEntries(t *testing.T) (all []entry) {
 		var inputs []input
 		switch own, known := natsBodies[r.Verb]; {
 		case known:
-			inputs = slices.Concat(bodyInputs(r, anyJSON, true), bodyInputs(r, own, false), memberReads(r))
+			inputs = slices.Concat(bodyInputs(r, anyJSON, true), bodyInputs(r, own, false), memberReads(r), natsTakes(r))
 		case r.Kind == protocol.Fetch || r.Kind == protocol.Lead && strings.HasSuffix(r.Subject, ".fetch"):
 			inputs = append(bodyInputs(r, anyJSON, true), natsReads(r, func(string) string { return `{"time":0,"max_records":100}` })...)
 		case r.Kind == protocol.Publish || r.Kind == protocol.Lead:
