@@ -36,7 +36,8 @@ func natsTakes(r protocol.Request) []input {
 		return readInputs(format, func(n *node, topic string) sender {
 			return func(user string) outcome {
 				body := fmt.Appendf(nil, `{"topics":[%q],"max_records":1000,"wait_ms":1000,"format":%q}`, topic, format)
-				return n.sendNATS(user, &nats.Msg{Subject: protocol.GroupSubject(n.newShareGroup(), r.Verb), Data: body}, true, requestDeadline)
+				subject := protocol.GroupSubject(n.newShareGroup(), r.Verb)
+				return n.sendNATS(user, &nats.Msg{Subject: subject, Data: body}, true, requestDeadline)
 			}
 		})
 	}

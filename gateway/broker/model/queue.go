@@ -108,7 +108,8 @@ func ParseJobReceipt(text string) (JobReceipt, error) {
 // CheckWorkerName returns an error for a name that can't be part of a receipt.
 func CheckWorkerName(name string) error {
 	if !msg.ValidTopicName(name) {
-		return msg.Errorf(kerr.InvalidRequest, "invalid worker: got %.100q, want 1 to 249 letters, digits, dots, underscores and hyphens", name)
+		return msg.Errorf(kerr.InvalidRequest, "invalid worker: got %.100q, want 1 to 249 letters, digits, dots, underscores and hyphens",
+			name)
 	}
 	return nil
 }

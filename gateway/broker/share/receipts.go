@@ -17,9 +17,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
-// LongestDelay is the limit of a release's delay.
-const LongestDelay = queue.MaxDelay
-
 // NewWorkerName returns a name for a worker that has given none.
 func NewWorkerName() string { return rand.Text()[:16] }
 

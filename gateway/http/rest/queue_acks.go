@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/broker/share"
+	deliveries "github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/http/input"
 )
 
@@ -32,7 +32,7 @@ func acknowledgeJob(outcome string) func(*request) (any, error) {
 		}
 		ack := model.JobAck{Receipt: q.PathValue("receipt"), Outcome: outcome, Reason: q.URL.Query().Get("reason")}
 		if q.URL.Query().Has("delay") {
-			seconds, err := q.numberWithin("delay", 0, int(share.LongestDelay.Seconds()))
+			seconds, err := q.numberWithin("delay", 0, int(deliveries.MaxDelay.Seconds()))
 			if err != nil {
 				return nil, err
 			}

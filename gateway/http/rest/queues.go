@@ -44,7 +44,7 @@ var (
 		{Name: "wait", In: "query", Description: "how many seconds to wait for a job", Schema: aNumber},
 		{Name: "worker", In: "query", Description: "the worker's name; without it, each request is another worker", Schema: aText},
 	}
-	delayParameter  = parameter{Name: "delay", In: "query", Description: "after how many seconds the job is delivered again", Schema: aNumber}
+	delayParameter  = parameter{Name: "delay", In: "query", Description: "the seconds until the job's next delivery", Schema: aNumber}
 	reasonParameter = parameter{Name: "reason", In: "query", Description: "why the job has failed, for its dead letter", Schema: aText}
 )
 
@@ -103,8 +103,8 @@ func (q *request) numberWithin(name string, least, limit int) (int, error) {
 	}
 	n, err := strconv.Atoi(given.Get(name))
 	if err != nil || n < least || n > limit {
-		return 0, fail(http.StatusUnprocessableEntity, "invalid parameter %s: got %.40q, want an integer from %d to %d", name, given.Get(name),
-			least, limit)
+		return 0, fail(http.StatusUnprocessableEntity, "invalid parameter %s: got %.40q, want an integer from %d to %d", name,
+			given.Get(name), least, limit)
 	}
 	return n, nil
 }

@@ -147,7 +147,8 @@ func (h *handover) sendRecords(d *share.Delivery, place member.Place, reserve re
 				if count == 0 {
 					continue
 				}
-				receipt := model.JobReceipt{Topic: place.Topic, Partition: place.Partition, First: r.Offset, Last: r.Offset, Worker: h.worker.Name}
+				receipt := model.JobReceipt{Topic: place.Topic, Partition: place.Partition, First: r.Offset, Last: r.Offset,
+					Worker: h.worker.Name}
 				o.more = wire.AppendField(h.lockField(o.more[:0]), protocol.ReceiptHeader, receipt.String())
 				o.more = wire.AppendField(o.more, protocol.DeliveryCountHeader, strconv.Itoa(count))
 				o.record, o.run = &r, msg.Run{Offset: r.Offset, Next: r.Offset + 1, Epoch: b.LeaderEpoch()}

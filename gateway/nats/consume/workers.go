@@ -57,7 +57,7 @@ func (c *Consumers) take(q undecodedRequest) error {
 	case q.Reply == "":
 		return msg.Errorf(kerr.InvalidRequest, "a take needs a reply subject")
 	case body.Format != "" && body.Format != model.FormatRecords && body.Format != model.FormatBatches:
-		return msg.Errorf(kerr.InvalidRequest, "invalid format: got %.40q, want %s or %s", body.Format, model.FormatRecords, model.FormatBatches)
+		return msg.Errorf(kerr.InvalidRequest, "invalid format: got %.40q, want records or batches", body.Format)
 	}
 	if body.Worker == "" {
 		body.Worker = share.NewWorkerName()
@@ -79,7 +79,8 @@ func (c *Consumers) acknowledge(q undecodedRequest) error {
 		results := model.AckResults{Failed: []model.FailedAck{}, Error: model.ErrorOf(err)}
 		for i, err := range errs {
 			if failure := model.ErrorOf(err); failure != nil {
-				results.Failed, results.Error = append(results.Failed, model.FailedAck{Index: i, Error: failure}), cmp.Or(results.Error, failure)
+				results.Failed = append(results.Failed, model.FailedAck{Index: i, Error: failure})
+				results.Error = results.Failed[0].Error
 			}
 		}
 		request.Release()
