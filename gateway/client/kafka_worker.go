@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// kafkaPrefetch is the default of Prefetch for each handler. franz-go has one limit for all its fetches, so it can't follow their pace.
-	kafkaPrefetch = 3
+	// growthInterval is the least time from one change of a worker's limit until it is raised.
+	growthInterval = time.Minute
 	// shareFetchWait is short, as franz-go fetches from one node at a time when it is not to fetch ahead.
 	shareFetchWait = 100 * time.Millisecond
 	// shortestLock is the least that a cluster allows.
@@ -28,9 +28,9 @@ const (
 // kafkaWorker implements workerSession with franz-go's share consumer.
 type kafkaWorker struct {
 	*workerConfig
-	backend        *kafkaBackend
-	cl             *kgo.Client
-	cancelRequests context.CancelFunc
+	shareMember
+	backend *kafkaBackend
+	resized time.Time
 	// polled has the records of the last poll.
 	polled []*kgo.Record
 
@@ -39,25 +39,50 @@ type kafkaWorker struct {
 	failures map[TopicPartition]error
 }
 
+// shareMember is one membership of a worker.
+type shareMember struct {
+	cl             *kgo.Client
+	cancelRequests context.CancelFunc
+	limit          int
+}
+
 func (b *kafkaBackend) joinQueue(ctx context.Context, c *workerConfig) (workerSession, error) {
 	if b.lacksShareGroups(ctx) {
 		return nil, errNoQueues(c.operation())
 	}
-	prefetch := c.prefetch
-	if prefetch < 0 {
-		prefetch = kafkaPrefetch * min(c.concurrency, jobsPerRequest)
-	}
+	s := &kafkaWorker{workerConfig: c, backend: b, failures: map[TopicPartition]error{}}
+	return s, s.join(min(min(c.concurrency, jobsPerRequest)+max(c.prefetch, 0), jobsPerRequest))
+}
+
+// join begins a membership whose fetches get up to limit records.
+func (s *kafkaWorker) join(limit int) error {
 	requests, cancel := context.WithCancel(context.Background())
-	s := &kafkaWorker{workerConfig: c, backend: b, cancelRequests: cancel, failures: map[TopicPartition]error{}}
-	var err error
-	s.cl, err = b.newKafkaClient(kgo.WithContext(requests), kgo.ShareGroup(c.group), kgo.ConsumeTopics(c.topics...),
-		kgo.ShareMaxRecords(int32(min(c.concurrency, jobsPerRequest)+min(prefetch, jobsPerRequest))), kgo.ShareMaxRecordsStrict(),
-		kgo.FetchMaxWait(shareFetchWait), kgo.ShareAckCallback(s.noteResults))
+	cl, err := s.backend.newKafkaClient(kgo.WithContext(requests), kgo.ShareGroup(s.group), kgo.ConsumeTopics(s.topics...),
+		kgo.ShareMaxRecords(int32(limit)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(shareFetchWait), kgo.ShareAckCallback(s.noteResults))
 	if err != nil {
 		cancel()
-		return nil, err
+		return err
 	}
-	return s, nil
+	s.shareMember = shareMember{cl, cancel, limit}
+	return nil
+}
+
+// resize makes the limit of fetches follow the handlers' pace. franz-go can't change it, so the worker joins as a new member. That takes
+// up to a heartbeat interval with Apache Kafka, so it is done only for large changes. The worker must not hold records.
+func (s *kafkaWorker) resize(ctx context.Context, wanted int) error {
+	now, earlier := s.backend.cfg.clock.Now(), s.shareMember
+	grows := wanted >= 2*s.limit && (s.resized.IsZero() || now.Sub(s.resized) >= growthInterval)
+	if s.prefetch >= 0 || !grows && wanted > s.limit/4 {
+		return nil
+	}
+	if err := s.join(wanted); err != nil {
+		return err
+	}
+	s.resized = now
+	ctx, cancel := s.backend.cfg.withTimeout(ctx)
+	defer cancel()
+	_ = earlier.leave(ctx) // otherwise its session expires
+	return nil
 }
 
 // lacksShareGroups returns false if it can't find that out.
@@ -75,7 +100,9 @@ func (b *kafkaBackend) lacksShareGroups(ctx context.Context) bool {
 func (b *kafkaBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(configs[name])})
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			Name: name, Value: new(configs[name]),
+		})
 	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = append(q.Resources, resource)
@@ -88,12 +115,16 @@ func (b *kafkaBackend) setGroupConfigs(ctx context.Context, operation, group str
 
 func (s *kafkaWorker) isKafka() bool { return true }
 
-func (s *kafkaWorker) take(ctx context.Context, _ int) (jobs []*heldJob, _ error) {
+func (s *kafkaWorker) take(ctx context.Context, n int) (jobs []*heldJob, _ error) {
 	if len(s.polled) > 0 { // the poll would accept the records whose locks the worker has lost
 		s.cl.MarkAcks(kgo.AckRelease, s.polled...)
 		if _, err := s.flush(ctx); err != nil {
 			return nil, err
 		}
+	}
+	s.polled = nil
+	if err := s.resize(ctx, n); err != nil {
+		return nil, err
 	}
 	fetches := s.cl.PollFetches(ctx)
 	s.polled = fetches.Records()
@@ -151,10 +182,10 @@ func (s *kafkaWorker) flush(ctx context.Context) (map[TopicPartition]error, erro
 	return failures, err
 }
 
-func (s *kafkaWorker) leave(ctx context.Context) error {
+func (s shareMember) leave(ctx context.Context) error {
 	defer s.cancelRequests()
 	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
 	err := s.cl.LeaveGroupContext(ctx)
 	s.cl.Close()
-	return wrapError("leaving share group "+s.group, err)
+	return wrapError("leaving a share group", err)
 }

@@ -172,12 +172,13 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 		q := queues[(i+g.turn)%len(queues)]
 		log := q.topic.partitions[q.Partition]
 		s.backend.commit(g, q, now)
-		for _, r := range q.Acquire(queue.Demand{Member: s.name, Max: n - len(jobs), Waiting: g.waiting}, now, func(offset int64) queue.Verdict {
+		check := func(offset int64) queue.Verdict {
 			if log[offset].deleted {
 				return queue.Gone
 			}
 			return queue.Fits
-		}) {
+		}
+		for _, r := range q.Acquire(queue.Demand{Member: s.name, Max: n - len(jobs), Waiting: g.waiting}, now, check) {
 			for _, record := range log[r.First : r.Last+1] {
 				jobs = append(jobs, &heldJob{Job: Job{record.Message, r.Deliveries}, lock: lock})
 			}

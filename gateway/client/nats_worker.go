@@ -72,8 +72,8 @@ func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.
 		return nil, err
 	}
 	defer sub.Unsubscribe() // fails if the connection is closed, which has ended the subscription as well
-	request, _ := json.Marshal(model.TakeRequest{Worker: s.name, Topics: s.topics, MaxRecords: n, WaitMillis: int32(takeWait.Milliseconds()),
-		Format: model.FormatBatches})
+	request, _ := json.Marshal(model.TakeRequest{Worker: s.name, Topics: s.topics, MaxRecords: n,
+		WaitMillis: int32(takeWait.Milliseconds()), Format: model.FormatBatches})
 	if err := errors.Join(sub.SetPendingLimits(-1, -1),
 		b.nc.PublishRequest(protocol.GroupSubject(s.group, protocol.VerbTake), sub.Subject, request)); err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -21,6 +22,8 @@ type ackState struct {
 	renewals, outcomes []jobAck
 	// pauses is set if the last request has to be repeated.
 	inFlight, pauses bool
+	// roundTrip is the moving average of the requests' time. That of takes would include their waits.
+	roundTrip time.Duration
 	// unreported counts the failures of a worker without OnAckFailure, and last is the latest.
 	unreported int
 	last       error
@@ -40,14 +43,15 @@ func (w *worker) ackOf(j *heldJob, result error) jobAck {
 	a.Outcome, a.Delay = v.outcome, v.delay
 	switch {
 	case w.session.isKafka() && v.delay != nil:
-		w.report(j, fmt.Errorf("%w: Kafka's protocol can't carry the delay of %v, so the job is released with the group's backoff: connect "+
-			"over NATS", errors.ErrUnsupported, *v.delay))
+		w.report(j, fmt.Errorf("%w: Kafka's protocol can't carry the delay of %v, so the job is released with the group's backoff: "+
+			"connect over NATS", errors.ErrUnsupported, *v.delay))
 	case w.session.isKafka() && v.cause != nil:
 		w.report(j, fmt.Errorf("%w: Kafka's protocol can't carry the reason %q, so the job is rejected without it: connect over NATS",
 			errors.ErrUnsupported, a.Reason))
 	case v.delay != nil && *v.delay > queue.MaxDelay:
 		a.Delay = new(queue.MaxDelay)
-		w.report(j, fmt.Errorf("%w: got the delay %v, so the job is released with the longest, %v", errors.ErrUnsupported, *v.delay, *a.Delay))
+		w.report(j, fmt.Errorf("%w: got the delay %v, so the job is released with the longest, %v", errors.ErrUnsupported,
+			*v.delay, *a.Delay))
 	}
 	return a
 }
@@ -100,10 +104,12 @@ func (w *worker) sendAcks() {
 	}
 	go func() {
 		ctx, cancel := w.client.withTimeout(context.Background())
+		began := w.client.clock.Now()
 		errs := w.session.acknowledge(ctx, acks)
+		took := w.client.clock.Now().Sub(began)
 		cancel()
 		w.events <- func() {
-			s.inFlight = false
+			s.inFlight, s.roundTrip = false, s.roundTrip+(min(took, prefetchPatience)-s.roundTrip)/8
 			for i, a := range acks {
 				w.acknowledged(a, errs[i])
 			}
@@ -147,5 +153,6 @@ func (w *worker) unreportedFailures() error {
 	if w.acks.unreported == 0 {
 		return nil
 	}
-	return fmt.Errorf("failed acknowledgements: %d, which OnAckFailure would report at once; the last one: %w", w.acks.unreported, w.acks.last)
+	return fmt.Errorf("failed acknowledgements: %d, which OnAckFailure would report at once; the last one: %w",
+		w.acks.unreported, w.acks.last)
 }

@@ -14,10 +14,14 @@ import (
 )
 
 const (
-	// prefetchTime is how much work a worker holds by default beyond what it runs. That hides the round trip of a take.
+	// prefetchTime is how much work a worker holds by default beyond what it runs, plus four round trips. That hides a take.
 	prefetchTime = 50 * time.Millisecond
 	// prefetchPatience is how long such a job waits for a handler, before it is given back for another worker.
 	prefetchPatience = time.Second
+	// Over Kafka's protocol handlers wait during a take, so it gets more: kafkaPrefetchTime of work, once kafkaSamples jobs are measured.
+	// Jobs can't be given back for free there, so kafkaPrefetch limits those for each handler.
+	kafkaPrefetchTime           = 100 * time.Millisecond
+	kafkaSamples, kafkaPrefetch = 2, 15
 	// lockCheckInterval is how often the locks are looked at. The shortest lasts a second.
 	lockCheckInterval = 100 * time.Millisecond
 	// workerBackoff is the pause after a request has failed. For takes it doubles up to a second.
@@ -102,7 +106,14 @@ func (w *worker) ahead() int {
 		return w.prefetch
 	}
 	pace := max(w.duration/time.Duration(w.concurrency), 1)
-	return int(min(int64(prefetchTime/pace), int64(2*w.measured), jobsPerRequest))
+	if w.session.isKafka() {
+		if w.measured < kafkaSamples {
+			return 0
+		}
+		return int(min(int64(kafkaPrefetchTime/pace), kafkaPrefetch*int64(min(w.concurrency, jobsPerRequest))))
+	}
+	work := min(prefetchTime+4*w.acks.roundTrip, prefetchPatience/2)
+	return int(min(int64(work/pace), int64(2*w.measured), jobsPerRequest))
 }
 
 // takeJobs begins a take, if there is room for enough jobs.

@@ -22,7 +22,7 @@ type workerSession interface {
 	// acknowledge returns the error of each acknowledgement. They are sorted by topic, partition and offset.
 	acknowledge(ctx context.Context, acks []jobAck) []error
 	leave(ctx context.Context) error
-	// isKafka reports whether the limits that RunWorker lists apply. Such a session repeats acknowledgements itself, and chooses n itself.
+	// isKafka reports whether the limits that RunWorker lists apply. Such a session repeats acknowledgements itself, and may exceed n.
 	isKafka() bool
 }
 

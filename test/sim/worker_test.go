@@ -101,7 +101,8 @@ func TestTwentyWorkersOnOnePartitionReachNineTenthsOfTheIdealRate(t *testing.T) 
 		c.wantOneDeliveryEach(t)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		share := float64(jobs*each/workers) / float64(c.times[jobs-1].Sub(c.times[0])+each)
+		const from, to = jobs * 2 / 10, jobs * 8 / 10 // once the workers know their pace, and while there are jobs for all
+		share := float64((to-from)*each/workers) / float64(c.times[to].Sub(c.times[from]))
 		if t.Logf("%.1f %% of the ideal rate", 100*share); share < 0.9 {
 			t.Errorf("got %.1f %% of the ideal rate, want at least 90 %%", 100*share)
 		}

@@ -133,7 +133,8 @@ func aHandlersResultDecidesAboutItsJob(t *testing.T, w *world) {
 		}
 	}
 	w.must(stop())
-	same(t, "the deliveries", seen.sorted(), []string{"accept#1", "fail#1", "fail#2", "later#1", "later#2", "panic#1", "panic#2", "reject#1"})
+	same(t, "the deliveries", seen.sorted(),
+		[]string{"accept#1", "fail#1", "fail#2", "later#1", "later#2", "panic#1", "panic#2", "reject#1"})
 	wantReasons, wantReported := []string{"fail: no route", "reject: checking: no address"}, []string(nil)
 	if w.isKafka() {
 		wantReasons = []string{"fail: the delivery limit was reached", "reject: rejected by a member of the group"}
