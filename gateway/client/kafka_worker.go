@@ -130,10 +130,13 @@ func (s *kafkaWorker) take(ctx context.Context, n int) (jobs []*heldJob, _ error
 	s.polled = fetches.Records()
 	for _, r := range s.polled {
 		left := time.Until(r.AcquisitionDeadline())
+		if left <= 0 { // franz-go may begin one more fetch as a poll ends, whose locks can't be renewed before the next poll
+			continue
+		}
 		jobs = append(jobs, &heldJob{Job: Job{messageFromRecord(r), int(r.DeliveryCount())}, record: r, lock: max(left, shortestLock),
 			expires: s.backend.cfg.clock.Now().Add(left)})
 	}
-	if deleted := deletedTopics(fetches); len(deleted) > 0 && len(jobs) == 0 { // or franz-go would not find a new topic of that name
+	if deleted := deletedTopics(fetches); len(deleted) > 0 && len(s.polled) == 0 { // or franz-go would not find a new topic of that name
 		s.cl.PurgeTopicsFromConsuming(deleted...)
 		s.cl.AddConsumeTopics(deleted...)
 	}

@@ -227,10 +227,10 @@ func invalidWorkerRequestsAreRejected(q queues) {
 	}
 }
 
-// beginHTTPTake returns when a take was sent. Its status is 0 if it is canceled.
-func (c caller) beginHTTPTake(ctx context.Context, name string) (status <-chan int) {
+// beginHTTPTake returns when a take was sent. Its status is 0 if there is no response.
+func (c caller) beginHTTPTake(name string) (status <-chan int) {
 	sent, result := make(chan struct{}), make(chan int, 1)
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: sync.OnceFunc(func() { close(sent) })})
+	ctx := httptrace.WithClientTrace(c.Context(), &httptrace.ClientTrace{WroteHeaders: sync.OnceFunc(func() { close(sent) })})
 	r, _ := http.NewRequestWithContext(ctx, "POST", c.url+"/queues/"+name+"/take/"+name+"?wait=60", nil)
 	r.SetBasicAuth(c.user, c.password)
 	go func() {
@@ -259,7 +259,7 @@ func workersNeedPermissionsWhileTheyWait(q queues) {
 	worker := q.sdk("nats://"+q.Node(1).NATS, "ann")
 	for rule, denial := range map[string]string{onTopic: "TOPIC_AUTHORIZATION_FAILED", onGroup: "GROUP_AUTHORIZATION_FAILED"} {
 		change("add", onTopic, onGroup)
-		overNATS, overHTTP := q.beginTake(conn, "locked", take), ann.beginHTTPTake(q.Context(), "locked")
+		overNATS, overHTTP := q.beginTake(conn, "locked", take), ann.beginHTTPTake("locked")
 		change("remove", rule)
 		if m, err := overNATS.NextMsg(queuePatience); err != nil || m.Header.Get(protocol.ErrorName) != denial {
 			q.Errorf("a waiting take over NATS: got %v and error %v, want %s", m, err, denial)

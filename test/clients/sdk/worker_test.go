@@ -29,6 +29,9 @@ func (w *world) queue(c client.Client, configs map[string]string) string {
 // work starts a worker for a queue, and returns the function that stops it.
 func (w *world) work(topic string, handle client.JobHandler, opts ...client.WorkerOption) (stop func() error) {
 	c, result := w.connect(client.WithTimeout(patience)), make(chan error, 1)
+	if w.isKafka() { // a worker that follows its pace joins again, which can cost a job an attempt
+		opts = append([]client.WorkerOption{client.Prefetch(3)}, opts...)
+	}
 	ctx, cancel := context.WithCancel(w.ctx())
 	go func() { result <- client.RunWorker(ctx, c, topic, []string{topic}, handle, opts...) }()
 	return func() error {
