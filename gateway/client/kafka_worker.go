@@ -58,7 +58,8 @@ func (b *kafkaBackend) joinQueue(ctx context.Context, c *workerConfig) (workerSe
 func (s *kafkaWorker) join(limit int) error {
 	requests, cancel := context.WithCancel(context.Background())
 	cl, err := s.backend.newKafkaClient(kgo.WithContext(requests), kgo.ShareGroup(s.group), kgo.ConsumeTopics(s.topics...),
-		kgo.ShareMaxRecords(int32(limit)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(shareFetchWait), kgo.ShareAckCallback(s.noteResults))
+		kgo.ShareMaxRecords(int32(limit)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(shareFetchWait),
+		kgo.ShareAckCallback(s.noteResults))
 	if err != nil {
 		cancel()
 		return err

@@ -121,7 +121,7 @@ func WorkerConcurrency(n int) WorkerOption { return func(c *workerConfig) { c.co
 
 // Prefetch is how many jobs a worker may hold beyond those that it runs. It may be 0. By default the worker holds as many as its handlers
 // finish in 50 ms and four round trips, and gives back those that have waited for a second. Over Kafka's protocol it holds those of
-// 100 ms, at most 15 for each handler, and keeps them.
+// 150 ms, at most 15 for each handler, and keeps them.
 func Prefetch(n int) WorkerOption { return func(c *workerConfig) { c.prefetch = n } }
 
 // OnAckFailure sets the function that is called for each job whose handler has returned, but whose acknowledgement was not confirmed:

@@ -20,7 +20,7 @@ const (
 	prefetchPatience = time.Second
 	// Over Kafka's protocol handlers wait during a take, so it gets more: kafkaPrefetchTime of work, once kafkaSamples jobs are measured.
 	// Jobs can't be given back for free there, so kafkaPrefetch limits those for each handler.
-	kafkaPrefetchTime           = 100 * time.Millisecond
+	kafkaPrefetchTime           = 150 * time.Millisecond
 	kafkaSamples, kafkaPrefetch = 2, 15
 	// lockCheckInterval is how often the locks are looked at. The shortest lasts a second.
 	lockCheckInterval = 100 * time.Millisecond
