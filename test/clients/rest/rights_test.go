@@ -22,6 +22,7 @@ var bodies = map[string]string{
 	"/assignments": `{"partitions":[{"topic":"hidden","partition":0}]}`, "/positions/beginning": `{"partitions":[{"topic":"hidden","partition":0}]}`,
 	"/positions/end": `{"partitions":[{"topic":"hidden","partition":0}]}`, "/positions": `{"offsets":[{"topic":"hidden","partition":0,"offset":0}]}`,
 	"/offsets": `{"offsets":[{"topic":"hidden","partition":0,"offset":0}],"partitions":[{"topic":"hidden","partition":0}]}`,
+	"/ack":     `{"acks":[{"receipt":"hidden:0:0:w","outcome":"accept"}]}`,
 }
 
 func bodyFor(path string) string {
@@ -58,7 +59,8 @@ func TestNoRouteShowsOrChangesWhatAUserHasNoRightTo(t *testing.T) {
 				if strings.HasPrefix(path, "/events/") {
 					contentType = "application/json"
 				}
-				at := strings.NewReplacer("{topic}", "hidden", "{partition}", "0", "{group}", "g", "{consumer}", "x").Replace(path)
+				at := strings.NewReplacer("{topic}", "hidden", "{partition}", "0", "{group}", "g", "{consumer}", "x",
+					"{topics}", "hidden", "{receipt}", "hidden:0:0:w").Replace(path)
 				if strings.Contains(at, "{") {
 					t.Fatalf("%s has a parameter without a value", at)
 				}
