@@ -29,7 +29,7 @@ var parameters = map[string][]parameter{
 		{Name: "delay_ms", In: "query", Description: "after how many milliseconds to deliver it", Schema: aNumber},
 	},
 	"GET /topics/{topic}/delayed": {{Name: "limit", In: "query", Description: "how many records to list at most", Schema: aNumber}},
-	lookupPattern: lookupParameters,
+	lookupPattern:                 lookupParameters,
 	"GET /events/{topic}": {
 		{Name: "after", In: "query", Description: "the position after which to read on, from the last response", Schema: aText},
 		{Name: "from", In: "query", Description: "where to begin: earliest, latest or a time", Schema: aText},
