@@ -19,6 +19,8 @@ const (
 	maxShareSessionBytes = 32 << 20
 	// A session takes shareSessionBytes beside its names, and sharePartitionBytes for each partition, also while a fetch waits for it.
 	shareSessionBytes, sharePartitionBytes = 1 << 10, 64
+	// maxSharePartitions limits the partitions of a session, as the smallest fetch may get an error for each. No more can be in use.
+	maxSharePartitions = 20_000
 )
 
 // shareSessions remembers which partitions each member of a share group fetches from this node.
@@ -76,13 +78,14 @@ func (x *shareExchange) continueSession(named, forgotten []msg.TopicPartition) (
 	s.epoch = nextSessionEpoch(s.epoch)
 	if !s.update(named, forgotten) {
 		all.remove(s)
-		return nil, msg.Errorf(kerr.ShareSessionLimitReached, "the client's share sessions would take more than %d MiB",
-			maxShareSessionBytes>>20)
+		return nil, msg.Errorf(kerr.ShareSessionLimitReached,
+			"the session would have more than %d partitions, or the client's share sessions would take more than %d MiB",
+			maxSharePartitions, maxShareSessionBytes>>20)
 	}
 	return s.partitions, nil
 }
 
-// update adds and removes partitions, and reports whether there is memory for them.
+// update adds and removes partitions, and reports whether they are within the limits.
 func (s *shareSession) update(named, forgotten []msg.TopicPartition) bool {
 	has := func(sorted []msg.TopicPartition, id msg.TopicPartition) bool {
 		_, found := slices.BinarySearchFunc(sorted, id, msg.TopicPartition.Compare)
@@ -95,7 +98,7 @@ func (s *shareSession) update(named, forgotten []msg.TopicPartition) bool {
 		s.partitions = slices.Clone(slices.DeleteFunc(slices.Compact(next), func(id msg.TopicPartition) bool { return has(forgotten, id) }))
 	}
 	more := shareSessionBytes + len(s.group) + sharePartitionBytes*len(s.partitions) - s.memory.Held()
-	return more <= 0 || s.memory.TryGrow(more)
+	return len(s.partitions) <= maxSharePartitions && (more <= 0 || s.memory.TryGrow(more))
 }
 
 // remove forgets a session, which may be nil. The caller holds mu.
