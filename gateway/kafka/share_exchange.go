@@ -23,6 +23,8 @@ type shareExchange struct {
 	request share.Request
 	epoch   int32
 	renews  bool
+	// rights is the version of the rights from before the topics are checked.
+	rights uint64
 
 	outcomes map[msg.TopicPartition]*shareOutcome
 	// failures has the partitions that can't be fetched, and denials why each topic can't be read, or nil.
@@ -39,8 +41,8 @@ type shareOutcome struct {
 
 func (s *Server) newShareExchange(c *conn.Call, group, member *string, epoch int32, renews bool) *shareExchange {
 	return &shareExchange{Server: s, call: c, epoch: epoch, renews: renews, outcomes: map[msg.TopicPartition]*shareOutcome{},
-		denials: map[msg.TopicID]error{}, request: share.Request{Group: orEmpty(group), Member: orEmpty(member),
-			Principal: c.Client().Principal, Leave: epoch == finalSessionEpoch, ID: 1}}
+		rights: s.rightsVersion.Load(), denials: map[msg.TopicID]error{}, request: share.Request{Group: orEmpty(group),
+			Member: orEmpty(member), Principal: c.Client().Principal, Leave: epoch == finalSessionEpoch, ID: 1}}
 }
 
 func (x *shareExchange) outcomeOf(id msg.TopicPartition) *shareOutcome {
@@ -135,10 +137,9 @@ func (x *shareExchange) serve(respond func(*share.Response)) {
 			shares.Serve(q.Cancellation(), func(*share.Response) {})
 		}
 	})
-	rightsVersion := x.rightsVersion.Load()
 	shares.Serve(q, func(r *share.Response) {
 		responded.Store(true)
-		if rightsVersion != x.rightsVersion.Load() && len(r.Deliveries) > 0 { // the next request is checked again
+		if x.rights != x.rightsVersion.Load() && len(r.Deliveries) > 0 { // the next request is checked again
 			undo := &share.Request{Group: q.Group, Member: q.Member, Principal: q.Principal, Acks: r.Returns()}
 			shares.Serve(undo, func(*share.Response) {})
 			r.Deliveries = nil
