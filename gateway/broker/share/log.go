@@ -37,7 +37,7 @@ type batch struct {
 
 func (b *batch) isWhole() bool { return b.Count() == b.LastOffsetDelta()+1 }
 
-// errLater means that the partition is stirred when there may be memory, or its log is open.
+// errLater means that the partition is stirred when there may be memory, its log is open, or a transaction has ended.
 var errLater = errors.New("the log can't be read at the moment")
 
 // frameMemory implements msg.FrameMemory.
@@ -45,13 +45,16 @@ type frameMemory struct{ budget.Reservation }
 
 func (m *frameMemory) ReserveFrame(bytes int) bool { return m.GrowAtOnce(bytes) }
 
-// windowAt returns the window with an offset that lies in the readable part of the log.
+// windowAt returns the window with an offset of the log.
 func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, error) {
 	for i, w := range slices.Backward(p.windows) {
 		if w.from <= offset && offset < w.to {
 			p.windows = append(slices.Delete(p.windows, i, i+1), w)
 			return w, nil
 		}
+	}
+	if state := view.State(); state.Readable(a.config.Isolation) <= offset && offset < state.HighWatermark {
+		return nil, errLater // it was read before the group became read_committed, and its transaction is still open
 	}
 	memory := &frameMemory{a.o.Memory.For(p.principal)}
 	defer memory.Release()
