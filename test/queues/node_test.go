@@ -168,6 +168,9 @@ func TestQueuesOnOneNode(t *testing.T) {
 		"compacted-records-are-skipped":           compactedRecordsAreSkipped,
 		"aborted-records-leave-no-lag":            abortedRecordsLeaveNoLag,
 		"reset-takes-effect-at-once":              resetTakesEffectAtOnce,
+		"fetch-that-is-fenced-gets-no-records":    fencedFetchGetsNoRecords,
+		"session-has-a-limit-on-its-partitions":   sessionHasALimitOnItsPartitions,
+		"isolation-level-can-be-raised":           isolationLevelCanBeRaised,
 		"group-begins-a-duration-ago":             groupBeginsADurationAgo,
 		"dead-letters-wait-for-their-topic":       deadLettersWaitForTheirTopic,
 		"dead-letter-topic-has-to-consent":        deadLetterTopicHasToConsent,
@@ -243,6 +246,20 @@ func abortedRecordsLeaveNoLag(s shop) {
 	s.awaitLag(1)
 }
 
+func isolationLevelCanBeRaised(s shop) {
+	s.open(nil)
+	producer := s
+	producer.kafka = connectKafka(s.T, s.cluster, kgo.TransactionalID(s.name))
+	must(s.T, producer.kafka.BeginTransaction())
+	producer.publish(numbered(1)...)
+	m := s.member("a")
+	must(s.T, m.acknowledge(s.take(m, 10, "0:1"), all(release)))
+	must(s.T, s.configure("share.isolation.level", "read_committed"))
+	s.take(m, 10, "")
+	must(s.T, producer.kafka.EndTransaction(s.Context(), kgo.TryCommit))
+	s.take(m, 10, "0:2")
+}
+
 func resetTakesEffectAtOnce(s shop) {
 	s.open(nil)
 	s.publish(numbered(4)...)
@@ -250,6 +267,36 @@ func resetTakesEffectAtOnce(s shop) {
 	must(s.T, m.acknowledge(s.take(m, 3, "0:1 1:1 2:1"), all(accept)))
 	s.reset(1)
 	s.take(s.member("b"), 10, "1:1 2:1 3:1")
+}
+
+// The fetch acquires records at once, and learns of the reset only when its acknowledgement is saved.
+func fencedFetchGetsNoRecords(s shop) {
+	s.open(nil)
+	s.publish(numbered(4)...)
+	m := s.member("a")
+	s.take(m, 1, "0:1")
+	s.reset(4)
+	resp, err := call[*kmsg.ShareFetchResponse](m.connection, 2, &kmsg.ShareFetchRequest{GroupID: &m.group, MemberID: &m.id,
+		ShareSessionEpoch: m.epoch, MaxBytes: 1 << 20, MaxRecords: 10,
+		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: m.topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{
+			AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{AcknowledgeTypes: []int8{accept}}}}}}}})
+	must(s.T, err)
+	if p := resp.Topics[0].Partitions[0]; p.AcknowledgeErrorCode != kerr.InvalidRecordState.Code || len(p.AcquiredRecords) > 0 {
+		s.Errorf("got the code %d and the records %v, want INVALID_RECORD_STATE and none", p.AcknowledgeErrorCode, p.AcquiredRecords)
+	}
+}
+
+func sessionHasALimitOnItsPartitions(s shop) {
+	s.open(nil)
+	m, unknown := s.member("a"), kmsg.ShareFetchRequestTopic{TopicID: [16]byte{1}}
+	for n := range int32(20_001) {
+		unknown.Partitions = append(unknown.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: n})
+	}
+	resp, err := call[*kmsg.ShareFetchResponse](m.connection, 2,
+		&kmsg.ShareFetchRequest{GroupID: &m.group, MemberID: &m.id, Topics: []kmsg.ShareFetchRequestTopic{unknown}})
+	if must(s.T, err); resp.ErrorCode != kerr.ShareSessionLimitReached.Code {
+		s.Errorf("got the code %d, want SHARE_SESSION_LIMIT_REACHED", resp.ErrorCode)
+	}
 }
 
 func groupBeginsADurationAgo(s shop) {

@@ -28,6 +28,9 @@ type call struct {
 	from            []*partition
 	timer           clock.Timer
 	records, bytes  int
+	// locked has the partitions of its records, whose locks last until expires.
+	locked  []*partition
+	expires time.Time
 }
 
 // Bytes implements msg.Message. Sessions and maxWorkerCalls limit the calls.
@@ -76,9 +79,22 @@ func (a *actor) respondIfDone(c *call) {
 	if c.responded || c.fetching || len(c.unsaved) > 0 {
 		return
 	}
+	a.withholdUnlocked(c)
 	response := c.response
-	c.responded, c.member.seen, c.response = true, a.now, Response{} // lists may keep the call for a while
+	c.responded, c.member.seen, c.response, c.locked = true, a.now, Response{}, nil // lists may keep the call for a while
 	c.done(&response)
+}
+
+// withholdUnlocked removes the records whose locks have ended while a request's acknowledgements were saved. Others may have them by now,
+// or have finished them.
+func (a *actor) withholdUnlocked(c *call) {
+	for _, p := range c.locked {
+		if p.closed || !a.now.Before(c.expires) {
+			c.response.Deliveries = slices.DeleteFunc(c.response.Deliveries, func(d Delivery) bool {
+				return d.Partition == p.id && d.Ranges != nil
+			})
+		}
+	}
 }
 
 // giveUp fails what a request still waits for.

@@ -134,6 +134,7 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 	d.Unread = max(0, p.seen-p.queue.Next())
 	if ranges := p.queue.Acquire(d, a.now, out.check); ranges != nil {
 		c.response.Deliveries = append(c.response.Deliveries, Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches()})
+		c.locked, c.expires, c.response.Lock = append(c.locked, p), a.now.Add(a.config.Lock), a.config.Lock
 		a.wake(p.queue.Deadline())
 	} else if err = errors.Join(err, out.err); err != nil && !errors.Is(err, errLater) {
 		p.problem = err.Error()
