@@ -55,7 +55,7 @@ func TestAppendNamesItsTransactionAtTheEnd(t *testing.T) {
 	q := exampleAppend
 	q.TransactionalID = "id"
 	head := EncodeAppend(&q)
-	if got, want := hex.EncodeToString(head), hex.EncodeToString(EncodeAppend(&exampleAppend))+"046964"; got != want {
+	if got, want := hex.EncodeToString(head), hex.EncodeToString(EncodeAppend(&exampleAppend))+"00046964"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, q) {

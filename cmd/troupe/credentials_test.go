@@ -35,8 +35,10 @@ var commandLines = map[string]string{
 	"schema compatibility set": "orders-value --level NONE", "schema delete": "orders-value", "schema references": "orders-value",
 	"link create": "dr --from localhost:1", "link delete": "dr", "link failover": "dr", "link pause": "dr", "link resume": "dr",
 	"link status": "dr", "link failback": "dr --source-operator localhost:1", "link switchover": "dr --source-operator localhost:1",
-	"topic produce": "orders", "topic consume": "orders",
-	"txn abort": "mover", "txn describe": "mover", "txn why": "mover", "user add": "bob", "user password": "bob", "user remove": "bob",
+	"topic produce": "orders", "topic consume": "orders", "topic delayed": "orders", "lookup": "orders k",
+	"group alter": "billing --set share.ordering=key", "group configs": "billing", "group delete-offsets": "billing --topic orders",
+	"group redrive": "billing",
+	"txn abort":     "mover", "txn describe": "mover", "txn why": "mover", "user add": "bob", "user password": "bob", "user remove": "bob",
 }
 
 // commands returns all commands that do something, by their names without the program's.
@@ -120,4 +122,5 @@ func TestNoFlagTakesASecret(t *testing.T) {
 // notSecret are the flags whose names only sound like a secret.
 var notSecret = []string{
 	"key", "key-separator", "key-schema", "key-message", "schema-key-id", "schema-key-type", "delegation-token", "token-owner",
+	"if-key-absent", "if-key-offset", "key-encoding",
 }

@@ -56,3 +56,12 @@ func TestCursorKeepsItsFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestDueTimesAndConditionsInAnySpellingStayInTheStagingTopic(t *testing.T) {
+	for key, want := range map[string]bool{AtHeader: true, "Troupe-If-Key-Absent": true, "troupe-if-key-offset": true,
+		"troupe-own": false} {
+		if got := StagingOnly(key); got != want {
+			t.Errorf("%s: got %v, want %v", key, got, want)
+		}
+	}
+}

@@ -58,7 +58,7 @@ func testClient(t *testing.T, c client.Client, topic string) {
 		tx, err := transactions.Begin(ctx)
 		check(t, err)
 		_, err = tx.Publish(ctx, client.Message{Topic: topic, Key: []byte("k"), Value: []byte(value), DeliverAt: at,
-			Headers: []client.Header{{Key: "troupe-if-absent"}, {Key: "kept", Value: []byte("1")}}})
+			Headers: []client.Header{{Key: "kept", Value: []byte("1")}}})
 		check(t, err)
 		if value == "committed" {
 			check(t, tx.Commit(ctx))

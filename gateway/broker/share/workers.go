@@ -192,9 +192,13 @@ func (s *Shares) Describe(c *auth.Client, group string, done func(*msg.DescribeS
 	}
 	q := &msg.DescribeShares{Group: group}
 	s.o.Coordinate(group, q, func(err error) {
+		if err != nil {
+			done(nil, err)
+			return
+		}
 		q.Partitions = slices.DeleteFunc(q.Partitions, func(p msg.DescribedShare) bool {
 			return !rights.ListedTopic.Shows(s.o.Authority, c, p.Topic)
 		})
-		done(q, err)
+		done(q, nil)
 	})
 }
