@@ -24,7 +24,7 @@ func (c *core) describeShares(q *msg.DescribeShares) {
 	}
 	q.Members = k.size()
 	for _, r := range k.workers {
-		q.Workers += r.count
+		q.Workers = max(q.Workers, r.count) // a worker asks all leaders
 	}
 	question := shareQuestion{request: q, logs: &msg.ReadLogs{}}
 	for _, at := range k.progress.partitions(nil) {

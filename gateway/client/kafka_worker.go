@@ -50,6 +50,9 @@ func (b *kafkaBackend) joinQueue(ctx context.Context, c *workerConfig) (workerSe
 	if b.lacksShareGroups(ctx) {
 		return nil, errNoQueues(c.operation())
 	}
+	if b.isConsumerGroup(ctx, c.group) { // franz-go would try to join it for ever, without an error
+		return nil, errorf(kerr.GroupIDNotFound, "%s: it is not a share group: use another name, or delete it", c.operation())
+	}
 	s := &kafkaWorker{workerConfig: c, backend: b, failures: map[TopicPartition]error{}}
 	return s, s.join(min(min(c.concurrency, jobsPerRequest)+max(c.prefetch, 0), jobsPerRequest))
 }
@@ -96,6 +99,18 @@ func (b *kafkaBackend) lacksShareGroups(ctx context.Context) bool {
 	return err == nil && r.ErrorCode == 0 && !slices.ContainsFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
 		return k.ApiKey == kmsg.ShareFetch.Int16()
 	})
+}
+
+// isConsumerGroup returns false if it can't find that out.
+func (b *kafkaBackend) isConsumerGroup(ctx context.Context, group string) bool {
+	ctx, cancel := b.cfg.withTimeout(ctx)
+	defer cancel()
+	classic, err := b.adminClient.cl.DescribeGroups(ctx, group)
+	if g, found := classic[group]; err == nil && found && g.Err == nil && g.State != "Dead" {
+		return true
+	}
+	_, err = b.adminClient.describeConsumerGroup(ctx, group)
+	return err == nil
 }
 
 func (b *kafkaBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -96,3 +97,11 @@ func Check(headers []record.Header, now time.Time, limit time.Duration) (int64, 
 
 // StagingOnly reports whether a header is left out of the copy that is delivered.
 func StagingOnly(key string) bool { return IsHeader(key) || msg.IsCondition(key) }
+
+// Resembles reports whether the name of a header looks as if it asked for a delay. Publishers reject those that they would ignore.
+func Resembles(name string) bool {
+	begins := func(prefix string) bool {
+		return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
+	}
+	return begins("troupe-delay") || begins("troupe-deliver-")
+}

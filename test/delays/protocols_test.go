@@ -132,6 +132,7 @@ func testNATS(t *testing.T, c client.Client, nodes *cluster.Cluster) {
 		"has no delayed delivery: create":  {"troupe.plain.p0", due.DelayHeader, "1"},
 		"delayed records create none":      {"troupe.missing", protocol.DelayMillis, "1"},
 		"invalid header troupe-deliver-at": {"troupe.nats", protocol.DeliverAt, "1800000000"},
+		"in this spelling":                 {"troupe.nats", "Troupe-Delay-MS", "1"},
 		"has no due time":                  {"troupe.nats~delayed"},
 		"can't apply to Troupe-Batch":      {"troupe.nats", protocol.DelayMillis, "1", protocol.Batch, "2"},
 	} {
@@ -139,11 +140,20 @@ func testNATS(t *testing.T, c client.Client, nodes *cluster.Cluster) {
 	}
 }
 
+type withHeader struct{ name, value string }
+
+func (h withHeader) RoundTrip(q *http.Request) (*http.Response, error) {
+	q = q.Clone(q.Context())
+	q.Header.Set(h.name, h.value)
+	return http.DefaultTransport.RoundTrip(q)
+}
+
 func testHTTP(t *testing.T, c client.Client, url string) {
 	createTopics(t, c, "http", 1, 1)
 	post := func(path, body string) string { return request(t, http.DefaultClient, "POST", url+path, body) }
 	wantMatch(t, post("/events/http?delay_ms=3600000&key=far", `1`), `^200`)
-	wantMatch(t, post("/topics/http", `{"events": [{"value": 2, "headers": {"a": "b"}, "key": "near", "delay_ms": 1800000}]}`), `"offset":1`)
+	wantMatch(t, post("/topics/http", `{"events": [{"value": 2, "headers": {"a": "b"}, "key": "near", "delay_ms": 1800000}]}`),
+		`"offset":1`)
 	wantMatch(t, post("/topics/http", `{"records": [{"value": 3, "deliver_at": "2020-01-01T00:00:00Z"}, {"value": 4, "delay_ms": 0}]}`),
 		`"offset":3`)
 	await(t, holds(t, c, "http", "3", "4"))
@@ -151,6 +161,14 @@ func testHTTP(t *testing.T, c client.Client, url string) {
 		return matches(request(t, http.DefaultClient, "GET", url+"/topics/http/delayed?limit=1", ""),
 			`"pending":2,"records":\[{"partition":0,"offset":1,"deliver_at":"[^"]+","key":"near","value_bytes":1}\]`)
 	})
+	for _, path := range []string{"/events/http?delay=600", "/events/http?key=k&if_key_absent=true"} {
+		wantMatch(t, post(path, `1`), `^422 .*would have no effect`)
+	}
+	wantMatch(t, post("/topics/http?delay_ms=1", `{"records": [{"value": 1}]}`), `^422 .*would have no effect`)
+	for name, value := range map[string]string{protocol.DelayMillis: "1", "If-None-Match": "*", "If-Match": `"0"`} {
+		with := &http.Client{Transport: withHeader{name, value}}
+		wantMatch(t, request(t, with, "POST", url+"/events/http", `1`), `^422 .*header `+name+` would have no effect`)
+	}
 	wantMatch(t, post("/events/plain?delay_ms=1", `1`), `^422 .*plain has no delayed delivery`)
 	wantMatch(t, post("/events/http?delay_ms=", `1`), `^422 .*invalid header troupe-delay-ms`)
 	wantMatch(t, post("/events/http?delay_ms=999999999999", `1`), `^422 .*troupe.delay.max.ms`)

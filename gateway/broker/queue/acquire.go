@@ -105,14 +105,14 @@ func (q *Queue) Acquire(d Demand, now time.Time, check func(offset int64) Verdic
 }
 
 // company returns with how many records one may be delivered. A record that crashes its worker uses up the attempts of those beside it.
-// So from half the delivery limit on deliveries shrink, and the last attempt comes alone, as in Kafka.
+// So from half the delivery limit on deliveries shrink, as in Kafka, and the last attempt comes alone.
 func (q *Queue) company(e *entry, wanted int) int {
 	limit := q.settings.DeliveryLimit
 	switch made, half := int(e.deliveries), max(2, (limit+1)/2); {
+	case made > 0 && made >= limit-1:
+		return 1
 	case made < half:
 		return math.MaxInt
-	case made >= limit-1:
-		return 1
 	default:
 		return max(1, wanted>>(made-half+1))
 	}

@@ -158,6 +158,15 @@ func TestLastAttemptComesAloneAndThenTheRecordIsGivenUp(t *testing.T) {
 	}
 }
 
+func TestSecondOfTwoAttemptsComesAlone(t *testing.T) {
+	s := defaults
+	s.DeliveryLimit = 2
+	b := newBench(t, s, make([]Key, 5))
+	b.wantTaken("a", 10, "[{0 4 1}]")
+	b.Leave("a", b.now)
+	b.wantTaken("a", 10, "[{0 0 2}]")
+}
+
 func TestNextRecordOfAKeyWaitsUntilThePreviousOneIsSaved(t *testing.T) {
 	s := defaults
 	s.Ordered = true

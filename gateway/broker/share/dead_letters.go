@@ -24,6 +24,8 @@ const (
 	letterRetry = time.Second
 	// letterOverhead is the most that a record and its headers take in a batch beside their contents.
 	letterOverhead, headerOverhead = 32, 10
+	// tooLarge is the offset of what stands in for a record that no dead letter has room for.
+	tooLarge = -1
 )
 
 // letters is the state of a partition's dead letters.
@@ -100,10 +102,15 @@ func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, l
 				return nil, err
 			}
 		}
-		original, copied := originals[d.Offset]
-		letter := a.letterOf(p, d, original)
-		if a.config.CopiesRecords && (!copied || sizeOf(&letter) > limit) {
-			d.Reason += " (the record is not copied: it is deleted, corrupt, or too large for this topic)"
+		original, found := originals[d.Offset]
+		letter, missing := a.letterOf(p, d, original), ""
+		if a.config.CopiesRecords && !found {
+			missing = "deleted or corrupt"
+		} else if a.config.CopiesRecords && (original.Offset == tooLarge || sizeOf(&letter) > limit) {
+			missing = "too large for this topic"
+		}
+		if missing != "" {
+			d.Reason += " (the record is not copied: it is " + missing + ")"
 			letter = a.letterOf(p, d, record.Record{})
 		}
 		if size += sizeOf(&letter); size > limit && i > 0 {
@@ -140,7 +147,9 @@ func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, 
 		if err != nil || len(dying) == 0 {
 			break
 		}
-		if n := sizeOf(&r); r.Offset == dying[0].Offset && n <= limit {
+		if n := sizeOf(&r); r.Offset == dying[0].Offset && n > limit {
+			into[r.Offset] = record.Record{Offset: tooLarge}
+		} else if r.Offset == dying[0].Offset {
 			into[r.Offset] = clone(r)
 			if size += n; size > limit {
 				return r.Offset, nil

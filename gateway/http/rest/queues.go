@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -131,7 +133,9 @@ func takeJobs(q *request) (any, error) {
 		return nil, err
 	}
 	taken, err := q.awaitTake(take)
-	if err != nil {
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fail(http.StatusConflict, "%s", model.ErrorOf(err).Message)
+	} else if err != nil {
 		return nil, err
 	}
 	defer taken.Release()

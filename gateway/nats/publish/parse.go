@@ -130,6 +130,9 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 	case protocol.EncodedHeader:
 		headers, err = p.encoded(f, headers)
 	default:
+		if due.Resembles(text(f.Name)) {
+			return false, headers, p.bad(f, "a delay is "+protocol.DelayMillis+" or "+protocol.DeliverAt+", in this spelling")
+		}
 		return !protocol.Reserved(text(f.Name)) || msg.IsCondition(text(f.Name)), headers, nil
 	}
 	return false, headers, err

@@ -68,10 +68,10 @@ func (s shares) fill(ctx context.Context, queue string, n int) error {
 		trio.ProduceAll(ctx, cl, n, func(int) *kgo.Record { return &kgo.Record{Topic: queue, Value: value} }))
 }
 
-func (s shares) join(_ context.Context, queue string, batch int) (worker, error) {
-	opts := []kgo.Opt{kgo.SeedBrokers(s.Kafka...), kgo.ShareGroup(queue), kgo.ConsumeTopics(queue), kgo.ShareMaxRecords(int32(batch)),
+func (s shares) join(_ context.Context, queue string, of work) (worker, error) {
+	opts := []kgo.Opt{kgo.SeedBrokers(s.Kafka...), kgo.ShareGroup(queue), kgo.ConsumeTopics(queue), kgo.ShareMaxRecords(int32(of.batch)),
 		kgo.FetchMaxWait(500 * time.Millisecond)}
-	if batch == 1 {
+	if of.batch == 1 {
 		opts = append(opts, kgo.ShareMaxRecordsStrict())
 	}
 	cl, err := kgo.NewClient(opts...)
@@ -136,12 +136,15 @@ func (s streams) fill(ctx context.Context, queue string, n int) error {
 	}
 }
 
-func (s streams) join(ctx context.Context, queue string, batch int) (worker, error) {
+// recordLocks is how many records all workers of a share group may hold. Those of JetStream share the same number.
+const recordLocks = 2000
+
+func (s streams) join(ctx context.Context, queue string, of work) (worker, error) {
 	js, err := s.connect()
 	if err != nil {
 		return nil, err
 	}
-	w := &streamWorker{js: js, batch: batch}
+	w := &streamWorker{js: js, batch: min(of.batch, recordLocks/of.workers)}
 	w.consumer, err = js.Consumer(ctx, queue, queue)
 	return w, err
 }

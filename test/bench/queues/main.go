@@ -29,8 +29,8 @@ type contender struct {
 	*trio.Cluster
 	// fill creates a queue with n records.
 	fill func(ctx context.Context, queue string, n int) error
-	// join connects a worker that takes up to batch records at a time.
-	join func(ctx context.Context, queue string, batch int) (worker, error)
+	// join connects a worker that takes up to w.batch records at a time.
+	join func(ctx context.Context, queue string, w work) (worker, error)
 }
 
 type worker interface {
@@ -134,7 +134,7 @@ func (w work) measure(ctx context.Context, t *figures.Table, c contender, queue 
 	defer stop(nil)
 	for range w.workers {
 		running.Go(func() {
-			one, err := c.join(ctx, queue, w.batch)
+			one, err := c.join(ctx, queue, w)
 			if err == nil {
 				defer one.close()
 				err = s.run(ctx, one)

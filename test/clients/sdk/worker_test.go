@@ -220,6 +220,12 @@ func whatNoWorkerCanDo(t *testing.T, w *world) {
 	if err := client.RunWorker(w.ctx(), c, "", []string{"missing"}, handle); !errors.Is(err, client.ErrOption) {
 		t.Errorf("no group: got %v, want ErrOption", err)
 	}
+	if topic := w.topic(c, 1); !strings.Contains(w.Name(), "/memory/") {
+		w.awaitPartitions(w.join(c, topic, []string{topic}), 1)
+		if err := client.RunWorker(w.ctx(), c, topic, []string{topic}, handle); !strings.Contains(fmt.Sprint(err), "not a share group") {
+			t.Errorf("a consumer group: got %v, want that it is not a share group", err)
+		}
+	}
 	for name, value := range map[string]string{"share.ordering": "value", "share.order": "key", "share.delivery.count.limit": "1",
 		"errors.deadletterqueue.topic.name": "dlq.missing"} {
 		if err := client.SetGroupConfigs(w.ctx(), c, "g", map[string]string{name: value}); !errors.Is(err, client.ErrInvalidConfig) {
