@@ -31,9 +31,10 @@ type linkedCluster struct {
 func startLinked(t *testing.T) *linkedCluster {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
-	source := cluster.Start(t)
+	source := cluster.Start(t, cluster.Nodes(1))
 	users := cluster.Users(map[string]string{"ops": "secret", "app": "secret"})
-	c := &linkedCluster{cluster.Start(t, users, cluster.SuperUsers("ops")), t, ctx}
+	small := cluster.Set("transaction.state.log.num.partitions", "2")
+	c := &linkedCluster{cluster.Start(t, users, cluster.SuperUsers("ops"), small), t, ctx}
 	admin := func(opts ...kgo.Opt) *kadm.Client {
 		cl, err := franz.NewClient(opts...)
 		if err != nil {
@@ -89,7 +90,8 @@ func TestProducersLearnThatATopicIsTheCopyOfALink(t *testing.T) {
 	c.await("app", "POST /topics/orders", `{"records":[{"value":"x"}]}`, msg.ReadOnlyLink)
 	c.await("app", "POST /console/api/topics/orders/messages", `{"value":{"text":"x"}}`, msg.ReadOnlyLink)
 	for name, url := range map[string]string{"kafka": "kafka://" + c.Bootstrap()[0], "nats": c.NATS()} {
-		cl, err := client.Connect(c.ctx, url, client.WithTLS(c.TLSConfig()), client.WithPassword("app", "secret"))
+		cl, err := client.Connect(c.ctx, url, client.WithTLS(c.TLSConfig()), client.WithPassword("app", "secret"),
+			client.WithTimeout(patience))
 		if err != nil {
 			t.Fatal(err)
 		}
