@@ -83,6 +83,7 @@ func (p *promises) checkRecord(at place, all []*delivery) error {
 	case dead && !has(reject) && count < p.limit:
 		return fmt.Errorf("given up early: got a dead letter after %d deliveries, and %v", count, all)
 	}
+	shortest := p.lock * 98 / 100 // a simulated node's clock may be 1 % fast
 	for _, d := range all {
 		for _, later := range all {
 			switch {
@@ -90,7 +91,7 @@ func (p *promises) checkRecord(at place, all []*delivery) error {
 				return fmt.Errorf("too many attempts: got %v", later)
 			case d.finishes() && !d.confirmed.IsZero() && later.asked.After(d.confirmed):
 				return fmt.Errorf("delivered after its acknowledgement: got %v after %v", later, d)
-			case p.steady && later != d && later.count >= d.count && later.got.Before(d.asked.Add(p.lock)) &&
+			case p.steady && later != d && later.count >= d.count && later.got.Before(d.asked.Add(shortest)) &&
 				(d.ended.IsZero() || later.got.Before(d.ended) || later.count == d.count):
 				return fmt.Errorf("locked twice: got %v beside %v", later, d)
 			}

@@ -148,10 +148,10 @@ func (s shop) awaitLag(want int64) {
 		q := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.name}}}
 		resp, err := q.RequestWith(s.Context(), s.kafka)
 		must(s.T, err)
-		if got := resp.Groups[0].Topics[0].Partitions[0].Lag; got == want {
+		if got := resp.Groups[0]; len(got.Topics) > 0 && got.Topics[0].Partitions[0].Lag == want {
 			return
 		} else if time.Now().After(deadline) {
-			s.Fatalf("got the lag %d, want %d", got, want)
+			s.Fatalf("got %+v, want the lag %d", got, want)
 		}
 	}
 }
@@ -350,6 +350,22 @@ func keyOrderCanBeTurnedOn(s shop) {
 	must(s.T, s.configure("share.ordering", "key"))
 	must(s.T, m.acknowledge(s.take(m, 10, "0:2 2:2"), all(accept)))
 	s.take(m, 10, "1:2")
+}
+
+func TestQueueContinuesInAClosedPartitionAfterARestart(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "1"))
+	s := shop{t, c, connectKafka(t, c), "jobs"}
+	s.open(nil, "share.ordering", "key")
+	s.publish(kgo.KeyStringRecord("k", ""), kgo.KeyStringRecord("other", ""), kgo.KeyStringRecord("k", ""))
+	m := s.member("a")
+	must(t, m.acknowledge(s.take(m, 10, "0:1 1:1"), func(j job) int8 { return []int8{release, accept}[j.Offset] }))
+	must(t, c.Node(1).Stop())
+	c.Node(1).Start()
+	s.awaitLag(2)
+	m = s.member("b")
+	must(t, m.acknowledge(s.take(m, 10, "0:2"), all(accept)))
+	s.take(m, 10, "2:1")
 }
 
 func TestOnlyAUserWhoMayWriteToATopicMakesItADeadLetterTopic(t *testing.T) {
