@@ -1,4 +1,4 @@
-package sdk
+package links
 
 import (
 	"context"
@@ -91,7 +91,7 @@ func TestProducersLearnThatATopicIsTheCopyOfALink(t *testing.T) {
 	c.await("app", "POST /console/api/topics/orders/messages", `{"value":{"text":"x"}}`, msg.ReadOnlyLink)
 	for name, url := range map[string]string{"kafka": "kafka://" + c.Bootstrap()[0], "nats": c.NATS()} {
 		cl, err := client.Connect(c.ctx, url, client.WithTLS(c.TLSConfig()), client.WithPassword("app", "secret"),
-			client.WithTimeout(patience))
+			client.WithTimeout(2*time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}
