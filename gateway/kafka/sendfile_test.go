@@ -93,7 +93,8 @@ func TestConnectionsShareAFile(t *testing.T) {
 		p.append(strings.Repeat(string(rune('a'+i)), 1<<20))
 	}
 	f := p.writeToFile(t)
-	s, addr := env.startServer()
+	// While a fetch reads, it holds its max bytes of the budget. Others get smaller responses if that leaves too little.
+	s, addr := env.startServer(func(o *Options) { o.Limits.FetchBytes = 1 << 30 })
 	var clients []*client
 	for i := range 4 {
 		c := dial(t, addr)
