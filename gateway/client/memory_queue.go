@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -96,8 +97,7 @@ func (g *memoryShareGroup) letterOf(q *memoryQueue, d queue.Dying) (letter Messa
 	if strings.EqualFold(g.configs["errors.deadletterqueue.copy.record.enable"], "true") {
 		letter = q.topic.partitions[q.Partition][d.Offset].Message
 		letter.Headers = slices.DeleteFunc(slices.Clone(letter.Headers), func(h Header) bool {
-			return strings.HasPrefix(h.Key, queue.LetterHeaders) || strings.HasPrefix(strings.ToLower(h.Key), "troupe-") ||
-				h.Key == protocol.MessageID
+			return strings.HasPrefix(h.Key, queue.LetterHeaders) || due.StagingOnly(h.Key) || h.Key == protocol.MessageID
 		})
 	}
 	for _, h := range [...][2]string{

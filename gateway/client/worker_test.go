@@ -20,8 +20,9 @@ import (
 // workshop is a queue in a Memory, in virtual time.
 type workshop struct {
 	*testing.T
-	c     Client
-	began time.Time
+	memory *Memory
+	c      Client
+	began  time.Time
 
 	mu   sync.Mutex
 	seen []string
@@ -29,7 +30,8 @@ type workshop struct {
 
 func inWorkshop(t *testing.T, jobs int, configs map[string]string, test func(*workshop)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &workshop{T: t, c: NewMemory().Connect(), began: time.Now()}
+		memory := NewMemory()
+		w := &workshop{T: t, memory: memory, c: memory.Connect(), began: time.Now()}
 		defer w.c.Close()
 		err := errors.Join(SetGroupConfigs(t.Context(), w.c, "g", map[string]string{"share.auto.offset.reset": "earliest"}),
 			SetGroupConfigs(t.Context(), w.c, "g", configs))
@@ -97,6 +99,32 @@ func TestRetryAfterReplacesTheGroupsBackoff(t *testing.T) {
 			}
 			return errors.New("no route")
 		}), "0#1 at 0s", "0#2 at 10s", "0#3 at 30s", "0#4 at 31s", "0#5 at 1m51s")
+	})
+}
+
+func TestDeadLetterInMemoryKeepsTheHeadersThatANodeKeeps(t *testing.T) {
+	inWorkshop(t, 0, nil, func(w *workshop) {
+		created := w.c.Admin().CreateTopic(w.Context(), "dlq.jobs", TopicConfig{
+			Partitions: 1, Configs: map[string]string{"errors.deadletterqueue.group.enable": "true"},
+		})
+		_, published := w.c.Publisher().Publish(w.Context(), Message{Topic: "jobs", Headers: []Header{
+			{"troupe-tenant", []byte("a")}, {protocol.MessageID, []byte("1")},
+		}})
+		configured := SetGroupConfigs(w.Context(), w.c, "g", map[string]string{
+			deadLetterTopic: "dlq.jobs", "errors.deadletterqueue.copy.record.enable": "true",
+		})
+		ran := w.run(time.Second, func(context.Context, Job) error { return Reject(errors.New("no route")) })
+		w.want(errors.Join(created, published, configured, ran), "0#1 at 0s")
+
+		letters := w.memory.topics["dlq.jobs"].partitions[0]
+		if len(letters) != 1 {
+			w.Fatalf("got %d dead letters, want 1", len(letters))
+		}
+		letter := letters[0]
+		tenant, _ := letter.Header("troupe-tenant")
+		if _, hasID := letter.Header(protocol.MessageID); string(tenant) != "a" || hasID {
+			w.Errorf("got headers %q, want troupe-tenant and no message id", letter.Headers)
+		}
 	})
 }
 
