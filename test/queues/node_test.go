@@ -1,7 +1,9 @@
 package queues
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha512"
 	"errors"
 	"fmt"
 	"net"
@@ -164,6 +166,7 @@ func TestQueuesOnOneNode(t *testing.T) {
 	for name, test := range map[string]func(shop){
 		"twenty-clients-all-get-work":             twentyClientsAllGetWork,
 		"large-batch-is-trimmed":                  largeBatchIsTrimmed,
+		"compressed-batch-is-taken-one-by-one":    compressedBatchIsTakenOneByOne,
 		"deleted-records-are-skipped":             deletedRecordsAreSkipped,
 		"compacted-records-are-skipped":           compactedRecordsAreSkipped,
 		"aborted-records-leave-no-lag":            abortedRecordsLeaveNoLag,
@@ -199,6 +202,29 @@ func largeBatchIsTrimmed(s shop) {
 	s.publish(numbered(1000)...)
 	if jobs, size, err := s.member("a").fetch(2, time.Minute); err != nil || len(jobs) != 2 || size > 2<<10 {
 		s.Errorf("got %d records in %d bytes and %v, want 2 in less than 2 KiB", len(jobs), size, err)
+	}
+}
+
+// The batch is larger than what a node keeps of it decoded.
+func compressedBatchIsTakenOneByOne(s shop) {
+	s.open(nil)
+	s.kafka = connectKafka(s.T, s.cluster, kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerLinger(time.Second))
+	records := numbered(40)
+	for _, r := range records {
+		r.Value = fmt.Appendf(make([]byte, 10_000), "%x%s", sha512.Sum512(r.Key), r.Key)
+	}
+	s.publish(records...)
+	m := s.member("a")
+	first := s.take(m, 1, "0:1")
+	for i := 1; i <= len(records); i++ {
+		offset, deliveries := i, 1
+		if i == len(records) {
+			must(s.T, m.acknowledge(first, all(release)))
+			offset, deliveries = 0, 2
+		}
+		if got := s.take(m, 1, fmt.Sprint(offset, ":", deliveries))[0]; !bytes.Equal(got.Value, records[offset].Value) {
+			s.Errorf("offset %d: got the value with the key %s, want the one that was published", offset, got.Key)
+		}
 	}
 }
 

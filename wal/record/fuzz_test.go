@@ -200,6 +200,9 @@ func FuzzFilter(f *testing.F) {
 		fuzzing.CheckMemory(t, 2*b.DecoderMemory()+10*decompressedSize(b)+2<<20, func() {
 			_ = new(Filter).Select(b, func(e Entry) bool { return stays(e.Offset) })
 		})
+		fuzzing.CheckMemory(t, 2*b.DecoderMemory()+10*decompressedSize(b)+2<<20, func() {
+			_, _, _ = new(Filter).Excerpt(b, b.BaseOffset()+int64(kept&7), 1<<10)
+		})
 		var want []Record
 		valid := true
 		for r, err := range b.Records() {

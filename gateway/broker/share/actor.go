@@ -140,7 +140,7 @@ func (a *actor) enter(c *actors.Context) {
 			a.close(p, nil) // keys are learned while the log is read
 		} else if p.queue != nil {
 			p.queue.Configure(a.settings())
-			p.windows = nil // they leave out what the isolation level does
+			p.cache = cache{} // it leaves out what the isolation level does
 			a.stir(p)
 		}
 	}

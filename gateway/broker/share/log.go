@@ -22,6 +22,21 @@ const (
 	stepBytes = 4 * windowBytes
 )
 
+// cache is what a partition keeps of its log.
+type cache struct {
+	// windows has those used last at the end.
+	windows []*window
+	excerpt excerpt
+}
+
+func (c *cache) size() int {
+	n := cap(c.excerpt.Batch)
+	for _, w := range c.windows {
+		n += w.size
+	}
+	return n
+}
+
 // window has the batches to deliver from one offset to before another.
 type window struct {
 	from, to int64
@@ -47,9 +62,9 @@ func (m *frameMemory) ReserveFrame(bytes int) bool { return m.GrowAtOnce(bytes) 
 
 // windowAt returns the window with an offset of the log.
 func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, error) {
-	for i, w := range slices.Backward(p.windows) {
+	for i, w := range slices.Backward(p.cache.windows) {
 		if w.from <= offset && offset < w.to {
-			p.windows = append(slices.Delete(p.windows, i, i+1), w)
+			p.cache.windows = append(slices.Delete(p.cache.windows, i, i+1), w)
 			return w, nil
 		}
 	}
@@ -81,10 +96,10 @@ func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, er
 		}
 		return nil, errLater
 	}
-	if p.problem = ""; len(p.windows) == keptWindows {
-		p.windows = slices.Delete(p.windows, 0, 1)
+	if p.problem = ""; len(p.cache.windows) == keptWindows {
+		p.cache.windows = slices.Delete(p.cache.windows, 0, 1)
 	}
-	p.windows = append(p.windows, w)
+	p.cache.windows = append(p.cache.windows, w)
 	return w, nil
 }
 
@@ -221,25 +236,4 @@ func (a *actor) visit(p *partition, b record.Batch, f func(record.Entry)) error 
 			return false
 		})
 	})
-}
-
-// trim returns a batch with only the records at some offsets, or else the whole one.
-func (a *actor) trim(p *partition, b record.Batch, offsets []int64) (trimmed []byte) {
-	err := a.withFilter(p, b, func(filter *record.Filter) (err error) {
-		err = filter.Select(b, func(e record.Entry) bool {
-			keeps := len(offsets) > 0 && offsets[0] == e.Offset
-			if keeps {
-				offsets = offsets[1:]
-			}
-			return keeps
-		})
-		if err == nil {
-			trimmed, err = filter.AppendTo(nil, 0)
-		}
-		return err
-	})
-	if err != nil {
-		return b
-	}
-	return trimmed
 }

@@ -45,9 +45,8 @@ type partition struct {
 	alarm   *msg.Alarm
 	awaited int64
 	// seen is up to where the log could be read at the last look.
-	seen int64
-	// windows caches batches, those used last at the end.
-	windows []*window
+	seen  int64
+	cache cache
 
 	// unsaved has the acknowledgements that the next save confirms, and reopening those that are not applied yet.
 	unsaved, reopening []pendingAcks
@@ -149,7 +148,7 @@ func (p *partition) release() {
 	if p.alarm != nil {
 		p.alarm.PutOff()
 	}
-	p.waiters, p.reopening, p.windows = nil, nil, nil
+	p.waiters, p.reopening, p.cache = nil, nil, cache{}
 	p.slot.Release()
 	p.memory.Release()
 }
@@ -213,10 +212,7 @@ func (a *actor) awaitLog(p *partition, offset int64) {
 func (p *partition) settleMemory() {
 	const unit = 32 << 10
 	records := max(0, p.queue.Unfinished()-fewRecords) * recordBytes
-	need, spare := records, 0
-	for _, w := range p.windows {
-		need += w.size
-	}
+	need, spare := records+p.cache.size(), 0
 	if need = (need + unit - 1) / unit * unit; need == p.memory.Held() && need > 0 && !p.tight {
 		return
 	}
@@ -225,7 +221,7 @@ func (p *partition) settleMemory() {
 	}
 	p.memory.Correct(need - p.memory.Held())
 	if p.tight = p.memory.GrowUpTo(unit, spare) < unit; p.tight {
-		p.windows, need = nil, records
+		p.cache, need = cache{}, records
 	}
 	p.memory.Shrink(need)
 }
@@ -246,7 +242,7 @@ func (a *actor) tidyPartition(p *partition) {
 		counts := p.queue.Counts()
 		busy = busy || counts.Locked+counts.Dying > 0
 		if counts.Ready == 0 || a.now.Sub(p.used) > tidyEvery {
-			p.windows = nil
+			p.cache = cache{}
 		}
 		p.settleMemory()
 		a.stir(p)
