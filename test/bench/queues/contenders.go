@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -47,14 +48,18 @@ func start(ctx context.Context, dir, name string, nodes int) (c contender, err e
 // shares uses a topic and a share group of the same name.
 type shares struct{ *trio.Cluster }
 
-func (s shares) fill(ctx context.Context, queue string, n int) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Kafka...), kgo.ProducerBatchMaxBytes(16<<10),
-		kgo.ProducerBatchCompression(kgo.NoCompression()))
+func (s shares) fill(ctx context.Context, queue string, w work) error {
+	size, codec := int32(16<<10), kgo.NoCompression()
+	if w.compressed {
+		size, codec = 1e6, kgo.ZstdCompression()
+	}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Kafka...), kgo.ProducerBatchMaxBytes(size), kgo.ProducerBatchCompression(codec),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, int16(len(s.Processes)), nil, queue); err != nil {
+	if _, err := kadm.NewClient(cl).CreateTopic(ctx, max(w.partitions, 1), int16(len(s.Processes)), nil, queue); err != nil {
 		return err
 	}
 	q := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -65,32 +70,60 @@ func (s shares) fill(ctx context.Context, queue string, n int) error {
 		return err
 	}
 	return errors.Join(kerr.ErrorForCode(resp.Resources[0].ErrorCode),
-		trio.ProduceAll(ctx, cl, n, func(int) *kgo.Record { return &kgo.Record{Topic: queue, Value: value} }))
+		trio.ProduceAll(ctx, cl, w.backlog, func(int) *kgo.Record { return &kgo.Record{Topic: queue, Value: value} }))
+}
+
+func (s shares) killCoordinator(ctx context.Context, group string) error {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.Kafka...))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	found := kadm.NewClient(cl).FindGroupCoordinators(ctx, group)[group]
+	if found.Err != nil {
+		return found.Err
+	}
+	return s.Processes[found.NodeID-1].Process.Kill()
 }
 
 func (s shares) join(_ context.Context, queue string, of work) (worker, error) {
+	w := &shareWorker{}
 	opts := []kgo.Opt{kgo.SeedBrokers(s.Kafka...), kgo.ShareGroup(queue), kgo.ConsumeTopics(queue), kgo.ShareMaxRecords(int32(of.batch)),
-		kgo.FetchMaxWait(500 * time.Millisecond)}
+		kgo.FetchMaxWait(500 * time.Millisecond), kgo.ShareAckCallback(w.noteResults)}
 	if of.batch == 1 {
 		opts = append(opts, kgo.ShareMaxRecordsStrict())
 	}
-	cl, err := kgo.NewClient(opts...)
-	return shareWorker{cl}, err
+	var err error
+	w.Client, err = kgo.NewClient(opts...)
+	return w, err
 }
 
-type shareWorker struct{ *kgo.Client }
+type shareWorker struct {
+	*kgo.Client
+	failed atomic.Bool
+}
 
-func (w shareWorker) take(ctx context.Context) (int, error) {
+func (w *shareWorker) noteResults(_ *kgo.Client, results kgo.ShareAckResults) {
+	if results.Error() != nil {
+		w.failed.Store(true)
+	}
+}
+
+func (w *shareWorker) take(ctx context.Context) (int, error) {
 	fetches := w.PollFetches(ctx)
 	return fetches.NumRecords(), fetches.Err()
 }
 
-func (w shareWorker) acknowledge(ctx context.Context) error {
+func (w *shareWorker) acknowledge(ctx context.Context) error {
 	w.MarkAcks(kgo.AckAccept)
-	return w.FlushAcks(ctx)
+	err := w.FlushAcks(ctx)
+	if w.failed.Swap(false) && err == nil {
+		return errUnconfirmed
+	}
+	return err
 }
 
-func (w shareWorker) close() { w.Close() }
+func (w *shareWorker) close() { w.Close() }
 
 // streams uses a work queue with one consumer of the same name, without a limit on its unacknowledged messages.
 type streams struct{ *trio.Cluster }
@@ -103,7 +136,7 @@ func (s streams) connect() (jetstream.JetStream, error) {
 	return jetstream.New(conn, jetstream.WithPublishAsyncMaxPending(4096))
 }
 
-func (s streams) fill(ctx context.Context, queue string, n int) error {
+func (s streams) fill(ctx context.Context, queue string, w work) error {
 	var js jetstream.JetStream
 	err := trio.Await(ctx, s.Name, func(ctx context.Context) (err error) {
 		if js, err = s.connect(); err != nil {
@@ -123,7 +156,7 @@ func (s streams) fill(ctx context.Context, queue string, n int) error {
 	}
 	defer js.Conn().Close()
 	// Each message may take a sync, so a slow disk gets a shorter backlog, which it does not drain either.
-	for began := time.Now(); n > 0 && time.Since(began) < 5*time.Second; n-- {
+	for began, n := time.Now(), w.backlog; n > 0 && time.Since(began) < 5*time.Second; n-- {
 		if _, err := js.PublishAsync(queue, value, jetstream.WithStallWait(time.Minute)); err != nil {
 			return err
 		}
