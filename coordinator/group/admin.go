@@ -49,6 +49,11 @@ func (c *core) deleteGroup(q *msg.DeleteGroup) error {
 	case !g.kind.empty():
 		return msg.Errorf(kerr.NonEmptyGroup, "Group %s is not empty.", q.Group)
 	}
+	if k, is := kindAs[*shared](g); is {
+		if err := k.checkAllReported(c, q.Group); err != nil {
+			return err
+		}
+	}
 	c.forget(g)
 	return nil
 }

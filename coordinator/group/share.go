@@ -25,6 +25,8 @@ type shared struct {
 	progress offsets
 	// workers has the reports of the nodes that serve workers.
 	workers map[msg.NodeID]workersReport
+	// allReported is when a new coordinator has heard from all those nodes.
+	allReported time.Time
 }
 
 type shareMember struct {
@@ -39,6 +41,9 @@ type shareMember struct {
 	changedIn, confirmed int32
 	lastSeen, deadline   time.Time
 }
+
+// reportsWithin is how long a new coordinator waits for reports. Nodes send two in that time.
+const reportsWithin = msg.ShareReportLife / 2
 
 type workersReport struct {
 	count int
@@ -148,6 +153,7 @@ func (k *shared) measure(*core) int {
 
 // resume makes each member get its assignment again.
 func (k *shared) resume(c *core, g *group) {
+	k.allReported = c.now.Add(reportsWithin)
 	for _, m := range k.members.list {
 		m.epoch = k.epoch
 		c.renewShareSession(g, k, m)

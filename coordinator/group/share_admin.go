@@ -76,8 +76,19 @@ func (c *core) emptyShareGroup(id string, create bool) (*group, *shared, error) 
 	if err == nil && !k.empty() {
 		err = msg.Errorf(kerr.NonEmptyGroup, "Group %.255s is not empty: stop its consumers and workers, and wait %v.", id,
 			msg.ShareReportLife)
+	} else if err == nil {
+		err = k.checkAllReported(c, id)
 	}
 	return g, k, err
+}
+
+// checkAllReported returns a retriable error while a group may only seem to be empty, as the reports of workers are not stored.
+func (k *shared) checkAllReported(c *core, id string) error {
+	if len(k.states) > 0 && c.now.Before(k.allReported) {
+		return msg.Errorf(kerr.CoordinatorLoadInProgress, "the new coordinator of group %.255s does not know yet whether it has workers: "+
+			"try again within %v", id, reportsWithin)
+	}
+	return nil
 }
 
 // resetShares replaces states, which fences their owners.

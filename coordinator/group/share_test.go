@@ -82,6 +82,25 @@ func TestWorkersKeepAShareGroupFromBeingResetUntilTheirReportEnds(t *testing.T) 
 	}
 }
 
+func TestNewCoordinatorAwaitsReportsOfWorkersBeforeItTakesAShareGroupForEmpty(t *testing.T) {
+	for _, q := range []func() request{
+		func() request {
+			return &msg.ResetShares{Group: "g", Offsets: []msg.CommittedOffset{{Topic: "t", Offset: 3}}}
+		},
+		func() request { return &msg.DeleteShares{Group: "g"} },
+		func() request { return &msg.DeleteGroup{Group: "g"} },
+	} {
+		s := newShareTest(t, 1)
+		s.load(0)
+		s.reload(s.log)
+		if err := s.ask(q()); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+			t.Errorf("%T: got %v, want COORDINATOR_LOAD_IN_PROGRESS", q(), err)
+		}
+		s.advance(reportsWithin)
+		s.must(q())
+	}
+}
+
 func TestShareGroupReadsAnAddedPartitionFromItsStart(t *testing.T) {
 	s := newShareTest(t, 2)
 	s.load(0)
