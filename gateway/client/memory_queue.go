@@ -100,11 +100,7 @@ func (g *memoryShareGroup) letterOf(q *memoryQueue, d queue.Dying) (letter Messa
 			return strings.HasPrefix(h.Key, queue.LetterHeaders) || due.StagingOnly(h.Key) || h.Key == protocol.MessageID
 		})
 	}
-	for _, h := range [...][2]string{
-		{queue.TopicHeader, q.Topic}, {queue.PartitionHeader, strconv.Itoa(int(q.Partition))},
-		{queue.OffsetHeader, strconv.FormatInt(d.Offset, 10)}, {queue.GroupHeader, g.name},
-		{queue.DeliveriesHeader, strconv.Itoa(d.Deliveries)}, {queue.ReasonHeader, d.Reason},
-	} {
+	for _, h := range d.Headers(g.name, q.Topic, q.Partition) {
 		letter.Headers = append(letter.Headers, Header{h[0], []byte(h[1])})
 	}
 	return letter

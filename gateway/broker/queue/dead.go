@@ -3,6 +3,7 @@ package queue
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -29,6 +30,12 @@ type Dying struct {
 	Offset     int64
 	Deliveries int
 	Reason     string
+}
+
+// Headers returns the names and values of the headers that the dead letter gets.
+func (d Dying) Headers(group, topic string, partition int32) [][2]string {
+	return [][2]string{{TopicHeader, topic}, {PartitionHeader, strconv.Itoa(int(partition))}, {OffsetHeader, strconv.FormatInt(d.Offset, 10)},
+		{GroupHeader, group}, {DeliveriesHeader, strconv.Itoa(d.Deliveries)}, {ReasonHeader, d.Reason}}
 }
 
 func (q *Queue) giveUp(e *entry, why phase) {

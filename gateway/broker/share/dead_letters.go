@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -162,20 +161,12 @@ func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, 
 // letterOf returns a dead letter with the headers of KIP-1191. Headers that tell the broker what to do with a record are not copied.
 func (a *actor) letterOf(p *partition, d queue.Dying, original record.Record) record.Record {
 	headers := slices.DeleteFunc(slices.Clone(original.Headers), func(h record.Header) bool {
-		return strings.HasPrefix(h.Key, queue.LetterHeaders) || isInstruction(h.Key)
+		return strings.HasPrefix(h.Key, queue.LetterHeaders) || due.StagingOnly(h.Key) || h.Key == msg.MessageIDHeader
 	})
-	for _, h := range [...][2]string{
-		{queue.TopicHeader, p.topic}, {queue.PartitionHeader, strconv.Itoa(int(p.id.Partition))},
-		{queue.OffsetHeader, strconv.FormatInt(d.Offset, 10)}, {queue.GroupHeader, a.group},
-		{queue.DeliveriesHeader, strconv.Itoa(d.Deliveries)}, {queue.ReasonHeader, d.Reason},
-	} {
+	for _, h := range d.Headers(a.group, p.topic, p.id.Partition) {
 		headers = append(headers, record.Header{Key: h[0], Value: []byte(h[1])})
 	}
 	return record.Record{Key: original.Key, Value: original.Value, Headers: headers}
-}
-
-func isInstruction(key string) bool {
-	return key == msg.MessageIDHeader || msg.IsCondition(key) || due.IsHeader(key)
 }
 
 func sizeOf(r *record.Record) int {

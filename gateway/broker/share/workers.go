@@ -54,11 +54,12 @@ func (s *Shares) check(w Worker, topics ...string) error {
 	case !isValid(w.Name):
 		return msg.Errorf(kerr.InvalidRequest, "invalid worker: got %.300q, want text of 1 to %d bytes", w.Name, MaxNameBytes)
 	}
-	return s.checkLevel()
+	return CheckLevel(s.o.Image())
 }
 
-func (s *Shares) checkLevel() error {
-	if level := s.o.Image().Level(); level < metadata.QueuesLevel {
+// CheckLevel returns an error unless all nodes know share groups.
+func CheckLevel(image *metadata.Image) error {
+	if level := image.Level(); level < metadata.QueuesLevel {
 		return msg.Errorf(kerr.UnsupportedVersion, "the cluster has feature level %d, and share groups need %d: upgrade all nodes", level,
 			metadata.QueuesLevel)
 	}
@@ -186,7 +187,7 @@ func (s *Shares) Leave(w Worker, done func(error)) {
 
 // Describe returns how far a group has come in the topics that a client may see.
 func (s *Shares) Describe(c *auth.Client, group string, done func(*msg.DescribeShares, error)) {
-	if err := cmp.Or(rights.DescribeGroup.Check(s.o.Authority, c, group), s.checkLevel()); err != nil {
+	if err := cmp.Or(rights.DescribeGroup.Check(s.o.Authority, c, group), CheckLevel(s.o.Image())); err != nil {
 		done(nil, err)
 		return
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/http/guard"
 )
@@ -107,7 +108,7 @@ type step struct {
 // the letters point to. ctx has the reservation of the request.
 func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, plan Plan) (*Progress, error) {
 	t := &step{broker: s.Broker(), client: client, group: group, read: map[Origin]bool{}, bookmarks: map[int32]bookmark{}}
-	if err := cmp.Or(rights.JoinGroup.Check(s.Authority, client, group), t.checkLevel()); err != nil {
+	if err := cmp.Or(rights.JoinGroup.Check(s.Authority, client, group), share.CheckLevel(t.broker.Admin().Image())); err != nil {
 		return nil, err
 	}
 	if _, busy := s.busy.LoadOrStore(group, true); busy {
@@ -126,14 +127,6 @@ func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, pl
 		err = t.run(ctx)
 	}
 	return &t.Progress, err
-}
-
-func (t *step) checkLevel() error {
-	if level := t.broker.Admin().Image().Level(); level < metadata.QueuesLevel {
-		return msg.Errorf(kerr.UnsupportedVersion, "the cluster has feature level %d, and share groups need %d: upgrade all nodes", level,
-			metadata.QueuesLevel)
-	}
-	return nil
 }
 
 // findTopic looks up the group's partitions and its dead-letter topic, and checks that the plan is one for that.
