@@ -31,6 +31,8 @@ type kafkaWorker struct {
 	shareMember
 	backend *kafkaBackend
 	resized time.Time
+	// succeeds is set if another membership of the worker may have taken the group's last place.
+	succeeds bool
 	// polled has the records of the last poll.
 	polled []*kgo.Record
 
@@ -55,6 +57,13 @@ func (b *kafkaBackend) joinQueue(ctx context.Context, c *workerConfig) (workerSe
 	}
 	s := &kafkaWorker{workerConfig: c, backend: b, failures: map[TopicPartition]error{}}
 	return s, s.join(min(min(c.concurrency, jobsPerRequest)+max(c.prefetch, 0), jobsPerRequest))
+}
+
+// successor returns another session for the same worker.
+func (s *kafkaWorker) successor() (*kafkaWorker, error) {
+	next := &kafkaWorker{workerConfig: s.workerConfig, backend: s.backend, resized: s.resized, succeeds: true,
+		failures: map[TopicPartition]error{}}
+	return next, next.join(s.limit)
 }
 
 // join begins a membership whose fetches get up to limit records.
@@ -160,7 +169,7 @@ func (s *kafkaWorker) take(ctx context.Context, n int) (jobs []*heldJob, _ error
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion):
 		return jobs, errNoQueues(s.operation())
-	case willRejoin(fetches) || errors.Is(err, kerr.FencedMemberEpoch):
+	case willRejoin(fetches) || errors.Is(err, kerr.FencedMemberEpoch) || s.succeeds && errors.Is(err, kerr.GroupMaxSizeReached):
 		return jobs, nil
 	}
 	return jobs, err

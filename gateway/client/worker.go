@@ -49,7 +49,8 @@ var ErrLockLost = newError(kerr.InvalidRecordState)
 //   - It can't carry a delay or a reason. The job is released with the group's backoff, or rejected with a standard text, and what
 //     RetryAfter or Reject has lost is reported like a failed acknowledgement, as errors.ErrUnsupported.
 //   - A job that is given back has used up an attempt. So has, now and then, one that franz-go fetches ahead during a long job.
-//   - The worker takes further jobs only when all that it has are finished, as franz-go would accept them otherwise.
+//   - A member takes further jobs only when all that it has are finished, as franz-go would accept them otherwise. If slow jobs keep
+//     handlers idle for a second, the worker continues as another member, so it can count as four in the group.
 //
 // c is as for DescribeTopic. If it has the method WrapJobHandler(JobHandler) JobHandler, as the clients of test/sim do, handle is passed
 // through it.

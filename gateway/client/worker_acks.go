@@ -62,7 +62,8 @@ func (w *worker) settle(a jobAck) {
 	w.acks.outcomes = append(w.acks.outcomes, a)
 }
 
-// nextAcks returns the next request. Renewals go alone, as Kafka's protocol fails a partition's acknowledgements together.
+// nextAcks returns the next request of a session. Renewals go alone, as Kafka's protocol fails a partition's acknowledgements
+// together.
 func (w *worker) nextAcks() []jobAck {
 	s := &w.acks
 	s.renewals = slices.DeleteFunc(s.renewals, func(a jobAck) bool { return a.job.lost || a.job.settled })
@@ -78,6 +79,9 @@ func (w *worker) nextAcks() []jobAck {
 	}
 	n := 0
 	for size := 0; n < min(len(*from), jobsPerRequest) && size < reasonBytesPerRequest; n++ {
+		if (*from)[n].job.session != (*from)[0].job.session {
+			break
+		}
 		size += len((*from)[n].Reason)
 	}
 	next := slices.Clone((*from)[:n])
@@ -105,7 +109,7 @@ func (w *worker) sendAcks() {
 	go func() {
 		ctx, cancel := w.client.withTimeout(context.Background())
 		began := w.client.clock.Now()
-		errs := w.session.acknowledge(ctx, acks)
+		errs := acks[0].job.session.acknowledge(ctx, acks)
 		took := w.client.clock.Now().Sub(began)
 		cancel()
 		w.events <- func() {

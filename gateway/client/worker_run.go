@@ -32,9 +32,11 @@ const (
 // each of which ends by sending one function to events.
 type worker struct {
 	*workerConfig
-	client  *config
-	session workerSession
-	handle  JobHandler
+	client *config
+	handle JobHandler
+	// session takes jobs. aside has earlier ones that still hold some.
+	session *membership
+	aside   []*membership
 	// ctx ends when the worker is to stop. failure is why, if it has ended it itself.
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -45,6 +47,8 @@ type worker struct {
 	held    map[jobID]*heldJob
 	waiting []*heldJob
 	running int
+	// idleSince is since when handlers have waited for the end of a round, or zero.
+	idleSince time.Time
 	// duration is the moving average of the handlers' time. measured counts its samples, so that a single quick job decides little.
 	duration time.Duration
 	measured int
@@ -57,7 +61,7 @@ type worker struct {
 }
 
 func newWorker(ctx context.Context, client *config, c *workerConfig, session workerSession, handle JobHandler) *worker {
-	w := &worker{workerConfig: c, client: client, session: session, handle: handle, held: map[jobID]*heldJob{},
+	w := &worker{workerConfig: c, client: client, session: &membership{workerSession: session}, handle: handle, held: map[jobID]*heldJob{},
 		events: make(chan func(), min(c.concurrency, jobsPerRequest)+2)}
 	w.ctx, w.stop = context.WithCancel(ctx)
 	return w
@@ -71,7 +75,8 @@ func (w *worker) run() error {
 		w.beginJobs()
 		w.sendAcks()
 		w.takeJobs()
-		if w.ctx.Err() != nil && !w.taking && w.running == 0 && !w.acks.inFlight {
+		w.leaveFinished()
+		if w.ctx.Err() != nil && !w.taking && w.running == 0 && !w.acks.inFlight && len(w.aside) == 0 {
 			break
 		}
 		if stopTimer == nil && len(w.held) > 0 {
@@ -92,11 +97,7 @@ func (w *worker) run() error {
 	if stopTimer != nil {
 		stopTimer()
 	}
-	ctx, cancel := w.client.withTimeout(context.Background())
-	defer cancel()
-	if err := w.session.leave(ctx); err != nil { // it holds nothing any more, and the group forgets it soon
-		w.client.log.Warn("a worker could not leave its share group", "group", w.group, "error", err)
-	}
+	w.leave(w.session)
 	return errors.Join(w.failure, w.unreportedFailures())
 }
 
@@ -123,11 +124,11 @@ func (w *worker) takeJobs() {
 	switch {
 	case w.taking || w.ctx.Err() != nil || n <= 0 || len(w.waiting) > ahead/2:
 		return
-	case w.session.isKafka() && (len(w.held) > 0 || w.acks.inFlight):
+	case w.session.isKafka() && !w.beginRound():
 		return
 	}
 	w.taking = true
-	failures := w.failedTakes
+	session, failures := w.session, w.failedTakes
 	go func() {
 		if failures > 0 {
 			_ = w.client.sleep(w.ctx, min(workerBackoff<<min(failures-1, 10), time.Second)) // a stop is noticed below
@@ -135,7 +136,7 @@ func (w *worker) takeJobs() {
 		var jobs []*heldJob
 		var err error
 		if w.ctx.Err() == nil {
-			jobs, err = w.session.take(w.ctx, n)
+			jobs, err = session.take(w.ctx, n)
 		}
 		w.events <- func() { w.took(jobs, err) }
 	}()
@@ -153,7 +154,8 @@ func (w *worker) took(jobs []*heldJob, err error) {
 			j.expires = now.Add(j.lock)
 		}
 		j.take, j.taken, j.renewAt = w.takes, now, j.expires.Add(-2*j.lock/3)
-		w.held[j.id()], w.waiting = j, append(w.waiting, j)
+		w.held[j.id()], w.waiting, j.session = j, append(w.waiting, j), w.session
+		w.session.held++
 	}
 	switch {
 	case err == nil || w.ctx.Err() != nil:
@@ -194,7 +196,7 @@ func (w *worker) beginJobs() {
 
 func (w *worker) begin(j *heldJob) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(w.ctx))
-	j.cancel = cancel
+	j.cancel, w.idleSince = cancel, time.Time{}
 	w.running++
 	go func() {
 		began, err := w.client.clock.Now(), errHandlerExited
@@ -249,6 +251,7 @@ func (w *worker) lose(j *heldJob) {
 func (w *worker) forget(j *heldJob) {
 	if w.held[j.id()] == j {
 		delete(w.held, j.id())
+		j.session.held--
 	}
 }
 

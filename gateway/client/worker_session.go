@@ -37,6 +37,7 @@ type heldJob struct {
 	expires time.Time
 	record  *kgo.Record // over Kafka's protocol
 
+	session *membership
 	// take numbers the take that it came with. The locks of one take end together.
 	take  int64
 	taken time.Time

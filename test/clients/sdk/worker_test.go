@@ -170,6 +170,36 @@ func aStoppedWorkerFinishesItsJobsAndGivesTheOthersBack(t *testing.T, w *world) 
 	same(t, "the jobs of the second worker", second.all(), want)
 }
 
+func aSlowJobOccupiesOnlyItsHandler(t *testing.T, w *world) {
+	c := w.connect()
+	topic := w.queue(c, nil)
+	w.publish(c, topic, "slow")
+	var seen, ended journal
+	finish := make(chan struct{})
+	stop := w.work(topic, func(ctx context.Context, job client.Job) error {
+		if seen.add("%s", job.Value); string(job.Value) == "slow" {
+			select {
+			case <-finish:
+			case <-t.Context().Done():
+			}
+			return ended.note(ctx, job)
+		}
+		return nil
+	}, client.WorkerConcurrency(2))
+	w.awaitLines(&seen, 1)
+	// The member of the slow job may have begun one more fetch, and keeps what that gets.
+	for n := 0; len(seen.all()) < 3; n++ {
+		if w.publish(c, topic, "quick"); n == 600 {
+			t.Fatalf("got the jobs %v, want quick ones beside the slow one", seen.all())
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	close(finish)
+	w.awaitLines(&ended, 1)
+	w.must(stop())
+	same(t, "the deliveries of the slow job", ended.all(), []string{"slow#1"})
+}
+
 func workersKeepTheOrderOfKeys(t *testing.T, w *world) {
 	c := w.connect()
 	topic := w.queue(c, map[string]string{"share.ordering": "key", "share.retry.backoff.ms": "10"})

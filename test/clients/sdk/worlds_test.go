@@ -68,6 +68,7 @@ var behaviour = []struct {
 	{"workers share a partition", workersShareAPartition},
 	{"a handler's result decides about its job", aHandlersResultDecidesAboutItsJob},
 	{"a stopped worker finishes its jobs and gives the others back", aStoppedWorkerFinishesItsJobsAndGivesTheOthersBack},
+	{"a slow job occupies only its handler", aSlowJobOccupiesOnlyItsHandler},
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"large jobs arrive whole", largeJobsArriveWhole},
 	{"what no worker can do", whatNoWorkerCanDo},
