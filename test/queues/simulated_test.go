@@ -52,7 +52,24 @@ func TestEachJobIsAcceptedOrDeadLetteredInTheSimulator(t *testing.T) {
 			}
 			time.Sleep(step)
 		}
-		time.Sleep(3 * time.Second)
+		if time.Sleep(3 * time.Second); !f.steady {
+			loseSaves(s, f)
+		}
 		f.verify()
 	}, sim.Seed(*firstSeed))
+}
+
+// loseSaves lets the workers continue with a backlog while no save becomes durable, and then cuts the power. Random faults seldom fall
+// within a save.
+func loseSaves(s *sim.Scenario, f *factory) {
+	f.publish(s.Rand(), 150)
+	must(f.t, f.publisher.Flush(f.t.Context()))
+	for _, fault := range []func(*sim.Cluster, int){(*sim.Cluster).HangDisk, (*sim.Cluster).PowerLoss, (*sim.Cluster).Restart} {
+		time.Sleep(s.Between(0, 200*time.Millisecond))
+		s.Cluster(func(c *sim.Cluster) {
+			for id := range f.brokers {
+				fault(c, id+1)
+			}
+		})
+	}
 }
