@@ -59,6 +59,9 @@ func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) 
 	fetched, err := fetchOffsets(ctx, i.from, i.source, names)
 	var errShares error
 	found.share, errShares = fetchStarts(ctx, i.from, i.source, sortedKeys(found.isShare), fetched)
+	if unconfirmed := i.confirm(ctx); unconfirmed != nil {
+		return found, unconfirmed
+	}
 	for _, name := range found.share {
 		i.sayOnce("share group %s is left out, as the source does not tell its offsets: %v", name, overview.ErrNoShareAPI)
 	}
@@ -134,21 +137,28 @@ func fetchOffsets(ctx context.Context, c *cluster, admin *kadm.Client, groups []
 }
 
 // groupErrors are the groups for which something has failed, by the text of the error.
-type groupErrors map[string][]string
+type groupErrors map[string]groupError
 
-func (g groupErrors) add(group string, err error) { g[err.Error()] = append(g[err.Error()], group) }
+type groupError struct {
+	cause  error
+	groups []string
+}
+
+func (g groupErrors) add(group string, err error) {
+	g[err.Error()] = groupError{err, append(g[err.Error()].groups, group)}
+}
 
 // namedGroups is how many groups an error names.
 const namedGroups = 10
 
 func (g groupErrors) join(doing string) (all error) {
 	for _, cause := range sortedKeys(g) {
-		groups := slices.Sorted(slices.Values(g[cause]))
+		groups := slices.Sorted(slices.Values(g[cause].groups))
 		names := strings.Join(groups[:min(len(groups), namedGroups)], ", ")
 		if more := len(groups) - namedGroups; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		all = errors.Join(all, fmt.Errorf("group %s: %s: %s", names, doing, cause))
+		all = errors.Join(all, fmt.Errorf("group %s: %s: %w", names, doing, g[cause].cause))
 	}
 	return all
 }

@@ -18,7 +18,7 @@ import (
 // Options say what to copy, and from where to where.
 type Options struct {
 	// Source connects to the cluster to copy from. Each lane has connections of its own, and calls it on its goroutine.
-	Source func(context.Context) (*kgo.Client, error)
+	Source func(context.Context, ...kgo.Opt) (*kgo.Client, error)
 	Target *kgo.Client
 	// Timeout is how long to wait for a response.
 	Timeout time.Duration
@@ -46,6 +46,7 @@ type Importer struct {
 	source, target *kadm.Client
 	sourceClient   *kgo.Client
 	sourceCluster  string
+	identity       identity
 	targetCluster  string
 	from, to       *cluster
 	unsupported    map[kmsg.Key]error // requests that the source lacks
@@ -100,7 +101,7 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	if o.BytesPerSecond > 0 {
 		i.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), o.BytesPerSecond)
 	}
-	client, err := o.Source(ctx)
+	client, err := o.Source(ctx, kgo.WithHooks(&i.identity))
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +138,7 @@ func (i *Importer) checkClusters(ctx context.Context) error {
 		return fmt.Errorf("the source and the target are the same cluster, %s", from.Cluster)
 	}
 	if i.Link != nil && i.Link.SourceCluster != "" && from.Cluster != i.Link.SourceCluster {
-		return fmt.Errorf("the source's address leads to cluster %s, want %s", from.Cluster, i.Link.SourceCluster)
+		return otherCluster(from.Cluster, i.Link.SourceCluster)
 	}
 	i.sourceCluster, i.targetCluster = from.Cluster, to.Cluster
 	return nil
@@ -163,8 +164,8 @@ func (i *Importer) intervals() (refresh, sync time.Duration) {
 }
 
 // Copy creates the topics, copies their records, and follows the source until the context ends. If finish is set, it ends when the
-// source has nothing new for a while, and opens the topics to producers. An error of the first look at the clusters ends an import, too.
-// Later ones are problems that Status lists.
+// source has nothing new for a while, and opens the topics to producers. An error of the first look at the clusters ends an import, too,
+// and another cluster at the source's address always ends the call. Other errors are problems that Status lists.
 func (i *Importer) Copy(ctx context.Context, finish bool) error {
 	auditing, err := i.Source(ctx)
 	if err != nil {
@@ -211,6 +212,9 @@ func (i *Importer) follow(ctx context.Context, finish bool) error {
 		if time.Since(synced) >= syncEvery {
 			i.sync(ctx)
 			synced = time.Now()
+		}
+		if err := i.identity.mismatch.Load(); err != nil {
+			return *err
 		}
 		if !i.coordinates() {
 			i.pending.Store(nil)

@@ -65,7 +65,7 @@ func (l *lane) run(ctx context.Context) {
 		go func() { written <- l.settle(l.write(ctx, pieces)) }()
 		size := sizeOf(pieces)
 		l.importer.speed.add(size)
-		l.importer.pace(ctx, size)
+		l.pace(ctx, size)
 		switch {
 		case failed:
 			pause(ctx, failurePause)
@@ -158,16 +158,4 @@ func (l *lane) locate(ctx context.Context, due []*partition) error {
 		p.ahead = end.Offset
 	}
 	return err
-}
-
-// pace waits as the speed limit demands after bytes were read from the source.
-func (i *Importer) pace(ctx context.Context, size int) {
-	if i.limit == nil {
-		return
-	}
-	for size > 0 {
-		n := min(size, i.limit.Burst())
-		_ = i.limit.WaitN(ctx, n) // fails only when the context ends
-		size -= n
-	}
 }

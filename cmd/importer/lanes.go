@@ -38,11 +38,11 @@ func (i *Importer) openLanes(ctx context.Context, work *sync.WaitGroup) {
 			leaders[at.Leader] = true
 		}
 	}
-	nodes, lanes := int32(max(len(leaders), 1)), int32(fewestLanes)
+	nodes, lanes := max(len(leaders), 1), fewestLanes
 	if i.Link != nil {
 		lanes = fewestLinkLanes
 	}
-	i.slots.Store((lanes + nodes - 1) / nodes)
+	i.slots.Store(int32((i.lanesWithinRate(lanes) + nodes - 1) / nodes))
 	used := map[laneKey]bool{}
 	for _, t := range topics {
 		for _, p := range t.partitions {
@@ -51,8 +51,9 @@ func (i *Importer) openLanes(ctx context.Context, work *sync.WaitGroup) {
 			}
 		}
 	}
-	i.fetchSize.Store(int32(min(max(laneBytes/max(len(used), 1), chunkBytes), fetchBytes)))
 	i.shareRate(topics)
+	lanes = max(len(used), 1)
+	i.fetchSize.Store(int32(i.fetchWithinRate(min(max(laneBytes/lanes, chunkBytes), fetchBytes), lanes)))
 	i.deals.Add(1)
 	for key := range used {
 		if !i.lanes[key] {

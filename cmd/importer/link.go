@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"golang.org/x/time/rate"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -55,6 +54,7 @@ func (i *Importer) planLink(p *plan, from, to *clusterView) {
 	if from.own(p.name, storedConfig) == "true" {
 		origin, _, _ := strings.Cut(from.own(p.name, sourceConfig), "/")
 		p.path = slices.DeleteFunc(strings.Split(from.own(p.name, msg.LinkPathConfig), ","), func(id string) bool { return id == "" })
+		p.closed = p.state == Importing && origin == i.targetCluster
 		if p.state != Importing && (origin == i.targetCluster || slices.Contains(p.path, i.targetCluster)) {
 			p.state = returning
 		}
@@ -63,8 +63,8 @@ func (i *Importer) planLink(p *plan, from, to *clusterView) {
 	p.owner = to.own(i.here(p.name), msg.LinkNameConfig)
 	switch {
 	case p.state == Unrelated && strings.HasPrefix(to.own(i.here(p.name), sourceConfig), i.sourceCluster+"/"):
-		p.conflict = errors.New("the topic was deleted and created again in the source; fork the copy if you need its records, and " +
-			"delete it: the new topic is copied then")
+		p.conflict = fmt.Errorf("topic %s was deleted and created again in the source; fork the copy if you need its records, and "+
+			"delete it: the new topic is copied then", p.name)
 	case p.state == Unrelated || p.state == Finished:
 		p.conflict = fmt.Errorf("topic %s exists here, and is no read-only copy of that of the source; exclude it, give the link a "+
 			"prefix, or fork it if you need its records and delete it here", i.here(p.name))
@@ -115,6 +115,9 @@ type verdicts struct {
 	skipped  []string
 }
 
+var errClosedSource = errors.New("a switchover has closed it, and NO CLUSTER TAKES PRODUCERS; unless `troupe link switchover` is " +
+	"running, run it again, with or without --cancel")
+
 // judgeTopics records which topics the link can't copy. Their copies stay as they are.
 func (i *Importer) judgeTopics(ctx context.Context, plans []plan) (failed error) {
 	v, listed := verdicts{failures: map[string]string{}}, map[string]bool{}
@@ -126,6 +129,11 @@ func (i *Importer) judgeTopics(ctx context.Context, plans []plan) (failed error)
 			v.skipped = append(v.skipped, p.name)
 		}
 	}
+	var closed error
+	if slices.ContainsFunc(plans, func(p plan) bool { return p.closed }) {
+		closed = errClosedSource
+	}
+	i.problem("the source", closed)
 	for _, t := range i.copied() {
 		if !listed[t.name] {
 			i.forget(t.name)
@@ -145,20 +153,6 @@ func (i *Importer) judgeTopics(ctx context.Context, plans []plan) (failed error)
 	}
 	i.verdicts.Store(&v)
 	return failed
-}
-
-// shareRate divides the link's bandwidth evenly among the nodes that lead its partitions.
-func (i *Importer) shareRate(topics []topic) {
-	if i.limit == nil || i.Link == nil {
-		return
-	}
-	leaders := map[int32]bool{i.Link.Node: true}
-	for _, t := range topics {
-		for _, at := range t.places.Load().to.Partitions {
-			leaders[at.Leader] = true
-		}
-	}
-	i.limit.SetLimit(rate.Limit(i.BytesPerSecond) / rate.Limit(len(leaders)))
 }
 
 // Report returns what this node knows of a link.

@@ -132,14 +132,15 @@ func (i *Importer) uncopiedUsers(ctx context.Context) (notes []string) {
 	if !i.copiesUsers() {
 		return nil
 	}
-	r, err := i.listUsers(ctx)
+	r, theirs, err := ruleKind[user]{name: userKind, list: i.listUsers}.listWithOrigins(ctx, i)
 	if err != nil {
 		return []string{fmt.Sprintf("the users: %v", err)}
 	}
 	entries, _ := i.ledger.load(ctx) // without it, a password that is about to follow is named, too
 	for _, name := range slices.Sorted(maps.Keys(r.source)) {
-		if have, exists := r.here[name]; exists && have != r.source[name] && entries[rulePrefix(userKind, i.sourceCluster)+name] == "" {
-			notes = append(notes, fmt.Sprintf("user %s, which has a password of its own here; delete it here to have it copied", name))
+		isCopy := entries[rulePrefix(userKind, i.sourceCluster)+name] != "" || theirs[name] != ""
+		if have, exists := r.here[name]; exists && have != r.source[name] && !isCopy {
+			notes = append(notes, fmt.Sprintf("user %s, which has a password of its own in each cluster", name))
 		}
 	}
 	return notes

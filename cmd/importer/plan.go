@@ -48,6 +48,8 @@ type plan struct {
 	path     []string
 	owner    string
 	conflict error
+	// closed is set if a switchover has closed the original.
+	closed bool
 }
 
 // ConfigDifference is a config that a topic has in both clusters, with different values.
@@ -60,7 +62,7 @@ type ConfigDifference struct {
 // plans compares all selected topics, sorted by name.
 func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	from, err := i.viewSource(ctx)
-	if err != nil {
+	if err = cmp.Or(i.confirm(ctx), err); err != nil {
 		return nil, fmt.Errorf("looking at the topics of the source: %w", err)
 	}
 	names := from.topics.Names()
@@ -178,6 +180,9 @@ func (p *plan) compareConfigs(from, to, defaults map[string]kadm.Config, replica
 		def, known := defaults[key]
 		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
 		local := slices.Contains(foreignConfigs, key) || slices.Contains(msg.CopyConfigs, key) || slices.Contains(msg.DelayConfigs, key)
+		if own && slices.Contains(msg.DelayConfigs, key) {
+			p.lost = append(p.lost, fmt.Sprintf("%s=%s (set it when the producers have moved here)", key, c.MaybeValue()))
+		}
 		if c.Sensitive || c.Value == nil || local || !known && !own {
 			continue
 		}

@@ -125,6 +125,9 @@ func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[
 	if err == nil {
 		err = read()
 	}
+	if err == nil {
+		err = i.confirm(ctx)
+	}
 	return r, theirs, err
 }
 

@@ -115,6 +115,9 @@ func (i *Importer) copyConfigsOf(ctx context.Context, group, topic string) error
 	if err != nil || len(wanted) == 0 {
 		return i.from.explain(err, "DescribeConfigs on the group")
 	}
+	if err := i.confirm(ctx); err != nil {
+		return err
+	}
 	here, err := kafkaclient.OwnConfigsOfGroup(ctx, i.Target, group)
 	if err != nil {
 		return i.to.explain(err, "DescribeConfigs on the group")

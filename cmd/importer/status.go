@@ -50,7 +50,12 @@ func (i *Importer) checkGroupsShown(ctx context.Context) error {
 
 // CheckPermissions returns an error if a link can't copy all that it is to copy beside records, and that won't heal by itself.
 func (i *Importer) CheckPermissions(ctx context.Context) error {
-	if err := i.copyRules(ctx); isDenial(err) || errors.Is(err, errACLsOff) || errors.Is(err, kerr.SecurityDisabled) {
+	err := i.copyRules(ctx)
+	if i.Offsets {
+		_, unread := i.sourceOffsets(ctx, func(string) bool { return false })
+		err = errors.Join(err, unread)
+	}
+	if isDenial(err) || errors.Is(err, errACLsOff) || errors.Is(err, kerr.SecurityDisabled) {
 		return err
 	}
 	return nil

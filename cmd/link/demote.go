@@ -55,6 +55,7 @@ func (c *change) demote(ctx context.Context) error {
 			return rejected("%s; nothing was changed", waitsFor)
 		}
 		c.say("close to producers in the source: %s", someOf(namesOf(open)))
+		c.sayWhatStays(open)
 	}
 	if created || len(open) > 0 || c.Handover.Planned { // a new version keeps an earlier switchover from reopening the topics
 		if err := c.store(ctx, configs); err != nil || c.DryRun || c.out.Pending != "" {
@@ -65,6 +66,20 @@ func (c *change) demote(ctx context.Context) error {
 		c.out.Pending, err = await(ctx, c.drain)
 	}
 	return cmp.Or(err, c.checkSelection())
+}
+
+// sayWhatStays names what does not move with the producers.
+func (c *change) sayWhatStays(closing []*metadata.Topic) {
+	staging := slices.DeleteFunc(slices.Clone(closing), func(t *metadata.Topic) bool {
+		return c.image.Overrides(msg.TopicResource, t.Name)[msg.DelayTargetConfig] == ""
+	})
+	if len(staging) > 0 {
+		c.say("stop delayed delivery from %s, until %s and %s are set in the cluster that takes over", someOf(namesOf(staging)),
+			msg.DelayTargetConfig, msg.DelaySourceConfig)
+	}
+	if left := c.leftBehind(c.Settings); left != nil {
+		c.say("leave open to producers in the source, as the other cluster has no copy: %s", someOf(left))
+	}
 }
 
 // prepareReverse describes the paused link from the target, and checks that it will work.
@@ -103,7 +118,8 @@ func (c *change) checkReverse(ctx context.Context) error {
 // checkSelection rejects a switchover that would leave behind a topic which the link has not copied yet.
 func (c *change) checkSelection() error {
 	if left := c.leftBehind(c.Settings); left != nil && c.Handover.Planned {
-		return rejected("the link has not copied topic %s yet: try again when `troupe link status` shows it", left[0])
+		return rejected("the link has not copied topic %s yet: try again when `troupe link status` shows it, for which the link's "+
+			"user needs Read and DescribeConfigs on it", left[0])
 	}
 	return nil
 }

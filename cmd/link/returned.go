@@ -38,8 +38,8 @@ func (r *runner) watchSource(ctx context.Context, link *msg.ClusterLink) {
 				source = kadm.NewClient(cl)
 			}
 		}
-		if ends := sourceEnds(ctx, source, link.SourceCluster, names); ctx.Err() == nil {
-			r.noteSource(link, names, ends)
+		if ends, topics := sourceEnds(ctx, source, link.SourceCluster, names); ctx.Err() == nil {
+			r.noteSource(link, names, ends, topics)
 		}
 	}
 	if source != nil {
@@ -48,20 +48,21 @@ func (r *runner) watchSource(ctx context.Context, link *msg.ClusterLink) {
 }
 
 // sourceEnds returns what the source tells of topics. After a failover it is expected to be down, so errors don't count.
-func sourceEnds(ctx context.Context, source *kadm.Client, cluster string, topics []string) kadm.ListedOffsets {
+func sourceEnds(ctx context.Context, source *kadm.Client, cluster string, topics []string) (kadm.ListedOffsets, kadm.TopicDetails) {
 	if source == nil {
-		return nil
+		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if nodes, err := source.BrokerMetadata(ctx); err != nil || nodes.Cluster != cluster {
-		return nil
+	all, err := source.Metadata(ctx, topics...)
+	if err != nil || all.Cluster != cluster {
+		return nil, nil
 	}
 	ends, _ := source.ListEndOffsets(ctx, topics...)
-	return ends
+	return ends, all.Topics
 }
 
-func (r *runner) noteSource(link *msg.ClusterLink, names []string, ends kadm.ListedOffsets) {
+func (r *runner) noteSource(link *msg.ClusterLink, names []string, ends kadm.ListedOffsets, topics kadm.TopicDetails) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	returned := map[string]returnedTopic{}
@@ -69,6 +70,9 @@ func (r *runner) noteSource(link *msg.ClusterLink, names []string, ends kadm.Lis
 		entry := link.Topics[link.Settings.Prefix+name]
 		before, seen := r.returned[name]
 		seen = seen && before.copy == entry.ID
+		if describeTopic(r.manager.image(), link.Settings.Prefix+name, "").Origin != msg.TopicID(topics[name].ID) {
+			entry.Shared = nil // it was created again
+		}
 		ahead, complete := offsetsBeyond(ends[name], entry.Shared)
 		if !complete {
 			if before.reachable = false; seen {

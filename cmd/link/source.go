@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,16 +18,23 @@ import (
 // requestTimeout is how long a link waits for a response, in either cluster.
 const requestTimeout = 5 * time.Second
 
+// clientAdvice matches the options and flags that the client's errors name. Those of the command concern this cluster.
+var clientAdvice = regexp.MustCompile(` \([^()]*With\w+, --[^()]+\)`)
+
 // connector returns what connects to a link's source.
-func (m *Manager) connector(link *msg.ClusterLink) func(context.Context) (*kgo.Client, error) {
-	return func(ctx context.Context) (*kgo.Client, error) {
+func (m *Manager) connector(link *msg.ClusterLink) func(context.Context, ...kgo.Opt) (*kgo.Client, error) {
+	return func(ctx context.Context, franz ...kgo.Opt) (*kgo.Client, error) {
 		opts, err := clientOptions(&link.Credentials)
 		if err != nil {
 			return nil, err
 		}
 		opts = append(opts, client.WithName("troupe-link-"+link.Name), client.WithTimeout(requestTimeout), client.WithDialer(m.dial))
-		cl, err := client.ConnectKafka(ctx, "kafka://"+link.Settings.Bootstrap, opts, kgo.MetadataMinAge(100*time.Millisecond))
-		if err != nil {
+		cl, err := client.ConnectKafka(ctx, "kafka://"+link.Settings.Bootstrap, opts,
+			append(franz, kgo.MetadataMinAge(100*time.Millisecond))...)
+		if err != nil && clientAdvice.MatchString(err.Error()) {
+			return nil, fmt.Errorf("the source: %s; a link takes its credentials from a file of client properties",
+				clientAdvice.ReplaceAllString(err.Error(), ""))
+		} else if err != nil {
 			return nil, fmt.Errorf("the source: %w", err)
 		}
 		return cl, nil

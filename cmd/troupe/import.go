@@ -112,7 +112,7 @@ func (m *importing) check() (o importer.Options, err error) {
 }
 
 // connectSource connects to the cluster to copy. Its login comes from --from-config only: that of this cluster is not sent there.
-func (m *importing) connectSource(ctx context.Context) (*kgo.Client, error) {
+func (m *importing) connectSource(ctx context.Context, franz ...kgo.Opt) (*kgo.Client, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.source.flags == nil {
@@ -134,7 +134,7 @@ func (m *importing) connectSource(ctx context.Context) (*kgo.Client, error) {
 	if m.source.bootstrap == "" {
 		return nil, misusef("%s has no bootstrap.servers: give --from HOST:PORT", m.fromConfig)
 	}
-	cl, err := client.ConnectKafka(ctx, "kafka://"+m.source.bootstrap, opts, kgo.DialTimeout(m.timeout), findsLeadersSoon)
+	cl, err := client.ConnectKafka(ctx, "kafka://"+m.source.bootstrap, opts, append(franz, kgo.DialTimeout(m.timeout), findsLeadersSoon)...)
 	if errors.Is(err, client.ErrOption) {
 		return nil, misusef("--from %s: %w", m.source.bootstrap, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -113,7 +114,7 @@ func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, 
 			return outcome, nil
 		}
 		if outcome.Pending != shown {
-			fmt.Fprintln(says, "waiting:", printable(outcome.Pending, ""))
+			fmt.Fprintln(says, "waiting:", printable(strings.ReplaceAll(outcome.Pending, "\n", "; "), ""))
 		}
 		shown = outcome.Pending
 		sleep(ctx, linkRetry)

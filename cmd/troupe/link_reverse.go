@@ -40,7 +40,7 @@ type reversal struct {
 // reversed is the output of a reversal.
 type reversed struct {
 	Changes []string `json:"changes"`
-	// PausedSeconds is how long no cluster has taken producers, at most.
+	// PausedSeconds is how long no cluster has taken producers, at most. It is missing if an earlier run has closed the source.
 	PausedSeconds float64 `json:"paused_seconds,omitempty"`
 	// Forks are the topics of the former source with records that this cluster lacks.
 	Forks []msg.LinkFork `json:"forks,omitempty"`
@@ -101,8 +101,8 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 	if err := r.print(c.OutOrStdout()); err != nil || r.result.LeftBehind == nil {
 		return err
 	}
-	return fmt.Errorf("the link is reversed, except for topics that were created in the source too late to be copied: %s; they still take "+
-		"producers there, and no other cluster has their records", printable(someOf(r.result.LeftBehind), ""))
+	return fmt.Errorf("the link is reversed, except for topics that were deleted here, or created in the source too late to be copied: "+
+		"%s; they still take producers there, and no other cluster has their records", printable(someOf(r.result.LeftBehind), ""))
 }
 
 func hasFailedOver(t linkapi.TopicStatus) bool { return t.State == linkapi.FailedOver }
@@ -228,7 +228,7 @@ func (r *reversal) awaitRewind(ctx context.Context, before *linkapi.Status) erro
 			return nil
 		}
 		if says := strings.Join(append([]string{"the source rewinds " + now.Topics[n].Topic}, now.Problems...), "; "); says != shown {
-			fmt.Fprintln(r.says, "waiting:", printable(says, ""))
+			fmt.Fprintln(r.says, "waiting:", printable(strings.ReplaceAll(says, "\n", "; "), ""))
 			shown = says
 		}
 	}

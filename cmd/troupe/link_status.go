@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -100,8 +101,12 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 	if err := printLinkedTopics(out, l.Topics); err != nil {
 		return err
 	}
-	if len(l.Topics) == 0 {
+	if len(l.Topics) == 0 && l.State == linkapi.Following && len(l.Problems) == 0 {
 		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection")
+	}
+	if slices.ContainsFunc(l.Topics, isClosed) {
+		fmt.Fprintln(out, "closed topics wait for a switchover or a failback in the other cluster: run it again if it was interrupted; if "+
+			"that cluster is lost, `troupe link failover` opens them here")
 	}
 	if len(l.Skipped) > 0 {
 		fmt.Fprintf(out, "skipped, as the source has copied them from this cluster: %s\n", printable(someOf(l.Skipped), ""))
@@ -158,7 +163,8 @@ func noteOnLinkedTopic(t *linkapi.TopicStatus) string {
 		return fmt.Sprintf("THE SOURCE TAKES WRITES, and has %s more than at the failover; stop its producers, and run "+
 			"`troupe link failback`", counted(t.Source.Ahead, "offset"))
 	case t.Source != nil:
-		return fmt.Sprintf("the source is reachable, and has %s more than at the failover; `troupe link failback` makes it follow",
+		return fmt.Sprintf("the source is reachable, and has %s more than at the failover; `troupe link failback` makes a Troupe "+
+			"cluster follow",
 			counted(t.Source.Ahead, "offset"))
 	case t.OpenTransaction:
 		return "the copy waits for an open transaction in the source"

@@ -148,7 +148,9 @@ func (o *switchover) move(ctx context.Context, demotion linkapi.Change) error {
 		}
 		err = o.step(ctx, &o.operator, linkapi.Promote, h)
 	}
-	o.result.PausedSeconds = time.Since(began).Seconds()
+	if o.there == nil || !slices.ContainsFunc(o.there.Topics, isClosed) {
+		o.result.PausedSeconds = time.Since(began).Seconds()
+	}
 	if err != nil && ctx.Err() != nil && !strings.Contains(err.Error(), context.Cause(ctx).Error()) {
 		return context.Cause(ctx)
 	}

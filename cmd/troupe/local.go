@@ -65,8 +65,8 @@ func (s shell) local() *cobra.Command {
 	f.IntVar(&l.nodes, "nodes", 3, "number of `nodes`, from 1 to 9")
 	f.StringVar(&l.data, "data", "./data", "`directory` with a data directory for each node")
 	f.IntVar(&l.port, "port", 9092,
-		"the first node's `port` for Kafka clients; each next node's is 100 higher, and the ports of the other listeners are "+
-			"derived from it")
+		"the first node's `port` for Kafka clients; each next node's is 100 higher, and the other listeners keep their "+
+			"distance from it: NATS -4870, NATS routes -2870, HTTP -1012, peers +1")
 	f.DurationVar(&l.restart, "restart-after", 5*time.Second,
 		"how long to wait before a node that has died is restarted; 0 means that it is not")
 	f.Var(assignments{&l.set}, "set", "a Kafka broker config for all nodes, `KEY=VALUE`; repeat for more")

@@ -73,7 +73,11 @@ func (r *round) keepLinked(a *msg.AlteredResource, before, after map[string]stri
 	case !exists:
 		return r.checkNotClaimed(msg.LinkOf(after), a.ByLink)
 	}
-	for _, key := range msg.CopyConfigs {
+	kept := msg.CopyConfigs
+	if !a.ByLink { // compaction would remove records before the link has reverted it
+		kept = append([]string{"cleanup.policy"}, kept...)
+	}
+	for _, key := range kept {
 		old, had := before[key]
 		value, has := after[key]
 		switch {

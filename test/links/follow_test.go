@@ -29,6 +29,9 @@ func TestLink(t *testing.T) {
 		"fails single topics over and back":          testFailoverOfOneTopic,
 		"fails back a topic that has grown":          testFailbackOfGrownTopic,
 		"is continued by a new one after its delete": testNewLinkContinues,
+		"keeps a slow rate without a burst":          testSlowRate,
+		"counts all of an original that is new":      testRecreatedOriginalIsAllAhead,
+		"names the delayed delivery that stops":      testStagingTopicIsNamed,
 	})
 }
 
@@ -78,6 +81,7 @@ func testConfigsAndRetention(t *testing.T, east, west *site) {
 	check(t, east.alter(name, "max.message.bytes", "60000"))
 	check(t, east.alter(name, "min.compaction.lag.ms", ""))
 	check(t, west.alter(name, "delete.retention.ms", "5"))
+	check(t, equal("compacting the copy", west.alter(name, "cleanup.policy", "compact"), kerr.PolicyViolation))
 	before := kadm.Offsets{}
 	before.AddOffset(name, 0, 2, -1)
 	deleted, err := east.admin.DeleteRecords(east.ctx(), before)
@@ -89,6 +93,9 @@ func testConfigsAndRetention(t *testing.T, east, west *site) {
 		starts, err := west.admin.ListStartOffsets(west.ctx(), name)
 		return errors.Join(err, equal("the start of the copy", starts[name][0].Offset, 2))
 	})
+
+	check(t, east.alter(name, "cleanup.policy", "compact"))
+	west.awaitConfig(name, "cleanup.policy", "compact")
 
 	check(t, east.alter(name, "max.message.bytes", "70000")) // the reverse link would revert it
 	west.link(reversing("switchover", name, east)...)

@@ -210,6 +210,8 @@ func testKilledSwitchoverIsCancelled(t *testing.T, east, west *site) {
 	killAfter(linkapi.Demote, name, east, west)
 	east.rejectsProducers(name)
 	west.rejectsProducers(name)
+	west.awaitProblem(name, "NO CLUSTER TAKES PRODUCERS")
+	contains(t, east.link("status", name), "run it again if it was interrupted")
 	contains(t, east.linkFails("resume", name), "not finished")
 	contains(t, east.linkFails("delete", name), "not finished")
 	west.rehearse(east, reversing("switchover", name, east, "--cancel")...)

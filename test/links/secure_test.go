@@ -207,8 +207,12 @@ func TestUsersFollowWithTheirPasswords(t *testing.T) {
 	east.revoke(reader("cem"))
 	east.setPassword("ann", "fourth")
 	west.create("uncopied", 1)
-	contains(t, east.linkFails(reversing("failback", "dr", west.site, "--source-config", west.flags[1], "--reverse-config",
-		east.forLink())...), "too late to be copied: uncopied", "unreplicated")
+	failback := reversing("failback", "dr", west.site, "--source-config", west.flags[1], "--reverse-config", east.forLink())
+	preview := east.link(append(failback, "--dry-run")...)
+	if contains(t, preview, "has no copy: uncopied", `user "both"`); strings.Contains(preview, `user "ann"`) {
+		t.Errorf("got %s, want that ann is not left out", preview)
+	}
+	contains(t, east.linkFails(failback...), "too late to be copied: uncopied", "unreplicated")
 	west.awaitLogin("ann", "fourth", true)
 	west.awaitReaders()
 }
@@ -224,4 +228,12 @@ func TestSwitchoverNeedsThePermissionsForAllThatTheLinkCopies(t *testing.T) {
 	contains(t, west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.flags[1], "--reverse-config",
 		west.forLink())...), "hides groups", "ACLs: ", "nothing was changed")
 	east.produce(orders, "a")
+
+	east.grant(kadm.NewACLs().Allow("User:weak").Clusters().Operations(kadm.OpAll))
+	east.grant(kadm.NewACLs().Deny("User:weak").Groups("billing").Operations(kadm.OpDescribe))
+	offsets := kadm.Offsets{}
+	offsets.AddOffset(orders, 0, 1, -1)
+	await(t, func() error { return east.admin.CommitAllOffsets(east.ctx(), "billing", offsets) })
+	contains(t, west.linkFails(reversing("switchover", "dr", east.site, "--dry-run", "--source-config", east.flags[1], "--reverse-config",
+		west.forLink())...), "group billing", "nothing was changed")
 }

@@ -128,7 +128,7 @@ func (p pair) createdAgain(t *testing.T) {
 	copyClicks := func(ctx context.Context, finish bool) error {
 		i, err := importer.New(ctx, importer.Options{Target: client(t, p.target), Timeout: time.Minute, ReplicationFactor: -1,
 			Selected: func(topic string) bool { return topic == "clicks" }, Say: func(string) {},
-			Source: func(context.Context) (*kgo.Client, error) {
+			Source: func(context.Context, ...kgo.Opt) (*kgo.Client, error) {
 				return client(t, p.source, kgo.MaxVersions(kversion.V2_7_0())), nil
 			}})
 		if err != nil {

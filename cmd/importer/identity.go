@@ -1,0 +1,60 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// identity notices another cluster at an address of the source, such as one that was set up again after a disaster. Following it would
+// revoke the ACLs and users of the only cluster that still has them. So whatever is read from the source counts only after confirm.
+//
+// A connection never changes its cluster, so only nodes with a new one are checked. Lanes need no check: they fetch by topic id, or
+// compare the logs after each failure.
+type identity struct {
+	// connected has the ids of the nodes with a connection that is not checked yet.
+	connected sync.Map
+	checking  sync.Mutex
+	// mismatch is set for good once another cluster has responded.
+	mismatch atomic.Pointer[error]
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (d *identity) OnBrokerConnect(node kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err == nil {
+		d.connected.Store(node.NodeID, true)
+	}
+}
+
+func otherCluster(got, want string) error {
+	return fmt.Errorf("the source's address leads to cluster %s, want %s; nothing is copied from it", got, want)
+}
+
+// confirm returns nil if all responses so far have come from the source.
+func (i *Importer) confirm(ctx context.Context) (failed error) {
+	d := &i.identity
+	d.checking.Lock()
+	defer d.checking.Unlock()
+	d.connected.Range(func(node, _ any) bool {
+		d.connected.Delete(node)
+		q := kmsg.NewPtrMetadataRequest()
+		q.Topics = []kmsg.MetadataRequestTopic{}
+		r, err := q.RequestWith(ctx, i.sourceClient.Broker(int(node.(int32))))
+		if err != nil {
+			failed = fmt.Errorf("checking the id of the source: %w", err)
+		} else if r.ClusterID != nil && *r.ClusterID != i.sourceCluster {
+			d.mismatch.Store(new(otherCluster(*r.ClusterID, i.sourceCluster)))
+		}
+		return true
+	})
+	if err := d.mismatch.Load(); err != nil {
+		return *err
+	}
+	return failed
+}

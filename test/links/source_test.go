@@ -1,0 +1,91 @@
+package links
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/http/linkapi"
+)
+
+// awaitProblem waits until a link reports a problem with a text in it.
+func (s *site) awaitProblem(link, want string) {
+	s.t.Helper()
+	await(s.t, func() error {
+		if got := s.status(link).Problems; !strings.Contains(strings.Join(got, "\n"), want) {
+			return fmt.Errorf("got the problems %q, want %q in one", got, want)
+		}
+		return nil
+	})
+}
+
+func TestLinkTakesNothingFromAnotherClusterAtItsSourcesAddress(t *testing.T) {
+	p := startPair(t, 1)
+	east, west := visit(t, p.East), visit(t, p.West)
+	_, err := east.admin.AlterClientQuotas(east.ctx(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("ann")}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
+	check(t, err)
+	east.create(orders, 1)
+	west.link("create", "dr", "--from", east.kafka)
+	hasQuota := func() error {
+		quotas, err := west.admin.DescribeClientQuotas(west.ctx(), false, nil)
+		return errors.Join(err, equal("the number of quotas", len(quotas), 1))
+	}
+	await(t, hasQuota)
+	west.awaitFollowing("dr", orders)
+
+	node := p.East.Node(1)
+	node.Kill()
+	node.Wipe()
+	node.Start()
+	visit(t, p.East).create("foreign", 1)
+	west.awaitProblem("dr", "leads to cluster")
+	check(t, hasQuota())
+	if got := west.status("dr").Topics; len(got) != 1 || got[0].State != linkapi.Following {
+		t.Errorf("got the topics %+v, want only %s, which has not failed", got, orders)
+	}
+}
+
+// Each partition gets one batch, which takes ten seconds of the limit. All of them at once would stall the link for two minutes.
+func testSlowRate(t *testing.T, east, west *site) {
+	const name, partitions = "throttled", 12
+	east.create(name, partitions)
+	producer := east.connect(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for p := range int32(partitions) {
+		value := make([]byte, 100<<10)
+		rand.Read(value)
+		check(t, producer.ProduceSync(east.ctx(), &kgo.Record{Topic: name, Partition: p, Value: value}).FirstErr())
+	}
+	west.link("create", name, "--from", east.kafka, "--topic", name, "--max-rate", "10KiB")
+	west.awaitProblem(name, "--max-rate delays")
+	west.awaitTopic(name, name, "still lacks records", func(s linkapi.TopicStatus) bool { return s.LagRecords != nil && *s.LagRecords > 0 })
+}
+
+func testRecreatedOriginalIsAllAhead(t *testing.T, east, west *site) {
+	name := linkTopic("replaced", east, west)
+	west.link("failover", name, "--yes")
+	_, err := east.admin.DeleteTopic(east.ctx(), name)
+	check(t, err)
+	east.create(name, 1)
+	east = &site{t: t, kafka: east.kafka}
+	east.client = east.connect() // the former one knows the topic by its id
+	east.produce(name, "other")
+	west.awaitTopic(name, name, "is one offset behind its original", func(s linkapi.TopicStatus) bool {
+		return s.Source != nil && s.Source.Ahead == 1
+	})
+}
+
+func testStagingTopicIsNamed(t *testing.T, east, west *site) {
+	const name = "reminders"
+	east.create(name, 1, "troupe.delay.source="+name+".delayed")
+	east.create(name+".delayed", 1, "troupe.delay.target="+name)
+	contains(t, west.link("create", name, "--from", east.kafka, "--topic", name+"*"), "troupe.delay.target="+name)
+	west.awaitFollowing(name, name, name+".delayed")
+	contains(t, west.link(reversing("switchover", name, east)...), "stop delayed delivery from "+name+".delayed")
+}
