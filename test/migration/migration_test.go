@@ -57,7 +57,9 @@ func TestImportedTopicsEqualTheirSource(t *testing.T) {
 			work.Wait()
 			writeLast(t, source)
 			commit(t, source)
+			startQueue(t, source)
 			run(t, source, target.Bootstrap, "--finish")
+			continueQueue(t, target.Bootstrap, name)
 
 			for topic := range topics {
 				compare(t, source, target.Bootstrap, topic)

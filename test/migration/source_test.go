@@ -16,7 +16,15 @@ func startTroupe(t *testing.T) string {
 		"--set", "offsets.topic.num.partitions=4")).Bootstrap
 }
 
-func startKafka(t *testing.T) string { return kafka.Start(t, "log.cleaner.backoff.ms=50\n") }
+func startKafka(t *testing.T) string {
+	return kafka.Start(t, `log.cleaner.backoff.ms=50
+share.coordinator.state.topic.num.partitions=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+group.share.min.heartbeat.interval.ms=500
+group.share.heartbeat.interval.ms=500
+`)
+}
 
 // await waits for an event.
 func await(t *testing.T, event string, happened func() bool) {
