@@ -84,6 +84,9 @@ func (l *lane) claim() {
 	}
 	for _, t := range i.copied() {
 		for _, p := range t.partitions {
+			if p.lane.Load() != nil {
+				continue
+			}
 			if key, ours := i.laneOf(p); ours && key == l.key && p.lane.CompareAndSwap(nil, l) {
 				l.partitions = append(l.partitions, p)
 			}

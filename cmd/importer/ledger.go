@@ -81,10 +81,11 @@ func (l *ledger) read(ctx context.Context) error {
 // find returns the log of the topic, or nil if there is none. It asks a node directly: the client would cache a denial, and repeat it
 // for every later list of all topics.
 func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
-	nodes, err := kadm.NewClient(l.client).ListBrokers(ctx)
+	described, err := kadm.NewClient(l.client).BrokerMetadata(ctx) // ListBrokers would request all partitions
 	if err != nil {
 		return nil, err
 	}
+	nodes := described.Brokers
 	if len(nodes) == 0 {
 		return nil, kerr.BrokerNotAvailable
 	}
