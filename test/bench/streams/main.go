@@ -37,7 +37,7 @@ func main() {
 	flag.StringVar(&w.selected, "contenders", "", "a regular expression for the names of the contenders of count and join")
 	flag.StringVar(&w.python, "python", "python3", "the Python that has quixstreams")
 	flag.StringVar(&w.jvm, "jvm", "-Xmx256m -XX:+UseSerialGC", "the options of the JVM")
-	flag.StringVar(&w.profiles, "profiles", "", "a directory for CPU profiles of the Go library")
+	flag.StringVar(&w.profiles, "profiles", "", "a directory for profiles of the Go library's CPU time and allocations")
 	flag.IntVar(&trio.NextPort, "port", 0, "the first of 5 ports for the node (default: any free ones)")
 	o.Main("streams", func(ctx context.Context, dir string) error {
 		w.dir, w.scale = dir, o.Scale

@@ -4,6 +4,7 @@ package goapp
 import (
 	"bufio"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -31,7 +32,7 @@ func Main(open Opener) {
 
 func serve(open Opener) error {
 	url, cache := flag.String("url", "", "the cluster"), flag.Int64("cache", 0, "the bytes of the cache for state on disk")
-	profiles := flag.String("profiles", "", "a directory for a CPU profile")
+	profiles := flag.String("profiles", "", "a directory for profiles of CPU time and allocations")
 	flag.Parse()
 	fmt.Println("idle")
 	orders := bufio.NewReader(os.Stdin)
@@ -45,15 +46,9 @@ func serve(open Opener) error {
 		_, _ = orders.ReadString('\n')
 		stop()
 	}()
-	if *profiles != "" {
-		file, err := os.CreateTemp(*profiles, j.name+"-*.pprof")
-		if err != nil {
-			return err
-		}
-		defer file.Close()
-		if err := pprof.StartCPUProfile(file); err != nil {
-			return err
-		}
+	endProfiles, err := startProfiles(*profiles, j.name)
+	if err != nil {
+		return err
 	}
 	storage, err := open(j.dir, *cache)
 	if err != nil {
@@ -62,9 +57,27 @@ func serve(open Opener) error {
 	if err := run(ctx, j, *url, storage); err != nil {
 		return err
 	}
-	pprof.StopCPUProfile()
+	if err := endProfiles(); err != nil {
+		return err
+	}
 	fmt.Println("idle")
 	return nil
+}
+
+// startProfiles profiles the process until end is called, unless dir is "".
+func startProfiles(dir, name string) (end func() error, _ error) {
+	if dir == "" {
+		return func() error { return nil }, nil
+	}
+	cpu, cpuErr := os.CreateTemp(dir, name+"-*.cpu.pprof")
+	allocations, err := os.CreateTemp(dir, name+"-*.allocs.pprof")
+	if err := errors.Join(cpuErr, err); err != nil {
+		return nil, err
+	}
+	return func() error {
+		pprof.StopCPUProfile()
+		return errors.Join(cpu.Close(), pprof.Lookup("allocs").WriteTo(allocations, 0), allocations.Close())
+	}, pprof.StartCPUProfile(cpu)
 }
 
 func run(ctx context.Context, j job, url string, storage streams.Storage) error {
