@@ -151,6 +151,16 @@ func (s *state) scan(from, to string) iter.Seq2[string, []byte] {
 	}
 }
 
+func scanTree(tree *btree.Map[string, []byte], from, to string, limit int) (entries []Entry) {
+	tree.Ascend(from, func(key string, value []byte) bool {
+		if key < to && limit > 0 {
+			entries = append(entries, Entry{key, value})
+		}
+		return key < to && len(entries) < limit
+	})
+	return entries
+}
+
 // pageEnd returns the key before which a page is complete.
 func pageEnd(page []Entry, size int, to string) string {
 	if len(page) < size {

@@ -1,10 +1,6 @@
 package streams
 
-import (
-	"sync"
-
-	"github.com/tidwall/btree"
-)
+import "sync"
 
 // Storage keeps the state of an instance. It is a cache of the changelogs, and may be lost. The default is in memory, and package disk
 // has another.
@@ -47,30 +43,19 @@ func (m memoryStorage) Open(name string) (Store, error) {
 
 type memoryStore struct {
 	mu      sync.RWMutex
-	entries btree.Map[string, []byte]
+	entries pagedMap
 }
 
 func (s *memoryStore) Get(key string) ([]byte, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	value, _ := s.entries.Get(key)
-	return value, nil
+	return s.entries.get(key), nil
 }
 
 func (s *memoryStore) Scan(from, to string, limit int) ([]Entry, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return scanTree(&s.entries, from, to, limit), nil
-}
-
-func scanTree(tree *btree.Map[string, []byte], from, to string, limit int) (entries []Entry) {
-	tree.Ascend(from, func(key string, value []byte) bool {
-		if key < to && limit > 0 {
-			entries = append(entries, Entry{key, value})
-		}
-		return key < to && len(entries) < limit
-	})
-	return entries
+	return s.entries.scan(from, to, limit), nil
 }
 
 func (s *memoryStore) Write(entries []Entry) error {
@@ -78,9 +63,9 @@ func (s *memoryStore) Write(entries []Entry) error {
 	defer s.mu.Unlock()
 	for _, e := range entries {
 		if e.Value == nil {
-			s.entries.Delete(e.Key)
+			s.entries.delete(e.Key)
 		} else {
-			s.entries.Set(e.Key, e.Value)
+			s.entries.set(e.Key, e.Value)
 		}
 	}
 	return nil
@@ -89,6 +74,6 @@ func (s *memoryStore) Write(entries []Entry) error {
 func (s *memoryStore) Clear() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.entries.Clear()
+	s.entries = pagedMap{}
 	return nil
 }
