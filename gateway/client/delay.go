@@ -40,12 +40,14 @@ type cachedStaging struct {
 }
 
 // sendOrStage passes a message to a sender, for the staging topic if it has a due time.
-func (c *client) sendOrStage(ctx context.Context, s sender, m *Message, f *Future) {
+func (c *client) sendOrStage(ctx context.Context, s sender, m Message, f *Future) {
 	if !m.DeliverAt.IsZero() || m.Delay != 0 || slices.ContainsFunc(m.Headers, func(h Header) bool { return due.IsHeader(h.Key) }) {
-		if err := c.stage(ctx, s, m); err != nil {
+		staged := m // only this copy moves to the heap
+		if err := c.stage(ctx, s, &staged); err != nil {
 			f.resolve(Ack{}, err)
 			return
 		}
+		m = staged
 	}
 	s.send(ctx, m, f)
 }

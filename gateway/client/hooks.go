@@ -23,6 +23,17 @@ type Hooks struct {
 	Streams func(StreamsInfo)
 }
 
+// publish calls Publish, if it is set. That gets a copy, so that messages move to the heap only if there is a hook.
+func (h *Hooks) publish(ctx context.Context, m *Message) func(Ack, error) {
+	if h.Publish == nil {
+		return nil
+	}
+	changed := *m
+	after := h.Publish(ctx, &changed)
+	*m = changed
+	return after
+}
+
 // BatchInfo describes a batch that was acknowledged.
 type BatchInfo struct {
 	Topic     string

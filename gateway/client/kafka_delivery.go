@@ -1,7 +1,6 @@
 package client
 
 import (
-	"container/list"
 	"context"
 	"sync"
 	"time"
@@ -24,13 +23,9 @@ type kafkaDelivery struct {
 	ctx     context.Context
 	renewAt time.Time // from then on, messages get a new delivery
 
-	mu      sync.Mutex
-	pending list.List // of kafkaPendingMessage
-}
-
-type kafkaPendingMessage struct {
-	topic  string
-	future *Future
+	mu sync.Mutex
+	// first and last are the ends of the list of its messages.
+	first, last *kafkaMessage
 }
 
 // currentDelivery returns the delivery for messages that are buffered now.
@@ -50,25 +45,43 @@ func (s *kafkaSender) currentDelivery() *kafkaDelivery {
 	return s.delivery
 }
 
-func (d *kafkaDelivery) add(topic string, f *Future) *list.Element {
+func (d *kafkaDelivery) add(m *kafkaMessage) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.pending.PushBack(kafkaPendingMessage{topic, f})
+	if d.last == nil {
+		d.first = m
+	} else {
+		d.last.next = m
+	}
+	m.delivery, m.previous, d.last = d, d.last, m
 }
 
-func (d *kafkaDelivery) remove(e *list.Element) {
+func (d *kafkaDelivery) remove(m *kafkaMessage) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.pending.Remove(e)
+	if m.previous == nil {
+		d.first = m.next
+	} else {
+		m.previous.next = m.next
+	}
+	if m.next == nil {
+		d.last = m.previous
+	} else {
+		m.next.previous = m.previous
+	}
 }
 
 // expire fails the messages that franz-go has not failed in time. franz-go no longer sends them, but it may have done
 // so before.
 func (s *kafkaSender) expire(d *kafkaDelivery) {
+	type pending struct {
+		topic  string
+		future *Future
+	}
+	var expired []pending // a kafkaMessage is reused if its acknowledgement arrives meanwhile
 	d.mu.Lock()
-	var expired []kafkaPendingMessage
-	for e := d.pending.Front(); e != nil; e = e.Next() {
-		expired = append(expired, e.Value.(kafkaPendingMessage))
+	for m := d.first; m != nil; m = m.next {
+		expired = append(expired, pending{m.record.Topic, m.future})
 	}
 	d.mu.Unlock()
 	for _, m := range expired {

@@ -80,7 +80,7 @@ func (s *kafkaSender) options(cfg *config) []kgo.Opt {
 	return opts
 }
 
-func (s *kafkaSender) send(ctx context.Context, m *Message, f *Future) {
+func (s *kafkaSender) send(ctx context.Context, m Message, f *Future) {
 	size := m.size()
 	if m.Topic == "" {
 		f.resolve(Ack{}, errorf(kerr.InvalidTopicException, "publishing to %q: invalid topic name", m.Topic))
@@ -90,26 +90,60 @@ func (s *kafkaSender) send(ctx context.Context, m *Message, f *Future) {
 		f.resolve(Ack{}, err)
 		return
 	}
-	r := &kgo.Record{Topic: m.Topic, Partition: m.Partition, Timestamp: m.Time, Key: m.Key, Value: m.Value}
+	p := newKafkaMessage()
+	p.record = kgo.Record{Topic: m.Topic, Partition: m.Partition, Timestamp: m.Time, Key: m.Key, Value: m.Value}
 	for _, h := range m.Headers {
-		r.Headers = append(r.Headers, kgo.RecordHeader(h))
+		p.record.Headers = append(p.record.Headers, kgo.RecordHeader(h))
 	}
-	generation := s.topics.beginBuffering(m.Topic, s.cl)
+	p.generation = s.topics.beginBuffering(m.Topic, s.cl)
 	defer s.topics.endBuffering()
-	written := s.requestsWritten.produce.Load()
+	p.sender, p.cl, p.future, p.size, p.written = s, s.cl, f, size, s.requestsWritten.produce.Load()
 	d := s.currentDelivery()
-	entry := d.add(m.Topic, f)
-	cl := s.cl // a transactional sender may replace it before the result arrives
-	cl.Produce(d.ctx, r, func(r *kgo.Record, err error) {
-		s.budget.release(size)
-		d.remove(entry)
-		if err != nil {
-			s.topics.recordFailure(r.Topic, generation, err)
-			f.resolve(Ack{}, s.publishError(cl, d, r, err, s.requestsWritten.produce.Load() > written))
-			return
-		}
-		f.resolve(Ack{Partition: r.Partition, Offset: s.offset(r), Time: millis(r.Timestamp)}, nil)
-	})
+	d.add(p)
+	s.cl.Produce(d.ctx, &p.record, p.promise)
+}
+
+// kafkaMessage is a message that franz-go has not finished with.
+type kafkaMessage struct {
+	record kgo.Record
+	// promise is finish, bound once for all uses of the kafkaMessage.
+	promise func(*kgo.Record, error)
+	sender  *kafkaSender
+	cl      *kgo.Client // a transactional sender may replace its own before the result arrives
+	future  *Future
+	size    int
+	// generation is that of the topic, and written the number of produce requests, when the message was buffered.
+	generation int
+	written    int64
+
+	delivery       *kafkaDelivery
+	previous, next *kafkaMessage // guarded by the delivery's lock
+}
+
+// acknowledgedKafkaMessages has kafkaMessages for reuse.
+var acknowledgedKafkaMessages sync.Pool
+
+func newKafkaMessage() *kafkaMessage {
+	m, ok := acknowledgedKafkaMessages.Get().(*kafkaMessage)
+	if !ok {
+		m = &kafkaMessage{}
+		m.promise = m.finish
+	}
+	return m
+}
+
+func (m *kafkaMessage) finish(r *kgo.Record, err error) {
+	s := m.sender
+	s.budget.release(m.size)
+	m.delivery.remove(m)
+	if err != nil {
+		s.topics.recordFailure(r.Topic, m.generation, err)
+		m.future.resolve(Ack{}, s.publishError(m.cl, m.delivery, r, err, s.requestsWritten.produce.Load() > m.written))
+		return
+	}
+	m.future.resolve(Ack{Partition: r.Partition, Offset: s.offset(r), Time: millis(r.Timestamp)}, nil)
+	*m = kafkaMessage{promise: m.promise}
+	acknowledgedKafkaMessages.Put(m)
 }
 
 // offset returns the record's offset, or -1 if there was no acknowledgement.
@@ -189,16 +223,23 @@ func (p kafkaPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
 type kafkaTopicPartitioner struct {
 	choose Partitioner
 	sticky kgo.TopicPartitioner
+	// current saves an allocation for each call of choose. franz-go partitions one record of a topic at a time.
+	current Message
+}
+
+func (p *kafkaTopicPartitioner) chooseFor(r *kgo.Record, n int) int32 {
+	p.current = messageFromRecord(r)
+	chosen := p.choose(&p.current, n)
+	p.current = Message{}
+	return chosen
 }
 
 func (p *kafkaTopicPartitioner) RequiresConsistency(r *kgo.Record) bool {
-	m := messageFromRecord(r)
-	return p.choose(&m, 1) >= 0
+	return p.chooseFor(r, 1) >= 0
 }
 
 func (p *kafkaTopicPartitioner) Partition(r *kgo.Record, n int) int {
-	m := messageFromRecord(r)
-	if chosen := p.choose(&m, n); chosen >= 0 {
+	if chosen := p.chooseFor(r, n); chosen >= 0 {
 		return int(chosen)
 	}
 	return p.sticky.Partition(r, n)

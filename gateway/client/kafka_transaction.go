@@ -90,7 +90,7 @@ func transactionError(err error) error {
 
 func (s *kafkaTransactions) interrupt() { s.budget.refuse(errTransactionEnded) }
 
-func (s *kafkaTransactions) send(ctx context.Context, m *Message, f *Future) {
+func (s *kafkaTransactions) send(ctx context.Context, m Message, f *Future) {
 	s.published.Store(true)
 	s.kafkaSender.send(ctx, m, f)
 }

@@ -128,7 +128,7 @@ func (b *memoryBackend) newSender(c publisherConfig) (sender, error) {
 	return &memorySender{backend: b, cfg: c}, nil
 }
 
-func (s *memorySender) send(ctx context.Context, m *Message, f *Future) {
+func (s *memorySender) send(ctx context.Context, m Message, f *Future) {
 	s.mu.Lock()
 	closed := s.closed
 	s.mu.Unlock()
@@ -139,7 +139,7 @@ func (s *memorySender) send(ctx context.Context, m *Message, f *Future) {
 		f.resolve(Ack{}, err)
 		return
 	}
-	f.resolve(s.append(*m))
+	f.resolve(s.append(m))
 }
 
 func (s *memorySender) append(m Message) (Ack, error) {

@@ -69,12 +69,12 @@ func (p *natsPartition) wake() {
 // add buffers a message. If the partition was abandoned, the message fails.
 func (p *natsPartition) add(m *pendingMessage, now time.Time) {
 	p.mu.Lock()
-	abandonErr := p.abandonErr
+	abandonErr, step := p.abandonErr, false
 	if abandonErr == nil {
 		p.added++
 		p.incomplete++
 		m.number = p.added
-		p.outbox.Add(m, m.size, now)
+		step = p.outbox.Add(m, m.size, now)
 	}
 	p.mu.Unlock()
 	if abandonErr != nil {
@@ -82,7 +82,9 @@ func (p *natsPartition) add(m *pendingMessage, now time.Time) {
 		m.future.resolve(Ack{}, abandonErr)
 		return
 	}
-	p.wake()
+	if step {
+		p.wake()
+	}
 }
 
 // run sends what the outbox decides, until the sender is closed or the partition is abandoned.
@@ -236,7 +238,7 @@ func acksHeader(a Acks) string {
 
 // encode returns the batch as a record batch of Kafka's format.
 func (p *natsPartition) encode(b *outbox.Batch[*pendingMessage]) ([]byte, error) {
-	p.records = p.records[:0]
+	p.records = slices.Grow(p.records[:0], len(b.Messages))
 	for _, m := range b.Messages {
 		r := record.Record{Timestamp: m.Time.UnixMilli(), Key: m.Key, Value: m.Value}
 		for _, h := range m.Headers {

@@ -105,8 +105,8 @@ func (b *natsBackend) newNATSSender(c publisherConfig, transaction *model.Transa
 	return s, nil
 }
 
-func (s *natsSender) send(ctx context.Context, m *Message, f *Future) {
-	if err := s.bufferMessage(ctx, m, f); err != nil {
+func (s *natsSender) send(ctx context.Context, m Message, f *Future) {
+	if err := s.bufferMessage(ctx, &m, f); err != nil {
 		f.resolve(Ack{}, err)
 	}
 }

@@ -84,7 +84,7 @@ func (s *natsTransactions) setSender(sender *natsSender) {
 	s.sender = sender
 }
 
-func (s *natsTransactions) send(ctx context.Context, m *Message, f *Future) {
+func (s *natsTransactions) send(ctx context.Context, m Message, f *Future) {
 	s.currentSender().send(ctx, m, f)
 }
 

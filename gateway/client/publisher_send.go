@@ -6,7 +6,7 @@ import "context"
 type sender interface {
 	// send buffers a message, for which it waits for room until ctx ends. It always completes f, possibly after it
 	// returns.
-	send(ctx context.Context, m *Message, f *Future)
+	send(ctx context.Context, m Message, f *Future)
 	flush(ctx context.Context) error
 	// close completes all futures, with ErrClosed if ctx ends first, and releases the sender's resources.
 	close(ctx context.Context) error
@@ -45,10 +45,8 @@ func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, err)
 		return f
 	}
-	if hook := p.client.cfg.hooks.Publish; hook != nil {
-		f.hook = hook(ctx, &m)
-	}
-	p.client.sendOrStage(ctx, p.sender, &m, f)
+	f.hook = p.client.cfg.hooks.publish(ctx, &m)
+	p.client.sendOrStage(ctx, p.sender, m, f)
 	return f
 }
 

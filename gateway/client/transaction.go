@@ -81,6 +81,8 @@ type Transaction struct {
 	stopTimer func() bool
 	finished  chan struct{} // closed when the transaction has ended
 	onEnd     func(error)   // called with the outcome before finished is closed
+	// noteOutcome is recordFailure, bound once for all messages.
+	noteOutcome func(Ack, error)
 
 	publishing sync.RWMutex // read-locked while a message is buffered
 	ending     bool         // guarded by publishing
@@ -103,6 +105,7 @@ func (c *client) beginTransaction(ctx context.Context, owner string, s transacti
 		return nil, err
 	}
 	t := &Transaction{owner: owner, client: c, sender: s, managed: managed, finished: make(chan struct{}), onEnd: onEnd}
+	t.noteOutcome = t.recordFailure
 	t.ctx, t.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	t.publishing.Lock() // expire waits until the timer is known
 	defer t.publishing.Unlock()
@@ -126,15 +129,10 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, fmt.Errorf("publishing to %s: %w", m.Topic, errTransactionEnded))
 		return f
 	}
-	var hook func(Ack, error)
-	if publish := t.client.cfg.hooks.Publish; publish != nil {
-		hook = publish(ctx, &m)
-	}
-	f.hook = func(ack Ack, err error) {
-		if err != nil {
-			t.recordFailure(err)
-		}
-		if hook != nil {
+	f.hook = t.noteOutcome
+	if hook := t.client.cfg.hooks.publish(ctx, &m); hook != nil {
+		f.hook = func(ack Ack, err error) {
+			t.noteOutcome(ack, err)
 			hook(ack, err)
 		}
 	}
@@ -142,11 +140,14 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, err)
 		return f
 	}
-	t.client.sendOrStage(ctx, t.sender, &m, f)
+	t.client.sendOrStage(ctx, t.sender, m, f)
 	return f
 }
 
-func (t *Transaction) recordFailure(err error) {
+func (t *Transaction) recordFailure(_ Ack, err error) {
+	if err == nil {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failure == nil {

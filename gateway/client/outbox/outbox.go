@@ -94,16 +94,22 @@ func (o *Outbox[M]) SetProducer(id int64, epoch int16) {
 // Empty reports whether all messages are decided.
 func (o *Outbox[M]) Empty() bool { return len(o.inFlight) == 0 && len(o.waiting) == 0 }
 
-// Add buffers a message of the given size in bytes.
-func (o *Outbox[M]) Add(m M, bytes int, now time.Time) {
+// Add buffers a message of the given size in bytes. It reports whether Step has to be called, which a message that only joins a waiting
+// batch does not need.
+func (o *Outbox[M]) Add(m M, bytes int, now time.Time) (step bool) {
 	if n := len(o.waiting); n > 0 {
 		if last := o.waiting[n-1]; last.bytes+bytes <= o.options.MaxBatchBytes && len(last.Messages) < o.options.MaxBatchMessages {
 			last.Messages = append(last.Messages, m)
 			last.bytes += bytes
-			return
+			return o.isFull(last)
 		}
 	}
 	o.waiting = append(o.waiting, &Batch[M]{Messages: []M{m}, bytes: bytes, created: now})
+	return true
+}
+
+func (o *Outbox[M]) isFull(b *Batch[M]) bool {
+	return b.bytes >= o.options.MaxBatchBytes || len(b.Messages) >= o.options.MaxBatchMessages
 }
 
 // Flush lets the messages that are waiting now be sent without lingering.

@@ -159,3 +159,15 @@ func TestFixedEpochEndsWithTheFirstFailure(t *testing.T) {
 		t.Errorf("a later message: got %+v, want it to fail with ErrEpochEnded", e)
 	}
 }
+
+func TestAddWantsAStepOnlyForANewOrFullBatch(t *testing.T) {
+	o := New[int](Options{MaxBatchBytes: 10, MaxBatchMessages: 3})
+	for n, tt := range []struct {
+		bytes int
+		want  bool
+	}{{1, true}, {1, false}, {1, true}, {4, true}, {6, true}, {4, true}, {4, false}, {4, true}} {
+		if got := o.Add(n, tt.bytes, time.Time{}); got != tt.want {
+			t.Errorf("message %d: got %v, want %v", n, got, tt.want)
+		}
+	}
+}

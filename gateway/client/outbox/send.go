@@ -25,7 +25,7 @@ func (o *Outbox[M]) resendBatches(now time.Time) {
 func (o *Outbox[M]) sendWaiting(now time.Time) {
 	for len(o.waiting) > 0 && o.maySendWaiting() {
 		b := o.waiting[0]
-		full := len(o.waiting) > 1 || b.bytes >= o.options.MaxBatchBytes || len(b.Messages) >= o.options.MaxBatchMessages
+		full := len(o.waiting) > 1 || o.isFull(b)
 		if !full && !b.noLinger && len(o.inFlight) >= o.options.LingerThreshold && now.Before(b.created.Add(o.options.Linger)) {
 			return
 		}
