@@ -89,7 +89,7 @@ func (f *kafkaFetcher) lookUpLeaders(ctx context.Context) {
 		}
 		if at.err != nil {
 			offset, _, _ := p.position()
-			f.deliver(p, offset, Fetched{}, at.err)
+			f.deliver(p, offset, fetched{}, at.err)
 			continue
 		}
 		f.mu.Lock()
@@ -138,7 +138,7 @@ func (f *kafkaFetcher) requestLeaders(ctx context.Context, partitions []*readPar
 }
 
 // deliver passes a result on. After an error, the partition's leader is looked up again.
-func (f *kafkaFetcher) deliver(p *readPartition, from int64, got Fetched, err error) {
+func (f *kafkaFetcher) deliver(p *readPartition, from int64, got fetched, err error) {
 	if err != nil {
 		f.start(p)
 		err = wrapError(fmt.Sprint("reading ", p.TopicPartition), err)
@@ -199,7 +199,7 @@ func (f *kafkaFetcher) fetch(leader int32, partitions []*readPartition, offsets 
 	}
 	for _, p := range partitions {
 		if err != nil {
-			f.deliver(p, offsets[p], Fetched{}, err)
+			f.deliver(p, offsets[p], fetched{}, err)
 		} else if response := responseFor(r, p); response != nil {
 			got, err := f.decode(ctx, p, offsets[p], response)
 			f.deliver(p, offsets[p], got, err)
@@ -222,24 +222,23 @@ func responseFor(r *kmsg.FetchResponse, p *readPartition) *kmsg.FetchResponseTop
 	return nil
 }
 
-func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int64, r *kmsg.FetchResponseTopicPartition) (Fetched, error) {
+func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int64, r *kmsg.FetchResponseTopicPartition) (fetched, error) {
 	if err := kerr.ErrorForCode(r.ErrorCode); errors.Is(err, kerr.OffsetOutOfRange) {
 		starts, err := f.backend.adminClient.Offsets(ctx, p.Topic, Earliest())
-		return Fetched{Next: starts[p.Partition], End: -1, Reset: true}, err
+		return fetched{next: starts[p.Partition], reset: true}, err
 	} else if err != nil {
-		return Fetched{}, err
+		return fetched{}, err
 	}
-	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: p.Topic, Partition: p.Partition,
+	read, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: p.Topic, Partition: p.Partition,
 		IsolationLevel: kgo.ReadCommitted()}, r, f.decompressor, nil)
-	if fetched.Err != nil {
-		return Fetched{}, fmt.Errorf("%w: from offset %d: %v", errUnreadable, offset, fetched.Err)
+	if read.Err != nil {
+		return fetched{}, fmt.Errorf("%w: from offset %d: %v", errUnreadable, offset, read.Err)
 	}
-	got := Fetched{Next: next, End: r.LastStableOffset}
-	if len(fetched.Records) > 0 {
-		got.Messages = make([]Message, len(fetched.Records))
-	}
-	for n, record := range fetched.Records {
-		got.Messages[n] = messageFromRecord(record)
+	got := fetched{next: next, end: r.LastStableOffset}
+	got.messages.reserve(len(read.Records), len(r.RecordBatches))
+	for _, record := range read.Records {
+		m := messageFromRecord(record)
+		got.messages.push(&m)
 	}
 	return got, nil
 }

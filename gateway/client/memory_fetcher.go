@@ -18,12 +18,12 @@ func (memoryFetcher) close() {}
 
 func (f memoryFetcher) start(p *readPartition) {
 	p.reader.work.Go(func() {
-		p.fetchAlone(func(offset int64, wait time.Duration) (Fetched, error) {
+		p.fetchAlone(func(offset int64, wait time.Duration) (fetched, error) {
 			ctx, cancel := context.WithTimeout(p.ctx, wait)
 			defer cancel()
 			for {
 				got, changed, err := f.fetch(p, offset)
-				if err != nil || got.Next != offset || waitForChange(ctx, changed) != nil {
+				if err != nil || got.next != offset || waitForChange(ctx, changed) != nil {
 					return got, err
 				}
 			}
@@ -31,7 +31,7 @@ func (f memoryFetcher) start(p *readPartition) {
 	})
 }
 
-func (f memoryFetcher) fetch(p *readPartition, offset int64) (got Fetched, changed <-chan struct{}, err error) {
+func (f memoryFetcher) fetch(p *readPartition, offset int64) (got fetched, changed <-chan struct{}, err error) {
 	const messagesPerFetch = 1000
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -41,11 +41,15 @@ func (f memoryFetcher) fetch(p *readPartition, offset int64) (got Fetched, chang
 	}
 	log := t.partitions[p.Partition]
 	if start := t.starts[p.Partition]; offset < start || offset > int64(len(log)) {
-		return Fetched{Next: start, End: -1, Reset: true}, nil, nil
+		return fetched{next: start, reset: true}, nil, nil
 	}
-	got.Messages, got.Next = readLog(log, offset, math.MaxInt64, true, messagesPerFetch)
-	for got.End = got.Next; got.End < int64(len(log)) && !log[got.End].transaction.open(); {
-		got.End++
+	messages, next := readLog(log, offset, math.MaxInt64, true, messagesPerFetch)
+	for n := range messages {
+		got.messages.push(&messages[n])
+	}
+	got.next = next
+	for got.end = got.next; got.end < int64(len(log)) && !log[got.end].transaction.open(); {
+		got.end++
 	}
 	return got, f.changed, nil
 }

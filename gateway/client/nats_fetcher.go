@@ -30,16 +30,16 @@ func (f natsPartitionFetcher) start(p *readPartition) {
 		if err == nil {
 			defer requester.close()
 		}
-		p.fetchAlone(func(offset int64, wait time.Duration) (Fetched, error) {
+		p.fetchAlone(func(offset int64, wait time.Duration) (fetched, error) {
 			if err != nil {
-				return Fetched{}, err
+				return fetched{}, err
 			}
 			if wait == 0 {
 				select {
 				case f.slots <- struct{}{}:
 					defer func() { <-f.slots }()
 				case <-p.ctx.Done():
-					return Fetched{}, p.ctx.Err()
+					return fetched{}, p.ctx.Err()
 				}
 			}
 			got, err := fetchCommitted(p, requester, offset, wait)
@@ -48,23 +48,19 @@ func (f natsPartitionFetcher) start(p *readPartition) {
 	})
 }
 
-func fetchCommitted(p *readPartition, requester *natsRequester, offset int64, wait time.Duration) (Fetched, error) {
+func fetchCommitted(p *readPartition, requester *natsRequester, offset int64, wait time.Duration) (fetched, error) {
 	runs, status, err := requester.fetch(p.ctx, protocol.LeaderFetchSubject(p.Topic, p.Partition), model.FetchRequest{
 		TopicID: model.TopicID(p.topicID), Start: model.Start{Offset: &offset}, MaxBytes: readAheadBytes,
 		WaitMillis: int(wait.Milliseconds()), Format: model.FormatBatches, Isolation: model.IsolationCommitted})
 	if status.Error != nil && errors.Is(status.Error, kerr.OffsetOutOfRange) {
-		return Fetched{Next: status.LogStart, End: -1, Reset: true}, nil
+		return fetched{next: status.LogStart, reset: true}, nil
 	}
-	got := Fetched{Next: status.Next, End: status.End}
+	got := fetched{next: status.Next, end: status.End}
 	for _, run := range runs {
-		messages, err := run.decodeMessages()
-		if err != nil {
+		got.messages.reserve(run.count(), len(run.batches))
+		if err := run.visitMessages(func(m Message) { got.messages.push(&m) }); err != nil {
 			return got, fmt.Errorf("%w: %w", errUnreadable, err)
 		}
-		if got.Messages != nil {
-			messages = append(got.Messages, messages...)
-		}
-		got.Messages = messages
 	}
 	return got, err
 }

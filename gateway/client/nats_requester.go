@@ -130,22 +130,38 @@ func decodeRun(m *nats.Msg) (batchRun, error) {
 	return batchRun{partition: tp, startOffset: from, nextOffset: next, batches: m.Data}, nil
 }
 
+// count returns the number of messages that the run has at most.
+func (r batchRun) count() (n int) {
+	for b, rest, err := record.Next(r.batches); err == nil; b, rest, err = record.Next(rest) {
+		if !b.Control() {
+			n += min(max(int(b.Count()), 0), len(b))
+		}
+	}
+	return n
+}
+
 // decodeMessages decodes the messages of a run.
 func (r batchRun) decodeMessages() ([]Message, error) {
-	var all []Message
+	all := slices.Grow([]Message(nil), r.count())
+	if err := r.visitMessages(func(m Message) { all = append(all, m) }); err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+func (r batchRun) visitMessages(visit func(Message)) error {
 	for rest := r.batches; len(rest) > 0; {
 		var b record.Batch
 		var err error
 		if b, rest, err = record.Next(rest); err != nil {
-			return nil, fmt.Errorf("reading %v from offset %d: %w", r.partition, r.startOffset, err)
+			return fmt.Errorf("reading %v from offset %d: %w", r.partition, r.startOffset, err)
 		}
 		if b.Control() {
 			continue
 		}
-		all = slices.Grow(all, min(max(int(b.Count()), 0), len(b)))
 		for rec, err := range b.Records() {
 			if err != nil {
-				return nil, fmt.Errorf("reading %v from offset %d: %w", r.partition, r.startOffset, err)
+				return fmt.Errorf("reading %v from offset %d: %w", r.partition, r.startOffset, err)
 			}
 			if rec.Offset < r.startOffset {
 				continue
@@ -159,8 +175,8 @@ func (r batchRun) decodeMessages() ([]Message, error) {
 			for _, h := range rec.Headers {
 				m.Headers = append(m.Headers, Header(h))
 			}
-			all = append(all, m)
+			visit(m)
 		}
 	}
-	return all, nil
+	return nil
 }

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +38,13 @@ type Fetched struct {
 	Reset bool
 }
 
+// fetched is the result of one fetch. Its fields are as in Fetched.
+type fetched struct {
+	messages  packedMessages
+	next, end int64
+	reset     bool
+}
+
 // fetcher is the part of a PartitionReader that depends on the protocol.
 type fetcher interface {
 	// start fetches for a partition, on goroutines of its reader, until its context ends.
@@ -59,8 +68,9 @@ type readPartition struct {
 	taken   chan struct{}
 
 	// The fields below are guarded by the reader's lock.
-	Fetched
-	bytes        int
+	Fetched                       // without Messages, and with the Next of the last fetch
+	queues       []packedMessages // none is empty
+	count, bytes int              // of all queues
 	err          error
 	unknownSince time.Time
 }
@@ -130,6 +140,12 @@ func (r *PartitionReader) Ready() <-chan struct{} { return r.ready }
 // Take returns what was fetched of a partition since the last call. It does not wait. What may heal is retried without an error. After an
 // error, as when the topic was deleted or created again, the partition is no longer read.
 func (r *PartitionReader) Take(tp TopicPartition) (Fetched, error) {
+	return r.TakeInto(tp, nil, math.MaxInt)
+}
+
+// TakeInto is Take for at most limit messages. The rest stays for the next call, in far less memory than Messages take. It overwrites
+// buffer and returns it as Messages, if that has the capacity. Keys, values and headers are never overwritten.
+func (r *PartitionReader) TakeInto(tp TopicPartition, buffer []Message, limit int) (Fetched, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.partitions[tp]
@@ -142,11 +158,31 @@ func (r *PartitionReader) Take(tp TopicPartition) (Fetched, error) {
 		return Fetched{}, p.err
 	}
 	taken := p.Fetched
-	if p.bytes > 0 || p.Reset {
+	if taken.Messages = p.pop(buffer, limit); (taken.Messages != nil || p.Reset) && p.bytes < readAheadBytes {
 		signal(p.taken)
 	}
-	p.Messages, p.Reset, p.bytes = nil, false, 0
+	if p.Reset = false; len(p.queues) > 0 {
+		taken.Next = p.queues[0].firstOffset()
+		signal(r.ready)
+	}
 	return taken, nil
+}
+
+// pop returns nil if there are no messages.
+func (p *readPartition) pop(buffer []Message, limit int) []Message {
+	count := min(p.count, limit)
+	if count <= 0 {
+		return nil
+	}
+	messages := slices.Grow(buffer[:0], count)[:count]
+	for n := range messages {
+		if p.queues[0].pop(p.TopicPartition, &messages[n]); p.queues[0].count == 0 {
+			p.queues[0], p.queues = packedMessages{}, p.queues[1:]
+		}
+		p.bytes -= messages[n].size()
+	}
+	p.count -= count
+	return messages
 }
 
 func signal(c chan struct{}) {
@@ -167,7 +203,7 @@ func (p *readPartition) position() (offset int64, wait time.Duration, hasRoom bo
 }
 
 // fetchAlone fetches for the partition on a goroutine of its own.
-func (p *readPartition) fetchAlone(fetch func(offset int64, wait time.Duration) (Fetched, error)) {
+func (p *readPartition) fetchAlone(fetch func(offset int64, wait time.Duration) (fetched, error)) {
 	for p.ctx.Err() == nil {
 		offset, wait, hasRoom := p.position()
 		if !hasRoom {
@@ -185,7 +221,7 @@ func (p *readPartition) fetchAlone(fetch func(offset int64, wait time.Duration) 
 }
 
 // deliver takes over the result of a fetch from an offset.
-func (p *readPartition) deliver(from int64, got Fetched, err error) {
+func (p *readPartition) deliver(from int64, got fetched, err error) {
 	r := p.reader
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -197,17 +233,15 @@ func (p *readPartition) deliver(from int64, got Fetched, err error) {
 		return
 	}
 	switch p.At, p.unknownSince = r.cfg.clock.Now(), (time.Time{}); {
-	case got.Reset:
-		p.Messages, p.Next, p.End, p.Reset, p.bytes = nil, got.Next, -1, true, 0
-	case got.Next == p.Next && got.End == p.End:
+	case got.reset:
+		p.queues, p.count, p.bytes, p.Next, p.End, p.Reset = nil, 0, 0, got.next, -1, true
+	case got.next == p.Next && got.end == p.End:
 		return
-	case p.Messages == nil:
-		p.Messages, p.Next, p.End = got.Messages, got.Next, got.End
 	default:
-		p.Messages, p.Next, p.End = append(p.Messages, got.Messages...), got.Next, got.End
+		p.Next, p.End = got.next, got.end
 	}
-	for i := range got.Messages {
-		p.bytes += got.Messages[i].size()
+	if q := got.messages; q.count > 0 {
+		p.queues, p.count, p.bytes = append(p.queues, q), p.count+q.count, p.bytes+q.size
 	}
 	signal(r.ready)
 }

@@ -11,7 +11,8 @@ type input struct {
 	client.TopicPartition
 	source  *source
 	decoder decoder
-	queue   []client.Message
+	// queue is the rest of buffer, which is reused when all its records are processed.
+	queue, buffer []client.Message
 	// loaded is set if the first message is in the decoder, with this event time.
 	loaded bool
 	time   int64
@@ -22,6 +23,9 @@ type input struct {
 	committed         int64
 	processed         int64 // records since the last commit
 }
+
+// recordsPerTake is how many records an input holds as Messages. The reader keeps the others in less memory.
+const recordsPerTake = 128
 
 // position returns the offset to commit.
 func (in *input) position() int64 {
@@ -34,7 +38,8 @@ func (in *input) position() int64 {
 // fill reports whether the input has a record.
 func (in *input) fill(t *ownedTask, reader *client.PartitionReader) bool {
 	if len(in.queue) == 0 {
-		got, err := reader.Take(in.TopicPartition)
+		clear(in.buffer)
+		got, err := reader.TakeInto(in.TopicPartition, in.buffer, recordsPerTake)
 		if err != nil {
 			t.stop(sendError{err})
 			return false
@@ -42,7 +47,7 @@ func (in *input) fill(t *ownedTask, reader *client.PartitionReader) bool {
 		if got.Reset && in.next > 0 {
 			in.reportReset(t, got)
 		}
-		in.queue, in.next, in.end, in.answered = got.Messages, got.Next, got.End, got.At
+		in.queue, in.buffer, in.next, in.end, in.answered = got.Messages, got.Messages, got.Next, got.End, got.At
 	}
 	if len(in.queue) > 0 && !in.loaded {
 		in.time, in.loaded = in.decoder.load(t.task, &in.queue[0]), true

@@ -63,6 +63,7 @@ func newTask(e *environment, p *part, partition, partitions int32) *task {
 func (t *task) process(m *client.Message, d decoder) {
 	var after func(error)
 	if t.hooks.Receive != nil {
+		m = new(*m) // the hook may keep it, and its input reuses the memory
 		t.ctx, after = t.hooks.Receive(t.base, m)
 	}
 	t.current, t.changed = m, true
