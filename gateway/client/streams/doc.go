@@ -18,7 +18,7 @@
 // (commit.go). The consumer group only assigns partitions and fences commits: a client.PartitionReader reads inputs, changelogs and global
 // tables.
 //
-// A step writes to a buffer (state.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
+// A step writes to a buffer (buffer.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
 // the Store, together with the changelog's offset. So a Store always equals a prefix of its changelog, and every failure is handled alike:
 // the instance drops its buffers, joins again, and reads the rest of the changelog (restore.go), which also settles an unknown outcome.
 //

@@ -6,8 +6,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // The first byte of a key says what the entry is. All but checkpoints are in the changelog with the same key and value, so this is a
@@ -70,7 +68,7 @@ type state struct {
 	spec      *storeSpec
 	store     Store
 	signature string
-	dirty     btree.Map[string, []byte]
+	dirty     writeBuffer
 	// clocks are numbers that only grow, such as the step's stream time. stored is what the Store has, and isNew set if that has none.
 	clocks, stored [2]int64
 	isNew          bool
@@ -105,7 +103,7 @@ func (s *state) observe(clock int, time int64) int64 {
 }
 
 func (s *state) get(key string) []byte {
-	if value, buffered := s.dirty.Get(key); buffered {
+	if value, buffered := s.dirty.get(key); buffered {
 		return value
 	}
 	value, err := s.store.Get(key)
@@ -121,7 +119,7 @@ func (s *state) check(err error) {
 
 // put deletes the key if the value is nil.
 func (s *state) put(key string, value []byte) {
-	s.dirty.Set(key, value)
+	s.dirty.set(key, value)
 	s.task.changed = true
 }
 
@@ -137,7 +135,7 @@ func (s *state) scan(from, to string) iter.Seq2[string, []byte] {
 			stored, err := s.store.Scan(from, to, size)
 			s.check(err)
 			end := pageEnd(stored, size, to)
-			buffered := scanTree(&s.dirty, from, end, size)
+			buffered := s.dirty.scan(from, end, size)
 			end = pageEnd(buffered, size, end)
 			page := append(buffered, stored...)
 			slices.SortStableFunc(page, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
@@ -149,16 +147,6 @@ func (s *state) scan(from, to string) iter.Seq2[string, []byte] {
 			from = end
 		}
 	}
-}
-
-func scanTree(tree *btree.Map[string, []byte], from, to string, limit int) (entries []Entry) {
-	tree.Ascend(from, func(key string, value []byte) bool {
-		if key < to && limit > 0 {
-			entries = append(entries, Entry{key, value})
-		}
-		return key < to && len(entries) < limit
-	})
-	return entries
 }
 
 // pageEnd returns the key before which a page is complete.
@@ -181,7 +169,7 @@ func (s *state) sweep(i index, upTo int64, visit func(time int64, rest string, v
 			s.first[i] = min(s.first[i], key)
 			break
 		}
-		if now, buffered := s.dirty.Get(key); buffered && now == nil { // a visit has deleted it
+		if now, buffered := s.dirty.get(key); buffered && now == nil { // a visit has deleted it
 			continue
 		}
 		s.task.budget--
@@ -201,19 +189,14 @@ func (s *state) changes() []Entry {
 		for _, clock := range s.clocks {
 			header = binary.BigEndian.AppendUint64(header, uint64(clock))
 		}
-		s.dirty.Set(tagHeader, append(header, s.signature...))
+		s.dirty.set(tagHeader, append(header, s.signature...))
 	}
-	entries := make([]Entry, 0, s.dirty.Len()+1)
-	s.dirty.Scan(func(key string, value []byte) bool {
-		entries = append(entries, Entry{key, value})
-		return true
-	})
-	return entries
+	return s.dirty.all()
 }
 
 // apply writes committed changes to the store.
 func (s *state) apply(entries []Entry) error {
-	s.dirty.Clear()
+	s.dirty.clear()
 	s.stored, s.isNew = s.clocks, false
 	if err := s.store.Write(entries); err != nil {
 		return fmt.Errorf("writing the state of step %s: %w", s.spec.name, err)
