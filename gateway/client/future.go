@@ -10,10 +10,12 @@ type Future struct {
 	mu        sync.Mutex
 	done      chan struct{} // created by the first call of Done; nil before that
 	completed bool
-	ack       Ack
-	err       error
-	then      func(Ack, error)
-	hook      func(Ack, error) // of Hooks.Publish
+	// shared is set if the future stands for any number of messages. It never completes, and only passes their outcomes to hook.
+	shared bool
+	ack    Ack
+	err    error
+	then   func(Ack, error)
+	hook   func(Ack, error) // of Hooks.Publish
 }
 
 // NewFuture creates a future, and the function that completes it; further calls of the function have no effect. It is
@@ -75,6 +77,10 @@ func (f *Future) Then(call func(Ack, error)) {
 }
 
 func (f *Future) resolve(ack Ack, err error) {
+	if f.shared {
+		f.hook(ack, err)
+		return
+	}
 	f.mu.Lock()
 	if f.completed {
 		f.mu.Unlock()

@@ -81,8 +81,8 @@ type Transaction struct {
 	stopTimer func() bool
 	finished  chan struct{} // closed when the transaction has ended
 	onEnd     func(error)   // called with the outcome before finished is closed
-	// noteOutcome is recordFailure, bound once for all messages.
-	noteOutcome func(Ack, error)
+	// outcomes is the future of the messages of Add.
+	outcomes Future
 
 	publishing sync.RWMutex // read-locked while a message is buffered
 	ending     bool         // guarded by publishing
@@ -105,7 +105,7 @@ func (c *client) beginTransaction(ctx context.Context, owner string, s transacti
 		return nil, err
 	}
 	t := &Transaction{owner: owner, client: c, sender: s, managed: managed, finished: make(chan struct{}), onEnd: onEnd}
-	t.noteOutcome = t.recordFailure
+	t.outcomes.shared, t.outcomes.hook = true, t.recordFailure
 	t.ctx, t.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	t.publishing.Lock() // expire waits until the timer is known
 	defer t.publishing.Unlock()
@@ -129,19 +129,37 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, fmt.Errorf("publishing to %s: %w", m.Topic, errTransactionEnded))
 		return f
 	}
-	f.hook = t.noteOutcome
+	f.hook = t.outcomes.hook
 	if hook := t.client.cfg.hooks.publish(ctx, &m); hook != nil {
 		f.hook = func(ack Ack, err error) {
-			t.noteOutcome(ack, err)
+			t.recordFailure(ack, err)
 			hook(ack, err)
 		}
 	}
-	if err := rejectConditionHeaders(&m); err != nil {
-		f.resolve(Ack{}, err)
-		return f
-	}
-	t.client.sendOrStage(ctx, t.sender, m, f)
+	t.send(ctx, &m, f)
 	return f
+}
+
+// Add is PublishAsync without the cost of a future. If the message fails, Commit returns its error. Key, value and headers must not be
+// changed afterwards. Add does nothing if the transaction has ended.
+func (t *Transaction) Add(ctx context.Context, m Message) {
+	if t.client.cfg.hooks.Publish != nil {
+		t.PublishAsync(ctx, m)
+		return
+	}
+	t.publishing.RLock()
+	defer t.publishing.RUnlock()
+	if !t.ending {
+		t.send(ctx, &m, &t.outcomes)
+	}
+}
+
+func (t *Transaction) send(ctx context.Context, m *Message, f *Future) {
+	if err := rejectConditionHeaders(m); err != nil {
+		f.resolve(Ack{}, err)
+		return
+	}
+	t.client.sendOrStage(ctx, t.sender, *m, f)
 }
 
 func (t *Transaction) recordFailure(_ Ack, err error) {

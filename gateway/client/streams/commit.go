@@ -56,21 +56,26 @@ func (o *output) begin() (err error) {
 	return err
 }
 
-func (o *output) send(ctx context.Context, m client.Message) (*client.Future, error) {
+// send may return no future unless one is wanted.
+func (o *output) send(ctx context.Context, m client.Message, wantsFuture bool) (*client.Future, error) {
 	if ctx == o.base {
 		ctx = o.lasting
 	} else {
 		ctx = context.WithoutCancel(ctx)
 	}
-	if o.plain == nil {
-		if err := o.begin(); err != nil {
-			return nil, err
-		}
+	if o.plain != nil {
+		f := o.plain.PublishAsync(ctx, m)
+		f.Then(o.note)
+		return f, nil
+	}
+	if err := o.begin(); err != nil {
+		return nil, err
+	}
+	if wantsFuture {
 		return o.open.PublishAsync(ctx, m), nil
 	}
-	f := o.plain.PublishAsync(ctx, m)
-	f.Then(o.note)
-	return f, nil
+	o.open.Add(ctx, m)
+	return nil, nil
 }
 
 func (o *output) note(_ client.Ack, err error) {
@@ -166,8 +171,9 @@ func (t *ownedTask) logChanges() (changes []logged) {
 	for _, c := range t.copies {
 		l := logged{state: t.states[c.spec.index], copy: c}
 		l.entries = l.state.changes()
-		for _, e := range l.entries {
-			l.last = t.publish(client.Message{Topic: c.spec.topic, Partition: t.partition, Time: t.now, Key: []byte(e.Key), Value: e.Value})
+		for n, e := range l.entries {
+			m := client.Message{Topic: c.spec.topic, Partition: t.partition, Time: t.now, Key: []byte(e.Key), Value: e.Value}
+			l.last = t.publish(m, n == len(l.entries)-1)
 		}
 		changes = append(changes, l)
 	}

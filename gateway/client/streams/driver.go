@@ -63,7 +63,7 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 	return d, nil
 }
 
-func (d *Driver) capture(_ context.Context, m client.Message) (*client.Future, error) {
+func (d *Driver) capture(_ context.Context, m client.Message, _ bool) (*client.Future, error) {
 	m.Offset = int64(len(d.written[m.Topic]))
 	d.written[m.Topic] = append(d.written[m.Topic], m)
 	if d.reads(m.Topic) {

@@ -245,7 +245,7 @@ func writer[K, V any](topic serde.Topic[K, V]) func(*task, record[K, V]) {
 			m.Value, ok = values.encode(t, r.value)
 		}
 		if ok {
-			t.publish(m)
+			t.publish(m, false)
 		}
 	}
 }

@@ -22,7 +22,7 @@ type environment struct {
 	// base is the context of Run.
 	base context.Context
 	now  time.Time
-	send func(context.Context, client.Message) (*client.Future, error)
+	send func(_ context.Context, _ client.Message, wantsFuture bool) (*client.Future, error)
 	// globals are the stores of global tables, by storeSpec.index.
 	globals map[int]Store
 	counts  map[Event]int64
@@ -120,12 +120,12 @@ type sendError struct{ error }
 
 func (e sendError) Unwrap() error { return e.error }
 
-func (t *task) publish(m client.Message) (f *client.Future) {
+func (t *task) publish(m client.Message, wantsFuture bool) *client.Future {
 	if t.err != nil {
 		return nil
 	}
 	t.changed = true
-	f, err := t.send(t.ctx, m)
+	f, err := t.send(t.ctx, m, wantsFuture)
 	if err != nil {
 		t.stop(sendError{err})
 	}
@@ -180,7 +180,7 @@ func (t *task) fail(step string, err error) {
 	t.count(EventFailed, step, 1)
 	t.log.Warn("a step has failed, and skips the record", "step", step, "record", t.origin(), "error", shorten(err.Error()))
 	if t.deadLetters != "" {
-		t.publish(t.deadLetter(step, err))
+		t.publish(t.deadLetter(step, err), false)
 	}
 }
 
