@@ -229,8 +229,10 @@ func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int6
 	} else if err != nil {
 		return fetched{}, err
 	}
+	slab := recordSlabs.Get().(*recordSlab)
+	defer slab.release()
 	read, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: p.Topic, Partition: p.Partition,
-		IsolationLevel: kgo.ReadCommitted()}, r, f.decompressor, nil)
+		IsolationLevel: kgo.ReadCommitted(), Pools: []kgo.Pool{slab}}, r, f.decompressor, nil)
 	if read.Err != nil {
 		return fetched{}, fmt.Errorf("%w: from offset %d: %v", errUnreadable, offset, read.Err)
 	}
@@ -241,4 +243,24 @@ func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int6
 		got.messages.push(&m)
 	}
 	return got, nil
+}
+
+// recordSlab is a kgo.PoolRecords for one call of kgo.ProcessFetchPartition, whose records are larger than most messages and are needed
+// only until they are packed.
+type recordSlab struct{ used []kgo.Record }
+
+var recordSlabs = sync.Pool{New: func() any { return &recordSlab{} }}
+
+func (s *recordSlab) GetRecords(n int) []kgo.Record {
+	at := len(s.used)
+	s.used = slices.Grow(s.used, n)[:at+n]
+	return s.used[at : at+n : at+n]
+}
+
+func (*recordSlab) PutRecords([]kgo.Record) {}
+
+func (s *recordSlab) release() {
+	clear(s.used)
+	s.used = s.used[:0]
+	recordSlabs.Put(s)
 }
