@@ -3,6 +3,7 @@ package sdk
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -119,6 +120,44 @@ func aPartitionThatIsNotTakenFromHoldsNoOtherUp(t *testing.T, w *world) {
 		t.Errorf("got all %d messages at once, want the partition to be paused", messages)
 	}
 	paused.want(messages, false, want[len(got.Messages):]...)
+}
+
+func aPartitionReaderReturnsMessagesInPortions(t *testing.T, w *world) {
+	c := w.connect()
+	topic, p := w.topic(c, 1), c.Publisher()
+	want := []client.Message{
+		{},
+		{Key: []byte{}, Value: []byte{}},
+		{Key: []byte("k"), Headers: []client.Header{{Key: "null"}, {Value: []byte("v")}, {Key: "empty", Value: []byte{}}}},
+		{Value: []byte(strings.Repeat("large", 100_000))}, // pauses the partition
+		{Value: []byte(strings.Repeat("LARGE", 100_000))},
+		{Value: []byte("last")},
+	}
+	for n := range want {
+		m := &want[n]
+		m.Topic, m.Offset, m.Time = topic, int64(n), time.UnixMilli(int64(1000-n))
+		_, err := p.Publish(w.ctx(), *m)
+		w.must(err)
+	}
+	r := w.readPartition(c, topic, 0)
+	var all, buffer []client.Message
+	for timeout := time.After(patience); len(all) < len(want); {
+		select {
+		case <-r.Ready():
+		case <-timeout:
+			t.Fatalf("got %d messages, want %d", len(all), len(want))
+		}
+		got, err := r.TakeInto(r.tp, buffer, 2)
+		w.must(err)
+		if all, buffer = append(all, got.Messages...), got.Messages; len(buffer) > 2 || got.Next != int64(len(all)) {
+			t.Fatalf("got %d messages and next offset %d, want at most 2 and %d", len(buffer), got.Next, len(all))
+		}
+	}
+	for n := range want {
+		if !reflect.DeepEqual(all[n], want[n]) {
+			t.Errorf("message %d: got %#.20v, want %#.20v", n, all[n], want[n])
+		}
+	}
 }
 
 func aPartitionReaderBeginsAtTheStartIfItsOffsetIsGone(t *testing.T, w *world) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -141,6 +142,31 @@ func aFailedMessageAbortsItsTransaction(t *testing.T, w *world) {
 		t.Error("the next transaction:", err)
 	}
 	same(t, "messages", w.awaitCommitted(c, topic, 1), []string{"next"})
+}
+
+func messagesWithoutFuturesCountAsOthersDo(t *testing.T, w *world) {
+	var outcomes atomic.Int64
+	hooks := client.Hooks{Publish: func(context.Context, *client.Message) func(client.Ack, error) {
+		return func(client.Ack, error) { outcomes.Add(1) }
+	}}
+	for _, c := range []client.Client{w.connect(), w.connect(client.WithHooks(hooks))} {
+		topic := w.topic(c, 1)
+		p := client.NewTransactionalPublisher(c, "adding "+topic)
+		tx := w.begin(p)
+		_, err := tx.Publish(w.ctx(), message(topic, "acknowledged"))
+		w.must(err)
+		tx.Add(w.ctx(), message(topic, strings.Repeat("large", 1<<20)))
+		if err := tx.Commit(w.ctx()); !errors.Is(err, client.ErrAborted) || !errors.Is(err, client.ErrTooLarge) {
+			t.Errorf("committing: got %v, want ErrAborted because of ErrTooLarge", err)
+		}
+		next := w.begin(p)
+		tx.Add(w.ctx(), message(topic, "too late"))
+		next.Add(w.ctx(), message(topic, "a"))
+		next.Add(w.ctx(), message(topic, "b"))
+		w.must(next.Commit(w.ctx()))
+		same(t, "messages", w.awaitCommitted(c, topic, 2), []string{"a", "b"})
+	}
+	same(t, "outcomes that the hook has got", outcomes.Load(), 4)
 }
 
 func aTransactionThatTakesTooLongIsAborted(t *testing.T, w *world) {
