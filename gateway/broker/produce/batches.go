@@ -53,7 +53,7 @@ func (q *Queue) AddBatches(e *Entry, batches []byte, config *msg.TopicConfig, no
 		return
 	}
 	if packed || validate.NeedsSchemas(config) {
-		e.memory = q.all.newMemory()
+		e.memory = q.all.newMemory(e.Publisher)
 		q.addValidating(e, func() error { return q.validate(e, batches) })
 		return
 	}
@@ -66,16 +66,25 @@ func (q *Queue) AddBatches(e *Entry, batches []byte, config *msg.TopicConfig, no
 	q.add(e)
 }
 
-// maxValidationWait is how long a message waits for the validation of its partition's earlier ones. Then it is rejected with a
-// retriable error. A few MiB of batches can take minutes, during which they would hold the room that all publishers share. See
-// Entry.Unheard for the exception.
+// ValidatesInBackground reports whether AddBatches would validate batches in the background.
+func ValidatesInBackground(batches []byte, config *msg.TopicConfig) bool {
+	packed, err := scanBatches(batches)
+	return err == nil && (packed || validate.NeedsSchemas(config))
+}
+
+// maxValidationWait is how long a message waits for the validation of its partition's earlier ones, or its publisher's there. Then it
+// is rejected with a retriable error. A few MiB of batches can take minutes, during which they would hold the room for further
+// messages. See Entry.Unheard for the exception.
 const maxValidationWait = 5 * time.Second
 
 // validate validates the batches of a message in the background. Other messages get their turn after each batch.
 func (q *Queue) validate(e *Entry, batches []byte) error {
-	all := q.all
-	q.validations <- struct{}{}
-	defer func() { <-q.validations }()
+	all, slots := q.all, q.validations
+	if e.line != nil {
+		slots = e.line.validations
+	}
+	slots <- struct{}{}
+	defer func() { <-slots }()
 	if !e.Unheard && all.o.Clock.Now().Sub(e.now) > maxValidationWait {
 		return msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"publishing to partition %d of %s: its compressed batches have waited over %v to be validated; nothing was appended, try again",
@@ -83,13 +92,12 @@ func (q *Queue) validate(e *Entry, batches []byte) error {
 	}
 	request := &validate.Request{Memory: e.memory}
 	err := q.admit(e, batches, func(b record.Batch) (record.Batch, *validate.Refusal) {
-		all.validations <- struct{}{}
-		e.memory.validates = true
-		defer func() { e.memory.validates = false; <-all.validations }()
+		e.memory.takeSlot()
+		defer e.memory.yieldSlot()
 		return e.admit(request, b)
 	})
 	if err == nil && all.o.Schemas != nil {
-		err = q.awaitSchemas(e, request, yieldingSchemas{all.o.Schemas, q.validations})
+		err = q.awaitSchemas(e, request, yieldingSchemas{all.o.Schemas, slots})
 	}
 	if e.memory.timedOut {
 		return errNoMemory

@@ -5,6 +5,7 @@
 //
 //	request.go   takes a msg.AppendRecords of this node or another one, if there is room for it
 //	batches.go   validates batches; schemas.go checks their schemas, and memory.go reserves what they expand to
+//	publisher.go lets the entries of others pass those of a principal that are being validated
 //	queue.go     keeps the order while that happens in the background, and posts to the partition
 //	window.go    leaves out records with a known message id; window_read.go restores the known ids from the log
 //

@@ -20,6 +20,10 @@ type Entry struct {
 	Unheard bool
 	// Conditional means that records have conditions, so that they are rejected if the topic does not evaluate these.
 	Conditional bool
+	// Publisher is nil if the entry's principal is unknown. Otherwise Queued is called when the entry no longer waits for a validation,
+	// unless it is rejected before. Queued must not block, and must not use the queue.
+	Publisher *Publisher
+	Queued    func()
 
 	queue *Queue
 	// config and now are those with which the entry is validated.
@@ -30,6 +34,8 @@ type Entry struct {
 	// validating means that the batches are still being validated, and is guarded by the queue's mu. invalid is the result.
 	validating bool
 	invalid    error
+	// line is where an entry with a Publisher waits for that.
+	line *line
 	// memory is held for batches that the validation has built anew. It may be nil.
 	memory *memory
 

@@ -14,7 +14,7 @@ import (
 // wait must end: later messages for the partition are queued behind it, and may be from an HTTP request that holds that memory.
 const maxMemoryWait = 5 * time.Second
 
-// publishers has the share of memory for all publishers, as a message does not say who published it.
+// publishers has the share of memory for all entries without a Publisher, and for windows.
 var publishers = auth.Principal{Type: "Node", Name: "publishers"}
 
 var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded,
@@ -23,6 +23,7 @@ var errNoMemory = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 // memory is what the batches of one message, or of one window, expand to.
 type memory struct {
 	all         *Queues
+	publisher   *Publisher // may be nil
 	reservation budget.Reservation
 	held        int
 	// validates means that its user has a slot of Queues.validations, which it gives up while it waits.
@@ -31,8 +32,29 @@ type memory struct {
 	timedOut bool
 }
 
-func (all *Queues) newMemory() *memory {
-	return &memory{all: all, reservation: all.o.Memory.For(publishers)}
+func (all *Queues) newMemory(p *Publisher) *memory {
+	principal := publishers
+	if p != nil {
+		principal = p.principal
+	}
+	return &memory{all: all, publisher: p, reservation: all.o.Memory.For(principal)}
+}
+
+// takeSlot waits for a slot of Queues.validations, and yieldSlot gives it up.
+func (m *memory) takeSlot() {
+	if m.publisher != nil {
+		m.publisher.validations <- struct{}{}
+	}
+	m.all.validations <- struct{}{}
+	m.validates = true
+}
+
+func (m *memory) yieldSlot() {
+	m.validates = false
+	<-m.all.validations
+	if m.publisher != nil {
+		<-m.publisher.validations
+	}
 }
 
 // Reserve implements validate.Memory.
@@ -59,8 +81,8 @@ func (m *memory) release() { m.Reserve(0) }
 
 func (m *memory) await(more int) bool {
 	if m.validates {
-		<-m.all.validations
-		defer func() { m.all.validations <- struct{}{} }()
+		m.yieldSlot()
+		defer m.takeSlot()
 	}
 	late := make(chan struct{})
 	timer := m.all.o.Clock.AfterFunc(maxMemoryWait, func() { close(late) })

@@ -96,8 +96,8 @@ func (all *Queues) Of(topic *metadata.Topic, partition int32) *Queue {
 	return q
 }
 
-// Queue posts appends to one partition of this node, in the order in which they were added. Its users bound what they add. It is safe
-// for concurrent use.
+// Queue posts appends to one partition of this node, in the order in which they were added, except that others may pass those of a
+// Publisher. Its users bound what they add. It is safe for concurrent use.
 type Queue struct {
 	all   *Queues
 	id    msg.TopicPartition
@@ -111,6 +111,7 @@ type Queue struct {
 
 	mu      sync.Mutex
 	waiting []*Entry
+	lines   map[*Publisher]*line
 	// busy means that a goroutine works on the first entry, or will when the mailbox has room or the window is read. It owns reposter.
 	busy     bool
 	reposter msg.Reposter
@@ -119,7 +120,12 @@ type Queue struct {
 // add queues an entry.
 func (q *Queue) add(e *Entry) {
 	q.mu.Lock()
-	q.waiting = append(q.waiting, e)
+	if e.Publisher == nil {
+		q.waiting = append(q.waiting, e)
+	} else {
+		q.joinLine(e)
+		q.advanceLine(e.Publisher)
+	}
 	q.drainAndUnlock()
 }
 
@@ -130,6 +136,7 @@ func (q *Queue) addValidating(e *Entry, validate func() error) {
 	validated := func(err error) {
 		q.mu.Lock()
 		e.validating, e.invalid = false, err
+		q.advanceLine(e.Publisher)
 		q.drainAndUnlock()
 	}
 	if !q.all.spawn(func() { validated(validate()) }) {

@@ -21,7 +21,7 @@ const readBytes = 1 << 20
 func (q *Queue) beginReading(first *Entry, view msg.View) (done bool) {
 	all, config := q.all, first.config
 	if all.spawn(func() {
-		read, err := readWindow(view, config, all.o.Clock.Now(), all.newMemory())
+		read, err := readWindow(view, config, all.o.Clock.Now(), all.newMemory(nil))
 		all.o.Clock.AfterFunc(0, func() { q.installWindow(read, view.State().Epoch, err) }) // at a moment that a simulation can repeat
 	}) {
 		return false

@@ -16,7 +16,7 @@ func TestWindowKeepsOneIDForEachOfItsRecords(t *testing.T) {
 	id := func(text string) record.Header { return record.Header{Key: msg.MessageIDHeader, Value: []byte(text)} }
 	b := record.Build([]record.Record{{Headers: []record.Header{id("old")}}, {Headers: []record.Header{id("first"), id("last")}}},
 		time.UnixMilli(1))
-	r := newWindowReader(time.UnixMilli(1), new(Queues).newMemory())
+	r := newWindowReader(time.UnixMilli(1), new(Queues).newMemory(nil))
 	err := r.readBatch(b, 1)
 	w := r.finish(0)
 	if err != nil || len(w.order) != 1 || w.order[0].id != idOf([]byte("last")) {
@@ -35,7 +35,7 @@ func TestWaitForMemoryEnds(t *testing.T) {
 	overdraft := all.o.Memory.For(auth.Anonymous)
 	overdraft.Grow(nil, 1<<30)
 	done := make(chan error)
-	go func() { done <- newWindowReader(time.UnixMilli(1), all.newMemory()).readBatch(b, 0) }()
+	go func() { done <- newWindowReader(time.UnixMilli(1), all.newMemory(nil)).readBatch(b, 0) }()
 	for {
 		select {
 		case err := <-done:

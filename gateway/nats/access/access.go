@@ -18,7 +18,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/groups"
-	"github.com/troupe/troupe/gateway/nats/consume"
+	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/quota"
@@ -114,7 +114,7 @@ func Open(o Options) (*API, error) {
 		return nil, fmt.Errorf("creating an inbox for the responses to NATS clients: %w", err)
 	}
 	a := &API{
-		o: o, inbox: fmt.Sprintf("%s%d-%s.", consume.RelayInbox, o.Node, hex.EncodeToString(random[:])),
+		o: o, inbox: fmt.Sprintf("%s%d-%s.", protocol.RelayInbox, o.Node, hex.EncodeToString(random[:])),
 		sampled:  o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second}),
 		accounts: map[accountKey]*account{}, byName: map[string]*account{}, logins: map[*login]struct{}{},
 		tails: newTails(),

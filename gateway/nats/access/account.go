@@ -35,6 +35,9 @@ type account struct {
 	caller *groups.Caller
 	// fetchHeader names the client in its fetches.
 	fetchHeader []byte
+	// publisher is the inbox that names the principal to the leaders of partitions, and pauses are what they ask for.
+	publisher string
+	pauses    pauses
 	// departed is the session of the client that left last, while the account has no clients.
 	departed atomic.Pointer[auth.Session]
 	// name is the account's name on the server. Accounts are used again for other principals, because the server never
@@ -56,11 +59,13 @@ type account struct {
 
 	// The following fields belong to the reading goroutine of conn. grants has the decisions about subjects, made with this
 	// image and generation. reply is a buffer. received means that messages have arrived since the last call of idle.
+	// named means that published messages name their principal.
 	grants     map[string]*grant
 	image      *metadata.Image
 	generation uint64
 	reply      []byte
 	received   bool
+	named      bool
 
 	readable readable // belongs to the reading goroutine of the relay
 }
@@ -87,6 +92,7 @@ func (a *API) enter(client *auth.Client, dial func() (net.Conn, error)) (*accoun
 		token := inboxToken(key)
 		acc = &account{api: a, client: client, name: a.newName(), opened: make(chan struct{}), grants: map[string]*grant{},
 			caller: &groups.Caller{Client: client, ID: a.inbox + token + "."}, fetchHeader: consume.FetchHeader(client)}
+		acc.publisher = acc.caller.ID + publisherToken(client.Principal)
 		acc.caller.Revoked = acc.revoked
 		acc.caller.Listens = func(subject string) bool { return a.server.HasSubscribers(acc.name, subject) }
 		a.accounts[key], a.byName[acc.name] = acc, acc

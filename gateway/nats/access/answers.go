@@ -27,6 +27,11 @@ func (a *API) receiveAnswer(m *wire.Message) {
 		return // its clients have left
 	}
 	acc := found.(*account)
+	if bytes.HasPrefix(subject, []byte(protocol.PublisherToken)) {
+		_, subject, _ = bytes.Cut(subject, []byte("."))
+		acc.receiveForPublisher(subject, m)
+		return
+	}
 	topic := topicOf(m)
 	if topic != nil && !acc.reads(topic) {
 		kind := protocol.StatusEnd

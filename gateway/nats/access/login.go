@@ -43,7 +43,7 @@ func (a *API) login(q *server.Login) (server.Admission, error) {
 		return server.Admission{}, errors.New("the credentials were revoked")
 	}
 	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
-		Left: func() { a.leave(acc, l) }}, nil
+		Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
 }
 
 func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error) {

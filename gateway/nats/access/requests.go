@@ -72,13 +72,23 @@ func (acc *account) receive(m *wire.Message) {
 			return
 		}
 	}
-	if !receivable(m.Reply) {
-		m.Reply = nil
-	} else {
-		acc.reply = append(append(acc.reply[:0], acc.caller.ID...), m.Reply...)
-		m.Reply = acc.reply
-	}
+	m.Reply = acc.replySubject(m.Reply, g.records && acc.namesPublisher(m.Header))
 	g.pass(acc, m)
+}
+
+// replySubject returns the reply subject with which a message is passed on. It is valid until the next call.
+func (acc *account) replySubject(reply []byte, named bool) []byte {
+	switch heard := receivable(reply); {
+	case named && heard:
+		acc.reply = append(append(append(acc.reply[:0], acc.publisher...), '.'), reply...)
+	case named:
+		acc.reply = append(acc.reply[:0], acc.publisher...)
+	case heard:
+		acc.reply = append(append(acc.reply[:0], acc.caller.ID...), reply...)
+	default:
+		return nil
+	}
+	return acc.reply
 }
 
 // activate adds the account to those that flush waits for.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -25,18 +26,14 @@ func (s *sender) charge(quotas *quota.Quotas, to *auth.Client) {
 
 // client returns whom to charge for a direct fetch: nobody if another node has sent it, which charges the client itself.
 func (q *fetchRequest) client() *auth.Client {
-	if strings.HasPrefix(q.reply, nodeInbox) || strings.HasPrefix(q.reply, RelayInbox) {
+	if strings.HasPrefix(q.reply, nodeInbox) || strings.HasPrefix(q.reply, protocol.RelayInbox) {
 		return nil
 	}
 	return Anonymous
 }
 
-const (
-	// nodeInbox begins the subjects on which the sessions of a node of release 28375a93 receive records from others.
-	nodeInbox = "_INBOX.door-"
-	// RelayInbox begins the subjects on which a node receives what it passes on to clients that have logged in.
-	RelayInbox = "_INBOX.login-"
-)
+// nodeInbox begins the subjects on which the sessions of a node of release 28375a93 receive records from others.
+const nodeInbox = "_INBOX.door-"
 
 // QuotaError is the answer to a direct fetch of a client that must pause.
 func QuotaError(pause time.Duration) error {

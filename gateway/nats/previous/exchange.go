@@ -16,7 +16,6 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -52,7 +51,7 @@ func Open(o Options) (*Client, error) {
 	if _, err := io.ReadFull(o.Random, random[:]); err != nil {
 		return nil, fmt.Errorf("creating an inbox for the responses of other nodes: %w", err)
 	}
-	c := &Client{o: o, inbox: fmt.Sprintf("%shttp-%d-%s.", consume.RelayInbox, o.Node, hex.EncodeToString(random[:]))}
+	c := &Client{o: o, inbox: fmt.Sprintf("%shttp-%d-%s.", protocol.RelayInbox, o.Node, hex.EncodeToString(random[:]))}
 	var err error
 	c.conn, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-previous", o.Node),
 		Lost: c.connectionLost, Clock: o.Clock, Log: o.Log})

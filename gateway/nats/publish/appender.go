@@ -51,16 +51,16 @@ func (a *appender) accept(p *parsedMessage) {
 	case a.redirects(p):
 		a.api.stage(a.topic, a.id.Partition, p)
 	case p.batch:
-		a.acceptBatches(p)
+		err = a.acceptBatches(p)
 	default:
 		if bad := validate.CheckRecord(&p.record, a.config, a.api.now); bad != nil {
 			err = produce.Rejection(a.topic, a.id.Partition, bad)
 		} else {
-			a.collect(p)
+			err = a.collect(p)
 		}
 	}
 	if err != nil {
-		a.api.refuseTo(p.message.Reply, err)
+		a.api.refuseTo(p.reply, err)
 	}
 }
 
@@ -84,21 +84,27 @@ func (a *appender) prepare() error {
 }
 
 // acceptBatches appends record batches that the client built.
-func (a *appender) acceptBatches(p *parsedMessage) {
+func (a *appender) acceptBatches(p *parsedMessage) error {
 	a.seal() // keeps the order of messages
-	q, timestamp := a.newPending(p, p.acks), int64(record.NoTimestamp)
+	size := len(p.message.Payload) + len(p.reply) + messageOverhead
+	b, err := a.reserveBacklog(p, size)
+	if err != nil {
+		return err
+	}
+	q, timestamp := a.newPending(p, p.acks, b), int64(record.NoTimestamp)
 	if first, _, err := record.Next(p.message.Payload); err == nil { // else the queue rejects them
 		timestamp = first.BaseTimestamp()
 	}
-	q.answerTo(p.message.Reply, 0, timestamp)
+	q.answerTo(p.reply, 0, timestamp)
 	q.count, q.Unheard = 1, len(q.answers) == 0
-	q.charge(len(p.message.Payload) + len(p.message.Reply) + messageOverhead)
+	q.charge(size)
 	q.begin()
 	a.queue.AddBatches(&q.Entry, bytes.Clone(p.message.Payload), a.config, a.api.now)
+	return nil
 }
 
 // collect adds a record to the unfinished batch.
-func (a *appender) collect(p *parsedMessage) {
+func (a *appender) collect(p *parsedMessage) error {
 	acks, identified := p.acks, p.id != nil && p.producer < 0 && a.config.MessageIDCount > 0
 	if identified {
 		acks = -1
@@ -107,23 +113,28 @@ func (a *appender) collect(p *parsedMessage) {
 	for _, h := range p.record.Headers {
 		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
+	charged := size + len(p.reply) + messageOverhead
+	b, err := a.reserveBacklog(p, charged)
+	if err != nil {
+		return err
+	}
 	limit := min(maxBatchBytes, a.config.MaxMessageBytes-record.HeaderSize)
 	// A record that the topic may not accept because of its schema gets a batch of its own, so that it neither delays nor spoils others.
 	// So does one with a condition.
 	suspect := p.conditional || validate.CheckSchema(&p.record, a.topic, a.config, a.api.o.Schemas) != nil
 	if q := a.unfinished; q != nil && (suspect || q.alone || q.Acks != acks || q.timeout != p.timeout || q.identified() != identified ||
-		p.producer >= 0 || a.size+size > limit) {
+		q.backlog != b || p.producer >= 0 || a.size+size > limit) {
 		a.seal()
 	}
 	q := a.unfinished
 	if q == nil {
-		q = a.newPending(p, acks)
+		q = a.newPending(p, acks, b)
 		q.alone = suspect
 		a.unfinished, a.size = q, 0
 	}
 	a.size += size
-	q.answerTo(p.message.Reply, len(a.records), p.record.Timestamp)
-	q.charge(size + len(p.message.Reply) + messageOverhead)
+	q.answerTo(p.reply, len(a.records), p.record.Timestamp)
+	q.charge(charged)
 	q.count++
 	a.records = append(a.records, p.record)
 	if identified {
@@ -131,14 +142,18 @@ func (a *appender) collect(p *parsedMessage) {
 	}
 	if p.producer >= 0 {
 		a.sealForProducer(p)
-		return
+	} else {
+		a.markDirty()
 	}
-	a.markDirty()
+	return nil
 }
 
-// newPending returns an empty append with the message's timeout.
-func (a *appender) newPending(p *parsedMessage, acks int16) *pendingAppend {
-	q := &pendingAppend{appender: a, timeout: p.timeout}
+// newPending returns an empty append with the message's timeout. b may be nil.
+func (a *appender) newPending(p *parsedMessage, acks int16, b *backlog) *pendingAppend {
+	q := &pendingAppend{appender: a, timeout: p.timeout, backlog: b}
+	if b != nil {
+		q.Publisher, q.Queued = b.publisher, q.leaveBacklog
+	}
 	q.Acks, q.LeaderEpoch, q.Done, q.Conditional = acks, -1, q, p.conditional
 	if p.transactionalID != "" {
 		q.Transaction = &msg.AppendTransaction{TransactionalID: p.transactionalID, Version: msg.TransactionV2}

@@ -10,6 +10,9 @@
 // The package never blocks on a partition, and all of its state can be restored from the log, so any new leader's node
 // can take over.
 //
+// Batches that are slow to validate must not stop the reading for everybody. If their message names its principal, they wait in
+// that principal's backlog, with its later messages, and only its own connections are paused.
+//
 // # The path of a message
 //
 //	wire              delivers a message; the reading goroutine does all further steps, up to the partition's queue
@@ -18,6 +21,7 @@
 //	create_topics.go  creates a missing topic, and holds its messages until it exists
 //	parse.go          parses the headers
 //	appender.go       collects the messages that arrived together into one batch per partition, and queues it
+//	backlog.go        counts what waits for a validation, by principal, and has the publishers' nodes pause them
 //	broker/produce    validates it, leaves out known message ids, and posts it
 //	forward.go        forwards messages to other leaders, no faster than their nodes process them
 //	load.go           stops reading while too much is in flight

@@ -38,8 +38,8 @@ func (api *API) openInterest() {
 		Conn: api.conn, Queue: wire.QueueGroup, Subject: protocol.LeaderSubject, Image: api.o.Image, Clock: api.o.Clock,
 		Handle: api.receiveAsLeader,
 		Unknown: func(m *wire.Message) {
-			if len(m.Reply) > 0 {
-				api.conn.Publish(m.Reply, wire.NoResponders, nil) // as where nobody subscribes for the whole topic
+			if reply, _, _ := splitReply(m.Reply); len(reply) > 0 {
+				api.conn.Publish(reply, wire.NoResponders, nil) // as where nobody subscribes for the whole topic
 				return
 			}
 			api.countLost(1, msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %.300q: there is no such partition", m.Subject))

@@ -20,6 +20,9 @@ import (
 // parsedMessage is a message with its parsed headers. Its byte slices alias those of the message.
 type parsedMessage struct {
 	message *wire.Message
+	// reply is the subject for the response, if the client wants one. inbox and principal are those of protocol.CutPublisher.
+	reply, inbox, principal []byte
+
 	record  record.Record
 	acks    int16
 	timeout time.Duration
@@ -51,7 +54,7 @@ const (
 func (p *parsedMessage) read(m *wire.Message, now int64, headers []record.Header) ([]record.Header, error) {
 	*p = parsedMessage{message: m, timeout: defaultTimeout, producer: -1, epoch: -1, sequence: -1}
 	p.record = record.Record{Value: m.Payload, Timestamp: now}
-	if len(m.Reply) > 0 {
+	if p.reply, p.inbox, p.principal = splitReply(m.Reply); len(p.reply) > 0 {
 		p.acks = -1
 	}
 	first := len(headers)
@@ -77,6 +80,14 @@ func (p *parsedMessage) read(m *wire.Message, now int64, headers []record.Header
 	}
 	p.record.Headers = headers[first:len(headers):len(headers)]
 	return headers, p.checkProducer()
+}
+
+// splitReply returns what a message's reply subject says.
+func splitReply(subject []byte) (reply, inbox, principal []byte) {
+	if inbox, principal = protocol.CutPublisher(subject); len(inbox) < len(subject) {
+		reply = subject
+	}
+	return reply, inbox, principal
 }
 
 // field handles one header. It reports whether the header is to be stored with the record as it is; an encoded one is

@@ -24,6 +24,8 @@ type pendingAppend struct {
 	replies []byte
 	// alone means that no other record may be added.
 	alone bool
+	// backlog is where size counts instead, while the append waits for a validation. Otherwise it is nil.
+	backlog *backlog
 
 	mu       sync.Mutex
 	answered bool // answered, or timed out
@@ -48,9 +50,23 @@ func (q *pendingAppend) answerTo(reply []byte, index int, timestamp int64) {
 
 // charge counts n bytes against the limits until the append is answered.
 func (q *pendingAppend) charge(n int) {
-	q.size += int64(n)
-	q.appender.add(int64(n), q.appender.api.now)
-	q.appender.api.inFlight.add(int64(n), q.appender.api.now)
+	if q.size += int64(n); q.backlog == nil {
+		q.addLoad(int64(n), q.appender.api.now)
+	}
+}
+
+func (q *pendingAppend) addLoad(n int64, now time.Time) {
+	q.appender.add(n, now)
+	q.appender.api.inFlight.add(n, now)
+}
+
+// leaveBacklog makes the append count like any other.
+func (q *pendingAppend) leaveBacklog() {
+	if b := q.backlog; b != nil {
+		q.backlog = nil
+		q.addLoad(q.size, q.appender.api.o.Clock.Now())
+		b.remove(int(q.size))
+	}
 }
 
 // identified reports whether the messages have ids, and so an outcome each.
@@ -93,6 +109,7 @@ func (q *pendingAppend) markAnswered() bool {
 // Completed implements produce.Sink.
 func (q *pendingAppend) Completed() {
 	api, a := q.appender.api, q.appender
+	q.leaveBacklog()
 	switch {
 	case !q.markAnswered():
 	case q.identified():

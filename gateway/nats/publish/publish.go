@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/validate"
@@ -69,6 +70,7 @@ type API struct {
 	appenders map[msg.TopicPartition]*appender
 	routes    map[string]*route // by subject
 	creating  topicCreation
+	backlogs  map[string]*backlog // by the hash of the principal
 	// dirty are the appenders with an unfinished batch. overloaded is a load that exceeds its limit, or nil.
 	dirty      []*appender
 	overloaded *load
@@ -82,6 +84,8 @@ type API struct {
 	// inFlight is the size of everything in flight. released is signaled when it shrinks.
 	inFlight load
 	released chan struct{}
+	// validating has what is in backlogs, which is not in flight yet.
+	validating *budget.Budget
 
 	closing  chan struct{}
 	interest interest
@@ -100,6 +104,7 @@ func Open(o Options) (*API, error) {
 		image: o.Image(), now: o.Clock.Now(), inbox: fmt.Sprintf("_INBOX.way-%d-%d.", o.Node, o.Clock.Now().UnixMilli()),
 		appenders: map[msg.TopicPartition]*appender{}, routes: map[string]*route{}, creating: newTopicCreation(),
 		released: make(chan struct{}, 1), closing: make(chan struct{}),
+		backlogs: map[string]*backlog{}, validating: budget.New(2 * maxBacklogBytes),
 	}
 	api.inFlight.limit = o.HeldBytes
 	var err error
@@ -132,7 +137,7 @@ func (api *API) Close(ctx context.Context) error {
 		answered := make(chan struct{})
 		deadline, _ := ctx.Deadline()
 		clock.Until(api.o.Clock, deadline, closePollInterval,
-			func() bool { return api.inFlight.bytes.Load() <= 0 && api.conn.Pending() == 0 }, func() { close(answered) })
+			func() bool { return api.held() <= 0 && api.conn.Pending() == 0 }, func() { close(answered) })
 		err = wait(ctx, answered)
 	}
 	close(api.closing)
@@ -173,7 +178,7 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 	api.stats.bytes.Add(int64(len(m.Header) + len(m.Payload)))
 	var err error
 	if api.headers, err = api.parsed.read(m, api.now.UnixMilli(), api.headers); err != nil {
-		api.refuseTo(m.Reply, err)
+		api.refuseTo(api.parsed.reply, err)
 		return nil
 	}
 	if api.parsed.mark {
@@ -226,6 +231,7 @@ func (api *API) onReader(f func()) {
 // flight.
 func (api *API) idle() {
 	api.postCollected()
+	api.removeEmptyBacklogs()
 	if !api.throttleForTopics() {
 		api.throttle()
 	}

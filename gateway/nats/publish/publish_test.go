@@ -64,8 +64,8 @@ func open(t *testing.T, log *damagedPartition, changes ...func(*Options)) (*serv
 	t.Cleanup(b.Close)
 	draft, id := metadata.Empty().Draft(), msg.TopicID{1}
 	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
+		metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.FeatureLevel}},
 		metadata.RaftIDsIssued{Next: 3},
 		metadata.TopicCreated{ID: id, Name: "t"},
 		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},

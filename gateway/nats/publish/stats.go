@@ -26,6 +26,12 @@ func (api *API) Stats() Stats {
 	return Stats{
 		Messages: s.messages.Load(), Bytes: s.bytes.Load(), Appends: s.appends.Load(), Forwarded: s.forwarded.Load(),
 		Acknowledged: s.acknowledged.Load(), Refused: s.refused.Load(), Duplicates: s.duplicates.Load(), Lost: s.lost.Load(),
-		Stalls: s.stalls.Load(), Broken: s.broken.Load(), Held: api.inFlight.bytes.Load(),
+		Stalls: s.stalls.Load(), Broken: s.broken.Load(), Held: api.held(),
 	}
+}
+
+// held returns the size of all messages that are not answered. They move from backlogs into flight, so reading in this order misses none.
+func (api *API) held() int64 {
+	validating := int64(api.validating.InUse())
+	return validating + api.inFlight.bytes.Load()
 }

@@ -83,6 +83,8 @@ type Admission struct {
 	Expires time.Time
 	// Limit is the client's quota, nil for none.
 	Limit Limit
+	// Paused may be nil.
+	Paused Paused
 	// Left is called once when the connection has been closed.
 	Left func()
 }
@@ -215,6 +217,9 @@ func (s *LoginServer) login(c server.ClientAuthentication, from net.Addr) (Admis
 	}
 	if admitted.Limit != nil {
 		conn.limit.Store(&admitted.Limit)
+	}
+	if admitted.Paused != nil {
+		conn.paused.Store(&admitted.Paused)
 	}
 	return admitted, conn.loggedIn(s.principalOf(admitted.Account), admitted.Left)
 }

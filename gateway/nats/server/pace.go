@@ -61,6 +61,9 @@ type Limit func(sent int) time.Duration
 // Limit sets the quota of all clients together.
 func (s *NodeServer) Limit(l Limit) { s.pace.limit.Store(&l) }
 
+// Paused returns nil if a client may send. Otherwise only a few bytes a second are read from it, until the channel is closed.
+type Paused func() <-chan struct{}
+
 func (p *pace) ahead() int64 { return p.sent.Load() - p.processed.Load() }
 
 // count adds n bytes sent by a client, and asks the gateway for its progress if enough bytes are unconfirmed.
@@ -91,14 +94,15 @@ type pacedConn struct {
 	pace *pace
 	hold time.Duration // the next pause when held back
 	// limit is the quota of a client that has logged in. sent is how many bytes were not charged to it yet.
-	limit atomic.Pointer[Limit]
-	sent  int
+	limit  atomic.Pointer[Limit]
+	sent   int
+	paused atomic.Pointer[Paused]
 }
 
 // Read implements net.Conn.
 func (c *pacedConn) Read(b []byte) (int, error) {
 	most := c.portion()
-	if c.throttle() {
+	if c.throttle() || c.awaitResume() {
 		most = minPortion
 	}
 	n, err := c.TCPConn.Read(b[:min(len(b), most)])
@@ -124,6 +128,27 @@ func (c *pacedConn) throttle() bool {
 	c.pace.clock.AfterFunc(min(pause, maxHold), func() { close(over) })
 	<-over
 	return pause > maxHold
+}
+
+// awaitResume waits while the client is paused, but for maxHold at most. It reports whether the pause lasts longer.
+func (c *pacedConn) awaitResume() bool {
+	paused := c.paused.Load()
+	if paused == nil {
+		return false
+	}
+	resumed := (*paused)()
+	if resumed == nil {
+		return false
+	}
+	timeout := make(chan struct{})
+	timer := c.pace.clock.AfterFunc(maxHold, func() { close(timeout) })
+	defer timer.Stop()
+	select {
+	case <-resumed:
+		return false
+	case <-timeout:
+		return true
+	}
 }
 
 // portion returns how many bytes may be read now. It blocks while there is no room.
