@@ -60,8 +60,10 @@ func (n *Node) natsTLS() *tls.Config {
 }
 
 // admitsAnonymous reports whether NATS clients may use a listener without logins. Nothing on it tells them apart, so they are
-// refused once rights are enforced.
-func (n *Node) admitsAnonymous() bool { return n.authority.Mode() != auth.On }
+// refused once rights are enforced, or may be without this node knowing.
+func (n *Node) admitsAnonymous() bool {
+	return n.authority.Mode() != auth.On && n.authority.Stale() == nil
+}
 
 // serveLogins serves NATS clients that log in. The other parts of the NATS gateway must run.
 func (n *Node) serveLogins(context.Context) error {
@@ -73,7 +75,7 @@ func (n *Node) serveLogins(context.Context) error {
 	consumers, operators := n.gateways.consumers.Load(), n.gateways.operators
 	logins, err := access.Open(access.Options{
 		Node: n.o.ID, Clients: n.o.NATS, WebSocket: n.o.NATSWebSocket, Origins: n.o.NATSOrigins, TLS: n.natsTLS(), Connections: connections,
-		Anonymous: mode == LoginOptional, Authority: n.authority, Quotas: n.quotas, Accepts: n.natsConnectionQuota(),
+		Anonymous: mode == LoginOptional, Authority: n.authority, Quotas: n.quotas, Accepts: n.acceptsNATSClients(),
 		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
 		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
@@ -87,8 +89,8 @@ func (n *Node) serveLogins(context.Context) error {
 	return nil
 }
 
-// natsConnectionQuota returns a function that reports whether an address may open another connection for a NATS client.
-func (n *Node) natsConnectionQuota() func(netip.Addr) bool {
+// acceptsNATSClients returns a function that reports whether an address may open another connection for a NATS client.
+func (n *Node) acceptsNATSClients() func(netip.Addr) bool {
 	sampled := n.log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second})
 	return func(address netip.Addr) bool {
 		allowed := n.quotas.AllowConnection(address)
@@ -96,7 +98,7 @@ func (n *Node) natsConnectionQuota() func(netip.Addr) bool {
 			sampled.Warn().Stringer("client", address).
 				Msg("rejecting a NATS client: its address opens more connections than its quota allows (connection_creation_rate)")
 		}
-		return allowed
+		return allowed && n.authority.Stale() == nil
 	}
 }
 

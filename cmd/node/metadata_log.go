@@ -90,7 +90,7 @@ func (n *Node) startActors(context.Context) error {
 			return n.actors.system.At(node, msg.PartitionName(id))
 		},
 		Leadership: n.actors.host.Leadership, Load: n.load, Refused: n.setWaitReason,
-		Renewed: func(at time.Time) { n.member.leaseRenewed.Store(&at) },
+		Renewed: func(at time.Time) { n.member.leaseRenewed.Store(&at) }, Confirmed: n.authority.Confirm,
 	}))
 	if err != nil {
 		return fmt.Errorf("starting the controller: %w", err)
@@ -188,6 +188,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.actors.replicas.StartAll(i)
 	n.image.Store(i)
 	n.authority.Apply(i)
+	n.authority.Confirm(n.o.Clock.Now())
 	n.quotas.Apply(i)
 	n.followCoordinators(i)
 	close(n.startup.upToDate)

@@ -24,6 +24,9 @@ func (n *Node) Serves() error {
 		}
 		return n.metadataWaitReason()
 	}
+	if err := n.authority.Stale(); err != nil {
+		return err
+	}
 	if self, ok := n.image.Load().Node(n.o.ID); ok && self.Fenced {
 		return errors.New("the cluster does not hear from this node and has fenced it: clients are directed to other nodes")
 	}

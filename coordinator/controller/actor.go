@@ -108,7 +108,7 @@ func (a *actor) Receive(c *actors.Context, m msg.Message) {
 	case registerResult:
 		a.finishRegistration(c, m.err)
 	case heartbeatResult:
-		a.finishHeartbeat(c, m.err)
+		a.finishHeartbeat(c, m)
 	case stopResult:
 		m.request.Answer(m.err)
 	case checkLog:
@@ -248,8 +248,13 @@ func (a *actor) applyEffects(c *actors.Context) {
 		}
 		*a.published = out.applied
 	}
+	a.confirm()
 	for _, answer := range out.answers {
-		answer.request.AnswerAt((*a.published).Offset(), answer.err)
+		applied := (*a.published).Offset()
+		if q, ok := answer.request.(*msg.Heartbeat); ok && !q.Stopping && !a.knowsAllCommits(c.Now()) {
+			applied = 0
+		}
+		answer.request.AnswerAt(applied, answer.err)
 	}
 	a.sendUnconfirmed(out)
 	if out.propose == nil {

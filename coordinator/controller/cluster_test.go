@@ -49,6 +49,8 @@ type simulatedNode struct {
 	pending      []*msg.Append
 	waits        []*msg.Wait
 	disconnected bool
+	lagging      bool // its replica gets no entries, although its heartbeats are answered
+	confirmed    time.Time
 	stopped      bool
 	images       []*metadata.Image
 	refused      []error
@@ -86,6 +88,7 @@ func (cluster *simulatedCluster) startNode(id msg.NodeID) {
 		Load:       func() Load { return Load{DiskBytes: int64(id), Led: 1} },
 		Refused:    func(err error) { p.refused = append(p.refused, err) },
 		Renewed:    func(at time.Time) { p.renewed = at },
+		Confirmed:  func(at time.Time) { p.confirmed = at },
 	}))
 	if err != nil {
 		cluster.t.Fatal(err)
@@ -272,7 +275,7 @@ func (cluster *simulatedCluster) runFor(pass time.Duration) {
 		cluster.steps.Run()
 		cluster.commit()
 		for _, p := range cluster.nodes[1:] {
-			if !p.disconnected {
+			if !p.disconnected && !p.lagging {
 				p.deliver()
 			}
 		}
@@ -640,5 +643,49 @@ func (cluster *simulatedCluster) checkImagesEqual(seed uint64) {
 	}
 	if len(cluster.group) != 3 {
 		cluster.t.Errorf("seed %d: the log's group is %v", seed, cluster.group)
+	}
+}
+
+// expiredLease is that of a leader that has lost its majority.
+type expiredLease struct{}
+
+func (expiredLease) Until() time.Time { return time.UnixMilli(0) }
+func (expiredLease) Moves() bool      { return false }
+
+func TestNodeIsConfirmedOnlyWhileItHasAllCommits(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault func(nodes []*simulatedNode, on bool)
+		want  []msg.NodeID
+	}{
+		"cut off":                 {func(n []*simulatedNode, on bool) { n[3].disconnected = on }, []msg.NodeID{1, 2}},
+		"only heartbeats succeed": {func(n []*simulatedNode, on bool) { n[3].lagging = on }, []msg.NodeID{1, 2}},
+		"leader without a lease": {func(n []*simulatedNode, on bool) {
+			if n[1].state.Lease = nil; on {
+				n[1].state.Lease = expiredLease{}
+			}
+		}, nil},
+	} {
+		cluster := newThreeNodeCluster(t, 1, Settings{})
+		confirmedDuring := func(d time.Duration) (ids []msg.NodeID) {
+			begin := cluster.clock.Now()
+			cluster.runFor(d)
+			for _, p := range cluster.nodes[1:] {
+				if p.confirmed.After(begin) {
+					ids = append(ids, p.id)
+				}
+			}
+			return ids
+		}
+		tt.fault(cluster.nodes, true)
+		change := &msg.ChangeNode{Node: 2, Change: msg.DrainNode}
+		cluster.send(1, change, &change.Completion)
+		cluster.runFor(time.Second)
+		if got := confirmedDuring(3 * time.Second); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got the confirmed nodes %v, want %v", name, got, tt.want)
+		}
+		tt.fault(cluster.nodes, false)
+		if got := confirmedDuring(3 * time.Second); len(got) != 3 {
+			t.Errorf("%s, and afterwards: got the confirmed nodes %v, want all", name, got)
+		}
 	}
 }

@@ -20,6 +20,8 @@ type member struct {
 	unknown bool
 	// refusal is the text of the last refusal.
 	refusal string
+	// unapplied is the oldest answer to a heartbeat whose offset the image has not reached, or nil.
+	unapplied *heartbeatResult
 }
 
 // heartbeatDue is the message that makes the actor renew the lease.
@@ -30,7 +32,12 @@ func (heartbeatDue) Bytes() int { return 0 }
 // registerResult passes the result of a RegisterNode to the actor, heartbeatResult that of a Heartbeat.
 type (
 	registerResult  struct{ err error }
-	heartbeatResult struct{ err error }
+	heartbeatResult struct {
+		err error
+		// sent is when the heartbeat was sent. applied includes all that was committed by then, unless it is 0.
+		sent    time.Time
+		applied int64
+	}
 )
 
 func (registerResult) Bytes() int  { return 0 }
@@ -69,18 +76,36 @@ const retryAfter = 200 * time.Millisecond
 // sendHeartbeat renews the lease and schedules the next renewal.
 func (a *actor) sendHeartbeat(c *actors.Context) {
 	c.After(a.core.settings.HeartbeatInterval, heartbeatDue{})
+	if a.Confirmed != nil && a.knowsAllCommits(c.Now()) {
+		a.Confirmed(c.Now())
+	}
 	leader, ok := a.remoteController()
 	if !ok || a.core.stopping || !a.core.hasRegistration() {
 		return
 	}
-	self := a.self
-	q := a.newHeartbeat(func(err error) { _ = self.Post(heartbeatResult{err}) })
+	self, sent := a.self, c.Now()
+	var q *msg.Heartbeat
+	q = a.newHeartbeat(func(err error) { _ = self.Post(heartbeatResult{err, sent, q.Slot().Applied}) })
 	if a.Load != nil {
 		load := a.Load()
 		q.DiskBytes, q.Led = load.DiskBytes, load.Led
 	}
 	// If this heartbeat is lost, the next one renews the lease.
 	_ = leader.Post(q)
+}
+
+// knowsAllCommits reports whether this node leads the log, so that no other can commit, and has applied all that is committed.
+func (a *actor) knowsAllCommits(now time.Time) bool {
+	s := a.Log.View().State()
+	return s.ServesAsLeader(a.Node.ID, now) && (*a.published).Offset()+1 >= s.HighWatermark
+}
+
+// confirm reports the time of an answered heartbeat once the image has reached the answer's offset.
+func (a *actor) confirm() {
+	if r := a.member.unapplied; r != nil && (*a.published).Offset() >= r.applied {
+		a.member.unapplied = nil
+		a.Confirmed(r.sent)
+	}
 }
 
 func (a *actor) newHeartbeat(done func(error)) *msg.Heartbeat {
@@ -116,8 +141,11 @@ func (a *actor) finishRegistration(c *actors.Context, err error) {
 }
 
 // finishHeartbeat handles the result of a Heartbeat.
-func (a *actor) finishHeartbeat(c *actors.Context, err error) {
-	switch {
+func (a *actor) finishHeartbeat(c *actors.Context, r heartbeatResult) {
+	if r.err == nil && r.applied > 0 && a.Confirmed != nil && a.member.unapplied == nil {
+		a.member.unapplied = &r
+	}
+	switch err := r.err; {
 	case errors.Is(err, kerr.BrokerIDNotRegistered):
 		a.member.unknown = true
 	case err == nil && a.Renewed != nil:

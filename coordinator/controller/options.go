@@ -69,6 +69,9 @@ type Options struct {
 	// Renewed, if set, is called in the controller's actor when another node's controller has renewed this node's
 	// lease.
 	Renewed func(at time.Time)
+	// Confirmed, if set, is called in the controller's actor about once per heartbeat, with a time before which nothing was
+	// committed that Applied has not got.
+	Confirmed func(at time.Time)
 
 	Settings
 }

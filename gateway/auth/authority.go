@@ -33,8 +33,9 @@ type Authority struct {
 	super  map[Principal]bool
 	logins *logins
 	// policy is what is in force. Apply replaces it.
-	policy  atomic.Pointer[policy]
-	refused *refusals
+	policy    atomic.Pointer[policy]
+	refused   *refusals
+	staleness *staleness
 
 	mu       sync.Mutex
 	onChange []func()
@@ -58,7 +59,7 @@ func New(o Options) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Authority{o: o, super: super, logins: logins, refused: newRefusals(o.Clock, o.Log)}
+	a := &Authority{o: o, super: super, logins: logins, refused: newRefusals(o.Clock, o.Log), staleness: newStaleness(o.Static)}
 	a.Apply(metadata.Empty())
 	return a, nil
 }
@@ -111,8 +112,8 @@ func (a *Authority) awaitExpiry() {
 	}
 }
 
-// OnChange has f called after each change of rules, users or the mode, and when a delegation token has expired, from any
-// goroutine. f must not block.
+// OnChange has f called after each change of rules, users or the mode, when a delegation token has expired, and when the node has become
+// Stale, from any goroutine. f must not block.
 func (a *Authority) OnChange(f func()) {
 	if a == nil {
 		return

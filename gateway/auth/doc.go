@@ -6,4 +6,6 @@
 // may have ACLs evaluated. Rules and Preview only explain what ACLs would do.
 //
 // Every check of a password, in any protocol, passes one throttle (throttle.go), which slows down guessing.
+//
+// A node that is cut off from the metadata log keeps its users and ACLs. An operator can bound for how long (staleness.go).
 package auth

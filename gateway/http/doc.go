@@ -9,7 +9,7 @@
 // rights (login.go). While the cluster does not enforce rights, admin requests of other machines must not be accepted
 // unless the node is configured to. Where Kafka clients have to authenticate, /admin and profiles need credentials in every mode, and
 // connections without any hold nothing of the node's budget (reservation.go) and make room for new ones (listener.go). TLS can be
-// required of all but the probes (plaintext.go).
+// required of all but the probes (plaintext.go). A node whose users and ACLs are stale serves only probes and metrics (stale.go).
 //
 // # Rights
 //

@@ -93,7 +93,7 @@ func newHandler(o Options) http.Handler {
 	if o.Kafka != nil && o.Broker != nil && o.Admin != nil {
 		mountConsole(mux, &o, gate)
 	}
-	handler := o.ownPages(gate.login(newAudit(o.Log, gate.clock).record(gate.withReservation(o.Expansion, mux))))
+	handler := o.ownPages(gate.unlessStale(gate.login(newAudit(o.Log, gate.clock).record(gate.withReservation(o.Expansion, mux)))))
 	if o.RequireTLS {
 		return requireTLS(handler)
 	}

@@ -83,8 +83,8 @@ func (s *Server) listenerNumber(listener, mechanism, key string) int64 {
 
 // admit decides whether a client may use an API, given its login.
 func (s *Server) admit(c *conn.Connection, key int16) error {
-	if !c.Listener().Login {
-		return nil
+	if err := s.Authority.Stale(); err != nil || !c.Listener().Login {
+		return err
 	}
 	l, api := &stateOf(c).login, kmsg.Key(key)
 	switch {
@@ -174,7 +174,8 @@ func (s *Server) refuseLogin(c *conn.Call, err error, answer func()) {
 	s.Clock.AfterFunc(time.Duration(delay)*time.Millisecond, answer)
 }
 
-// closeInvalidSoon closes the connections whose users were deleted or have another password. It is called after each change.
+// closeInvalidSoon closes the connections whose users were deleted or have another password, and all if the node is stale. It is
+// called after each change.
 func (s *Server) closeInvalidSoon() {
 	if s.rechecking.CompareAndSwap(false, true) {
 		s.Clock.AfterFunc(recheckAfter, func() {
@@ -185,8 +186,11 @@ func (s *Server) closeInvalidSoon() {
 }
 
 func (s *Server) closeInvalid() {
+	stale := s.Authority.Stale()
 	for _, c := range s.connections.Connections() {
-		if session := stateOf(c).login.session.Load(); session != nil && !s.Authority.Valid(*session) {
+		if stale != nil {
+			c.Close(stale.Error())
+		} else if session := stateOf(c).login.session.Load(); session != nil && !s.Authority.Valid(*session) {
 			c.Close("the user " + session.Principal.Name + " was deleted or has a new password, or its token has expired")
 		}
 	}

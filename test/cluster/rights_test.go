@@ -26,7 +26,12 @@ type rightsCluster struct {
 
 // startWithRights returns when all nodes know the users, the rules and the topic orders.
 func startWithRights(t *testing.T, rules ...*kadm.ACLBuilder) *rightsCluster {
-	c := &rightsCluster{T: t, Cluster: Start(t, Room(0), Users(map[string]string{"admin": "admin"}), SuperUsers("admin"))}
+	return startWithRightsAnd(t, nil, rules...)
+}
+
+func startWithRightsAnd(t *testing.T, opts []Option, rules ...*kadm.ACLBuilder) *rightsCluster {
+	opts = append(opts, Room(0), Users(map[string]string{"admin": "admin"}), SuperUsers("admin"))
+	c := &rightsCluster{T: t, Cluster: Start(t, opts...)}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	c.ctx = ctx

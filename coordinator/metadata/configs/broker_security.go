@@ -1,5 +1,7 @@
 package configs
 
+import "math"
+
 // securityKeys are the configs of authorization and delegation tokens.
 var securityKeys = []*Key{
 	{
@@ -10,6 +12,12 @@ var securityKeys = []*Key{
 		Name: "authorizer.class.name", Type: String, Default: is(""), ReadOnly: true,
 		Doc:    "The class that authorizes requests. If it is empty, every request is allowed.",
 		Effect: "Any class turns Kafka's ACLs on, unless authorizer.mode says otherwise. There are no plug-ins.",
+	},
+	{
+		Name: "authorizer.max.staleness.ms", Type: Int, Default: is("0"), allowed: betweenOr(5000, math.MaxInt32, 0), ReadOnly: true,
+		whenSet: true,
+		Doc: "How long a node that authenticates clients or enforces ACLs serves them without confirming its users and ACLs with the " +
+			"controller. It also applies while the metadata has no quorum. 0 sets no limit.",
 	},
 	{
 		Name: "authorizer.mode", Type: String, allowed: oneOf("off", "record", "on"), whenSet: true,

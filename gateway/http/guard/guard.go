@@ -131,6 +131,9 @@ func (c *Call) Cause(err error) error {
 		return w.error
 	}
 	if cause != nil {
+		if stale := c.authority.Stale(); stale != nil {
+			return msg.Errorf(kerr.BrokerNotAvailable, "%v", stale)
+		}
 		return cmp.Or(c.CheckRead(), err) // the context also ends with its session
 	}
 	return err

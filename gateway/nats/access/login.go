@@ -42,6 +42,10 @@ func (a *API) login(q *server.Login) (server.Admission, error) {
 		a.leave(acc, l)
 		return server.Admission{}, errors.New("the credentials were revoked")
 	}
+	if err := a.o.Authority.Stale(); err != nil { // the same, since the listener accepted the connection
+		a.leave(acc, l)
+		return server.Admission{}, err
+	}
 	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
 		Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
 }
@@ -67,18 +71,22 @@ func (a *API) rightsChanged() {
 	a.o.Clock.AfterFunc(0, a.disconnectInvalid)
 }
 
-// disconnectInvalid disconnects the clients whose logins are no longer valid.
+// disconnectInvalid disconnects the clients whose logins are no longer valid, and all if the node is stale.
 func (a *API) disconnectInvalid() {
+	stale := a.o.Authority.Stale() != nil
 	a.mu.Lock()
 	var gone []*login
 	for l := range a.logins {
-		if !a.o.Authority.Valid(l.session) {
+		if stale || !a.o.Authority.Valid(l.session) {
 			gone = append(gone, l)
 		}
 	}
 	a.mu.Unlock()
 	for _, l := range gone {
-		a.o.Log.Info().Stringer("principal", l.session.Principal).Msg("a NATS client is disconnected: its credentials are no longer valid")
+		if !stale {
+			a.o.Log.Info().Stringer("principal", l.session.Principal).
+				Msg("a NATS client is disconnected: its credentials are no longer valid")
+		}
 		l.disconnect()
 	}
 }
