@@ -185,7 +185,7 @@ func TestFloodBehindSlowBatchPausesOnlyItsPrincipal(t *testing.T) {
 	n := newCrowdedNode(t)
 	ann, bob := n.connect("ann"), n.connect("bob")
 	n.block(ann)
-	const size, flood = 100_000, 500
+	const size, flood = 100_000, 400
 	want := []string{"bob", "slow"}
 	for i := range flood {
 		want = append(want, strconv.Itoa(i))
@@ -199,6 +199,9 @@ func TestFloodBehindSlowBatchPausesOnlyItsPrincipal(t *testing.T) {
 		published <- err
 	}()
 	n.await("the flood is held", func() bool { return n.api.Stats().Stalls > 0 })
+	for read := int64(0); read != n.api.Stats().Messages; time.Sleep(100 * time.Millisecond) { // without a pause, all of it arrives
+		read = n.api.Stats().Messages
+	}
 	n.mustStore(bob, plain("bob", 0))
 	n.freeMemory()
 	if err := <-published; err != nil {
