@@ -21,6 +21,8 @@ type ownedTask struct {
 	copies []*logCopy
 	// before is what the previous owner has committed.
 	before progress
+	// route has the fields for the part's repartition topics in the metadata of its offsets.
+	route []string
 	// idleSince is when the task began to wait for an input without records.
 	idleSince time.Time
 	// heard is when it last had a record or, once it is silent, when its stream time last followed the clock.
@@ -86,6 +88,9 @@ func (s *session) newOwnedTask(p *part, partition int32) *ownedTask {
 	for _, in := range p.sources {
 		t.inputs = append(t.inputs, &input{TopicPartition: client.TopicPartition{Topic: in.topic, Partition: partition}, source: in,
 			decoder: in.newDecoder(), end: -1})
+	}
+	for _, through := range p.route {
+		t.route = append(t.route, routeField(through.step, s.topics[through.topic].ID))
 	}
 	for _, spec := range p.stores {
 		delete(s.app.unowned, storeName(spec, partition))
@@ -160,6 +165,9 @@ func (s *session) startWaiting() error {
 		if t.phase != waiting || !t.resume(offsets) {
 			continue
 		}
+		if err := s.checkRepartitionTopics(t); err != nil {
+			return err
+		}
 		for _, spec := range t.part.stores {
 			if ends[spec.topic] == nil {
 				if ends[spec.topic], err = s.app.client.Admin().Offsets(s.base, spec.topic, client.Latest()); err != nil {
@@ -187,6 +195,7 @@ func (t *ownedTask) resume(offsets map[client.TopicPartition]client.Offset) bool
 		}
 		in.next, in.committed = max(o.Offset, 0), max(o.Offset, 0)
 		t.before.add(in.TopicPartition, o)
+		t.changed = t.changed || !slices.Equal(routeOf(o.Metadata), t.route)
 	}
 	t.streamTime = t.before.streamTime
 	return true

@@ -24,6 +24,7 @@
 //
 // A changelog is not a fixed history. Compaction may remove tombstones that a Store has not seen, so an old one is discarded, as is one
 // whose topic was created again or truncated. Transactions of an earlier owner are waited out before a task runs.
+// Records in a repartition topic exist nowhere else, so no task runs if a change would leave them behind (repartition.go).
 //
 // Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,
 // join_window.go and processor.go; then app.go, session.go, assignment.go, restore.go and commit.go.

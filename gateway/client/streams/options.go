@@ -18,6 +18,7 @@ type config struct {
 	maxIdle, silence           time.Duration
 	atLeastOnce, skipFailed    bool
 	deadLetters                string
+	discarded                  []string
 	replicas                   int16
 	publisher                  []client.PublisherOption
 }
@@ -85,6 +86,12 @@ func SkipFailed() Option { return func(c *config) { c.skipFailed = true } }
 // DeadLetters is SkipFailed, and writes the input message to a topic, with headers that name its place, the step and the error.
 func DeadLetters(topic string) Option {
 	return func(c *config) { c.skipFailed, c.deadLetters = true, topic }
+}
+
+// DiscardRepartitioned gives up the unprocessed records of Repartition or Rekey steps that the topology no longer has, or whose topics were
+// deleted. Without it, Run fails rather than lose them. Remove it once the application runs, and the topics of former steps are deleted.
+func DiscardRepartitioned(steps ...string) Option {
+	return func(c *config) { c.discarded = append(c.discarded, steps...) }
 }
 
 // Replicas sets the replication factor of new internal topics; that of the cluster by default.

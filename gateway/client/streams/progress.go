@@ -10,27 +10,34 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// progress is what a task commits as the metadata of its offsets: a format name, its stream time, and a hash of each step that has state.
+// progress is what a task commits as the metadata of its offsets: a format name, its stream time, a hash of each step that has state,
+// and STEP=HASH for each repartition topic of its route, with a hash of the topic's id.
 type progress struct {
-	streamTime int64
-	steps      []string
-	offsets    map[client.TopicPartition]client.Offset
+	streamTime   int64
+	steps, route []string
+	offsets      map[client.TopicPartition]client.Offset
 	// hasOffsets is set if any input has an offset, and isKnown if one has such metadata. A tool that sets offsets writes none.
 	hasOffsets, isKnown bool
 }
 
 const progressFormat = "streams/1"
 
-func stepHash(spec *storeSpec) string {
-	return strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(spec.name))), 36)
+func shortHash(data []byte) string { return strconv.FormatUint(uint64(crc32.ChecksumIEEE(data)), 36) }
+
+func stepHash(spec *storeSpec) string { return shortHash([]byte(spec.name)) }
+
+func routeField(step string, id client.TopicID) string { return step + "=" + shortHash(id[:]) }
+
+func routeOf(metadata string) []string {
+	return slices.DeleteFunc(strings.Fields(metadata), func(field string) bool { return !strings.Contains(field, "=") })
 }
 
-func (t *task) metadata() string {
+func (t *ownedTask) metadata() string {
 	fields := []string{progressFormat, strconv.FormatInt(t.streamTime, 10)}
 	for _, spec := range t.part.stores {
 		fields = append(fields, stepHash(spec))
 	}
-	return strings.Join(fields, " ")
+	return strings.Join(append(fields, t.route...), " ")
 }
 
 // add takes over the offset of one input.
@@ -43,6 +50,7 @@ func (p *progress) add(input client.TopicPartition, o client.Offset) {
 	}
 	if streamTime, err := strconv.ParseInt(fields[1], 10, 64); err == nil {
 		p.streamTime, p.steps, p.isKnown = max(p.streamTime, streamTime), append(p.steps, fields[2:]...), true
+		p.route = append(p.route, routeOf(o.Metadata)...)
 	}
 }
 
@@ -60,7 +68,8 @@ func (p *progress) check(s *state) error {
 	case s.isNew || t.atLeastOnce:
 	case !p.hasOffsets:
 		return fmt.Errorf("%s has state, but group %s has no offsets for its inputs, so records would count twice: reset the application, "+
-			"or set the group's offsets", place, t.topology.name)
+			"or set the group's offsets for %s, to the start of a topic that is new", place, t.topology.name,
+			strings.Join(t.part.topics(), " and "))
 	case p.isKnown && !listed:
 		return fmt.Errorf("%s has state, but its inputs were processed without it since: rename the step, or reset the application", place)
 	}

@@ -28,6 +28,9 @@ type session struct {
 	// hasGlobals is set once the global tables are complete.
 	hasGlobals bool
 	commits    int
+	// groupOffsets are those that the group had when the first task started, and checkedRoute the fields of routes that were checked.
+	groupOffsets map[string]map[int32]int64
+	checkedRoute map[string]bool
 	// processed has the committed offsets of repartition topics that are not deleted yet.
 	processed map[client.TopicPartition]int64
 	// These are the times at which periodic work was last done.
@@ -49,7 +52,7 @@ const (
 
 func newSession(a *App, parts []*part, e *environment) *session {
 	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
-		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}}
+		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{}}
 	e.send, e.now = s.output.send, time.Now()
 	s.committed, s.maintained, s.loggedProgress = e.now, e.now, e.now
 	return s

@@ -205,8 +205,8 @@ func Rekey[K, V, L any](s Stream[K, V], name string, keys serde.Serde[L], key fu
 func (s Stream[K, V]) Repartition(name string) Stream[K, V] {
 	s.topology.claimName(name)
 	s.needSerdes(name, true)
-	topic := serde.Topic[K, V]{Name: s.topology.name + "-" + name + "-repartition", Key: s.keys, Value: s.values}
-	out, write := read(s.topology, topic, &source{feeder: s.source}, nil, s.node), writer(topic)
+	topic := serde.Topic[K, V]{Name: s.topology.internalTopic(name, repartitionSuffix), Key: s.keys, Value: s.values}
+	out, write := read(s.topology, topic, &source{feeder: s.source, step: name}, nil, s.node), writer(topic)
 	s.each(func(t *task, r record[K, V]) {
 		if !t.dropsNullKey(name, r.noKey && !s.topology.nodes[out.node].keepsNullKeys) {
 			write(t, r)

@@ -25,6 +25,8 @@ type source struct {
 	topic string
 	// feeder is set for a repartition topic. It is a source of the part that writes it.
 	feeder *source
+	// step is the name of the step that writes a repartition topic.
+	step string
 	// isTable gives its records precedence over others with the same time.
 	isTable bool
 	// table is the state of the TableFrom that reads it.
@@ -108,16 +110,23 @@ func (t *Topology) addSource(s *source) *source {
 	return s
 }
 
+func (t *Topology) hasSource(topic string) bool {
+	return slices.ContainsFunc(t.sources, func(s *source) bool { return s.topic == topic })
+}
+
+const changelogSuffix, repartitionSuffix = "-changelog", "-repartition"
+
+func (t *Topology) internalTopic(step, suffix string) string { return t.name + "-" + step + suffix }
+
 func (t *Topology) checkUnread(topic string) {
-	if slices.ContainsFunc(t.sources, func(s *source) bool { return s.topic == topic }) ||
-		slices.ContainsFunc(t.stores, func(s *storeSpec) bool { return s.topic == topic }) {
+	if t.hasSource(topic) || slices.ContainsFunc(t.stores, func(s *storeSpec) bool { return s.topic == topic }) {
 		t.reject("topic %s is read twice: read it once, and pass the result to several steps", topic)
 	}
 }
 
 func (t *Topology) addStore(name, kind string, in *source) *storeSpec {
 	t.claimName(name)
-	s := &storeSpec{name: name, index: len(t.stores), topic: t.name + "-" + name + "-changelog", source: in, kind: kind}
+	s := &storeSpec{name: name, index: len(t.stores), topic: t.internalTopic(name, changelogSuffix), source: in, kind: kind}
 	t.stores = append(t.stores, s)
 	return s
 }
@@ -182,6 +191,8 @@ type part struct {
 	stores  []*storeSpec
 	// repartitions is set if a step writes to a repartition topic.
 	repartitions bool
+	// route has the repartition topics that the part reads, and those that its records pass through later.
+	route []*source
 }
 
 // parts checks the topology, and returns its parts.
@@ -203,7 +214,13 @@ func (t *Topology) parts() ([]*part, error) {
 	}
 	for _, s := range t.sources {
 		if s.feeder != nil {
-			byRoot[s.feeder.root()].repartitions = true
+			own, feeders := byRoot[s.root()], appendFeeders(nil, s, byRoot)
+			feeders[0].repartitions = true
+			for _, p := range parts {
+				if p == own || slices.Contains(feeders, p) {
+					p.route = append(p.route, s)
+				}
+			}
 		}
 	}
 	for _, s := range t.stores {
@@ -212,6 +229,19 @@ func (t *Topology) parts() ([]*part, error) {
 		}
 	}
 	return parts, nil
+}
+
+// appendFeeders appends the parts whose records reach a source through repartition topics, beginning with the one that writes it.
+func appendFeeders(found []*part, s *source, byRoot map[*source]*part) []*part {
+	if s.feeder == nil || slices.Contains(found, byRoot[s.feeder.root()]) {
+		return found
+	}
+	p := byRoot[s.feeder.root()]
+	found = append(found, p)
+	for _, earlier := range p.sources {
+		found = appendFeeders(found, earlier, byRoot)
+	}
+	return found
 }
 
 func (p *part) topics() (names []string) {

@@ -1,0 +1,124 @@
+package streams_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/streams"
+)
+
+func topologyOf(application string, steps func(in textStream)) *streams.Topology {
+	t := streams.NewTopology(application)
+	steps(streams.From(t, textTopic("lines")))
+	return t
+}
+
+func copyThrough(steps ...string) *streams.Topology {
+	return topologyOf("app", func(in textStream) {
+		for _, step := range steps {
+			in = in.Repartition(step)
+		}
+		in.To(outTopic)
+	})
+}
+
+// run runs an instance for a second.
+func (w world) run(t *streams.Topology, opts ...streams.Option) *streams.App {
+	w.Helper()
+	app, stop := w.start(t, opts...)
+	w.must(stop())
+	return app
+}
+
+func (w world) wantRecords(topic string, want int) {
+	w.Helper()
+	if got := len(w.read(topic)); got != want {
+		w.Errorf("got %d records in %s, want %d", got, topic, want)
+	}
+}
+
+// leaveUnprocessed leaves two records in the topic of the step "old".
+func (w world) leaveUnprocessed() {
+	w.publish("lines", "a=1", "b=2")
+	w.wantFailure(topologyOf("app", func(in textStream) {
+		in.Repartition("old").ForEach(func(context.Context, textRecord) error { return errors.New("not now") })
+	}), "not now")
+}
+
+func TestUnprocessedRecordsOfARepartitionTopicAreNotLostSilently(t *testing.T) {
+	const undrained, deleted = "topic app-old-repartition has unprocessed records", "topic app-old-repartition was deleted"
+	otherInput := streams.NewTopology("app")
+	streams.From(otherInput, textTopic("other")).To(outTopic)
+	for name, test := range map[string]struct {
+		next *streams.Topology
+		want string
+	}{
+		"renamed": {copyThrough("new"), undrained}, "removed": {copyThrough(), undrained},
+		"removed with its input": {otherInput, undrained},
+		"deleted":                {copyThrough("old"), deleted}, "deleted and removed": {copyThrough(), deleted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"lines", "other", "out"}, func(w world) {
+				if w.leaveUnprocessed(); test.want == deleted {
+					w.must(w.Admin().DeleteTopic(w.Context(), "app-old-repartition"))
+				}
+				w.wantFailure(test.next, test.want)
+				w.wantFailure(test.next, test.want, streams.DiscardRepartitioned("another"))
+				if w.run(test.next, streams.DiscardRepartitioned("old")); test.want == undrained {
+					w.must(w.Admin().DeleteTopic(w.Context(), "app-old-repartition"))
+				}
+				w.run(test.next)
+			})
+		})
+	}
+}
+
+func TestDrainedRepartitionTopicCanBeLeft(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		w.leaveUnprocessed()
+		w.wantFailure(copyThrough("new"), "until that topic is drained")
+		w.run(copyThrough("old"))
+		w.run(copyThrough("new"))
+		w.must(w.Admin().DeleteTopic(w.Context(), "app-old-repartition"))
+		w.run(copyThrough("new"))
+		w.wantRecords("out", 2)
+	})
+}
+
+func TestRecordBehindAnOpenTransactionIsNotLeftBehind(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		w.run(copyThrough("old"))
+		open := w.beginWith(client.Message{Topic: "app-old-repartition", Key: []byte("k")})
+		w.publish("app-old-repartition", "k=v")
+		_, stop := w.start(copyThrough())
+		w.must(open.Abort(w.Context()))
+		time.Sleep(10 * time.Second)
+		wantErrorWith(w.T, stop(), "has unprocessed records")
+	})
+}
+
+func (w world) beginWith(m client.Message) *client.Transaction {
+	tx, err := client.NewTransactionalPublisher(w.Client, "producer", client.TransactionTimeout(time.Hour)).Begin(w.Context())
+	w.must(err)
+	_, err = tx.Publish(w.Context(), m)
+	w.must(err)
+	return tx
+}
+
+func TestRepartitionStepIsRenamedInTwoDeployments(t *testing.T) {
+	inWorld(t, []string{"lines", "counts"}, func(w world) {
+		none := func(_, _ string) bool { return false }
+		for _, move := range []func(textStream) textStream{
+			func(s textStream) textStream { return s.Repartition("old") },
+			func(s textStream) textStream { return s.Repartition("new").Merge(s.Filter(none).Repartition("old")) },
+			func(s textStream) textStream { return s.Repartition("new") },
+		} {
+			w.publish("lines", "k=v")
+			w.run(topologyOf("app", func(in textStream) { streams.Count(move(in), "n").To(countsTopic) }))
+		}
+		w.wantCounts(map[string]int64{"k": 3})
+	})
+}

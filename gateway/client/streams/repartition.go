@@ -1,0 +1,115 @@
+package streams
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// checkRepartitionTopics rejects a start that would lose records, since their input offsets are committed, and their repartition topic is
+// deleted or no longer read. The task's last commit names those topics, also one of which the group has no offsets, or has lost them.
+func (s *session) checkRepartitionTopics(t *ownedTask) error {
+	if s.groupOffsets == nil {
+		if err := s.checkGroup(); err != nil {
+			return err
+		}
+	}
+	for _, field := range t.before.route {
+		if slices.Contains(t.route, field) || s.checkedRoute[field] {
+			continue
+		}
+		s.checkedRoute[field] = true
+		if err := s.checkFormerRoute(field); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkGroup finds the repartition topics whose inputs have left the topology, too.
+func (s *session) checkGroup() error {
+	if err := s.loadGroupOffsets(); err != nil {
+		return err
+	}
+	for _, topic := range slices.Sorted(maps.Keys(s.groupOffsets)) {
+		rest, hasPrefix := strings.CutPrefix(topic, s.topology.name+"-")
+		if step, hasSuffix := strings.CutSuffix(rest, repartitionSuffix); hasPrefix && hasSuffix && !s.topology.hasSource(topic) {
+			if err := s.checkDrained(step, topic); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *session) loadGroupOffsets() error {
+	group, err := s.app.client.Admin().Group(s.base, s.topology.name)
+	if errors.Is(err, client.ErrUnknownGroup) {
+		err = fmt.Errorf("the node has not heard of group %s yet", s.topology.name)
+	}
+	if err != nil {
+		return sendError{err}
+	}
+	s.groupOffsets = map[string]map[int32]int64{}
+	for tp, offset := range group.Committed {
+		if s.groupOffsets[tp.Topic] == nil {
+			s.groupOffsets[tp.Topic] = map[int32]int64{}
+		}
+		s.groupOffsets[tp.Topic][tp.Partition] = offset
+	}
+	return nil
+}
+
+func (s *session) checkFormerRoute(field string) error {
+	step, _, _ := strings.Cut(field, "=")
+	topic := s.topology.internalTopic(step, repartitionSuffix)
+	switch details, err := client.DescribeTopic(s.base, s.app.client, topic); {
+	case err != nil && !errors.Is(err, client.ErrUnknownTopic):
+		return sendError{err}
+	case err != nil || routeField(step, details.ID) != field:
+		return s.rejectLoss(step, "topic "+topic+" was deleted, and may have had unprocessed records",
+			"reset the application to process its inputs again")
+	case s.topology.hasSource(topic):
+		return nil
+	}
+	if err := s.loadGroupOffsets(); err != nil {
+		return err
+	}
+	return s.checkDrained(step, topic)
+}
+
+// checkDrained reads the topic, since offsets don't tell records from transaction markers and aborted ones.
+func (s *session) checkDrained(step, topic string) error {
+	ends, err := s.app.client.Admin().Offsets(s.base, topic, client.Latest())
+	if errors.Is(err, client.ErrUnknownTopic) {
+		return nil
+	} else if err != nil {
+		return sendError{err}
+	}
+	stable := true
+	rest := s.app.client.Consumer(topic, client.From(client.AtOffsets(s.groupOffsets[topic])), client.ReadCommitted(), client.UntilEnd(),
+		client.OnEndOffset(func(partition int32, end int64) { stable = stable && end >= ends[partition] }))
+	for _, err := range rest.Messages(s.base) {
+		if err != nil {
+			return sendError{err}
+		}
+		return s.rejectLoss(step, "topic "+topic+" has unprocessed records, and the topology no longer reads it",
+			"run a topology with the step "+step+" until that topic is drained")
+	}
+	if !stable {
+		return sendError{fmt.Errorf("topic %s, which the topology no longer reads, has an open transaction", topic)}
+	}
+	return s.base.Err()
+}
+
+func (s *session) rejectLoss(step, problem, remedy string) error {
+	if !slices.Contains(s.discarded, step) {
+		return fmt.Errorf("%s: %s, or give the records up with the option DiscardRepartitioned(%q)", problem, remedy, step)
+	}
+	s.log.Warn("records are given up because of DiscardRepartitioned: "+problem, "step", step)
+	return nil
+}
