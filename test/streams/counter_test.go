@@ -28,6 +28,9 @@ type counting struct {
 	protocol string
 	counts   map[string]int
 	want     results
+	// latency and hooks are for the instances that start next.
+	latency time.Duration
+	hooks   client.Hooks
 }
 
 func withCounter(t *testing.T, partitions int, test func(t *testing.T, c *counting)) {
@@ -36,7 +39,7 @@ func withCounter(t *testing.T, partitions int, test func(t *testing.T, c *counti
 			sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
 				s.CreateTopic("words", partitions)
 				s.CreateTopic("counts", 1)
-				test(t, &counting{s, t, protocol, map[string]int{}, results{}})
+				test(t, &counting{Scenario: s, t: t, protocol: protocol, counts: map[string]int{}, want: results{}})
 			}, sim.Nodes(1), sim.Seed(*firstSeed))
 		})
 	}
@@ -59,11 +62,11 @@ func (c *counting) startWith(name string, wrap func(client.Client) client.Client
 	opts = append([]streams.Option{streams.SessionTimeout(sessionTimeout), streams.TransactionTimeout(10 * time.Minute)}, opts...)
 	running := c.StartRaw(name, func(ctx context.Context, e sim.Endpoint) error {
 		url := e.NATS
-		if w.connect = e.Dial; c.protocol == "kafka" {
+		if w.connect = withLatency(e.Dial, c.latency); c.protocol == "kafka" {
 			url = "kafka://" + strings.Join(e.Brokers, ",")
 		}
 		connected, err := client.Connect(ctx, url, client.WithDialer(w.dial), client.WithName(e.Name), client.WithTimeout(5*time.Second),
-			logOf(name))
+			client.WithHooks(c.hooks), logOf(name))
 		if err != nil {
 			return err
 		}

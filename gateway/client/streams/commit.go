@@ -21,6 +21,9 @@ type output struct {
 	failure atomic.Pointer[error]
 	// base is the context of Run, and lasting the same without its end, since the last commit comes after that.
 	base, lasting context.Context
+	// topics are those of the open transaction. The first message for each may wait for the cluster, and waited is the sum of that.
+	topics []string
+	waited time.Duration
 }
 
 // start connects. A first transaction aborts the one that an earlier session or process of this instance has left open.
@@ -68,6 +71,10 @@ func (o *output) send(ctx context.Context, m client.Message, wantsFuture bool) (
 		f.Then(o.note)
 		return f, nil
 	}
+	if !slices.Contains(o.topics, m.Topic) {
+		o.topics = append(o.topics, m.Topic)
+		defer func(began time.Time) { o.waited += time.Since(began) }(time.Now())
+	}
 	if err := o.begin(); err != nil {
 		return nil, err
 	}
@@ -90,7 +97,7 @@ func (o *output) commit(member *client.Member, offsets map[client.TopicPartition
 			return err
 		}
 		tx := o.open
-		o.open = nil
+		o.open, o.topics, o.waited = nil, o.topics[:0], 0
 		ctx, cancel := context.WithTimeout(o.lasting, time.Minute)
 		defer cancel()
 		return member.CommitWith(ctx, tx, offsets)
@@ -121,6 +128,13 @@ type logged struct {
 	copy    *logCopy
 	entries []Entry
 	last    *client.Future
+}
+
+// commitIsDue gives a session that has more to do at least as much time for records as its last commit took, and does not count what the
+// transaction has waited for. Otherwise round trips would leave room for one record in each transaction.
+func (s *session) commitIsDue(busy bool) bool {
+	open := s.now.Sub(s.committed)
+	return open >= s.commitEvery && (!busy || open >= min(max(s.commitEvery, s.commitTook)+s.output.waited, s.txnTimeout/4))
 }
 
 // commit commits the offsets, the output and the state of all tasks that have any.
@@ -162,7 +176,7 @@ func (s *session) commit() error {
 	s.count(EventCommitted, "", 1)
 	s.app.report(s.hooks, s.counts)
 	s.now = time.Now()
-	s.committed = s.now // a slow commit leaves time for records
+	s.committed, s.commitTook = s.now, s.now.Sub(s.committed)
 	return nil
 }
 

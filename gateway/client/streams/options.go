@@ -58,7 +58,8 @@ func InstanceName(name string) Option { return func(c *config) { c.instance = na
 // Address sets what Locate returns for this instance, such as the URL at which the application answers queries.
 func Address(address string) Option { return func(c *config) { c.address = address } }
 
-// CommitEvery sets the time between commits, which is how long results wait until they are visible; 100 ms by default.
+// CommitEvery sets the time between commits, which is how long results wait until they are visible; 100 ms by default. While an
+// instance has a backlog, it works for at least as long as its last commit took.
 func CommitEvery(d time.Duration) Option { return func(c *config) { c.commitEvery = d } }
 
 // SessionTimeout sets how long an instance may be silent before others take over its tasks; 10 s by default.

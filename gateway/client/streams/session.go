@@ -28,6 +28,7 @@ type session struct {
 	// hasGlobals is set once the global tables are complete.
 	hasGlobals bool
 	commits    int
+	commitTook time.Duration
 	// groupOffsets are those that the group had when the first task started, and checkedRoute the fields of routes that were checked.
 	groupOffsets map[string]map[int32]int64
 	checkedRoute map[string]bool
@@ -168,14 +169,16 @@ func (s *session) work() (busy bool, err error) {
 		if busy = busy || more; err != nil {
 			return false, err
 		}
-		if s.now.Sub(s.committed) >= s.commitEvery {
+		if s.commitIsDue(true) {
 			if err := s.commit(); err != nil {
 				return false, err
 			}
 		}
 	}
-	if s.now.Sub(s.committed) >= s.commitEvery { // no task runs
-		s.committed = s.now
+	if s.commitIsDue(busy) {
+		if err := s.commit(); err != nil {
+			return false, err
+		}
 	}
 	if ticks {
 		s.showProgress()

@@ -55,7 +55,7 @@ func (s *session) takeTurn(tasks []*ownedTask, ticks bool) (busy bool, _ error) 
 			return false, nil
 		}
 		t := queue[0]
-		if s.processNext(t); t.err != nil || t.unsettled || s.now.Sub(s.committed) >= s.commitEvery || s.base.Err() != nil {
+		if s.processNext(t); t.err != nil || t.unsettled || s.commitIsDue(true) || s.base.Err() != nil {
 			return true, t.err
 		}
 		switch t.next = t.nextInput(s.reader); {
