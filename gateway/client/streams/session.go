@@ -164,8 +164,8 @@ func (s *session) work() (busy bool, err error) {
 	if busy, err = s.restore(); err != nil {
 		return false, err
 	}
-	for _, tasks := range s.teams() {
-		more, err := s.takeTurn(tasks, ticks)
+	for _, team := range s.teams() {
+		more, err := s.takeTurn(team, ticks)
 		if busy = busy || more; err != nil {
 			return false, err
 		}

@@ -10,29 +10,39 @@ import (
 const recordsPerTurn = 500
 
 // teams returns the tasks that run, in the groups that take a turn together. Those that write to a repartition topic are one group, and go
-// by event time. Otherwise the records of one would be late for the windows that those of another have closed.
-func (s *session) teams() (teams [][]*ownedTask) {
+// by event time. Otherwise the records of one would be late for the windows that those of another have closed. For the same
+// reason, such a group takes no records while one of its tasks does not run yet.
+func (s *session) teams() (teams []team) {
 	for _, p := range s.parts {
-		var tasks []*ownedTask
+		all := team{complete: true}
 		for _, t := range s.tasks {
-			if t.part == p && t.phase == running {
-				tasks = append(tasks, t)
+			switch {
+			case t.part != p:
+			case t.phase != running:
+				all.complete = false
+			case p.repartitions:
+				all.tasks = append(all.tasks, t)
+			default:
+				teams = append(teams, team{[]*ownedTask{t}, true})
 			}
 		}
-		if p.repartitions && tasks != nil {
-			teams = append(teams, tasks)
-		} else {
-			teams = slices.AppendSeq(teams, slices.Chunk(tasks, 1))
+		if all.tasks != nil {
+			teams = append(teams, all)
 		}
 	}
 	return teams
 }
 
+type team struct {
+	tasks    []*ownedTask
+	complete bool
+}
+
 // takeTurn processes the earliest records of some tasks until they have none, have had their share, or a commit is due.
-func (s *session) takeTurn(tasks []*ownedTask, ticks bool) (busy bool, _ error) {
+func (s *session) takeTurn(team team, ticks bool) (busy bool, _ error) {
 	var queue byNextRecord
-	complete := true
-	for _, t := range tasks {
+	complete := team.complete
+	for _, t := range team.tasks {
 		if ticks {
 			t.followClock()
 		}
