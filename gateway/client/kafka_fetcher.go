@@ -236,7 +236,7 @@ func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int6
 	if read.Err != nil {
 		return fetched{}, fmt.Errorf("%w: from offset %d: %v", errUnreadable, offset, read.Err)
 	}
-	got := fetched{next: next, end: r.LastStableOffset}
+	got := fetched{next: next, end: r.LastStableOffset, highWatermark: r.HighWatermark}
 	got.messages.reserve(len(read.Records), len(r.RecordBatches))
 	for _, record := range read.Records {
 		m := messageFromRecord(record)

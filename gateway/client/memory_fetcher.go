@@ -47,7 +47,7 @@ func (f memoryFetcher) fetch(p *readPartition, offset int64) (got fetched, chang
 	for n := range messages {
 		got.messages.push(&messages[n])
 	}
-	got.next = next
+	got.next, got.highWatermark = next, int64(len(log))
 	for got.end = got.next; got.end < int64(len(log)) && !log[got.end].transaction.open(); {
 		got.end++
 	}

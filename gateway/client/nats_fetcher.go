@@ -55,7 +55,7 @@ func fetchCommitted(p *readPartition, requester *natsRequester, offset int64, wa
 	if status.Error != nil && errors.Is(status.Error, kerr.OffsetOutOfRange) {
 		return fetched{next: status.LogStart, reset: true}, nil
 	}
-	got := fetched{next: status.Next, end: status.End}
+	got := fetched{next: status.Next, end: status.End, highWatermark: status.HighWatermark}
 	for _, run := range runs {
 		got.messages.reserve(run.count(), len(run.batches))
 		if err := run.visitMessages(func(m Message) { got.messages.push(&m) }); err != nil {

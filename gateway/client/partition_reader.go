@@ -32,6 +32,8 @@ type Fetched struct {
 	Next int64
 	// End is the last stable offset, up to which the partition could be read when its leader last responded, or -1 before that.
 	End int64
+	// HighWatermark was the end of the log then. It is after End while a transaction is open.
+	HighWatermark int64
 	// At is when the leader last responded.
 	At time.Time
 	// Reset reports that the log did not have the next offset any more, or not yet. Messages then begin at the start of the log.
@@ -40,9 +42,9 @@ type Fetched struct {
 
 // fetched is the result of one fetch. Its fields are as in Fetched.
 type fetched struct {
-	messages  packedMessages
-	next, end int64
-	reset     bool
+	messages                 packedMessages
+	next, end, highWatermark int64
+	reset                    bool
 }
 
 // fetcher is the part of a PartitionReader that depends on the protocol.
@@ -232,7 +234,8 @@ func (p *readPartition) deliver(from int64, got fetched, err error) {
 		p.fail(err)
 		return
 	}
-	switch p.At, p.unknownSince = r.cfg.clock.Now(), (time.Time{}); {
+	p.At, p.HighWatermark, p.unknownSince = r.cfg.clock.Now(), got.highWatermark, time.Time{}
+	switch {
 	case got.reset:
 		p.queues, p.count, p.bytes, p.Next, p.End, p.Reset = nil, 0, 0, got.next, -1, true
 	case got.next == p.Next && got.end == p.End:

@@ -73,6 +73,7 @@ func (s *session) rebalance(r rebalance) error {
 			}
 		}
 	}
+	s.findAwaited()
 	s.ticked = time.Time{}
 	return nil
 }
@@ -87,7 +88,7 @@ func (s *session) newOwnedTask(p *part, partition int32) *ownedTask {
 	t := &ownedTask{task: newTask(s.environment, p, partition, s.partitions[p])}
 	for _, in := range p.sources {
 		t.inputs = append(t.inputs, &input{TopicPartition: client.TopicPartition{Topic: in.topic, Partition: partition}, source: in,
-			decoder: in.newDecoder(), end: -1})
+			decoder: in.newDecoder(), end: -1, horizon: noHorizon})
 	}
 	for _, through := range p.route {
 		t.route = append(t.route, routeField(through.step, s.topics[through.topic].ID))

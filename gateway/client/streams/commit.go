@@ -164,6 +164,9 @@ func (s *session) commit() error {
 	if err := s.output.commit(s.member, offsets); err != nil {
 		return sendError{err}
 	}
+	if err := s.noteWritten(); err != nil {
+		return err
+	}
 	for _, c := range changes {
 		if err := c.apply(s); err != nil {
 			return err

@@ -16,7 +16,7 @@
 // Sources that are merged or joined form a part of the topology. A task runs a part for one partition number. An instance has one
 // goroutine (session.go), which takes records from its tasks in turn (turns.go), and commits all of them in one transaction
 // (commit.go). The consumer group only assigns partitions and fences commits: a client.PartitionReader reads inputs, changelogs and global
-// tables.
+// tables. A task also waits for records that its instance has yet to repartition (upstream.go).
 //
 // A step writes to a buffer (buffer.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
 // the Store, together with the changelog's offset. So a Store always equals a prefix of its changelog, and every failure is handled alike:

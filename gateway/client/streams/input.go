@@ -18,6 +18,12 @@ type input struct {
 	time   int64
 	// next is the offset after the queue, and end that up to which the partition can be read, or -1.
 	next, end int64
+	// highWatermark is after end while a transaction is open.
+	highWatermark int64
+	// sent is the last record that this instance has written to the partition since its last commit, and written the offset after those
+	// that it has committed. horizon is the earliest event time that it may still write there (upstream.go).
+	sent             *client.Future
+	written, horizon int64
 	// answered is when its leader last responded, and drained when a record was last taken from the queue.
 	answered, drained time.Time
 	committed         int64
@@ -48,6 +54,7 @@ func (in *input) fill(t *ownedTask, reader *client.PartitionReader) bool {
 			in.reportReset(t, got)
 		}
 		in.queue, in.buffer, in.next, in.end, in.answered = got.Messages, got.Messages, got.Next, got.End, got.At
+		in.highWatermark = got.HighWatermark
 	}
 	if len(in.queue) > 0 && !in.loaded {
 		in.time, in.loaded = in.decoder.load(t.task, &in.queue[0]), true
@@ -65,7 +72,15 @@ func (in *input) reportReset(t *ownedTask, got client.Fetched) {
 		"start", start)
 }
 
-func (in *input) isBehind() bool { return in.end < 0 || in.next < in.end }
+// isBehind reports whether records are on their way to the queue.
+func (in *input) isBehind() bool {
+	return in.end < 0 || in.next < max(in.end, in.written) || in.sent != nil
+}
+
+// isExhausted reports whether the partition is known to have no more records, not even in an open transaction or behind one.
+func (in *input) isExhausted(now time.Time) bool {
+	return len(in.queue) == 0 && !in.isBehind() && in.next >= in.highWatermark && now.Sub(in.answered) <= unansweredAfter
+}
 
 func (in *input) process(t *ownedTask) {
 	t.process(&in.queue[0], in.decoder)
@@ -76,7 +91,7 @@ func (in *input) process(t *ownedTask) {
 
 // nextInput returns the input whose first record is the earliest. It returns nil if an input without records has to be waited for.
 func (t *ownedTask) nextInput(reader *client.PartitionReader) (earliest *input) {
-	complete := true
+	complete, horizon := true, int64(noHorizon)
 	for _, in := range t.inputs {
 		switch {
 		case in.fill(t, reader):
@@ -86,7 +101,7 @@ func (t *ownedTask) nextInput(reader *client.PartitionReader) (earliest *input) 
 		case in.isBehind() || t.err != nil:
 			return nil
 		default:
-			complete = false
+			complete, horizon = false, min(horizon, in.horizon)
 		}
 	}
 	switch {
@@ -95,25 +110,27 @@ func (t *ownedTask) nextInput(reader *client.PartitionReader) (earliest *input) 
 	case t.idleSince.IsZero():
 		t.idleSince = t.now
 	}
-	if !complete && t.now.Sub(t.idleSince) < t.maxIdle {
+	if earliest == nil || earliest.time >= horizon || !complete && t.now.Sub(t.idleSince) < t.maxIdle {
 		return nil
 	}
 	return earliest
 }
 
-// followClock implements CloseAfterSilence.
+// followClock implements CloseAfterSilence. Stream time does not pass the records that this instance has yet to repartition.
 func (t *ownedTask) followClock() {
 	if t.silence <= 0 {
 		return
 	}
+	horizon := int64(noHorizon)
 	for _, in := range t.inputs {
-		if len(in.queue) > 0 || in.isBehind() || t.now.Sub(in.answered) > unansweredAfter {
+		if horizon = min(horizon, in.horizon); !in.isExhausted(t.now) {
 			t.heard, t.silent = t.now, false
 		}
 	}
-	if quiet := t.now.Sub(t.heard).Truncate(time.Millisecond); t.silent || quiet >= t.silence {
-		t.passTime(quiet)
-		t.heard, t.silent = t.heard.Add(quiet), true
+	if quiet := t.now.Sub(t.heard); (t.silent || quiet >= t.silence) && horizon > t.streamTime {
+		passed := time.Duration(min(quiet.Milliseconds(), horizon-t.streamTime)) * time.Millisecond
+		t.passTime(passed)
+		t.heard, t.silent = t.heard.Add(passed), true
 	}
 }
 

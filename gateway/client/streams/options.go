@@ -72,7 +72,8 @@ func TransactionTimeout(d time.Duration) Option { return func(c *config) { c.txn
 func AtLeastOnce() Option { return func(c *config) { c.atLeastOnce = true } }
 
 // MaxIdle sets how long a task with several inputs waits for one that has no records, before it goes on with the others (Kafka's
-// max.task.idle.ms). By default it waits only for records that the cluster is known to have.
+// max.task.idle.ms). By default it waits only for records that the cluster is known to have, and those that this instance has yet to
+// repartition.
 func MaxIdle(d time.Duration) Option { return func(c *config) { c.maxIdle = d } }
 
 // CloseAfterSilence lets the stream time of a task advance with the machine's clock once it has had no records for this long, and no lag.

@@ -1,7 +1,9 @@
 package streams_test
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -46,4 +48,113 @@ func TestRepartitioningWaitsForTasksThatRestore(t *testing.T) {
 		w.wantEvents(app, streams.EventProcessed, "app-moved-repartition", 100)
 		w.wantEvents(app, streams.EventLate, "n", 0)
 	})
+}
+
+// slowly has each record take a millisecond, so that a backlog takes many commits.
+func slowly(s textStream) textStream {
+	return s.Filter(func(_, _ string) bool { time.Sleep(time.Millisecond); return true })
+}
+
+func TestJoinWaitsForRecordsThatTheInstanceHasYetToRepartition(t *testing.T) {
+	for name, move := range map[string]func(textStream) textStream{
+		"once":  func(s textStream) textStream { return byValue(s, "left") },
+		"twice": func(s textStream) textStream { return byValue(s.Repartition("first"), "left") },
+	} {
+		for mode, opts := range map[string][]streams.Option{"exactly once": nil, "at least once": {streams.AtLeastOnce()}} {
+			t.Run(name+", "+mode, func(t *testing.T) {
+				inWorld(t, []string{"many", "few", "out"}, func(w world) {
+					w.publishBacklog("many", 1000, 1)
+					w.publishBacklog("few", 1000, 10)
+					topology := streams.NewTopology("app")
+					few := byValue(textsOf(topology, "few"), "right")
+					streams.JoinStreams(move(slowly(textsOf(topology, "many"))), few, "j", streams.Within(0, 0), joinTexts).To(outTopic)
+					app, stop := w.start(topology, opts...)
+					time.Sleep(5 * time.Second)
+					w.must(stop())
+					w.wantRecords("out", 100)
+					w.wantEvents(app, streams.EventLate, "j", 0)
+				})
+			})
+		}
+	}
+}
+
+func TestTaskDoesNotWaitForWhatItRepartitionsToItself(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		w.publishBacklog("lines", 100, 1)
+		w.run(topologyOf("app", func(in textStream) { in.Merge(byValue(in, "moved")).To(outTopic) }))
+		w.wantRecords("out", 200)
+	})
+}
+
+func finalConcat(s textStream) {
+	streams.ReduceWindows(s, "w", streams.Tumbling(time.Second).Final(), concat).To(windowsOut)
+}
+
+func (w world) publishAt(topic, key, value string, millis int64) {
+	_, err := w.Publisher().Publish(w.Context(), client.Message{Topic: topic, Key: []byte(key), Value: []byte(value),
+		Time: time.UnixMilli(millis)})
+	w.must(err)
+}
+
+// wantValues compares the sorted values of a topic.
+func (w world) wantValues(topic string, want ...string) {
+	w.Helper()
+	var got []string
+	for _, m := range w.read(topic) {
+		got = append(got, string(m.Value))
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		w.Errorf("got %q in %s, want %q", got, topic, want)
+	}
+}
+
+func TestOpenTransactionIsNoSilence(t *testing.T) {
+	for name, steps := range map[string]func(textStream){
+		"in the input":            finalConcat,
+		"before a repartitioning": func(in textStream) { finalConcat(in.Repartition("moved")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"lines", "out"}, func(w world) {
+				w.publishAt("lines", "k", "a", 1)
+				open := w.beginWith(client.Message{Topic: "lines", Key: []byte("k"), Value: []byte("b"), Time: time.UnixMilli(2)})
+				_, stop := w.start(topologyOf("app", steps), streams.CloseAfterSilence(time.Second))
+				time.Sleep(5 * time.Second)
+				w.must(open.Commit(w.Context()))
+				time.Sleep(5 * time.Second)
+				w.must(stop())
+				w.wantValues("out", concat("a", "b"))
+			})
+		})
+	}
+}
+
+// The backlog takes five seconds, and none of it reaches the windows.
+func TestSilenceFollowsTheBacklogBeforeARepartitioning(t *testing.T) {
+	for name, test := range map[string]struct {
+		backlogAt     int64
+		during, after []string
+	}{
+		"in the window":    {2, nil, []string{concat("a", "b")}},
+		"after the window": {60_000, []string{"a"}, []string{"a", "b"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"lines", "out"}, func(w world) {
+				w.publishAt("lines", "k", "a", 1)
+				for range 500 {
+					w.publishAt("lines", "k", "", test.backlogAt)
+				}
+				w.publishAt("lines", "k", "b", test.backlogAt)
+				_, stop := w.start(topologyOf("app", func(in textStream) {
+					in.ForEach(func(context.Context, textRecord) error { time.Sleep(10 * time.Millisecond); return nil })
+					finalConcat(in.Filter(func(_, v string) bool { return v != "" }).Repartition("moved"))
+				}), streams.CloseAfterSilence(time.Second))
+				time.Sleep(3 * time.Second)
+				w.wantValues("out", test.during...)
+				time.Sleep(5 * time.Second)
+				w.must(stop())
+				w.wantValues("out", test.after...)
+			})
+		})
+	}
 }

@@ -25,6 +25,8 @@ type session struct {
 	owned        map[client.TopicPartition]bool
 	tasks        []*ownedTask
 	globalCopies []*logCopy
+	// awaited has inputs by repartition topic and partition, and nil for the partitions of other instances (upstream.go).
+	awaited map[string][]*input
 	// hasGlobals is set once the global tables are complete.
 	hasGlobals bool
 	commits    int
@@ -54,7 +56,7 @@ const (
 func newSession(a *App, parts []*part, e *environment) *session {
 	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
 		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{}}
-	e.send, e.now = s.output.send, time.Now()
+	e.send, e.now = s.sendAndFollow, time.Now()
 	s.committed, s.maintained, s.loggedProgress = e.now, e.now, e.now
 	return s
 }
@@ -164,6 +166,7 @@ func (s *session) work() (busy bool, err error) {
 	if busy, err = s.restore(); err != nil {
 		return false, err
 	}
+	s.updateHorizons()
 	for _, team := range s.teams() {
 		more, err := s.takeTurn(team, ticks)
 		if busy = busy || more; err != nil {

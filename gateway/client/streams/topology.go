@@ -193,6 +193,8 @@ type part struct {
 	repartitions bool
 	// route has the repartition topics that the part reads, and those that its records pass through later.
 	route []*source
+	// feeders has for each repartition topic that it reads the parts whose records reach that, unless the part itself is one of them.
+	feeders map[*source][]*part
 }
 
 // parts checks the topology, and returns its parts.
@@ -207,7 +209,7 @@ func (t *Topology) parts() ([]*part, error) {
 	byRoot := map[*source]*part{}
 	for _, s := range t.sources {
 		if byRoot[s.root()] == nil {
-			byRoot[s.root()] = &part{}
+			byRoot[s.root()] = &part{feeders: map[*source][]*part{}}
 			parts = append(parts, byRoot[s.root()])
 		}
 		byRoot[s.root()].sources = append(byRoot[s.root()].sources, s)
@@ -215,7 +217,9 @@ func (t *Topology) parts() ([]*part, error) {
 	for _, s := range t.sources {
 		if s.feeder != nil {
 			own, feeders := byRoot[s.root()], appendFeeders(nil, s, byRoot)
-			feeders[0].repartitions = true
+			if feeders[0].repartitions = true; !slices.Contains(feeders, own) {
+				own.feeders[s] = feeders
+			}
 			for _, p := range parts {
 				if p == own || slices.Contains(feeders, p) {
 					p.route = append(p.route, s)

@@ -154,7 +154,8 @@ func lateReceiver[K, V any](s Stream[K, V], step, topic string, node int) func(*
 		write = writer(serde.Topic[K, V]{Name: topic, Key: s.keys, Value: s.values})
 	}
 	return func(t *task, r record[K, V]) {
-		t.drop(EventLate, step, "a record has arrived after its window has closed")
+		t.drop(EventLate, step, "a record has arrived after its window has closed: raise the grace period, or keep such records with "+
+			"LateTo or LateTopic; behind a repartition topic, catch up with one instance, or set MaxIdle for a join")
 		write(t, r)
 	}
 }

@@ -82,6 +82,11 @@ func aPartitionReaderWaitsForTransactionsAndPassesAbortedOnes(t *testing.T, w *w
 	tx := open()
 	w.publish(c, topic, "behind")
 	r.want(1, false, "first")
+	w.eventually("the high watermark shows the open transaction", func() bool {
+		got, err := r.Take(r.tp)
+		w.must(err)
+		return got.End == 1 && got.HighWatermark == 3
+	})
 	w.must(tx.Abort(w.ctx()))
 	w.must(open().Abort(w.ctx()))
 	end, values := w.end(c, topic), []string{}
