@@ -3,6 +3,7 @@ package streams_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -121,4 +122,29 @@ func TestRepartitionStepIsRenamedInTwoDeployments(t *testing.T) {
 		}
 		w.wantCounts(map[string]int64{"k": 3})
 	})
+}
+
+func TestInternalTopicOfAnotherApplicationIsNeitherUsedNorDeleted(t *testing.T) {
+	for suffix, step := range map[string]func(textStream, string){
+		"changelog":   func(in textStream, name string) { streams.Count(in, name) },
+		"repartition": func(in textStream, name string) { in.Repartition(name) },
+	} {
+		for _, partitions := range []int32{4, 2} {
+			t.Run(fmt.Sprint(suffix, partitions), func(t *testing.T) {
+				inWorld(t, []string{"lines"}, func(w world) {
+					w.must(w.Admin().CreateTopic(w.Context(), "other", client.TopicConfig{Partitions: partitions}))
+					first, second := topologyOf("shop", func(in textStream) { step(in, "eu-totals") }), streams.NewTopology("shop-eu")
+					step(textsOf(second, "other"), "totals")
+					w.publish("lines", "k=v")
+					w.run(first)
+					want := "topic shop-eu-totals-" + suffix + " belongs to the application shop:"
+					w.wantFailure(second, want)
+					wantErrorWith(w.T, streams.Reset(w.Context(), w.Client, second), want)
+					w.run(first)
+					w.must(streams.Reset(w.Context(), w.Client, first))
+					w.run(second)
+				})
+			})
+		}
+	}
 }

@@ -30,10 +30,17 @@ func (s *session) checkRepartitionTopics(t *ownedTask) error {
 	return nil
 }
 
-// checkGroup finds the repartition topics whose inputs have left the topology, too.
+// checkGroup finds repartition topics whose inputs have left the topology, too, and those that another application has had first.
 func (s *session) checkGroup() error {
 	if err := s.loadGroupOffsets(); err != nil {
 		return err
+	}
+	for _, in := range s.topology.sources {
+		if in.feeder != nil && s.groupOffsets[in.topic] == nil {
+			if err := s.topology.checkOwner(s.base, s.app.client, in.topic); err != nil {
+				return err
+			}
+		}
 	}
 	for _, topic := range slices.Sorted(maps.Keys(s.groupOffsets)) {
 		rest, hasPrefix := strings.CutPrefix(topic, s.topology.name+"-")

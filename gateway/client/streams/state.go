@@ -85,7 +85,10 @@ func openState(t *task, spec *storeSpec, store Store) (*state, error) {
 	if s.isNew = header == nil; s.isNew || err != nil {
 		return s, err
 	}
-	if found := string(header[min(len(header), 8*len(s.clocks)):]); found != s.signature {
+	if err := t.topology.checkSigner(spec.topic, header); err != nil {
+		return nil, err
+	}
+	if found := signatureIn(header); found != s.signature {
 		return nil, fmt.Errorf("topic %s has the state of another step: got %q, want %q; rename the step, or reset the application",
 			spec.topic, found, s.signature)
 	}
@@ -94,6 +97,10 @@ func openState(t *task, spec *storeSpec, store Store) (*state, error) {
 	}
 	s.stored = s.clocks
 	return s, nil
+}
+
+func signatureIn(header []byte) string {
+	return string(header[min(len(header), 8*len(state{}.clocks)):])
 }
 
 // observe advances a clock to a time, and returns the clock.

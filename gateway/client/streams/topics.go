@@ -125,6 +125,9 @@ func (a *App) internalTopic(ctx context.Context, name string, want client.TopicC
 		return details, sendError{err}
 	}
 	if got := len(details.Partitions); got != int(want.Partitions) {
+		if err := a.topology.checkOwner(ctx, a.client, name); err != nil {
+			return details, err
+		}
 		return details, fmt.Errorf("topic %s has %d partitions, want %d as the topics that it is derived from: keys have moved, so reset "+
 			"the application", name, got, want.Partitions)
 	}
@@ -148,16 +151,11 @@ func (a *App) awaitTopic(ctx context.Context, name string) (client.TopicDetails,
 
 // Reset deletes the offsets, the changelogs and the repartition topics of an application, so that it begins anew at the start of its
 // inputs. All instances must have stopped. They discard their stores by themselves. Output topics stay, as do the topics of steps that the
-// topology no longer has. It is safe to repeat.
+// topology no longer has. It is safe to repeat. It deletes nothing if one of the topics belongs to another application.
 func Reset(ctx context.Context, c client.Client, t *Topology) error {
 	parts, err := t.parts()
 	if err != nil {
 		return err
-	}
-	if err := c.Admin().DeleteGroup(ctx, t.name); errors.Is(err, client.ErrGroupNotEmpty) {
-		return fmt.Errorf("resetting %s: stop all its instances, and wait for the session timeout of killed ones: %w", t.name, err)
-	} else if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
-		return fmt.Errorf("resetting %s: %w", t.name, err)
 	}
 	var internal []string
 	for _, p := range parts {
@@ -169,6 +167,16 @@ func Reset(ctx context.Context, c client.Client, t *Topology) error {
 		for _, s := range p.stores {
 			internal = append(internal, s.topic)
 		}
+	}
+	for _, name := range internal {
+		if err := t.checkOwner(ctx, c, name); err != nil {
+			return fmt.Errorf("resetting %s: %w", t.name, err)
+		}
+	}
+	if err := c.Admin().DeleteGroup(ctx, t.name); errors.Is(err, client.ErrGroupNotEmpty) {
+		return fmt.Errorf("resetting %s: stop all its instances, and wait for the session timeout of killed ones: %w", t.name, err)
+	} else if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
+		return fmt.Errorf("resetting %s: %w", t.name, err)
 	}
 	for _, name := range internal {
 		if err := c.Admin().DeleteTopic(ctx, name); err != nil && !errors.Is(err, client.ErrUnknownTopic) {
