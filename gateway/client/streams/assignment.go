@@ -257,7 +257,9 @@ func (s *session) start(t *ownedTask) error {
 		if mismatch := cmp.Or(t.checkNewTable(state), t.before.check(state)); mismatch != nil {
 			return cmp.Or(s.checkOffsetsUnchanged(t), mismatch)
 		}
-		t.states[c.spec.index] = state
+		if t.states[c.spec.index] = state; c.spec.resume != nil {
+			c.spec.resume(state)
+		}
 		s.app.serve(c.spec, t.partition, t.partitions, c.store)
 	}
 	for _, in := range t.inputs {

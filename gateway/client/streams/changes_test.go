@@ -148,3 +148,24 @@ func TestInternalTopicOfAnotherApplicationIsNeitherUsedNorDeleted(t *testing.T) 
 		}
 	}
 }
+
+func TestOpenWindowsHaveTheirResultAfterFinalIsRemoved(t *testing.T) {
+	for name, windows := range map[string]streams.Windows{
+		"tumbling": streams.Tumbling(time.Second), "sessions": streams.Sessions(time.Second),
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"lines", "out"}, func(w world) {
+				with := func(windows streams.Windows) *streams.Topology {
+					return topologyOf("app", func(in textStream) { streams.ReduceWindows(in, "w", windows, concat).To(windowsOut) })
+				}
+				w.publishAt("lines", "k", "a", 0)
+				w.run(with(windows.Grace(time.Minute).Final()))
+				for n, value := range []string{"b", "c", "d"} { // the second closes the first two windows
+					w.publishAt("lines", "k", value, 50_000<<(2*n))
+					w.run(with(windows.Grace(time.Minute)))
+				}
+				w.wantValues("out", "a", "b", "c", "d")
+			})
+		})
+	}
+}

@@ -74,6 +74,8 @@ type state struct {
 	isNew          bool
 	// first has for each index a key before which it is empty.
 	first [2]string
+	// withheldBefore is the time before which windows end that may have had no result yet, as an earlier run had Final.
+	withheldBefore int64
 }
 
 // openState returns the state in a store that is restored.

@@ -61,6 +61,8 @@ type storeSpec struct {
 	kind string
 	// settle handles what has become due, such as windows that have closed. It may be nil.
 	settle func(*task, *state)
+	// resume looks at state that was restored, before any record. It may be nil.
+	resume func(*state)
 	// followsTime is set if the state's first clock is the step's stream time. In silence, it stays behind by the delay of its input.
 	followsTime bool
 	delay       int64

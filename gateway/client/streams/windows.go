@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client/serde"
@@ -134,7 +135,7 @@ func AggregateWindows[K, V, A any](s Stream[K, V], name string, w Windows, a Agg
 		size: w.size.Milliseconds(), advance: w.advance.Milliseconds(), gap: w.gap.Milliseconds(), grace: w.grace.Milliseconds(),
 		late: lateReceiver(s, name, w.lateTopic, out.node)}
 	table := WindowTable[K, A]{Table: Table[Windowed[K], A]{changes: out}, state: step.keyValues}
-	if w.sessions {
+	if spec.resume = step.noteFinal; w.sessions {
 		if a.Merge == nil {
 			s.topology.reject("the Aggregator of step %s needs Merge, as it has sessions", name)
 		}
@@ -222,8 +223,27 @@ func (w *windowStep[K, V, A]) closeWindows(t *task, s *state) {
 	s.sweep(byEventTime, w.closedUpTo(s), func(end int64, key string, data []byte) { w.emitFinal(t, key, end-w.size, end, data) })
 }
 
+// withheldKey has state.withheldBefore. Windows have no other use for the second index, and earlier versions accept and ignore the entry.
+var withheldKey = secondIndex.key(0, "")
+
+// noteFinal lets the windows that are open when Final is removed have their result when they close. The entry needs no commit of its own.
+func (w *windowStep[K, V, A]) noteFinal(s *state) {
+	if data := s.get(withheldKey); len(data) == 8 {
+		s.withheldBefore = numberAt(data, 0)
+	}
+	switch wasFinal := s.withheldBefore == math.MaxInt64; {
+	case w.final == wasFinal:
+		return
+	case w.final:
+		s.withheldBefore = math.MaxInt64
+	default:
+		s.withheldBefore = s.clocks[0] + w.size + 1
+	}
+	s.dirty.set(withheldKey, []byte(number(s.withheldBefore)))
+}
+
 func (w *windowStep[K, V, A]) emitFinal(t *task, key string, start, end int64, data []byte) {
-	if !w.final {
+	if !w.final && end >= t.states[w.spec.index].withheldBefore {
 		return
 	}
 	time, data := splitTimed(data)
