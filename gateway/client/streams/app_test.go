@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"strings"
 	"testing"
@@ -25,12 +26,15 @@ var countsTopic = serde.Topic[string, int64]{Name: "counts", Key: serde.String()
 type world struct {
 	*testing.T
 	client.Client
+	// log may be read while no instance runs.
+	log *strings.Builder
 }
 
 // inWorld runs a test with topics of four partitions.
 func inWorld(t *testing.T, topics []string, test func(w world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := world{t, client.NewMemory().Connect()}
+		log := &strings.Builder{}
+		w := world{t, client.NewMemory().Connect(client.WithLogger(slog.New(slog.NewTextHandler(log, nil)))), log}
 		defer w.Close()
 		for _, name := range topics {
 			w.must(w.Admin().CreateTopic(t.Context(), name, client.TopicConfig{Partitions: 4}))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -167,5 +168,26 @@ func TestOpenWindowsHaveTheirResultAfterFinalIsRemoved(t *testing.T) {
 				w.wantValues("out", "a", "b", "c", "d")
 			})
 		})
+	}
+}
+
+func TestGlobalTableWithMovedKeysIsReported(t *testing.T) {
+	inWorld(t, []string{"lines", "items"}, func(w world) {
+		topology := topologyOf("app", func(textStream) {})
+		streams.Global(topology, "items", textTopic("items"))
+		w.publish("items", "a=1", "b=2", "c=3", "d=4")
+		const warning = "lookups may return old values"
+		w.run(topology)
+		w.wantLogged(warning, 0)
+		w.must(w.Admin().AddPartitions(w.Context(), "items", 7))
+		w.run(topology)
+		w.wantLogged(warning, 1)
+	})
+}
+
+func (w world) wantLogged(text string, want int) {
+	w.Helper()
+	if got := strings.Count(w.log.String(), text); got != want {
+		w.Errorf("got %q %d times, want %d, in the log:\n%s", text, got, want, w.log)
 	}
 }

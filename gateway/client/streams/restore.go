@@ -175,6 +175,7 @@ func (c *logCopy) entriesOf(messages []client.Message) ([]Entry, error) {
 	for n := range messages {
 		switch m := &messages[n]; {
 		case c.spec.source == nil:
+			c.checkPlace(m)
 			entries = appendRow(entries, m)
 		case !isStateEntry(m.Key, m.Value):
 			return nil, fmt.Errorf("restoring offset %d of %s[%d]: %w", m.Offset, m.Topic, m.Partition, errForeignRecord)
@@ -185,6 +186,18 @@ func (c *logCopy) entriesOf(messages []client.Message) ([]Entry, error) {
 		}
 	}
 	return entries, nil
+}
+
+// checkPlace reports a record of a global table whose key may be in another partition, too. Nothing tells which of them is newer.
+func (c *logCopy) checkPlace(m *client.Message) {
+	if m.Key == nil || client.ByKey(m, len(c.topic.Partitions)) == m.Partition {
+		return
+	}
+	if c.session.count(EventMisplaced, c.spec.name, 1); c.session.isFirst(Event{EventMisplaced, c.spec.name}) {
+		c.session.log.Warn("a record of a global table is not in the partition that murmur2 chooses for its key: if the topic has got "+
+			"more partitions, lookups may return old values, so write the table to a new topic; further ones are only counted",
+			"step", c.spec.name, "topic", m.Topic, "partition", m.Partition, "offset", m.Offset)
+	}
 }
 
 // appendRow appends the entry for a record of a global table.

@@ -137,10 +137,17 @@ func (e *environment) count(name, step string, n int64) { e.counts[Event{name, s
 // drop counts a record that a step leaves out. The first one of each kind is logged.
 func (t *task) drop(name, step, text string) {
 	t.count(name, step, 1)
-	if event := (Event{name, step}); !t.warned[event] {
-		t.warned[event] = true
+	if t.isFirst(Event{name, step}) {
 		t.log.Warn(text+"; further ones are only counted", "step", step, "record", t.origin())
 	}
+}
+
+func (e *environment) isFirst(event Event) bool {
+	if e.warned[event] {
+		return false
+	}
+	e.warned[event] = true
+	return true
 }
 
 func (t *task) origin() string {
