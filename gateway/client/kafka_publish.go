@@ -70,9 +70,12 @@ func (s *kafkaSender) options(cfg *config) []kgo.Opt {
 		kgo.ProducerBatchCompression(codecs[s.cfg.compression]), kgo.ProducerBatchMaxBytes(int32(s.cfg.batchBytes)),
 		kgo.ProducerLinger(max(s.cfg.linger, 0)),
 		kgo.RecordPartitioner(kafkaPartitioner{s.cfg.partitioner}),
-		kgo.MaxBufferedRecords(math.MaxInt32), kgo.AllowAutoTopicCreation(),
+		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.UnknownTopicRetries(8), // some seconds: the leader may be the last to learn of a new topic
 		kgo.WithHooks(&s.requestsWritten),
+	}
+	if s.cfg.createsTopics {
+		opts = append(opts, kgo.AllowAutoTopicCreation())
 	}
 	if cfg.hooks.Batch != nil {
 		opts = append(opts, kgo.WithHooks(kafkaBatchHook(cfg.hooks.Batch)))

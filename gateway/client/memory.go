@@ -160,8 +160,11 @@ func (s *memorySender) append(m Message) (Ack, error) {
 			return Ack{}, fmt.Errorf("%s: %w", operation, err)
 		}
 	}
-	t := s.backend.topics[m.Topic]
-	if t == nil {
+	t, err := s.backend.lookUpTopic(operation, m.Topic)
+	if err != nil {
+		if !s.cfg.createsTopics {
+			return Ack{}, err
+		}
 		t = newMemoryTopic(1, nil)
 		s.backend.topics[m.Topic] = t
 	}

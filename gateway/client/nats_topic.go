@@ -69,10 +69,10 @@ func (s *natsSender) findTopic(ctx context.Context, name string) (*natsTopic, er
 }
 
 // lookUpFirst looks up the number of a topic's partitions. A topic that does not exist is created, if the cluster
-// creates topics automatically.
+// creates topics automatically and the publisher allows it.
 func (s *natsSender) lookUpFirst(t *natsTopic) {
 	defer close(t.ready)
-	n, err := s.countPartitions(t.name, true)
+	n, err := s.countPartitions(t.name, s.cfg.createsTopics)
 	if err != nil {
 		t.err = err
 		s.mu.Lock()

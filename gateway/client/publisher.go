@@ -51,13 +51,14 @@ type publisherConfig struct {
 	deliveryTimeout time.Duration
 	partitioner     Partitioner
 	compression     record.Compression
+	createsTopics   bool
 	err             error
 }
 
 func configurePublisher(opts []PublisherOption) publisherConfig {
 	c := publisherConfig{
 		linger: -1, batchBytes: 1_000_012, bufferBytes: 32 << 20, deliveryTimeout: 2 * time.Minute,
-		partitioner: ByKey, compression: record.None,
+		partitioner: ByKey, compression: record.None, createsTopics: true,
 	}
 	defaults := c
 	for _, o := range opts {
@@ -98,6 +99,12 @@ func DeliveryTimeout(d time.Duration) PublisherOption {
 // PartitionBy sets how the partition of a message is chosen; ByKey by default.
 func PartitionBy(p Partitioner) PublisherOption {
 	return func(c *publisherConfig) { c.partitioner = p }
+}
+
+// ExistingTopicsOnly makes a message for a topic that does not exist fail with ErrUnknownTopic, also if the cluster creates topics
+// automatically.
+func ExistingTopicsOnly() PublisherOption {
+	return func(c *publisherConfig) { c.createsTopics = false }
 }
 
 // Compress sets the compression of batches: none (the default), gzip, snappy, lz4 or zstd.

@@ -28,6 +28,8 @@ type counting struct {
 	protocol string
 	counts   map[string]int
 	want     results
+	// failures, if it is set, gets the errors of Run, which otherwise fail the test.
+	failures chan error
 	// latency and hooks are for the instances that start next.
 	latency time.Duration
 	hooks   client.Hooks
@@ -74,7 +76,11 @@ func (c *counting) startWith(name string, wrap func(client.Client) client.Client
 		defer connected.Close()
 		app := streams.New(wrap(connected), counter(), opts...)
 		apps <- app
-		return app.Run(ctx)
+		if err = app.Run(ctx); c.failures != nil {
+			c.failures <- err
+			return nil
+		}
+		return err
 	})
 	return instance{running, <-apps, w}
 }
@@ -109,6 +115,18 @@ func (c *counting) awaitTasks(i instance, n int, running bool) {
 		}
 		return nil
 	})
+}
+
+func (c *counting) wantFailure(text string) {
+	c.t.Helper()
+	select {
+	case err := <-c.failures:
+		if err == nil || !strings.Contains(err.Error(), text) {
+			c.t.Errorf("got %v, want an error with %q", err, text)
+		}
+	case <-time.After(2 * time.Minute):
+		c.t.Errorf("got an instance that runs, want an error with %q", text)
+	}
 }
 
 func (c *counting) wantRestored(i instance, want int64) {

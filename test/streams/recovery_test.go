@@ -216,3 +216,14 @@ func TestInstanceWithoutTransactionsContinuesWhereAnotherStopped(t *testing.T) {
 		c.process("x")
 	})
 }
+
+func TestChangelogThatIsDeletedUnderAnInstanceIsReportedAsLost(t *testing.T) {
+	withCounter(t, 2, func(t *testing.T, c *counting) {
+		c.failures = make(chan error, 1)
+		c.start("a")
+		c.process("x")
+		must(t, c.Client().Admin().DeleteTopic(t.Context(), changelog))
+		c.publish("x")
+		c.wantFailure("is lost, as topic " + changelog + " was deleted")
+	})
+}

@@ -191,3 +191,13 @@ func (w world) wantLogged(text string, want int) {
 		w.Errorf("got %q %d times, want %d, in the log:\n%s", text, got, want, w.log)
 	}
 }
+
+func TestDeletedOutputIsNotCreatedByWriting(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		_, stop := w.start(copyThrough())
+		w.must(w.Admin().DeleteTopic(w.Context(), "out"))
+		w.publish("lines", "k=v")
+		time.Sleep(5 * time.Second)
+		wantErrorWith(w.T, stop(), "topic out does not exist")
+	})
+}
