@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -44,7 +46,7 @@ const (
 func (a *App) Run(ctx context.Context) error {
 	parts, err := a.topology.parts()
 	log, hooks, clientErr := client.Observers(a.client)
-	if err := errors.Join(err, clientErr, a.config.check()); err != nil {
+	if err := errors.Join(err, clientErr, a.config.check(), a.config.checkDeadLetters(a.topology)); err != nil {
 		return err
 	}
 	if !a.running.CompareAndSwap(false, true) {
@@ -63,7 +65,7 @@ func (a *App) Run(ctx context.Context) error {
 		case err == nil, ctx.Err() != nil && (retries || errors.Is(err, ctx.Err())):
 			return nil
 		case !retries:
-			return fmt.Errorf("application %s: %w", a.topology.name, err)
+			return fmt.Errorf("application %s: %w", a.topology.name, withRemedy(err))
 		case s.commits > 0:
 			backoff = firstBackoff
 		}
@@ -78,4 +80,18 @@ func (a *App) Run(ctx context.Context) error {
 		case <-time.After(backoff):
 		}
 	}
+}
+
+// withRemedy adds the next step to the error for output that was rejected, which no option skips.
+func withRemedy(err error) error {
+	switch {
+	case !errors.As(err, &sendError{}):
+	case errors.Is(err, client.ErrTooLarge):
+		return fmt.Errorf("%w; filter the record out, or raise the topic's max.message.bytes, and client.BatchBytes with PublishWith "+
+			"(over NATS, 1 MiB is the limit)", err)
+	case errors.Is(err, kerr.InvalidTimestamp):
+		return fmt.Errorf("%w; filter out records with such event times, or raise the topic's %s or message.timestamp.before.max.ms",
+			err, futureLimit)
+	}
+	return err
 }

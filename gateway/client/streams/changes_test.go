@@ -201,3 +201,37 @@ func TestDeletedOutputIsNotCreatedByWriting(t *testing.T) {
 		wantErrorWith(w.T, stop(), "topic out does not exist")
 	})
 }
+
+func TestOffsetsThatAreSetBackUnderStateAreReported(t *testing.T) {
+	inWorld(t, []string{"lines"}, func(w world) {
+		topology := topologyOf("app", func(in textStream) { streams.Count(in, "n") })
+		w.publish("lines", "k=v")
+		w.run(topology)
+		w.run(topology)
+		w.wantLogged("count twice", 0)
+		tool, err := client.Join(w.Context(), w.Client, "app", []string{"lines"})
+		w.must(err)
+		time.Sleep(time.Second)
+		lines := client.TopicPartition{Topic: "lines", Partition: w.read("lines")[0].Partition}
+		w.must(errors.Join(tool.Commit(w.Context(), map[client.TopicPartition]client.Offset{lines: {}}), tool.Leave()))
+		w.run(topology)
+		w.wantLogged("count twice", 1)
+	})
+}
+
+func TestRepartitionTopicMustKeepEventTimes(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		w.must(w.Admin().CreateTopic(w.Context(), "app-moved-repartition",
+			client.TopicConfig{Partitions: 4, Configs: map[string]string{"message.timestamp.type": "LogAppendTime"}}))
+		w.wantFailure(copyThrough("moved"), "has message.timestamp.type=LogAppendTime, want CreateTime")
+	})
+}
+
+func TestFailedAndLateRecordsCannotLoop(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		w.wantFailure(copyThrough(), "topic lines is an input", streams.DeadLetters("lines"))
+		w.wantFailure(topologyOf("app", func(in textStream) {
+			streams.CountWindows(in.Repartition("moved"), "n", streams.Tumbling(time.Second).LateTo("lines"))
+		}), "writes late records to its input lines")
+	})
+}

@@ -38,12 +38,13 @@ type driverInput struct {
 // NewDriver returns a Driver, or the mistakes of the topology. Of the options, those about failed records and silence have an effect.
 func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 	parts, err := t.parts()
-	if err != nil {
+	c := configure(opts)
+	if err := errors.Join(err, c.checkDeadLetters(t)); err != nil {
 		return nil, err
 	}
 	d := &Driver{decoders: map[string]driverInput{}, written: map[string][]client.Message{}, offsets: map[string]int64{},
 		heard: map[*task]time.Time{}, silent: map[*task]bool{}}
-	d.env = &environment{config: configure(opts), topology: t, log: slog.New(slog.DiscardHandler), base: context.Background(),
+	d.env = &environment{config: c, topology: t, log: slog.New(slog.DiscardHandler), base: context.Background(),
 		now: time.UnixMilli(0), send: d.capture, globals: map[int]Store{}, counts: map[Event]int64{}, warned: map[Event]bool{}}
 	for _, spec := range t.stores {
 		if spec.source == nil {

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -39,6 +40,14 @@ func configure(opts []Option) config {
 		}
 	}
 	return c
+}
+
+func (c *config) checkDeadLetters(t *Topology) error {
+	if t.hasSource(c.deadLetters) {
+		return fmt.Errorf("%w: DeadLetters: topic %s is an input, so a record would fail again and again: choose another topic",
+			client.ErrOption, c.deadLetters)
+	}
+	return nil
 }
 
 func (c *config) check() error {

@@ -18,6 +18,8 @@ type progress struct {
 	offsets      map[client.TopicPartition]client.Offset
 	// hasOffsets is set if any input has an offset, and isKnown if one has such metadata. A tool that sets offsets writes none.
 	hasOffsets, isKnown bool
+	// setByTool has the inputs with an offset, and without such metadata.
+	setByTool []client.TopicPartition
 }
 
 const progressFormat = "streams/1"
@@ -46,6 +48,9 @@ func (p *progress) add(input client.TopicPartition, o client.Offset) {
 	p.hasOffsets = p.hasOffsets || o.Offset >= 0
 	fields := strings.Fields(o.Metadata)
 	if len(fields) < 2 || fields[0] != progressFormat {
+		if o.Offset >= 0 {
+			p.setByTool = append(p.setByTool, input)
+		}
 		return
 	}
 	if streamTime, err := strconv.ParseInt(fields[1], 10, 64); err == nil {
@@ -58,6 +63,10 @@ func (p *progress) add(input client.TopicPartition, o client.Offset) {
 func (p *progress) check(s *state) error {
 	t, listed := s.task, slices.Contains(p.steps, stepHash(s.spec))
 	place := fmt.Sprintf("step %s in partition %d", s.spec.name, t.partition)
+	if !s.isNew && p.setByTool != nil {
+		t.log.Warn("offsets were set from outside, and state is kept, so records that are read again count twice: to begin anew, reset "+
+			"the application", "step", s.spec.name, "inputs", p.setByTool)
+	}
 	switch {
 	case s.isNew && listed:
 		return fmt.Errorf("the state of %s is lost, as topic %s was deleted or emptied: reset the application, or rename the step to "+

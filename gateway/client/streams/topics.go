@@ -131,9 +131,10 @@ func (a *App) internalTopic(ctx context.Context, name string, want client.TopicC
 		return details, fmt.Errorf("topic %s has %d partitions, want %d as the topics that it is derived from: keys have moved, so reset "+
 			"the application", name, got, want.Partitions)
 	}
-	if got, known := details.Configs["cleanup.policy"]; known && got != want.Configs["cleanup.policy"] {
-		return details, fmt.Errorf("topic %s has cleanup.policy=%s, want %s: change that, or rename its step", name, got,
-			want.Configs["cleanup.policy"])
+	for _, config := range []string{"cleanup.policy", "message.timestamp.type"} {
+		if got, wanted := details.Configs[config], want.Configs[config]; got != "" && wanted != "" && got != wanted {
+			return details, fmt.Errorf("topic %s has %s=%s, want %s: change that, or rename its step", name, config, got, wanted)
+		}
 	}
 	return details, nil
 }

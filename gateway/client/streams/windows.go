@@ -151,6 +151,12 @@ func AggregateWindows[K, V, A any](s Stream[K, V], name string, w Windows, a Agg
 func lateReceiver[K, V any](s Stream[K, V], step, topic string, node int) func(*task, record[K, V]) {
 	write := func(*task, record[K, V]) {}
 	if topic != "" {
+		for n := range s.topology.upstream(node) {
+			if box := s.topology.nodes[n]; box.isTopic && box.label == topic {
+				s.topology.reject("step %s writes late records to its input %s, so they would be late again and again: "+
+					"choose another topic", step, topic)
+			}
+		}
 		s.topology.addOutput(topic, node)
 		write = writer(serde.Topic[K, V]{Name: topic, Key: s.keys, Value: s.values})
 	}
