@@ -98,8 +98,10 @@ func (b *natsBackend) options(ctx context.Context) []nats.Option {
 		nats.ReconnectBufSize(-1),
 		nats.PingInterval(pingInterval),
 		nats.MaxPingsOutstanding(maxPingsOutstanding),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-			b.cfg.log.Warn("the connection is lost", "error", err)
+		nats.DisconnectErrHandler(func(nc *nats.Conn, err error) {
+			if err != nil || !nc.IsClosed() {
+				b.cfg.log.Warn("the connection is lost", "error", err)
+			}
 			b.notifyWatchers(false)
 		}),
 		nats.ReconnectHandler(func(nc *nats.Conn) {

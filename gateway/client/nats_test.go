@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
 )
 
@@ -197,5 +199,18 @@ func TestURLNamesProtocolAndHosts(t *testing.T) {
 	}
 	if _, err := Connect(context.Background(), "http://localhost"); !errors.Is(err, ErrOption) {
 		t.Errorf("an unsupported protocol: got error %v, want ErrOption", err)
+	}
+}
+
+func TestClosingIsNotLoggedAsALostConnection(t *testing.T) {
+	var log strings.Builder
+	_, c, _ := connectToFakeNode(t, 1, WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+	closed := make(chan struct{})
+	c.(*client).backend.(*natsBackend).nc.SetClosedHandler(func(*nats.Conn) { close(closed) }) // it runs after the other handlers
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if <-closed; strings.Contains(log.String(), "WARN") {
+		t.Errorf("got %q, want no warning", log.String())
 	}
 }
