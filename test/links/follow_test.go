@@ -32,6 +32,7 @@ func TestLink(t *testing.T) {
 		"keeps a slow rate without a burst":          testSlowRate,
 		"counts all of an original that is new":      testRecreatedOriginalIsAllAhead,
 		"names the delayed delivery that stops":      testStagingTopicIsNamed,
+		"lets a stream processor continue":           testStreamsContinue,
 	})
 }
 

@@ -70,8 +70,7 @@ func testSlowRate(t *testing.T, east, west *site) {
 func testRecreatedOriginalIsAllAhead(t *testing.T, east, west *site) {
 	name := linkTopic("replaced", east, west)
 	west.link("failover", name, "--yes")
-	_, err := east.admin.DeleteTopic(east.ctx(), name)
-	check(t, err)
+	east.deleteTopic(name)
 	east.create(name, 1)
 	east = &site{t: t, kafka: east.kafka}
 	east.client = east.connect() // the former one knows the topic by its id

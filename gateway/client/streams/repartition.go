@@ -74,10 +74,10 @@ func (s *session) loadGroupOffsets() error {
 func (s *session) checkFormerRoute(field string) error {
 	step, _, _ := strings.Cut(field, "=")
 	topic := s.topology.internalTopic(step, repartitionSuffix)
-	switch details, err := client.DescribeTopic(s.base, s.app.client, topic); {
+	switch survives, err := s.survives(step, topic, field); {
 	case err != nil && !errors.Is(err, client.ErrUnknownTopic):
 		return sendError{err}
-	case err != nil || routeField(step, details.ID) != field:
+	case !survives:
 		return s.rejectLoss(step, "topic "+topic+" was deleted, and may have had unprocessed records",
 			"reset the application to process its inputs again")
 	case s.topology.hasSource(topic):
@@ -87,6 +87,17 @@ func (s *session) checkFormerRoute(field string) error {
 		return err
 	}
 	return s.checkDrained(step, topic)
+}
+
+// survives reports whether a topic is the one of a route's field, or its copy from a link, an import or a backup. One that was created
+// again is empty, since no task writes to it before this check.
+func (s *session) survives(step, topic, field string) (bool, error) {
+	details, err := client.DescribeTopic(s.base, s.app.client, topic)
+	if err != nil || routeField(step, details.ID) == field || details.Configs["import.source"] != "" {
+		return err == nil, err
+	}
+	ends, err := s.app.client.Admin().Offsets(s.base, topic, client.Latest())
+	return slices.ContainsFunc(slices.Collect(maps.Values(ends)), func(end int64) bool { return end > 0 }), err
 }
 
 // checkDrained reads the topic, since offsets don't tell records from transaction markers and aborted ones.
