@@ -8,5 +8,6 @@
 //   - A key whose latest record lies before the log start is absent.
 //   - Records of aborted transactions don't count.
 //
-// An index never evicts a key, which would then pass as absent. When a limit is reached, it rejects new keys (node.go).
+// An index never evicts a key, which would then pass as absent. When a limit is reached, it rejects new keys (node.go). Its
+// keys are in the hash tables of table.go.
 package keyindex

@@ -1,25 +1,19 @@
 package keyindex
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// shardCount divides an index, so that removing expired keys takes milliseconds at a time.
+// shardCount divides an index, so that growing it and removing expired keys take milliseconds at a time.
 const shardCount = 64
-
-// packedOffset is aligned like a msg.KeyHash, so that an entry takes 20 bytes instead of 24.
-type packedOffset [2]uint32
-
-func (p packedOffset) value() int64 { return int64(p[0]) | int64(p[1])<<32 }
 
 // Index is the key index of one partition. It is not safe for concurrent use.
 type Index struct {
 	node   *Node
-	shards [shardCount]map[msg.KeyHash]packedOffset
-	// count is the number of entries, and peak the highest count so far. The node counts peak, since maps don't shrink.
+	shards [shardCount]table
+	// count is the number of entries, and peak the highest count so far. The node counts peak, since tables don't shrink.
 	count, peak int64
 	// start is the log start. Entries before it have expired. They may remain in the unswept shards from nextSweep on.
 	start              int64
@@ -37,6 +31,8 @@ func (x *Index) Release() {
 	*x = Index{node: x.node}
 }
 
+func (x *Index) shard(key msg.KeyHash) *table { return &x.shards[key[0]%shardCount] }
+
 // Len returns the number of keys, including expired ones that are not removed yet.
 func (x *Index) Len() int64 { return x.count }
 
@@ -49,8 +45,8 @@ func (x *Index) Expire(start int64) {
 
 // Find returns the offset of a key's latest record, or msg.Absent. The result is final once the record at dependsOn is committed.
 func (x *Index) Find(key msg.KeyHash) (offset, dependsOn int64) {
-	if at, known := x.shards[key[0]%shardCount][key]; known && at.value() >= x.start {
-		return at.value(), at.value()
+	if at := x.shard(key).get(key); at >= x.start {
+		return at, at
 	}
 	return msg.Absent, x.lastTombstone
 }
@@ -92,7 +88,7 @@ func (x *Index) Apply(c *msg.Conditions, base, maxKeys int64) (failed *msg.Condi
 
 // put sets the offset of a key, unless it is a new one that exceeds a limit.
 func (x *Index) put(key msg.KeyHash, offset, maxKeys, maxNodeKeys int64) error {
-	if _, known := x.shards[key[0]%shardCount][key]; !known {
+	if x.shard(key).get(key) == msg.Absent {
 		x.sweep()
 		for err := x.makeRoom(maxKeys, maxNodeKeys); err != nil; err = x.makeRoom(maxKeys, maxNodeKeys) {
 			if !x.sweep() {
@@ -120,17 +116,10 @@ func (x *Index) makeRoom(maxKeys, maxNodeKeys int64) error {
 
 // set sets the offset of a key, which may be msg.Absent, without a look at the limits.
 func (x *Index) set(key msg.KeyHash, offset int64) {
-	shard := &x.shards[key[0]%shardCount]
-	before := len(*shard)
-	if offset == msg.Absent {
-		delete(*shard, key)
-	} else {
-		if *shard == nil {
-			*shard = map[msg.KeyHash]packedOffset{}
-		}
-		(*shard)[key] = packedOffset{uint32(offset), uint32(offset >> 32)}
-	}
-	x.count += int64(len(*shard) - before)
+	shard := x.shard(key)
+	before := shard.count
+	shard.set(key, offset)
+	x.count += int64(shard.count - before)
 }
 
 // sweep removes the expired keys of one shard. It returns false if no shard can have any.
@@ -138,10 +127,10 @@ func (x *Index) sweep() bool {
 	if x.unswept == 0 {
 		return false
 	}
-	shard := x.shards[x.nextSweep]
+	shard := &x.shards[x.nextSweep]
 	x.unswept, x.nextSweep = x.unswept-1, (x.nextSweep+1)%shardCount
-	before := len(shard)
-	maps.DeleteFunc(shard, func(_ msg.KeyHash, at packedOffset) bool { return at.value() < x.start })
-	x.count += int64(len(shard) - before)
+	before := shard.count
+	shard.removeBefore(x.start)
+	x.count += int64(shard.count - before)
 	return true
 }

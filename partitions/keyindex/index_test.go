@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -145,5 +146,23 @@ func TestNodeLimitLeavesRoomForFailovers(t *testing.T) {
 	second.Release()
 	if err := write(9); err != nil || node.Stats().Keys != 4 {
 		t.Errorf("after a release: got %v and %d keys, want nil and 4", err, node.Stats().Keys)
+	}
+}
+
+// BenchmarkLoad loads ten million keys from memory.
+func BenchmarkLoad(b *testing.B) {
+	const keys, perBatch = 10_000_000, 10_000
+	log, records := &memoryLog{}, make([]record.Record, perBatch)
+	for offset := 0; offset < keys; offset += perBatch {
+		for i := range records {
+			records[i] = record.Record{Key: fmt.Appendf(records[i].Key[:0], "account-%08d", offset+i), Value: []byte{}}
+		}
+		log.add(int64(offset), records...)
+	}
+	for b.Loop() {
+		x := New(&Node{}, 0)
+		if _, err := x.Load(log, 0, keys, math.MaxInt); err != nil || x.Len() != keys {
+			b.Fatalf("got %d keys and error %v, want %d", x.Len(), err, keys)
+		}
 	}
 }

@@ -22,13 +22,13 @@ type Log interface {
 //
 // Only the node's limit applies, so that a partition beyond its own can still delete keys.
 func (x *Index) Load(log Log, from, end int64, maxBytes int) (next int64, err error) {
-	var filter record.Filter
+	l := &loader{index: x}
 	for from < end && maxBytes > 0 {
 		got, err := log.Read(msg.ReadRequest{Offset: from, MaxBytes: readBytes, AtLeastOne: true, Isolation: msg.ReadCommitted})
 		if err != nil {
 			return from, err
 		}
-		next, err := x.loadBatches(&got, from, &filter)
+		next, err := l.load(&got, from)
 		got.Release()
 		if err != nil {
 			return from, err
@@ -41,24 +41,45 @@ func (x *Index) Load(log Log, from, end int64, maxBytes int) (next int64, err er
 	return from, nil
 }
 
-func (x *Index) loadBatches(got *msg.ReadResult, from int64, filter *record.Filter) (next int64, err error) {
-	var full error
+// groupSize is the number of keys whose cache misses overlap.
+const groupSize = 128
+
+// loader adds keys to an index in groups.
+type loader struct {
+	index  *Index
+	filter record.Filter
+	group  []keyAt
+	// touched has no meaning (table.touch).
+	touched uint32
+	// full is set once a key has exceeded the node's limit.
+	full error
+}
+
+// keyAt is a record's key and offset, which is msg.Absent for a tombstone.
+type keyAt struct {
+	key    msg.KeyHash
+	offset int64
+}
+
+func (l *loader) load(got *msg.ReadResult, from int64) (next int64, err error) {
 	add := func(e record.Entry) bool {
-		switch {
-		case e.Key == nil || e.Offset < from || full != nil:
-		case e.Tombstone:
-			x.set(msg.HashKey(e.Key), msg.Absent)
-		default:
-			full = x.put(msg.HashKey(e.Key), e.Offset, math.MaxInt64, x.node.MaxKeys+x.node.MaxKeys/2)
+		if e.Key == nil || e.Offset < from {
+			return false
+		}
+		if e.Tombstone {
+			e.Offset = msg.Absent
+		}
+		if l.group = append(l.group, keyAt{msg.HashKey(e.Key), e.Offset}); len(l.group) == groupSize {
+			l.flush()
 		}
 		return false
 	}
 	next, aborted := from, msg.NewAbortedFilter(got.Aborted)
 	for _, rest := range got.Chunks {
-		for len(rest) > 0 && full == nil {
+		for len(rest) > 0 && l.full == nil {
 			var b record.Batch
 			if b, rest, err = record.Next(rest); err == nil && !aborted.Skip(b) && b.Count() > 0 {
-				err = filter.Select(b, add)
+				err = l.filter.Select(b, add)
 			}
 			if err != nil {
 				return next, fmt.Errorf("reading the keys at offset %d: %w", next, err)
@@ -66,5 +87,24 @@ func (x *Index) loadBatches(got *msg.ReadResult, from int64, filter *record.Filt
 			next = max(next, b.LastOffset()+1)
 		}
 	}
-	return next, full
+	l.flush()
+	return next, l.full
+}
+
+// flush adds the group to the index. In a large one nearly every key is a cache miss, and the processor overlaps those of the first loop.
+func (l *loader) flush() {
+	x := l.index
+	for i := range l.group {
+		l.touched += x.shard(l.group[i].key).touch(l.group[i].key)
+	}
+	for _, k := range l.group {
+		switch {
+		case l.full != nil:
+		case k.offset == msg.Absent:
+			x.set(k.key, msg.Absent)
+		default:
+			l.full = x.put(k.key, k.offset, math.MaxInt64, x.node.MaxKeys+x.node.MaxKeys/2)
+		}
+	}
+	l.group = l.group[:0]
 }
