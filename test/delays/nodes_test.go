@@ -143,11 +143,16 @@ func TestAnIdleStagingPartitionDeliversAfterAStart(t *testing.T) {
 		_, err := c.Publisher().Publish(t.Context(), m)
 		check(t, err)
 	}
-	time.Sleep(time.Second) // it is most likely closed by then
-	n.Kill()
+	metrics := func() string { return request(t, http.DefaultClient, "GET", "http://"+n.HTTP+"/metrics", "") }
+	await(t, func() error { // then the scheduler has read both, and won't open the log again
+		return matches(metrics(), `troupe_delay_(pending_records{topic="orders.delayed"} 2|delivered_records_total{topic="orders.delayed"} 1)\n`)
+	})
+	await(t, func() error { // only the metadata log and the coordinators' four, which are never closed
+		return matches(metrics(), `\ntroupe_wal_open_tails 5\n`)
+	})
+	check(t, n.Stop()) // a kill could come before the journal has recorded the closing
 	n.Start()
 	await(t, holds(t, c, target, "near"))
-	metrics := func() string { return request(t, http.DefaultClient, "GET", "http://"+n.HTTP+"/metrics", "") }
 	await(t, func() error { return matches(metrics(), `troupe_delay_pending_records{topic="orders.delayed"} 1\n`) })
 	named, err := os.ReadFile(manual.Root(t) + "/cmd/troupe/packaging/helm/troupe/monitoring/alerts.yaml")
 	check(t, err)
