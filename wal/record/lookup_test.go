@@ -69,3 +69,24 @@ func TestLookupsUseLogAppendTime(t *testing.T) {
 		}
 	})
 }
+
+func TestRecordsIfLeavesOutUnwantedRecords(t *testing.T) {
+	forAllCodecs(t, manyRecords(1000, 1000), func(t *testing.T, b Batch) {
+		b.Stamp(100, 1)
+		var got, want []Record
+		for r := range b.Records() {
+			if r.Offset%300 == 0 {
+				want = append(want, r)
+			}
+		}
+		total := 0
+		for r, err := range b.RecordsIf(func(offset int64, size int) bool { total += size; return offset%300 == 0 }) {
+			if got = append(got, r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !reflect.DeepEqual(got, want) || total < 1000*1000 {
+			t.Errorf("got %d records of %d bytes in all, want those at 300, 600 and 900 of at least a million", len(got), total)
+		}
+	})
+}

@@ -43,19 +43,26 @@ type Record struct {
 // Records iterates over the records of a batch, and decompresses them if necessary. The slices alias the batch, or a
 // buffer that is never written again. The iteration ends after an error.
 // A record with more than MaxHeaders headers, which an earlier release may have stored, is an error.
-func (b Batch) Records() iter.Seq2[Record, error] { return b.records(nil, nil) }
+func (b Batch) Records() iter.Seq2[Record, error] { return b.records(nil, nil, nil) }
 
 // RecordsWithin is like Records, for batches of clients. It reserves the memory for the decoder and for one record at a time.
 // A caller that keeps records has to count them itself.
 func (b Batch) RecordsWithin(reserve Reserve) iter.Seq2[Record, error] {
-	return b.records(nil, reserve)
+	return b.records(nil, reserve, nil)
 }
 
 // RecordsWithHeader is like Records, but leaves out all headers with another key. These don't count towards MaxHeaders.
-func (b Batch) RecordsWithHeader(key string) iter.Seq2[Record, error] { return b.records(&key, nil) }
+func (b Batch) RecordsWithHeader(key string) iter.Seq2[Record, error] {
+	return b.records(&key, nil, nil)
+}
 
-// records iterates over the records. If only is not nil, it is the key of the headers to return.
-func (b Batch) records(only *string, reserve Reserve) iter.Seq2[Record, error] {
+// RecordsIf is like Records, but decodes only those for which wanted is true. That gets each record's offset and uncompressed size.
+func (b Batch) RecordsIf(wanted func(offset int64, size int) bool) iter.Seq2[Record, error] {
+	return b.records(nil, nil, wanted)
+}
+
+// records iterates over the records. If only is not nil, it is the key of the headers to return. wanted may be nil.
+func (b Batch) records(only *string, reserve Reserve, wanted func(offset int64, size int) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		p, err := b.open(true, reserve)
 		if err != nil {
@@ -63,7 +70,18 @@ func (b Batch) records(only *string, reserve Reserve) iter.Seq2[Record, error] {
 			return
 		}
 		for i := range b.Count() {
-			r, err := b.read(p, i, only)
+			body, size, err := p.next(i, MaxDecompressed)
+			if err != nil {
+				yield(Record{}, err)
+				return
+			}
+			if wanted != nil {
+				_, at := varlong(body, attributesSize)
+				if delta, at := varint(body, at); at != broken && !wanted(b.BaseOffset()+int64(delta), size) {
+					continue
+				}
+			}
+			r, err := b.decode(p, body, i, only)
 			if !yield(r, err) || err != nil {
 				return
 			}
@@ -74,12 +92,8 @@ func (b Batch) records(only *string, reserve Reserve) iter.Seq2[Record, error] {
 	}
 }
 
-// read reads the next record of p.
-func (b Batch) read(p *payload, index int32, only *string) (Record, error) {
-	body, _, err := p.next(index, MaxDecompressed)
-	if err != nil {
-		return Record{}, err
-	}
+// decode decodes the record that p has returned last.
+func (b Batch) decode(p *payload, body []byte, index int32, only *string) (Record, error) {
 	timestampDelta, at := varlong(body, attributesSize)
 	offsetDelta, at := varint(body, at)
 	r := Record{Timestamp: b.timestamp(timestampDelta), Offset: b.BaseOffset() + int64(offsetDelta)}

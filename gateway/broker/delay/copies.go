@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// shortestAhead and longestAhead bound copies.ahead.
-	shortestAhead, longestAhead = time.Second, 4 * time.Second
+	// ahead is how long before its due time a record is read. A plan is made every half of it, which leaves the other half for reading.
+	// Records that are due together can be anywhere in the log, so each plan may have to read all of it.
+	ahead = 4 * time.Second
 	// copyOverhead is roughly the memory of a copy besides its bytes.
 	copyOverhead = 160
 	// leastRead is the size of a read for a single record, and nearOffsets the distance up to which one read serves several.
@@ -28,8 +29,6 @@ type copies struct {
 	bytes, planned, limit int
 	// missing are the records that the last plan still has to read, by offset.
 	missing []schedule.Entry
-	// ahead is how long before its due time a record is read. A plan is made every half of it, which leaves the other half for reading.
-	ahead time.Duration
 	// plannedAt is the time of that plan. cut means that limit has kept records out of it.
 	plannedAt time.Time
 	cut       bool
@@ -67,18 +66,18 @@ func (c *copies) remove(e schedule.Entry) {
 // stale reports whether a new plan is needed. It never replaces one that is still being read, so that each makes progress.
 func (c *copies) stale(s *schedule.Schedule, now time.Time) bool {
 	next, found := s.Next()
-	if !found || len(c.missing) > 0 || next.Due >= now.Add(c.ahead).UnixMilli() {
+	if !found || len(c.missing) > 0 || next.Due >= now.Add(ahead).UnixMilli() {
 		return false
 	}
 	_, ready := c.byOffset[next.Offset]
-	return !ready || now.Sub(c.plannedAt) >= c.ahead/2 || c.cut && c.bytes < c.limit/2
+	return !ready || now.Sub(c.plannedAt) >= ahead/2 || c.cut && c.bytes < c.limit/2
 }
 
 // plan chooses the next records that fit into the limit, and drops all others.
 func (c *copies) plan(s *schedule.Schedule, now time.Time) {
 	kept := make(map[int64]record.Record, len(c.byOffset))
 	c.bytes, c.planned, c.missing, c.plannedAt, c.cut = 0, 0, nil, now, false
-	s.Upcoming(now.Add(c.ahead).UnixMilli(), func(e schedule.Entry) bool {
+	s.Upcoming(now.Add(ahead).UnixMilli(), func(e schedule.Entry) bool {
 		if c.cut = c.bytes+c.planned > 0 && !c.hasRoom(e); c.cut {
 			return false
 		}
@@ -91,12 +90,6 @@ func (c *copies) plan(s *schedule.Schedule, now time.Time) {
 	})
 	c.byOffset = kept
 	slices.SortFunc(c.missing, func(a, b schedule.Entry) int { return cmp.Compare(a.Offset, b.Offset) })
-}
-
-// planRead adapts ahead to how long the plan took to read. Records that are due together can be anywhere in the log, so a plan may need
-// all of it. But a long one delays the deliveries while it is made.
-func (c *copies) planRead(now time.Time) {
-	c.ahead = min(max(4*now.Sub(c.plannedAt), c.ahead/2, shortestAhead), longestAhead)
 }
 
 // nextRead returns how many bytes to read at the first missing record.

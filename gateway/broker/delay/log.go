@@ -20,38 +20,49 @@ type stagedLog struct {
 	view      msg.View
 }
 
-// visit passes on the committed records from an offset on, until f returns false, and returns where to continue. It ends with the batch
-// that reaches size bytes. If it has not advanced, the log is closed or has no more records. A record is only valid during the call.
-func (l stagedLog) visit(from int64, size int, f func(*record.Record) bool) (next int64, _ error) {
+// enough ends a visit.
+const enough = -1
+
+// visit passes on the first committed record from an offset on. f returns the offset from which it wants the next one, or enough. Records
+// in between are not decoded. A record is only valid during the call.
+//
+// The visit ends with the batch that reaches size bytes. It returns where to continue, and how many bytes it has gone through. If it has
+// not advanced, the log is closed or has no more records.
+func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (next int64, used int, _ error) {
 	read, err := l.view.Read(msg.ReadRequest{Offset: from, MaxBytes: size, AtLeastOne: true, Isolation: msg.ReadCommitted, Later: true})
 	if err != nil {
-		return from, fmt.Errorf("reading offset %d: %w", from, err)
+		return from, 0, fmt.Errorf("reading offset %d: %w", from, err)
 	}
 	defer read.Release()
 	if state := l.view.State(); read.Bytes == 0 && !state.Idle { // the topic was compacted before it became a staging topic
-		return state.LastStable, nil
+		return state.LastStable, 0, nil
 	}
 	read.Counter, next = nil, from // no consumer gets these bytes
 	var current record.Record      // one for all, as there can be millions
+	wanted := from
+	isWanted := func(offset int64, size int) bool {
+		used += size
+		return offset >= wanted
+	}
 	for run, err := range msg.Runs(&read, from, 0) {
 		if err == nil && len(run.Bytes) > 0 {
-			for current, err = range record.Batch(run.Bytes).Records() {
-				if size -= len(current.Key) + len(current.Value) + len(current.Headers); err != nil {
+			for current, err = range record.Batch(run.Bytes).RecordsIf(isWanted) {
+				if err != nil {
 					break
 				}
-				if current.Offset >= from && !f(&current) {
-					return current.Offset + 1, nil
+				if wanted = f(&current); wanted == enough {
+					return current.Offset + 1, used, nil
 				}
 			}
 		}
 		if err != nil {
-			return from, fmt.Errorf("reading offset %d: %w", next, err)
+			return from, used, fmt.Errorf("reading offset %d: %w", next, err)
 		}
-		if next = run.Next; size < 0 {
+		if next = run.Next; used > size {
 			break
 		}
 	}
-	return next, nil
+	return next, used, nil
 }
 
 // await asks for a step when the partition can be read at an offset. That opens it, if it is idle and has records there.
@@ -91,22 +102,25 @@ func (s *scheduler) read(log stagedLog, now time.Time) error {
 }
 
 func (s *scheduler) scan(log stagedLog, scan schedule.Scan, now time.Time) error {
-	soon, skipped := now.Add(s.copies.ahead).UnixMilli(), s.schedule.Skipped()
-	next, err := log.visit(scan.From, readBytes, func(r *record.Record) bool {
+	soon, skipped := now.Add(ahead).UnixMilli(), s.schedule.Skipped()
+	next, _, err := log.visit(scan.From, readBytes, func(r *record.Record) int64 {
 		if r.Offset >= scan.To {
-			return false
+			return enough
 		}
 		at, err := due.Time(r.Headers, r.Timestamp)
 		if err != nil {
 			s.schedule.Skip(scan, r.Offset)
-			return true
+			return r.Offset + 1
 		}
 		e := schedule.Entry{Position: due.Position{Due: at, Offset: r.Offset}, Size: validate.CopySize(r)}
 		pending, more := s.schedule.Add(scan, e)
 		if pending && at < soon && s.copies.hasRoom(e) {
 			s.copies.add(r)
 		}
-		return more
+		if !more {
+			return enough
+		}
+		return r.Offset + 1
 	})
 	if err != nil {
 		return err
@@ -124,15 +138,17 @@ func (s *scheduler) scan(log stagedLog, scan schedule.Scan, now time.Time) error
 // readCopies reads the next of the copies that are planned.
 func (s *scheduler) readCopies(log stagedLog, now time.Time) error {
 	c := &s.copies
-	for budget := readBytes; len(c.missing) > 0 && budget > 0; budget -= leastRead {
-		from, size := c.missing[0].Offset, c.nextRead()
-		next, err := log.visit(from, size, func(r *record.Record) bool {
+	for budget := readBytes; len(c.missing) > 0 && budget > 0; {
+		from := c.missing[0].Offset
+		next, used, err := log.visit(from, c.nextRead(), func(r *record.Record) int64 {
 			if r.Offset == c.missing[0].Offset {
 				c.add(r)
 				c.missing = c.missing[1:]
 			}
-			budget -= len(r.Key) + len(r.Value) + len(r.Headers)
-			return len(c.missing) > 0
+			if len(c.missing) == 0 {
+				return enough
+			}
+			return c.missing[0].Offset
 		})
 		switch {
 		case err != nil:
@@ -140,9 +156,7 @@ func (s *scheduler) readCopies(log stagedLog, now time.Time) error {
 		case len(c.missing) > 0 && c.missing[0].Offset < next:
 			return fmt.Errorf("reading offset %d: the pending record is no longer in the log", c.missing[0].Offset)
 		}
-		if len(c.missing) == 0 {
-			c.planRead(now)
-		}
+		budget -= used + leastRead
 		if s.proceed(log, from, next, now); next == from {
 			break
 		}

@@ -108,18 +108,18 @@ func (s *scheduler) deliver(now time.Time) {
 func (s *scheduler) isDue(now time.Time) bool {
 	next, found := s.schedule.Next()
 	_, ready := s.copies.byOffset[next.Offset]
-	wait := time.Duration(min(next.Due+1-now.UnixMilli(), (longestSleep+s.copies.ahead).Milliseconds())) * time.Millisecond
+	wait := time.Duration(min(next.Due+1-now.UnixMilli(), (longestSleep+ahead).Milliseconds())) * time.Millisecond
 	if found && wait > 0 || s.schedule.Empty() { // nothing is held up
 		s.failures = 0
 	}
 	switch {
 	case !found: // reading the log causes the next step
-	case wait > s.copies.ahead:
-		s.wake(now.Add(wait - s.copies.ahead))
+	case wait > ahead:
+		s.wake(now.Add(wait - ahead))
 	case !ready && len(s.copies.missing) == 0:
 		s.wake(now) // for a plan
 	case wait > 0:
-		s.wake(now.Add(min(wait, s.copies.ahead/4))) // for the next plan, too
+		s.wake(now.Add(min(wait, ahead/4))) // for the next plan, too
 	}
 	return found && ready && wait <= 0
 }

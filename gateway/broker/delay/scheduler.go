@@ -145,7 +145,7 @@ func (s *scheduler) step(log stagedLog, now time.Time) error {
 	}
 	records, copyBytes := s.all.share()
 	if s.schedule == nil && s.producer != nil {
-		s.schedule, s.copies = schedule.New(s.stored, state.LogStart, state.LastStable, records), copies{ahead: longestAhead}
+		s.schedule, s.copies = schedule.New(s.stored, state.LogStart, state.LastStable, records), copies{}
 	}
 	if s.schedule != nil {
 		s.schedule.SetCapacity(records)

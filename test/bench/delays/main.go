@@ -1,5 +1,5 @@
-// Command delays measures delayed delivery with many pending records: the leader's memory, how late records arrive at a read_committed
-// consumer, and how long the deliveries pause when the leader is killed.
+// Command delays measures delayed delivery with many pending records: the leader's memory and CPU time, how late records arrive at a
+// read_committed consumer, and how long the deliveries pause when the leader is killed.
 //
 //	go run ./test/bench/delays [-scale 1] [-nodes 3] [-scattered] [-load 30s]
 //
@@ -119,6 +119,9 @@ func (r *run) load(ctx context.Context) error {
 		return err
 	}
 	fmt.Printf("published in %v\n", *loading-time.Until(r.first))
+	if time.Now().After(r.first) {
+		return fmt.Errorf("publishing took longer than -load %v: raise that", *loading)
+	}
 	ctx, cancel := context.WithDeadline(ctx, r.first)
 	defer cancel()
 	return trio.Await(ctx, "all records to be pending within -load", func(context.Context) error {
@@ -150,7 +153,9 @@ func (r *run) measure(ctx context.Context) error {
 	var late []time.Duration
 	var killed, last time.Time
 	var pause time.Duration
-	seen := make([]bool, r.records)
+	seen, leader := make([]bool, r.records), r.cluster.Processes[r.leader]
+	time.Sleep(time.Until(r.first) - time.Second) // the consumer needs the rest to start
+	cpuBefore := figures.CPUSeconds(leader)
 	for m, err := range r.client.Consumer(target, client.From(client.Earliest()), client.ReadCommitted()).Messages(ctx) {
 		if err != nil || m.Value == nil {
 			continue
@@ -167,6 +172,8 @@ func (r *run) measure(ctx context.Context) error {
 			slices.Sort(late)
 			fmt.Printf("lateness of %d records: p50 %v, p99 %v, max %v\n", len(late), late[len(late)/2], late[len(late)*99/100],
 				slices.Max(late))
+			fmt.Printf("meanwhile the leader used %.2f CPU s, and has %.0f MiB resident\n", figures.CPUSeconds(leader)-cpuBefore,
+				figures.ResidentMiB(leader))
 			killed, last = now, now
 			if err := r.kill(); err != nil {
 				return err

@@ -29,6 +29,25 @@ func (h *heap) pop() Entry {
 	return first
 }
 
+// ascend passes the entries that are due before a time to accept, in order, until that returns false. It visits only them and their
+// children, whereas each pop has a cache miss on most levels of a large heap.
+func (h heap) ascend(before int64, accept func(Entry) bool) {
+	var next heap // the entries whose parents were accepted, with their index in h as Size
+	reach := func(i int) {
+		if i < len(h) && h[i].Due < before {
+			next.push(Entry{h[i].Position, i})
+		}
+	}
+	for reach(0); len(next) > 0; {
+		i := next.pop().Size
+		if !accept(h[i]) {
+			return
+		}
+		reach(2*i + 1)
+		reach(2*i + 2)
+	}
+}
+
 // sort orders the entries, which is a valid heap, too.
 func (h heap) sort() { slices.SortFunc(h, func(a, b Entry) int { return a.Compare(b.Position) }) }
 

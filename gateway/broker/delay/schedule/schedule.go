@@ -103,13 +103,7 @@ func (s *Schedule) Upcoming(before int64, accept func(Entry) bool) {
 			return
 		}
 	}
-	var seen []Entry
-	for len(s.nearest) > 0 && s.nearest[0].Due < before && accept(s.nearest[0]) {
-		seen = append(seen, s.nearest.pop())
-	}
-	for _, e := range seen {
-		s.nearest.push(e)
-	}
+	s.nearest.ascend(before, accept)
 }
 
 // Checkpoint returns the offset before which the log is no longer needed once all that was taken is committed, and makes it the Start of

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/due"
@@ -127,6 +128,25 @@ func TestABacklogBeyondTheCapacityIsTakenInOrder(t *testing.T) {
 			}
 			last, count = e.Position, count+1
 		}
+	}
+}
+
+func TestUpcomingRecordsComeInOrderAndStayWhereTheyAre(t *testing.T) {
+	s, random := New(due.Cursor{}, 0, 500, 500), rand.New(rand.NewPCG(1, 0))
+	scan, _ := s.Tail(500)
+	for offset := range int64(500) {
+		s.Add(scan, Entry{Position: due.Position{Due: 1 + random.Int64N(100), Offset: offset}, Size: random.IntN(1000)})
+	}
+	s.Scanned(scan, 500)
+	before := slices.Clone(s.nearest)
+	var all, first []Entry
+	s.Upcoming(50, func(e Entry) bool { all = append(all, e); return true })
+	s.Upcoming(50, func(e Entry) bool { first = append(first, e); return len(first) < 10 })
+	if !slices.Equal(s.nearest, before) {
+		t.Error("got a heap whose entries have moved, want it only read")
+	}
+	if want, _ := s.Take(50, func(Entry) bool { return true }); !slices.Equal(all, want) || !slices.Equal(first, want[:10]) {
+		t.Errorf("got %v, and at first %v, want %v", all, first, want)
 	}
 }
 
