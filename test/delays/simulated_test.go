@@ -113,6 +113,21 @@ func TestDeletedRecordsAreNotDelivered(t *testing.T) {
 	}, sim.Nodes(1))
 }
 
+func TestANewLeaderDeletesWhatTheOldOneDeliveredLast(t *testing.T) {
+	sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
+		c := s.Client()
+		createTopics(t, c, target, 1, 1)
+		s.Publish(delayed("last", time.Millisecond))
+		s.Await(time.Minute, holds(t, c, target, "last"))
+		if emptied(t.Context(), c, staging) == nil {
+			t.Fatal("got an empty staging topic, want the restart to come first")
+		}
+		s.Cluster(func(c *sim.Cluster) { c.Restart(1) })
+		s.Await(time.Minute, func() error { return emptied(t.Context(), c, staging) })
+		check(t, holds(t, c, target, "last")())
+	}, sim.Nodes(1))
+}
+
 func TestEarlierRecordsOfAStagingTopicAreNeitherDeliveredNorDeleted(t *testing.T) {
 	sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
 		c := s.Client()

@@ -146,6 +146,7 @@ func (s *scheduler) step(log stagedLog, now time.Time) error {
 	records, copyBytes := s.all.share()
 	if s.schedule == nil && s.producer != nil {
 		s.schedule, s.copies = schedule.New(s.stored, state.LogStart, state.LastStable, records), copies{}
+		s.untidy = true // the previous leader may have delivered all records, and then none is read
 	}
 	if s.schedule != nil {
 		s.schedule.SetCapacity(records)
