@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,7 +21,13 @@ import (
 	"github.com/troupe/troupe/test/sim"
 )
 
-var seeds = flag.Int("seeds", 0, "the number of seeds for the test of linearizability")
+var (
+	seeds     = flag.Int("conditional.seeds", long.Size(2, 10), "how many seeds of faults to simulate")
+	firstSeed = flag.Uint64("conditional.seed", 1, "the first of them")
+)
+
+// notLinearizable begins the checker's finding.
+const notLinearizable = "not linearizable: "
 
 const keysOfHistory = 2
 
@@ -136,57 +143,84 @@ func (h *history) perform(ctx context.Context, c client.Client, in call) (out re
 }
 
 // work makes random calls until a time, with the offsets that it has seen last.
-func (h *history) work(name string, seed uint64, until time.Time, done *atomic.Int32) func(context.Context, client.Client) error {
-	return func(ctx context.Context, c client.Client) error {
-		defer done.Add(1)
-		random := rand.New(rand.NewPCG(seed, 0))
-		end, seen := int64(0), [keysOfHistory]int64{client.Absent, client.Absent}
-		for n := 0; time.Now().Before(until) && ctx.Err() == nil; n++ {
-			kinds := []callKind{lookUp, lookUp, writeIfKey, writeIfKey, writeIfEnd}
-			in := call{kind: kinds[random.IntN(len(kinds))], key: random.IntN(keysOfHistory)}
-			if in.expected = seen[in.key]; in.kind == writeIfEnd {
-				in.expected = end
-			}
-			if random.IntN(5) > 0 {
-				in.value = fmt.Sprint(name, n)
-			}
-			switch out, known := h.perform(ctx, c, in); {
-			case !known:
-			case in.kind == writeIfEnd && out.conflict:
-				end = out.offset
-				continue // at once, or it would never succeed
-			case in.kind != lookUp && !out.conflict:
-				end, seen[in.key] = out.offset+1, out.offset
-			default:
-				seen[in.key] = out.offset
-			}
-			time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond)
+func (h *history) work(ctx context.Context, c client.Client, name string, random *rand.Rand, until time.Time) {
+	end, seen := int64(0), [keysOfHistory]int64{client.Absent, client.Absent}
+	for n := 0; time.Now().Before(until) && ctx.Err() == nil; n++ {
+		kinds := []callKind{lookUp, lookUp, writeIfKey, writeIfKey, writeIfEnd}
+		in := call{kind: kinds[random.IntN(len(kinds))], key: random.IntN(keysOfHistory)}
+		if in.expected = seen[in.key]; in.kind == writeIfEnd {
+			in.expected = end
 		}
-		return nil
+		if random.IntN(2) > 0 { // else a tombstone: no read confirms that a key is absent, so only the index can get that wrong
+			in.value = fmt.Sprint(name, n)
+		}
+		switch out, known := h.perform(ctx, c, in); {
+		case !known:
+		case in.kind == writeIfEnd && out.conflict:
+			end = out.offset
+			continue // at once, or it would never succeed
+		case in.kind != lookUp && !out.conflict:
+			end, seen[in.key] = out.offset+1, out.offset
+		default:
+			seen[in.key] = out.offset
+		}
+		time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond)
 	}
 }
 
+// connectToEach returns a client for each node, in the order of their ids. So some clients stay with a leader that is cut off.
+func connectToEach(t *testing.T, s *sim.Scenario, name string) []client.Client {
+	connected := make(chan []client.Client, 1)
+	s.StartRaw(name, func(ctx context.Context, e sim.Endpoint) error {
+		defer close(connected)
+		var all []client.Client
+		for address := range strings.SplitSeq(strings.TrimPrefix(e.NATS, "nats://"), ",") {
+			c, err := client.Connect(ctx, "nats://"+address, client.WithName(e.Name), client.WithDialer(e.Dial))
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			all = append(all, c)
+		}
+		connected <- all
+		<-ctx.Done()
+		return nil
+	})
+	all, ok := <-connected
+	if !ok {
+		t.FailNow() // the instance reports why
+	}
+	return all
+}
+
 func TestConditionalWritesAndLookupsAreLinearizable(t *testing.T) {
-	const writers, during = 4, 12 * time.Second
-	sim.Test(t, max(*seeds, long.Size(2, 10)), func(t *testing.T, s *sim.Scenario) {
+	const during = 12 * time.Second
+	sim.Test(t, *seeds, func(t *testing.T, s *sim.Scenario) {
 		s.CreateTopic("state", 1)
 		s.Await(time.Minute, func() error {
 			return s.Client().Admin().SetTopicConfigs(t.Context(), "state", map[string]string{"conditional.writes": "key"})
 		})
-		h, done, until := &history{}, new(atomic.Int32), time.Now().Add(during)
-		for i := range writers {
-			name := string(rune('a' + i))
-			s.Start(name, h.work(name, s.Rand().Uint64(), until, done))
+		writers, readers := append(connectToEach(t, s, "a"), connectToEach(t, s, "b")...), connectToEach(t, s, "readers")
+		h, until := &history{}, time.Now().Add(during)
+		var running sync.WaitGroup
+		for i, c := range writers {
+			random := rand.New(rand.NewPCG(s.Rand().Uint64(), 0))
+			running.Go(func() { h.work(t.Context(), c, string(rune('a'+i)), random, until) })
 		}
 		s.FailNodes(during)
 		for time.Now().Before(until) {
 			time.Sleep(s.Between(time.Second, 2*time.Second))
-			failLeader(s)
+			failLeader(s, func(leader int) {
+				for key := range keysOfHistory {
+					running.Go(func() { h.perform(t.Context(), readers[leader-1], call{key: key}) })
+				}
+			})
 		}
+		running.Wait()
 		s.Await(time.Minute, func() error {
 			for key := range keysOfHistory {
-				if _, known := h.perform(t.Context(), s.Client(), call{key: key}); !known || done.Load() < writers {
-					return errors.New("got a failed lookup or a running writer, want neither")
+				if _, known := h.perform(t.Context(), s.Client(), call{key: key}); !known {
+					return errors.New("got a failed lookup, want a result")
 				}
 			}
 			return nil
@@ -196,14 +230,18 @@ func TestConditionalWritesAndLookupsAreLinearizable(t *testing.T) {
 			return o.Input.(call).kind == lookUp || out.conflict || out.unknown
 		})
 		t.Logf("%d calls, of which %d have appended", len(h.calls), len(appended))
-		if len(appended) == 0 || !porcupine.CheckOperations(partitionModel, h.calls) {
-			t.Errorf("got this history, want a linearizable one with appends:\n%+v", h.calls)
+		if len(appended) == 0 {
+			t.Error("got no append, want some to check")
 		}
-	})
+		if !porcupine.CheckOperations(partitionModel, h.calls) {
+			t.Errorf("%sgot this history:\n%+v", notLinearizable, h.calls)
+		}
+	}, sim.Seed(*firstSeed))
 }
 
-// failLeader takes the leader away for a while, when it may have proposals that are not committed.
-func failLeader(s *sim.Scenario) {
+// failLeader takes the leader away for a while, when it may have proposals that are not committed. It calls deposed just before the
+// leader returns, when another one may have appended.
+func failLeader(s *sim.Scenario, deposed func(leader int)) {
 	leader, kind := 0, s.Rand().IntN(3)
 	s.Cluster(func(c *sim.Cluster) {
 		switch leader = c.Leader("state", 0); {
@@ -211,15 +249,15 @@ func failLeader(s *sim.Scenario) {
 		case kind == 0:
 			c.Isolate(leader)
 		case kind == 1:
-			c.Pause(leader, 4*time.Second)
+			c.Pause(leader, time.Minute)
 		default:
 			c.PowerLoss(leader)
 		}
 	})
-	time.Sleep(s.Between(time.Second, 3*time.Second))
-	s.Cluster(func(c *sim.Cluster) {
-		if c.Heal(); leader != 0 && kind == 2 {
-			c.Restart(leader)
-		}
-	})
+	time.Sleep(s.Between(time.Second, 4*time.Second))
+	if leader != 0 {
+		deposed(leader)
+		time.Sleep(10 * time.Millisecond)
+	}
+	s.Cluster((*sim.Cluster).Heal)
 }

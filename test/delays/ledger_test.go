@@ -105,11 +105,11 @@ func (l *ledger) verify(t *testing.T, delivered []client.Message) error {
 		id := string(m.Value)
 		switch at, published := l.due[id]; {
 		case !published || l.outcomes[id] == aborted:
-			t.Fatalf("got record %s, want only those that were published and not aborted", id)
+			t.Fatalf("aborted: got record %s, want only those that were published and not aborted", id)
 		case seen[id]:
-			t.Fatalf("got record %s again at offset %d of partition %d, want it once", id, m.Offset, m.Partition)
+			t.Fatalf("doubled: got record %s again at offset %d of partition %d, want it once", id, m.Offset, m.Partition)
 		case m.Time.Before(at):
-			t.Fatalf("got record %s at %v, want it at %v or later", id, m.Time, at)
+			t.Fatalf("early: got record %s at %v, want it at %v or later", id, m.Time, at)
 		case len(m.Headers) > 0:
 			t.Fatalf("got record %s with headers %s, want none", id, m.Headers)
 		}
@@ -117,7 +117,7 @@ func (l *ledger) verify(t *testing.T, delivered []client.Message) error {
 		delete(missing, id)
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("got %d records, want these, too: %.20q", len(seen), slices.Sorted(maps.Keys(missing)))
+		return fmt.Errorf("lost: got %d records, want these, too: %.20q", len(seen), slices.Sorted(maps.Keys(missing)))
 	}
 	return nil
 }

@@ -19,6 +19,9 @@ var (
 	firstSeed = flag.Uint64("delays.seed", 1, "the first of them")
 )
 
+// simulatedNodes is the size of the cluster whose nodes fail.
+const simulatedNodes = 3
+
 // transact publishes two records in each transaction, and aborts every third, until a time.
 func (l *ledger) transact(ctx context.Context, c client.Client, until time.Time) {
 	p := client.NewTransactionalPublisher(c, "shop")
@@ -56,8 +59,56 @@ func TestNoRecordIsEarlyLostOrDoubledWhileNodesFail(t *testing.T) {
 		}
 		check(t, p.Flush(t.Context()))
 		<-transacted
-		s.Await(5*time.Minute, func() error { return l.settled(t, c) })
-	}, sim.Seed(*firstSeed))
+		for range 3 {
+			l.freezeRounds(t, s, p)
+		}
+		isEmpty := func() error { return emptied(t.Context(), c, staging) }
+		s.Await(5*time.Minute, isEmpty)
+		l.failRounds(t, s, p)
+		s.Await(5*time.Minute, isEmpty)
+		s.Await(time.Minute, func() error { // only markers can be missing
+			time.Sleep(2 * time.Second) // reading the target is slow
+			return l.settled(t, c)
+		})
+	}, sim.Nodes(simulatedNodes), sim.Seed(*firstSeed))
+}
+
+// freezeRounds pauses all nodes during deliveries, for longer than a scheduler retries a request, and restarts one. So a scheduler that
+// still leads can get an error for a transaction that was committed.
+func (l *ledger) freezeRounds(t *testing.T, s *sim.Scenario, p client.Publisher) {
+	const frozen = 11 * time.Second
+	for n := range 30 {
+		l.publish(t.Context(), p, time.Second+time.Duration(n)*5*time.Millisecond)
+	}
+	time.Sleep(time.Second + s.Between(50*time.Millisecond, 150*time.Millisecond))
+	restarted := 1 + s.Rand().IntN(simulatedNodes)
+	s.Cluster(func(c *sim.Cluster) {
+		c.Restart(restarted)
+		for id := range simulatedNodes {
+			c.Pause(1+id, frozen)
+		}
+	})
+	time.Sleep(frozen + 2*time.Second)
+	check(t, p.Flush(t.Context()))
+}
+
+// failRounds publishes records while the target rejects appends. That lasts longer than a scheduler retries them, which no failover does.
+// Then it restarts a node.
+func (l *ledger) failRounds(t *testing.T, s *sim.Scenario, p client.Publisher) {
+	wantInSync := func(replicas string) {
+		s.Await(time.Minute, func() error {
+			return s.Client().Admin().SetTopicConfigs(t.Context(), target, map[string]string{"min.insync.replicas": replicas})
+		})
+	}
+	wantInSync("9")
+	for range 7 {
+		l.publish(t.Context(), p, time.Second)
+	}
+	check(t, p.Flush(t.Context()))
+	time.Sleep(s.Between(12*time.Second, 14*time.Second))
+	node := 1 + s.Rand().IntN(simulatedNodes)
+	s.Cluster(func(c *sim.Cluster) { c.Restart(node) })
+	wantInSync("2")
 }
 
 func delayed(value string, delay time.Duration) client.Message {

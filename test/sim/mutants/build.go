@@ -1,31 +1,15 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
-	"strings"
-)
-
-// withoutEnv is an environment variable that selects the mutant of a process. Without it the program has all guards.
-const withoutEnv = "TROUPE_WITHOUT"
-
-// switchFile is added to every package that has a cut. It defines GONE.
-const switchFile = `package %s
-
-import (
-	"os"
 	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/test/internal/mutation"
 )
-
-func isGone(guards ...string) bool { return slices.Contains(guards, goneGuard) }
-
-var goneGuard = os.Getenv("` + withoutEnv + `")
-`
 
 // probes are applied together with the cuts. They silence the broker's assertions, so that a run goes on until a checker
 // finds the mutant too. The first failed assertion and the checker's verdict are noted on standard error, in their order.
@@ -46,49 +30,23 @@ const (
 	raftDir    = "raft/"
 )
 
-var packageClause = regexp.MustCompile(`(?m)^package (\w+)`)
-
-// allCuts returns the distinct cuts of all mutants, and the mutants that each belongs to.
-func allCuts() (cuts []cut, of map[cut][]string) {
-	of = map[cut][]string{}
-	for _, m := range mutants {
-		for _, c := range m.cuts {
-			if of[c] == nil {
-				cuts = append(cuts, c)
-			}
-			of[c] = append(of[c], strconv.Quote(m.name))
-		}
-	}
-	return cuts, of
-}
-
 // cutAll returns the changed and added files of a program that contains all mutants, with file names as in cuts. It
 // must run in the repository's root. raft is the directory of raft's sources.
 func cutAll(raft string) (map[string]string, error) {
-	files := map[string]string{}
-	cuts, of := allCuts()
-	for _, c := range append(cuts, probes...) {
-		text, begun := files[c.file]
-		if !begun {
-			path := c.file
-			if name, ofRaft := strings.CutPrefix(path, raftDir); ofRaft {
-				path = filepath.Join(raft, name)
-			}
-			whole, err := os.ReadFile(path)
-			if err != nil {
-				return nil, err
-			}
-			text = string(whole)
-			files[filepath.Join(filepath.Dir(c.file), "mutants_switch.go")] = fmt.Sprintf(switchFile,
-				packageClause.FindStringSubmatch(text)[1])
+	var all []mutation.Mutant
+	for _, m := range slices.Concat(mutants, []mutant{{name: "probes", cuts: probes}}) {
+		one := mutation.Mutant{Name: m.name}
+		for _, c := range m.cuts {
+			one.Cuts = append(one.Cuts, mutation.Cut(c))
 		}
-		names := strings.Join(of[c], ", ")
-		if n := strings.Count(text, c.guard); n != 1 {
-			return nil, fmt.Errorf("%s: the guard %q is in %s %d times, not once", names, c.guard, c.file, n)
-		}
-		files[c.file] = strings.Replace(text, c.guard, strings.ReplaceAll(c.instead, "GONE", "isGone("+names+")"), 1)
+		all = append(all, one)
 	}
-	return files, nil
+	return mutation.Apply(all, func(path string) ([]byte, error) {
+		if name, ofRaft := strings.CutPrefix(path, raftDir); ofRaft {
+			path = filepath.Join(raft, name)
+		}
+		return os.ReadFile(path)
+	})
 }
 
 // raftSources returns the directory of raft's sources.
@@ -114,31 +72,24 @@ func build(dir, program string) error {
 	if err := os.CopyFS(filepath.Join(dir, raftDir), os.DirFS(raft)); err != nil {
 		return fmt.Errorf("copying the sources of raft: %w", err)
 	}
-	replace := map[string]string{}
 	for name, text := range files {
-		to := filepath.Join(dir, name)
-		if !strings.HasPrefix(name, raftDir) {
-			path, err := filepath.Abs(name)
-			if err != nil {
+		if strings.HasPrefix(name, raftDir) {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 				return err
 			}
-			to = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
-			replace[path] = to
-		}
-		if err := os.WriteFile(to, []byte(text), 0o600); err != nil {
-			return err
+			delete(files, name)
 		}
 	}
-	return compile(dir, replace, program)
-}
-
-// compile builds the program with some files replaced, and with the copy of raft in dir.
-func compile(dir string, replace map[string]string, program string) error {
-	overlay, modules := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "go.mod")
-	list, err := json.Marshal(map[string]any{"Replace": replace})
+	overlay, err := mutation.WriteOverlay(dir, ".", files)
 	if err != nil {
 		return err
 	}
+	return compile(dir, overlay, program)
+}
+
+// compile builds the program with an overlay, and with the copy of raft in dir.
+func compile(dir, overlay, program string) error {
+	modules := filepath.Join(dir, "go.mod")
 	mod, err := os.ReadFile("go.mod")
 	if err != nil {
 		return err
@@ -148,7 +99,7 @@ func compile(dir string, replace map[string]string, program string) error {
 		return err
 	}
 	mod = fmt.Appendf(mod, "\nreplace %s => %s\n", raftModule, filepath.Join(dir, raftDir))
-	for path, content := range map[string][]byte{overlay: list, modules: mod, filepath.Join(dir, "go.sum"): sum} {
+	for path, content := range map[string][]byte{modules: mod, filepath.Join(dir, "go.sum"): sum} {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			return err
 		}

@@ -52,6 +52,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/test/internal/mutation"
 )
 
 var (
@@ -165,7 +167,7 @@ func (m mutant) try(program string, variant uint64) (v verdict, err error) {
 	var said strings.Builder
 	hunter := exec.Command(program, "-play", m.name, fmt.Sprint("-seeds=", *seeds), fmt.Sprint("-from=", *from), fmt.Sprint("-aim=", *aim),
 		fmt.Sprint("-save=", *save), fmt.Sprint("-variant=", variant))
-	hunter.Stderr, hunter.Env = &said, append(os.Environ(), withoutEnv+"="+m.name)
+	hunter.Stderr, hunter.Env = &said, mutation.Environ(m.name)
 	out, err := hunter.Output()
 	what := strings.TrimSpace(string(out))
 	v.assertion = firstAssertion(said.String())

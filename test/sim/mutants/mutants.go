@@ -1,5 +1,7 @@
 package main
 
+import "github.com/troupe/troupe/test/internal/mutation"
+
 // mutant is a guard that can be removed from the broker.
 type mutant struct {
 	name string
@@ -8,9 +10,8 @@ type mutant struct {
 	aim string
 }
 
-// cut is a guard, or a part of one, and the text that replaces it. In that text, GONE is true in a process that runs
-// the mutant. The file's path is relative to the repository's root, or begins with raft/.
-type cut struct{ file, guard, instead string }
+// cut is a guard, or a part of one, and the text that replaces it. The path of its file may begin with raft/.
+type cut mutation.Cut
 
 // forgetful is cut together with guards that prevent a replica from forgetting entries. Otherwise the replica notices
 // the loss and is replaced.
