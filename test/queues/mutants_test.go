@@ -9,8 +9,7 @@ import (
 
 var hunts = flag.Int("queues.mutants", 0, "in how many seeds the checker has to find each guard that is taken out; 0 runs none")
 
-// Seeds seldom have a failover within one save, so the tests of gateway/broker/queue and coordinator/group check that a key waits for the
-// save, and that owners are fenced.
+// That owners are fenced is left to the tests of coordinator/group: seeds seldom have a save that arrives after a new owner's load.
 var mutants = []mutation.Mutant{
 	{Name: "early-confirmation", Finding: ": delivered after its acknowledgement: ", Cuts: mutation.Replace("gateway/broker/share/acks.go",
 		"return a.Outcome != queue.Renew &&", "return !GONE && a.Outcome != queue.Renew &&")},
@@ -18,6 +17,8 @@ var mutants = []mutation.Mutant{
 		"case e.until > ms:", "case e.until > ms && !(GONE && e.phase == locked):")},
 	{Name: "no-key-order", Finding: ": out of order: ", Cuts: mutation.Replace("gateway/broker/queue/order.go",
 		"case to < rejected:", "case to < rejected && !GONE:")},
+	{Name: "key-freed-before-its-save", Finding: ": out of order: ", Cuts: mutation.Replace("gateway/broker/share/sync.go",
+		"s := p.queue.Save()", "s := p.queue.Save(); if GONE { p.queue.Saved() }")},
 	{Name: "unwritten-letters", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/share/dead_letters.go",
 		"a.lettersWritten(p, dying[:len(records)], err)", "if GONE { err = nil }; a.lettersWritten(p, dying[:len(records)], err)")},
 	{Name: "forgotten-ranges", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/queue/state.go",
