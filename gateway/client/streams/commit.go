@@ -131,11 +131,12 @@ type logged struct {
 	last    *client.Future
 }
 
-// commitIsDue gives a session that has more to do at least as much time for records as its last commit took, and does not count what the
-// transaction has waited for. Otherwise round trips would leave room for one record in each transaction.
+// commitIsDue gives a session that has more to do at least as much time for records as its fastest commit took, and does not count what
+// the transaction has waited for. Otherwise round trips would leave room for one record in each transaction. The last commit would not do:
+// a large one takes longer, so each would make the next one larger.
 func (s *session) commitIsDue(busy bool) bool {
 	open := s.now.Sub(s.committed)
-	return open >= s.commitEvery && (!busy || open >= min(max(s.commitEvery, s.commitTook)+s.output.waited, s.txnTimeout/4))
+	return open >= s.commitEvery && (!busy || open >= min(max(s.commitEvery, s.fastestCommit)+s.output.waited, s.txnTimeout/4))
 }
 
 // commit commits the offsets, the output and the state of all tasks that have any.
@@ -180,7 +181,10 @@ func (s *session) commit() error {
 	s.count(EventCommitted, "", 1)
 	s.app.report(s.hooks, s.counts)
 	s.now = time.Now()
-	s.committed, s.commitTook = s.now, s.now.Sub(s.committed)
+	if took := s.now.Sub(s.committed); s.commits == 1 || took < s.fastestCommit {
+		s.fastestCommit = took
+	}
+	s.committed = s.now
 	return nil
 }
 

@@ -68,7 +68,7 @@ func InstanceName(name string) Option { return func(c *config) { c.instance = na
 func Address(address string) Option { return func(c *config) { c.address = address } }
 
 // CommitEvery sets the time between commits, which is how long results wait until they are visible; 100 ms by default. While an
-// instance has a backlog, it works for at least as long as its last commit took.
+// instance has a backlog, it works for at least as long as its fastest commit took.
 func CommitEvery(d time.Duration) Option { return func(c *config) { c.commitEvery = d } }
 
 // SessionTimeout sets how long an instance may be silent before others take over its tasks; 10 s by default.

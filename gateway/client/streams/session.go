@@ -28,9 +28,9 @@ type session struct {
 	// awaited has inputs by repartition topic and partition, and nil for the partitions of other instances (upstream.go).
 	awaited map[string][]*input
 	// hasGlobals is set once the global tables are complete.
-	hasGlobals bool
-	commits    int
-	commitTook time.Duration
+	hasGlobals    bool
+	commits       int
+	fastestCommit time.Duration
 	// groupOffsets are those that the group had when the first task started, and checkedRoute the fields of routes that were checked.
 	groupOffsets map[string]map[int32]int64
 	checkedRoute map[string]bool
