@@ -34,8 +34,10 @@ type Dying struct {
 
 // Headers returns the names and values of the headers that the dead letter gets.
 func (d Dying) Headers(group, topic string, partition int32) [][2]string {
-	return [][2]string{{TopicHeader, topic}, {PartitionHeader, strconv.Itoa(int(partition))}, {OffsetHeader, strconv.FormatInt(d.Offset, 10)},
-		{GroupHeader, group}, {DeliveriesHeader, strconv.Itoa(d.Deliveries)}, {ReasonHeader, d.Reason}}
+	return [][2]string{
+		{TopicHeader, topic}, {PartitionHeader, strconv.Itoa(int(partition))}, {OffsetHeader, strconv.FormatInt(d.Offset, 10)},
+		{GroupHeader, group}, {DeliveriesHeader, strconv.Itoa(d.Deliveries)}, {ReasonHeader, d.Reason},
+	}
 }
 
 func (q *Queue) giveUp(e *entry, why phase) {

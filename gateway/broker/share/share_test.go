@@ -46,7 +46,8 @@ func TestResponseThatWaitedForASaveHasNoRecordsWhoseLocksHaveExpired(t *testing.
 	for waited, want := range map[time.Duration]int{-time.Millisecond: 1, 0: 0} {
 		a, p := &actor{now: expires.Add(waited)}, &partition{id: msg.TopicPartition{Partition: 3}}
 		got := -1
-		a.respondIfDone(&call{member: &member{}, locked: []*partition{p}, expires: expires, done: func(r *Response) { got = len(r.Deliveries) },
+		a.respondIfDone(&call{member: &member{}, locked: []*partition{p}, expires: expires,
+			done:     func(r *Response) { got = len(r.Deliveries) },
 			response: Response{Deliveries: []Delivery{{Partition: p.id, Ranges: []queue.Range{{Deliveries: 1}}}}}})
 		if got != want {
 			t.Errorf("%v after the locks' end: got %d deliveries, want %d", waited, got, want)

@@ -17,8 +17,8 @@ import (
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/broker/route"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/http/guard"
 )
 

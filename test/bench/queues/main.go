@@ -71,7 +71,8 @@ func (w work) Title() string {
 var (
 	spread = work{workers: 200, batch: 1, backlog: 400_000, partitions: 100}
 	works  = []work{
-		{workers: 1, batch: 500, backlog: 400_000}, {workers: 20, batch: 500, backlog: 400_000}, {workers: 200, batch: 500, backlog: 400_000},
+		{workers: 1, batch: 500, backlog: 400_000}, {workers: 20, batch: 500, backlog: 400_000},
+		{workers: 200, batch: 500, backlog: 400_000},
 		{workers: 1, batch: 1, backlog: 100_000}, {workers: 20, batch: 1, backlog: 100_000}, {workers: 200, batch: 1, backlog: 100_000},
 		{workers: 20, batch: 1, backlog: 100_000, compressed: true}, spread,
 		{workers: 20, batch: 500, backlog: 30_000, each: 10 * time.Millisecond},
