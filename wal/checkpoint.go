@@ -65,7 +65,7 @@ func (y *syncer) stepCheckpoint() {
 	k := &y.checkpoint
 	overdue := y.overdueLogs()
 	for n := 0; len(k.logs) > 0 && n < min(max(overdue, 1), maxCheckpointStep); k.logs = k.logs[1:] {
-		if g := k.logs[0]; g.moveDirty() || g.isDelayed {
+		if g := k.logs[0]; y.moveDirty(g) || g.isDelayed {
 			y.enqueue(g, false)
 			n++
 		}
@@ -103,7 +103,7 @@ func (y *syncer) afterSyncs(f func(error)) {
 		return
 	}
 	g := &logSyncs{}
-	y.tickets = append(y.tickets, g.addWaiter(f, 0))
+	y.tickets = append(y.tickets, y.addWaiter(g, f, 0))
 	y.enqueue(g, false)
 	y.mu.Unlock()
 	y.syncs.trigger()
@@ -133,7 +133,7 @@ func (y *syncer) syncEverything() {
 	y.mu.Lock()
 	for _, logs := range [][]*logSyncs{y.checkpoint.logs, y.committed} {
 		for _, g := range logs {
-			if g.moveDirty() {
+			if y.moveDirty(g) {
 				y.enqueue(g, false)
 			}
 		}

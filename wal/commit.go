@@ -13,8 +13,12 @@ const (
 	// that gets more at a time, syncing the file costs less than writing them twice.
 	maxCommittedAppend = 128 << 10
 	// maxDirtyBytes is how many bytes of a file may be durable only in the commit log. Then it is synced in the background, because
-	// writes of the commit log wait at the disk behind a large sync.
-	maxDirtyBytes = 2 << 20
+	// writes of the commit log wait at the disk behind a large sync. For the same reason a cycle syncs only one such file.
+	maxDirtyBytes = 512 << 10
+	// A log has a backlog if logBacklog of its bytes wait for a response, and storeBacklog of all logs. The disk's throughput is then the
+	// limit, which writing everything twice would halve. So the log's file is synced instead, until half of logBacklog is left.
+	logBacklog   = 48 << 10
+	storeBacklog = 512 << 10
 )
 
 // appendedCopies holds the buffers for what a log has appended since its last request. Frames belong to the caller again when Append
@@ -72,15 +76,16 @@ type commitCycle struct {
 func (y *syncer) commit(g *logSyncs, h *handle, end position, entries []byte, done func(error)) bool {
 	y.mu.Lock()
 	c := &y.nextCommit
-	if !g.admitted || g.waitingBytes+len(entries) > maxCommittedAppend || y.refusal() != nil ||
+	if !g.admitted || g.hasBacklog || g.waitingBytes+len(entries) > maxCommittedAppend || y.refusal() != nil ||
 		len(c.buf)+committedSize(entries) > y.commitLog.cycleLimit() {
 		y.mu.Unlock()
 		return false
 	}
 	c.buf = appendCommitted(c.buf, committed{g.generation, end, entries})
-	c.tickets = append(c.tickets, g.addWaiter(done, len(entries)))
+	c.tickets = append(c.tickets, y.addWaiter(g, done, len(entries)))
 	if g.dirty == nil { // the oldest descriptor reports every write-back error since
 		g.dirty = h.acquire()
+		y.dirtyLogs++
 	}
 	g.dirtyEnd = end
 	if !g.isCommitted {
@@ -88,7 +93,8 @@ func (y *syncer) commit(g *logSyncs, h *handle, end position, entries []byte, do
 		y.committed = append(y.committed, g)
 	}
 	g.dirtyBytes += len(entries)
-	large := g.dirtyBytes >= maxDirtyBytes
+	large := g.dirtyBytes >= maxDirtyBytes && !y.hasLargeTail
+	y.hasLargeTail = y.hasLargeTail || large
 	y.mu.Unlock()
 	h.release()
 	y.commits.trigger()
@@ -96,6 +102,16 @@ func (y *syncer) commit(g *logSyncs, h *handle, end position, entries []byte, do
 		y.syncDirty(g, false)
 	}
 	return true
+}
+
+// noteBacklog chooses the way for a log's next requests. The caller must hold y.mu, at the end of a cycle and before its responses: that
+// is when most bytes wait.
+func (y *syncer) noteBacklog(g *logSyncs) {
+	least := logBacklog
+	if g.hasBacklog {
+		least /= 2
+	}
+	g.hasBacklog = g.waitingBytes >= least && y.waitingBytes >= storeBacklog
 }
 
 // takeCommits moves the appends that wait into c, and reports whether there are any.
@@ -177,7 +193,7 @@ func (y *syncer) syncInstead(c *commitCycle) {
 	y.store.stats.commitFallbacks.Add(1)
 	y.mu.Lock()
 	for _, t := range c.tickets {
-		t.log.moveDirty()
+		y.moveDirty(t.log)
 		y.enqueue(t.log, false)
 	}
 	y.tickets = append(y.tickets, c.tickets...)

@@ -178,6 +178,72 @@ func TestFileWithManyCommittedBytesIsSyncedInTheBackground(t *testing.T) {
 	}
 }
 
+func TestFilesWithManyCommittedBytesAreSyncedOneAtATime(t *testing.T) {
+	r := startedRig(t, 64<<20, 6)
+	r.growCommitLog(8 << 20)
+	for written := 0; written < maxDirtyBytes; written += 30 << 10 {
+		for _, l := range r.logs {
+			r.commit(l, 30<<10)
+		}
+	}
+	r.drain(syncEvent)
+	synced := 0
+	for _, l := range r.logs {
+		if r.isSynced(l, 1) {
+			synced++
+		}
+	}
+	if synced != 2 { // the first one began a cycle
+		t.Errorf("got %d of 6 files synced, want 2: one in the cycle that ran, and one in the next", synced)
+	}
+}
+
+// growCommitLog gives the commit log a size at once.
+func (r *rig) growCommitLog(size int64) {
+	for y := r.store.syncer; y.commitLog.ring.size < size; {
+		y.growCommitLog(maxGrowthStep)
+	}
+}
+
+func TestLogsWithABacklogSyncTheirFilesUntilItIsOver(t *testing.T) {
+	const batch = 16 << 10
+	r := startedRig(t, 64<<20, 13)
+	r.growCommitLog(8 << 20)
+	quiet, busy := r.logs[0], r.logs[1:]
+	// committed writes batches to logs, and returns how many bytes the commit log got.
+	committed := func(logs []*rigLog, batches int) int64 {
+		before := r.store.Stats().CommitBytes
+		for range batches {
+			for _, l := range logs {
+				r.write(l, batch)
+			}
+		}
+		r.settle()
+		return r.store.Stats().CommitBytes - before
+	}
+	for _, step := range []struct {
+		name        string
+		logs        []*rigLog
+		batches     int
+		toCommitLog bool
+	}{
+		{"few logs", busy[:2], 5, true},
+		{"few logs again", busy[:2], 5, true},
+		{"few bytes for each log", busy, 2, true},
+		{"the beginning of a backlog", busy, 5, true},
+		{"a backlog", busy, 5, false},
+		{"another log meanwhile", []*rigLog{quiet}, 1, true},
+		{"the end of the backlog", busy, 1, false},
+		{"after the backlog", busy, 1, true},
+	} {
+		got, all := committed(step.logs, step.batches), int64(len(step.logs)*step.batches*batch)
+		if step.toCommitLog != (got > all/2) {
+			t.Errorf("%s: got %d of %d bytes in the commit log; want most of them there: %v", step.name, got, all, step.toCommitLog)
+		}
+	}
+	r.checkPowerFailures()
+}
+
 func TestNothingIsAcknowledgedOrFreedAfterAFailure(t *testing.T) {
 	for _, op := range []string{"commit", "grow", "sync log-0/", "sync journal"} {
 		t.Run(op, func(t *testing.T) {

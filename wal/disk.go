@@ -24,9 +24,6 @@ type Disk interface {
 	// ErrCached if that isn't possible.
 	Uncache(f *os.File, from int64) error
 	Truncate(f *os.File, size int64) error
-	// Allocate extends f from byte from, its end, by size bytes, which read as zeros. It returns an error if there is no
-	// space, or if later syncs would gain nothing.
-	Allocate(f *os.File, from, size int64) error
 	Rename(from, to string) error
 	// Space returns the available bytes and the size of the file system of dir.
 	Space(dir string) (free, total int64, err error)
@@ -44,11 +41,10 @@ func (realDisk) WriteDirect(f *os.File, p []byte, off int64) error    { return w
 func (realDisk) ReadAt(f *os.File, p []byte, off int64) (int, error)  { return readInSteps(f, p, off) }
 func (realDisk) Uncache(f *os.File, from int64) error                 { return uncache(f, from) }
 func (realDisk) Truncate(f *os.File, size int64) error                { return f.Truncate(size) }
-func (realDisk) Allocate(f *os.File, from, size int64) error          { return extend(f, from, size) }
 func (realDisk) Rename(from, to string) error                         { return os.Rename(from, to) }
 
 // maxReadStep is the maximum number of bytes in one read of a file. For a larger one, the kernel has the disk read everything at once,
-// and a sync waits until that is done. For steps of this size it reads ahead as far as the device is set to, 128 KiB or more.
+// and a sync waits until that is done.
 const maxReadStep = 128 << 10
 
 // readInSteps is like f.ReadAt.

@@ -137,15 +137,6 @@ func allocate(f *os.File, size int64) error {
 	return unix.Fallocate(int(f.Fd()), 0, 0, size)
 }
 
-// extend allocates space at the end of f. ext4 stores zeros around the first data in it, so most syncs change no metadata.
-// It isn't known whether other file systems gain from it.
-func extend(f *os.File, from, size int64) error {
-	if fileSystemType(f) != unix.EXT4_SUPER_MAGIC {
-		return errors.ErrUnsupported
-	}
-	return unix.Fallocate(int(f.Fd()), 0, from, size)
-}
-
 // endOfData returns the end of the last data of f, which has size bytes, from byte from on. What follows is allocated space
 // or a hole.
 func endOfData(f *os.File, from, size int64) int64 {
@@ -171,6 +162,15 @@ func exchangeDirs(a, b string) error {
 // prefetch has the kernel read a part of a file into the page cache, without waiting for that. It is only advice.
 func prefetch(f *os.File, from, n int64) {
 	_ = unix.Fadvise(int(f.Fd()), from, n, unix.FADV_WILLNEED)
+}
+
+// setReadAhead switches the kernel's read-ahead on or off for a descriptor. It is only advice.
+func setReadAhead(f *os.File, on bool) {
+	advice := unix.FADV_RANDOM
+	if on {
+		advice = unix.FADV_NORMAL
+	}
+	_ = unix.Fadvise(int(f.Fd()), 0, 0, advice)
 }
 
 // evictPages has the kernel drop a file from the page cache, up to the byte end, or all of it for 0. It is only advice.

@@ -53,8 +53,6 @@ func allocate(f *os.File, size int64) error {
 	return nil
 }
 
-func extend(*os.File, int64, int64) error { return errors.ErrUnsupported }
-
 func endOfData(_ *os.File, _, size int64) int64 { return size }
 
 // exchangeDirs makes two directories change places. A crash in between leaves a at b with the suffix of temporary files.
@@ -63,5 +61,7 @@ func exchangeDirs(a, b string) error {
 }
 
 func prefetch(*os.File, int64, int64) {}
+
+func setReadAhead(*os.File, bool) {}
 
 func evictPages(*os.File, int64) {}

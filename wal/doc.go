@@ -26,7 +26,8 @@
 //
 //   - The commit log holds appended bytes only. Hard states, owners and closed logs stay in the journal, so replay can't roll a vote
 //     back. A request that has one of these or a new file syncs its files instead (sync_files.go). So does one whose log would have
-//     more than 128 KiB waiting for a response, and all do while the commit log is full, or has no room to grow.
+//     more than 128 KiB waiting for a response, or has a backlog on a saturated disk. All do while the commit log is full, or has no
+//     room to grow.
 //   - A log is acknowledged only up to its first hole. Responses are in order per log, whichever way the requests took (log_syncs.go).
 //     After a write without a sync (SyncLater), the next request syncs the file.
 //   - A log's name and the names of its files are used again after a removal, an installation or a move. So each opening of a log gets
@@ -52,7 +53,8 @@
 //
 // # Old data
 //
-// Files are read in small steps (disk.go). So the kernel reads ahead, but never queues so much at the disk that a sync has to wait long.
+// Files are read in small steps (disk.go), and without read-ahead while appends wait for the disk (read_ahead.go). So a consumer never
+// queues so much at the disk that a sync has to wait long.
 // At the end of a file, a read has the kernel fetch the beginning of the next one (read.go). Consumers of the same old data share the
 // page cache, so the disk is read once if they are less than the cache's size apart. A follower's log that nobody reads
 // keeps only its end there (evict.go).
@@ -99,7 +101,7 @@
 //
 // A file's name is a number that is greater than those of all earlier files of the log, and is never used again. It is
 // the index of the first entry, or slightly more after a truncation. A file is only appended to, and only while it is the
-// tail. A tail that is written often is longer than its entries (allocate.go), and the rest is zeros. Dropping and
+// tail. Earlier releases preallocated the tail, so a file that one of them left in a crash may end with zeros. Dropping and
 // truncating entries replaces the manifest. Then the files that are no longer listed are deleted, and a file that was cut
 // stays as it is: the manifest says how much of it belongs to the log.
 //

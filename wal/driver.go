@@ -27,7 +27,6 @@ func (s *Store) Abandon() {
 	}
 	s.tails.mu.Unlock()
 	for _, t := range open {
-		t.space = allocation{} // a killed process doesn't give it back
 		if closing := t.detach(); closing != nil {
 			_ = closing()
 		}

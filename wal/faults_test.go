@@ -18,7 +18,7 @@ import (
 
 // faultyDisk is the real disk with injected faults. It counts syncs.
 type faultyDisk struct {
-	allocatingDisk
+	realDisk
 	mu       sync.Mutex
 	synced   []string // base names, in order
 	all      int

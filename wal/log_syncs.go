@@ -11,6 +11,8 @@ type logSyncs struct {
 	// admitted is set while appends may use the commit log: the tail was synced as recovery has left it, the journal on disk
 	// has the generation, and nothing that the log has requested is missing there.
 	admitted bool
+	// hasBacklog is set while file syncs are cheaper for the log than the commit log (logBacklog).
+	hasBacklog bool
 
 	// dirty is the tail, if it has bytes that are durable only in the commit log. They end at dirtyEnd.
 	dirty      *handle
@@ -67,13 +69,14 @@ func (u *syncRequest) merge(more syncRequest) {
 // changesLog reports whether the log differs from what the journal says.
 func (u *syncRequest) changesLog() bool { return u.hasState || u.hasPos || u.hasOwner }
 
-// moveDirty adds the dirty tail to the next request, and reports whether there is one.
-func (g *logSyncs) moveDirty() bool {
+// moveDirty adds a log's dirty tail to its next request, and reports whether there is one. The caller must hold y.mu.
+func (y *syncer) moveDirty(g *logSyncs) bool {
 	if g.dirty == nil {
 		return false
 	}
 	g.next.merge(syncRequest{files: []*handle{g.dirty}, pos: g.dirtyEnd, hasPos: true})
 	g.dirty, g.dirtyBytes = nil, 0
+	y.dirtyLogs--
 	return true
 }
 
@@ -94,7 +97,8 @@ type ticket struct {
 	number uint64
 }
 
-func (g *logSyncs) addWaiter(done func(error), bytes int) ticket {
+func (y *syncer) addWaiter(g *logSyncs, done func(error), bytes int) ticket {
+	y.waitingBytes += bytes
 	g.waiters, g.waitingBytes = append(g.waiters, waiter{done: done, bytes: bytes}), g.waitingBytes+bytes
 	return ticket{g, g.answered + uint64(len(g.waiters)) - 1}
 }
@@ -102,11 +106,15 @@ func (g *logSyncs) addWaiter(done func(error), bytes int) ticket {
 // settle records the result of a write or a sync, and responds to the requests that wait for nothing else. A request also waits
 // for the earlier ones of its log, and fails if they do: a log is durable only up to its first hole.
 func (y *syncer) settle(tickets []ticket, err error) {
+	if len(tickets) > 0 {
+		y.settledAt.Store(y.store.opts.Now().UnixNano())
+	}
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	for _, t := range tickets {
 		w := &t.log.waiters[t.number-t.log.answered]
 		w.settled, w.err = true, err
+		y.noteBacklog(t.log)
 	}
 	for _, t := range tickets {
 		if !t.log.answering {
@@ -128,6 +136,7 @@ func (y *syncer) answer(g *logSyncs) {
 		}
 		g.answered++
 		g.waitingBytes -= w.bytes
+		y.waitingBytes -= w.bytes
 		if w.err != nil {
 			g.admitted = false
 			for i := range g.waiters {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -80,9 +79,6 @@ func openStore(t testing.TB, dir string, change ...func(*Options)) *Store {
 	for _, c := range change {
 		c(&o)
 	}
-	if o.Disk == nil {
-		o.Disk = allocatingDisk{}
-	}
 	s, err := OpenStore(o)
 	if err != nil {
 		t.Fatal(err)
@@ -90,11 +86,6 @@ func openStore(t testing.TB, dir string, change ...func(*Options)) *Store {
 	t.Cleanup(func() { s.Close() })
 	return s
 }
-
-// allocatingDisk allocates space also on file systems that gain nothing from it.
-type allocatingDisk struct{ realDisk }
-
-func (allocatingDisk) Allocate(f *os.File, from, size int64) error { return f.Truncate(from + size) }
 
 func openLog(t testing.TB, s *Store, name string) *Log {
 	t.Helper()

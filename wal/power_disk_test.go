@@ -15,7 +15,7 @@ const sectorBytes = 512
 // modelDisk knows what a device would hold of a directory tree, by the assumptions in doc.go. The real files stand for the page cache.
 // It compares with these, because tidwall/wal and package os change them without a Disk. It is for a store with a Driver.
 type modelDisk struct {
-	allocatingDisk
+	realDisk
 	t    testing.TB
 	path string
 

@@ -45,6 +45,39 @@ func TestReadAtEndOfLogPrefetchesNothing(t *testing.T) {
 	}
 }
 
+func TestOldDataIsReadAheadOnlyWhileNoAppendsWaitForTheDisk(t *testing.T) {
+	l := newFollowerLog(t, 64*mib)
+	for range 512 {
+		appendTo(t, l.Log, recordsFrame(1, l.NextOffset(), 1, 1, make([]byte, 16<<10)))
+	}
+	syncLog(t, l.Log, nil)
+	uncacheBeginning(t, l.tail.seg)
+	f, err := os.Open(l.tail.seg.path())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	isReadAhead := func() bool {
+		const step = 64 << 10 // a multiple of the page size
+		cached, err := hasCached(f, l.store.Stats().ReadBytes/step*step+2*step, l.tail.end)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return cached
+	}
+	readFrom(t, l.Log, 0, mib/2)
+	if isReadAhead() {
+		t.Fatal("got read-ahead just after a group commit, want none")
+	}
+	l.now += readAheadAfter.Nanoseconds()
+	readFrom(t, l.Log, 64, mib/2)
+	for until := time.Now().Add(10 * time.Second); !isReadAhead(); time.Sleep(time.Millisecond) {
+		if time.Now().After(until) {
+			t.Fatal("got no read-ahead on an idle disk, want some")
+		}
+	}
+}
+
 // appendLarge appends four records of 100 KiB from the offset next on.
 func appendLarge(t *testing.T, l *Log, next int64) {
 	t.Helper()

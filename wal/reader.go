@@ -108,6 +108,7 @@ func (c *cursor) close() {
 func (c *cursor) load(pos, n int64) error {
 	n = min(n, c.end-pos)
 	c.win, c.at = c.buf.alloc(int(n)), pos
+	c.r.store.adjustReadAhead(c.h, n)
 	m, err := c.r.store.disk.ReadAt(c.h.File, c.win, pos)
 	c.r.store.stats.read.Add(int64(m))
 	if m < len(c.win) {

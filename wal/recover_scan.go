@@ -100,7 +100,7 @@ func (r *recovery) addEntry(header Frame, size int64) {
 	r.addTerm(termStart{header.Term(), index, header.BaseOffset()})
 }
 
-// isUnused reports whether the file has only allocated space from pos on (allocate.go): zeros, where no entry is missing.
+// isUnused reports whether the file has only preallocated space from pos on (doc.go): zeros, where no entry is missing.
 // Either the next file continues after the last entry, or there is none, and nothing from pos on was durable.
 func (r *recovery) isUnused(sc *scanner, pos, durable int64, next uint64) bool {
 	if next == 0 && pos < durable || next != 0 && next != nextNumber(&r.tail.span) {

@@ -57,7 +57,7 @@ func (c crashedLog) path(first uint64) string {
 	return filepath.Join(c.dir, partitionsDir, "a-0", segmentName(first))
 }
 
-// entries returns the content of the only segment, without the space that was allocated in advance.
+// entries returns the content of the only segment.
 func (c crashedLog) entries(t testing.TB) []byte {
 	t.Helper()
 	b, err := os.ReadFile(c.path(1))

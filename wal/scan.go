@@ -124,3 +124,20 @@ func (s *scanner) findValid(e entry, header Frame, points []point, bad uint64) (
 func damageAt(seg *segment, from, to int64, index uint64, reason error) Damage {
 	return Damage{File: seg.path(), From: from, To: to, FirstIndex: index, Reason: reason.Error()}
 }
+
+// onlyZeros reports whether the file holds nothing but zeros from pos on, which is what allocated space looks like.
+func (s *scanner) onlyZeros(pos int64) bool {
+	for pos < s.end {
+		p, err := s.peek(pos, int(min(int64(cap(s.win)), s.end-pos)))
+		if err != nil {
+			return false
+		}
+		for _, b := range p {
+			if b != 0 {
+				return false
+			}
+		}
+		pos += int64(len(p))
+	}
+	return true
+}

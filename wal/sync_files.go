@@ -22,7 +22,7 @@ type syncCycle struct {
 	// withJournal is set if the journal is synced in any case, with mark in it.
 	withJournal bool
 	mark        commitMark
-	leftDirty   int // about how many other files have bytes that are not synced
+	leftDirty   int // how many other files have bytes that are not synced
 }
 
 // takenRequest is the request of a log in a cycle.
@@ -53,9 +53,10 @@ func (y *syncer) takeSyncs(c *syncCycle) bool {
 	y.urgent = y.urgent[:0]
 	c.tickets, y.tickets = y.tickets, c.tickets[:0]
 	c.withJournal, y.journalDue = y.journalDue, false
-	if c.leftDirty = len(y.committed) + len(y.checkpoint.logs); y.stopped {
+	if c.leftDirty = y.dirtyLogs; y.stopped {
 		c.leftDirty = 0
 	}
+	y.hasLargeTail = false
 	if y.commitLog != nil {
 		c.mark = y.commitLog.mark
 	}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,8 @@ type syncer struct {
 	plan    syncPlan
 	syncs   *cycleRunner[syncCycle]
 	commits *cycleRunner[commitCycle]
+	// settledAt is when the last cycle ended that somebody waited for, in nanoseconds.
+	settledAt atomic.Int64
 
 	mu      sync.Mutex
 	failed  error
@@ -39,6 +42,10 @@ type syncer struct {
 	nextCommit commitCycle
 	committed  []*logSyncs // the logs that have used the commit log since the last checkpoint began
 	checkpoint checkpoint
+
+	waitingBytes int  // of all logs
+	dirtyLogs    int  // that have a dirty tail
+	hasLargeTail bool // the next cycle of file syncs has a tail with maxDirtyBytes
 }
 
 func startSyncer(s *Store, c *commitLog) error {
@@ -73,11 +80,11 @@ func (y *syncer) request(g *logSyncs, more syncRequest, later bool, done func(er
 		return false
 	}
 	if more.hasPos { // a recovery point follows only bytes that are in synced files
-		g.moveDirty()
+		y.moveDirty(g)
 	}
 	g.next.merge(more)
 	if done != nil {
-		y.tickets = append(y.tickets, g.addWaiter(done, more.appended))
+		y.tickets = append(y.tickets, y.addWaiter(g, done, more.appended))
 	}
 	y.enqueue(g, later)
 	y.mu.Unlock()
@@ -98,7 +105,7 @@ func (y *syncer) refusal() error {
 // syncDirty has the log's tail synced, if a part of it is durable only in the commit log.
 func (y *syncer) syncDirty(g *logSyncs, later bool) {
 	y.mu.Lock()
-	dirty := g.moveDirty()
+	dirty := y.moveDirty(g)
 	if dirty {
 		y.enqueue(g, later)
 	}

@@ -23,8 +23,6 @@ type tailWriter struct {
 	log  *twal.Log    // nil if closed
 	file *handle      // of the same file, for the syncer
 	held atomic.Int64 // bytes that tidwall/wal holds in memory if lending is off
-
-	space allocation
 }
 
 // handle is a reference-counted descriptor, which is closed with the last release. A tail's handle is opened before the
@@ -33,6 +31,8 @@ type handle struct {
 	*os.File
 	refs    atomic.Int32
 	counted *atomic.Int64 // number of open tail handles; nil for other files
+	// noReadAhead is set while the kernel reads only what is requested (read_ahead.go).
+	noReadAhead atomic.Bool
 }
 
 func newHandle(f *os.File) *handle {
@@ -117,8 +117,6 @@ func (t *tailWriter) write(seg *segment, size int64, first uint64, frames []Fram
 	if err := t.open(seg, size); err != nil {
 		return nil, err
 	}
-	t.space.used = size
-	t.prepare(size + framesSize(frames))
 	first += seg.number - seg.first
 	for rest := frames; len(rest) > 0; {
 		n := countJoined(rest)
@@ -132,7 +130,6 @@ func (t *tailWriter) write(seg *segment, size int64, first uint64, frames []Fram
 		t.store.stats.writes.Add(1)
 		first, rest = first+uint64(n), rest[n:]
 	}
-	t.space.used = size + framesSize(frames)
 	t.used.Store(t.store.tails.clock.Add(1))
 	if !lending {
 		t.held.Add(framesSize(frames))
@@ -157,7 +154,6 @@ func (t *tailWriter) detachLocked() func() error {
 	if t.log == nil {
 		return nil
 	}
-	t.giveBack()
 	log, file := t.log, t.file
 	t.log, t.file = nil, nil
 	t.held.Store(0)

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -32,10 +31,9 @@ type ledger struct {
 
 	mu sync.Mutex // the store syncs several files at the same time
 	// durable holds how many bytes of a file were synced, names the synced names of a directory. Both have inodes as
-	// keys. allocated has the files that end with allocated space.
-	durable   map[uint64]int64
-	names     map[uint64]map[string]uint64
-	allocated map[uint64]bool
+	// keys.
+	durable map[uint64]int64
+	names   map[uint64]map[string]uint64
 	// overwritten has the sectors that were written again since the last sync, and lost those that no sync writes any more.
 	overwritten, lost map[uint64]sectors
 
@@ -63,7 +61,7 @@ func newLedger(d *disk) (*ledger, error) {
 	}
 	l := &ledger{
 		Disk: wal.RealDisk(), disk: d, dir: filepath.Join(root, "data"), held: map[uint64]*os.File{},
-		durable: map[uint64]int64{}, names: map[uint64]map[string]uint64{}, allocated: map[uint64]bool{},
+		durable: map[uint64]int64{}, names: map[uint64]map[string]uint64{},
 		overwritten: map[uint64]sectors{}, lost: map[uint64]sectors{},
 	}
 	if err := os.Mkdir(l.dir, 0o700); err != nil {
@@ -92,8 +90,8 @@ func (l *ledger) Sync(f *os.File) error {
 	defer l.mu.Unlock()
 	if !info.IsDir() {
 		delete(l.overwritten, inode(info))
-		l.durable[inode(info)], err = l.written(f, info)
-		return err
+		l.durable[inode(info)] = info.Size()
+		return nil
 	}
 	return l.syncNames(f.Name(), inode(info))
 }
@@ -150,48 +148,6 @@ func (l *ledger) releaseAll() {
 // SyncAll implements wal.Disk. It is not supported, so the store syncs each file.
 func (l *ledger) SyncAll(*os.File) error { return wal.ErrNoSyncAll }
 
-// Allocate implements wal.Disk.
-func (l *ledger) Allocate(f *os.File, from, size int64) error {
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	l.allocated[inode(info)] = true
-	l.mu.Unlock()
-	return f.Truncate(from + size)
-}
-
-// written returns how many bytes of a file hold data. Allocated space is zeros, and the last entry may end with some.
-func (l *ledger) written(f *os.File, info os.FileInfo) (int64, error) {
-	if !l.allocated[inode(info)] {
-		return info.Size(), nil
-	}
-	const zerosAtEnd = 64
-	p := make([]byte, 64<<10)
-	for end := info.Size(); end > 0; {
-		from := max(0, end-int64(len(p)))
-		n, err := f.ReadAt(p[:end-from], from)
-		if err != nil {
-			return 0, err
-		}
-		if used := lengthWithoutZeros(p[:n]); used > 0 {
-			return min(from+int64(used)+zerosAtEnd, info.Size()), nil
-		}
-		end = from
-	}
-	return 0, nil
-}
-
-// lengthWithoutZeros returns the length of p without the zeros at its end. Trimming them one by one took a tenth of a run's time.
-func lengthWithoutZeros(p []byte) int {
-	var zeros [256]byte
-	for bytes.HasSuffix(p, zeros[:]) {
-		p = p[:len(p)-len(zeros)]
-	}
-	return len(bytes.TrimRight(p, "\x00"))
-}
-
 // Truncate implements wal.Disk.
 func (l *ledger) Truncate(f *os.File, size int64) error {
 	info, err := f.Stat()
@@ -202,7 +158,6 @@ func (l *ledger) Truncate(f *os.File, size int64) error {
 	if of := inode(info); l.durable[of] > size {
 		l.durable[of] = size
 	}
-	delete(l.allocated, inode(info))
 	l.overwritten[inode(info)].cut(size)
 	l.lost[inode(info)].cut(size)
 	l.mu.Unlock()
@@ -228,7 +183,7 @@ func (l *ledger) crash(r *rand.Rand) error {
 // settle records the directory's current state as durable.
 func (l *ledger) settle() error {
 	l.releaseAll()
-	l.durable, l.names, l.allocated = map[uint64]int64{}, map[uint64]map[string]uint64{}, map[uint64]bool{}
+	l.durable, l.names = map[uint64]int64{}, map[uint64]map[string]uint64{}
 	clear(l.overwritten)
 	clear(l.lost)
 	return filepath.WalkDir(l.dir, func(path string, e os.DirEntry, err error) error {

@@ -203,11 +203,7 @@ func (l *ledger) loseWriteBacksOf(f *os.File, r *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	end, err := l.written(f, info)
-	if err != nil {
-		return err
-	}
-	ino := inode(info)
+	ino, end := inode(info), info.Size()
 	old, lost, safe := l.overwritten[ino], sectorsOf(l.lost, ino), l.durable[ino]
 	for _, at := range slices.Sorted(maps.Keys(old)) {
 		if r.IntN(2) == 0 {

@@ -101,5 +101,4 @@ func (v *volume) WriteDirect(_ *os.File, p []byte, off int64) error {
 
 func (*volume) Sync(*os.File) error                         { return nil }
 func (*volume) SyncAll(*os.File) error                      { return wal.ErrNoSyncAll }
-func (*volume) Allocate(*os.File, int64, int64) error       { return errors.ErrUnsupported }
 func (*volume) Space(string) (free, total int64, err error) { return 1 << 39, 1 << 40, nil }

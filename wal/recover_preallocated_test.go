@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/rs/zerolog"
@@ -22,60 +21,24 @@ func fileLength(t testing.TB, path string) int64 {
 	return info.Size()
 }
 
-// writeOften writes a log often enough for its tail to get space in advance.
-func writeOften(t testing.TB, l *Log) *model {
+// writePreallocated leaves a log as an earlier release has it while it runs: with zeros after its entries.
+func writePreallocated(t testing.TB, l *Log) *model {
 	t.Helper()
 	rng, w := rand.New(rand.NewPCG(31, 31)), newModel()
-	for range writesBeforeAllocation + 2 {
+	for range 10 {
 		appendTo(t, l, w.add(rng, 100))
 	}
 	syncLog(t, l, nil)
+	if err := os.Truncate(l.tail.seg.path(), l.tail.end+16<<10); err != nil {
+		t.Fatal(err)
+	}
 	return w
-}
-
-func TestFileKeepsItsLengthWhileItIsAppendedTo(t *testing.T) {
-	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
-	w := writeOften(t, l)
-	before := fileLength(t, l.tail.seg.path())
-	appendTo(t, l, w.add(rand.New(rand.NewPCG(32, 32)), 100))
-	if got := fileLength(t, l.tail.seg.path()); got != before || got < l.tail.end {
-		t.Errorf("the file has %d bytes after another append, want %d as before", got, before)
-	}
-	w.checkLog(t, l)
-}
-
-func TestLogThatIsRarelyWrittenAllocatesNothing(t *testing.T) {
-	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
-	appendTo(t, l, newModel().add(rand.New(rand.NewPCG(33, 33)), 100))
-	if got := fileLength(t, l.tail.seg.path()); got != l.tail.end {
-		t.Errorf("the file has %d bytes, want the %d of its entry", got, l.tail.end)
-	}
-}
-
-func TestAllocatedSpaceIsGivenBack(t *testing.T) {
-	for name, end := range map[string]func(*Log) error{
-		"by a new segment":        (*Log).Roll,
-		"when the log is closed":  (*Log).Close,
-		"when its files are idle": func(l *Log) error { l.CloseFiles(); return nil },
-	} {
-		t.Run(name, func(t *testing.T) {
-			l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
-			writeOften(t, l)
-			path, want := l.tail.seg.path(), l.tail.end
-			if err := end(l); err != nil {
-				t.Fatal(err)
-			}
-			if got := fileLength(t, path); got != want {
-				t.Errorf("the file has %d bytes, want the %d of its entries", got, want)
-			}
-		})
-	}
 }
 
 // A torn write is logged. Space that was allocated in advance is none.
 func TestKilledLogOpensWithoutItsAllocatedSpace(t *testing.T) {
 	s := openStore(t, scratch.Dir(t))
-	w := writeOften(t, openLog(t, s, "a-0"))
+	w := writePreallocated(t, openLog(t, s, "a-0"))
 	var log bytes.Buffer
 	dir := copyDir(t, s.opts.Dir)
 	l := openLog(t, openStore(t, dir, func(o *Options) { o.Log = zerolog.New(&log) }), "a-0")
@@ -103,7 +66,7 @@ func TestEntriesAfterAllocatedSpaceOfSealedSegmentStay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, scratch.Dir(t))
 			l := openLog(t, s, "a-0")
-			w := writeOften(t, l)
+			w := writePreallocated(t, l)
 			sealed := filepath.Base(l.tail.seg.path())
 			if err := l.Roll(); err != nil {
 				t.Fatal(err)
@@ -134,7 +97,7 @@ func TestEntriesAfterAllocatedSpaceOfSealedSegmentStay(t *testing.T) {
 
 func TestAllocatedSpaceIsNoDamage(t *testing.T) {
 	s := openStore(t, scratch.Dir(t))
-	w := writeOften(t, openLog(t, s, "a-0"))
+	w := writePreallocated(t, openLog(t, s, "a-0"))
 	dir, entries := copyDir(t, s.opts.Dir), 0
 	damages, err := Inspect(filepath.Join(dir, partitionsDir, "a-0"), func(Entry) error { entries++; return nil })
 	if err != nil || len(damages) > 0 {
@@ -143,14 +106,4 @@ func TestAllocatedSpaceIsNoDamage(t *testing.T) {
 	if entries != len(w.frames) {
 		t.Errorf("Inspect found %d entries, want %d", entries, len(w.frames))
 	}
-}
-
-// fullDisk has no space to allocate.
-type fullDisk struct{ realDisk }
-
-func (fullDisk) Allocate(*os.File, int64, int64) error { return syscall.ENOSPC }
-
-func TestLogIsWrittenWhenNothingCanBeAllocated(t *testing.T) {
-	l := openLog(t, openStore(t, scratch.Dir(t), withDisk(fullDisk{})), "a-0")
-	writeOften(t, l).checkLog(t, l)
 }
