@@ -94,12 +94,14 @@ func (r *Reader) readSpan(sp *span, q *query) error {
 			return nil
 		}
 	}
-	if q.buf == nil { // room for the requested bytes, and for those between the index point and the offset
-		q.buf = newReadBuffer(int(min(int64(q.maxBytes-q.bytes)+pointEvery+FrameHeader, sp.end-from.pos)))
+	// The requested bytes, and those between the index point and the offset. The buffer may be up to twice as large.
+	ahead := int(min(int64(q.maxBytes-q.bytes)+pointEvery+FrameHeader, sp.end-from.pos))
+	if q.buf == nil {
+		q.buf = newReadBuffer(ahead)
 	}
 	c := cursor{r: r, buf: q.buf}
 	defer c.close()
-	if err := c.open(sp, from.pos, len(q.buf.mem)); err != nil {
+	if err := c.open(sp, from.pos, min(ahead, len(q.buf.mem))); err != nil {
 		return err
 	}
 	err = q.collectBatches(&c, false)

@@ -394,6 +394,22 @@ func TestDamagedHeaderIsReportedAtItsPosition(t *testing.T) {
 	}
 }
 
+// One MiB is what Kafka's consumers fetch of a partition by default.
+func TestReadLoadsLittleMoreThanItReturns(t *testing.T) {
+	l := openLog(t, openStore(t, scratch.Dir(t)), "a-0")
+	for range 256 {
+		appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, make([]byte, 16<<10)))
+	}
+	_, n, release, err := l.Reader().Read(0, l.NextOffset(), 1<<20, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	release()
+	if got, want := l.store.Stats().ReadBytes, int64(n+n/8); got > want {
+		t.Errorf("got %d bytes read from the file for %d returned, want at most %d", got, n, want)
+	}
+}
+
 func TestReadAllocatesLittle(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	l := openLog(t, s, "a-0")
