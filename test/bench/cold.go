@@ -107,7 +107,7 @@ func (o *oldData) besideProducers(ctx context.Context, span time.Duration, old [
 				return o.readUntil(reading, [][]int32{old[:len(old)/2], old[len(old)/2:]})
 			})
 		}
-		res, _, err := l.atRate(ctx, 1000, span, nil)
+		res, u, err := l.atRate(ctx, 1000, span, nil)
 		stop()
 		if other := g.Wait(); err == nil {
 			err = other
@@ -118,6 +118,7 @@ func (o *oldData) besideProducers(ctx context.Context, span time.Duration, old [
 		t.Add(label+", p50 ms until the answer", name, res.AcknowledgementFromSend.P50)
 		t.Add(label+", p99 ms until the answer", name, res.AcknowledgementFromSend.P99)
 		t.Add(label+", p99 ms until receipt", name, res.EndToEndFromSend.P99)
+		t.Add(label+", stolen s", name, u.stolen)
 	}
 	t.Add("resident at most, MiB", name, figures.PeakMiB(o.contender.nodes...))
 	return nil
