@@ -18,7 +18,7 @@
 //	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=30 go test ./test/guards -v -run 'Inputs/^kafka_Produce$/^permitted/gzip'
 //
 // That takes hours. With TROUPE_GUARDS_RESPONSES=5, a flood that has lasted ten seconds ends after five responses, while its other
-// requests still wait in the node.
+// requests still wait in the node, and after half a minute in any case.
 //
 // Resident memory is read from Linux's /proc. A node that reaches 1.5 GiB is killed.
 package guards

@@ -25,7 +25,8 @@ var atOnce = cmp.Or(soakAtOnce, 30)
 // node, so the later ones mostly repeat what the first ones have shown.
 var shortAfter, _ = strconv.Atoi(os.Getenv("TROUPE_GUARDS_RESPONSES"))
 
-// slowFlood is the time after which a flood is slow.
+// slowFlood is the time after which a flood is slow. With shortAfter it ends at three times that, even without responses: downloads
+// that share the processors all end at the same time.
 const slowFlood = 10 * time.Second
 
 // scale is a fraction of an input's full size.
@@ -84,6 +85,7 @@ const (
 	tooLarge  verdict = "too large"
 	dropped   verdict = "dropped" // the node was busy, or closed the connection
 	hung      verdict = "hung"
+	running   verdict = "running" // when the flood was ended
 )
 
 func (o outcome) String() string { return fmt.Sprintf("%s (%.160s)", o.verdict, o.detail) }
@@ -199,7 +201,7 @@ func flood(t *testing.T, in input, c credentials) {
 		size = largestDecoded(t, n, in, c, size*shrinkStep)
 		got = sendAll(t, n, in, c, size, atOnce)
 	}
-	if c != permitted || got[succeeded] > 0 {
+	if c != permitted || got[succeeded]+got[running] > 0 {
 		return
 	}
 	for size *= shrinkStep; size >= minFloodSize; size *= shrinkStep {
@@ -253,11 +255,19 @@ func sendAll(t *testing.T, n *node, in input, c credentials, size scale, count i
 // collect receives as many outcomes as the channel holds. It stops early only with outcomes after which flood sends nothing more.
 func collect(outcomes chan outcome, c credentials) (all []outcome) {
 	slow, final := time.Now().Add(slowFlood), 0
+	var end <-chan time.Time
+	if shortAfter > 0 && cap(outcomes) > 1 {
+		end = time.After(3 * slowFlood)
+	}
 	for len(all) < cap(outcomes) && (shortAfter == 0 || final < shortAfter || time.Now().Before(slow)) {
-		o := <-outcomes
-		all = append(all, o)
-		if o.verdict == succeeded || c != permitted && (o.verdict == denied || o.verdict == invalid) {
-			final++
+		select {
+		case o := <-outcomes:
+			all = append(all, o)
+			if o.verdict == succeeded || c != permitted && (o.verdict == denied || o.verdict == invalid) {
+				final++
+			}
+		case <-end:
+			return append(all, slices.Repeat([]outcome{{verdict: running}}, cap(outcomes)-len(all))...)
 		}
 	}
 	return all
