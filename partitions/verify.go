@@ -2,8 +2,11 @@ package partitions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
@@ -43,10 +46,14 @@ func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) er
 			v = v.orOpened()
 		}
 		r, ok := v.reader.(verifiable)
+		done := Verified{ID: id, Topic: v.topic}
 		if !ok {
+			if errors.Is(v.state.Err, kerr.KafkaStorageError) { // the log could not be opened
+				done.Damage = []wal.Damage{{File: id.String(), Reason: v.state.Err.Error()}}
+				report(done)
+			}
 			continue
 		}
-		done := Verified{ID: id, Topic: v.topic}
 		var err error
 		if done.Bytes, done.Damage, err = r.Verify(pace); err != nil {
 			return fmt.Errorf("verifying partition %s of %s: %w", id, v.topic, err)

@@ -13,7 +13,7 @@ import (
 // commitLogReader reads the cycles that a start after a crash needs.
 type commitLogReader struct {
 	disk Disk
-	file *os.File // nil if it is missing
+	file *os.File
 	size int64
 	mark commitMark
 	buf  []byte
@@ -30,13 +30,16 @@ func readCommitLog(d Disk, dir string, mark commitMark, fn func(committed) error
 	path := filepath.Join(dir, commitLogFile)
 	r := &commitLogReader{disk: d, mark: mark}
 	f, err := os.Open(path)
+	if errors.Is(err, os.ErrNotExist) { // its name was durable before the journal got the mark
+		return fmt.Errorf("%s does not exist: %w", path, ErrCommitLogCorrupt)
+	}
 	if err == nil {
 		defer f.Close()
 		defer evictPages(f, 0) // each direct write would have to drop them
 		r.file = f
 		r.size, err = f.Seek(0, io.SeekEnd)
 	}
-	if ignoreMissing(err) != nil {
+	if err != nil {
 		return fmt.Errorf("opening the commit log: %w", err)
 	}
 	end, err := r.readChain(fn)

@@ -12,8 +12,8 @@ var (
 	ErrVersion = errors.New("the data directory has a format that this version does not know: start it with the version that wrote it, " +
 		"or choose another directory with --data")
 	// ErrCommitLogCorrupt means that the commit log lacks appends that were acknowledged, and that the logs may lack them, too.
-	ErrCommitLogCorrupt = errors.New("the commit log is corrupt, so acknowledged records may be lost: restore the data directory from a " +
-		"copy, or run `troupe log repair` on it, after which its replicas fetch their logs from the others")
+	ErrCommitLogCorrupt = errors.New("the commit log is corrupt, so acknowledged records may be lost: run `troupe log repair` on " +
+		"the data directory; partitions with other replicas then fetch their logs from these, and the others continue with what is left")
 	// ErrCompacted means that an index is before the log's first entry.
 	ErrCompacted = errors.New("the index is before the log's first entry")
 	// ErrOutOfRange means that an index is after the log's last entry.

@@ -25,10 +25,11 @@ type Entry struct {
 // fn does, or if the directory can't be read. Damage at the very end may be a torn write, which the next start cuts off
 // if it was never durable. It ignores the commit log, unlike PendingReplay.Inspect.
 func Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
-	return inspect(replayedDisk{}, dir, fn)
+	return (&inspection{fn: fn, durable: math.MaxUint64}).log(dir)
 }
 
-func inspect(d replayedDisk, dir string, fn func(Entry) error) ([]Damage, error) {
+// log inspects the log in dir.
+func (in *inspection) log(dir string) ([]Damage, error) {
 	files, err := listLog(dir)
 	if err != nil {
 		return nil, err
@@ -36,9 +37,8 @@ func inspect(d replayedDisk, dir string, fn func(Entry) error) ([]Damage, error)
 	if len(files.segments) == 0 {
 		return nil, fmt.Errorf("%s holds no segment: it is not the directory of a log", dir)
 	}
-	in := &inspection{disk: d, fn: fn}
 	m, err := readLogManifest(dir, &files)
-	if errors.Is(err, ErrVersion) {
+	if errors.Is(err, ErrVersion) || errors.Is(err, os.ErrPermission) {
 		return nil, fmt.Errorf("reading the manifest of %s: %w", dir, err)
 	}
 	if err != nil {
@@ -69,6 +69,7 @@ func inspect(d replayedDisk, dir string, fn func(Entry) error) ([]Damage, error)
 type inspection struct {
 	disk    replayedDisk
 	fn      func(Entry) error
+	durable uint64 // the index up to which the journal says that the log was durable
 	next    uint64 // the expected next index, or 0 if unknown
 	noIndex bool   // the segment was rewritten
 	damages []Damage
@@ -122,7 +123,11 @@ func (in *inspection) segment(seg *segment, end int64) error {
 			return nil
 		default:
 			to, index, found := sc.findValid(e, header, points, in.next)
-			in.damages = append(in.damages, damageAt(seg, e.pos, to, in.next, err))
+			d := damageAt(seg, e.pos, to, in.next, err)
+			if end == math.MaxInt64 && in.next > in.durable && len(in.damages) == 0 && !isDiskError(err) {
+				d.Reason += "; this is a torn write, at which the next start cuts the log"
+			}
+			in.damages = append(in.damages, d)
 			if !found {
 				in.next = 0
 				return nil

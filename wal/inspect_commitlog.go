@@ -20,7 +20,11 @@ type PendingReplay struct {
 	Damage   *Damage
 	Corrupt  bool
 	Affected []string
+	// Denied is set instead of Damage if this user may not read the journal or the commit log.
+	Denied error
 
+	data   string
+	known  *journal                // nil if it can't be read
 	disks  map[string]replayedDisk // by log
 	points map[string]position     // the recovery points after the replay
 }
@@ -48,10 +52,21 @@ func ReadPendingReplay(dir string) *PendingReplay {
 }
 
 func readPendingReplay(d Disk, data, only string) *PendingReplay {
-	p := &PendingReplay{disks: map[string]replayedDisk{}, points: map[string]position{}}
+	p := &PendingReplay{data: data, disks: map[string]replayedDisk{}, points: map[string]position{}}
 	before, err := peekJournal(data)
+	format, formatErr := os.ReadFile(filepath.Join(data, formatFile))
+	switch {
+	case errors.Is(err, os.ErrPermission):
+		p.Denied = err
+		return p
+	case err == nil && errors.Is(formatErr, os.ErrNotExist):
+		path := filepath.Join(data, formatFile)
+		p.Damage = &Damage{File: path, Reason: path + " is missing, and a node does not start without it"}
+		return p
+	case err == nil:
+		p.known = before
+	}
 	// Format 3 with a journal of version 2 is a start or a stop in progress. But without a journal, nobody knows what to replay.
-	format, _ := os.ReadFile(filepath.Join(data, formatFile))
 	needsJournal := string(format) == commitLogFormatText
 	if needsJournal && err == nil && before.liveSize == 0 {
 		err = fmt.Errorf("%s is empty, and only it records what to replay", before.path)
@@ -67,6 +82,10 @@ func readPendingReplay(d Disk, data, only string) *PendingReplay {
 	// log is corrupt only if it fails twice at the same place, with the same mark.
 	mark := before.entries.commit
 	err = p.collect(d, data, only, &before.entries)
+	if errors.Is(err, os.ErrPermission) {
+		p.Denied = err
+		return p
+	}
 	if err != nil {
 		if again := readCommitLog(d, data, mark, func(committed) error { return nil }); again == nil || again.Error() != err.Error() {
 			err = nil
@@ -175,12 +194,6 @@ func logsWithGeneration(known *journalEntries) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// Inspect is like the function Inspect, for the log as it is after the replay.
-func (p *PendingReplay) Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
-	_, name := DataDirectoryOf(dir)
-	return inspect(p.disks[name], dir, fn)
 }
 
 // segmentComparer compares appends with their segments, of which it keeps some open.

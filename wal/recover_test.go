@@ -426,3 +426,14 @@ func TestFilesAfterOneThatLostItsOnlyEntryAreCutOff(t *testing.T) {
 		appendTo(t, l, emptyFrame(2, 0))
 	}
 }
+
+func TestVerifyReportsWhatRecoveryHasFoundMissing(t *testing.T) {
+	c := newCrashedLog(t, rand.New(rand.NewPCG(5, 5)), 10, 0, 100)
+	if err := os.RemoveAll(filepath.Dir(c.path(1))); err != nil {
+		t.Fatal(err)
+	}
+	l := openLog(t, openStore(t, c.dir), "a-0")
+	if _, damage, err := l.Reader().Verify(func(int64) error { return nil }); err != nil || len(damage) != 1 {
+		t.Errorf("got %+v, %v; want the missing entries as damage", damage, err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 )
 
@@ -38,14 +39,25 @@ type Repair struct {
 type LostEntries struct {
 	FirstIndex, LastIndex   uint64
 	FirstOffset, NextOffset int64
+	// EndMissing is set if they were the end of the log, and may have had further records.
+	EndMissing bool
 }
 
 // NewRepairer locks the data directory. It changes nothing else.
 func NewRepairer(dir string) (*Repairer, error) {
-	if _, err := os.Stat(filepath.Join(dir, journalFile)); err != nil {
+	switch _, err := os.Stat(filepath.Join(dir, journalFile)); {
+	case errors.Is(err, os.ErrPermission):
+		return nil, err
+	case err != nil && IsDataDirectory(dir):
+		return nil, fmt.Errorf("the journal of %s is missing, and with it the votes and recovery points, which no repair restores: "+
+			"put it back, or let this node join anew with an empty directory", dir)
+	case err != nil:
 		return nil, fmt.Errorf("%s is not a data directory: %w", dir, err)
 	}
-	lock, err := lockDir(dir)
+	lock, err := lockDir(dir, os.O_CREATE|os.O_RDWR)
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) { // that is enough to examine it
+		lock, err = lockDir(dir, os.O_RDONLY)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +113,9 @@ func (r *Repairer) Repair(name string) (Repair, error) {
 		return found, err
 	}
 	dir := filepath.Join(r.dir, partitionsDir, name)
+	if err := os.MkdirAll(dir, 0o750); err != nil { // it may be what is missing
+		return found, err
+	}
 	if err := exchangeDirs(dir, repaired); err != nil {
 		return found, fmt.Errorf("putting the repaired log in the place of %s: %w", dir, err)
 	}
@@ -143,16 +158,19 @@ func (r *Repairer) writeRepaired(name, to string) error {
 // salvage reads a log, and writes what is intact into the directory to, unless that is "".
 func (r *Repairer) salvage(name, to string) (*salvage, error) {
 	dir := filepath.Join(r.dir, partitionsDir, name)
+	known, _ := r.journal.lookup(name)
 	found, err := listLog(dir)
-	if err != nil {
+	if err != nil && (!errors.Is(err, os.ErrNotExist) || known.recoveryPoint.last == 0) {
 		return nil, err
 	}
 	m, err := readLogManifest(dir, &found)
+	if errors.Is(err, os.ErrPermission) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the manifest of %s: %w; without it, nobody knows which entries belong to the log: restore the "+
 			"directory from a copy", dir, err)
 	}
-	known, _ := r.journal.lookup(name)
 	if point, ok := r.Pending().points[name]; ok {
 		known.recoveryPoint = point
 	}

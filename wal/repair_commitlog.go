@@ -50,7 +50,7 @@ func (r *Repairer) Replay() (damage *Damage, affected []string, err error) {
 			return nil, nil, fmt.Errorf("discarding the commit log of %s: %w", r.dir, err)
 		}
 	}
-	r.replayed, r.pending = true, &PendingReplay{}
+	r.replayed, r.pending = true, &PendingReplay{data: r.dir, known: r.journal}
 	return damage, affected, nil
 }
 

@@ -105,6 +105,9 @@ func (r *fileSalvage) write() error {
 // read adds the intact entries of the file, and fills the gaps between them.
 func (r *fileSalvage) read() error {
 	f, err := os.Open(r.seg.path())
+	if errors.Is(err, os.ErrPermission) { // its entries must not be dropped for that
+		return err
+	}
 	if err != nil {
 		r.damage = append(r.damage, Damage{File: r.seg.path(), To: r.end, FirstIndex: r.index, Reason: err.Error()})
 		return r.finish(true)
@@ -204,7 +207,11 @@ func (r *fileSalvage) finish(missing bool) error {
 	if r.index-1 == r.g.last {
 		return nil
 	}
-	return r.fill(r.index-1, max(r.g.next, r.lostNext, r.next))
+	if err := r.fill(r.index-1, max(r.g.next, r.lostNext, r.next)); err != nil {
+		return err
+	}
+	r.lost[len(r.lost)-1].EndMissing = r.next == 0 && r.following == 0
+	return nil
 }
 
 // fill adds entries without records up to the index last. They cover the offsets before next. The entries of a rewritten
@@ -217,7 +224,7 @@ func (r *fileSalvage) fill(last uint64, next int64) error {
 	if last <= g.last || next < g.next {
 		return fmt.Errorf("entry %d begins at offset %d, and the previous one ends at %d", r.index, next, g.next)
 	}
-	r.lost = append(r.lost, LostEntries{g.last + 1, last, g.next, next})
+	r.lost = append(r.lost, LostEntries{FirstIndex: g.last + 1, LastIndex: last, FirstOffset: g.next, NextOffset: next})
 	for g.last < last {
 		f, kind, count := NewFrame(record.HeaderSize), KindEmpty, min(next-g.next, math.MaxInt32)
 		term := r.termAt(g.last + 1)

@@ -108,7 +108,7 @@ func OpenStore(o Options) (*Store, error) {
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("making the data directory: %w", err)
 	}
-	lock, err := lockDir(o.Dir)
+	lock, err := lockDir(o.Dir, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}

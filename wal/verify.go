@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 )
 
 // Verify reads and checks all entries of the log, and returns their size in bytes. Damage is recorded, and reported to the
 // log's owner, as if a reader had found it. After damage, Verify continues with the next file. pace is called with the size
-// of each entry; its error ends Verify.
+// of each entry; its error ends Verify. The result includes what recovery has found, such as missing files.
 func (r *Reader) Verify(pace func(bytes int64) error) (bytes int64, damage []Damage, err error) {
 	for i := range r.spanCount() {
 		sp := r.span(i)
@@ -22,6 +23,12 @@ func (r *Reader) Verify(pace func(bytes int64) error) (bytes int64, damage []Dam
 		case errors.Is(err, ErrCutOff): // retention has deleted the file, or compaction has replaced it
 		case err != nil:
 			return bytes, damage, err
+		}
+	}
+	for _, known := range r.damage.list() {
+		deleted := known.FirstIndex != 0 && known.FirstIndex < r.span(0).seg.first
+		if !deleted && !slices.Contains(damage, known) {
+			damage = append(damage, known)
 		}
 	}
 	return bytes, damage, nil

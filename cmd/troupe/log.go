@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -29,15 +30,31 @@ func (s shell) logCommand() *cobra.Command {
 	return c
 }
 
-// logDirs returns the directories of the logs in dir: those of a data directory, or else dir itself.
-func logDirs(dir string) ([]string, error) {
+// logDirs returns the directories of the logs in dir: those of a data directory, including the missing ones, or else dir itself.
+func logDirs(dir string, pending *wal.PendingReplay) ([]string, error) {
+	const hint = "give a data directory, or that of a partition in it (DATA/partitions/TOPICID-NUMBER)"
+	if pending.Denied != nil {
+		return nil, adviseOnPermission(pending.Denied)
+	}
+	missing := pending.MissingLogs()
+	if _, log := wal.DataDirectoryOf(dir); slices.Contains(missing, log) {
+		return []string{dir}, nil
+	}
+	switch info, err := os.Stat(dir); {
+	case errors.Is(err, fs.ErrPermission):
+		return nil, adviseOnPermission(err)
+	case err != nil:
+		return nil, fmt.Errorf("%w; %s", err, hint)
+	case !info.IsDir(), info.Name() == "partitions" && wal.IsDataDirectory(filepath.Join(dir, "..")):
+		return nil, fmt.Errorf("%s is not a log; %s", dir, hint)
+	}
 	partitions := filepath.Join(dir, "partitions")
 	entries, err := os.ReadDir(partitions)
 	if errors.Is(err, fs.ErrNotExist) {
 		return []string{dir}, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("looking for logs: %w", err)
+		return nil, adviseOnPermission(fmt.Errorf("looking for logs: %w", err))
 	}
 	var all []string
 	for _, e := range entries {
@@ -45,7 +62,18 @@ func logDirs(dir string) ([]string, error) {
 			all = append(all, filepath.Join(partitions, e.Name()))
 		}
 	}
+	for _, name := range missing {
+		all = append(all, filepath.Join(partitions, name))
+	}
 	return all, nil
+}
+
+// adviseOnPermission adds the next step to an error about a file that this user may not open.
+func adviseOnPermission(err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; run this command as the user that the node runs as", err)
+	}
+	return err
 }
 
 // shownDamage is a damaged range of a file.
@@ -62,7 +90,7 @@ func showDamage(d wal.Damage) shownDamage {
 }
 
 func (d shownDamage) String() string {
-	if d.File == commitLogName || d.File == "journal" { // they have no entries
+	if d.File == commitLogName || d.File == "journal" || d.File == "format" { // they have no entries
 		return fmt.Sprintf("DAMAGED  %s: %s", d.File, d.Reason)
 	}
 	return fmt.Sprintf("DAMAGED  %s, bytes %d to %d, from index %d on: %s", d.File, d.From, d.To, d.Index, d.Reason)
@@ -78,8 +106,7 @@ func printCommitLogAdvice(w io.Writer, pending *wal.PendingReplay, dir string) {
 	}
 	data, _ := wal.DataDirectoryOf(dir)
 	fmt.Fprintf(w, "The commit log is corrupt, so %s may lack acknowledged records, and a node can't use the data directory.\n"+
-		"Restore it from a copy, or see what a repair does: troupe log repair %s\n", counted(int64(len(pending.Affected)), "log"),
-		shellWord(data))
+		"See what a repair does: troupe log repair %s\n", counted(int64(len(pending.Affected)), "log"), shellWord(data))
 }
 
 // damaged is the error of a command that has found damage and has already reported it.

@@ -76,16 +76,16 @@ func logDump() *cobra.Command {
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		dirs, err := logDirs(args[0])
+		d := dumper{out: bufio.NewWriter(c.OutOrStdout()), asJSON: asJSON, pending: wal.ReadPendingReplay(args[0])}
+		dirs, err := logDirs(args[0], d.pending)
 		if err != nil {
 			return err
 		}
-		d := dumper{out: bufio.NewWriter(c.OutOrStdout()), asJSON: asJSON, pending: wal.ReadPendingReplay(args[0])}
 		for _, dir := range dirs {
 			d.log = filepath.Base(dir)
 			d.records = records || strings.HasPrefix(d.log, msg.MetadataTopicID.String())
 			if err := d.dump(dir); err != nil {
-				return fmt.Errorf("dumping %s: %w", dir, err)
+				return adviseOnPermission(fmt.Errorf("dumping %s: %w", dir, err))
 			}
 		}
 		if damage := d.pending.Damage; damage != nil {

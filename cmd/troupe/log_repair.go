@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +32,8 @@ type shownLost struct {
 	LastIndex  uint64 `json:"last_index"`
 	First      int64  `json:"first_offset"`
 	Next       int64  `json:"next_offset"`
+	// EndMissing is set if there may have been further records, whose offsets are used again.
+	EndMissing bool `json:"end_missing,omitempty"`
 }
 
 func logRepair() *cobra.Command {
@@ -44,7 +47,8 @@ func logRepair() *cobra.Command {
 			"none, and there is no backup, --apply drops the corrupt entries, so that the partition can be written again. The other\n" +
 			"records keep their offsets. The directory damaged/ in the data directory keeps the log as it was, until you delete it.\n" +
 			"--apply first replays the commit log. If that is corrupt, it replays the rest and discards it, also if DIR is only one\n" +
-			"log. All logs that have used it may then lack acknowledged records.",
+			"log. All logs that have used it may then lack acknowledged records. If root runs it, --apply changes to the user who owns\n" +
+			"the data directory's journal, so that the node can open the new files.",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -53,7 +57,7 @@ func logRepair() *cobra.Command {
 			if len(found) > 0 && found[0].Log == commitLogName { // once it is discarded, no later run can tell
 				printCommitLogRepair(c.ErrOrStderr(), found[0], args[0])
 			}
-			return err
+			return adviseOnPermission(err)
 		}
 		if asJSON {
 			err = printJSON(c.OutOrStdout(), found)
@@ -73,28 +77,49 @@ func logRepair() *cobra.Command {
 // repairDirectory examines or repairs a data directory, or one log in it. It returns what is damaged, and the number of logs.
 func repairDirectory(dir string, apply bool) (found []repairedLog, all int, err error) {
 	data, log := wal.DataDirectoryOf(dir)
-	if _, err := os.Stat(dir); err != nil && log != "" { // a mistyped name must not discard the commit log
-		return nil, 0, err
+	if apply {
+		if err := becomeOwner(filepath.Join(data, "journal")); err != nil {
+			return nil, 0, err
+		}
 	}
 	r, err := wal.NewRepairer(data)
-	if errors.Is(err, os.ErrNotExist) {
+	switch {
+	case errors.Is(err, os.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return nil, 0, fmt.Errorf("%w; give a data directory, or that of a partition in it", err)
-	}
-	if err != nil {
+	case errors.Is(err, wal.ErrInUse):
+		return nil, 0, fmt.Errorf("%s is in use by another process: stop the node first, or have it check its logs with troupe log verify",
+			data)
+	case err != nil:
 		return nil, 0, err
 	}
 	defer r.Close()
+	if _, err := logDirs(dir, r.Pending()); err != nil { // a mistyped name must not discard the commit log
+		return nil, 0, err
+	}
 	if found, err = repairCommitLog(r, apply); err != nil {
 		return nil, 0, err
 	}
 	logs := []string{log}
 	if log == "" { // only now, as an installation that was completed may have added one
-		if logs, err = logDirs(dir); err != nil {
+		if logs, err = logDirs(dir, r.Pending()); err != nil {
 			return found, 0, err
 		}
 	}
 	more, err := repairLogs(r, logs, apply)
 	return append(found, more...), len(logs), err
+}
+
+// becomeOwner makes root continue as the user who owns a file. The node could not open the files that root creates.
+func becomeOwner(path string) error {
+	var file syscall.Stat_t
+	if os.Geteuid() != 0 || syscall.Stat(path, &file) != nil || file.Uid == 0 {
+		return nil
+	}
+	uid, gid := int(file.Uid), int(file.Gid)
+	if err := errors.Join(syscall.Setgroups([]int{gid}), syscall.Setgid(gid), syscall.Setuid(uid)); err != nil {
+		return fmt.Errorf("changing to user %d, who owns %s: %w", uid, path, err)
+	}
+	return nil
 }
 
 // repairCommitLog examines the commit log, or replays and discards it. It returns a result if it is corrupt.
@@ -134,7 +159,7 @@ func repairLogs(r *wal.Repairer, logs []string, apply bool) (damagedLogs []repai
 			shown.Damage = append(shown.Damage, showDamage(d))
 		}
 		for _, l := range done.Lost {
-			shown.Lost = append(shown.Lost, shownLost{l.FirstIndex, l.LastIndex, l.FirstOffset, l.NextOffset})
+			shown.Lost = append(shown.Lost, shownLost{l.FirstIndex, l.LastIndex, l.FirstOffset, l.NextOffset, l.EndMissing})
 		}
 		damagedLogs = append(damagedLogs, shown)
 	}
@@ -155,14 +180,15 @@ func printCommitLogRepair(w io.Writer, l repairedLog, dir string) {
 		fmt.Fprintln(w, "  The rest of the commit log was replayed, and the commit log is discarded.")
 		return
 	}
-	fmt.Fprintf(w, "  A node can't use the data directory like this. Restore it from a copy, or replay the rest of the commit log and\n"+
-		"  discard it: troupe log repair %s --apply\n", shellWord(dir))
+	fmt.Fprintf(w, "  A node can't use the data directory like this. Replay the rest of the commit log and discard it:\n"+
+		"  troupe log repair %s --apply\n", shellWord(dir))
 }
 
 func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
+	summary := "%d of %s damaged\n"
 	if len(found) > 0 && found[0].Log == commitLogName {
 		printCommitLogRepair(w, found[0], dir)
-		found = found[1:]
+		found, summary = found[1:], "apart from the commit log, "+summary
 	}
 	for _, l := range found {
 		fmt.Fprintln(w, l.Log)
@@ -176,12 +202,15 @@ func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
 		for _, lost := range l.Lost {
 			fmt.Fprintf(w, "  %s entries %d to %d: %s from offset %d on\n", verb, lost.FirstIndex, lost.LastIndex,
 				counted(lost.Next-lost.First, "record"), lost.First)
+			if lost.EndMissing {
+				fmt.Fprintf(w, "  and any number of further records, of which no trace is left: offsets from %d on are used again\n", lost.Next)
+			}
 		}
 		if l.Copy != "" {
 			fmt.Fprintf(w, "  the log as it was: %s\n", l.Copy)
 		}
 	}
-	fmt.Fprintf(w, "%d of %s damaged\n", len(found), counted(int64(all), "log"))
+	fmt.Fprintf(w, summary, len(found), counted(int64(all), "log"))
 	if len(found) > 0 && found[0].Copy == "" {
 		fmt.Fprintf(w,
 			"Partitions with other replicas are repaired from them when the node starts. For others, restore a backup, or drop\n"+

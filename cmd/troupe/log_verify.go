@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"net/http"
 	"path/filepath"
@@ -38,8 +39,8 @@ func (s shell) logVerify() *cobra.Command {
 		Short: "Check every entry of logs, and report corruption",
 		Long: "verify has a running node read and check its logs. If a partition is corrupt and has other replicas, the node fetches\n" +
 			"its log from them. The exit code is 1 if corruption remains.\n" +
-			"With DIR, it only reads the files of one log, or of every log in a data directory. Corruption at the very end of a log may\n" +
-			"then be a torn write, which the next start removes.",
+			"With DIR, it only reads the files of one log, or of every log in a data directory. It then also reports a torn write at\n" +
+			"the end of a log, which the next start removes.",
 		Args: arguments(cobra.MaximumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -62,14 +63,17 @@ func (s shell) logVerify() *cobra.Command {
 
 // verifyFiles checks the logs in a directory, and the commit log that belongs to them.
 func verifyFiles(c *cobra.Command, root string, rate int64, asJSON bool) error {
-	dirs, err := logDirs(root)
+	pending := wal.ReadPendingReplay(root)
+	dirs, err := logDirs(root, pending)
 	if err != nil {
 		return err
 	}
-	pending := wal.ReadPendingReplay(root)
 	all, broken, pace := []verifiedLog{}, pending.Damage != nil, wal.Pace(c.Context(), rate)
 	for _, dir := range dirs {
-		v := verifyLog(pending, dir, pace)
+		v, err := verifyLog(pending, dir, pace)
+		if err != nil {
+			return adviseOnPermission(err)
+		}
 		all = append(all, v)
 		broken = broken || len(v.Damage) > 0
 	}
@@ -128,8 +132,8 @@ func (o *operator) verifyNode(c *cobra.Command, rate int64) error {
 }
 
 // verifyLog checks one log. A log that can't be read at all counts as damaged, so that the other logs are still
-// checked.
-func verifyLog(pending *wal.PendingReplay, dir string, pace func(int64) error) verifiedLog {
+// checked. Only a lack of permission is an error.
+func verifyLog(pending *wal.PendingReplay, dir string, pace func(int64) error) (verifiedLog, error) {
 	v := verifiedLog{Log: filepath.Base(dir), Damage: []shownDamage{}}
 	damages, err := pending.Inspect(dir, func(e wal.Entry) error {
 		v.Entries++
@@ -139,13 +143,16 @@ func verifyLog(pending *wal.PendingReplay, dir string, pace func(int64) error) v
 		v.Bytes += e.To - e.From
 		return pace(e.To - e.From)
 	})
+	if errors.Is(err, fs.ErrPermission) {
+		return v, err
+	}
 	for _, d := range damages {
 		v.Damage = append(v.Damage, showDamage(d))
 	}
 	if err != nil {
 		v.Damage = append(v.Damage, shownDamage{File: v.Log, Reason: err.Error()})
 	}
-	return v
+	return v, nil
 }
 
 func printVerified(w io.Writer, asJSON bool, all []verifiedLog, commitLog *wal.Damage) error {

@@ -15,7 +15,7 @@ const largestCommitLog = 64 << 30
 func parseCommitLogSize(text string) (int64, error) {
 	size, err := input.ParseBytes(text)
 	switch {
-	case text == "auto":
+	case strings.EqualFold(text, "auto"):
 		return 0, nil
 	case strings.EqualFold(text, "off"):
 		return -1, nil

@@ -47,8 +47,8 @@ func (c *Core) checkQuarantine() bool {
 	}
 	if c.onlyMember && !later && !missing && !c.Owner.Missing {
 		c.Logger.Warn().Uint64("entries", c.last).Int64("next_offset", c.next).
-			Msg("the machine went down while records were acknowledged from its page cache (write.caching), or the log was repaired: " +
-				"some of them may be missing; this replica is alone and continues with what it has")
+			Msg("acknowledged records may be missing, as the log was repaired, or the machine went down while they were only in its " +
+				"page cache (write.caching); this replica is alone and continues with what it has")
 		return false
 	}
 	why := "this replica may lack what it has acknowledged, as its machine went down while it did so from the page cache " +

@@ -1,0 +1,63 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// The files of a log can't tell that its end or its directory is missing. Only the journal's recovery points do.
+
+// Inspect is like the function Inspect, for the log as it is after the replay. It also reports a log that ends before its recovery point.
+func (p *PendingReplay) Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
+	_, name := DataDirectoryOf(dir)
+	in := &inspection{disk: p.disks[name], fn: fn, durable: math.MaxUint64}
+	if p.known == nil || name == "" {
+		return in.log(dir)
+	}
+	known, _ := p.known.lookup(name)
+	in.durable = max(known.recoveryPoint.last, p.points[name].last)
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && p.wasDurable(name, 1) {
+		return []Damage{{File: dir, FirstIndex: 1,
+			Reason: fmt.Sprintf("the directory is missing, and entries up to %d were durable", in.durable)}}, nil
+	}
+	damages, err := in.log(dir)
+	if err == nil && len(damages) == 0 && in.next != 0 && p.wasDurable(name, in.next) {
+		damages = []Damage{{File: dir, FirstIndex: in.next,
+			Reason: fmt.Sprintf("entries up to %d were durable, but the log ends before them", in.durable)}}
+	}
+	return damages, err
+}
+
+// MissingLogs returns the names of the logs that had durable entries and have no directory, in order.
+func (p *PendingReplay) MissingLogs() (names []string) {
+	if p.known == nil {
+		return nil
+	}
+	for name := range p.known.entries.byName {
+		if _, err := os.Stat(filepath.Join(p.data, partitionsDir, name)); errors.Is(err, os.ErrNotExist) && p.wasDurable(name, 1) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// wasDurable reports whether a log should have the entry at index. A running node may have cut, replaced or removed the log meanwhile,
+// so the journal is read again, and last: it changes before the traces of these steps are deleted.
+func (p *PendingReplay) wasDurable(name string, index uint64) bool {
+	if known, _ := p.known.lookup(name); known.recoveryPoint.last < index || isBeingInstalled(p.data, name) {
+		return false
+	}
+	trashed, _ := listDirs(filepath.Join(p.data, trashDir))
+	if slices.ContainsFunc(trashed, func(dir string) bool { return strings.HasPrefix(dir, name+" ") }) {
+		return false
+	}
+	now, _ := peekJournal(p.data)
+	known, _ := now.lookup(name)
+	return known.recoveryPoint.last >= index
+}
