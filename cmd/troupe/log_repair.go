@@ -203,7 +203,7 @@ func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
 			fmt.Fprintf(w, "  %s entries %d to %d: %s from offset %d on\n", verb, lost.FirstIndex, lost.LastIndex,
 				counted(lost.Next-lost.First, "record"), lost.First)
 			if lost.EndMissing {
-				fmt.Fprintf(w, "  and any number of further records, of which no trace is left: offsets from %d on are used again\n", lost.Next)
+				fmt.Fprintf(w, "  and any number of further records, which left no trace: offsets from %d on are used again\n", lost.Next)
 			}
 		}
 		if l.Copy != "" {

@@ -56,8 +56,9 @@ func TestUnreadableFileIsNoCorruption(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, args := range [][]string{{"verify"}, {"dump"}, {"repair"}, {"repair", "--apply"}} {
-			got, err := command(append(args, data)...).CombinedOutput()
-			if err == nil || !strings.Contains(string(got), "as the user that the node runs as") || strings.Contains(string(got), "DAMAGED") {
+			out, err := command(append(args, data)...).CombinedOutput()
+			got := string(out)
+			if err == nil || !strings.Contains(got, "as the user that the node runs as") || strings.Contains(got, "DAMAGED") {
 				t.Errorf("log %s without access to %s: got %s, %v; want an error with advice on the user", args, file, got, err)
 			}
 		}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"os"
 	"time"
 
