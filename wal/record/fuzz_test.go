@@ -46,6 +46,7 @@ func FuzzValidate(f *testing.F) {
 	for _, base := range []int64{math.MinInt64, -3000, math.MaxInt64} {
 		f.Add([]byte(editedSample(func(b Batch) { b.putInt64(baseTimestampAt, base) })), true)
 	}
+	f.Add([]byte(editedSample(func(b Batch) { b.StampAppendTime(3000) })), true)
 	f.Fuzz(func(t *testing.T, p []byte, mend bool) {
 		if mend && len(p) >= HeaderSize {
 			b := Batch(p)

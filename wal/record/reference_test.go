@@ -52,6 +52,9 @@ func readWithFranzGo(t testing.TB, b Batch) []Record {
 		rest = rest[n+int(length):]
 		r := Record{Offset: k.FirstOffset + int64(kr.OffsetDelta), Timestamp: k.FirstTimestamp + kr.TimestampDelta64, Key: kr.Key,
 			Value: kr.Value}
+		if k.Attributes&8 != 0 { // LogAppendTime, which the codec leaves to the consumer
+			r.Timestamp = k.MaxTimestamp
+		}
 		for _, h := range kr.Headers {
 			r.Headers = append(r.Headers, Header{Key: h.Key, Value: h.Value})
 		}
