@@ -125,7 +125,7 @@ func (in *inspection) segment(seg *segment, end int64) error {
 			to, index, found := sc.findValid(e, header, points, in.next)
 			d := damageAt(seg, e.pos, to, in.next, err)
 			if end == math.MaxInt64 && in.next > in.durable && len(in.damages) == 0 && !isDiskError(err) {
-				d.Reason += "; this is a torn write, at which the next start cuts the log"
+				d.Reason += "; this looks like a torn write, at which the next start cuts the log"
 			}
 			in.damages = append(in.damages, d)
 			if !found {
