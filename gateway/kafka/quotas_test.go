@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -13,13 +14,38 @@ import (
 	"github.com/troupe/troupe/gateway/quota"
 )
 
+// pauseClock is a virtual clock that jumps over a client's pause.
+type pauseClock struct {
+	*clock.Virtual
+	mu      sync.Mutex
+	skipped time.Duration
+}
+
+// AfterFunc fires the timer of a pause that was skipped between reading the time and setting the timer.
+func (c *pauseClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.skipped > 0 && d.Truncate(time.Millisecond) == c.skipped {
+		return time.AfterFunc(0, f)
+	}
+	return c.Virtual.AfterFunc(d, f)
+}
+
+// skip ends a pause that a response has stated in whole milliseconds.
+func (c *pauseClock) skip(pause time.Duration) {
+	c.mu.Lock()
+	c.skipped = pause
+	c.mu.Unlock()
+	c.Advance(pause + time.Millisecond)
+}
+
 // startWithQuota starts a server whose clients have a quota, and returns its clock, if that is not the real one.
-func startWithQuota(t *testing.T, key string, rate float64, real bool) (*testEnv, *clock.Virtual, *Server, string) {
+func startWithQuota(t *testing.T, key string, rate float64, real bool) (*testEnv, *pauseClock, *Server, string) {
 	env := newTestEnv(t)
 	env.enableTransactions()
 	env.createTopic("t", 1)
 	env.apply(metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: key, Value: rate})
-	now := clock.NewVirtual(time.Now())
+	now := &pauseClock{Virtual: clock.NewVirtual(time.Now())}
 	s, addr := env.startServer(func(o *Options) {
 		if !real {
 			o.Clock = now
@@ -49,7 +75,7 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 		t.Errorf("another client is throttled for %d ms, and sees %d topics", got.ThrottleMillis, len(got.Topics))
 	}
 	env.createTopic("later", 1)
-	now.Advance(pause + time.Millisecond)
+	now.skip(pause)
 	_, body := greedy.receive()
 	if got := decodeReply[*kmsg.MetadataResponse](t, all, body); len(got.Topics) != 2 {
 		t.Errorf("the request was handled during the pause: it sees %d topics, want 2", len(got.Topics))
