@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"io"
 	"os"
 	"testing"
 	"time"
@@ -25,10 +26,8 @@ func TestReadPrefetchesNextFile(t *testing.T) {
 		t.Error("the next file was read ahead after the first record of this one")
 	}
 	readFrom(t, l, 0, 1<<20)
-	for until := time.Now().Add(10 * time.Second); !isCached(); time.Sleep(time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatal("the next file was not read ahead")
-		}
+	if !becomesTrue(isCached) {
+		t.Error("the next file was not read ahead")
 	}
 }
 
@@ -57,25 +56,44 @@ func TestOldDataIsReadAheadOnlyWhileNoAppendsWaitForTheDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+	var readUpTo int64
 	isReadAhead := func() bool {
-		const step = 64 << 10 // a multiple of the page size
-		cached, err := hasCached(f, l.store.Stats().ReadBytes/step*step+2*step, l.tail.end)
+		const slack = 128 << 10 // a read begins and ends at the index's points
+		cached, err := hasCached(f, readUpTo+slack, l.tail.end)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return cached
 	}
 	readFrom(t, l.Log, 0, mib/2)
+	readUpTo = mib / 2
 	if isReadAhead() {
 		t.Fatal("got read-ahead just after a group commit, want none")
 	}
 	l.now += readAheadAfter.Nanoseconds()
 	readFrom(t, l.Log, 64, mib/2)
-	for until := time.Now().Add(10 * time.Second); !isReadAhead(); time.Sleep(time.Millisecond) {
+	readUpTo = mib + mib/2
+	if becomesTrue(isReadAhead) {
+		return
+	}
+	uncacheBeginning(t, l.tail.seg)
+	if _, err := io.CopyN(io.Discard, f, readUpTo); err != nil {
+		t.Fatal(err)
+	}
+	if !becomesTrue(isReadAhead) {
+		t.Skip("this device does not read that far ahead of a plain read either")
+	}
+	t.Error("got no read-ahead on an idle disk, want some")
+}
+
+// becomesTrue waits for what the kernel does in the background.
+func becomesTrue(condition func() bool) bool {
+	for until := time.Now().Add(10 * time.Second); !condition(); time.Sleep(time.Millisecond) {
 		if time.Now().After(until) {
-			t.Fatal("got no read-ahead on an idle disk, want some")
+			return false
 		}
 	}
+	return true
 }
 
 // appendLarge appends four records of 100 KiB from the offset next on.
