@@ -25,6 +25,7 @@ type PendingReplay struct {
 
 	data   string
 	known  *journal                // nil if it can't be read
+	latest latestJournal           // what a running node has made of known
 	disks  map[string]replayedDisk // by log
 	points map[string]position     // the recovery points after the replay
 }

@@ -57,7 +57,22 @@ func (p *PendingReplay) wasDurable(name string, index uint64) bool {
 	if slices.ContainsFunc(trashed, func(dir string) bool { return strings.HasPrefix(dir, name+" ") }) {
 		return false
 	}
-	now, _ := peekJournal(p.data)
-	known, _ := now.lookup(name)
+	known, _ := p.latest.read(p.data).lookup(name)
 	return known.recoveryPoint.last >= index
+}
+
+// latestJournal reads a journal again only if it has changed, as a directory may have thousands of corrupt logs.
+type latestJournal struct {
+	journal *journal
+	file    os.FileInfo // from before journal was read
+}
+
+// read relies on a journal being only appended to, or replaced.
+func (l *latestJournal) read(data string) *journal {
+	file, _ := os.Stat(filepath.Join(data, journalFile))
+	if !os.SameFile(file, l.file) || file.Size() != l.file.Size() || !file.ModTime().Equal(l.file.ModTime()) {
+		l.journal, _ = peekJournal(data)
+		l.file = file
+	}
+	return l.journal
 }
