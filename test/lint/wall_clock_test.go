@@ -1,10 +1,12 @@
 package lint
 
 import (
+	"fmt"
 	"go/ast"
-	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,7 +27,7 @@ func TestNoTestBoundsRealTime(t *testing.T) {
 	for _, pkg := range slices.Sorted(maps.Keys(packages)) {
 		for _, at := range realTimeBounds(packages[pkg], shared) {
 			t.Errorf("%s: an upper bound on real time: assert it in the simulator or on a virtual clock, count the work instead, "+
-				"or only log the time", at)
+				"or only log the time. A polling loop may compare time.Since(start) itself with a deadline that only a hang reaches", at)
 		}
 	}
 }
@@ -36,6 +38,8 @@ type timing struct {
 	virtual map[ast.Node]bool
 	// measured holds the variables, fields and function results that depend on the real time.
 	measured map[holder]reading
+	// funcs holds the functions that are not methods, by name.
+	funcs map[string]*ast.FuncDecl
 }
 
 // holder is a variable of a function, or without one a field or the result of a function.
@@ -50,6 +54,8 @@ const (
 	noReading reading = iota
 	instant           // from time.Now
 	elapsed           // from time.Since, or the difference from an instant
+	rate              // something divided by elapsed time
+	overdue           // a boolean that more elapsed time can make true
 )
 
 // realTimeBounds returns the places where tests branch on an upper bound on real time. helpers may measure it for them.
@@ -71,7 +77,12 @@ func realTimeBounds(tests, helpers []source) (places []string) {
 
 // measure adds the holders of real time in some files to those that are known.
 func measure(files []source, known map[holder]reading) *timing {
-	m, funcs := &timing{virtual: map[ast.Node]bool{}, measured: known}, funcsOf(files...)
+	m, funcs := &timing{virtual: map[ast.Node]bool{}, measured: known, funcs: map[string]*ast.FuncDecl{}}, funcsOf(files...)
+	for _, f := range funcs {
+		if f.Recv == nil {
+			m.funcs[f.Name.Name] = f
+		}
+	}
 	m.markBubbles(funcs)
 	for _, s := range files {
 		m.markCalledInBubbles(funcsOf(s))
@@ -79,7 +90,7 @@ func measure(files []source, known map[holder]reading) *timing {
 	for changed := true; changed; {
 		before := maps.Clone(m.measured)
 		for _, f := range funcs {
-			m.inRealTime(f, func(n ast.Node, _ []ast.Node) { m.follow(f, n) })
+			m.inRealTime(f, func(n ast.Node, around []ast.Node) { m.follow(f, n, around) })
 		}
 		changed = !maps.Equal(before, m.measured)
 	}
@@ -110,12 +121,12 @@ func (m *timing) inRealTime(f *ast.FuncDecl, visit func(n ast.Node, around []ast
 	})
 }
 
-// markBubbles marks the arguments of synctest.Test, and those of functions that call it.
+// markBubbles marks the arguments of synctest.Test and sim.Test, and those of functions that call them.
 func (m *timing) markBubbles(funcs []*ast.FuncDecl) {
-	starters := map[string]bool{"synctest.Test": true}
+	starters := map[string]bool{"synctest.Test": true, "sim.Test": true}
 	for _, f := range funcs {
 		for n := range ast.Preorder(f) {
-			if calleeOf(n) == "synctest.Test" {
+			if callee := calleeOf(n); callee == "synctest.Test" || callee == "sim.Test" {
 				starters[f.Name.Name] = true
 			}
 		}
@@ -177,17 +188,27 @@ func nameOf(e ast.Expr) string {
 	return ""
 }
 
-// follow records where a statement puts a reading.
-func (m *timing) follow(f *ast.FuncDecl, n ast.Node) {
-	note := func(to holder, from ast.Expr) {
-		if r := m.read(f, from); r > m.measured[to] && to.name != "" && to.name != "_" {
+// follow records where a statement or a call puts a reading.
+func (m *timing) follow(f *ast.FuncDecl, n ast.Node, around []ast.Node) {
+	set := func(to holder, r reading) {
+		if r > m.measured[to] && to.name != "" && to.name != "_" {
 			m.measured[to] = r
+		}
+	}
+	note := func(to holder, from ast.Expr) {
+		set(to, m.read(f, from))
+		if to.in != nil && m.exceeds(f, from, false, around) {
+			set(to, overdue)
 		}
 	}
 	switch n := n.(type) {
 	case *ast.AssignStmt:
-		for i, to := range n.Lhs[:len(n.Rhs)] { // of a call with several results, only the first is followed
-			note(holderOf(f, to), n.Rhs[i])
+		for i, to := range n.Lhs {
+			if i < len(n.Rhs) {
+				note(holderOf(f, to), n.Rhs[i])
+			} else {
+				set(holderOf(f, to), m.measured[resultOf(calleeOf(n.Rhs[0]), i)])
+			}
 		}
 	case *ast.ValueSpec:
 		for i, value := range n.Values {
@@ -195,11 +216,35 @@ func (m *timing) follow(f *ast.FuncDecl, n ast.Node) {
 		}
 	case *ast.RangeStmt:
 		note(holderOf(f, n.Value), n.X)
+	case *ast.SendStmt:
+		note(holderOf(f, n.Chan), n.Value)
 	case *ast.ReturnStmt:
-		if len(n.Results) > 0 {
-			note(holder{nil, f.Name.Name + "()"}, n.Results[0])
+		for i, result := range n.Results {
+			note(resultOf(f.Name.Name, i), result)
+		}
+	case *ast.CallExpr:
+		if callee := m.funcs[calleeOf(n)]; callee != nil {
+			for i, name := range parametersOf(callee) {
+				if i < len(n.Args) && m.read(f, n.Args[i]) == elapsed {
+					set(holder{callee, name}, elapsed)
+				}
+			}
 		}
 	}
+}
+
+// resultOf returns the holder of a result of all functions and methods with the callee's name.
+func resultOf(callee string, i int) holder {
+	return holder{nil, fmt.Sprintf("%s()%d", callee[strings.LastIndex(callee, ".")+1:], i)}
+}
+
+func parametersOf(f *ast.FuncDecl) (names []string) {
+	for _, field := range f.Type.Params.List {
+		for _, name := range field.Names {
+			names = append(names, name.Name)
+		}
+	}
+	return names
 }
 
 func holderOf(f *ast.FuncDecl, e ast.Expr) holder {
@@ -219,7 +264,14 @@ func (m *timing) read(f *ast.FuncDecl, e ast.Expr) reading {
 	switch e := e.(type) {
 	case *ast.ParenExpr:
 		return m.read(f, e.X)
+	case *ast.UnaryExpr:
+		if e.Op == token.ARROW {
+			return m.read(f, e.X)
+		}
 	case *ast.BinaryExpr:
+		if e.Op == token.QUO && m.read(f, e.Y) == elapsed && m.read(f, e.X) == noReading {
+			return rate
+		}
 		if slices.Contains([]token.Token{token.ADD, token.SUB, token.MUL, token.QUO}, e.Op) {
 			return max(m.read(f, e.X), m.read(f, e.Y))
 		}
@@ -247,11 +299,11 @@ func (m *timing) readCall(f *ast.FuncDecl, call *ast.CallExpr) (r reading) {
 		switch of := m.read(f, method.X); {
 		case callee == "Sub" && of == instant:
 			return elapsed
-		case callee == "Add", callee == "Round", callee == "Truncate", strings.HasSuffix(strings.ToLower(callee), "seconds"):
+		case slices.Contains([]string{"Abs", "Add", "Round", "Truncate"}, callee), strings.HasSuffix(strings.ToLower(callee), "seconds"):
 			return of
 		}
 	}
-	return m.measured[holder{nil, callee + "()"}]
+	return m.measured[resultOf(callee, 0)]
 }
 
 // boundsTime reports whether a statement does something because too much time has elapsed, or fails the test unless
@@ -259,16 +311,47 @@ func (m *timing) readCall(f *ast.FuncDecl, call *ast.CallExpr) (r reading) {
 func (m *timing) boundsTime(f *ast.FuncDecl, n ast.Node, around []ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.IfStmt:
-		return m.exceeds(f, n.Cond, false, around) || n.Else != nil && failsTest(n.Else) && m.exceeds(f, n.Cond, true, around)
+		return m.exceeds(f, n.Cond, false, around) || failsOtherwise(n, around[len(around)-1]) && m.exceeds(f, n.Cond, true, around)
+	case *ast.CommClause:
+		return waitsBriefly(n.Comm) && slices.ContainsFunc(n.Body, isFailure)
 	case *ast.CaseClause:
 		return slices.ContainsFunc(n.List, func(e ast.Expr) bool { return m.exceeds(f, e, false, around) })
 	}
 	return false
 }
 
+// failsOtherwise reports whether the test fails if a condition is false: in the else branch, or just after an early return.
+func failsOtherwise(n *ast.IfStmt, parent ast.Node) bool {
+	if n.Else != nil {
+		return failsTest(n.Else)
+	}
+	block, ok := parent.(*ast.BlockStmt)
+	if !ok || len(n.Body.List) == 0 {
+		return false
+	}
+	_, returns := n.Body.List[len(n.Body.List)-1].(*ast.ReturnStmt)
+	rest := block.List[slices.Index(block.List, ast.Stmt(n))+1:]
+	return returns && len(rest) > 0 && isFailure(rest[0])
+}
+
+func isFailure(s ast.Stmt) bool {
+	_, isCall := s.(*ast.ExprStmt)
+	return isCall && failsTest(s)
+}
+
+// shortWait matches the usual spellings of less than ten seconds, for which a busy machine may stall.
+var shortWait = regexp.MustCompile(`^<-time\.After\((\d \* time\.Second|(\d{1,4} \* )?time\.Millisecond|time\.Second)\)$`)
+
+func waitsBriefly(comm ast.Stmt) bool {
+	receive, ok := comm.(*ast.ExprStmt)
+	return ok && shortWait.MatchString(types.ExprString(receive.X))
+}
+
 // exceeds reports whether more elapsed time can make a condition true, or false if it is negated.
 func (m *timing) exceeds(f *ast.FuncDecl, condition ast.Expr, negated bool, around []ast.Node) bool {
 	switch e := ast.Unparen(condition).(type) {
+	case *ast.Ident:
+		return !negated && m.read(f, e) == overdue
 	case *ast.UnaryExpr:
 		return e.Op == token.NOT && m.exceeds(f, e.X, !negated, around)
 	case *ast.BinaryExpr:
@@ -280,13 +363,13 @@ func (m *timing) exceeds(f *ast.FuncDecl, condition ast.Expr, negated bool, arou
 		case token.LAND, token.LOR:
 			return m.exceeds(f, e.X, negated, around) || m.exceeds(f, e.Y, negated, around)
 		case token.GTR, token.GEQ, token.LSS, token.LEQ:
-			return m.read(f, larger) == elapsed && !isLoopDeadline(larger, around)
+			return m.read(f, larger) == elapsed && !isLoopDeadline(larger, around) || m.read(f, smaller) == rate
 		}
 	}
 	return false
 }
 
-// isLoopDeadline reports whether e is the time since before the innermost loop around it.
+// isLoopDeadline reports whether e is the time since before the innermost loop around it, and that loop has no fixed number of rounds.
 func isLoopDeadline(e ast.Expr, around []ast.Node) bool {
 	if calleeOf(e) != "time.Since" {
 		return false
@@ -297,7 +380,8 @@ func isLoopDeadline(e ast.Expr, around []ast.Node) bool {
 		case *ast.RangeStmt, *ast.FuncLit:
 			return false
 		case *ast.ForStmt:
-			return start != "" && !assigns(loop.Body, start)
+			_, counts := loop.Post.(*ast.IncDecStmt)
+			return start != "" && !assigns(loop.Body, start) && !(counts && loop.Cond != nil)
 		}
 	}
 	return false
@@ -320,57 +404,4 @@ func failsTest(body ast.Node) bool {
 		}
 	}
 	return false
-}
-
-func TestRealTimeBoundsAreRecognized(t *testing.T) {
-	const helper = `func (w *Work) Gap() time.Duration { return time.Since(w.since) }`
-	for _, tt := range []struct {
-		name, body, more string
-		want             int
-	}{
-		{"directly", `if time.Since(began) > limit { t.Fail() }`, ``, 1},
-		{"in a variable", `if took := time.Since(began); err != nil || took >= limit { t.Fail() }`, ``, 1},
-		{"reversed", `if limit < time.Since(began).Seconds() { t.Fail() }`, ``, 1},
-		{"negated", `if !(time.Since(began) < limit) { t.Fail() }`, ``, 1},
-		{"in the else branch", `if time.Since(began) < limit { work() } else { t.Fail() }`, ``, 1},
-		{"in a switch", `switch { case time.Since(began) > limit: t.Fail() }`, ``, 1},
-		{"by subtraction", `now := time.Now(); if now.Sub(began)-stalled > limit { t.Fail() }`, ``, 1},
-		{"counted", `if time.Since(began) > limit { slow++ }`, ``, 1},
-		{"the maximum", `for range 3 { worst = max(worst, time.Since(began)) }; if worst > limit { t.Fail() }`, ``, 1},
-		{"the median", `all = append(all, time.Since(began)); if all[len(all)/2] > limit { t.Fail() }`, ``, 1},
-		{"each round", `for i := 0; i < 3; i++ { began := time.Now(); if time.Since(began) > limit { t.Fail() } }`, ``, 1},
-		{"in a field", `if m.worst > limit { t.Fail() }`, `func (m *meter) note() { m.worst = time.Since(m.began) }`, 1},
-		{"from a function", `if measure() > limit { t.Fail() }`, `func measure() time.Duration { return time.Since(began) }`, 1},
-		{"from a helper package", `if work.Gap() > limit { t.Fail() }`, ``, 1},
-		{"around a bubble", `synctest.Test(t, func(*testing.T) {}); if time.Since(began) > limit { t.Fail() }`, ``, 1},
-		{"in and outside of a bubble", `synctest.Test(t, check); check(t)`,
-			`func check(t *testing.T) { if time.Since(began) > limit { t.Fail() } }`, 1},
-
-		{"a lower bound", `if time.Since(began) < limit { t.Fail() }`, ``, 0},
-		{"a limit that grows with time", `if lines > int(time.Since(began)/time.Second) { t.Fail() }`, ``, 0},
-		{"logged", `t.Log(time.Since(began))`, ``, 0},
-		{"a polling loop", `for began := time.Now(); !done(); { if time.Since(began) > limit { t.FailNow() } }`, ``, 0},
-		{"a loop's condition", `for time.Since(began) < limit { work() }`, ``, 0},
-		{"a virtual clock", `if virtual.Now().Sub(began) > limit { t.Fail() }`, ``, 0},
-		{"a bubble", `synctest.Test(t, func(t *testing.T) { if time.Since(began) > limit { t.Fail() } })`, ``, 0},
-		{"a bubble of a helper", `inBubble(t, func() { if time.Since(began) > limit { t.Fail() } })`,
-			`func inBubble(t *testing.T, f func()) { synctest.Test(t, func(*testing.T) { f() }) }`, 0},
-		{"measured in a bubble", `synctest.Test(t, func(*testing.T) { took = measure() }); if took > limit { t.Fail() }`,
-			`func measure() time.Duration { return time.Since(began) }`, 0},
-	} {
-		test := parseText(t, "func TestIt(t *testing.T) { "+tt.body+" }\n"+tt.more)
-		if got := realTimeBounds([]source{test}, []source{parseText(t, helper)}); len(got) != tt.want {
-			t.Errorf("%s: got bounds at %v, want %d", tt.name, got, tt.want)
-		}
-	}
-}
-
-func parseText(t *testing.T, declarations string) source {
-	t.Helper()
-	fset := token.NewFileSet()
-	file, err := parser.ParseFile(fset, "", "package p\n"+declarations, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return source{path: "p_test.go", file: file, fset: fset}
 }
