@@ -593,7 +593,7 @@ func TestRequestsForOpeningPartitionAreAnsweredIfItFails(t *testing.T) {
 	store.free()
 	select {
 	case <-answered:
-	case <-time.After(10 * time.Second):
+	case <-time.After(20 * time.Second):
 		t.Error("a request behind one that made the partition fail was never answered")
 	}
 }

@@ -221,7 +221,7 @@ func (c quotaClients) connectAtOnce(address string, n int) (accepted int) {
 	results := make(chan error)
 	for range n {
 		go func() {
-			conn, err := nats.Connect(address, nats.UserInfo("ann", "ann"))
+			conn, err := nats.Connect(address, nats.UserInfo("ann", "ann"), nats.Timeout(patience))
 			if err == nil {
 				conn.Close()
 			}

@@ -30,7 +30,7 @@ func awaitGone(t *testing.T, gone chan msg.NodeID, want msg.NodeID) {
 		if node != want {
 			t.Errorf("node %d is gone, want %d", node, want)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(hangTimeout):
 		t.Errorf("node %d is not known to be gone", want)
 	}
 }
@@ -131,6 +131,7 @@ func testKilledProcess(t *testing.T, dir string) {
 	}
 	child := exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$")
 	child.Env = append(os.Environ(), childVariable+"="+string(text), certificatesVariable+"="+dir)
+	child.Env = append(child.Env, "TMPDIR="+t.TempDir()) // it can't remove its own files
 	input, err := child.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -40,7 +40,8 @@ func (env *testEnv) answerWithFile(t *testing.T, size int) {
 
 // A client that stops reading in the middle of a file transfer is disconnected after the stall timeout.
 func TestStalledFileTransferClosesTheConnection(t *testing.T) {
-	env := startServer(t, func(o *Options) { o.StallTimeout = 300 * time.Millisecond })
+	virtual := clock.NewVirtual(time.Unix(1_000_000, 0))
+	env := startServer(t, func(o *Options) { o.Clock, o.StallTimeout, o.IdleTimeout = virtual, time.Second, 1000*time.Hour })
 	env.answerWithFile(t, 40<<20)
 	env.dial(t).send(fetchKey)
 	waitFor(t, "a stall", func() bool {
@@ -51,7 +52,10 @@ func TestStalledFileTransferClosesTheConnection(t *testing.T) {
 		}
 		return false
 	})
-	waitFor(t, "the connection to be closed", func() bool { return len(env.Connections()) == 0 })
+	waitFor(t, "the connection to be closed", func() bool {
+		virtual.Advance(time.Second)
+		return len(env.Connections()) == 0
+	})
 }
 
 // A client that reads slowly is not disconnected.

@@ -71,7 +71,7 @@ func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 	})
 }
 
-// A member can leave its group within its timeout even if no node answers.
+// A member can leave its group even if no node responds. TestUnansweredMemberLeavesInTime in test/sim bounds how long that takes.
 func TestUnansweredMemberCanLeave(t *testing.T) {
 	t.Parallel()
 	overEachProtocol(t, func(t *testing.T, w *world, _ *cluster.Cluster) {
@@ -103,11 +103,10 @@ func TestUnansweredMemberCanLeave(t *testing.T) {
 		if <-ctx.Done(); !wire.lost.Load() {
 			t.Fatalf("the member got no message within %v: %v", patience, <-left)
 		}
-		const tooLong = 7500 * time.Millisecond // half of the default timeout
 		select {
 		case <-left:
-		case <-time.After(tooLong):
-			t.Errorf("the member has not left after %v, want about its client's timeout of 1s", tooLong)
+		case <-time.After(patience):
+			t.Errorf("the member has not left after %v, want about its client's timeout of 1s", patience)
 		}
 		if _, err := c.Admin().Topics(w.ctx()); !errors.Is(err, client.ErrTimedOut) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("listing topics: got %v, want an error that is ErrTimedOut and context.DeadlineExceeded", err)
