@@ -8,8 +8,8 @@ LONG_FLAGS = -p 3 -timeout 15m -vet=off
 # By default the race detector maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
 RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 $(GORACE)" $(GO_TEST) $(LONG_FLAGS) -race
 SIM_TAGS = -tags invariants,synctests
-# Packages whose long tests need those tags.
-SIMULATED = ./test/sim ./test/streams ./test/queues
+# Packages that run the simulator. Their long tests get those tags.
+SIMULATED = ./test/sim ./test/streams ./test/queues ./test/delays ./test/conditional
 
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
@@ -21,18 +21,18 @@ RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/n
 NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
-	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/overview ./gateway/broker/model \
+	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/broker/model \
 	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
 	./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/broker/delay%
 # Nor is it worth compiling Pebble a second time for the few lines around it.
 NO_GOROUTINES += ./gateway/client/streams/disk
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
-	./test/copies ./test/guards ./test/upgrade ./test/streams/differential ./test/links ./test/delays
+	./test/copies ./test/guards ./test/upgrade ./test/streams/differential ./test/links
 # Tests of the default set in RACE_LONG that only type-check the source or run the simulator.
 ONE_GOROUTINE = ^Test(ReleasedJSONFieldsStay|Sim)$$
-# The simulator runs on one goroutine, except in the tests that have real clients.
-SIM_GUESTS = ^Test(GoClient|KafkaClient|RebalanceWithADyingNode|TransactProcessesOnce|(PauseHolds|PausedInstance|KilledInstance).*)$$
+# The simulator runs on one goroutine, except in the tests of files that import a real client.
+SIM_GUESTS = ^($(shell grep -lE '(/gateway/client|/kgo|/nats\.go)"$$' test/sim/*_test.go | xargs grep -ohP '^func \KTest\w+' | paste -sd'|'))$$
 
 .PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults copies guards grow upgrade \
 	chart screenshot clean
