@@ -20,6 +20,9 @@ esac
 
 // Go may fail a target whose time is over, although no input has failed.
 func TestFuzzingFailsOnlyForAnInput(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip("fuzz.sh needs bash")
+	}
 	const over = "--- FAIL: FuzzX (3.16s)\n    context deadline exceeded\nFAIL"
 	for _, tt := range []struct {
 		name, output string

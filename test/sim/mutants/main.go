@@ -26,6 +26,8 @@
 //
 // # Guards that the simulator does not find
 //
+// These have no plan, and a run that includes one exits with 1 unless a seed happens to find it.
+//
 //   - The term of an append's answer is tested by TestStepIgnoreOldTermMsg in raft.
 //   - A vote is kept, and is synced before votes are requested. To break this, a second vote would have to be given
 //     between two syncs of one disk.
