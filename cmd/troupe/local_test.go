@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -87,10 +88,7 @@ func (w *town) until(start string) (before []string, line string) {
 	}
 }
 
-// promised holds the addresses that freePort has looked at. A parallel test may not listen on its own ones yet.
-var promised sync.Map
-
-// freePort is a first port for `troupe local`, all of whose ports are free now, and so are those that lie higher by the shifts.
+// freePort is a first port for `troupe local`, all of whose ports are reserved, and so are those that lie higher by the shifts.
 func freePort(t testing.TB, shifts ...int) int {
 	t.Helper()
 	l, offsets := local{nodes: 3}, slices.Clone(portOffsets)
@@ -104,14 +102,7 @@ func freePort(t testing.TB, shifts ...int) int {
 		free := true
 		for i := range 3 {
 			for _, offset := range offsets {
-				_, taken := promised.LoadOrStore(l.address(i+1, offset), true)
-				if free = free && !taken; !free {
-					continue
-				}
-				listener, err := net.Listen("tcp", l.address(i+1, offset))
-				if free = err == nil; free {
-					listener.Close()
-				}
+				free = free && ports.Claim(t, l.address(i+1, offset))
 			}
 		}
 		if free {

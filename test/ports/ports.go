@@ -31,7 +31,6 @@ var own struct {
 	locks []net.Listener
 	first []int // port of each range
 	next  int   // counts through the ports of all ranges, so that each is used again late
-	taken map[int]bool
 }
 
 // Free returns n addresses on which nothing listens, for as long as the test runs.
@@ -39,46 +38,50 @@ func Free(t testing.TB, n int) []string {
 	t.Helper()
 	own.Lock()
 	defer own.Unlock()
-	var ports []int
-	t.Cleanup(func() {
-		own.Lock()
-		defer own.Unlock()
-		for _, port := range ports {
-			delete(own.taken, port)
-		}
-	})
 	var all []string
 	for range n {
-		port, err := reserve()
+		reserved, err := reserve(t)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ports, all = append(ports, port), append(all, address(port))
+		all = append(all, reserved)
 	}
 	return all
 }
 
+// Claim reserves a certain address for as long as the test runs, and reports whether it was free. It holds the UDP port of
+// the same number, which keeps every test binary from that address and leaves the TCP port to the test.
+func Claim(t testing.TB, address string) bool {
+	mark, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return false
+	}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		_ = mark.Close()
+		return false
+	}
+	_ = l.Close() // it was only tried
+	t.Cleanup(func() { _ = mark.Close() })
+	return true
+}
+
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// reserve reserves a port. The caller holds the lock.
-func reserve() (int, error) {
+// reserve claims an address in the binary's ranges. The caller holds the lock.
+func reserve(t testing.TB) (string, error) {
 	for range len(own.first) * size {
-		port := own.first[own.next/size] + own.next%size
+		next := address(own.first[own.next/size] + own.next%size)
 		own.next = (own.next + 1) % (len(own.first) * size)
-		if own.taken[port] {
-			continue
-		}
-		if l, err := net.Listen("tcp", address(port)); err == nil {
-			_ = l.Close() // it was only tried
-			own.taken[port] = true
-			return port, nil
+		if Claim(t, next) {
+			return next, nil
 		}
 	}
 	if err := takeRange(); err != nil {
-		return 0, err
+		return "", err
 	}
 	own.next = (len(own.first) - 1) * size
-	return reserve()
+	return reserve(t)
 }
 
 // takeRange locks the first range that no other binary has locked, by listening on the port before it.
@@ -90,9 +93,6 @@ func takeRange() error {
 			continue
 		}
 		own.locks, own.first = append(own.locks, l), append(own.first, lock+1)
-		if own.taken == nil {
-			own.taken = map[int]bool{}
-		}
 		return nil
 	}
 	return fmt.Errorf("all %d ranges of ports from %d on are taken by other test binaries", ranges, lowest)

@@ -56,3 +56,28 @@ func TestWhatIsInUseIsPassedOver(t *testing.T) {
 		t.Error("an address on which somebody listens was given")
 	}
 }
+
+func TestNoOtherBinaryClaimsAReservedAddress(t *testing.T) {
+	if address := os.Getenv(childVariable); address != "" {
+		if Claim(t, address) {
+			t.Errorf("got %s, want it reserved for the parent", address)
+		}
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), childVariable+"="+Free(t, 1)[0])
+	if out, err := child.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestAddressOfAnotherProgramIsNotClaimed(t *testing.T) {
+	l, err := net.Listen("tcp", address(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if Claim(t, l.Addr().String()) {
+		t.Errorf("got %s, want none on which somebody listens", l.Addr())
+	}
+}
