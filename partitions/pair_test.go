@@ -40,6 +40,9 @@ func TestHealthyVoterContinuesWithoutDamagedOne(t *testing.T) {
 				c.up(1, 2)
 				c.fill(0, 20)
 				sick := choose(c)
+				if sick != c.leader() { // a leader that has not stepped down yet could repair it first
+					c.dropFrames(repairRequest)
+				}
 				c.down(sick)
 				c.truncateFile(sick, 1)
 				c.up(sick)
