@@ -57,7 +57,11 @@ func (p *PendingReplay) wasDurable(name string, index uint64) bool {
 	if slices.ContainsFunc(trashed, func(dir string) bool { return strings.HasPrefix(dir, name+" ") }) {
 		return false
 	}
-	known, _ := p.latest.read(p.data).lookup(name)
+	now, err := p.latest.read(p.data)
+	if err != nil { // nothing shows that the log was cut on purpose
+		return true
+	}
+	known, _ := now.lookup(name)
 	return known.recoveryPoint.last >= index
 }
 
@@ -68,11 +72,14 @@ type latestJournal struct {
 }
 
 // read relies on a journal being only appended to, or replaced.
-func (l *latestJournal) read(data string) *journal {
+func (l *latestJournal) read(data string) (*journal, error) {
 	file, _ := os.Stat(filepath.Join(data, journalFile))
 	if !os.SameFile(file, l.file) || file.Size() != l.file.Size() || !file.ModTime().Equal(l.file.ModTime()) {
-		l.journal, _ = peekJournal(data)
-		l.file = file
+		j, err := peekJournal(data)
+		if err != nil {
+			return nil, err
+		}
+		l.journal, l.file = j, file
 	}
-	return l.journal
+	return l.journal, nil
 }

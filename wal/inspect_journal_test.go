@@ -43,3 +43,16 @@ func TestLogThatIsTruncatedDuringAnInspectionIsWhole(t *testing.T) {
 		t.Errorf("got %d entries, %v, %v, want one entry and no corruption", entries, damages, err)
 	}
 }
+
+func TestLogStaysMissingIfTheJournalBecomesUnreadable(t *testing.T) {
+	dir := newCommittingLog(t).afterPowerLoss()
+	p := ReadPendingReplay(dir)
+	for _, lost := range []string{filepath.Join(partitionsDir, "a-0"), journalFile} {
+		if err := os.RemoveAll(filepath.Join(dir, lost)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := p.MissingLogs(); !slices.Equal(got, []string{"a-0"}) {
+		t.Errorf("got the missing logs %q, want a-0", got)
+	}
+}
