@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/long"
 )
@@ -32,16 +31,9 @@ func TestConsumeUntilEndNamesDamagedPartition(t *testing.T) {
 	}
 	kafka, _, nats := serveNodeIn(t, dir)
 	for _, address := range []string{kafka, "nats://" + nats} {
-		// On a busy machine, the timeout may end the command before it gets to the partition.
-		for timeout := 500 * time.Millisecond; ; timeout *= 4 {
-			got := runShell(t, nil, "", "consume", "orders", "--until-end", "--timeout", timeout.String(), "--bootstrap", address)
-			named := strings.Contains(got, "partition 0 of orders")
-			if !strings.HasSuffix(got, "exit 1\n") || !named && timeout > 30*time.Second {
-				t.Fatalf("from %s: %s\nwant an error that names the partition", address, got)
-			}
-			if named {
-				break
-			}
+		got := runShell(t, nil, "", "consume", "orders", "--until-end", "--timeout", "500ms", "--bootstrap", address)
+		if !strings.Contains(got, "partition 0 of orders") || !strings.HasSuffix(got, "exit 1\n") {
+			t.Errorf("from %s: %s\nwant an error that names the partition", address, got)
 		}
 	}
 }

@@ -53,7 +53,11 @@ func TestStalledFileTransferClosesTheConnection(t *testing.T) {
 		return false
 	})
 	waitFor(t, "the connection to be closed", func() bool {
-		virtual.Advance(time.Second)
+		for _, c := range env.Connections() { // time passes only until a stall has lasted twice its timeout
+			if since := c.writeStall.since.Load(); since != 0 && virtual.Now().UnixNano()-since < int64(2*time.Second) {
+				virtual.Advance(time.Second)
+			}
+		}
 		return len(env.Connections()) == 0
 	})
 }
