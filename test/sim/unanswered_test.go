@@ -9,22 +9,9 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/internal/deaf"
 	"github.com/troupe/troupe/test/sim"
 )
-
-// deafConn drops what it receives while deaf is set.
-type deafConn struct {
-	net.Conn
-	deaf *atomic.Bool
-}
-
-func (c deafConn) Read(into []byte) (int, error) {
-	for {
-		if n, err := c.Conn.Read(into); err != nil || !c.deaf.Load() {
-			return n, err
-		}
-	}
-}
 
 func TestUnansweredMemberLeavesInTime(t *testing.T) {
 	urls := map[string]func(sim.Endpoint) string{"nats": func(e sim.Endpoint) string { return e.NATS }}
@@ -36,13 +23,13 @@ func TestUnansweredMemberLeavesInTime(t *testing.T) {
 			sim.Test(t, 1, func(t *testing.T, scenario *sim.Scenario) {
 				const timeout = time.Second
 				s := newShop(t, scenario)
-				var deaf atomic.Bool
+				var lost atomic.Bool
 				left := make(chan time.Time, 1)
 				a := s.StartRaw("a", func(ctx context.Context, e sim.Endpoint) error {
 					c, err := client.Connect(ctx, url(e), client.WithName(e.Name), client.WithTimeout(timeout),
 						client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 							conn, err := e.Dial(ctx, network, address)
-							return deafConn{conn, &deaf}, err
+							return deaf.Conn{Conn: conn, Lost: &lost}, err
 						}))
 					if err != nil {
 						return err
@@ -54,7 +41,7 @@ func TestUnansweredMemberLeavesInTime(t *testing.T) {
 				})
 				s.order(100)
 				s.awaitWorkOf("a", 3)
-				deaf.Store(true)
+				lost.Store(true)
 				began := time.Now()
 				err := a.Stop()
 				if took := (<-left).Sub(began); took > 3*timeout {

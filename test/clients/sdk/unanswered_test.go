@@ -11,28 +11,15 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/deaf"
 )
 
-// deaf dials connections that drop everything they receive while lost is set. What the client sends still arrives.
-type deaf struct{ lost atomic.Bool }
+// deafDialer dials connections that drop everything they receive while lost is set. What the client sends still arrives.
+type deafDialer struct{ lost atomic.Bool }
 
-type deafConn struct {
-	net.Conn
-	to *deaf
-}
-
-func (d *deaf) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (d *deafDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := (&net.Dialer{}).DialContext(ctx, network, address)
-	return deafConn{c, d}, err
-}
-
-func (c deafConn) Read(into []byte) (int, error) {
-	for {
-		n, err := c.Conn.Read(into)
-		if err != nil || !c.to.lost.Load() {
-			return n, err
-		}
-	}
+	return deaf.Conn{Conn: c, Lost: &d.lost}, err
 }
 
 // If the acknowledgement of a message is lost, publishing it fails after the delivery timeout, with an error that says
@@ -40,7 +27,7 @@ func (c deafConn) Read(into []byte) (int, error) {
 func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 	t.Parallel()
 	overEachProtocol(t, func(t *testing.T, w *world, on *cluster.Cluster) {
-		wire := &deaf{}
+		wire := &deafDialer{}
 		c, reader := w.connect(client.WithDialer(wire.dial)), w.connect()
 		for name, acks := range map[string]client.Acks{"all": client.AcksAll, "leader": client.AcksLeader} {
 			var topic string
@@ -75,7 +62,7 @@ func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 func TestUnansweredMemberCanLeave(t *testing.T) {
 	t.Parallel()
 	overEachProtocol(t, func(t *testing.T, w *world, _ *cluster.Cluster) {
-		wire := &deaf{}
+		wire := &deafDialer{}
 		var c client.Client
 		w.eventually("the client connects within its timeout", func() bool {
 			var err error
