@@ -45,15 +45,20 @@ func TestAddressStaysReservedWhileItsTestRuns(t *testing.T) {
 }
 
 func TestWhatIsInUseIsPassedOver(t *testing.T) {
-	used := Free(t, 1)[0]
-	l, err := net.Listen("tcp", used)
-	if err != nil {
-		t.Fatal(err)
+	var left net.Listener
+	if !t.Run("a test that leaves a listener behind", func(t *testing.T) {
+		var err error
+		if left, err = net.Listen("tcp", Free(t, 1)[0]); err != nil {
+			t.Fatal(err)
+		}
+	}) {
+		return
 	}
-	defer l.Close()
-	own.next = (own.next + size - 1) % size // as if it had gone round
-	if Free(t, 1)[0] == used {
-		t.Error("an address on which somebody listens was given")
+	defer left.Close()
+	all := len(own.first) * size
+	own.next = (own.next + all - 1) % all // as if it had gone round
+	if got := Free(t, 1)[0]; got == left.Addr().String() {
+		t.Errorf("got %s, want an address on which nobody listens", got)
 	}
 }
 
