@@ -75,7 +75,7 @@ func (n *fakeNode) addPartition(t *testing.T) {
 	n.mu.Unlock()
 	n.subscribe(t, protocol.LeaderSubject("orders", int32(i)), func(m *nats.Msg) { n.handlePublish(i, m) })
 	n.subscribe(t, protocol.LeaderFetchSubject("orders", int32(i)), func(m *nats.Msg) { n.handleFetch(i, m) })
-	if err := n.nc.Flush(); err != nil {
+	if err := n.nc.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
 }

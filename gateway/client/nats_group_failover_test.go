@@ -38,7 +38,7 @@ func joinFakeGroup(t *testing.T) (*fakeCoordinator, *natsGroupSession, context.C
 	node, c, ctx := connectToFakeNode(t, 1)
 	f := &fakeCoordinator{fakeNode: node, delivery: 5_000_000}
 	node.subscribe(t, protocol.GroupAny, f.handleGroupRequest)
-	if err := node.nc.Flush(); err != nil {
+	if err := node.nc.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	s, err := c.(*client).backend.joinGroup(ctx, "billing", []string{"orders"}, configureGroup(nil), noopListener{})

@@ -86,7 +86,7 @@ func TestResponseWithBadBatchIsRejectedWhole(t *testing.T) {
 func TestLeavingUnknownGroupSucceeds(t *testing.T) {
 	node, c, ctx := connectToFakeNode(t, 1)
 	node.subscribe(t, protocol.GroupAny, func(m *nats.Msg) { respond(m, refusal(kerr.GroupIDNotFound)) })
-	if err := node.nc.Flush(); err != nil {
+	if err := node.nc.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)

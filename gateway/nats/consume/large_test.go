@@ -86,7 +86,7 @@ func TestLargeBatchWaitsForMemoryAndDelaysNoOtherReader(t *testing.T) {
 		}, "ab"},
 		"tail": {func(w *testNode) *nats.Subscription {
 			sub, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
-			if err != nil || w.conn.Flush() != nil {
+			if err != nil || w.conn.FlushTimeout(patience) != nil {
 				w.Fatalf("subscribing to the tail: %v", errors.Join(err, w.conn.LastError()))
 			}
 			return sub

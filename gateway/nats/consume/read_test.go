@@ -20,7 +20,7 @@ func TestPullReadsALargeFrameWithTheMemoryOfItsCaller(t *testing.T) {
 	w.partition.append(record.BuildTimed([]record.Record{{Value: []byte("a")}}))
 	defer w.exhaustMemory()()
 	sub, err := w.conn.SubscribeSync("_INBOX.x")
-	if err != nil || w.conn.Flush() != nil {
+	if err != nil || w.conn.FlushTimeout(patience) != nil {
 		t.Fatalf("subscribing: got %v and %v, want no error", err, w.conn.LastError())
 	}
 	w.broker.Groups().Serve(&groups.Request{

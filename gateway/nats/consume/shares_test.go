@@ -23,7 +23,7 @@ func (w *testNode) inbox() *nats.Subscription {
 	w.Helper()
 	sub, err := w.conn.SubscribeSync(nats.NewInbox())
 	if err == nil {
-		err = w.conn.Flush()
+		err = w.conn.FlushTimeout(patience)
 	}
 	if err != nil {
 		w.Fatal(err)

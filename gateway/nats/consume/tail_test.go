@@ -14,7 +14,7 @@ func TestTailSurvivesPanic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.conn.Flush(); err != nil {
+	if err := w.conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	w.partition.put("a")

@@ -88,7 +88,7 @@ func TestMessagesArriveForLedPartitions(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := client.Flush(); err != nil {
+		if err := client.FlushTimeout(time.Minute); err != nil {
 			t.Fatal(err)
 		}
 		conn.Sync()

@@ -33,7 +33,7 @@ func TestFloodWaitsForItsLeaderAndLosesNothing(t *testing.T) {
 	}
 	defer leader.Close()
 	forwarded, err := leader.SubscribeSync(protocol.LeaderSubject("t", 0))
-	if err != nil || leader.Flush() != nil {
+	if err != nil || leader.FlushTimeout(patience) != nil {
 		t.Fatal(err, leader.LastError())
 	}
 	const size = 10_000

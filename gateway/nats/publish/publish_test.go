@@ -136,7 +136,7 @@ func TestSubscriptionsDoNotCoverTails(t *testing.T) {
 		if _, err := c.SubscribeSync(tail); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Flush(); err != nil {
+		if err := c.FlushTimeout(patience); err != nil {
 			t.Fatal(err)
 		}
 		if !b.HasClientSubscribers(tail) {

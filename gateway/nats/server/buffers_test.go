@@ -30,7 +30,7 @@ func TestPrincipalWithAllConnectionsMakesRoomForAnother(t *testing.T) {
 		}
 	}
 	await(t, "ann's newest connection is closed", conns[2].IsClosed)
-	if err := conns[1].Flush(); err != nil {
+	if err := conns[1].FlushTimeout(patience); err != nil {
 		t.Errorf("ann's older connection: got %v, want it open", err)
 	}
 }
@@ -46,7 +46,7 @@ func TestSubscriptionsCountTowardsTheirPrincipal(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	all, _, err := (&buffers{principalOf: s.principalOf}).measure(s.server)

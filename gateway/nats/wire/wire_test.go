@@ -141,7 +141,7 @@ func TestMessagesArriveInOrderAndTogether(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := h.client.Flush(); err != nil {
+	if err := h.client.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	<-all

@@ -11,7 +11,7 @@ func TestMessageThatDoesNotFitCostsNoConnection(t *testing.T) {
 	h := newTestServer(t)
 	c := h.open(t, nil)
 	sub, err := h.client.SubscribeSync("deliver.>")
-	if err != nil || h.client.Flush() != nil {
+	if err != nil || h.client.FlushTimeout(patience) != nil {
 		t.Fatalf("subscribing: %v, %v", err, h.client.LastError())
 	}
 	subject, header := []byte("deliver.x"), EndHeader(AppendHeader(nil))

@@ -45,7 +45,7 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := conn.Flush(); err != nil {
+			if err := conn.FlushTimeout(patience); err != nil {
 				t.Fatal(err)
 			}
 			tails = append(tails, tail)

@@ -193,7 +193,7 @@ func TestWaitingFetchIsAnsweredByNewRecords(t *testing.T) {
 		}
 		fetch := func() {
 			err := conn.PublishRequest(protocol.FetchSubject("slow", 0), inbox, []byte(`{"from":"latest","wait_ms":60000}`))
-			if err := errors.Join(err, conn.Flush()); err != nil {
+			if err := errors.Join(err, conn.FlushTimeout(patience)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -367,7 +367,7 @@ func TestTailDeliversRecordsCommittedAfterSubscribing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	for p := range int32(3) {

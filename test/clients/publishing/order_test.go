@@ -14,7 +14,7 @@ func (h *testNode) keepsOrder(topic string, n int, header func(i int) []string) 
 		if err := h.nats.PublishMsg(message(protocol.PublishSubject(topic), strconv.Itoa(i), header(i)...)); err != nil {
 			h.t.Fatal(err)
 		}
-		if err := h.nats.Flush(); err != nil {
+		if err := h.nats.FlushTimeout(patience); err != nil {
 			h.t.Fatal(err)
 		}
 	}
