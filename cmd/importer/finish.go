@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // quietTime is how long the source must have nothing new before the import can finish. Producers send again after less.
@@ -143,10 +145,7 @@ func (i *Importer) sourceEnds(ctx context.Context, topics []topic) (map[place]in
 	if len(names) == 0 {
 		return all, nil // an empty list would ask for all topics
 	}
-	listed, err := i.source.ListEndOffsets(ctx, names...)
-	if err == nil {
-		err = listed.Error()
-	}
+	listed, err := kafkaclient.Complete(i.source.ListEndOffsets(ctx, names...))
 	listed.Each(func(o kadm.ListedOffset) { all[place{o.Topic, o.Partition}] = o.Offset })
 	return all, err
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe/troupe/cmd/kafkaclient"
 )
 
 // Report is how the clusters differ.
@@ -121,15 +123,13 @@ func (i *Importer) compareRecords(ctx context.Context, p *plan, starts, copies k
 // ranges returns the first and last offsets of topics in the source, and the last ones of those that are here.
 func (i *Importer) ranges(ctx context.Context, names, here []string) (starts, ends, copies kadm.ListedOffsets, err error) {
 	if len(names) > 0 {
-		starts, err = i.source.ListStartOffsets(ctx, names...)
+		starts, err = kafkaclient.Complete(i.source.ListStartOffsets(ctx, names...))
 		if err == nil {
-			ends, err = i.source.ListEndOffsets(ctx, names...)
+			ends, err = kafkaclient.Complete(i.source.ListEndOffsets(ctx, names...))
 		}
-		err = errors.Join(err, starts.Error(), ends.Error())
 	}
 	if len(here) > 0 && err == nil {
-		copies, err = i.target.ListEndOffsets(ctx, here...)
-		err = errors.Join(err, copies.Error())
+		copies, err = kafkaclient.Complete(i.target.ListEndOffsets(ctx, here...))
 	}
 	return starts, ends, copies, err
 }

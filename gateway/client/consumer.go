@@ -44,7 +44,7 @@ func configureConsumer(opts []ConsumerOption) consumerConfig {
 // From sets where to start; Earliest by default.
 func From(s Start) ConsumerOption { return func(c *consumerConfig) { c.start = s } }
 
-// Partitions limits reading to these partitions.
+// Partitions limits reading to these partitions. Others may be corrupt or without a leader.
 func Partitions(p ...int32) ConsumerOption { return func(c *consumerConfig) { c.partitions = p } }
 
 // UntilEnd ends the loop after the messages that the topic has when reading begins. With ReadCommitted, these are the ones

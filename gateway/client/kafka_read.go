@@ -109,13 +109,13 @@ func (r *kafkaReader) startOffsets(ctx context.Context) (map[int32]kgo.Offset, e
 		}
 		return starts, nil
 	}
-	from, err := admin.Offsets(ctx, r.topic, c.start)
+	from, err := admin.offsets(ctx, r.topic, c.partitions, c.start)
 	if err != nil {
 		return nil, err
 	}
 	var ends map[int32]int64
 	if c.untilEnd {
-		if ends, err = admin.endOffsets(ctx, r.topic, c.readCommitted); err != nil {
+		if ends, err = admin.endOffsets(ctx, r.topic, c.partitions, c.readCommitted); err != nil {
 			return nil, err
 		}
 		r.endOffsets, r.nextOffsets = map[int32]int64{}, map[int32]int64{}

@@ -45,13 +45,13 @@ func (b *natsBackend) newReader(ctx context.Context, topic string, c consumerCon
 	if err != nil {
 		return nil, err
 	}
-	from, err := a.lookUpPositions(ctx, topic, c.start)
+	from, err := a.lookUpPositions(ctx, topic, c.partitions, c.start)
 	if err != nil {
 		return nil, err
 	}
 	var ends map[int32]natsPosition
 	if c.untilEnd {
-		if ends, err = a.lookUpPositions(ctx, topic, Latest()); err != nil {
+		if ends, err = a.lookUpPositions(ctx, topic, c.partitions, Latest()); err != nil {
 			return nil, err
 		}
 	}
@@ -268,7 +268,7 @@ func (f *natsFetcher) decodeMessages(runs []batchRun, next int64) ([]Message, er
 
 // Offsets asks the leader of each partition.
 func (a natsAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error) {
-	positions, err := a.lookUpPositions(ctx, topic, at)
+	positions, err := a.lookUpPositions(ctx, topic, nil, at)
 	if err != nil {
 		return nil, err
 	}
@@ -286,11 +286,15 @@ type natsPosition struct {
 	offset, lastStable int64
 }
 
-func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, at Start) (map[int32]natsPosition, error) {
+// lookUpPositions resolves at in the given partitions, or in all if there are none.
+func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]natsPosition, error) {
 	ctx, cancel := a.backend.cfg.withTimeout(ctx)
 	defer cancel()
 	info, err := a.Topic(ctx, topic)
 	if err != nil {
+		return nil, err
+	}
+	if partitions, err = selectPartitions(info, partitions); err != nil {
 		return nil, err
 	}
 	requester, err := a.backend.newRequester()
@@ -299,8 +303,8 @@ func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, at Start) 
 	}
 	defer requester.close()
 	positions := map[int32]natsPosition{}
-	for _, p := range info.Partitions {
-		if positions[p.Partition], err = a.lookUpPosition(ctx, requester, topic, p.Partition, at); err != nil {
+	for _, p := range partitions {
+		if positions[p], err = a.lookUpPosition(ctx, requester, topic, p, at); err != nil {
 			return nil, err
 		}
 	}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -145,7 +146,7 @@ func (t *target) plan(q *request, admin *kadm.Client, wanted kadm.TopicsSet, com
 				err = kerr.UnknownTopicOrPartition // to leave it out would reset only a part
 			}
 			if err != nil {
-				return nil, adminErr("finding the offsets of "+p.Topic, err, "")
+				return nil, adminErr(fmt.Sprintf("finding the offsets of %s, partition %d", p.Topic, n), err, "")
 			}
 			m := MovedOffset{Topic: p.Topic, Partition: n, From: -1, To: r.At, Lag: r.End - r.At}
 			if o, ok := committed.Lookup(p.Topic, n); ok {
