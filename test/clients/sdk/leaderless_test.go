@@ -37,9 +37,11 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	c.Node(3).Kill()
 	found := make(chan error, 1)
 	go func() { found <- lookUp(ctx) }() // while the client's metadata still names the dead leader
+	var led int32
 	for ; ; time.Sleep(50 * time.Millisecond) {
 		info, err := cl.Admin().Topic(ctx, "orders")
-		if slices.ContainsFunc(info.Partitions, func(p client.PartitionInfo) bool { return p.Leader < 0 }) {
+		if i := slices.IndexFunc(info.Partitions, func(p client.PartitionInfo) bool { return p.Leader < 0 }); i >= 0 {
+			led = (info.Partitions[i].Partition + 1) % 3
 			break
 		} else if ctx.Err() != nil {
 			t.Fatalf("got %+v, %v, want a partition without a leader", info, err)
@@ -50,6 +52,16 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	defer stop()
 	if err := lookUp(short); err == nil || short.Err() == nil {
 		t.Errorf("without a leader: got %v, and %v of the context, want an error at the deadline", err, short.Err())
+	}
+	for _, url := range []string{"kafka://" + c.Node(1).Kafka, "nats://" + c.Node(1).NATS} {
+		reader, err := client.Connect(ctx, url, client.WithTimeout(patience))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reader.Close()
+		for _, err := range reader.Consumer("orders", client.Partitions(led), client.UntilEnd()).Messages(ctx) {
+			t.Fatalf("reading a partition that has a leader from %s: got %v, want its end", url, err)
+		}
 	}
 	c.Node(3).Start()
 	if err := <-found; err != nil {
