@@ -22,9 +22,9 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
 	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/broker/model \
-	./cmd/backup ./cmd/kafkaclient ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
+	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
-	./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/broker/delay%
+	./cmd/kafkaclient ./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/broker/delay%
 # Nor is it worth compiling Pebble a second time for the few lines around it.
 NO_GOROUTINES += ./gateway/client/streams/disk
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \

@@ -127,7 +127,7 @@ func (b *backingUp) lookUpTopic(ctx context.Context) error {
 
 // listOffsets returns an offset of each partition of the backup.
 func (b *backingUp) listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error)) ([]int64, error) {
-	listed, err := kafkaclient.Complete(list(ctx, b.backup.Topic))
+	listed, err := kafkaclient.CompleteOffsets(list(ctx, b.backup.Topic))
 	if err != nil {
 		return nil, err
 	}

@@ -145,7 +145,7 @@ func (i *Importer) sourceEnds(ctx context.Context, topics []topic) (map[place]in
 	if len(names) == 0 {
 		return all, nil // an empty list would ask for all topics
 	}
-	listed, err := kafkaclient.Complete(i.source.ListEndOffsets(ctx, names...))
+	listed, err := kafkaclient.CompleteOffsets(i.source.ListEndOffsets(ctx, names...))
 	listed.Each(func(o kadm.ListedOffset) { all[place{o.Topic, o.Partition}] = o.Offset })
 	return all, err
 }

@@ -123,13 +123,13 @@ func (i *Importer) compareRecords(ctx context.Context, p *plan, starts, copies k
 // ranges returns the first and last offsets of topics in the source, and the last ones of those that are here.
 func (i *Importer) ranges(ctx context.Context, names, here []string) (starts, ends, copies kadm.ListedOffsets, err error) {
 	if len(names) > 0 {
-		starts, err = kafkaclient.Complete(i.source.ListStartOffsets(ctx, names...))
+		starts, err = kafkaclient.CompleteOffsets(i.source.ListStartOffsets(ctx, names...))
 		if err == nil {
-			ends, err = kafkaclient.Complete(i.source.ListEndOffsets(ctx, names...))
+			ends, err = kafkaclient.CompleteOffsets(i.source.ListEndOffsets(ctx, names...))
 		}
 	}
 	if len(here) > 0 && err == nil {
-		copies, err = kafkaclient.Complete(i.target.ListEndOffsets(ctx, here...))
+		copies, err = kafkaclient.CompleteOffsets(i.target.ListEndOffsets(ctx, here...))
 	}
 	return starts, ends, copies, err
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Complete takes the result of one of kadm's lookups of offsets, and fails it if any partition has failed. The error names the first
-// of these, which that of kadm does not.
-func Complete(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) {
+// CompleteOffsets takes the result of one of kadm's lookups of offsets, and fails it if any partition has failed. The error names
+// the first of these, which that of kadm does not.
+func CompleteOffsets(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) {
 	if err != nil {
 		return listed, err
 	}

@@ -15,11 +15,11 @@ func TestIncompleteOffsetsNameWhatFailedFirst(t *testing.T) {
 		"offsets of partition 1 of b:": {"a": {0: {}}, "b": {0: {}, 1: failed, 2: failed}, "c": {0: failed}},
 		"offsets of a:":                {"a": {-1: failed}, "b": {0: failed}},
 	} {
-		if _, err := Complete(listed, nil); !errors.Is(err, failed.Err) || !strings.Contains(err.Error(), want) {
+		if _, err := CompleteOffsets(listed, nil); !errors.Is(err, failed.Err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q and the partition's error code", err, want)
 		}
 	}
-	if _, err := Complete(kadm.ListedOffsets{"a": {0: {Offset: 3}}}, nil); err != nil {
+	if _, err := CompleteOffsets(kadm.ListedOffsets{"a": {0: {Offset: 3}}}, nil); err != nil {
 		t.Errorf("without a failure: got %v, want no error", err)
 	}
 }
