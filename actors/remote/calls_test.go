@@ -2,7 +2,6 @@ package remote
 
 import (
 	"bytes"
-	"encoding/hex"
 	"errors"
 	"slices"
 	"testing"
@@ -195,15 +194,6 @@ func TestLostFramesFailTheirCallAndDontCloseTheWindow(t *testing.T) {
 	w.run()
 	lost.wantCode(t, errNothingDone)
 	next.wantCode(t, nil)
-}
-
-// Never change the bytes: see docs/compatibility.md.
-func TestCallFramesKeepTheirBytes(t *testing.T) {
-	f := callFrame{kind: callAbort, service: Read, epoch: 3, id: 4, millis: 5, size: 6, head: AppendError(nil, msg.NotTakenf("x"))}
-	const want = "040200000000000000030000000000000004000000050000000600000003000678"
-	if got := hex.EncodeToString(f.encode(0)); got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
 }
 
 // checkCallFrame is the part of FuzzFrame for calls: decoding returns what was encoded, and no frame harms a call in flight.

@@ -18,28 +18,6 @@ var (
 	}}
 )
 
-// Nodes of different releases exchange these bytes.
-func TestAppendKeepsItsFormat(t *testing.T) {
-	head, body := EncodeAppend(&exampleAppend), EncodeAppended(&exampleAppended)
-	if got, want := hex.EncodeToString(head), "01000000000000000000000000000000"+"040100020200"; got != want {
-		t.Errorf("request: got %s, want %s", got, want)
-	}
-	if got, want := hex.EncodeToString(body), "06010204"+"0800576e6f"+"0600073f"+"08"+"00000002080a02000000000200000004"; got != want {
-		t.Errorf("response: got %s, want %s", got, want)
-	}
-	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, exampleAppend) {
-		t.Errorf("got %+v, %v, want %+v", got, err, exampleAppend)
-	}
-	if got, err := DecodeAppended(body); err != nil || !reflect.DeepEqual(got, exampleAppended) {
-		t.Errorf("got %+v, %v, want %+v", got, err, exampleAppended)
-	}
-	for n := range len(body) {
-		if _, err := DecodeAppended(body[:n]); msg.Code(err) != msg.Code(msg.NotAnsweredf("")) {
-			t.Errorf("a response of %d bytes: got %v, want an unknown outcome", n, err)
-		}
-	}
-}
-
 func FuzzAppend(f *testing.F) {
 	f.Add(EncodeAppend(&exampleAppend))
 	f.Add(EncodeAppended(&exampleAppended))

@@ -18,8 +18,7 @@ import (
 var release = flag.String("release", "", "record a request of each type, as release `COMMIT`")
 
 // unreleased are the requests that no release knows yet. Empty it when you record a release.
-var unreleased = []string{"SurveyPartition", "ReadThroughput", "AlterLink", "AskLink", "AdvanceLogStart", "LoadShares", "SaveShares",
-	"DescribeShares", "FindKey"}
+var unreleased []string
 
 // actorNames has a name of each kind of actor that accepts requests from other nodes.
 var actorNames = []string{
@@ -105,5 +104,49 @@ func TestReleasedErrorAnswerKeepsItsFields(t *testing.T) {
 	holds(t, "answer", released, kind.encodeReply(q, want))
 	if got := (&pendingRequest{request: q, codec: kind}).setAnswer(released); !reflect.DeepEqual(got, error(want)) {
 		t.Errorf("decoded: got %v, want %v", got, want)
+	}
+}
+
+// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+func TestReleasedCallFramesKeepTheirBytes(t *testing.T) {
+	f := callFrame{kind: callAbort, service: Read, epoch: 3, id: 4, millis: 5, size: 6, head: AppendError(nil, msg.NotTakenf("x"))}
+	const want = "040200000000000000030000000000000004000000050000000600000003000678"
+	if got := hex.EncodeToString(f.encode(0)); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+func TestReleasedAppendKeepsItsFormat(t *testing.T) {
+	head, body := EncodeAppend(&exampleAppend), EncodeAppended(&exampleAppended)
+	if got, want := hex.EncodeToString(head), "01000000000000000000000000000000"+"040100020200"; got != want {
+		t.Errorf("request: got %s, want %s", got, want)
+	}
+	if got, want := hex.EncodeToString(body), "06010204"+"0800576e6f"+"0600073f"+"08"+"00000002080a02000000000200000004"; got != want {
+		t.Errorf("response: got %s, want %s", got, want)
+	}
+	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, exampleAppend) {
+		t.Errorf("got %+v, %v, want %+v", got, err, exampleAppend)
+	}
+	if got, err := DecodeAppended(body); err != nil || !reflect.DeepEqual(got, exampleAppended) {
+		t.Errorf("got %+v, %v, want %+v", got, err, exampleAppended)
+	}
+	for n := range len(body) {
+		if _, err := DecodeAppended(body[:n]); msg.Code(err) != msg.Code(msg.NotAnsweredf("")) {
+			t.Errorf("a response of %d bytes: got %v, want an unknown outcome", n, err)
+		}
+	}
+}
+
+// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+func TestReleasedConditionalAppendKeepsItsBytes(t *testing.T) {
+	const released = "00000000000000000000000000000000" + "000002000000" + "02046964"
+	want := msg.AppendRecords{Identified: true, Conditional: true, TransactionalID: "id"}
+	head := EncodeAppend(&want)
+	if got := hex.EncodeToString(head); got != released {
+		t.Fatalf("keep the format that the last release reads\n got %s\nwant %s", got, released)
+	}
+	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
 	}
 }

@@ -24,6 +24,7 @@ var wireNames = map[string][]string{
 	"actors/network/leaders":  {"Subject"},
 	"coordinator/bootstrap":   {"RequestKind"},
 	"coordinator/controller":  {"answersHeader"},
+	"gateway/broker/queue":    {"Outcome"},
 	"partitions":              {"fileFrameKind"},
 	"partitions/replica":      {"heartbeatKind"},
 	"wal":                     {"Kind"},

@@ -2,11 +2,8 @@ package fetch
 
 import (
 	"cmp"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"net/netip"
-	"reflect"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -232,26 +229,6 @@ var exampleRequest = Request{Topic: "t", TopicID: topicID, Partition: 3, Start: 
 
 var exampleResult = Result{Time: 7, Err: ErrNoMemory, Status: model.FetchStatus{TopicID: topicID, Offset: 1, Next: 2, LogStart: 3,
 	HighWatermark: 4, LastStable: 5, End: 6, LeaderEpoch: 8}}
-
-// Never change the bytes: see docs/compatibility.md.
-func TestHeadsKeepTheirBytes(t *testing.T) {
-	client := &auth.Client{Principal: ann.Principal, Address: netip.MustParseAddr("10.0.0.1")}
-	request, response := encodeRequest(client, &exampleRequest), encodeResponse(&exampleResult)
-	want := "02000000000000000000000000000000" + "00000003" + "010100" + "0000000000000004" + "000000050000000600000007" + "01"
-	if want += hex.EncodeToString([]byte("t\x00\x0010.0.0.1\x00User:ann")); hex.EncodeToString(request) != want {
-		t.Errorf("request: got %x, want %s", request, want)
-	}
-	want = fmt.Sprintf("%016x%016x%016x%016x%016x%016x%016x%08x01%04x%x", 1, 2, 3, 4, 5, 6, 7, 8, 89, ErrNoMemory.Detail)
-	if hex.EncodeToString(response) != want {
-		t.Errorf("response: got %x, want %s", response, want)
-	}
-	if c, q, err := decodeRequest(request); err != nil || *c != *client || !reflect.DeepEqual(q, exampleRequest) {
-		t.Errorf("decoded: got %+v, %+v and %v, want %+v and %+v", c, q, err, client, exampleRequest)
-	}
-	if got := decodeResponse(response, topicID); !reflect.DeepEqual(got, exampleResult) {
-		t.Errorf("decoded: got %+v, want %+v", got, exampleResult)
-	}
-}
 
 // No head makes a node panic, or read beyond its limits.
 func FuzzHeads(f *testing.F) {
