@@ -9,9 +9,9 @@
 // On both, a client may publish requests below "troupe.", and receive answers, tails and deliveries. It can't answer for the
 // node or send messages to another client (limits.go).
 //
-// pace.go slows down clients that publish faster than this node processes, through the listener of listen.go. slow.go
+// pace.go slows down clients that publish faster than this node processes, by TCP (listen.go) and WebSocket (websocket.go). slow.go
 // disconnects clients that read too slowly and delay others, and buffers.go those for which a server holds too much.
-// admission.go limits the connections of the second server before and after authentication, also those by WebSocket (websocket.go).
+// admission.go limits the connections of the second server before and after authentication.
 //
-// listen.go and websocket.go use private fields of the NATS server. Tests fail if another version lacks them.
+// listen.go and websocket.go use private fields of the NATS server. With a version that lacks them, the servers don't start.
 package server

@@ -6,8 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"reflect"
-
-	"github.com/nats-io/nats-server/v2/server"
+	"strings"
 )
 
 // wrappedListener accepts NATS clients by TCP, and returns what wrap makes of their connections. It closes those from an
@@ -50,19 +49,42 @@ func paceClient(p *pace) func(net.Conn) net.Conn {
 	}
 }
 
-// listenFor opens the client listener and stores it in a private field of the server, before the server starts: the
-// server accepts from a listener that is already set. If this version of the server has no such field, which a test
-// would report, listenFor does nothing; the server then listens itself, and clients are not paced.
-func listenFor(s *server.Server, address string, accepts func(netip.Addr) bool, wrap func(net.Conn) net.Conn) error {
-	field := reflect.ValueOf(s).Elem().FieldByName("listener")
-	if !field.IsValid() || field.Type() != reflect.TypeFor[net.Listener]() {
-		return nil
-	}
+// listen opens a wrappedListener.
+func listen(address string, accepts func(netip.Addr) bool, wrap func(net.Conn) net.Conn) (net.Listener, error) {
 	keepAlive := net.ListenConfig{KeepAlive: -1} // NATS has its own pings
 	l, err := keepAlive.Listen(context.Background(), "tcp", address)
 	if err != nil {
+		return nil, err
+	}
+	return wrappedListener{l, accepts, wrap}, nil
+}
+
+// listenFor opens the client listener and stores it in a private field of a NATS server, before the server starts: the
+// server accepts from a listener that is already set. Otherwise it would listen itself, without pacing and limits.
+func listenFor(server any, address string, accepts func(netip.Addr) bool, wrap func(net.Conn) net.Conn) error {
+	field, err := privateField[net.Listener](server, "listener")
+	if err == nil {
+		*field, err = listen(address, accepts, wrap)
+	}
+	if err != nil {
 		return fmt.Errorf("opening the listener for NATS clients: %w", err)
 	}
-	*(*net.Listener)(field.Addr().UnsafePointer()) = wrappedListener{l, accepts, wrap}
 	return nil
+}
+
+// privateField returns a pointer to a field of the struct that server points to. path leads to it through nested structs.
+func privateField[T any](server any, path ...string) (*T, error) {
+	missing := fmt.Errorf("this version of nats-server has no field %s of type %v, so clients can't be paced or limited: build with "+
+		"the version in Troupe's go.mod", strings.Join(path, "."), reflect.TypeFor[T]())
+	field := reflect.ValueOf(server).Elem()
+	for _, name := range path {
+		if field.Kind() != reflect.Struct {
+			return nil, missing
+		}
+		field = field.FieldByName(name)
+	}
+	if !field.IsValid() || field.Type() != reflect.TypeFor[T]() {
+		return nil, missing
+	}
+	return (*T)(field.Addr().UnsafePointer()), nil
 }

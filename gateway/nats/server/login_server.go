@@ -92,6 +92,7 @@ type Admission struct {
 // StartLoginServer opens the listeners. The error names the one that could not be opened; then everything is closed again.
 func StartLoginServer(o LoginOptions) (*LoginServer, error) {
 	s := &LoginServer{o: o, clock: o.Clock, pace: newPace(o.Clock), admission: newAdmission(o.Clock, cmp.Or(o.Connections, maxClients))}
+	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: s.admit}
 	if err := s.start(); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("starting the NATS server for clients that authenticate: %w", err)
@@ -114,10 +115,7 @@ func (s *LoginServer) start() error {
 	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, "authentication error"); err != nil {
 		return err
 	}
-	if s.o.WebSocket == "" {
-		return nil
-	}
-	return s.webSocket.open(s)
+	return s.webSocket.open(s.server, s.o.Log)
 }
 
 // loginListeners implements bus.Listeners.
@@ -145,7 +143,11 @@ func (s *LoginServer) serverOptions() (*server.Options, error) {
 	// Each client may have an account of its own, in which there is a connection of this node.
 	limitClients(options, 2*cmp.Or(s.o.Connections, maxClients)+maxAnonymous)
 	if s.o.WebSocket != "" {
-		options.Websocket = s.webSocketOptions()
+		// A browser adds a certificate to the connections of any page, but no password. So where clients need no login yet, and there
+		// are no certificates, pages keep the access that they have without logins.
+		open := s.o.AllowPlain && s.o.TLS == nil
+		options.Websocket = s.webSocket.options()
+		options.Websocket.SameOrigin, options.Websocket.AllowedOrigins = len(s.o.Origins) == 0 && !open, s.o.Origins
 	}
 	return options, nil
 }

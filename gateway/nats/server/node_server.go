@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"net/netip"
-	"net/url"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -32,19 +29,18 @@ type Options struct {
 	TLS *tls.Config
 	// Admits reports whether clients may connect at the moment. Nil means that they always may.
 	Admits func() bool
-	// Accepts reports whether an address may open another connection by TCP. Nil means that every address may.
+	// Accepts reports whether an address may open another connection. Nil means that every address may.
 	Accepts func(netip.Addr) bool
 }
 
 // NodeServer is the node's own NATS server: the bus, with the listeners for clients that don't authenticate.
 type NodeServer struct {
 	*bus.Bus
-	o      Options
-	server *server.Server
-	pace   *pace
-	slow   slowReaders
-	// webSocket is the address of the WebSocket listener, "" if there is none.
-	webSocket string
+	o         Options
+	server    *server.Server
+	pace      *pace
+	slow      slowReaders
+	webSocket webSocket
 }
 
 // Start starts the bus and opens the listeners. The error names the one that could not be opened; then everything is closed again.
@@ -53,10 +49,15 @@ func Start(o Options) (*NodeServer, error) {
 		o.Bus.Clock = clock.System()
 	}
 	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock)}
+	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: paceClient(s.pace)}
 	o.Bus.Clients = nodeClients{s}
 	var err error
 	if s.Bus, err = bus.Start(o.Bus); err != nil {
 		return nil, err
+	}
+	if err := s.webSocket.open(s.server, o.Bus.Log); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("starting the NATS server of node %d: %w", o.Bus.Node, err)
 	}
 	if o.Clients != "" {
 		s.slow.server, s.slow.clock, s.slow.log = s.server, o.Bus.Clock, o.Bus.Log
@@ -75,7 +76,7 @@ func (s *NodeServer) ClientsAddress() string {
 }
 
 // WebSocketAddress returns the address of the WebSocket listener, "" if there is none.
-func (s *NodeServer) WebSocketAddress() string { return s.webSocket }
+func (s *NodeServer) WebSocketAddress() string { return s.webSocket.address() }
 
 func (s *NodeServer) admits() bool { return s.o.Admits == nil || s.o.Admits() }
 
@@ -99,6 +100,7 @@ func (s *NodeServer) DisconnectClients() {
 // Close disconnects all clients and closes the bus.
 func (s *NodeServer) Close() {
 	s.slow.stop()
+	s.webSocket.close()
 	s.Bus.Close()
 }
 
@@ -121,11 +123,7 @@ func (c nodeClients) Configure(options *server.Options) (err error) {
 	}
 	options.TLSConfig, options.AllowNonTLS = o.TLS, true
 	if o.WebSocket != "" {
-		host, port, err := bus.ListenAddress(o.WebSocket)
-		if err != nil {
-			return fmt.Errorf("the WebSocket address: %w", err)
-		}
-		options.Websocket = server.WebsocketOpts{Host: host, Port: port, NoTLS: o.TLS == nil, TLSConfig: o.TLS, Compression: true}
+		options.Websocket = c.webSocket.options()
 	}
 	return nil
 }
@@ -137,29 +135,4 @@ func (c nodeClients) Listen(s *server.Server) error {
 	return listenFor(s, c.o.Clients, c.o.Accepts, paceClient(c.pace))
 }
 
-func (c nodeClients) IsListening() (open bool) {
-	if c.o.Clients != "" && c.server.Addr() == nil {
-		return false
-	}
-	c.webSocket, open = webSocketAddress(c.server.PortsInfo, c.o.WebSocket)
-	return open
-}
-
-// webSocketAddress returns the address of the WebSocket listener, with the actual port if port 0 was configured. It returns false
-// if that listener is not known to be open yet. portsInfo may return nil at any time, as it does whenever its goroutine does not run
-// within maxWait.
-func webSocketAddress(portsInfo func(maxWait time.Duration) *server.Ports, configured string) (address string, open bool) {
-	if configured == "" {
-		return "", true
-	}
-	ports := portsInfo(time.Millisecond)
-	if ports == nil || len(ports.WebSocket) == 0 {
-		return "", false
-	}
-	host, _, _ := net.SplitHostPort(configured) // Configure has validated it
-	at, err := url.Parse(ports.WebSocket[0])
-	if err != nil {
-		return configured, true
-	}
-	return net.JoinHostPort(host, at.Port()), true
-}
+func (c nodeClients) IsListening() bool { return c.o.Clients == "" || c.server.Addr() != nil }

@@ -3,10 +3,13 @@ package server
 import (
 	"errors"
 	"net"
+	"net/netip"
 	"os"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/nats-io/nats.go"
 )
 
 // While the gateway processes nothing, clients that send much are stopped, and others are not. The test also shows that
@@ -101,5 +104,29 @@ func TestClientPausesWhenQuotaIsUsedUp(t *testing.T) {
 	conn, _ := client(t, b.ClientsAddress())
 	if _, err := conn.Request("troupe.x", nil, patience); err != nil {
 		t.Errorf("another client, during the pause: %v", err)
+	}
+}
+
+func TestWebSocketClientsArePacedAndLimited(t *testing.T) {
+	o := node(1)
+	var connections atomic.Int32
+	o.Clients, o.WebSocket = "127.0.0.1:0", "127.0.0.1:0"
+	o.Accepts = func(netip.Addr) bool { return connections.Add(1) == 1 }
+	b := start(t, o)
+	respondOn(t, b, "troupe.x")
+	conn, _ := client(t, "ws://"+b.WebSocketAddress())
+	const size = 64 << 10
+	if _, err := conn.Request("troupe.x", make([]byte, size), patience); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.pace.sent.Load(); got < size {
+		t.Errorf("got %d paced bytes, want at least %d", got, size)
+	}
+	if got := conn.DiscoveredServers(); len(got) > 0 {
+		t.Errorf("got the advertised servers %q, want none: the server's own listener is closed", got)
+	}
+	if second, err := nats.Connect("ws://"+b.WebSocketAddress(), nats.Timeout(patience)); err == nil {
+		second.Close()
+		t.Error("got a connection beyond the quota of its address, want an error")
 	}
 }

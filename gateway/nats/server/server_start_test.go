@@ -5,19 +5,20 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/nats-io/nats-server/v2/server"
 )
 
-// A server on a busy machine may tell its ports only the second time that it is asked.
-func TestWebSocketAddressIsFoundOnABusyMachine(t *testing.T) {
-	if got, open := webSocketAddress(func(time.Duration) *server.Ports { return nil }, "localhost:0"); open {
-		t.Errorf("got the address %q before the server has reported its ports, want none", got)
-	}
-	ports := func(time.Duration) *server.Ports { return &server.Ports{WebSocket: []string{"ws://127.0.0.1:4711"}} }
-	if got, open := webSocketAddress(ports, "localhost:0"); got != "localhost:4711" || !open {
-		t.Errorf("got %q, open: %v; want localhost:4711", got, open)
+func TestServerWithOtherPrivateFieldsGetsNoListeners(t *testing.T) {
+	for name, server := range map[string]any{
+		"no fields":   &struct{}{},
+		"other types": &struct{ listener, websocket *int }{listener: new(int), websocket: new(int)},
+	} {
+		const want = "clients can't be paced"
+		if err := listenFor(server, "127.0.0.1:0", nil, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s, TCP: got %v, want an error with %q", name, err, want)
+		}
+		if _, err := takeWebSocketHandler(server); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s, WebSocket: got %v, want an error with %q", name, err, want)
+		}
 	}
 }
 

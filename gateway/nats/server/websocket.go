@@ -1,14 +1,13 @@
 package server
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	stdlog "log"
 	"net"
 	"net/http"
-	"reflect"
+	"net/netip"
 	"strings"
 	"sync"
 
@@ -18,9 +17,15 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 )
 
-// webSocket is the WebSocket listener of a LoginServer. The NATS server would open its own listener, which accepts any
+// webSocket is the listener for WebSocket clients. The NATS server would open its own listener, which paces nobody and accepts any
 // number of connections that send nothing. So that listener is closed at once, and its handler is served here.
 type webSocket struct {
+	bind string
+	tls  *tls.Config // nil for none
+	// accepts and wrap are those of its wrappedListener.
+	accepts func(netip.Addr) bool
+	wrap    func(net.Conn) net.Conn
+
 	listener net.Listener
 	http     *http.Server
 	served   sync.WaitGroup
@@ -29,41 +34,40 @@ type webSocket struct {
 // maxUpgradeHeader limits the request to upgrade to WebSocket, in bytes.
 const maxUpgradeHeader = 16 << 10
 
-func (s *LoginServer) webSocketOptions() server.WebsocketOpts {
-	// A browser adds a certificate to the connections of any page, but no password. So where clients need no login yet, and there
-	// are no certificates, pages keep the access that they have without logins.
-	open := s.o.AllowPlain && s.o.TLS == nil
+// options returns the options with which a server creates the handler that open takes.
+func (w *webSocket) options() server.WebsocketOpts {
 	return server.WebsocketOpts{
 		Host: "127.0.0.1", Port: server.RANDOM_PORT, // closed at once
-		NoTLS: s.o.TLS == nil, TLSConfig: s.o.TLS, Compression: true,
-		SameOrigin: len(s.o.Origins) == 0 && !open, AllowedOrigins: s.o.Origins,
+		NoTLS: w.tls == nil, TLSConfig: w.tls, Compression: true,
 	}
 }
 
-func (w *webSocket) open(s *LoginServer) error {
-	handler, err := takeWebSocketHandler(s.server)
+// open serves the clients of a server that has started. It does nothing without an address.
+func (w *webSocket) open(s *server.Server, log zerolog.Logger) error {
+	if w.bind == "" {
+		return nil
+	}
+	handler, err := takeWebSocketHandler(s)
 	if err != nil {
 		return err
 	}
-	if _, _, err := bus.ListenAddress(s.o.WebSocket); err != nil {
-		return err
+	if _, _, err := bus.ListenAddress(w.bind); err != nil {
+		return fmt.Errorf("the WebSocket address: %w", err)
 	}
-	keepAlive := net.ListenConfig{KeepAlive: -1} // NATS has its own pings
-	l, err := keepAlive.Listen(context.Background(), "tcp", s.o.WebSocket)
+	l, err := listen(w.bind, w.accepts, w.wrap)
 	if err != nil {
 		return fmt.Errorf("opening the WebSocket listener: %w", err)
 	}
 	w.listener = l
-	l = wrappedListener{l, s.o.Accepts, s.admit}
-	if s.o.TLS != nil {
-		l = tls.NewListener(l, s.o.TLS)
+	if w.tls != nil {
+		l = tls.NewListener(l, w.tls)
 	}
 	w.http = &http.Server{Handler: handler, ReadTimeout: loginTimeout, MaxHeaderBytes: maxUpgradeHeader,
-		ErrorLog: stdlog.New(handshakeLog{bus.ClientLog(s.o.Log)}, "", 0)}
+		ErrorLog: stdlog.New(handshakeLog{bus.ClientLog(log)}, "", 0)}
 	w.http.SetKeepAlivesEnabled(false)
 	w.served.Go(func() {
 		if err := w.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			s.o.Log.Error().Err(err).Msg("the WebSocket listener failed; it accepts no more clients until the node is restarted")
+			log.Error().Err(err).Msg("the WebSocket listener failed; it accepts no more clients until the node is restarted")
 		}
 	})
 	return nil
@@ -78,17 +82,13 @@ func (l handshakeLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// takeWebSocketHandler closes the server's own WebSocket listener, and returns its handler. Both are in private fields; a
-// test reports if a version of the server has others.
-func takeWebSocketHandler(s *server.Server) (http.Handler, error) {
-	field := reflect.ValueOf(s).Elem().FieldByName("websocket")
-	if field.IsValid() {
-		field = field.FieldByName("server")
+// takeWebSocketHandler closes a NATS server's own WebSocket listener, and returns its handler.
+func takeWebSocketHandler(s any) (http.Handler, error) {
+	field, err := privateField[*http.Server](s, "websocket", "server")
+	if err != nil {
+		return nil, err
 	}
-	if !field.IsValid() || field.Type() != reflect.TypeFor[*http.Server]() {
-		return nil, errors.New("this version of the NATS server has no handler for WebSocket clients that authenticate")
-	}
-	own := *(**http.Server)(field.Addr().UnsafePointer())
+	own := *field
 	if own == nil {
 		return nil, errors.New("the NATS server has not opened its WebSocket listener")
 	}
