@@ -71,6 +71,10 @@ func newTokens(o Options) (*tokens, error) {
 	if url := config("jwks.endpoint.url"); url != "" {
 		t.keys, err = newKeySource(url, o)
 	}
+	if t.keys != nil && t.expected.Issuer == "" {
+		o.Log.Warn().Msg("tokens of any issuer are accepted if the provider's keys have signed them, which may include its other " +
+			"tenants: set sasl.oauthbearer.expected.issuer")
+	}
 	if t.unsecured {
 		o.Log.Warn().Msg("anybody can authenticate as any user: unsigned tokens are accepted (" + unsecuredTokens +
 			"), which is for tests only")
@@ -192,29 +196,6 @@ func (t *tokens) session(payload []byte, now time.Time) (Session, error) {
 		expires = now.Add(lateSession)
 	}
 	return Session{Principal: user, Mechanism: OAuthBearer, Expires: expires}, err
-}
-
-// user returns the principal that claims name.
-func (t *tokens) user(claims map[string]any) (Principal, error) {
-	name, _ := claims[t.nameClaim].(string)
-	if strings.TrimSpace(name) == "" {
-		return Principal{}, &LoginError{"the token has no claim " + t.nameClaim + " with a user name"}
-	}
-	return User(name), nil
-}
-
-// NameClaim is the claim that has a user's name (sasl.oauthbearer.sub.claim.name).
-func (a *Authority) NameClaim() string { return a.logins.tokens.nameClaim }
-
-// LoginWithIdentity logs in a user whom a provider of identities has verified, given the claims of its ID token. The principal is the
-// one that a client gets with a token of this provider.
-func (a *Authority) LoginWithIdentity(claims []byte) (Session, error) {
-	all := map[string]any{}
-	if err := json.Unmarshal(claims, &all); err != nil {
-		return Session{}, &LoginError{"the token's claims can't be read"}
-	}
-	user, err := a.logins.tokens.user(all)
-	return Session{Principal: user, Mechanism: OAuthBearer}, err
 }
 
 // explainClaims says why claims are refused.

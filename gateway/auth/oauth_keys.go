@@ -127,13 +127,9 @@ func (s *keySource) fetch() (set jose.JSONWebKeySet, err error) {
 	if err != nil {
 		return set, err
 	}
-	defer source.Close()
-	text, err := io.ReadAll(io.LimitReader(source, maxKeysBytes+1))
+	text, err := readBounded(source)
 	if err != nil {
 		return set, err
-	}
-	if len(text) > maxKeysBytes {
-		return set, fmt.Errorf("they are larger than %d bytes", maxKeysBytes)
 	}
 	var listed struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal(text, &listed); err != nil {
@@ -158,8 +154,7 @@ func (s *keySource) open() (io.ReadCloser, error) {
 	if s.location.Scheme == "file" {
 		return os.Open(s.location.Path)
 	}
-	client := http.Client{Timeout: keysTimeout}
-	resp, err := client.Get(s.location.String())
+	resp, err := NewProviderClient().Get(s.location.String())
 	if err != nil {
 		return nil, withoutURL(err)
 	}

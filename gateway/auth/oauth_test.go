@@ -316,3 +316,44 @@ func TestOversizedTokensAreRejectedUnparsed(t *testing.T) {
 		t.Errorf("got %v, want an error that names the limit %s", err, want)
 	}
 }
+
+func TestOnlyVerifiedAndUnreservedNamesBecomePrincipals(t *testing.T) {
+	for _, c := range []struct{ claim, claims, want string }{
+		{"email", `"email":"a"`, "a"},
+		{"email", `"email":"a","email_verified":true`, "a"},
+		{"email", `"email":"a","email_verified":"True"`, "a"},
+		{"email", `"email":"a","email_verified":false`, ""},
+		{"email", `"email":"a","email_verified":"false"`, ""},
+		{"email", `"email":"a","email_verified":0`, ""},
+		{"email", `"email":"a","email_verified":[false]`, ""},
+		{"phone_number", `"phone_number":"1","phone_number_verified":false`, ""},
+		{"phone_number", `"phone_number":"1","email_verified":false`, "1"},
+		{"sub", `"sub":"a","email_verified":false`, "a"},
+		{"sub", `"sub":"ANONYMOUS"`, ""},
+		{"sub", `"sub":"*"`, ""},
+		{"sub", `"sub":" "`, ""},
+	} {
+		a := newTokenAuthority(t, clock.NewVirtual(time.Unix(0, 0)),
+			map[string]string{unsecuredTokens: "true", "sasl.oauthbearer.sub.claim.name": c.claim})
+		claims := base64.RawURLEncoding.EncodeToString([]byte(`{"exp":60,` + c.claims + "}"))
+		got, err := a.LoginWithToken(t.Context(), "eyJhbGciOiJub25lIn0."+claims+".")
+		if got.Principal.Name != c.want || (err == nil) != (c.want != "") {
+			t.Errorf("%s of %s: got %v, %v, want the name %q", c.claim, c.claims, got.Principal, err, c.want)
+		}
+	}
+}
+
+func TestKeysWithoutAnExpectedIssuerGetAWarning(t *testing.T) {
+	const keys, issuer = "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer"
+	file := "file://" + filepath.Join(t.TempDir(), "keys.json")
+	for _, c := range []struct {
+		static map[string]string
+		want   bool
+	}{{nil, false}, {map[string]string{keys: file}, true}, {map[string]string{keys: file, issuer: "idp"}, false}} {
+		var log bytes.Buffer
+		_, err := New(Options{Image: metadata.Empty, Static: c.static, Clock: clock.System(), Log: zerolog.New(&log)})
+		if err != nil || strings.Contains(log.String(), issuer) != c.want {
+			t.Errorf("%v: got %v and the log %q, want a warning: %v", c.static, err, &log, c.want)
+		}
+	}
+}

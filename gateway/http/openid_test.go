@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -16,6 +17,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/session"
 )
 
@@ -30,6 +33,9 @@ type provider struct {
 	asked url.Values
 	// forge changes the claims of the next ID token.
 	forge func(map[string]any)
+	// userInfo is the response of that endpoint, and supported the claims that the provider lists.
+	userInfo  string
+	supported []string
 }
 
 func newProvider(t *testing.T, now func() time.Time) *provider {
@@ -37,7 +43,7 @@ func newProvider(t *testing.T, now func() time.Time) *provider {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &provider{T: t, now: now, forge: func(map[string]any) {}}
+	p := &provider{T: t, now: now, userInfo: `{"sub":"4711"}`, forge: func(map[string]any) {}}
 	p.public.Keys = []jose.JSONWebKey{{Key: key.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}}
 	p.signer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: "k"}}, nil)
 	if err != nil {
@@ -46,11 +52,13 @@ func newProvider(t *testing.T, now func() time.Time) *provider {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusOK, map[string]any{"issuer": p.URL, "authorization_endpoint": p.URL + "/login",
-			"token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys",
+			"token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys", "userinfo_endpoint": p.URL + "/me",
+			"claims_supported":     p.supported,
 			"end_session_endpoint": p.URL + "/logout", "scopes_supported": []string{"openid", "profile"},
 			"id_token_signing_alg_values_supported": []string{"RS256"}})
 	})
 	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, p.public) })
+	mux.HandleFunc("GET /me", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(p.userInfo)) })
 	mux.HandleFunc("POST /token", p.token)
 	p.Server = httptest.NewServer(mux)
 	t.Cleanup(p.Close)
@@ -189,5 +197,42 @@ func TestProviderThatDoesNotAnswerIsNamedAsTheCause(t *testing.T) {
 	}
 	if a := w.login("secret"); a.Code != http.StatusOK {
 		t.Errorf("with a password: got %d %s, want a login", a.Code, a.Body)
+	}
+}
+
+func TestUserInfoCompletesTheIDToken(t *testing.T) {
+	address := map[string]any{"email": "a"}
+	for name, c := range map[string]struct {
+		token     map[string]any
+		userInfo  string
+		supported []string
+		problem   string
+	}{
+		"the name":                {userInfo: `{"sub":"4711","email":"a"}`},
+		"another sub":             {userInfo: `{"sub":"1","email":"a"}`, problem: "provider"},
+		"no sub":                  {userInfo: `{"email":"a"}`, problem: "provider"},
+		"too large":               {userInfo: `{"sub":"4711","email":"a"}` + strings.Repeat(" ", 1<<20), problem: "provider"},
+		"not verified":            {token: address, userInfo: `{"sub":"4711","email_verified":"false"}`, problem: "user"},
+		"another address":         {token: address, userInfo: `{"sub":"4711","email":"b","email_verified":true}`, problem: "provider"},
+		"no verdict":              {token: address, userInfo: `{"sub":"4711"}`},
+		"broken":                  {token: address, problem: "provider"},
+		"broken, never a verdict": {token: address, supported: []string{"sub", "email"}},
+		"broken, not needed":      {token: map[string]any{"email": "a", "email_verified": true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, p := newWorldWith(t)
+			a, err := auth.New(auth.Options{Image: func() *metadata.Image { return w.controller.image }, Clock: w.now,
+				Static: map[string]string{"sasl.oauthbearer.sub.claim.name": "email"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.options.Authority = a
+			w.handler = newHandler(w.options)
+			p.userInfo, p.supported, p.forge = c.userInfo, c.supported, func(claims map[string]any) { maps.Copy(claims, c.token) }
+			at, err := w.send("GET", w.begin(p, "/"), "").Result().Location()
+			if got := w.principal(); err != nil || at.Query().Get("problem") != c.problem || (got == "User:a") != (c.problem == "") {
+				t.Errorf("got %s at %v, %v, want the problem %q, or User:a without one", got, at, err, c.problem)
+			}
+		})
 	}
 }

@@ -13,5 +13,5 @@
 // has verified. Nobody has to log in where the cluster does not enforce rights, unless the Kafka listeners demand it.
 //
 // Reading order: session.go has the requests, sessions.go how they begin and end, cookie.go the cookie, and openid.go
-// the login with a provider.
+// the login with a provider, for which userinfo.go gets the claims that an ID token lacks.
 package session

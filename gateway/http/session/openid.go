@@ -45,9 +45,7 @@ func (o *OpenID) Check() error {
 }
 
 const (
-	// providerTimeout limits each request to the provider.
-	providerTimeout = 10 * time.Second
-	// discoveryInterval is the minimum time between two attempts to reach it. Visitors can't cause more.
+	// discoveryInterval is the minimum time between two attempts to reach the provider. Visitors can't cause more.
 	discoveryInterval = 2 * time.Second
 	// attemptTime is how long somebody may take to log in at the provider.
 	attemptTime = 10 * time.Minute
@@ -70,6 +68,7 @@ type provider struct {
 	failed  time.Time
 	about   struct {
 		Scopes []string `json:"scopes_supported"`
+		Claims []string `json:"claims_supported"`
 		Logout string   `json:"end_session_endpoint"`
 	}
 }
@@ -78,7 +77,7 @@ func newProvider(o *OpenID) *provider {
 	if o == nil {
 		return nil
 	}
-	return &provider{OpenID: *o, client: &http.Client{Timeout: providerTimeout}}
+	return &provider{OpenID: *o, client: auth.NewProviderClient()}
 }
 
 // discover returns the provider's endpoints and keys.
@@ -141,6 +140,9 @@ func (s *Sessions) config(found *oidc.Provider, a attempt) (*oauth2.Config, erro
 		if s.o.Authority.NameClaim() != "sub" && slices.Contains(s.provider.about.Scopes, more) {
 			scopes = append(scopes, more)
 		}
+	}
+	if s.o.Authority.NameClaim() == "phone_number" && slices.Contains(s.provider.about.Scopes, "phone") {
+		scopes = append(scopes, "phone")
 	}
 	return &oauth2.Config{ClientID: s.provider.ClientID, ClientSecret: secret, Endpoint: found.Endpoint(), RedirectURL: a.Origin + callback,
 		Scopes: scopes}, nil
@@ -265,8 +267,8 @@ func (s *Sessions) returned(w http.ResponseWriter, q *http.Request) (to string, 
 	return to, nil
 }
 
-// exchange returns the claims of the ID token that the provider gives for a code.
-func (s *Sessions) exchange(ctx context.Context, a attempt, code string) (json.RawMessage, error) {
+// exchange returns the claims of the ID token that the provider gives for a code, completed from UserInfo if need be.
+func (s *Sessions) exchange(ctx context.Context, a attempt, code string) (map[string]any, error) {
 	found, err := s.provider.discover(s.o.Clock.Now)
 	if err != nil {
 		return nil, err
@@ -288,8 +290,13 @@ func (s *Sessions) exchange(ctx context.Context, a attempt, code string) (json.R
 	if !equal(token.Nonce, s.derive(a, "nonce")) {
 		return nil, errors.New("the provider's ID token is for another login")
 	}
-	var claims json.RawMessage
-	err = token.Claims(&claims)
+	var claims map[string]any
+	if err := token.Claims(&claims); err != nil {
+		return nil, fmt.Errorf("reading the provider's ID token: %w", err)
+	}
+	if found.UserInfoEndpoint() != "" && s.needsUserInfo(claims) {
+		err = s.addUserInfo(ctx, found, answer, claims)
+	}
 	return claims, err
 }
 

@@ -6,7 +6,7 @@ const problems = {
   late: 'That login took too long, or began in another browser. Try again.',
   denied: 'The identity provider has denied the login. If you should have access, ask its administrator.',
   provider: 'The identity provider can’t be reached, or its response was invalid. Try again; the log of the node has the cause.',
-  user: 'The identity provider does not say which user you are here. Ask the operator of the cluster: the log of the node has the cause.',
+  user: 'The identity provider does not say which user you are here, or has not verified your address. Ask the operator: the log of the node has the cause.',
   cluster: 'The cluster can’t begin a session now. Try again in a moment.',
 };
 
