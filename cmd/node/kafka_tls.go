@@ -20,7 +20,7 @@ func (o *Options) protocolOf(l Listener) auth.Protocol {
 	if protocol, ok := o.mappedProtocol(l.Name); ok {
 		return protocol
 	}
-	protocol := auth.DefaultProtocol(l.Name)
+	protocol := auth.DefaultProtocol(strings.ToUpper(l.Name)) // as in Kafka, sasl_ssl is SASL_SSL
 	if o.TLS == nil {
 		return protocol
 	}

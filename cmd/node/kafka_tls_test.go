@@ -111,6 +111,7 @@ func TestProtocolOfAListenerDecidesAboutLoginsEverywhere(t *testing.T) {
 		want     LoginMode
 	}{
 		"by its name":      {"SASL_SSL", nil, LoginRequired},
+		"in lower case":    {"sasl_ssl", nil, LoginRequired},
 		"by the map":       {"CLIENTS", map[string]string{"listener.security.protocol.map": "CLIENTS:SASL_SSL"}, LoginRequired},
 		"by a certificate": {"SSL", map[string]string{"listener.name.ssl.ssl.client.auth": "required"}, LoginRequired},
 		"TLS alone":        {"SSL", nil, LoginOff},
