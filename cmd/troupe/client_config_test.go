@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
 func TestIgnoredPropertiesThatWereMeantToCountGetAWarning(t *testing.T) {
@@ -37,5 +39,28 @@ func TestStoresOfJavaAreRefusedWithTheCommandThatConvertsThem(t *testing.T) {
 	out := runShell(t, nil, "", "topic", "list", "--tls-ca", file)
 	if !strings.Contains(out, "keytool -list -rfc -keystore "+file) || !strings.HasSuffix(out, "exit 2\n") {
 		t.Errorf("got %s, want the command that converts it", out)
+	}
+}
+
+func TestTLSVariablesKeepTheRestOfTheClientConfig(t *testing.T) {
+	dir := t.TempDir()
+	runShell(t, nil, "", "cert", "ca", "--dir", dir)
+	runShell(t, nil, "", "cert", "client", "ann", "--dir", dir)
+	file, ca, ann := dir+"/client.properties", dir+"/ca.pem", dir+"/ann.pem"
+	text := "security.protocol=SSL\nssl.truststore.location=" + ca + "\nssl.keystore.location=" + ann
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range map[string]string{"TROUPE_TLS_CA": ca, "TROUPE_TLS_CERT": ann} {
+		env := map[string]string{name: value, "TROUPE_CLIENT_CONFIG": file}
+		var given credentials
+		shell{lookup: func(name string) (string, bool) { return env[name], true }}.credentialFlags(&cobra.Command{}, &given)
+		a, err := given.access()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a.tls.RootCAs == nil || len(a.tls.Certificates) != 1 {
+			t.Errorf("%s: got the CA %q and %d client certificates, want %s and 1", name, a.authorities, len(a.tls.Certificates), ca)
+		}
 	}
 }

@@ -110,6 +110,7 @@ func (a *access) apply(c *clientconfig.Config) error {
 	return err
 }
 
+// applyTLS overrides the CA certificates and the client certificate separately, so that giving one does not remove the file's other one.
 func (l *credentials) applyTLS(a *access) error {
 	if l.authorities == "" && l.certificate == "" {
 		if l.key != "" {
@@ -117,14 +118,20 @@ func (l *credentials) applyTLS(a *access) error {
 		}
 		return nil
 	}
-	authorities := l.authorities
-	if authorities == "system" {
-		authorities = ""
+	if l.authorities == "system" {
+		a.authorities = ""
+	} else if l.authorities != "" {
+		a.authorities = l.authorities
 	}
-	var err error
-	a.authorities = authorities
-	a.tls, err = clientconfig.NewTLS(authorities, l.certificate, l.key)
-	return err
+	config, err := clientconfig.NewTLS(a.authorities, l.certificate, l.key)
+	if err != nil {
+		return err
+	}
+	if l.certificate == "" && a.tls != nil {
+		config.Certificates = a.tls.Certificates
+	}
+	a.tls = config
+	return nil
 }
 
 func (l *credentials) applyLogin(a *access) error {
