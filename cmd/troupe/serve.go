@@ -143,22 +143,10 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 		return node.Options{}, err
 	}
 	s.seeds = input.Split(strings.Join(s.seeds, ","), ",") // also accepts spaces: a:9093, b:9093
-	listeners, err := listeners(s.kafka, s.advertise)
-	if err != nil {
-		return node.Options{}, err
-	}
-	for i, text := range s.kafka {
-		listeners[i].Protocol = s.protocolOf(text)
-	}
-	dirs := s.directories()
-	o := node.Options{
-		ID: s.nodeID, Dir: dirs[0], OtherDirs: dirs[1:], Kafka: listeners, HTTP: s.http, Pprof: s.pprof, AdminAnywhere: s.adminAnywhere,
-		AnonymousRecovery: s.openRecovery, Rack: s.rack,
-		Static: s.kafkaConfig, Log: log,
-		Peer: s.peer, PeerAdvertise: s.peerAdv, Routes: s.routes, RoutesAdvertise: s.routesAdv, NATS: s.nats, NATSWebSocket: s.natsWS,
-		NATSConnections: s.natsMax, NATSLogin: node.LoginMode(strings.TrimPrefix(s.natsAuth, "auto")), NATSOrigins: s.natsOrigins,
-		HTTPHosts: s.httpHosts, OpenID: s.openID(),
-		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS), HTTPTLS: node.HTTPTLS(s.httpTLS),
+	o := s.options()
+	o.Log = log
+	if err := advertiseListeners(o.Kafka, s.advertise); err != nil {
+		return o, err
 	}
 	if o.CommitLogBytes, err = parseCommitLogSize(s.commitLogSize); err != nil {
 		return o, err
@@ -168,12 +156,31 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 			return o, fmt.Errorf("tls %s: %w; `troupe cert` makes the files", s.tls, err)
 		}
 	}
+	return o, o.Check()
+}
+
+// options returns those options of a node whose conversion can't fail.
+func (s *settings) options() node.Options {
+	var listeners []node.Listener
+	for _, text := range s.kafka {
+		name, address := named(text)
+		listeners = append(listeners, node.Listener{Name: name, Bind: address, Protocol: s.protocolOf(text)})
+	}
+	dirs := s.directories()
+	o := node.Options{
+		ID: s.nodeID, Dir: dirs[0], OtherDirs: dirs[1:], Kafka: listeners, HTTP: s.http, Pprof: s.pprof, AdminAnywhere: s.adminAnywhere,
+		AnonymousRecovery: s.openRecovery, Rack: s.rack, Static: s.kafkaConfig,
+		Peer: s.peer, PeerAdvertise: s.peerAdv, Routes: s.routes, RoutesAdvertise: s.routesAdv, NATS: s.nats, NATSWebSocket: s.natsWS,
+		NATSConnections: s.natsMax, NATSLogin: node.LoginMode(strings.TrimPrefix(s.natsAuth, "auto")), NATSOrigins: s.natsOrigins,
+		HTTPHosts: s.httpHosts, OpenID: s.openID(),
+		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS), HTTPTLS: node.HTTPTLS(s.httpTLS),
+	}
 	for _, address := range []*string{&o.HTTP, &o.Peer, &o.Routes, &o.NATS, &o.NATSWebSocket} {
 		if strings.EqualFold(*address, "off") {
 			*address = ""
 		}
 	}
-	return o, o.Check()
+	return o
 }
 
 // directories returns the data directories. A comma separates two of them, unless a directory with that name exists.
@@ -192,13 +199,8 @@ func (s *settings) directories() []string {
 	return all
 }
 
-// listeners combines the addresses of the Kafka listeners with those that are advertised for them.
-func listeners(kafka, advertise []string) ([]node.Listener, error) {
-	var all []node.Listener
-	for _, text := range kafka {
-		name, address := named(text)
-		all = append(all, node.Listener{Name: name, Bind: address})
-	}
+// advertiseListeners gives the Kafka listeners the addresses that are advertised for them.
+func advertiseListeners(all []node.Listener, advertise []string) error {
 	for _, text := range advertise {
 		name, address := named(text)
 		found := false
@@ -208,10 +210,10 @@ func listeners(kafka, advertise []string) ([]node.Listener, error) {
 			}
 		}
 		if !found {
-			return nil, fmt.Errorf("kafka-advertise %s: there is no listener %s", text, name)
+			return fmt.Errorf("kafka-advertise %s: there is no listener %s", text, name)
 		}
 	}
-	return all, nil
+	return nil
 }
 
 // named splits [NAME=]HOST:PORT. The default name is PLAINTEXT, as in Kafka.

@@ -15,7 +15,7 @@ import (
 
 // settings are all settings of serve. Each is a flag, an environment variable TROUPE_NAME and a key of the YAML file,
 // with the same name. A flag overrides the environment, which overrides the file, which overrides the default. For
-// --set this applies to each Kafka config separately.
+// --set this applies to each Kafka config separately. A variable must not weaken the file's security (settings_protections.go).
 type settings struct {
 	file          string
 	nodeID        int32
@@ -164,8 +164,6 @@ func settingNames(f *pflag.FlagSet) []string {
 // source of each value. The flags must have been parsed.
 func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool)) error {
 	s.origins = map[string]origin{}
-	given := s.kafkaConfig
-	s.kafkaConfig = map[string]string{}
 	if err := s.take(f, "config", nil, lookup); err != nil {
 		return err
 	}
@@ -176,20 +174,31 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 			return misuse{err}
 		}
 	}
-	for _, name := range settingNames(f) {
-		if name == "config" || name == "set" {
-			continue
-		}
-		if err := s.take(f, name, file.Values, lookup); err != nil {
-			return err
-		}
+	from := sources{parsed: *s, flags: f, file: file.Values, lookup: lookup}
+	if err := s.merge(f, file.Values, lookup); err != nil {
+		return err
 	}
 	if file.NeedsSeeds && len(s.seeds) == 0 {
 		return misusef("%s describes a node of a Kafka cluster, and each such node would found a cluster of its own: give --seeds and "+
 			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)
 	}
 	s.fileNotes = file.Notes
-	if err := s.takeKafkaConfig(given, file.Values["set"], lookup); err != nil {
+	return from.checkProtections(s)
+}
+
+// merge resolves all settings other than config.
+func (s *settings) merge(f *pflag.FlagSet, file map[string][]string, lookup func(string) (string, bool)) error {
+	for _, name := range settingNames(f) {
+		if name == "config" || name == "set" {
+			continue
+		}
+		if err := s.take(f, name, file, lookup); err != nil {
+			return err
+		}
+	}
+	given := s.kafkaConfig
+	s.kafkaConfig = map[string]string{}
+	if err := s.takeKafkaConfig(given, file["set"], lookup); err != nil {
 		return err
 	}
 	if err := s.useSuperUsers(); err != nil {

@@ -24,8 +24,12 @@ func (s *settings) useKafkaListeners() error {
 			return misuse{err}
 		}
 		if s.origins[same.setting] != fromDefault && !sameListeners(*same.values, addresses) {
-			return misusef("%s (from %s) contradicts the config %s=%s: remove one of them", same.setting, s.origins[same.setting],
-				same.config, text)
+			remedy := "remove one of them"
+			if s.origins[same.setting] == fromEnvironment(same.setting) {
+				remedy += "; to use the config, " + howToUnset(variable(same.setting))
+			}
+			return misusef("%s (from %s) contradicts the config %s=%s: %s", same.setting, s.origins[same.setting],
+				same.config, text, remedy)
 		}
 		*same.values, s.origins[same.setting] = addresses, s.origins["set."+same.config]
 		delete(s.kafkaConfig, same.config)
