@@ -50,7 +50,7 @@ func TestVariableThatWeakensTheFileIsRejectedWithRemediesThatWork(t *testing.T) 
 	for _, c := range weakenings {
 		name := variable(c.setting)
 		_, err := resolved(t, nil, map[string]string{name: c.value}, c.file)
-		if !isMisuse(err) || !strings.Contains(err.Error(), c.lost) || !strings.Contains(err.Error(), "-e "+name+"=)") {
+		if err == nil || !isMisuse(err) || !strings.Contains(err.Error(), c.lost) || !strings.Contains(err.Error(), "-e "+name+"=)") {
 			t.Errorf("%s=%q over %q: got %v, want a misuse with %q and the remedy", name, c.value, c.file, err, c.lost)
 		}
 		if _, err := resolved(t, nil, map[string]string{name: ""}, c.file); err != nil {
