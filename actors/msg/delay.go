@@ -25,4 +25,6 @@ type DelayConfig struct {
 	Closed     string
 	NeedsKey   bool
 	BatchBytes int
+	// RejectsConditions means that the target takes conditions and this topic does not, so they would be removed unchecked.
+	RejectsConditions bool
 }

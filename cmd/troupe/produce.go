@@ -78,13 +78,16 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if p.whole && len(files) == 0 {
 		return misusef("--whole needs files, as in `troupe produce %s --whole FILE`", topic)
 	}
+	if p.whole && p.separator != "" {
+		return misusef("--key-separator would have no effect, as --whole does not split files: name the key with --key")
+	}
 	if err := p.due.check(c); err != nil {
 		return err
 	}
 	if err := p.lines.check(); err != nil {
 		return err
 	}
-	if err := p.schemas.check(c, p.hasKey || p.separator != "" && !p.whole, p.parsed); err != nil {
+	if err := p.schemas.check(c, p.hasKey || p.separator != "", p.parsed); err != nil {
 		return err
 	}
 	if err := p.schemas.load(c.Context(), topic); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/due"
 )
 
 // conditionFlags hold the flags that make produce conditional.
@@ -45,7 +46,7 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 		if size += 1 + len(m.Key) + len(m.Value); size > int(p.maxBatchBytes) {
 			return fmt.Errorf("the records of a conditional write are one batch, and take more than --max-batch-bytes, %d", p.maxBatchBytes)
 		}
-		m.Topic = topic
+		m.Topic, m.DeliverAt, m.Delay = topic, p.due.at, p.due.delay
 		all = append(all, *m)
 		return nil
 	})
@@ -62,6 +63,8 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 	switch {
 	case errors.Is(err, client.ErrConflict):
 		return &exitError{code: exitUnmet, err: err}
+	case errors.Is(err, due.ErrConditional):
+		return misusef("%w", due.ErrConditional)
 	case errors.Is(err, client.ErrOption):
 		return misusef("%w; see --key and --partition", err)
 	case err != nil:

@@ -75,7 +75,7 @@ func (l *lines) eachOf(name string, whole bool, limit int, send func(*client.Mes
 		}
 		text = []byte(decoded)
 	}
-	r := &client.Message{Key: l.fixedKey(), Value: text, Headers: l.parsed}
+	r := &client.Message{Key: l.fixedKey(), Value: l.maybeNull(text), Headers: l.parsed}
 	if err := l.schemas.encode(r); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}

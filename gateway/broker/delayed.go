@@ -48,6 +48,9 @@ func (b *Broker) destination(c *auth.Client, topic string, records []model.Outgo
 	if err != nil {
 		return "", err
 	}
+	if staging.Name != topic && slices.ContainsFunc(records, func(r model.Outgoing) bool { return msg.HasCondition(r.Headers) }) {
+		return "", msg.Errorf(kerr.InvalidRequest, "publishing to %s: %v", topic, due.ErrConditional)
+	}
 	return staging.Name, nil
 }
 

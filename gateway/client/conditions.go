@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -81,8 +82,9 @@ func (e *ConflictError) Unwrap() error { return ErrConflict }
 // acknowledgement of the first, or a *ConflictError. It waits for a majority of the replicas, and retries until the client's timeout;
 // a retry is never taken for a conflict. After an *Error with Unknown, or if ctx is canceled, the messages may have been appended.
 //
-// It fails if the topic does not exist or takes no such condition, and if the cluster does not know conditions. Calls don't share
-// batches, and have no order among each other or with a Publisher's messages. c is as for DescribeTopic.
+// It fails if the topic does not exist or takes no such condition, if the cluster does not know conditions, and if a message has
+// DeliverAt or Delay. Calls don't share batches, and have no order among each other or with a Publisher's messages. c is as for
+// DescribeTopic.
 func PublishIf(ctx context.Context, c Client, condition Condition, messages ...Message) (ack Ack, err error) {
 	inner, err := innerClient(c, "PublishIf")
 	if err != nil {
@@ -108,10 +110,34 @@ func PublishIf(ctx context.Context, c Client, condition Condition, messages ...M
 		return Ack{}, err
 	}
 	defer end()
+	if err := inner.checkNotDelayed(ctx, w); err != nil { // after the hooks, which may change the messages
+		return Ack{}, err
+	}
 	if memory, ok := inner.backend.(*memoryBackend); ok {
 		return memory.appendIf(w)
 	}
 	return inner.appendIf(ctx, w)
+}
+
+// checkNotDelayed rejects a write with a due time, unless that is in a header of a message for the staging topic itself. Then the
+// condition is on that topic, and both take effect.
+func (c *client) checkNotDelayed(ctx context.Context, w *conditionalWrite) error {
+	for _, m := range w.messages {
+		if !m.delayed() {
+			continue
+		}
+		if m.DeliverAt.IsZero() && m.Delay == 0 {
+			to, err := c.findStaging(ctx, m.Topic)
+			if err != nil {
+				return wrapError(w.operation(), err)
+			}
+			if to.name == m.Topic {
+				continue
+			}
+		}
+		return fmt.Errorf("%w: %s: %w", ErrOption, w.operation(), due.ErrConditional)
+	}
+	return nil
 }
 
 // beginCall returns a context that ends with the client's timeout, and with Close.

@@ -32,6 +32,8 @@ type staging struct {
 type stagings struct {
 	mu    sync.Mutex
 	known map[string]cachedStaging
+	// warned makes the client log due.TimestampWarning once.
+	warned sync.Once
 }
 
 type cachedStaging struct {
@@ -39,9 +41,18 @@ type cachedStaging struct {
 	expires time.Time
 }
 
+// delayed reports whether a message has a due time, in a field or in a header.
+func (m *Message) delayed() bool {
+	return !m.DeliverAt.IsZero() || m.Delay != 0 || slices.ContainsFunc(m.Headers, func(h Header) bool { return due.IsHeader(h.Key) })
+}
+
 // sendOrStage passes a message to a sender, for the staging topic if it has a due time.
 func (c *client) sendOrStage(ctx context.Context, s sender, m Message, f *Future) {
-	if !m.DeliverAt.IsZero() || m.Delay != 0 || slices.ContainsFunc(m.Headers, func(h Header) bool { return due.IsHeader(h.Key) }) {
+	if err := rejectConditionHeaders(&m); err != nil {
+		f.resolve(Ack{}, err)
+		return
+	}
+	if m.delayed() {
 		staged := m // only this copy moves to the heap
 		if err := c.stage(ctx, s, &staged); err != nil {
 			f.resolve(Ack{}, err)
@@ -77,6 +88,9 @@ func (c *client) stage(ctx context.Context, s sender, m *Message) error {
 				"staging topic %s has %d; give both the same number, or use ByKey", chosen, m.Topic, to.targetPartitions, to.name,
 				to.partitions)
 		}
+	}
+	if !m.Time.IsZero() {
+		c.stagings.warned.Do(func() { c.cfg.log.Warn(due.TimestampWarning, "topic", m.Topic) })
 	}
 	m.Topic, m.DeliverAt, m.Delay = to.name, time.Time{}, 0
 	return nil

@@ -43,7 +43,7 @@ func (t *memoryTopic) findKey(operation string, partition int32, key []byte) (in
 	return Absent, nil
 }
 
-func (m *Memory) appendIf(w *conditionalWrite) (Ack, error) {
+func (m *memoryBackend) appendIf(w *conditionalWrite) (Ack, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t, err := m.lookUpTopic(w.operation(), w.topic())
@@ -71,8 +71,13 @@ func (m *Memory) appendIf(w *conditionalWrite) (Ack, error) {
 	if current != w.condition.offset {
 		return Ack{}, w.conflict(p, current, false)
 	}
+	pending := slices.Clone(m.delayed)
 	for i, one := range w.messages {
 		one.Partition, one.Offset, one.Time = p, end+int64(i), millis(one.Time)
+		if err := m.schedule(t, &one); err != nil {
+			m.delayed, t.partitions[p] = pending, t.partitions[p][:end] // all messages or none
+			return Ack{}, err
+		}
 		t.partitions[p] = append(t.partitions[p], memoryRecord{Message: one})
 	}
 	m.notifyChange()

@@ -41,10 +41,6 @@ func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
 		f.resolve(Ack{}, p.err)
 		return f
 	}
-	if err := rejectConditionHeaders(&m); err != nil {
-		f.resolve(Ack{}, err)
-		return f
-	}
 	f.hook = p.client.cfg.hooks.publish(ctx, &m)
 	p.client.sendOrStage(ctx, p.sender, m, f)
 	return f

@@ -136,7 +136,7 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 			hook(ack, err)
 		}
 	}
-	t.send(ctx, &m, f)
+	t.client.sendOrStage(ctx, t.sender, m, f)
 	return f
 }
 
@@ -150,16 +150,8 @@ func (t *Transaction) Add(ctx context.Context, m Message) {
 	t.publishing.RLock()
 	defer t.publishing.RUnlock()
 	if !t.ending {
-		t.send(ctx, &m, &t.outcomes)
+		t.client.sendOrStage(ctx, t.sender, m, &t.outcomes)
 	}
-}
-
-func (t *Transaction) send(ctx context.Context, m *Message, f *Future) {
-	if err := rejectConditionHeaders(m); err != nil {
-		f.resolve(Ack{}, err)
-		return
-	}
-	t.client.sendOrStage(ctx, t.sender, *m, f)
 }
 
 func (t *Transaction) recordFailure(_ Ack, err error) {

@@ -31,6 +31,13 @@ const (
 // Due times in milliseconds are from 1973 to the year 9999. A smaller number is most likely in seconds, and would be due at once.
 const earliest, latest = 100_000_000_000, 253_402_300_799_999
 
+// TimestampWarning is for a publisher that gives a delayed record a timestamp. That is no error, as a consumed record has one, and
+// programs publish it again with a delay to retry it.
+const TimestampWarning = "a delayed record gets the time of its delivery as its timestamp: to keep another time, put it into a header"
+
+// ErrConditional is why a delayed record can't have a condition on its target.
+var ErrConditional = errors.New("a delayed record can't have a condition, as its target is not checked at delivery: leave out one of them")
+
 // IsHeader reports whether a header names a due time or a delay.
 func IsHeader(key string) bool { return key == AtHeader || key == DelayHeader }
 

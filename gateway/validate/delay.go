@@ -72,6 +72,7 @@ func (c *Configs) adoptTarget(image *metadata.Image, staging string, config *msg
 	}
 	rules := configs.Topic(c.node.Topic(image, target.Name))
 	config.Delay.NeedsKey, config.Delay.BatchBytes = rules.Compact, rules.MaxMessageBytes
+	config.Delay.RejectsConditions = rules.Conditions != msg.NoConditions && config.Conditions == msg.NoConditions
 	config.KeySchema, config.ValueSchema = rules.KeySchema, rules.ValueSchema
 }
 
@@ -94,6 +95,9 @@ func checkDelay(r *record.Record, config *msg.DelayConfig, now time.Time) *Refus
 	}
 	if _, err := due.Check(r.Headers, now, config.Max); err != nil {
 		return Refuse(kerr.InvalidRecord, err.Error())
+	}
+	if config.RejectsConditions && msg.HasCondition(r.Headers) {
+		return Refuse(kerr.InvalidRecord, due.ErrConditional.Error())
 	}
 	if config.NeedsKey && r.Key == nil {
 		return Refuse(kerr.InvalidRecord, fmt.Sprintf("the record has no key, and its target %s is compacted", config.Target))

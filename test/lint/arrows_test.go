@@ -48,6 +48,7 @@ var arrows = []struct {
 	{"gateway/kafka", append([]string{"gateway/kafka"}, belowProtocols...)},
 	{"gateway/http", append([]string{"gateway/http", "gateway/kafka/inprocess", "gateway/overview", "gateway/schemaid"},
 		belowProtocols...)},
+	{"gateway/spelling", nil},
 	{"gateway/due", []string{"actors/msg", "wal/record"}},
 	{"gateway/schemaid", []string{"wal/record"}},
 	{"gateway/schemaclient", []string{"gateway/schemaid", "gateway/http/registry/schema"}},
@@ -67,7 +68,7 @@ var arrows = []struct {
 
 // belowProtocols is what all protocols build on.
 var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "gateway/broker", "gateway/auth", "gateway/quota",
-	"gateway/budget", "gateway/validate", "gateway/due"}
+	"gateway/budget", "gateway/validate", "gateway/due", "gateway/spelling"}
 
 // These packages import nothing of the repository. All code may import the first, and every test the others.
 const (

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/troupe/troupe/gateway/spelling"
 )
 
 // Decode decodes a body into v. Beside what Text and json.Unmarshal reject, these are errors:
@@ -210,9 +212,9 @@ func (c *checker) checkUnknown(v gjson.Result, all fields, present uint64) error
 		if all.index(name.Str) >= 0 {
 			continue
 		}
-		meant, folded := main, fold(name.Str)
+		meant, folded := main, spelling.Fold(name.Str)
 		for i := range all {
-			if present&(1<<i) == 0 && resembles(folded, all[i].folded) {
+			if present&(1<<i) == 0 && spelling.Resembles(folded, all[i].folded) {
 				meant = all[i].name
 				break
 			}
@@ -261,7 +263,7 @@ func fieldsOf(t reflect.Type) fields {
 		if name == "" {
 			name = f.Name
 		}
-		all = append(all, field{name, fold(name), f.Type, f.Tag.Get("input")})
+		all = append(all, field{name, spelling.Fold(name), f.Type, f.Tag.Get("input")})
 	}
 	knownFields.Store(t, all)
 	return all

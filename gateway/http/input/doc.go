@@ -7,5 +7,5 @@
 //	text.go    the encoding of a body
 //	decode.go  decodes a body, and checks its members
 //	query.go   checks the parameters of a URL
-//	names.go   misspellings and warnings
+//	warn.go    warnings
 package input

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/troupe/troupe/gateway/spelling"
 )
 
 // CheckQuery returns an error if URL.Query would lose a parameter that the request takes: one that is malformed, misspelled, or given
@@ -35,7 +37,8 @@ func CheckQuery(response http.Header, u *url.URL, known ...string) error {
 		delete(given, name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if i := slices.IndexFunc(absent, func(one string) bool { return resembles(fold(name), fold(one)) }); i >= 0 {
+		meant := func(one string) bool { return spelling.Resembles(spelling.Fold(name), spelling.Fold(one)) }
+		if i := slices.IndexFunc(absent, meant); i >= 0 {
 			return fmt.Errorf("unknown parameter %.40q: did you mean %s?", name, absent[i])
 		}
 		Warn(response, "ignored the unknown parameter %.40s", name)

@@ -5,11 +5,9 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -28,7 +26,7 @@ var (
 // publish publishes the records of a request, of which there is at least one, with the id and the conditions in its headers. Records with
 // a condition succeed or fail together, so their error is the request's.
 func (q *request) publish(records []model.Outgoing) ([]model.Published, error) {
-	if err := cmp.Or(q.checkNothingIgnored(), q.identify(records)); err != nil {
+	if err := cmp.Or(q.checkNothingIgnored(records), q.identify(records)); err != nil {
 		return nil, err
 	}
 	if err := q.addConditions(&records[0]); err != nil {
@@ -45,33 +43,6 @@ func (q *request) publish(records []model.Outgoing) ([]model.Published, error) {
 		}
 	}
 	return all, nil
-}
-
-// checkNothingIgnored rejects what looks like a delay or a condition, and would have no effect.
-func (q *request) checkNothingIgnored() error {
-	const conditions = "a condition is one of the headers " + msg.IfKeyAbsentHeader + ", " + msg.IfKeyOffsetHeader + " and " +
-		msg.IfEndOffsetHeader
-	const delays = "a delay is delay_ms or deliver_at, in a record or in the query of POST /events/TOPIC"
-	reject := func(kind, name, remedy string) error {
-		return fail(http.StatusUnprocessableEntity, "the %s %.80s would have no effect: %s; nothing was published", kind, name, remedy)
-	}
-	for _, name := range slices.Sorted(maps.Keys(q.Header)) {
-		if due.Resembles(name) {
-			return reject("header", name, delays)
-		} else if name == "If-Match" || name == "If-None-Match" && q.Header.Get(name) == "*" {
-			return reject("header", name, conditions)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(q.URL.Query())) {
-		switch folded := strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(name, "-", "_")), "troupe_"); {
-		case (name == "delay_ms" || name == "deliver_at") && strings.HasPrefix(q.URL.Path, "/events/"):
-		case strings.HasPrefix(folded, "delay"), strings.HasPrefix(folded, "deliver_at"):
-			return reject("parameter", name, delays)
-		case strings.HasPrefix(folded, "if_"):
-			return reject("parameter", name, conditions)
-		}
-	}
-	return nil
 }
 
 // addConditions gives a record the conditions in the request's headers.

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/nats/payload"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
@@ -250,8 +250,8 @@ func (r *reader) enqueue(q *fetchRequest) {
 
 // readFetch parses and validates a fetch. Since waiting fetches are kept in memory, it accepts no arbitrarily long
 // strings.
-func readFetch(payload []byte, q *model.FetchRequest) error {
-	if err := json.Unmarshal(payload, q); err != nil {
+func readFetch(text []byte, q *model.FetchRequest) error {
+	if err := payload.Decode(text, q); err != nil {
 		return msg.Errorf(kerr.InvalidRequest, "fetching: the payload is not the JSON that it should be: %v", err)
 	}
 	switch q.Format {

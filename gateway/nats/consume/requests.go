@@ -68,6 +68,10 @@ func (c *Consumers) ReceiveRequest(from *groups.Caller, m *wire.Message) {
 		refuse(c.conn, reply, msg.Errorf(kerr.InvalidRequest, "subject %.100q names no group", m.Subject))
 		return
 	}
+	if err := payload.CheckHeader(at.Verb, m); err != nil {
+		refuse(c.conn, reply, err)
+		return
+	}
 	q := &groups.Request{From: from, Group: at.Group, Verb: at.Verb, Out: output{c}, Reply: reply}
 	if err := c.admit(q, m.Payload); err != nil {
 		q.Reject(err)

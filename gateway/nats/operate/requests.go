@@ -92,7 +92,11 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 		r.fail(msg.Errorf(kerr.InvalidRequest, "invalid request %q: there is no such verb", r.verb))
 		return
 	}
-	var err error
+	err := payload.CheckHeader(r.verb, m)
+	if err != nil {
+		r.fail(err)
+		return
+	}
 	switch r.slot, err = api.o.Broker.AdminSlot(from, r.verb); {
 	case err != nil:
 		r.fail(err)

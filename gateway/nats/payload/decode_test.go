@@ -33,6 +33,13 @@ func TestUnknownMemberIsAnErrorOnlyInPlaceOfTheMainOne(t *testing.T) {
 		{&model.EndedTransaction{}, `{"transactional_id":"x","comit":true}`, `"comit", want commit`},
 		{&model.EndedTransaction{}, `{"transactional_id":"x","complete":true,"commit":false}`, "<nil>"},
 		{&model.EndedTransaction{}, `{"transactional_id":"x","abort":true}`, "<nil>"},
+		{&model.FetchRequest{}, `{"offset":0,"isolation_level":"read_committed"}`, `"isolation_level", want isolation`},
+		{&model.FetchRequest{}, `{"offset":0,"isolation_level":"read_uncommitted","waitMs":5}`, "<nil>"},
+		{&model.PullRequest{}, `{"auto.offset.reset":"earliest"}`, `"auto.offset.reset", want reset`},
+		{&model.PullRequest{}, `{"auto.offset.reset":"earliest","reset":"earliest"}`, "<nil>"},
+		{&model.PushRequest{}, `{"autoCommit":true}`, `"autoCommit", want auto_commit`},
+		{&model.CommitRequest{}, `{"offsets":[],"transactional_id":"x"}`, `"transactional_id", want transaction`},
+		{&model.NewTopics{}, `{"topics":[{"name":"t","config":{"retention.ms":"-1"}}]}`, `"config", want configs`},
 		{&model.SeekRequest{}, `{"offsets":[{"topic":"t"}]}`, `"offsets", want positions`},
 	} {
 		if got := fmt.Sprint(Decode([]byte(c.text), c.request)); !strings.Contains(got, c.want) {

@@ -60,3 +60,14 @@ const (
 	// while there is nothing to send, so that the client knows the node is alive.
 	StatusIdle = model.StatusIdle
 )
+
+// Informational reports whether a header is one that nodes send to clients, and that says nothing about what to store. A program that
+// publishes a consumed message again passes these on.
+func Informational(name string) bool {
+	switch name {
+	case TopicHeader, PartitionHeader, OffsetHeader, NextHeader, CountHeader, LeaderEpochHeader, DeliveryHeader, ContinuesHeader,
+		OmittedHeader, StatusHeader, ErrorName, LockHeader, ReceiptHeader, DeliveryCountHeader, AcquiredHeader:
+		return true
+	}
+	return false
+}

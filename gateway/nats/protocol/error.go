@@ -15,11 +15,16 @@ type Failure struct {
 	Error *model.Error `json:"error"`
 }
 
-// ErrorPayload returns the Failure with an error. A message that quotes much of a request is cut, so that the response can be sent.
+// ErrorPayload returns the Failure with an error. A message that quotes much of a request is cut, so that the response can be sent. It is
+// repeated as "description", which is what JetStream's clients show of a failed publish.
 func ErrorPayload(e *model.Error) []byte {
-	short := *e
+	short := struct {
+		model.Error
+		Description string `json:"description"`
+	}{Error: *e}
 	short.Message = e.Message[:min(len(e.Message), MaxPayload/16)] // JSON takes up to six bytes for one
-	text, _ := json.Marshal(Failure{Error: &short})                // it has nothing that could fail
+	short.Description = short.Message
+	text, _ := json.Marshal(map[string]any{"error": short}) // it has nothing that could fail
 	return text
 }
 

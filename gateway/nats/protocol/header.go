@@ -40,6 +40,8 @@ const (
 	// MessageID deduplicates messages: one with the id of an earlier message in the topic's window is not stored again.
 	// This is NATS's own header, and it is kept as a header of the record.
 	MessageID = msg.MessageIDHeader
+	// ExpectedStream is JetStream's header. The message is rejected unless it names the topic.
+	ExpectedStream = "Nats-Expected-Stream"
 
 	// ErrorName marks an error answer. It has the error's name; the payload has the Error as JSON.
 	ErrorName = "Troupe-Error"

@@ -21,14 +21,14 @@ func (api *API) acknowledge(q *pendingAppend) {
 		return
 	}
 	api.conn.Send(func(out []byte) []byte {
-		var body [160]byte
+		var body [512]byte
 		from := int32(0)
 		for _, a := range q.answers {
 			ts := a.timestamp
 			if q.AppendTime >= 0 {
 				ts = q.AppendTime
 			}
-			text := appendAck(body[:0], q.appender.id.Partition, q.Base+int64(a.index), ts, q.Duplicate)
+			text := q.appender.appendAck(body[:0], q.Base+int64(a.index), ts, q.Duplicate, a.warning)
 			out = wire.AppendMessage(out, q.replies[from:a.end], nil, nil, text)
 			from = a.end
 		}
@@ -36,13 +36,19 @@ func (api *API) acknowledge(q *pendingAppend) {
 	})
 }
 
-// appendAck appends a model.Ack as JSON.
-func appendAck(to []byte, partition int32, offset, timestamp int64, duplicate bool) []byte {
-	to = strconv.AppendInt(append(to, `{"partition":`...), int64(partition), 10)
+// appendAck appends a model.Ack as JSON. Without "stream" and "seq", which counts from 1, JetStream's clients would report a stored
+// record as failed.
+func (a *appender) appendAck(to []byte, offset, timestamp int64, duplicate bool, warning string) []byte {
+	to = strconv.AppendInt(append(to, `{"partition":`...), int64(a.id.Partition), 10)
 	to = strconv.AppendInt(append(to, `,"offset":`...), offset, 10)
 	to = strconv.AppendInt(append(to, `,"timestamp":`...), timestamp, 10)
 	if duplicate {
 		to = append(to, `,"duplicate":true`...)
+	}
+	to = append(append(to, `,"stream":"`...), a.stream...)
+	to = strconv.AppendInt(append(to, `","seq":`...), offset+1, 10)
+	if warning != "" {
+		to = append(append(append(to, `,"warning":"`...), warning...), '"')
 	}
 	return append(to, '}')
 }
@@ -70,11 +76,11 @@ func (api *API) answerEach(q *pendingAppend) {
 	}
 	api.stats.acknowledged.Add(int64(stored))
 	api.conn.Send(func(out []byte) []byte {
-		var body [160]byte
+		var body [512]byte
 		from := int32(0)
 		for _, a := range q.answers {
 			if r := &q.Records[a.index]; r.Err == nil {
-				text := appendAck(body[:0], q.appender.id.Partition, r.Offset, r.Timestamp, r.Duplicate)
+				text := q.appender.appendAck(body[:0], r.Offset, r.Timestamp, r.Duplicate, a.warning)
 				out = wire.AppendMessage(out, q.replies[from:a.end], nil, nil, text)
 			}
 			from = a.end

@@ -18,6 +18,8 @@ type appender struct {
 	api   *API
 	id    msg.TopicPartition
 	topic string
+	// stream is the topic's name for JetStream's clients, which allow no dots in it.
+	stream string
 	// image is the cluster metadata that config was read from.
 	image  *metadata.Image
 	config *msg.TopicConfig
@@ -95,7 +97,7 @@ func (a *appender) acceptBatches(p *parsedMessage) error {
 	if first, _, err := record.Next(p.message.Payload); err == nil { // else the queue rejects them
 		timestamp = first.BaseTimestamp()
 	}
-	q.answerTo(p.reply, 0, timestamp)
+	q.answerTo(p, 0, timestamp)
 	q.count, q.Unheard = 1, len(q.answers) == 0
 	q.charge(size)
 	q.begin()
@@ -133,7 +135,7 @@ func (a *appender) collect(p *parsedMessage) error {
 		a.unfinished, a.size = q, 0
 	}
 	a.size += size
-	q.answerTo(p.reply, len(a.records), p.record.Timestamp)
+	q.answerTo(p, len(a.records), p.record.Timestamp)
 	q.charge(charged)
 	q.count++
 	a.records = append(a.records, p.record)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -15,6 +16,8 @@ func (api *API) stage(topic string, partition int32, p *parsedMessage) {
 	case p.batch:
 		err = msg.Errorf(kerr.InvalidRequest, "publishing to %s: a due time can't apply to %s; give each record its header, and "+
 			"publish the batches to the staging topic", topic, protocol.Batch)
+	case err == nil && p.conditional && staging.Name != topic:
+		err = msg.Errorf(kerr.InvalidRequest, "publishing to %s: %v", topic, due.ErrConditional)
 	case err == nil && int(partition) >= len(staging.Partitions):
 		err = msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has no partition %d", topic, partition)
 	case err == nil && p.producer >= 0 && staging.Name != topic:

@@ -20,6 +20,7 @@
 //	topics.go         picks the partition of a message that names only a topic, and forwards it if another node leads it
 //	create_topics.go  creates a missing topic, and holds its messages until it exists
 //	parse.go          parses the headers
+//	options.go        rejects those that would have no effect, or warns of them
 //	appender.go       collects the messages that arrived together into one batch per partition, and queues it
 //	backlog.go        counts what waits for a validation, by principal, and has the publishers' nodes pause them
 //	broker/produce    validates it, leaves out known message ids, and posts it

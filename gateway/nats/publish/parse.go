@@ -42,6 +42,10 @@ type parsedMessage struct {
 	delayed bool
 	// id is the message id, nil if there is none.
 	id []byte
+	// given is what checkOptions needs to know of the headers.
+	given givenHeaders
+	// warning names what has no effect, for the acknowledgement. It needs no escaping in JSON.
+	warning string
 }
 
 const (
@@ -75,8 +79,11 @@ func (p *parsedMessage) read(m *wire.Message, now int64, headers []record.Header
 	if err := p.noteConditions(headers[first:]); err != nil {
 		return headers, err
 	}
+	if err := p.checkOptions(len(headers) > first); err != nil {
+		return headers, err
+	}
 	if p.batch {
-		headers, p.id = headers[:first], nil
+		headers = headers[:first]
 	}
 	p.record.Headers = headers[first:len(headers):len(headers)]
 	return headers, p.checkProducer()
@@ -96,16 +103,18 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 	var n int64
 	switch string(f.Name) {
 	case protocol.Key:
-		p.record.Key = f.Value
+		p.record.Key, p.given.textKey = f.Value, f.Value
 	case protocol.KeyBase64:
 		p.record.Key, err = p.decode(f)
+		p.given.encodedKey = p.record.Key
 	case protocol.NullHeader:
 		if no := string(f.Value); no != "0" && no != "false" {
-			p.record.Value = nil
+			p.record.Value, p.given.null = nil, true
 		}
 	case protocol.Acks:
 		p.acks, err = p.acksOf(f.Value)
 	case protocol.Timestamp:
+		p.given.timestamp = true
 		if p.record.Timestamp, err = strconv.ParseInt(text(f.Value), 10, 64); err != nil {
 			err = p.bad(f, "it is milliseconds since 1970")
 		}
@@ -141,12 +150,9 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 	case protocol.EncodedHeader:
 		headers, err = p.encoded(f, headers)
 	default:
-		if due.Resembles(text(f.Name)) {
-			return false, headers, p.bad(f, "a delay is "+protocol.DelayMillis+" or "+protocol.DeliverAt+", in this spelling")
-		}
-		return !protocol.Reserved(text(f.Name)) || msg.IsCondition(text(f.Name)), headers, nil
+		own, err = p.otherField(f)
 	}
-	return false, headers, err
+	return own, headers, err
 }
 
 // maxIDLength is the maximum length of a message id, in bytes.

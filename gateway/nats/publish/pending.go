@@ -37,15 +37,16 @@ type answer struct {
 	index     int32 // of the record in the append
 	end       int32 // of the subject in replies; it begins at the previous answer's end
 	timestamp int64
+	warning   string
 }
 
 // answerTo requests an answer for the record at index.
-func (q *pendingAppend) answerTo(reply []byte, index int, timestamp int64) {
-	if len(reply) == 0 {
+func (q *pendingAppend) answerTo(p *parsedMessage, index int, timestamp int64) {
+	if len(p.reply) == 0 {
 		return
 	}
-	q.replies = append(q.replies, reply...)
-	q.answers = append(q.answers, answer{index: int32(index), end: int32(len(q.replies)), timestamp: timestamp})
+	q.replies = append(q.replies, p.reply...)
+	q.answers = append(q.answers, answer{index: int32(index), end: int32(len(q.replies)), timestamp: timestamp, warning: p.warning})
 }
 
 // charge counts n bytes against the limits until the append is answered.

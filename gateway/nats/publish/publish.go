@@ -177,7 +177,10 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 	api.stats.messages.Add(1)
 	api.stats.bytes.Add(int64(len(m.Header) + len(m.Payload)))
 	var err error
-	if api.headers, err = api.parsed.read(m, api.now.UnixMilli(), api.headers); err != nil {
+	if api.headers, err = api.parsed.read(m, api.now.UnixMilli(), api.headers); err == nil {
+		err = api.parsed.checkStream(api.image)
+	}
+	if err != nil {
 		api.refuseTo(api.parsed.reply, err)
 		return nil
 	}
@@ -192,7 +195,7 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 func (api *API) appender(id msg.TopicPartition, topic string) *appender {
 	a := api.appenders[id]
 	if a == nil {
-		a = &appender{api: api, id: id, topic: topic, load: load{limit: api.o.PartitionBytes}}
+		a = &appender{api: api, id: id, topic: topic, stream: protocol.TopicToken(topic), load: load{limit: api.o.PartitionBytes}}
 		api.appenders[id] = a
 	}
 	return a

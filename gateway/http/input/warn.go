@@ -1,0 +1,28 @@
+package input
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// listed is how many warnings a response has at most. Proxies reject responses with large headers.
+const listed = 5
+
+// Warn adds a warning to the headers of a response, unless that has the same one, or several, already.
+func Warn(response http.Header, format string, args ...any) {
+	if len(response["Warning"]) >= listed {
+		return
+	}
+	text := strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, fmt.Sprintf(format, args...))
+	if warning := "299 - " + strconv.Quote(text); !slices.Contains(response["Warning"], warning) {
+		response.Add("Warning", warning)
+	}
+}

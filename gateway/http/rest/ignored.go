@@ -1,0 +1,112 @@
+package rest
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/due"
+	"github.com/troupe/troupe/gateway/spelling"
+)
+
+// remedies say how a request asks for each option. Acks has none, as every request waits for all.
+var remedies = map[spelling.Option]string{
+	spelling.Key:       "a key is key, in a record or in the query of POST /events/TOPIC",
+	spelling.Partition: "a partition is partition, in a record or in the query of POST /events/TOPIC",
+	spelling.Timestamp: "a timestamp is timestamp, in a record of POST /topics/TOPIC",
+	spelling.Tombstone: "a tombstone has the value null",
+	spelling.Headers:   "record headers are headers, in a record of POST /topics/TOPIC",
+	spelling.MessageID: "an id is the header " + idempotencyKey,
+	spelling.Delay:     "a delay is delay_ms or deliver_at, in a record or in the query of POST /events/TOPIC",
+	spelling.Condition: "a condition is one of the headers " + msg.IfKeyAbsentHeader + ", " + msg.IfKeyOffsetHeader + " and " +
+		msg.IfEndOffsetHeader,
+	spelling.Idempotence: "to retry without duplicates, send the header " + idempotencyKey,
+	spelling.Transaction: "transactions need Kafka's protocol or NATS",
+	spelling.Batch:       "record batches need Kafka's protocol or NATS",
+}
+
+// checkNothingIgnored rejects the headers and parameters that look like an option of a publish, and would have no effect.
+func (q *request) checkNothingIgnored(records []model.Outgoing) error {
+	check := func(kind, name, value string, meant spelling.Option) error {
+		remedy := cmp.Or(remedies[meant], meant.Alternative())
+		if remedy == "" || q.hasAnyway(records, meant, value) {
+			return nil
+		}
+		return fail(http.StatusUnprocessableEntity, "the %s %.80s would have no effect: %s; nothing was published", kind, name, remedy)
+	}
+	for _, name := range slices.Sorted(maps.Keys(q.Header)) {
+		if err := check("header", name, q.Header.Get(name), q.ignoredHeader(name)); err != nil {
+			return err
+		}
+	}
+	query := q.URL.Query()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if err := check("parameter", name, query.Get(name), q.ignoredParameter(name)); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(records, func(r model.Outgoing) bool { return r.Timestamp != 0 && due.Delayed(r.Headers) }) {
+		q.warn(due.TimestampWarning)
+	}
+	return nil
+}
+
+// ignoredHeader returns the option that a header asks for in vain. It warns of those that a client may send without asking for anything.
+func (q *request) ignoredHeader(name string) spelling.Option {
+	switch meant := spelling.OfHeader(name); {
+	case msg.IsCondition(name), name == idempotencyKey:
+	case due.Resembles(name):
+		return spelling.Delay
+	case name == "If-Match", name == "If-Unmodified-Since", name == "If-None-Match" && q.Header.Get(name) == "*":
+		return spelling.Condition
+	case spelling.Resembles(spelling.Fold(name), "idempotencykey") && !strings.HasPrefix(name, "X-"):
+		return spelling.MessageID
+	case name == "X-"+idempotencyKey: // webhooks have it, and their senders can't be changed
+		q.warn("ignored the header %s: %s", name, remedies[spelling.MessageID])
+	case meant != spelling.None && q.Header.Get("Troupe-Offset") != "":
+		q.warn("ignored the headers of a consumed NATS message")
+	default:
+		return meant
+	}
+	return spelling.None
+}
+
+// ignoredParameter returns the option that a parameter asks for in vain. input.CheckQuery has warned of all unknown ones.
+func (q *request) ignoredParameter(name string) spelling.Option {
+	plain := strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(name, "-", "_")), "troupe_")
+	switch meant := cmp.Or(spelling.OfWord(plain), spelling.OfHeader(name)); {
+	case slices.Contains(queryNames(q.Pattern), name):
+	case strings.HasPrefix(plain, "delay"), strings.HasPrefix(plain, "deliver_at"):
+		return spelling.Delay
+	case strings.HasPrefix(plain, "if_"):
+		return spelling.Condition
+	case meant != spelling.Batch && meant != spelling.Idempotence: // without a prefix, these are likely the client's own counters
+		return meant
+	}
+	return spelling.None
+}
+
+// hasAnyway reports whether the request also asks for an option in a way that takes effect.
+func (q *request) hasAnyway(records []model.Outgoing, option spelling.Option, value string) bool {
+	if option == spelling.MessageID {
+		return q.Header.Get(idempotencyKey) != ""
+	}
+	return !slices.ContainsFunc(records, func(r model.Outgoing) bool {
+		switch option {
+		case spelling.Key:
+			return r.Key == nil
+		case spelling.Partition:
+			return strconv.Itoa(int(r.Partition)) != value
+		case spelling.Timestamp:
+			return r.Timestamp == 0
+		case spelling.Tombstone:
+			return r.Value != nil
+		}
+		return true
+	})
+}
