@@ -25,7 +25,7 @@ func (n *Node) serveConsumers(context.Context) error {
 	c, err := consume.Open(consume.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
-		Broker: b, Log: n.log,
+		Broker: b, Static: n.static(), Log: n.log,
 		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion,
 	})
 	if err != nil {

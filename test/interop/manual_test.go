@@ -40,6 +40,16 @@ func example(t *testing.T, page, section, language string) string {
 
 func runClientPrograms(t *testing.T, m terminal) {
 	const want = "ann: two apples"
+	// The group must get the offset, so a NATS program runs until it has committed.
+	const untilCommitted = `
+		until nats req troupe.group.billing.describe '' 2>&1 | grep -q '"offset":1'; do kill -0 $!; sleep 0.5; done; cat out; kill $!`
+	t.Run("nats-from-java", func(t *testing.T) {
+		long.NeedPython(t, "nats")
+		m, jars := m.apart("by_jnats"), kafka.NeedLibrary(t, "io.nats", "jnats", "2.26.4")
+		source := m.save(t, "NatsOrders.java", example(t, "clients", "nats-from-java", "java"))
+		run := fmt.Sprintf("LC_ALL=C.UTF-8 java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp %q %q > out &", jars, source)
+		m.start(t, run+untilCommitted, "Zoë: two apples")()
+	})
 	// Each function saves the section's program, and returns the command that runs it.
 	for section, prepare := range map[string]func(t *testing.T, m terminal) string{
 		"java": func(t *testing.T, m terminal) string {
@@ -62,9 +72,7 @@ func runClientPrograms(t *testing.T, m terminal) {
 		},
 		"nats": func(t *testing.T, _ terminal) string {
 			long.NeedPython(t, "nats")
-			// The group must get the offset, so the program runs until it has committed.
-			return "python3 - > out <<'END' &\n" + example(t, "clients", "nats", "python") + `END
-				until nats req troupe.group.billing.describe '' 2>&1 | grep -q '"offset":1'; do kill -0 $!; sleep 0.5; done; cat out; kill $!`
+			return "python3 - > out <<'END' &\n" + example(t, "clients", "nats", "python") + "END" + untilCommitted
 		},
 		"http": func(t *testing.T, _ terminal) string { return example(t, "clients", "http", "sh") },
 	} {
@@ -91,7 +99,7 @@ func runPage(t *testing.T, m terminal, path string, special map[string]func(scri
 		case e.Language == "sh":
 			output = m.run(t, e.Text)
 		case e.Language == "json":
-			if got, want := withoutTimes(t, output), withoutTimes(t, e.Text); !reflect.DeepEqual(got, want) {
+			if got, want := withoutTimes(t, output), withoutTimes(t, m.renamed(e.Text)); !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: got %s, want %s", e, output, e.Text)
 			}
 		}

@@ -19,7 +19,7 @@ var ownKeys = map[string]bool{
 	msg.ConditionsConfig: true, MaxKeys: true, MaxKeysPerNode: true,
 	"validate.compressed.records": true, "log.validate.compressed.records": true, "log.cleaner.absent.replica.wait.ms": true,
 	"max.groups.per.coordinator": true, "max.producer.ids.per.partition": true, "max.transactional.ids.per.coordinator": true,
-	LeaderRacks: true, DefaultLeaderRacks: true, RackAwareReads: true,
+	LeaderRacks: true, DefaultLeaderRacks: true, RackAwareReads: true, NATSHeaderEncoding: true,
 }
 
 // kafkaKey is a line of testdata/kafka-4.3.1.tsv.

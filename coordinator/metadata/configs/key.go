@@ -78,7 +78,7 @@ var catalogue = map[msg.ResourceType][]*Key{
 		schemaKeys,
 		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys,
 		groupCoordinatorKeys, shareKeys, queueBrokerKeys, streamsKeys, transactionKeys, securityKeys, saslKeys, oauthKeys, tlsKeys,
-		countKeys, conditionBrokerKeys,
+		countKeys, conditionBrokerKeys, natsKeys,
 	),
 }
 

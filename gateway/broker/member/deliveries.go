@@ -218,7 +218,7 @@ func (m *Member) sendRecord(p *partition, rec record.Record, epoch int32) {
 	size := sizeOf(&rec)
 	m.recordSize = (7*m.recordSize + size + recordOverhead) / 8
 	m.send(p, Deliver{Record: &rec, Run: msg.Run{Offset: rec.Offset, Next: rec.Offset + 1, Count: 1, Epoch: epoch},
-		Bare: m.settings.Format == model.FormatBare}, rec.Offset+1, 1, size)
+		Bare: m.settings.Format == model.FormatBare, HeaderEncoding: m.settings.HeaderEncoding}, rec.Offset+1, 1, size)
 }
 
 // recordOverhead is roughly the encoding overhead of a record in a batch, in bytes.

@@ -62,7 +62,8 @@ type Deliver struct {
 	Record *record.Record
 	Run    msg.Run
 	// Bare is set for model.FormatBare.
-	Bare bool
+	Bare           bool
+	HeaderEncoding model.HeaderEncoding
 }
 
 // SendStatus sends a status to the client.

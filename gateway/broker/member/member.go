@@ -284,6 +284,7 @@ func (m *Member) update(q *model.Membership) error {
 	next.Reset = cmp.Or(q.Reset, next.Reset, model.FromLatest)
 	next.OutOfRange = cmp.Or(q.OutOfRange, next.OutOfRange)
 	next.Format = cmp.Or(q.Format, next.Format, model.FormatRecords)
+	next.HeaderEncoding = cmp.Or(q.HeaderEncoding, next.HeaderEncoding)
 	next.Isolation = cmp.Or(q.Isolation, next.Isolation, model.IsolationUncommitted)
 	next.AutoCommit, next.Managed = q.AutoCommit, q.Managed
 	if err := check(&next); err != nil {

@@ -112,9 +112,10 @@ type Membership struct {
 	// OutOfRange says where to continue if retention has removed the member's next offset. The default is Reset, like
 	// Kafka's auto.offset.reset.
 	OutOfRange string `json:"out_of_range,omitempty"`
-	// Format and Isolation have the same meaning as in a fetch.
-	Format    string `json:"format,omitempty"`
-	Isolation string `json:"isolation,omitempty"`
+	// Format, Isolation and HeaderEncoding have the same meaning as in a fetch.
+	Format         string         `json:"format,omitempty"`
+	Isolation      string         `json:"isolation,omitempty"`
+	HeaderEncoding HeaderEncoding `json:"header_encoding,omitempty"`
 	// AutoCommit makes each request commit what After acknowledges.
 	AutoCommit bool `json:"auto_commit,omitempty"`
 	// Managed is for clients that react to assignment changes. A change ends a pull at once, no record of a new

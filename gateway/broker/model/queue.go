@@ -19,7 +19,8 @@ type TakeRequest struct {
 	MaxBytes   int   `json:"max_bytes,omitempty"`
 	WaitMillis int32 `json:"wait_ms,omitempty"`
 	// Format is FormatRecords, the default, or FormatBatches.
-	Format string `json:"format,omitempty"`
+	Format         string         `json:"format,omitempty"`
+	HeaderEncoding HeaderEncoding `json:"header_encoding,omitempty"`
 }
 
 // TakeStatus ends the response to a TakeRequest.

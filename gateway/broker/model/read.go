@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // The forms in which a reader gets records: one by one, the same with fewer headers, or in whole batches as stored.
 const (
@@ -8,6 +11,26 @@ const (
 	FormatBare    = "bare"
 	FormatBatches = "batches"
 )
+
+// HeaderEncoding says which keys and header values a NATS client gets as text. It gets the others in base64. "" leaves the choice to
+// the broker config nats.header.encoding.
+type HeaderEncoding string
+
+// The header encodings. NATS' Java client can read only ASCII.
+const (
+	HeadersUTF8  HeaderEncoding = "utf8"
+	HeadersASCII HeaderEncoding = "ascii"
+)
+
+// UnmarshalText rejects unknown encodings.
+func (e *HeaderEncoding) UnmarshalText(text []byte) error {
+	given := HeaderEncoding(text)
+	if given != "" && given != HeadersUTF8 && given != HeadersASCII {
+		return fmt.Errorf("invalid header_encoding: got %.40q, want %s or %s", text, HeadersUTF8, HeadersASCII)
+	}
+	*e = given
+	return nil
+}
 
 const (
 	// IsolationUncommitted reads up to the high watermark; IsolationCommitted hides records of transactions that are
@@ -45,6 +68,8 @@ type FetchRequest struct {
 	WaitMillis int    `json:"wait_ms,omitempty"`
 	Format     string `json:"format,omitempty"`    // the default is FormatRecords
 	Isolation  string `json:"isolation,omitempty"` // the default is IsolationUncommitted
+
+	HeaderEncoding HeaderEncoding `json:"header_encoding,omitempty"`
 }
 
 // FetchStatus is the last message of the answer to a fetch.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -41,6 +42,8 @@ type Options struct {
 	System *actors.System
 	Clock  clock.Clock
 	Log    zerolog.Logger
+	// Static has the broker configs from the node's flags, environment and configuration file.
+	Static map[string]string
 	// Broker serves the requests to groups.
 	Broker *broker.Broker
 	// Authority decides what clients that have logged in may do.
@@ -60,6 +63,7 @@ type Consumers struct {
 	tails      *wire.Conn
 	led        *led.Subjects
 	dispatcher actors.Ref
+	encoding   atomic.Pointer[defaultEncoding]
 
 	mu           sync.Mutex
 	closed       bool

@@ -35,6 +35,7 @@ type handover struct {
 	reply   string
 	worker  share.Worker
 	batches bool
+	ascii   bool
 
 	taken *share.Taken
 	out   sender
@@ -133,7 +134,7 @@ func (h *handover) sendBatches(d *share.Delivery, place member.Place) {
 }
 
 func (h *handover) sendRecords(d *share.Delivery, place member.Place, reserve record.Reserve) error {
-	o := outgoing{place: place}
+	o := outgoing{place: place, ascii: h.ascii}
 	for _, batches := range d.Batches {
 		for b, err := range (&msg.Run{Bytes: batches}).Batches() {
 			if err != nil {

@@ -23,6 +23,7 @@ type outgoing struct {
 	record *record.Record // nil to send the run's batches
 	bare   bool           // the reply subject says where the record is
 	tail   bool           // several leaders publish on the subject, so the record must not be split
+	ascii  bool           // keys and header values with other characters are sent in base64
 	more   []byte         // further fields of the header
 }
 
@@ -45,7 +46,7 @@ func (o *outgoing) appendHeader(h []byte) []byte {
 	if size := sizeOfText(o.record); size > maxHeader || len(o.record.Headers) > maxHeader/len("a: \r\n") {
 		return appendNumber(h, protocol.OmittedHeader, int64(size))
 	}
-	whole := appendText(h, o.record)
+	whole := appendText(h, o.record, o.ascii)
 	if len(whole)-placed > maxHeader {
 		return appendNumber(h, protocol.OmittedHeader, int64(sizeOfText(o.record)))
 	}
@@ -90,17 +91,17 @@ func sizeOfText(r *record.Record) int {
 }
 
 // appendText appends a record's key and headers.
-func appendText(h []byte, r *record.Record) []byte {
+func appendText(h []byte, r *record.Record, ascii bool) []byte {
 	switch {
 	case r.Key == nil:
-	case printable(r.Key):
+	case printable(r.Key, ascii):
 		h = wire.AppendField(h, protocol.Key, string(r.Key))
 	default:
 		h = wire.AppendField(h, protocol.KeyBase64, base64.StdEncoding.EncodeToString(r.Key))
 	}
 	for i := range r.Headers {
 		f := &r.Headers[i]
-		if f.Value != nil && printable(f.Value) && plainName(f.Key) {
+		if f.Value != nil && printable(f.Value, ascii) && plainName(f.Key) {
 			h = wire.AppendField(h, f.Key, string(f.Value))
 			continue
 		}
@@ -109,9 +110,9 @@ func appendText(h []byte, r *record.Record) []byte {
 	return h
 }
 
-// printable reports whether bytes can be sent unchanged as a header value: UTF-8 without control characters or outer
-// spaces.
-func printable(b []byte) bool {
+// printable reports whether bytes can be sent unchanged as a header value: UTF-8, or only ASCII, without control characters
+// or outer spaces.
+func printable(b []byte, ascii bool) bool {
 	if len(b) == 0 {
 		return true
 	}
@@ -119,7 +120,7 @@ func printable(b []byte) bool {
 		return false
 	}
 	for _, c := range b {
-		if c < ' ' || c == 0x7f {
+		if c < ' ' || c == 0x7f || ascii && c >= utf8.RuneSelf {
 			return false
 		}
 	}

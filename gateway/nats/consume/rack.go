@@ -33,17 +33,25 @@ func (m *readInRack) Refuse(error) { m.Release() }
 
 // fetchInRack takes a fetch that a follower in this node's rack may serve, and reports whether it did. Invalid ones, and those for a
 // deleted topic, are left to the leader.
+//
+// It also takes a fetch with ASCII headers for another node's partition, so that this node encodes the records. A leader of an earlier
+// release would ignore the encoding.
 func (c *Consumers) fetchInRack(at protocol.Address, m *wire.Message) bool {
 	topic, ok := c.o.Image().Topic(at.Topic)
 	if at.Kind != protocol.Fetch || !ok || topic.Internal || !topic.Has(at.Partition) {
 		return false
 	}
 	id := msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}
-	if _, found := c.o.Broker.Reader().Follower(id); !found {
+	if p, _ := c.o.Broker.Reader().Led(id); p != nil {
 		return false
 	}
 	q := c.newFetch(m)
-	if readFetch(m.Payload, &q.FetchRequest) != nil || q.Offset == nil || q.TopicID != (msg.TopicID{}) && q.TopicID != topic.ID {
+	if readFetch(m.Payload, &q.FetchRequest) != nil || q.TopicID != (msg.TopicID{}) && q.TopicID != topic.ID {
+		return false
+	}
+	_, hasFollower := c.o.Broker.Reader().Follower(id)
+	encodes := q.Format != model.FormatBatches && c.wantsASCII(q.HeaderEncoding)
+	if !encodes && (!hasFollower || q.Offset == nil) {
 		return false
 	}
 	c.mu.Lock()

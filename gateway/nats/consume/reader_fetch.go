@@ -118,7 +118,7 @@ func (r *reader) sendRead(q *fetchRequest, result *fetch.Result) (passedOn bool,
 		case len(run.Bytes) == 0:
 			s.Next = run.Next
 		default:
-			o := outgoing{place: r.at, bare: q.Format == model.FormatBare}
+			o := outgoing{place: r.at, bare: q.Format == model.FormatBare, ascii: r.c.wantsASCII(q.HeaderEncoding)}
 			n, next, err := r.out.sendRecords(&run, &decoding, s.Next, records, o, q.reply)
 			records -= n
 			if s.Next, s.Messages = next, s.Messages+n; err == nil {

@@ -125,11 +125,14 @@ func (o output) Respond(to, kind string, body any, err *model.Error) {
 func (o output) Refuse(to string, err error) { refuse(o.c.conn, to, err) }
 func (o output) Congested() bool             { return o.c.conn.Pending() > maxPending }
 
-func (o output) NewSender() groups.Sender { return &memberSender{sender{conn: o.c.conn}, o.c.pace} }
+func (o output) NewSender() groups.Sender {
+	return &memberSender{sender{conn: o.c.conn}, o.c, o.c.pace}
+}
 
 // memberSender implements groups.Sender.
 type memberSender struct {
 	sender
+	c     *Consumers
 	await func(*wire.Conn)
 }
 
@@ -137,6 +140,7 @@ func (s *memberSender) Send(d member.Deliver, paced bool) int {
 	if s.sent, s.pace = 0, nil; paced {
 		s.pace = s.await
 	}
-	s.send(d.Subject, &outgoing{place: d.Place, number: d.Number, run: d.Run, record: d.Record, bare: d.Bare})
+	s.send(d.Subject, &outgoing{place: d.Place, number: d.Number, run: d.Run, record: d.Record, bare: d.Bare,
+		ascii: s.c.wantsASCII(d.HeaderEncoding)})
 	return s.sent
 }

@@ -205,8 +205,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	subject := protocol.TailSubject(r.at.Topic)
 	for run, err := range read.Runs() {
 		if err == nil && len(run.Bytes) > 0 {
-			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, outgoing{place: r.at, tail: true},
-				subject)
+			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, r.tailMessage(), subject)
 		}
 		if err != nil {
 			if large := asLarge(err); large != nil {
@@ -221,12 +220,15 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	return r.tail.next < state.LastStable
 }
 
+func (r *reader) tailMessage() outgoing {
+	return outgoing{place: r.at, tail: true, ascii: r.c.wantsASCII("")}
+}
+
 // sendLargeTail sends the rest of a batch in the background. It returns false if that has to be tried again later.
 func (r *reader) sendLargeTail(c *actors.Context, b record.Batch) (started bool) {
-	from := r.tail.next
+	from, o := r.tail.next, r.tailMessage()
 	r.tail.large = r.c.o.Broker.Decoder().Go(tailsClient.Principal, nil, b, func(l *expand.Large) {
-		_, next, err := r.c.sendLarge(l, &sender{conn: r.c.tails}, from, maxTailRecords, outgoing{place: r.at, tail: true},
-			protocol.TailSubject(r.at.Topic))
+		_, next, err := r.c.sendLarge(l, &sender{conn: r.c.tails}, from, maxTailRecords, o, protocol.TailSubject(r.at.Topic))
 		if !errors.Is(err, fetch.ErrNoMemory) {
 			next = l.Batch.LastOffset() + 1
 		}

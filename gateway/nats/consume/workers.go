@@ -62,7 +62,8 @@ func (c *Consumers) take(q undecodedRequest) error {
 	if body.Worker == "" {
 		body.Worker = share.NewWorkerName()
 	}
-	h := &handover{c: c, to: q.From, reply: q.Reply, worker: q.worker(body.Worker), batches: body.Format == model.FormatBatches}
+	h := &handover{c: c, to: q.From, reply: q.Reply, worker: q.worker(body.Worker), batches: body.Format == model.FormatBatches,
+		ascii: c.wantsASCII(body.HeaderEncoding)}
 	c.o.Broker.Shares().Take(share.Take{Worker: h.worker, Topics: body.Topics, MaxRecords: cmp.Or(body.MaxRecords, 1),
 		MaxBytes: body.MaxBytes, Wait: time.Duration(body.WaitMillis) * time.Millisecond}, h.begin)
 	q.Release()

@@ -19,10 +19,12 @@ type decisive struct {
 
 var (
 	isolation       = decisive{"isolation", "isolationlevel", model.IsolationUncommitted}
-	fetchMembers    = []decisive{isolation}
-	consumerMembers = []decisive{isolation, {"reset", "autooffsetreset", model.FromLatest}, {"auto_commit", "enableautocommit", "false"}}
-	commitMembers   = []decisive{{"transaction", "transactionalid", ""}}
-	topicMembers    = []decisive{{"partitions", "numpartitions", "-1"}, {"replication_factor", "", "-1"}, {"configs", "", "{}"}}
+	encoding        = decisive{"header_encoding", "", ""}
+	fetchMembers    = []decisive{isolation, encoding}
+	consumerMembers = []decisive{isolation, encoding, {"reset", "autooffsetreset", model.FromLatest},
+		{"auto_commit", "enableautocommit", "false"}}
+	commitMembers = []decisive{{"transaction", "transactionalid", ""}}
+	topicMembers  = []decisive{{"partitions", "numpartitions", "-1"}, {"replication_factor", "", "-1"}, {"configs", "", "{}"}}
 )
 
 // checkDecisive returns an error if a request lacks a decisive member, and has a misspelling of it.

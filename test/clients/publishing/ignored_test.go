@@ -45,7 +45,8 @@ func TestNATSRejectsHeadersWhoseLossChangesTheResult(t *testing.T) {
 		"the stream is t":     {"Nats-Expected-Stream other"},
 		"discard the payload": {"Troupe-Null 1"},
 		"reserved for nodes":  {"Troupe-Mark 1"},
-		"warned":              {"Troupe-Trace-Id a", "Nats-Stream s Nats-Sequence 1 Nats-Time-Stamp 1 Nats-Scheduler s Nats-Schedule-Next purge"},
+		"warned": {"Troupe-Trace-Id a",
+			"Nats-Stream s Nats-Sequence 1 Nats-Time-Stamp 1 Nats-Scheduler s Nats-Schedule-Next purge"},
 		"stored": {"Nats-Expected-Stream t", "Troupe-Partition 0", "key a troupe-env b", "Troupe-Key a Troupe-Key-Base64 YQ==",
 			"troupe-key a Troupe-Topic u Troupe-Partition 5 Troupe-Offset 1 Troupe-Next 2 Troupe-Leader-Epoch 0 Troupe-Delivery 1 " +
 				"Troupe-Continues 1 Troupe-Lock-Ms 1 Troupe-Receipt r Troupe-Delivery-Count 1"},
