@@ -3,22 +3,25 @@
 //
 // testdata has a directory for each of these releases, named after its commit:
 //
-//	killed/    the data directory of a single node after SIGKILL
-//	stopped/   the same after another start and a clean stop
-//	backups/   what `troupe topic backup` made of three of its topics
+//	killed/       the data directory of a single node after SIGKILL
+//	stopped/      the same after another start and a clean stop
+//	backups/      what `troupe topic backup` made of some of its topics
+//	link/source/  the data directory of the cluster that its link copies from
 //
 // 8522001 has log format 1 and no backups. It holds records of every codec, deleted ones, topic configs and committed offsets.
 // 28375a93 has log format 2, and adds a committed, an aborted and an open transaction with offsets of groups, a fork, a topic that was
 // compacted, a user, an ACL, a quota, broker and group configs, and a schema.
+// 5b429363 adds a commit log, a share group with accepted, retried and dead-lettered records, delivered and pending delays, a topic with
+// conditional writes, and a paused link.
 //
 // The release's own binary writes them, driven by the function write:
 //
 //	go test ./test/stored -run TestDirectories -stored.writer /path/to/troupe -stored.dir testdata/COMMIT
 //
-// The files are kept as they are, with three exceptions: the ballast is left out, preallocated zeros at the end of a segment are cut to
-// 256 bytes, and the id of the kernel's boot is replaced with zeros.
-// The password and the cluster's secret in them were never used anywhere else.
+// The files are kept as they are, with four exceptions: the ballast is left out, preallocated zeros at the end of a segment are cut to
+// 256 bytes, the id of the kernel's boot is replaced with zeros, and one record that the commit log has is cut from its segment.
+// The password and the clusters' secrets in them were never used anywhere else.
 //
 // The files age, so no check may depend on the date: retention and the cleaner are switched off, and the open transaction is
-// aborted by its timeout or by a new producer, whichever comes first.
+// aborted by its timeout or by a new producer, whichever comes first. A pending delay is either overdue, or due in the year 2200.
 package stored

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
@@ -24,8 +25,15 @@ import (
 	"github.com/troupe/troupe/test/program"
 )
 
-// firstRelease has stored nothing of what is in this file.
-const firstRelease = "8522001"
+const (
+	firstRelease  = "8522001" // has stored nothing of what is in this file
+	secondRelease = "28375a93"
+)
+
+// hasQueues reports whether the directory of a release has a share group, delays, conditional writes, a link and a commit log.
+func hasQueues(release string) bool {
+	return !slices.Contains([]string{firstRelease, secondRelease}, filepath.Base(release))
+}
 
 const (
 	ledger   = "ledger"      // a transaction of each outcome
@@ -52,6 +60,14 @@ func start(t *testing.T, options ...process.Option) (n *process.Node, sasl strin
 	return process.Start(t, append([]process.Option{process.Args(args...)}, options...)...), sasl
 }
 
+// startCopy is start on a copy of a stored data directory.
+func startCopy(t *testing.T, stored string) (n *process.Node, sasl string) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "data")
+	must(t, os.CopyFS(dir, os.DirFS(stored)))
+	return start(t, process.Dir(dir))
+}
+
 func must(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -69,6 +85,16 @@ func run(t *testing.T, binary string, n *process.Node, args ...string) {
 	}
 }
 
+// createTopic has the release's binary create a topic with one partition and without retention.
+func createTopic(t *testing.T, n *process.Node, topic string, configs ...string) {
+	t.Helper()
+	args := []string{"topic", "create", topic, "--partitions", "1", "--set", "retention.ms=-1"}
+	for _, config := range configs {
+		args = append(args, "--set", config)
+	}
+	run(t, *writer, n, args...)
+}
+
 // put appends a record to a topic's first partition, and returns its offset.
 func put(t *testing.T, cl *kgo.Client, topic, key, value string) int64 {
 	t.Helper()
@@ -79,7 +105,7 @@ func put(t *testing.T, cl *kgo.Client, topic, key, value string) int64 {
 
 func writeFeatures(t *testing.T, n *process.Node) {
 	cl, ctx := client(t, n), patience(t)
-	run(t, *writer, n, "topic", "create", ledger, "--partitions", "1", "--set", "retention.ms=-1")
+	createTopic(t, n, ledger)
 	for _, outcome := range outcomes {
 		writeTransaction(t, n, outcome)
 	}
@@ -106,7 +132,7 @@ func writeFeatures(t *testing.T, n *process.Node) {
 		must(t, err)
 		must(t, kerr.ErrorForCode(response.Resources[0].ErrorCode))
 	}
-	askRegistry(t, n, http.MethodPost, "/subjects/ledger-value/versions", fmt.Sprintf(`{"schema":%q}`, schema))
+	call(t, n, http.MethodPost, "/subjects/ledger-value/versions", fmt.Sprintf(`{"schema":%q}`, schema))
 }
 
 var quota = kadm.DescribedClientQuota{
@@ -187,7 +213,7 @@ func checkFeatures(t *testing.T, n *process.Node, sasl string) {
 		checkConfig(t, cl, c.resource, c.name, c.key, c.value)
 	}
 	for _, path := range []string{"/subjects/ledger-value/versions/1/schema", "/schemas/ids/1/schema"} {
-		if got := askRegistry(t, n, http.MethodGet, path, ""); got != schema {
+		if got := call(t, n, http.MethodGet, path, ""); got != schema {
 			t.Errorf("GET %s: got %s, want %s", path, got, schema)
 		}
 	}
@@ -238,6 +264,14 @@ func checkTopic(t *testing.T, n *process.Node, topic string, isolation kgo.Isola
 	}
 }
 
+// checkUpTo waits for the first records of a topic whose offsets have no gaps, and compares them.
+func checkUpTo(t *testing.T, n *process.Node, topic string, want ...string) {
+	t.Helper()
+	if got := readUpTo(t, n, topic, int64(len(want)-1), kgo.ReadCommitted()); !slices.Equal(got, want) {
+		t.Errorf("records of %s:\n got %q\nwant %q", topic, got, want)
+	}
+}
+
 // readUpTo reads a topic with one partition, up to and including an offset.
 func readUpTo(t *testing.T, n *process.Node, topic string, last int64, isolation kgo.IsolationLevel) (all []string) {
 	t.Helper()
@@ -257,7 +291,8 @@ func readUpTo(t *testing.T, n *process.Node, topic string, last int64, isolation
 	return all
 }
 
-func askRegistry(t *testing.T, n *process.Node, method, path, body string) string {
+// call sends an HTTP request, and returns the body of its response.
+func call(t *testing.T, n *process.Node, method, path, body string) string {
 	t.Helper()
 	q, err := http.NewRequestWithContext(patience(t), method, "http://"+n.HTTP+path, strings.NewReader(body))
 	must(t, err)
@@ -267,16 +302,22 @@ func askRegistry(t *testing.T, n *process.Node, method, path, body string) strin
 	must(t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		t.Fatalf("%s %s: got %s, %v, want 200: %s", method, path, response.Status, err, text)
+	if err != nil || response.StatusCode/100 != 2 {
+		t.Fatalf("%s %s: got %s, %v, want success: %s", method, path, response.Status, err, text)
 	}
 	return strings.TrimSpace(string(text))
 }
 
-var backedUp = []string{plain, ledger, cleaned}
+// backedUp returns the topics of which the directory of a release has backups, in the order in which to restore them.
+func backedUp(release string) []string {
+	if hasQueues(release) {
+		return []string{plain, ledger, cleaned, deadLetters, jobs, accounts}
+	}
+	return []string{plain, ledger, cleaned}
+}
 
 func writeBackups(t *testing.T, n *process.Node) {
-	for _, topic := range backedUp {
+	for _, topic := range backedUp(*target) {
 		run(t, *writer, n, "topic", "backup", topic, "--to", filepath.Join(*target, "backups", topic))
 	}
 }
@@ -289,16 +330,26 @@ func TestBackupsOfEarlierReleasesAreRestoredWhole(t *testing.T) {
 	}
 	for _, dir := range dirs {
 		t.Run(dir, func(t *testing.T) {
+			t.Parallel()
 			n, _ := start(t)
-			for _, topic := range backedUp {
+			release := filepath.Dir(dir)
+			for _, topic := range backedUp(release) {
 				run(t, program.Troupe(t), n, "topic", "restore", filepath.Join(dir, topic), "--groups")
 			}
 			checkRecords(t, n, 1, plain)
 			checkOffsets(t, n)
-			// A backup ends before the open transaction, and has no aborted records even for consumers that would get them.
-			checkTopic(t, n, ledger, kgo.ReadUncommitted(), remaining[ledger][:3])
+			committed := remaining[ledger]
+			if filepath.Base(release) == secondRelease { // its backups end before an open transaction
+				committed = committed[:3]
+			}
+			// A backup has no records of aborted and open transactions, even for consumers that would get them.
+			checkTopic(t, n, ledger, kgo.ReadUncommitted(), committed)
 			checkTopic(t, n, cleaned, kgo.ReadUncommitted(), remaining[cleaned])
 			checkConfig(t, client(t, n), kmsg.ConfigResourceTypeTopic, cleaned, "cleanup.policy", "compact")
+			if hasQueues(release) {
+				continueRestoredQueue(t, n)
+				continueConditions(t, n)
+			}
 		})
 	}
 }

@@ -38,18 +38,22 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 		stored := filepath.Dir(format)
 		t.Run(stored, func(t *testing.T) {
 			t.Parallel()
-			dir := filepath.Join(t.TempDir(), "data")
-			if err := os.CopyFS(dir, os.DirFS(stored)); err != nil {
-				t.Fatal(err)
-			}
-			n, sasl := start(t, process.Dir(dir))
+			n, sasl := startCopy(t, stored)
+			release := filepath.Dir(stored)
 			checkAll := func(rounds int) {
 				check(t, n, rounds)
-				if filepath.Base(filepath.Dir(stored)) != firstRelease {
+				if filepath.Base(release) != firstRelease {
 					checkFeatures(t, n, sasl)
 				}
 			}
 			checkAll(1)
+			if hasQueues(release) {
+				checkReplayed(t, n)
+				continueQueue(t, n)
+				continueDelays(t, n)
+				continueConditions(t, n)
+				continueLink(t, n, release)
+			}
 			produce(t, n, 2)
 			n.Kill()
 			n.Restart()
@@ -60,16 +64,22 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 
 // write makes the directories that a clean stop and a kill leave behind.
 func write(t *testing.T) {
-	n, _ := start(t, process.Binary(*writer), process.Args("--set", "log.cleaner.enable=true", "--set", "log.cleaner.backoff.ms=10"))
+	n, _ := start(t, process.Binary(*writer), process.Args("--set", "log.cleaner.enable=true", "--set", "log.cleaner.backoff.ms=10",
+		"--commit-log-size", "128KiB"))
 	prepare(t, n)
 	produce(t, n, 1)
 	trim(t, n)
 	check(t, n, 1)
 	writeFeatures(t, n)
+	writeQueue(t, n)
+	writeConditions(t, n)
+	writeLink(t, n)
 	writeBackups(t, n)
-	n.Kill()
+	writeDelays(t, n)
+	killWithUnsyncedRecord(t, n)
 	keep(t, n, "killed")
 	n.Restart()
+	awaitPending(t, n, "overdue", "distant")
 	if err := n.Stop(); err != nil {
 		t.Fatal(err)
 	}
