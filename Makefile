@@ -15,6 +15,8 @@ packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' 
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
 # Packages with long tests. Each imports test/long.
 LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
+# In alphabetical order this one would start last, and run alone for minutes.
+FIRST = ./test/upgrade
 # Packages whose long tests run under the race detector, and only there. The slowest start first.
 RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
 # The race detector has nothing to find in packages whose tests run on one goroutine, are all long, or whose nodes are a binary built without it.
@@ -50,7 +52,7 @@ test: ## the default set of tests
 	$(GO_TEST) ./...
 
 test-long: ## the long tests, then `make race`; those that lack Java, Python, Node, Chromium, kcat or root are skipped
-	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(filter-out $(RACE_LONG) $(SIMULATED),$(LONG))
+	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(FIRST) $(filter-out $(FIRST) $(RACE_LONG) $(SIMULATED),$(LONG))
 	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(SIM_TAGS) $(SIMULATED)
 	@$(MAKE) --no-print-directory race
 
@@ -106,12 +108,11 @@ guards: ## every API, subject and route with its most expensive inputs, AT_ONCE 
 grow: ## a fourth node joins three that hold 5 GiB and are written to; needs 25 GiB of room
 	TROUPE_LONG=1 TROUPE_GROW_MIB=5120 $(GO) test -v -count=1 -timeout 30m -run TestAFourthNodeTakesItsShare ./test/cluster
 
-upgrade: ## rolling upgrades under load from the binary FROM of an earlier release
-	$(if $(FROM),,$(error set FROM to the binary of an earlier release))
-	TROUPE_LONG=1 $(GO) test -v -count=1 -timeout 30m ./test/upgrade -upgrade.from "$(abspath $(FROM))"
+upgrade: ## rolling upgrades under load from the last release, which is built from git, or from the binary FROM
+	TROUPE_LONG=1 TROUPE_REQUIRE_TOOLS=1 $(GO_TEST) -v -count=1 -timeout 30m ./test/upgrade -upgrade.from "$(abspath $(FROM))"
 
 chart: ## the Helm chart under Kubernetes' controllers; needs helm, etcd, kube-apiserver, kube-controller-manager; FROM as for upgrade
-	$(GO_TEST) -v -count=1 -timeout 30m ./test/kubernetes -run TestRelease -chart.controllers \
+	TROUPE_LONG=1 TROUPE_REQUIRE_TOOLS=1 $(GO_TEST) -v -count=1 -timeout 30m ./test/kubernetes -run TestRelease -chart.controllers \
 		-chart.from "$(abspath $(FROM))" -chart.port $(or $(PORT),0)
 
 screenshot: build ## the README's picture of the console, from the demo; needs playwright-core and chromium-headless-shell, or CHROMIUM=PATH

@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"bytes"
-	"cmp"
 	"flag"
 	"fmt"
 	"net/http"
@@ -18,11 +17,8 @@ import (
 
 var (
 	controllers = flag.Bool("chart.controllers", false, "run the test that needs Helm, etcd and Kubernetes")
-	from        = flag.String("chart.from", "", "the `binary` that the last release's chart runs; by default today's")
+	from        = flag.String("chart.from", "", "the `binary` that the last release's chart runs; by default it is built from git")
 )
-
-// lastRelease is the commit whose chart is installed first.
-const lastRelease = "28375a93"
 
 // release is the chart in a control plane.
 type release struct {
@@ -52,17 +48,21 @@ func TestReleaseIsUpgradedSecuredAndScaled(t *testing.T) {
 
 func installLastRelease(t *testing.T) *release {
 	t.Helper()
+	old := *from
+	if old == "" {
+		old = program.ReleasedTroupe(t)
+	}
 	c := startControlPlane(t)
 	r := &release{kubelet: &kubelet{controlPlane: c, states: map[string]*podState{},
-		binaries: map[string]string{"troupe:old": cmp.Or(*from, program.Troupe(t)), "troupe:new": program.Troupe(t)}}}
+		binaries: map[string]string{"troupe:old": old, "troupe:new": program.Troupe(t)}}}
 	var err error
 	if r.chart, err = filepath.Abs(chart); err != nil {
 		t.Fatal(err)
 	}
 	git := exec.Command("git", "-C", "../..", "archive", "--prefix=troupe/", "-o", filepath.Join(c.dir, "old.tar.gz"),
-		lastRelease+":cmd/troupe/packaging/helm/troupe")
+		program.LastRelease+":cmd/troupe/packaging/helm/troupe")
 	if out, err := git.CombinedOutput(); err != nil {
-		t.Fatalf("getting the chart of commit %s, which a shallow clone lacks: %v\n%s", lastRelease, err, out)
+		t.Fatalf("getting the chart of commit %s, which a shallow clone lacks: %v\n%s", program.LastRelease, err, out)
 	}
 	var out bytes.Buffer
 	cmd, exited := c.run(&out, "helm", "install", "troupe", "./old.tar.gz", "--set", "image.tag=old")

@@ -14,7 +14,7 @@ var arrows = []struct {
 }{
 	{invariants, nil},
 	{longTests, nil},
-	{programs, nil},
+	{programs, []string{longTests}},
 	{fuzzChecks, nil},
 	{freePorts, nil},
 	{manualPages, nil},

@@ -24,7 +24,12 @@ var builds sync.Map // package path → func() (string, error)
 // linked again only when its sources change.
 func Build(t testing.TB, pkg string) string {
 	t.Helper()
-	build, _ := builds.LoadOrStore(pkg, sync.OnceValues(func() (string, error) { return cachedBinary(pkg) }))
+	build, _ := builds.LoadOrStore(pkg, sync.OnceValues(func() (string, error) {
+		if err := dependOnSources(); err != nil {
+			return "", err
+		}
+		return cachedBinary("", pkg)
+	}))
 	path, err := build.(func() (string, error))()
 	if err != nil {
 		t.Fatal(err)
@@ -33,28 +38,25 @@ func Build(t testing.TB, pkg string) string {
 }
 
 // cachedBinary has `go run` print the path of the binary instead of running it. A binary that was just linked is run from a
-// temporary directory, and only the next time from the cache.
-func cachedBinary(pkg string) (string, error) {
-	if err := dependOnSources(); err != nil {
-		return "", err
-	}
+// temporary directory, and only the next time from the cache. args are build flags and the package.
+func cachedBinary(dir string, args ...string) (string, error) {
 	var err error
 	for range 2 {
 		var path string
-		if path, err = goCommand("run", "-exec", "echo", pkg); err != nil {
+		if path, err = goCommand(dir, append([]string{"run", "-exec", "echo"}, args...)...); err != nil {
 			return "", err
 		}
 		if _, err = os.Stat(path); err == nil {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("build %s: the binary is not in Go's build cache: %w", pkg, err)
+	return "", fmt.Errorf("build %s: the binary is not in Go's build cache: %w", args[len(args)-1], err)
 }
 
 // dependOnSources reads the module's directories. `go test` repeats a cached result unless a package that the test imports, or a
 // file or directory that it reads, has changed, and a test does not import the program that it builds.
 func dependOnSources() error {
-	mod, err := goCommand("env", "GOMOD")
+	mod, err := goCommand("", "env", "GOMOD")
 	if err != nil {
 		return err
 	}
@@ -75,10 +77,11 @@ func dependOnSources() error {
 	return nil
 }
 
-// goCommand runs the go command and returns its output.
-func goCommand(args ...string) (string, error) {
+// goCommand runs the go command in dir, or else in the current directory, and returns its output.
+func goCommand(dir string, args ...string) (string, error) {
 	var complaint strings.Builder
 	cmd := exec.Command("go", args...)
+	cmd.Dir = dir
 	cmd.Stderr = &complaint
 	out, err := cmd.Output()
 	if err != nil {

@@ -1,10 +1,8 @@
 package upgrade
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,7 +10,6 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
-	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -20,35 +17,15 @@ import (
 const held = "TROUPE_SET=auto.feature.upgrade.enable=false"
 
 // TestClusterGoesBackToTheEarlierRelease upgrades three nodes, takes them back as the manual says, and upgrades them for good, while
-// producers and a consumer group work. Nothing acknowledged is lost.
+// clients work. Nothing acknowledged is lost.
 func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
-	if *from == "" {
-		t.Skip("needs -upgrade.from, the binary of an earlier release")
-	}
+	earlier := earlierRelease(t)
+	t.Parallel()
 	current := process.Binary(program.Troupe(t))
-	nodes := startCluster(t, *from)
-	var bootstrap []string
-	for _, n := range nodes {
-		bootstrap = append(bootstrap, n.Bootstrap)
-	}
-	work := traffic.New(bootstrap...)
-	if err := work.Create(t.Context(), 6, 3); err != nil {
-		t.Fatal(err)
-	}
-	working, stop := context.WithCancel(t.Context())
-	consuming, leave := context.WithCancel(t.Context())
-	var producers, consumers sync.WaitGroup
-	read, transactions := &handled{values: map[string]bool{}}, startTransactions(t, bootstrap)
-	producers.Go(func() { report(t, work.Run(working, 0)) })
-	producers.Go(func() { report(t, work.Follow(working)) })
-	producers.Go(func() { transactions.run(working) })
-	consumers.Go(func() { report(t, read.consume(consuming, bootstrap)) })
-	defer consumers.Wait()
-	defer leave()
-	defer producers.Wait()
-	defer stop()
-	progress(t, "before the upgrade", work, read)
-	known := knowsTransactions(t, bootstrap)
+	w, nodes := startWorkload(t, earlier)
+	w.startWriters(map[string]worker{"Kafka publisher": w.publishKafka})
+	w.start(map[string]worker{"Kafka member": w.joinKafka})
+	w.awaitProgress("before the upgrade", noNode)
 
 	restart := func(what string, change func(*process.Node)) {
 		for i, n := range nodes {
@@ -57,35 +34,21 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 			}
 			change(n)
 			n.Restart()
-			awaitReplicas(t, bootstrap, len(nodes))
-			progress(t, fmt.Sprintf("%s, node %d", what, i+1), work, read)
+			awaitReplicas(t, w.bootstrap, len(nodes))
+			w.awaitProgress(fmt.Sprintf("%s, node %d", what, i+1), noNode)
 		}
 	}
 	restart("upgraded", func(n *process.Node) { current(n); process.OnlyEnv(held)(n) })
 	restart("back", func(n *process.Node) {
-		process.Binary(*from)(n)
+		process.Binary(earlier)(n)
 		process.OnlyEnv()(n)
-		if err := os.RemoveAll(n.Dir); err != nil { // the earlier release can't read it any more
-			t.Fatal(err)
+		if n == nodes[1] { // the others keep their directories
+			report(t, os.RemoveAll(n.Dir))
 		}
 	})
-	restart("upgraded again", func(n *process.Node) { current(n); process.OnlyEnv(held)(n) })
-	if got := transactions.committed.Load(); got > 0 && !known {
-		t.Errorf("%d transactions were committed, want none as long as the cluster can go back", got)
-	}
-	restart("for good", process.OnlyEnv())
-	await(t, "the waiting producer commits transactions", func() bool { return transactions.committed.Load() > 20 })
-
-	stop()
-	producers.Wait()
-	broken, err := work.Verify(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, b := range broken {
-		t.Error(b)
-	}
-	await(t, fmt.Sprintf("the group has read all %d records", work.Count()), func() bool { return read.count() >= work.Count() })
+	restart("upgraded for good", current)
+	w.awaitFeatureLevel(nodes)
+	w.checkRecords()
 }
 
 // awaitReplicas waits until all replicas of all partitions are in sync.

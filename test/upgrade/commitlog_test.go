@@ -21,17 +21,15 @@ import (
 	"github.com/troupe/troupe/test/program"
 )
 
-// TestSingleNodeGoesBackAfterACleanStop takes one data directory back and forth between this release and one without a commit log. That
-// one opens it after a clean stop, and rejects it after a crash. Every start finds all acknowledged records, and no others.
+// TestSingleNodeGoesBackAfterACleanStop takes one data directory back and forth between this release and the earlier one. That one
+// opens it after a clean stop and, if it has no commit log, rejects it after a crash. Every start finds all acknowledged records, and no
+// others.
 func TestSingleNodeGoesBackAfterACleanStop(t *testing.T) {
-	if *from == "" {
-		t.Skip("needs -upgrade.from, the binary of an earlier release")
-	}
+	earlier := earlierRelease(t)
 	current := program.Troupe(t)
-	n := &singleNode{T: t, Node: process.Start(t, process.Binary(*from), process.Env(held))}
-	if _, err := os.Stat(filepath.Join(n.Dir, "commitlog")); err == nil {
-		t.Skip("needs a release without a commit log")
-	}
+	n := &singleNode{T: t, earlier: earlier, Node: process.Start(t, process.Binary(earlier), process.Env(held))}
+	_, err := os.Stat(filepath.Join(n.Dir, "commitlog"))
+	hasCommitLog := err == nil
 	cl := n.client()
 	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), singlePartitions, 1, nil, orders); err != nil {
 		t.Fatal(err)
@@ -42,14 +40,16 @@ func TestSingleNodeGoesBackAfterACleanStop(t *testing.T) {
 
 	n.run(current, "upgraded")
 	n.stop()
-	n.run(*from, "back after a clean stop")
+	n.run(earlier, "back after a clean stop")
 	n.Kill()
 	n.run(current, "upgraded after a crash, with old cycles in the commit log")
 	n.Kill()
-	n.checkRejected()
+	if !hasCommitLog {
+		n.checkRejected()
+	}
 	n.run(current, "restarted after a crash")
 	n.stop()
-	n.run(*from, "back again")
+	n.run(earlier, "back again")
 	n.Kill()
 	n.run(current, "upgraded again")
 }
@@ -60,7 +60,8 @@ const singlePartitions = 3
 type singleNode struct {
 	*testing.T
 	*process.Node
-	acked [singlePartitions][]string
+	earlier string // the binary
+	acked   [singlePartitions][]string
 }
 
 func (n *singleNode) client(options ...kgo.Opt) *kgo.Client {
@@ -85,7 +86,7 @@ func (n *singleNode) run(binary, step string) {
 	}
 	n.write(step)
 	n.compare(step)
-	if binary != *from && countMetric(n.Node, "troupe_wal_commit_log_writes_total", 0) != 0 {
+	if binary != n.earlier && countMetric(n.Node, "troupe_wal_commit_log_writes_total", 0) != 0 {
 		n.Errorf("%s: got no write of the commit log, want some", step)
 	}
 }
@@ -124,7 +125,7 @@ func (n *singleNode) checkRejected() {
 	before := n.checksums()
 	ctx, cancel := context.WithTimeout(n.Context(), maxWait)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, *from, "serve", "--data", n.Dir, "--kafka", n.Bootstrap, "--http", "off", "--peer", "off",
+	cmd := exec.CommandContext(ctx, n.earlier, "serve", "--data", n.Dir, "--kafka", n.Bootstrap, "--http", "off", "--peer", "off",
 		"--nats-routes", "off", "--nats", "off")
 	out, err := cmd.CombinedOutput()
 	const want = "start and stop the node with the release that ran last"

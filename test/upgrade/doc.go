@@ -1,12 +1,9 @@
-// Package upgrade upgrades the nodes of a cluster one by one from an earlier release while clients work.
+// Package upgrade upgrades the nodes of a cluster one by one from an earlier release while clients work, and rolls them back.
 //
-// The earlier release's binary is built from its commit:
+// Its tests are long ones. They build the last release from git (program.LastRelease), unless they get another binary:
 //
-//	git worktree add /tmp/earlier COMMIT && (cd /tmp/earlier && go build -o /tmp/troupe-earlier ./cmd/troupe)
-//	go test ./test/upgrade -v -timeout 30m -upgrade.from /tmp/troupe-earlier
+//	make upgrade
+//	make upgrade FROM=/path/to/troupe
 //
-// TestClientsWorkWhileNodesAreUpgraded and TestClusterGoesBackToTheEarlierRelease are for releases without transactions,
-// TestTransactionsEndWhileNodesAreUpgraded is for those with them, and TestTopicsAreCreatedWhileNodesAreUpgraded for all.
-// TestAllProtocolsWorkWhileNodesAreUpgraded needs a release with the REST API and the schema registry.
-// TestSingleNodeGoesBackAfterACleanStop needs a release without a commit log.
+// They hold whether or not the feature level rises with the upgrade.
 package upgrade

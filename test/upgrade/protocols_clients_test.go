@@ -32,7 +32,7 @@ func (w *workload) publishAt(ctx context.Context, s *session, address string) er
 	}
 	defer c.Close()
 	p := c.Publisher()
-	return w.publish(ctx, s, func(value string) error {
+	return w.publish(ctx, s, orders, func(value string) error {
 		_, err := p.Publish(ctx, client.Message{Topic: orders, Key: []byte(strconv.Quote(value)), Value: []byte(strconv.Quote(value))})
 		return err
 	})
@@ -65,7 +65,7 @@ type place struct{ Partition, Offset int64 }
 // publishTwice sends each record with an id until the session's node has acknowledged it, and then again to the next node, which may
 // be of the other release.
 func (w *workload) publishTwice(ctx context.Context, s *session, send func(node int, id, value string) (place, error)) error {
-	return w.publish(ctx, s, func(value string) error {
+	return w.publish(ctx, s, orders, func(value string) error {
 		id, _, _ := strings.Cut(value, " ")
 		first, err := send(s.node, id, value)
 		for ; err != nil; first, err = send(s.node, id, value) {
@@ -108,7 +108,7 @@ func (w *workload) publishNATSWithIDs(ctx context.Context, s *session) error {
 
 // A request without a key is not repeated, as its outcome may be unknown.
 func (w *workload) publishREST(ctx context.Context, s *session) error {
-	return w.publish(ctx, s, func(value string) error {
+	return w.publish(ctx, s, orders, func(value string) error {
 		return call(ctx, http.MethodPost, w.nodes[s.node].http+"/events/"+orders+"?key="+url.QueryEscape(value), strconv.Quote(value), nil)
 	})
 }
@@ -165,7 +165,7 @@ func (w *workload) joinREST(ctx context.Context, s *session) error {
 
 // registerSchemas registers schemas that differ in their names.
 func (w *workload) registerSchemas(ctx context.Context, s *session) error {
-	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		name := fmt.Sprint("Schema", w.values.Add(1))
 		schema := fmt.Sprintf(`{"type":"record","name":%q,"fields":[]}`, name)
 		var registered struct{ ID int }

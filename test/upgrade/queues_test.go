@@ -1,8 +1,10 @@
 package upgrade
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -16,11 +18,12 @@ import (
 // TestQueuesAreRejectedUntilAllNodesAreUpgraded needs a release without queues. No node may accept a worker, a delay or a condition
 // while another would ignore it. Afterwards they work with the topics of that release.
 func TestQueuesAreRejectedUntilAllNodesAreUpgraded(t *testing.T) {
-	if *from == "" {
-		t.Skip("needs -upgrade.from, the binary of an earlier release")
+	earlier := earlierRelease(t)
+	if hasQueues(t, earlier) {
+		t.Skip("needs a release without queues, given with -upgrade.from")
 	}
 	ctx, nats := t.Context(), ports.Free(t, 3)
-	nodes := startCluster(t, *from, process.Args("--nats", nats[0]), process.Args("--nats", nats[1]), process.Args("--nats", nats[2]))
+	nodes := startCluster(t, earlier, process.Args("--nats", nats[0]), process.Args("--nats", nats[1]), process.Args("--nats", nats[2]))
 	with := func(url string, f func(client.Client)) {
 		c, err := client.Connect(ctx, url, client.WithTimeout(maxWait))
 		if err != nil {
@@ -67,6 +70,16 @@ func TestQueuesAreRejectedUntilAllNodesAreUpgraded(t *testing.T) {
 			t.Errorf("got the jobs %q and %v, want old and delayed", got, err)
 		}
 	})
+}
+
+// hasQueues reports whether a binary has queues, delays and conditional writes. They came in one release.
+func hasQueues(t *testing.T, binary string) bool {
+	t.Helper()
+	help, err := exec.Command(binary, "produce", "--help").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s produce --help: %v\n%s", binary, err, help)
+	}
+	return bytes.Contains(help, []byte("--if-key-absent"))
 }
 
 var byKey = map[string]string{"conditional.writes": "key"}

@@ -19,11 +19,9 @@ import (
 // others. A lost answer is found only if all nodes concerned know how, but a client never hears that somebody else has created
 // its topic.
 func TestTopicsAreCreatedWhileNodesAreUpgraded(t *testing.T) {
-	if *from == "" {
-		t.Skip("needs -upgrade.from, the binary of an earlier release")
-	}
+	earlier := earlierRelease(t)
 	current := process.Binary(program.Troupe(t))
-	nodes := startCluster(t, *from)
+	nodes := startCluster(t, earlier)
 	for upgraded, next := range nodes {
 		if err := next.Stop(); err != nil {
 			t.Error(err)

@@ -25,22 +25,18 @@ const (
 	maxCommitting = 5 * time.Minute
 )
 
-// TestTransactionsEndWhileNodesAreUpgraded upgrades three nodes whose release already has transactions. Producers with both
+// TestTransactionsEndWhileNodesAreUpgraded upgrades three nodes. Producers with both
 // versions of the protocol commit throughout, though coordinators and partition leaders are of different releases, and each
 // transaction is visible in all partitions.
 func TestTransactionsEndWhileNodesAreUpgraded(t *testing.T) {
-	if *from == "" {
-		t.Skip("needs -upgrade.from, the binary of an earlier release")
-	}
+	earlier := earlierRelease(t)
 	current := process.Binary(program.Troupe(t))
-	nodes := startCluster(t, *from)
+	nodes := startCluster(t, earlier)
 	var bootstrap []string
 	for _, n := range nodes {
 		bootstrap = append(bootstrap, n.Bootstrap)
 	}
-	if !knowsTransactions(t, bootstrap) {
-		t.Skip("the earlier release has no transactions")
-	}
+	createTopic(t, bootstrap, spread, spreadPartitions, nil)
 	working, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -67,23 +63,6 @@ func TestTransactionsEndWhileNodesAreUpgraded(t *testing.T) {
 	stop()
 	running.Wait()
 	checkSpread(t, bootstrap, producers)
-}
-
-// knowsTransactions creates the topic, and reports whether the cluster gives out producer ids for transactions.
-func knowsTransactions(t *testing.T, bootstrap []string) bool {
-	t.Helper()
-	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID("first"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), spreadPartitions, 3, nil, spread); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
-	defer cancel()
-	_, _, err = cl.ProducerID(ctx)
-	return err == nil
 }
 
 // spreader is a producer whose transactions write one record to each partition.
@@ -132,14 +111,19 @@ func (p *spreader) run(working context.Context, bootstrap []string) error {
 func once(cl *kgo.Client, name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
-	if err := cl.BeginTransaction(); err != nil {
-		return err
-	}
 	var all []*kgo.Record
 	for p := range int32(spreadPartitions) {
 		all = append(all, &kgo.Record{Partition: p, Value: []byte(name)})
 	}
-	if err := cl.ProduceSync(ctx, all...).FirstErr(); err != nil {
+	return commit(ctx, cl, all...)
+}
+
+// commit writes records in one transaction.
+func commit(ctx context.Context, cl *kgo.Client, records ...*kgo.Record) error {
+	if err := cl.BeginTransaction(); err != nil {
+		return err
+	}
+	if err := cl.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return errors.Join(err, cl.EndTransaction(ctx, kgo.TryAbort))
 	}
 	return cl.EndTransaction(ctx, kgo.TryCommit)

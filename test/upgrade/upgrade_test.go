@@ -11,31 +11,36 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/test/scratch"
 )
 
-var from = flag.String("upgrade.from", "", "the `binary` of the earlier release")
+var from = flag.String("upgrade.from", "", "the `binary` of the earlier release; by default the last one is built from git")
+
+// earlierRelease returns the binary to upgrade from.
+func earlierRelease(t *testing.T) string {
+	t.Helper()
+	if *from != "" {
+		return *from
+	}
+	return program.ReleasedTroupe(t)
+}
 
 // maxWait limits how long a restarted node, an election or a rebalance may keep clients waiting.
 const maxWait = 2 * time.Minute
 
 // TestClientsWorkWhileNodesAreUpgraded upgrades three nodes, one after the other, under producers and a consumer group.
-// Nothing acknowledged is lost. A transactional producer that was there before gets its transactions, without a restart,
-// once the last node is upgraded.
+// Nothing acknowledged is lost. A transactional producer that was there before continues, without a restart.
 func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
-	if *from == "" {
-		t.Skip("needs -upgrade.from, the binary of an earlier release")
-	}
+	earlier := earlierRelease(t)
 	current := process.Binary(program.Troupe(t))
-	nodes := startCluster(t, *from)
+	nodes := startCluster(t, earlier)
 	var bootstrap []string
 	for _, n := range nodes {
 		bootstrap = append(bootstrap, n.Bootstrap)
@@ -61,16 +66,7 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	defer stop()
 
 	progress(t, "before the upgrade", work, handled)
-	known := knowsTransactions(t, bootstrap)
 	for i, n := range nodes {
-		if got := transactions.committed.Load(); got > 0 && !known {
-			t.Errorf("%d transactions were committed while only %d of %d nodes knew them", got, i, len(nodes))
-		}
-		for _, other := range nodes {
-			if !known {
-				refusesTransactions(t, other)
-			}
-		}
 		if err := n.Stop(); err != nil {
 			t.Error(err)
 		}
@@ -78,8 +74,9 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 		n.Restart()
 		progress(t, fmt.Sprintf("after the upgrade of %d nodes", i+1), work, handled)
 	}
-	await(t, "the waiting producer commits transactions", func() bool { return transactions.committed.Load() > 20 })
-	t.Logf("%d transactions were refused first; the last error was: %v", transactions.refused.Load(), transactions.last.Load())
+	before := transactions.committed.Load()
+	await(t, "the producer commits further transactions", func() bool { return transactions.committed.Load() > before+20 })
+	t.Logf("%d transactions failed; the last error was: %v", transactions.refused.Load(), transactions.last.Load())
 
 	stop()
 	producers.Wait()
@@ -93,6 +90,13 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	await(t, fmt.Sprintf("the group has read all %d records", work.Count()), func() bool { return handled.count() >= work.Count() })
 }
 
+// clusterConfigs make groups rebalance soon, also after a member was lost with its node.
+var clusterConfigs = []string{
+	"offsets.topic.num.partitions=4", "transaction.state.log.num.partitions=4", "group.initial.rebalance.delay.ms=0",
+	"group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500",
+	"group.consumer.min.session.timeout.ms=6000", "group.consumer.session.timeout.ms=6000",
+}
+
 // startCluster starts three nodes that found a cluster. If there are options, each is for one node.
 func startCluster(t *testing.T, binary string, each ...process.Option) []*process.Node {
 	t.Helper()
@@ -104,8 +108,10 @@ func startCluster(t *testing.T, binary string, each ...process.Option) []*proces
 	for i := range nodes {
 		starting.Go(func() {
 			options := []process.Option{process.Binary(binary), process.Args("--node-id", fmt.Sprint(i+1), "--peer", peers[i],
-				"--nats-routes", routes[i], "--seeds", strings.Join(peers, ","), "--set", "offsets.topic.num.partitions=4",
-				"--set", "transaction.state.log.num.partitions=4")}
+				"--nats-routes", routes[i], "--seeds", strings.Join(peers, ",")), process.Dir(scratch.Dir(t))}
+			for _, config := range clusterConfigs {
+				options = append(options, process.Args("--set", config))
+			}
 			if each != nil {
 				options = append(options, each[i])
 			}
@@ -119,24 +125,16 @@ func startCluster(t *testing.T, binary string, each ...process.Option) []*proces
 	return nodes
 }
 
-// refusesTransactions checks that a node tells clients that look for the coordinator of a transactional id to retry.
-func refusesTransactions(t *testing.T, n *process.Node) {
+// createTopic creates a topic with three replicas, and waits until all nodes know it.
+func createTopic(t *testing.T, bootstrap []string, topic string, partitions int32, configs map[string]*string) {
 	t.Helper()
-	cl, err := franz.NewClient(kgo.SeedBrokers(n.Bootstrap))
+	cl, err := franz.NewClient(kgo.SeedBrokers(bootstrap...))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	q := kmsg.NewPtrFindCoordinatorRequest()
-	q.CoordinatorKeys, q.CoordinatorType = []string{"another"}, 1
-	answer, err := cl.SeedBrokers()[0].Request(t.Context(), q)
-	if err != nil {
+	if _, err := franz.CreateTopic(t.Context(), cl, partitions, 3, configs, topic); err != nil {
 		t.Fatal(err)
-	}
-	for _, c := range answer.(*kmsg.FindCoordinatorResponse).Coordinators {
-		if err := kerr.ErrorForCode(c.ErrorCode); !kerr.IsRetriable(err) {
-			t.Errorf("%s answers %v to a client that looks for a coordinator of transactions, want a retriable error", n.Bootstrap, err)
-		}
 	}
 }
 
@@ -216,7 +214,7 @@ func startTransactions(t *testing.T, bootstrap []string) *transactional {
 
 func (p *transactional) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		if err := p.once(ctx); err != nil {
+		if err := commit(ctx, p.client, kgo.StringRecord("a"), kgo.StringRecord("b")); err != nil {
 			p.refused.Add(1)
 			p.last.Store(err.Error())
 			time.Sleep(100 * time.Millisecond)
@@ -224,14 +222,4 @@ func (p *transactional) run(ctx context.Context) {
 		}
 		p.committed.Add(1)
 	}
-}
-
-func (p *transactional) once(ctx context.Context) error {
-	if err := p.client.BeginTransaction(); err != nil {
-		return fmt.Errorf("begin: %w", err)
-	}
-	if err := p.client.ProduceSync(ctx, kgo.StringRecord("a"), kgo.StringRecord("b")).FirstErr(); err != nil {
-		return fmt.Errorf("produce: %w; abort: %v", err, p.client.EndTransaction(ctx, kgo.TryAbort))
-	}
-	return p.client.EndTransaction(ctx, kgo.TryCommit)
 }

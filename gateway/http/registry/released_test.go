@@ -32,7 +32,7 @@ func topicWith(records ...[]string) *memory {
 }
 
 // The subjects of the release have several versions that are equivalent now, in both orders.
-func TestIDsOfTheLastReleaseStay(t *testing.T) {
+func TestIDsOfAnEarlierReleaseStay(t *testing.T) {
 	n := serve(t, topicWith(rows(t, "schemas-28375a93.txt")...))
 	for _, row := range rows(t, "ids-28375a93.txt") {
 		var got struct{ ID int }
