@@ -72,6 +72,8 @@ type core struct {
 	moves    moves
 	leaders  leaders
 	snapshot snapshot
+	// firstProducerID is the lowest one that this leader allocates, or 0 before its first block.
+	firstProducerID int64
 	// tokensCheckedAt is when expired delegation tokens were last removed.
 	tokensCheckedAt time.Time
 
@@ -139,7 +141,7 @@ func (c *core) observe(s *msg.State) {
 
 // resetLeadership resets what the core remembers from an earlier time as leader.
 func (c *core) resetLeadership() {
-	c.caughtUp = false
+	c.caughtUp, c.firstProducerID = false, 0
 	c.leases = newLeases(c.settings.SessionTimeout, c.now)
 	c.voters, c.moves, c.leaders, c.snapshot = voters{}, moves{}, leaders{}, snapshot{}
 }
