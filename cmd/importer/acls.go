@@ -28,6 +28,8 @@ func (a acl) String() string {
 		lower(a.resource), a.name)
 }
 
+func (a acl) denies() bool { return a.permission == kmsg.ACLPermissionTypeDeny }
+
 // errACLsOff means that this cluster can't store the ACLs of the source.
 var errACLsOff = errors.New("the ACLs are not copied, as this cluster has none while their mode is off; `troupe acl mode record` turns " +
 	"them on without enforcing them")
@@ -76,7 +78,7 @@ func describeACLs(ctx context.Context, cl *kgo.Client) (map[string]acl, error) {
 }
 
 func (i *Importer) copyACLs(ctx context.Context) error {
-	err := ruleKind[acl]{name: aclKind, list: i.listACLs, add: i.addACLs, remove: i.removeACLs}.follow(ctx, i)
+	err := ruleKind[acl]{name: aclKind, list: i.listACLs, add: i.addACLs, remove: i.removeACLs, denies: acl.denies}.follow(ctx, i)
 	if errors.Is(err, errACLsOff) && i.Link == nil {
 		i.sayOnce("%v", err)
 		return nil

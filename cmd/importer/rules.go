@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -35,6 +36,8 @@ type ruleKind[R comparable] struct {
 	add, remove func(context.Context, []R) (int, error)
 	// keepsOwn leaves a rule alone that this cluster has had with another value.
 	keepsOwn bool
+	// denies reports whether a rule takes away what others give. It is nil if none does.
+	denies func(R) bool
 }
 
 // rulePrefix begins the keys of the ledger for the rules of a kind that come from a cluster.
@@ -95,12 +98,35 @@ func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	} else if ledgerErr != nil {
 		return ledgerErr
 	}
-	// Adding comes first: a DENY that is replaced by another one never lapses.
-	added := k.change(ctx, i, k.add, missing, "copied %s: %d")
-	if err := k.change(ctx, i, k.remove, revoked, "deleted %s that the source no longer has: %d"); err != nil {
-		return errors.Join(added, err)
+	gone, err := k.replace(ctx, i, missing, revoked)
+	if !gone {
+		return err
 	}
-	return errors.Join(added, i.ledger.store(ctx, released))
+	return errors.Join(err, i.ledger.store(ctx, released))
+}
+
+// replace adds and deletes rules, and reports whether the revoked ones are gone. Adding comes first: a DENY that is replaced by another
+// one never lapses. No ALLOW is here without the DENYs that restrict it.
+func (k ruleKind[R]) replace(ctx context.Context, i *Importer, missing, revoked []R) (gone bool, _ error) {
+	denials, others := k.split(missing)
+	hasDenials, added := k.change(ctx, i, k.add, denials, others, "copied %s: %d")
+	denials, others = k.split(revoked)
+	if !hasDenials {
+		denials = nil
+	}
+	_, removed := k.change(ctx, i, k.remove, others, denials, "deleted %s that the source no longer has: %d")
+	return hasDenials && removed == nil, errors.Join(added, removed)
+}
+
+func (k ruleKind[R]) split(all []R) (denials, others []R) {
+	for _, rule := range all {
+		if k.denies != nil && k.denies(rule) {
+			denials = append(denials, rule)
+		} else {
+			others = append(others, rule)
+		}
+	}
+	return denials, others
 }
 
 // listWithOrigins also returns the entries that the source's ledger has for rules from this cluster, by their names. A link there may add
@@ -153,15 +179,26 @@ const aclKind, quotaKind, userKind = "ACLs", "quotas", "users"
 // rulesPerRequest keeps requests within the limits of the controller.
 const rulesPerRequest = 500
 
-func (k ruleKind[R]) change(ctx context.Context, i *Importer, apply func(context.Context, []R) (int, error), all []R, news string) error {
+// change applies the first rules, and if that has succeeded, the second ones. A rule that is invalid here holds up nothing, since it
+// would do so for good.
+func (k ruleKind[R]) change(ctx context.Context, i *Importer, apply func(context.Context, []R) (int, error), first, second []R, news string,
+) (firstDone bool, failed error) {
 	changed := 0
-	var failed error
-	for some := range slices.Chunk(all, rulesPerRequest) {
-		n, err := apply(ctx, some)
-		changed, failed = changed+n, errors.Join(failed, err)
+	applyAll := func(all []R) bool {
+		done := true
+		for some := range slices.Chunk(all, rulesPerRequest) {
+			n, err := apply(ctx, some)
+			changed, failed = changed+n, errors.Join(failed, err)
+			done = done && (err == nil || errors.Is(err, kerr.InvalidRequest))
+		}
+		return done
+	}
+	firstDone = applyAll(first)
+	if firstDone {
+		applyAll(second)
 	}
 	if changed > 0 {
 		i.Say(fmt.Sprintf(news, k.name, changed))
 	}
-	return failed
+	return firstDone, failed
 }
