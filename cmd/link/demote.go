@@ -3,13 +3,13 @@ package link
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/linkapi"
 )
 
@@ -282,7 +282,7 @@ func (c *change) follow(ctx context.Context) (err error) {
 			delete(c.link.Topics, p.Topic)
 			continue
 		}
-		entry.State, entry.Origin, entry.Fork = msg.TopicRewinding, originOf(c.Handover, &p), forkName(p.Topic)
+		entry.State, entry.Origin, entry.Fork = msg.TopicRewinding, originOf(c.Handover, &p), auth.FailbackForkName(p.Topic)
 		c.link.Topics[p.Topic] = entry
 	}
 	if len(c.out.Points) == 0 && !c.link.Paused && !c.link.FailedOver {
@@ -301,10 +301,4 @@ func isPrefix(a, b []int64) bool {
 		}
 	}
 	return len(a) == len(b)
-}
-
-// forkName returns a name that nobody has taken.
-func forkName(topic string) string {
-	const room = 200 // of the 249 characters of a topic's name
-	return topic[:min(len(topic), room)] + "-unreplicated-" + strings.ToLower(rand.Text()[:6])
 }

@@ -25,6 +25,7 @@ type verdict struct {
 	Reason  string    `json:"reason"`
 	Rule    *shownACL `json:"rule,omitempty"`
 	Mode    string    `json:"mode"`
+	Note    string    `json:"note,omitempty"`
 }
 
 func (s shell) aclTest() *cobra.Command {
@@ -86,6 +87,9 @@ func (v *verdict) print(c *cobra.Command) {
 		answer = "allowed"
 	}
 	fmt.Fprintf(c.OutOrStdout(), "%s: %s\n", answer, printable(v.Reason, ""))
+	if v.Note != "" {
+		fmt.Fprintln(c.ErrOrStderr(), v.Note)
+	}
 	if v.Mode != string(auth.On) {
 		fmt.Fprintf(c.OutOrStdout(), "the rules are not enforced now: the mode is %s\n", v.Mode)
 	}
@@ -111,8 +115,9 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 	d := rules.Explain(who, asked.Operation, asked.Resource, asked.Name)
 	if asked.Resource == msg.TopicACLResource && strings.HasSuffix(asked.Name, auth.RestoringSuffix) {
 		configs, err := kafkaclient.ConfigsOfTopic(ctx, kadm.NewClient(cl), asked.Name)
-		if stored := configs["accept.stored.batches"]; errors.Is(err, kerr.UnknownTopicOrPartition) || stored.MaybeValue() == "true" {
-			d = rules.ExplainStaging(who, asked.Operation, asked.Name)
+		exists := auth.TakesBackup(func(name string) string { return new(configs[name]).MaybeValue() })
+		if exists || errors.Is(err, kerr.UnknownTopicOrPartition) {
+			d = rules.ExplainStaging(who, asked.Operation, asked.Name, exists)
 		}
 	}
 	v.Allowed = d.Allowed
@@ -124,6 +129,12 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 		v.Reason = "there is no rule about this resource, and allow.everyone.if.no.acl.found is true"
 	default:
 		v.Reason = "no rule allows it"
+	}
+	if d.AsCopy {
+		v.Reason += " on the original, whose records this topic holds"
+	}
+	if d.Allowed && who.Principal == auth.Anonymous && (d.ACL == nil || d.ACL.Principal != auth.Anonymous.String()) {
+		v.Note = "where HTTP clients must authenticate, only ACLs that name User:ANONYMOUS allow them anything without credentials"
 	}
 	return v, nil
 }

@@ -201,7 +201,7 @@ func (a *Authority) may(p *policy, c *Client, t msg.ACLResource, name string) op
 	if len(a.super) > 0 && a.super[c.Principal] || c.IsLink() {
 		return everyOperation
 	}
-	return (p.rules.operations(c, t, name) | a.restoring(p, c, t, name)) &^ p.rules.reservedForLinks(c, t, name)
+	return a.withRestores(p, c, t, name) &^ p.rules.reservedForLinks(c, t, name)
 }
 
 // refuse remembers and logs that the rules forbid something. Clients can cause that at will, so not every refusal is logged, unless
@@ -218,7 +218,7 @@ func (a *Authority) refuse(p *policy, c *Client, op msg.ACLOperation, t msg.ACLR
 	switch d := p.rules.Explain(c, op, t, name); {
 	case p.mode == Record:
 		text = "a request would be denied if authorizer.mode were on"
-	case d.ACL != nil:
+	case d.ACL != nil && !d.Allowed:
 		text = "a request is denied: an ACL denies it"
 	}
 	describe(e, c, op, t, name).Msg(text)

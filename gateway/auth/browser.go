@@ -63,35 +63,3 @@ func (a *Authority) HasPasswords() bool {
 
 // Authenticates reports whether clients are expected to authenticate: a Kafka listener requires it, or ACLs are enforced.
 func (a *Authority) Authenticates() bool { return a != nil && (a.o.Guarded || a.Mode() == On) }
-
-// NeedsLogin reports whether a client must log in before it may do anything with records, schemas and the cluster over HTTP, since it must
-// on the Kafka listeners. If rights are enforced, they say what clients without a login may do, unless everybody may do what no ACL covers.
-func (a *Authority) NeedsLogin(c *Client) bool {
-	if a == nil || !a.o.Guarded || c.Principal != Anonymous || a.super[Anonymous] {
-		return false
-	}
-	p := a.policy.Load()
-	return p.mode != On || p.rules.everyone
-}
-
-// AdmitsAnonymous reports whether clients without a login can do anything.
-func (a *Authority) AdmitsAnonymous(from *Client) bool {
-	if a == nil {
-		return true
-	}
-	nobody, p := *from, a.policy.Load()
-	nobody.Principal = Anonymous
-	if a.NeedsLogin(&nobody) {
-		return false
-	}
-	if p.mode != On || a.super[Anonymous] {
-		return true
-	}
-	rules := p.rules
-	for _, t := range []msg.ACLResource{msg.TopicACLResource, msg.GroupACLResource, msg.ClusterACLResource} {
-		if rules.allowsAny(&nobody, msg.DescribeOperation, t) {
-			return true
-		}
-	}
-	return false
-}

@@ -35,7 +35,7 @@ type Client struct {
 	Address netip.Addr
 	// ID is Kafka's client id, "" if there is none.
 	ID string
-	// Mechanism and TokenID are those of the client's Session. Mechanism is "" if the client has not logged in.
+	// Mechanism and TokenID are those of the client's Session. Without one, Mechanism is "", or marks a guest or a link.
 	Mechanism, TokenID string
 }
 

@@ -15,6 +15,8 @@ type Rules struct {
 	subjects map[subject]*patterns
 	// covered has the patterns of all principals, by type of resource. It is nil unless everyone is set.
 	covered map[msg.ACLResource]*patterns
+	// anonymous has all ACLs that name Anonymous, whatever their resource.
+	anonymous grants
 }
 
 // subject is whom rules are about, and the type of resource.
@@ -40,6 +42,9 @@ func NewRules(acls []msg.ACL, everyone bool) *Rules {
 		}
 		if p, err := ParsePrincipal(acl.Principal); err == nil {
 			patternsOf(r.subjects, subject{p, acl.Resource}).at(acl.Pattern, acl.Name).add(acl)
+			if p == Anonymous {
+				r.anonymous.add(acl)
+			}
 		}
 	}
 	for _, p := range r.subjects {
@@ -62,12 +67,16 @@ func patternsOf[K comparable](index map[K]*patterns, key K) *patterns {
 
 // operations returns what a client may do to a resource.
 func (r *Rules) operations(c *Client, t msg.ACLResource, name string) operations {
-	return r.decide(c, t, name, r.subjects[subject{c.Principal, t}], r.subjects[subject{everybody, t}])
+	allowed := r.decide(c, t, name, r.subjects[subject{c.Principal, t}], r.subjects[subject{everybody, t}])
+	if original, isFork := originalOfFork(t, name); isFork {
+		allowed &= r.limitOfCopy(c, name, original)
+	}
+	return allowed
 }
 
 func (r *Rules) decide(c *Client, t msg.ACLResource, name string, own, all *patterns) operations {
 	g := grantOf(c, name, own, all)
-	if r.everyone && g == (grant{}) && !r.covered[t].cover(name) {
+	if r.everyone && !c.isGuest() && g == (grant{}) && !r.covered[t].cover(name) {
 		return everyOperation
 	}
 	return g.allowed &^ g.denied
@@ -75,7 +84,15 @@ func (r *Rules) decide(c *Client, t msg.ACLResource, name string, own, all *patt
 
 // grantOf returns what the rules for a client's principal and those for everybody say about a name.
 func grantOf(c *Client, name string, own, all *patterns) grant {
-	return own.named(c, name).with(own.shared(c, name)).with(all.named(c, name)).with(all.shared(c, name))
+	return own.named(c, name).with(own.shared(c, name)).with(asEverybody(c, all.named(c, name).with(all.shared(c, name))))
+}
+
+// asEverybody returns what applies to a client of a grant to everybody.
+func asEverybody(c *Client, g grant) grant {
+	if c.isGuest() {
+		g.allowed = 0
+	}
+	return g
 }
 
 // allowsAny reports whether a client may do op to at least one resource of a type, existing or not.
@@ -85,7 +102,7 @@ func (r *Rules) allowsAny(c *Client, op msg.ACLOperation, t msg.ACLResource) boo
 		return true
 	}
 	for _, p := range []*patterns{own, all} {
-		if p == nil {
+		if p == nil || p == all && c.isGuest() {
 			continue
 		}
 		for name, g := range p.literal {

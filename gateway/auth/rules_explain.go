@@ -13,6 +13,8 @@ type Decision struct {
 	ACL *msg.ACL
 	// Covered is set if there are rules for the resource, whether or not they apply.
 	Covered bool
+	// AsCopy is set if the operation is denied only because the topic holds the records of another one.
+	AsCopy bool
 }
 
 // Explain decides like the rest of this package, and says which rule makes the difference. It looks at all rules.
@@ -32,7 +34,10 @@ func (r *Rules) Explain(c *Client, op msg.ACLOperation, t msg.ACLResource, name 
 			d.ACL, d.Allowed = acl, true
 		}
 	}
-	d.Allowed = d.Allowed || r.everyone && !d.Covered
+	d.Allowed = d.Allowed || r.everyone && !c.isGuest() && !d.Covered
+	if original, isFork := originalOfFork(t, name); isFork {
+		return r.explainCopy(d, c, op, name, original)
+	}
 	return d
 }
 
@@ -49,7 +54,8 @@ func coversName(acl *msg.ACL, t msg.ACLResource, name string) bool {
 
 // isAbout reports whether an ACL is about a client.
 func isAbout(acl *msg.ACL, c *Client) bool {
-	if acl.Principal != everybody.String() && acl.Principal != c.Principal.String() {
+	byWildcard := acl.Principal == everybody.String() && (acl.Permission == msg.DenyPermission || !c.isGuest())
+	if !byWildcard && acl.Principal != c.Principal.String() {
 		return false
 	}
 	if acl.Host == "*" {

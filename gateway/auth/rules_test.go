@@ -137,10 +137,11 @@ func TestIndexDecidesLikeTheListOfRules(t *testing.T) {
 		}
 		rules := NewRules(acls, random.IntN(2) == 0)
 		for range 20 {
-			topic := name()
-			got := rules.operations(ann, msg.TopicACLResource, topic)
+			topic, who := name()+pick("", "", forkInfix+"abcdef"), new(*ann)
+			who.Mechanism = pick("", "", guestMechanism)
+			got := rules.operations(who, msg.TopicACLResource, topic)
 			for op := msg.ReadOperation; op <= msg.TwoPhaseCommitOperation; op++ {
-				if want := rules.Explain(ann, op, msg.TopicACLResource, topic); got.has(op) != want.Allowed {
+				if want := rules.Explain(who, op, msg.TopicACLResource, topic); got.has(op) != want.Allowed {
 					t.Fatalf("operation %d on topic %q: allowed is %v, want %+v with the rules %+v", op, topic, got.has(op), want, acls)
 				}
 			}

@@ -21,8 +21,8 @@ import (
 )
 
 // access decides which requests are answered. Each request logs in: with the session of a browser, with a user and a password
-// (Basic), with a token (Bearer), or with the certificate of its connection. Without a login it is from auth.Anonymous. Its
-// rights are those of the same principal in the other protocols, and only count if the cluster enforces them.
+// (Basic), with a token (Bearer), or with the certificate of its connection. Its rights are those of the same principal in the other
+// protocols, and only count if the cluster enforces them. A request without credentials is from auth.Authority.AnonymousHTTP.
 type access struct {
 	authority *auth.Authority
 	// refusedLogins is a log that clients can't flood.
@@ -95,7 +95,9 @@ func (a *access) login(answer http.Handler) http.Handler {
 				refuseLogin(w, err)
 				return
 			}
-			c.Principal, c.Mechanism, c.TokenID = auth.Anonymous, "", ""
+		}
+		if err != nil || c.Principal == auth.Anonymous {
+			c = a.authority.AnonymousHTTP(c.Address, c.ID)
 		}
 		if c.Principal != auth.Anonymous || !a.authority.Authenticates() {
 			connectionVerified(q)

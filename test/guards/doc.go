@@ -20,5 +20,8 @@
 // That takes hours. With TROUPE_GUARDS_RESPONSES=5, a flood that has lasted ten seconds ends after five responses, while its other
 // requests still wait in the node, and after half a minute in any case.
 //
+// The same entries are sent without credentials to nodes with every kind of listener, authorizer mode and wildcard ACL, and must serve
+// exactly whom testdata/access.txt says. A new entry fails that test until it has its line there.
+//
 // Resident memory is read from Linux's /proc. A node that reaches 1.5 GiB is killed.
 package guards

@@ -30,11 +30,13 @@ type Node struct {
 
 	t      testing.TB
 	binary string
-	args   []string
-	env    []string
-	cmd    *exec.Cmd
-	exited chan struct{}
-	log    *os.File
+	// listeners are the values of --kafka.
+	listeners []string
+	args      []string
+	env       []string
+	cmd       *exec.Cmd
+	exited    chan struct{}
+	log       *os.File
 }
 
 // hangAfter limits how long a node may take to start or to stop. A start alone may wait 30 s for leaders.
@@ -45,6 +47,9 @@ type Option func(*Node)
 
 // Dir sets the data directory. By default it is a temporary one of the test.
 func Dir(dir string) Option { return func(n *Node) { n.Dir = dir } }
+
+// Listeners replaces the Kafka listener at Bootstrap with others, each NAME=HOST:PORT.
+func Listeners(all ...string) Option { return func(n *Node) { n.listeners = all } }
 
 // Args adds arguments to the command line of serve.
 func Args(args ...string) Option { return func(n *Node) { n.args = append(n.args, args...) } }
@@ -105,9 +110,15 @@ func (n *Node) Restart() {
 
 // TryRestart is like Restart, but returns an error if the node does not start.
 func (n *Node) TryRestart() error {
-	args := append([]string{"serve", "--data", n.Dir, "--kafka", n.Bootstrap, "--http", n.HTTP, "--peer", "off", "--nats-routes", "off",
-		"--nats", "off"}, n.args...)
-	n.cmd = exec.Command(n.binary, args...)
+	args := []string{"serve", "--data", n.Dir, "--http", n.HTTP, "--peer", "off", "--nats-routes", "off", "--nats", "off"}
+	listeners := n.listeners
+	if listeners == nil {
+		listeners = []string{n.Bootstrap}
+	}
+	for _, l := range listeners {
+		args = append(args, "--kafka", l)
+	}
+	n.cmd = exec.Command(n.binary, append(args, n.args...)...)
 	n.cmd.Env = append(os.Environ(), n.env...)
 	n.cmd.Stderr = n.log
 	out, err := n.cmd.StdoutPipe()
