@@ -131,6 +131,9 @@ type AlterConfigs struct {
 	Completion
 	Resources    []*AlteredResource `json:"Resources"`
 	ValidateOnly bool               `json:"ValidateOnly"`
+	// By becomes the troupe.deadletterqueue.principal of groups whose dead letters the request directs. It is "" for a client that no
+	// ACL restricts. Release 5b429363 neither sends nor reads it, and stores and ignores that config.
+	By string `json:"By,omitempty"`
 }
 
 // AlteredResource is a resource whose overrides are changed.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -82,7 +81,5 @@ func (r *restoring) restoreConfigs(ctx context.Context, g ShareGroup) error {
 	if err != nil {
 		return err
 	}
-	missing := maps.Clone(g.Configs)
-	maps.DeleteFunc(missing, func(name, _ string) bool { _, isSet := here[name]; return isSet })
-	return kafkaclient.CopyGroupConfigs(ctx, r.Client, g.Group, missing)
+	return kafkaclient.CopyGroupConfigs(ctx, r.Client, g.Group, g.Configs, here, true)
 }

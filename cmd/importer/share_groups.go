@@ -122,11 +122,7 @@ func (i *Importer) copyConfigsOf(ctx context.Context, group, topic string) error
 	if err != nil {
 		return i.to.explain(err, "DescribeConfigs on the group")
 	}
-	maps.DeleteFunc(wanted, func(name, value string) bool {
-		have, isSet := here[name]
-		return isSet && (have == value || i.here(topic) != topic)
-	})
-	if err := kafkaclient.CopyGroupConfigs(ctx, i.Target, group, wanted); err != nil {
+	if err := kafkaclient.CopyGroupConfigs(ctx, i.Target, group, wanted, here, i.here(topic) != topic); err != nil {
 		return fmt.Errorf("in %s: %w", i.to.name, err)
 	}
 	return nil

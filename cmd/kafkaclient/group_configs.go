@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // GroupConfig is a config of a group. IsSet means that the value is the group's own, and no default.
@@ -74,17 +76,40 @@ func AlterGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, set
 	return nil
 }
 
-// CopyGroupConfigs sets as many configs of a group as the cluster accepts. The error names the others.
-func CopyGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, configs map[string]string) (failed error) {
-	if len(configs) == 0 || len(configs) > 1 && AlterGroupConfigs(ctx, cl, group, configs, nil) == nil {
+// CopyGroupConfigs gives a group that has the configs here as many of the wanted ones as the cluster accepts. The error names the
+// others. With keepOwn, it changes none that is set.
+func CopyGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, wanted, here map[string]string, keepOwn bool) (failed error) {
+	changes, all := groupConfigChanges(wanted, here, keepOwn), map[string]string{}
+	for _, set := range changes {
+		maps.Copy(all, set)
+	}
+	if len(changes) > 1 && AlterGroupConfigs(ctx, cl, group, all, nil) == nil {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if err := AlterGroupConfigs(ctx, cl, group, map[string]string{name: configs[name]}, nil); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		if err := AlterGroupConfigs(ctx, cl, group, changes[name], nil); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("setting %s: %w", name, err))
 		}
 	}
 	return failed
+}
+
+// groupConfigChanges returns, for each config that has to change, the configs to set in one request. What directs dead letters goes
+// with its principal: alone, it would get the permissions of the client that copies it.
+func groupConfigChanges(wanted, here map[string]string, keepOwn bool) map[string]map[string]string {
+	changes, principal := map[string]map[string]string{}, wanted[configs.DeadLetterPrincipal]
+	for name, value := range wanted {
+		have, isSet := here[name]
+		same := have == value && (name != configs.DeadLetterTopic || here[configs.DeadLetterPrincipal] == principal)
+		if name == configs.DeadLetterPrincipal || isSet && (same || keepOwn) {
+			continue
+		}
+		changes[name] = map[string]string{name: value}
+		if principal != "" && configs.DirectsDeadLetters(name, value) {
+			changes[name][configs.DeadLetterPrincipal] = principal
+		}
+	}
+	return changes
 }
 
 func orEmpty(s *string) string {

@@ -32,12 +32,12 @@ func (r *round) alterConfigs(q *msg.AlterConfigs) {
 		case tooMany(i) != nil:
 			a.Err = tooMany(i)
 		default:
-			a.Err = r.alterResource(a, q.ValidateOnly)
+			a.Err = r.alterResource(a, q.By, q.ValidateOnly)
 		}
 	}
 }
 
-func (r *round) alterResource(a *msg.AlteredResource, validateOnly bool) error {
+func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bool) error {
 	if err := checkOps(a.Ops); err != nil {
 		return err
 	}
@@ -51,6 +51,9 @@ func (r *round) alterResource(a *msg.AlteredResource, validateOnly bool) error {
 	}
 	keepUnnamed(a, before, after)
 	if err := r.keepLinked(a, before, after); err != nil {
+		return err
+	}
+	if err := setDeadLetterPrincipal(a, by, after); err != nil {
 		return err
 	}
 	changed := maps.Clone(after)

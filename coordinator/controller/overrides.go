@@ -98,17 +98,6 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 	return nil
 }
 
-// checkDeadLetters rejects a group's dead-letter topic that does not accept dead letters.
-func (r *round) checkDeadLetters(t msg.ResourceType, key, value string) error {
-	if t != msg.GroupResource || key != configs.DeadLetterTopic || strings.TrimSpace(value) == "" {
-		return nil
-	}
-	if err := r.node.CheckDeadLetterTopic(r.image(), strings.TrimSpace(value)); err != nil {
-		return msg.Errorf(kerr.InvalidConfig, "invalid %s: %v", key, err)
-	}
-	return nil
-}
-
 // configError is the error code for an invalid config. Kafka uses a different one for broker configs (KAFKA-13609).
 func configError(t msg.ResourceType) *kerr.Error {
 	if t == msg.BrokerResource {

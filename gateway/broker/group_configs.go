@@ -3,12 +3,10 @@ package broker
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -18,8 +16,8 @@ import (
 // AlterGroupConfigs changes the configs of a group, which need not exist yet.
 func (b *Broker) AlterGroupConfigs(client *auth.Client, q model.AlteredGroup, done func(struct{}, error)) {
 	err := rights.AlterGroupConfigs.Check(b.o.Authority, client, q.Group)
-	if target := strings.TrimSpace(q.Set[configs.DeadLetterTopic]); err == nil && target != "" {
-		err = rights.Produce.Check(b.o.Authority, client, target) // the broker will write there for the client
+	if err == nil {
+		err = rights.CheckConfigs(b.o.Authority, client, b.o.Admin.Image(), msg.GroupResource, q.Group, q.Set)
 	}
 	if err == nil && (q.Group == "" || len(q.Set)+len(q.Delete) == 0) {
 		err = msg.Errorf(kerr.InvalidRequest, "altering the configs of a group: name the group, and configs to set or to delete")
@@ -36,7 +34,7 @@ func (b *Broker) AlterGroupConfigs(client *auth.Client, q model.AlteredGroup, do
 		for _, name := range q.Delete {
 			one.Ops = append(one.Ops, msg.ConfigOp{Kind: msg.ConfigDelete, Name: name})
 		}
-		return &msg.AlterConfigs{Resources: []*msg.AlteredResource{one}}
+		return &msg.AlterConfigs{Resources: []*msg.AlteredResource{one}, By: rights.DeadLetterPrincipal(b.o.Authority, client)}
 	}
 	admin.Decide(b.o.Admin, defaultChangeTimeout, build, func(c *msg.AlterConfigs, err error) {
 		if err == nil {

@@ -23,6 +23,9 @@ import (
 func (b *Broker) CreateTopics(client *auth.Client, q model.NewTopics, done func(_ model.TopicResults, created []msg.TopicID, _ error)) {
 	o := permit(q.Topics, func(t model.NewTopic) (string, error) {
 		err := b.authorize(rights.CreateTopic, client, "create-topics", t.Name)
+		if err == nil {
+			err = rights.CheckConfigs(b.o.Authority, client, b.o.Admin.Image(), msg.TopicResource, t.Name, t.Configs)
+		}
 		if err == nil && !q.ValidateOnly {
 			err = b.chargePartitions(client, t.Name, max(int(t.Partitions), 1))
 		}
@@ -166,7 +169,10 @@ func AddedPartitions(image *metadata.Image, topic string, count int32) int {
 // AlterConfigs changes the configs of topics. done is that of DeleteTopics.
 func (b *Broker) AlterConfigs(client *auth.Client, q model.AlteredTopics, done func(model.TopicResults, error)) {
 	o := permit(q.Topics, func(t model.AlteredTopic) (string, error) {
-		return t.Name, b.authorize(rights.AlterTopicConfigs, client, "alter-configs", t.Name)
+		if err := b.authorize(rights.AlterTopicConfigs, client, "alter-configs", t.Name); err != nil {
+			return t.Name, err
+		}
+		return t.Name, rights.CheckConfigs(b.o.Authority, client, b.o.Admin.Image(), msg.TopicResource, t.Name, t.Set)
 	})
 	build := func() *msg.AlterConfigs {
 		c := &msg.AlterConfigs{ValidateOnly: q.ValidateOnly}

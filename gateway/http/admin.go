@@ -231,6 +231,8 @@ func statusOf(err error) int {
 	case errors.Is(err, kerr.BrokerIDNotRegistered), errors.Is(err, kerr.UnknownTopicOrPartition),
 		errors.Is(err, kerr.TransactionalIDNotFound), errors.Is(err, kerr.ResourceNotFound):
 		return http.StatusNotFound
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return http.StatusForbidden
 	case errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotController), errors.Is(err, kerr.ThrottlingQuotaExceeded),
 		errors.Is(err, kerr.LeaderNotAvailable), errors.Is(err, kerr.CoordinatorNotAvailable),
 		errors.Is(err, kerr.CoordinatorLoadInProgress), errors.Is(err, kerr.NotCoordinator):

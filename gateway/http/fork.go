@@ -67,10 +67,10 @@ func readStrictly(w http.ResponseWriter, q *http.Request, limit int, into any) e
 }
 
 func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {
-	a.started(func(_ *admin.Client, q *http.Request) (any, error) { return a.fork(w, q) })(w, q)
+	a.started(func(c *admin.Client, q *http.Request) (any, error) { return a.fork(c, w, q) })(w, q)
 }
 
-func (a *administration) fork(w http.ResponseWriter, q *http.Request) (any, error) {
+func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Request) (any, error) {
 	source := q.PathValue("topic")
 	if a.access.isStranger(q) {
 		return nil, &missingRight{"READ on TOPIC " + source + " and CREATE on the new one", kerr.TopicAuthorizationFailed}
@@ -82,6 +82,9 @@ func (a *administration) fork(w http.ResponseWriter, q *http.Request) (any, erro
 	}
 	if lacked := rights.LackedForFork(a.access.authority, clientOf(q), source, f.Topic); lacked != nil {
 		return nil, &missingRight{strings.Join(lacked, " and "), kerr.TopicAuthorizationFailed}
+	}
+	if err := rights.CheckConfigs(a.access.authority, clientOf(q), c.Image(), msg.TopicResource, f.Topic, f.Configs); err != nil {
+		return nil, err
 	}
 	forked, err := a.broker().AwaitFork(q.Context(), admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends, Configs: f.Configs,
 		OnlyConfigs: f.OnlyConfigs, ValidateOnly: f.ValidateOnly})

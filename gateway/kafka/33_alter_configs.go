@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -19,7 +20,8 @@ const alterTimeout = 30 * time.Second
 func init() { register(0, 2, (*Server).alterConfigs) }
 
 func (s *Server) alterConfigs(c *conn.Call, req *kmsg.AlterConfigsRequest) {
-	askController(s, alterTimeout, func() *msg.AlterConfigs { return alterConfigsRequest(req) },
+	by := rights.DeadLetterPrincipal(s.Authority, c.Client())
+	askController(s, alterTimeout, func() *msg.AlterConfigs { return alterConfigsRequest(req, by) },
 		func(q *msg.AlterConfigs, requestErr error) {
 			resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
 			for i, r := range req.Resources {
@@ -34,8 +36,8 @@ func (s *Server) alterConfigs(c *conn.Call, req *kmsg.AlterConfigsRequest) {
 }
 
 // alterConfigsRequest returns the request to the controller.
-func alterConfigsRequest(req *kmsg.AlterConfigsRequest) *msg.AlterConfigs {
-	q := &msg.AlterConfigs{ValidateOnly: req.ValidateOnly}
+func alterConfigsRequest(req *kmsg.AlterConfigsRequest, by string) *msg.AlterConfigs {
+	q := &msg.AlterConfigs{ValidateOnly: req.ValidateOnly, By: by}
 	for _, r := range req.Resources {
 		altered := &msg.AlteredResource{Type: msg.ResourceType(r.ResourceType), Name: r.ResourceName, Replace: true}
 		for _, cfg := range r.Configs {

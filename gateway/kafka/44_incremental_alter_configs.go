@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -14,8 +15,8 @@ import (
 func init() { register(0, 1, (*Server).incrementalAlterConfigs) }
 
 func (s *Server) incrementalAlterConfigs(c *conn.Call, req *kmsg.IncrementalAlterConfigsRequest) {
-	byLink := c.Client().IsLink()
-	askController(s, alterTimeout, func() *msg.AlterConfigs { return incrementalAlterConfigsRequest(req, byLink) },
+	by, byLink := rights.DeadLetterPrincipal(s.Authority, c.Client()), c.Client().IsLink()
+	askController(s, alterTimeout, func() *msg.AlterConfigs { return incrementalAlterConfigsRequest(req, by, byLink) },
 		func(q *msg.AlterConfigs, requestErr error) {
 			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 			for i, r := range req.Resources {
@@ -30,8 +31,8 @@ func (s *Server) incrementalAlterConfigs(c *conn.Call, req *kmsg.IncrementalAlte
 }
 
 // incrementalAlterConfigsRequest returns the request to the controller.
-func incrementalAlterConfigsRequest(req *kmsg.IncrementalAlterConfigsRequest, byLink bool) *msg.AlterConfigs {
-	q := &msg.AlterConfigs{ValidateOnly: req.ValidateOnly}
+func incrementalAlterConfigsRequest(req *kmsg.IncrementalAlterConfigsRequest, by string, byLink bool) *msg.AlterConfigs {
+	q := &msg.AlterConfigs{ValidateOnly: req.ValidateOnly, By: by}
 	for _, r := range req.Resources {
 		altered := &msg.AlteredResource{Type: msg.ResourceType(r.ResourceType), Name: r.ResourceName, ByLink: byLink}
 		for _, cfg := range r.Configs {

@@ -65,6 +65,24 @@ func withhold[T any](list *[]T, allowed func(*T) bool) (refused []T) {
 	return refused
 }
 
+// denial is the error of one element of a request.
+type denial struct {
+	code    int16
+	message *string
+}
+
+// withholdDenied is withhold for elements that can be denied for different reasons.
+func withholdDenied[T any](list *[]T, check func(*T) *denial) (refused []T, denials []*denial) {
+	refused = withhold(list, func(element *T) bool {
+		d := check(element)
+		if d != nil {
+			denials = append(denials, d)
+		}
+		return d == nil
+	})
+	return refused, denials
+}
+
 // amend has f add refusals to the answer. If nothing remains of the request, it answers at once, and returns false.
 func amend[P kmsg.Response](a *asker, remains bool, f func(P)) bool {
 	a.call.Amend(func(r kmsg.Response) { f(r.(P)) })

@@ -2,13 +2,10 @@ package kafka
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
@@ -67,19 +64,4 @@ func checkShareGroupDescribe(a *asker, req *kmsg.ShareGroupDescribeRequest) bool
 			resp.Groups = append(resp.Groups, out)
 		}
 	})
-}
-
-// mayDirectDeadLetters reports whether a client may set a config, as far as that makes the broker write to a topic for it.
-func (a *asker) mayDirectDeadLetters(resource kmsg.ConfigResourceType, name string, value *string) bool {
-	topic := strings.TrimSpace(orEmpty(value))
-	return msg.ResourceType(resource) != msg.GroupResource || name != configs.DeadLetterTopic || topic == "" || a.may(rights.Produce, topic)
-}
-
-// configDenial returns the error for a resource whose configs a client may not alter.
-func (a *asker) configDenial(resource kmsg.ConfigResourceType, name string) (int16, *string) {
-	rule := rights.AlterConfigs(msg.ResourceType(resource))
-	if msg.ResourceType(resource) == msg.GroupResource && a.sees(rights.AlterableGroup, name) {
-		return noTopicRight, missing(rights.Produce, "the dead-letter topic")
-	}
-	return rule.Code().Code, missing(rule, "the resource")
 }

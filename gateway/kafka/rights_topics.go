@@ -117,7 +117,15 @@ func checkCreatePartitions(a *asker, req *kmsg.CreatePartitionsRequest) bool {
 
 // checkCreateTopics also hides the configs of new topics from clients that may not describe them.
 func checkCreateTopics(a *asker, req *kmsg.CreateTopicsRequest) bool {
-	refused := withhold(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return a.may(rights.CreateTopic, t.Topic) })
+	refused, denials := withholdDenied(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) (d *denial) {
+		if !a.may(rights.CreateTopic, t.Topic) {
+			return &denial{noTopicRight, missing(rights.CreateTopic, "the topic or the cluster")}
+		}
+		for i := 0; d == nil && i < len(t.Configs); i++ {
+			d = a.checkConfig(kmsg.ConfigResourceTypeTopic, t.Topic, t.Configs[i].Name, t.Configs[i].Value)
+		}
+		return d
+	})
 	return amend(a, len(req.Topics) > 0 || len(refused) == 0, func(resp *kmsg.CreateTopicsResponse) {
 		for i := range resp.Topics {
 			t := &resp.Topics[i]
@@ -125,9 +133,9 @@ func checkCreateTopics(a *asker, req *kmsg.CreateTopicsRequest) bool {
 				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs = noTopicRight, -1, -1, nil
 			}
 		}
-		for _, t := range refused {
+		for i, t := range refused {
 			out := kmsg.NewCreateTopicsResponseTopic()
-			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopicRight, missing(rights.CreateTopic, "the topic or the cluster")
+			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, denials[i].code, denials[i].message
 			out.NumPartitions, out.ReplicationFactor = -1, -1
 			resp.Topics = append(resp.Topics, out)
 		}

@@ -29,6 +29,7 @@ type secureSite struct {
 func visitSecurely(t *testing.T, c *cluster.Cluster) secureSite {
 	login := kgo.SASL(plain.Auth{User: "admin", Pass: adminPassword}.AsMechanism())
 	s := secureSite{visit(t, c, kgo.DialTLSConfig(c.TLSConfig()), login), c}
+	s.user, s.password = "admin", adminPassword
 	s.tls, s.flags = c.TLSConfig(), []string{"--client-config", s.properties("PLAIN", "admin", adminPassword)}
 	made, err := s.admin.AlterUserSCRAMs(s.ctx(), nil,
 		[]kadm.UpsertSCRAM{{User: "link", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: linkPassword}})

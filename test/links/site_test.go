@@ -59,10 +59,11 @@ type site struct {
 	kafka, http, nats string
 	flags             []string
 	login             []kgo.Opt
-	// tls is nil unless the cluster is secured. HTTP requests log in as admin then.
-	tls    *tls.Config
-	client *kgo.Client
-	admin  *kadm.Client
+	// tls is nil unless the cluster is secured. HTTP requests authenticate as user then.
+	tls            *tls.Config
+	user, password string
+	client         *kgo.Client
+	admin          *kadm.Client
 }
 
 func visit(t *testing.T, c *cluster.Cluster, login ...kgo.Opt) *site {
@@ -172,7 +173,7 @@ func (s *site) request(method, path, body string) (status int, response string) 
 	q.Header.Set("Content-Type", "application/json")
 	if s.tls != nil {
 		q.URL.Scheme = "https"
-		q.SetBasicAuth("admin", adminPassword)
+		q.SetBasicAuth(s.user, s.password)
 	}
 	r, err := (&http.Transport{TLSClientConfig: s.tls, DisableKeepAlives: true}).RoundTrip(q)
 	check(s.t, err)

@@ -12,21 +12,39 @@ import (
 // The names of the configs for dead letters (KIP-1191): of a group, of the topic that takes them, and of the broker.
 const (
 	DeadLetterTopic    = "errors.deadletterqueue.topic.name"
+	DeadLetterCopies   = "errors.deadletterqueue.copy.record.enable"
 	AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
 	deadLetterPrefix   = "errors.deadletterqueue.topic.name.prefix"
 )
+
+// DeadLetterPrincipal is the config of a group that says with whose permissions its dead letters are written.
+const DeadLetterPrincipal = "troupe.deadletterqueue.principal"
+
+var principalOrEmpty = rule{"String must be a principal such as User:ann, or empty", func(p parsed) bool {
+	kind, name, _ := strings.Cut(p.text, ":")
+	return p.text == "" || kind != "" && name != ""
+}}
+
+// TopicNamedBy returns the topic that the value of a config names, as nodes read it.
+func TopicNamedBy(value string) string { return trim(value) }
 
 // These configs of share groups are not in Kafka 4.3.
 var (
 	queueGroupKeys = []*Key{
 		{
-			Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Default: is("false"), whenSet: true,
+			Name: DeadLetterCopies, Type: Boolean, Default: is("false"), whenSet: true,
 			Doc: "Whether a dead letter has the key, the value and the headers of its record. Otherwise it only says where that is.",
 		},
 		{
 			Name: DeadLetterTopic, Type: String, Default: is(""), whenSet: true,
 			Doc: "The topic that gets a dead letter for each record that this share group rejects or fails to process. Without one, such " +
 				"records are dropped. The topic needs " + AcceptsDeadLetters + ", and setting this needs Write on it.",
+		},
+		{
+			Name: DeadLetterPrincipal, Type: String, Default: is(""), allowed: principalOrEmpty, whenSet: true,
+			Doc: "Not in Kafka: who needs Read on a topic of this share group, and Write on its dead-letter topic, for a dead letter to " +
+				"be written. It becomes the client that sets the topic, enables copies or sets this config, unless that client has " +
+				"Alter on the cluster.",
 		},
 		{
 			Name: "share.ordering", Type: String, Default: is("none"), allowed: oneOf("none", "key"), whenSet: true,
@@ -61,6 +79,8 @@ type ShareGroup struct {
 	Earliest    bool
 	Back        time.Duration
 	DeadLetters string
+	// DeadLetterPrincipal is "" if dead letters need no permission.
+	DeadLetterPrincipal string
 }
 
 // ShareGroup returns the configs of a share group on the node.
@@ -77,8 +97,9 @@ func (n Node) ShareGroup(d Dynamic, id string) ShareGroup {
 		MaxBackoff: millis("share.retry.backoff.max.ms"), MaxLocks: number("share.partition.max.record.locks"),
 		DeliveryLimit: number("share.delivery.count.limit"), Ordered: text("share.ordering") == "key",
 		Renews:        strings.EqualFold(text("share.renew.acknowledge.enable"), "true"),
-		CopiesRecords: strings.EqualFold(text("errors.deadletterqueue.copy.record.enable"), "true"),
+		CopiesRecords: strings.EqualFold(text(DeadLetterCopies), "true"),
 		Earliest:      text("share.auto.offset.reset") == "earliest", DeadLetters: text(DeadLetterTopic),
+		DeadLetterPrincipal: text(DeadLetterPrincipal),
 	}
 	if text("share.isolation.level") == "read_committed" {
 		g.Isolation = msg.ReadCommitted
@@ -87,6 +108,11 @@ func (n Node) ShareGroup(d Dynamic, id string) ShareGroup {
 		g.Back = parseISODuration(back)
 	}
 	return g
+}
+
+// DirectsDeadLetters reports whether a value of a group's config has records go where they did not before.
+func DirectsDeadLetters(name, value string) bool {
+	return name == DeadLetterTopic || name == DeadLetterCopies && strings.EqualFold(trim(value), "true")
 }
 
 // parseISODuration parses what offsetReset allows. The result is at most a hundred years.

@@ -33,9 +33,6 @@ var (
 // GroupDetails shows the members, topics and lag of a group in a list.
 var GroupDetails = Filter{DescribeGroup}
 
-// AlterableGroup tells a client that may alter a group's configs what else it lacks.
-var AlterableGroup = Filter{AlterGroupConfigs}
-
 // ShowsGroup is the Filter for a list of groups. A client that may describe the cluster sees the names of all.
 func ShowsGroup(a *auth.Authority, c *auth.Client, group string) bool {
 	return ClusterDetails.Shows(a, c, "") || GroupDetails.Shows(a, c, group)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -64,6 +65,9 @@ func (a *actor) sendDeadLetters(p *partition, view msg.View) {
 func (a *actor) deadLetterTopic(p *partition) (*metadata.Topic, error) {
 	name := a.config.DeadLetters
 	if err := a.o.Configs.Node().CheckDeadLetterTopic(a.image, name); err != nil {
+		return nil, err
+	}
+	if err := rights.CheckDeadLetters(a.o.Authority, &a.config, p.topic); err != nil {
 		return nil, err
 	}
 	if t, exists := a.image.Topic(name); exists && name != p.topic {
