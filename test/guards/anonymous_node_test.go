@@ -46,7 +46,7 @@ func startWith(t *testing.T, s security) *securedNode {
 	if err := os.WriteFile(users, []byte(admin+":"+passwordOf(admin)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args := []string{"--nats", free[0], "--nats-auth", s.natsAuth, "--users", users, "--super-users", admin, "--pprof", "--log-level", "error",
+	args := []string{"--nats", free[0], "--nats-auth", s.natsAuth, "--users", users, "--super-users", admin, "--pprof",
 		"--set", fmt.Sprint("allow.everyone.if.no.acl.found=", s.everyone), "--set", "group.initial.rebalance.delay.ms=0",
 		"--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1"}
 	var listeners []string

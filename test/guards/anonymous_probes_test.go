@@ -8,7 +8,9 @@ import (
 	"net"
 	"net/http"
 	"reflect"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,8 +27,23 @@ type probe struct {
 	send            func() outcome
 }
 
+// sendProbes sends several at a time, since a node delays each rejection.
+func sendProbes(all []probe) []outcome {
+	outcomes, slots := make([]outcome, len(all)), make(chan struct{}, 32)
+	var sending sync.WaitGroup
+	for i, p := range all {
+		slots <- struct{}{}
+		sending.Go(func() {
+			outcomes[i] = p.send()
+			<-slots
+		})
+	}
+	sending.Wait()
+	return outcomes
+}
+
 // probes returns one for each entry at each of its listeners.
-func (n *securedNode) probes(t *testing.T, apis []api, routes []string, entries map[string]classified) (all []probe) {
+func (n *securedNode) probes(apis []api, routes []string, entries map[string]classified) (all []probe) {
 	for _, a := range apis {
 		for _, listener := range n.security.listeners {
 			all = append(all, probe{"kafka " + kmsg.NameForKey(a.ApiKey), listener, func() outcome { return n.probeKafka(listener, a) }})
@@ -34,7 +51,7 @@ func (n *securedNode) probes(t *testing.T, apis []api, routes []string, entries 
 	}
 	for _, r := range protocol.Requests() {
 		entry := "nats " + r.Subject
-		all = append(all, probe{entry, "nats", func() outcome { return n.probeNATS(t, r, entries[entry].body) }})
+		all = append(all, probe{entry, "nats", func() outcome { return n.probeNATS(r, entries[entry].body) }})
 	}
 	for _, route := range routes {
 		entry, name := "http "+route, existing
@@ -137,11 +154,12 @@ func fillLists(v reflect.Value) {
 	}
 }
 
-func (n *securedNode) probeNATS(t *testing.T, r protocol.Request, body string) outcome {
+func (n *securedNode) probeNATS(r protocol.Request, body string) outcome {
+	from := &net.Dialer{}
 	if r.Kind == protocol.Tail { // whose denial is sent once to all subscribers with one principal and address
 		n.tails++
+		from.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1+n.tails)}
 	}
-	from := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1+n.tails)}}
 	conn, err := nats.Connect(n.addresses["nats"], nats.NoReconnect(), nats.Timeout(bystanderDeadline), nats.PermissionErrOnSubscribe(true),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), func(o *nats.Options) error { o.TLSConfig = n.tls; return nil },
 		nats.SetCustomDialer(from))
@@ -151,7 +169,7 @@ func (n *securedNode) probeNATS(t *testing.T, r protocol.Request, body string) o
 	defer conn.Close()
 	var response *nats.Msg
 	if r.Kind == protocol.Tail {
-		response, err = n.tail(t, conn)
+		response, err = n.tail(conn)
 	} else {
 		response, err = conn.Request(subjectOf(r, existing), []byte(body), bystanderDeadline)
 	}
@@ -162,13 +180,13 @@ func (n *securedNode) probeNATS(t *testing.T, r protocol.Request, body string) o
 }
 
 // tail returns the first message of a subscription, while admin publishes.
-func (n *securedNode) tail(t *testing.T, conn *nats.Conn) (*nats.Msg, error) {
+func (n *securedNode) tail(conn *nats.Conn) (*nats.Msg, error) {
 	sub, err := conn.SubscribeSync(protocol.TailSubject(existing))
 	if err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(bystanderDeadline); ; {
-		n.administer(t, "/events/"+existing, secret)
+		n.call(admin, http.MethodPost, "/events/"+existing, strconv.Quote(secret)) // if it fails, the tail hangs
 		if m, err := sub.NextMsg(20 * time.Millisecond); !errors.Is(err, nats.ErrTimeout) || time.Now().After(end) {
 			return m, err
 		}

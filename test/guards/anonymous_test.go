@@ -93,8 +93,8 @@ func expect(s security, p policy, listener string) (admits, permits bool) {
 	return !authenticates(listener), permits
 }
 
-func (c class) serves(p policy, admits, permits bool) bool {
-	return map[class]bool{public: true, metrics: permits, admitted: admits, anyACL: admits && (permits || p.allowsOtherTopic),
+func (c class) serves(admits, permits, permitsOther bool) bool {
+	return map[class]bool{public: true, metrics: permits, admitted: admits, anyACL: admits && (permits || permitsOther),
 		authorized: admits && permits}[c]
 }
 
@@ -117,7 +117,7 @@ func TestClientsWithoutCredentialsGetOnlyWhatTheManualSays(t *testing.T) {
 
 func testWithoutCredentials(t *testing.T, s security, apis []api, routes []string) {
 	n, entries := startWith(t, s), readAccessFile(t)
-	probes := n.probes(t, apis, routes, entries)
+	probes := n.probes(apis, routes, entries)
 	for name := range entries {
 		if !slices.ContainsFunc(probes, func(p probe) bool { return p.entry == name }) {
 			t.Errorf("%s has %q, which the node does not serve", accessFile, name)
@@ -136,9 +136,10 @@ func testWithoutCredentials(t *testing.T, s security, apis []api, routes []strin
 	}
 	for _, name := range slices.Sorted(maps.Keys(policies)) {
 		n.enforce(t, policies[name])
-		for _, p := range probes {
+		for i, got := range sendProbes(probes) {
+			p := probes[i]
 			admits, permits := expect(s, policies[name], p.listener)
-			want, got := entries[p.entry].class.serves(policies[name], admits, permits) && p.listener != mutualTLS, p.send()
+			want := entries[p.entry].class.serves(admits, permits, policies[name].allowsOtherTopic || s.everyone) && p.listener != mutualTLS
 			switch {
 			case got.verdict == hung || got.verdict == dropped || (got.verdict != denied) != want:
 				t.Errorf("%s: %s at %s: got %v, want served = %v", name, p.entry, p.listener, got, want)
