@@ -38,7 +38,8 @@ func TestUnknownMemberIsAnErrorOnlyInPlaceOfTheMainOne(t *testing.T) {
 		{&model.PullRequest{}, `{"auto.offset.reset":"earliest"}`, `"auto.offset.reset", want reset`},
 		{&model.PullRequest{}, `{"auto.offset.reset":"earliest","reset":"earliest"}`, "<nil>"},
 		{&model.PushRequest{}, `{"autoCommit":true}`, `"autoCommit", want auto_commit`},
-		{&model.CommitRequest{}, `{"offsets":[],"transactional_id":"x"}`, `"transactional_id", want transaction`},
+		{&model.CommitRequest{}, `{"offsets":[],"transactional_id":"x","producer_id":4}`, `"producer_id", want transaction`},
+		{&model.CommitRequest{}, `{"offsets":[],"transactional_id":"x"}`, "<nil>"},
 		{&model.NewTopics{}, `{"topics":[{"name":"t","config":{"retention.ms":"-1"}}]}`, `"config", want configs`},
 		{&model.SeekRequest{}, `{"offsets":[{"topic":"t"}]}`, `"offsets", want positions`},
 	} {

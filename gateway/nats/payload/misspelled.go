@@ -13,7 +13,7 @@ import (
 // decisive is an optional member whose loss changes what is read or stored.
 type decisive struct {
 	name string
-	// alias is the folded name that Kafka has for it, or "". usual is its default, whose loss changes nothing.
+	// alias is the folded name of what Kafka has in its place, or "". usual is its default, whose loss changes nothing.
 	alias, usual string
 }
 
@@ -23,7 +23,7 @@ var (
 	fetchMembers    = []decisive{isolation, encoding}
 	consumerMembers = []decisive{isolation, encoding, {"reset", "autooffsetreset", model.FromLatest},
 		{"auto_commit", "enableautocommit", "false"}}
-	commitMembers = []decisive{{"transaction", "transactionalid", ""}}
+	commitMembers = []decisive{{"transaction", "producerid", ""}} // a transactional id alone names no transaction
 	topicMembers  = []decisive{{"partitions", "numpartitions", "-1"}, {"replication_factor", "", "-1"}, {"configs", "", "{}"}}
 )
 
