@@ -57,11 +57,11 @@ func (n *Node) secureListener(l kafkaListener) (conn.Listener, error) {
 	if !l.protocol.TLS() {
 		return secured, nil
 	}
-	store, err := n.listenerCertificates(l.name)
+	wanted := auth.ClientCertificates(n.o.Static, l.name, l.protocol)
+	store, err := n.listenerCertificates(l.name, wanted)
 	if err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
-	wanted := auth.ClientCertificates(n.o.Static, l.name, l.protocol)
 	secured.TLS = store.Server(wanted)
 	if err := auth.LimitTLSVersions(secured.TLS, n.o.Static, l.name); err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
@@ -73,11 +73,15 @@ func (n *Node) secureListener(l kafkaListener) (conn.Listener, error) {
 }
 
 // listenerCertificates opens the certificates of a listener. Those of its own are closed when the node stops.
-func (n *Node) listenerCertificates(listener string) (*certificates.Store, error) {
+func (n *Node) listenerCertificates(listener string, clients tls.ClientAuthType) (*certificates.Store, error) {
+	const inlineCAs = "ssl.truststore.certificates"
 	files, err := auth.ListenerFiles(n.o.Static, listener)
 	switch {
 	case err != nil:
 		return nil, err
+	case clients != tls.NoClientCert && files.Authorities != inlineCAs && auth.ListenerConfig(n.o.Static, listener, "", inlineCAs) != "":
+		return nil, fmt.Errorf("%s needs ssl.keystore.key, or other CAs would verify clients: set that, or put the CAs into a file "+
+			"for ssl.truststore.location", inlineCAs)
 	case files.Certificate == "" && n.o.TLS == nil:
 		return nil, fmt.Errorf("it has no certificate: give one for all listeners with --tls, or a PEM file with ssl.keystore.location")
 	case files.Certificate == "" && files.Authorities != "":

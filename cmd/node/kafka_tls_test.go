@@ -89,6 +89,7 @@ func TestListenerWithUnusableTLSRefusesToStart(t *testing.T) {
 		"ssl.keystore.key":      {"ssl.keystore.location": node, "listener.name.ssl.ssl.keystore.key": "x"},
 		"ssl.enabled.protocols": {"ssl.keystore.location": node, "ssl.enabled.protocols": "TLSv1.1"},
 		"ssl.cipher.suites":     {"ssl.keystore.location": node, "ssl.cipher.suites": "TLS_NULL"},
+		"other CAs":             {"ssl.keystore.location": node, "ssl.truststore.certificates": "x", "ssl.client.auth": "required"},
 		"PEM format":            {"ssl.keystore.certificate.chain": "x", "ssl.keystore.key": "secret"},
 	} {
 		o := options(t, t.TempDir())
