@@ -22,11 +22,11 @@ RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/n
 # The race detector has nothing to find in packages whose tests run on one goroutine, are all long, or whose nodes are a binary built without it.
 NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
-	./gateway/client/outbox ./gateway/http/registry/avro ./gateway/http/registry/jsonschema ./gateway/http/registry/protobuf \
+	./gateway/client/outbox ./gateway/schema/avro ./gateway/schema/jsonschema ./gateway/schema/protobuf \
 	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/broker/model \
-	./cmd/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
+	./gateway/mirror/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
-	./cmd/kafkaclient ./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/broker/delay%
+	./gateway/ops/kafkaclient ./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/broker/delay%
 # Nor is it worth compiling Pebble a second time for the few lines around it.
 NO_GOROUTINES += ./gateway/client/streams/disk
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \

@@ -31,7 +31,7 @@ func LinkOf(overrides map[string]string) string {
 	return overrides[LinkNameConfig]
 }
 
-// ClusterLink copies topics from another cluster into this one (cmd/link). It is part of the metadata.
+// ClusterLink copies topics from another cluster into this one (gateway/mirror/link). It is part of the metadata.
 type ClusterLink struct {
 	Name string `json:"name"`
 	// Version grows by 1 with each change. It begins above those of all deleted links, and above 0.

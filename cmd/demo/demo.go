@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/demo/revenue"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/avroserde"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // Names of the topics, the groups and the transactional id.

@@ -6,9 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/cmd/link"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/link"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 // startClusterLinks starts this node's part of the links from other clusters.

@@ -3,12 +3,12 @@ package node
 import (
 	"sync/atomic"
 
-	"github.com/troupe/troupe/cmd/link"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/gateway/mirror/link"
 	"github.com/troupe/troupe/gateway/nats/access"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/operate"

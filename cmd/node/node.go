@@ -14,8 +14,8 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
-	"github.com/troupe/troupe/gateway/http/registry/storage"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/partitions/directories"
 	"github.com/troupe/troupe/wal"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // openListenersConfig is the broker config that shows a node's open listeners, so that operators see those of all nodes.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 func (s shell) acl() *cobra.Command {

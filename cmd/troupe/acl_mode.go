@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 const modeConfig = "authorizer.mode"

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // shownACL is a rule as it is printed.

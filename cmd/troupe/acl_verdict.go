@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // verdict is the answer of acl test.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // remote holds the flags with which the client commands connect to a cluster.

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/troupe/clientconfig"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
@@ -103,9 +104,9 @@ func (a *access) apply(c *clientconfig.Config) error {
 	}
 	var err error
 	a.authorities = c.Authorities
-	a.tls, err = clientconfig.NewTLS(c.Authorities, c.Certificate, c.Key)
+	a.tls, err = certificates.NewTLS(c.Authorities, c.Certificate, c.Key)
 	if err == nil && c.AnyName {
-		clientconfig.AcceptAnyName(a.tls)
+		certificates.AcceptAnyName(a.tls)
 	}
 	return err
 }
@@ -123,7 +124,7 @@ func (l *credentials) applyTLS(a *access) error {
 	} else if l.authorities != "" {
 		a.authorities = l.authorities
 	}
-	config, err := clientconfig.NewTLS(a.authorities, l.certificate, l.key)
+	config, err := certificates.NewTLS(a.authorities, l.certificate, l.key)
 	if err != nil {
 		return err
 	}

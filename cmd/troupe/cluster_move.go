@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 func (s shell) clusterMove() *cobra.Command {

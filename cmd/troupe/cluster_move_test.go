@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // TestAMoveThatIsCancelledDoesNotArrive has the moves end with the partition where it was.

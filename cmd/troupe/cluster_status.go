@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 func (s shell) clusterStatus() *cobra.Command {

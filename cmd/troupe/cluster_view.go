@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	httpapi "github.com/troupe/troupe/gateway/http"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // clusterView is the state of the cluster at one moment, as its nodes report it.

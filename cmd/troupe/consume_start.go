@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // startAt says where to start reading. The first of its fields that is set counts; if none is, reading starts at the

@@ -22,10 +22,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/gateway/auth"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 

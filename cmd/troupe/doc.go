@@ -12,5 +12,5 @@
 // The commands and flags of rpk, kcat and Kafka's scripts are mapped to ours by the tables in spelling_*.go. help.go lays out the help.
 //
 // Files are parsed by the packages below this one, which know no commands: input, settingsfile, clientconfig and offsetsfile. The
-// parts of a node are put together by cmd/node. Imports and backups are done by cmd/importer and cmd/backup.
+// parts of a node are put together by cmd/node. Imports and backups are done by gateway/mirror/importer and gateway/mirror/backup.
 package main

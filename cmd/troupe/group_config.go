@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // alteredGroup is the output of group alter.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 // Records that retention has removed can't be read any more: they are no lag, whichever command tells it.

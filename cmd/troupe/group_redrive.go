@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/gateway/http/redrive"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // redriving is a run of group redrive.

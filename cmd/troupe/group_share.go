@@ -13,8 +13,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
-	"github.com/troupe/troupe/gateway/http/explain"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // shareMembership is the last resort of membership.

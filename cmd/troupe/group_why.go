@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 func (s shell) groupWhy() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 // fill creates a topic with these numbers of records in its partitions.

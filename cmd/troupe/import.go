@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/cmd/importer"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
 // importing holds the flags of import.

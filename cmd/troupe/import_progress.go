@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
 // copy runs the import, and shows its progress: on a terminal in one line that changes, elsewhere as lines, and with --json as an

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
 // printImportReport prints how the clusters differ: a table of the topics, and a line for each other thing.

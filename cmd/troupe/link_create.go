@@ -9,9 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/troupe/clientconfig"
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 // linkCreation holds the flags of link create.
@@ -109,7 +110,7 @@ func readLinkCredentials(warnings io.Writer, file string) (bootstrap string, to 
 		if from == "" || !c.TLS {
 			continue
 		}
-		text, err := clientconfig.ReadPEM(from)
+		text, err := certificates.ReadPEM(from)
 		if err != nil {
 			return "", to, misusef("%s: %w", file, err)
 		}

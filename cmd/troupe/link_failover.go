@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 // linkFailover holds the flags of link failover.

@@ -19,10 +19,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
-// reversal is a switchover or a failback. It sends the steps of cmd/link to both clusters, and finds by their state where to go on.
+// reversal is a switchover or a failback. It sends the steps of gateway/mirror/link to both clusters, and finds by their state where to go
+// on.
 type reversal struct {
 	linking
 	sourceOperator, sourceConfig string

@@ -18,7 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/demo"
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 func (s shell) partition() *cobra.Command {

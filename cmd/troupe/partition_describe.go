@@ -16,7 +16,7 @@ import (
 
 	httpapi "github.com/troupe/troupe/gateway/http"
 
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // partitionView is a partition in the output of partition describe.

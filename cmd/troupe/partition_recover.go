@@ -15,7 +15,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/troupe/input"
 	httpapi "github.com/troupe/troupe/gateway/http"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // recovery holds the flags of partition recover.

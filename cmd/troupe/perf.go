@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 )
 
 // perfRun is one call of perf.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/perf"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/perf"
 )
 
 const (

@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/program"
 )
 

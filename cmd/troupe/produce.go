@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // producing holds the flags of produce.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // compatibilityLevel is the level of a subject, or the global one if Subject is empty.

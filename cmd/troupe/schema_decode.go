@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/troupe/schemajson"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
 
 // schemaDecoding holds the flags with which consume decodes records.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/troupe/schemajson"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/gateway/schemaclient"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
 
 // schemaEncoding holds the flags with which produce encodes JSON.

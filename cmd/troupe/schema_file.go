@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // schemaFile holds the flags that describe a schema to send.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 // shownSchema is the output of schema get. A schema that was found by its id has no subject and version.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // registeredSchema is the output of schema register. The version is absent if the user may not read the subject.

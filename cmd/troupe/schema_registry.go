@@ -16,7 +16,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/troupe/clientconfig"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 const registryVariable = "TROUPE_REGISTRY"

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/cmd/troupe/clientconfig"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -122,7 +122,7 @@ func (r *remote) securityProperties() (string, error) {
 		return encrypted, nil
 	}
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n\`+"\n")
-	if clientconfig.IsPEM(a.authorities) {
+	if certificates.IsPEM(a.authorities) {
 		return encrypted + "ssl.truststore.type=PEM\nssl.truststore.certificates=" + escape.Replace(strings.TrimSpace(a.authorities)) +
 			"\n", nil
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // alteredTopic is the output of topic alter.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/cmd/backup"
+	"github.com/troupe/troupe/gateway/mirror/backup"
 )
 
 // findsLeadersSoon makes a client look up a topic again after a failure, instead of using what it got seconds ago.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // deletedTopic is the output of topic delete for one topic.

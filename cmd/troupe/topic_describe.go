@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // describedTopic is a topic in the output of topic describe.

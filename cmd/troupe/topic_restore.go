@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/cmd/backup"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/mirror/backup"
 )
 
 // restoring has the flags of a restore, and its backup.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/cmd/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // openTransaction is a transaction that is open in a partition.

@@ -18,8 +18,8 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/input"
-	"github.com/troupe/troupe/gateway/http/linkapi"
-	"github.com/troupe/troupe/gateway/http/redrive"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // These requests have no counterpart in Kafka's protocol. Any node accepts them:

@@ -1,7 +1,7 @@
 // Package http is the HTTP endpoint: for operators with metrics, health, readiness, administration of the cluster, and
 // profiles if they are enabled; for clients with the REST API (gateway/http/rest) and the schema registry (gateway/http/registry);
 // for people with the sessions of their browsers (gateway/http/session).
-// What happened to groups and transactions is found out by gateway/http/explain.
+// What happened to groups and transactions is found out by gateway/ops/explain.
 //
 // /healthz answers as long as the process lives, and /readyz says why a node does not serve clients. A slow or
 // hostile client costs a bounded amount of resources. The package must not change the cluster except through the

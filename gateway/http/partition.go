@@ -10,7 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
-	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 // Partition is the response to GET /admin/partitions: the state of a partition, as its leader sees it.

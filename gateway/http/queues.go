@@ -9,8 +9,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/explain"
-	"github.com/troupe/troupe/gateway/http/redrive"
+	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // maxRedriveBody limits the body of a request. It has room for the ranges of 10,000 partitions.

@@ -13,10 +13,10 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/console"
-	"github.com/troupe/troupe/gateway/http/redrive"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // route is a request that the endpoint answers. The table in the package's documentation is made from all of them.

@@ -20,13 +20,13 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console"
-	"github.com/troupe/troupe/gateway/http/linkapi"
-	"github.com/troupe/troupe/gateway/http/redrive"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/gateway/http/session"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 	"github.com/troupe/troupe/gateway/quota"
 )
 

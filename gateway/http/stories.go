@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/admin"
-	"github.com/troupe/troupe/gateway/http/explain"
+	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 func (a *administration) explainGroup(c *admin.Client, q *http.Request) (any, error) {

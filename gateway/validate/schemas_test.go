@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 

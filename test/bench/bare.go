@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/bench/figures"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/bench/figures"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 )
 
 // diskFloor measures the latency of the disk alone at this rate: until a majority of the replicas have synced a record. No network

@@ -3,7 +3,7 @@
 // system calls alone cost (bare_node.go).
 //
 // Both get the same clients, the same topics and the same number of records, and each round measures them back to back.
-// Loads at a fixed rate, loads that the broker limits, and percentiles are those of cmd/perf, the engine of `troupe perf`.
+// Loads at a fixed rate, loads that the broker limits, and percentiles are those of gateway/ops/perf, the engine of `troupe perf`.
 // The command leaves no process or file behind. "Stolen" is the time for which the host of a virtual machine did not run its
 // processors although they had work: then latencies are the host's. docs/benchmarks.md has the current figures.
 //

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 )
 
 // paced is work that several clients repeat at a fixed pace, each on its own.

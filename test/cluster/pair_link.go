@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 // These methods send the requests of the commands `troupe link`. They repeat each one until it succeeds, and never cancel.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/long"
 )
 

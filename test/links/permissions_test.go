@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/kafkaclient"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/cluster"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 // awaitProblem waits until a link reports a problem with a text in it.

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"go/types"
 	"slices"
@@ -38,7 +39,8 @@ func qualifiedName(object types.Object) string {
 	if object.Pkg() == nil {
 		return object.Name()
 	}
-	return strings.TrimPrefix(object.Pkg().Path(), module) + "." + object.Name()
+	path := strings.TrimPrefix(object.Pkg().Path(), module)
+	return cmp.Or(recordedAs[path], path) + "." + object.Name()
 }
 
 func (a *api) describe(object types.Object) {

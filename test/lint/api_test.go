@@ -21,6 +21,9 @@ var notPublic = map[string]string{
 	"gateway/client/outbox": "the pure core of a publisher; no type of it occurs in the client's API",
 }
 
+// recordedAs has the former paths of packages that are not public, and whose types users reach through an alias.
+var recordedAs = map[string]string{"gateway/schema/schemaclient": "gateway/schemaclient"}
+
 // TestReleasedGoAPIStays holds the promise that programs written for an earlier release still compile.
 func TestReleasedGoAPIStays(t *testing.T) {
 	recorded := releasetest.Read(t, apiRecord)

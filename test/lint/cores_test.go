@@ -3,6 +3,7 @@ package lint
 import (
 	"go/ast"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -31,6 +32,15 @@ var cores = []string{
 
 // clocked are the folders that must get the time from actors/clock, so that the simulator can control it.
 var clocked = []string{"actors", "partitions", "coordinator", "gateway"}
+
+// onWallClock are the packages below them that read the time themselves.
+var onWallClock = []string{
+	"actors/clock",
+	// These never run in a node.
+	"gateway/client", "gateway/client/streams", "gateway/schema/schemaclient", "gateway/mirror/backup", "gateway/ops/perf",
+	// The simulator does not run links.
+	"gateway/mirror/importer", "gateway/mirror/link", "gateway/ops/kafkaclient",
+}
 
 func isCore(file string) bool {
 	in := false
@@ -80,8 +90,7 @@ func TestCoresArePure(t *testing.T) {
 
 func TestTimeComesThroughTheClock(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.isTest || s.pkg == "actors/clock" || s.pkg == "gateway/client" || s.pkg == "gateway/client/streams" ||
-			s.pkg == "gateway/schemaclient" {
+		if s.isTest || slices.Contains(onWallClock, s.pkg) {
 			continue
 		}
 		for _, folder := range clocked {

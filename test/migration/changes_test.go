@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/troupe/troupe/cmd/importer"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 )

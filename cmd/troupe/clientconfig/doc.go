@@ -1,3 +1,3 @@
 // Package clientconfig reads how a command connects to a cluster: the properties of a Kafka client, by the names of the Java client
-// and of librdkafka, and certificates in PEM format. Errors and warnings never show a password or a key.
+// and of librdkafka. Errors and warnings never show a password or a key.
 package clientconfig

@@ -25,12 +25,12 @@ func TestCertificateMayBeInTheProperties(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := NewTLS(c.Authorities, c.Certificate, c.Key)
+		got, err := certificates.NewTLS(c.Authorities, c.Certificate, c.Key)
 		if err != nil || !got.RootCAs.Equal(want) || len(got.Certificates) != 1 {
 			t.Errorf("lines that end with %q: got %v, want the CA and a certificate", lineEnd, err)
 		}
 	}
-	_, err = ReadPEM("-----BEGIN ENCRYPTED PRIVATE KEY----- c2VjcmV0 -----END ENCRYPTED PRIVATE KEY-----")
+	_, err = certificates.ReadPEM("-----BEGIN ENCRYPTED PRIVATE KEY----- c2VjcmV0 -----END ENCRYPTED PRIVATE KEY-----")
 	if err == nil || !strings.Contains(err.Error(), "is encrypted") || strings.Contains(err.Error(), "c2VjcmV0") {
 		t.Errorf("an encrypted key: got %v, want an error that says so without the key", err)
 	}

@@ -28,6 +28,6 @@
 //
 // # Implementation
 //
-// The package must not import a broker or the library of any format. gateway/schemaclient sends the requests, and internal/binding has
-// what the formats share: subjects, ids, caches and the wire format.
+// The package must not import a broker or the library of any format. gateway/schema/schemaclient sends the requests, and internal/binding
+// has what the formats share: subjects, ids, caches and the wire format.
 package serde

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // Registry is the connection to a schema registry. Any number of serdes can share one.

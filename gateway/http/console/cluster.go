@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 var clusterRoutes = []route{

@@ -14,11 +14,11 @@ import (
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/http/linkapi"
-	"github.com/troupe/troupe/gateway/http/redrive"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // Options configure a Console.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/explain"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 var groupRoutes = []route{

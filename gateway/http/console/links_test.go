@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 func following(name string, records int64, seconds float64) linkapi.TopicStatus {

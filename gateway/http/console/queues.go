@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/redrive"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // describeShareGroup is the last resort of describeGroup.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/explain"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // TopicGroups is the response to GET topics/{topic}/groups.

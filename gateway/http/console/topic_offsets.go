@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // findOffsets responds with the offset of each partition at the parameter time, in milliseconds since 1970. A fork can end there.

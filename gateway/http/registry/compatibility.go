@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // levels are the compatibility levels. What ends in _TRANSITIVE compares a new schema with all versions of its subject, the

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // The metadata and the rule set of a version are its data contract. Serializers execute the rules, for example to encrypt a field. The

@@ -19,9 +19,9 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )

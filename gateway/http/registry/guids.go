@@ -5,8 +5,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 // wantsGUIDs reports whether responses have the member guid. Older clients fail on members that they don't know, so Confluent's newer

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 func guidFor(hashed string) schemaid.GUID { return md5.Sum([]byte(hashed)) }

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/gateway/http/registry/avro"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/jsonschema"
-	"github.com/troupe/troupe/gateway/http/registry/protobuf"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/avro"
+	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/jsonschema"
+	"github.com/troupe/troupe/gateway/schema/protobuf"
 )
 
 // languages are the types of schemas that clients can register.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/registry/storage"
+	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // A lookup has two passes, each from the newest version to the oldest. find compares a schema as it is written, and findEquivalent runs

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
 )
 
 // reserveStep is the least that a Memory adds to its reservation, so that small charges don't lock the budget.

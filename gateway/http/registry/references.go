@@ -3,8 +3,8 @@ package registry
 import (
 	"slices"
 
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // Limits of what a schema may refer to, directly and through others.

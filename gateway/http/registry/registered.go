@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // registered remembers which versions of subjects schemas have become. Producers over HTTP send their schema with each request.

@@ -14,8 +14,8 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // contentType is the type of all responses.

@@ -1,8 +1,8 @@
 package registry
 
 import (
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // revise returns the version to look up and store for the text that a client has sent. v has the result of schema.Language.Store. If

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/gateway/http/registry/protobuf"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/protobuf"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // withoutContext returns the name of a subject in its context. It is "" for what concerns all subjects, or a whole context.

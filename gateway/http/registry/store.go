@@ -14,8 +14,8 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/storage"
+	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/wal/record"
 )
 

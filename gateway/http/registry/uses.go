@@ -9,9 +9,9 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 const (

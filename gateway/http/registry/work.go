@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/http/registry/catalog"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 // maxShown bounds what the schemas of the records make of them in one answer, in bytes. The values after it are in base64.

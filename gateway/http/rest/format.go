@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
-	kinds "github.com/troupe/troupe/gateway/http/registry/schema"
+	kinds "github.com/troupe/troupe/gateway/schema"
 )
 
 // The formats of keys and values in bodies with records.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/cmd/perf"
+	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
 )

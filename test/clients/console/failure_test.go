@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/console"
-	"github.com/troupe/troupe/gateway/overview"
+	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"

@@ -13,12 +13,12 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/troupe/troupe/cmd/troupe/schemajson"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/client/serde"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/test/clients/serde/testdata/shop"
 )
 

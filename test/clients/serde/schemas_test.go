@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/avroserde"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/test/clients/serde/testdata/shop"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/troupe/troupe/gateway/client/serde/jsonserde"
 	"github.com/troupe/troupe/gateway/client/serde/protoserde"
 	"github.com/troupe/troupe/gateway/http/registry"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/http/registry/storage"
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	library "github.com/twmb/avro"
 
-	"github.com/troupe/troupe/gateway/http/registry/avro"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/avro"
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/long"
 )

@@ -15,9 +15,9 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/internal/binding"
-	language "github.com/troupe/troupe/gateway/http/registry/avro"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema"
+	language "github.com/troupe/troupe/gateway/schema/avro"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // New returns a Serde for values of a schema. It sends requests only for the schema's references.

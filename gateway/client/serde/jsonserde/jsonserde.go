@@ -10,9 +10,9 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/internal/binding"
-	"github.com/troupe/troupe/gateway/http/registry/jsonschema"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/jsonschema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // New returns a Serde for values of a schema. It sends requests only for the schema's references.

@@ -16,10 +16,10 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/internal/binding"
-	"github.com/troupe/troupe/gateway/http/registry/protobuf/indexes"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/protobuf/indexes"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 // format implements binding.Format. Its writer is the indexes of a message, and its reader the file in which indexes are looked up.

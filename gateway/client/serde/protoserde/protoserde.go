@@ -18,9 +18,9 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/internal/binding"
-	"github.com/troupe/troupe/gateway/http/registry/protobuf/indexes"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/protobuf/indexes"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
 
 // New returns a Serde for a generated message type, such as *shoppb.Order. It sends no request.

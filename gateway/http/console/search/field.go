@@ -9,7 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 

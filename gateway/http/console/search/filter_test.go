@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal/record"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 

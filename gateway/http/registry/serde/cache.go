@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
+	"github.com/troupe/troupe/gateway/schema"
 )
 
 // maxCached bounds the memory of the parsed schemas, in bytes. A schema that is larger is kept alone.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/client/serde"
-	"github.com/troupe/troupe/gateway/http/registry/schema"
-	"github.com/troupe/troupe/gateway/schemaclient"
-	"github.com/troupe/troupe/gateway/schemaid"
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 // Format is a type of schema, for one serde. K identifies the serde's own schemas, W encodes values and R decodes them.

@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+)
+
+// Options are what a backup and a restore need.
+type Options struct {
+	Client *kgo.Client
+	// Dir is the backup's directory.
+	Dir string
+	// Says gets warnings and, unless Quiet is set, a line of progress for each partition.
+	Says  io.Writer
+	Quiet bool
+}
+
+// backingUp is a backup in progress.
+type backingUp struct {
+	Options
+	admin  *kadm.Client
+	topic  kadm.TopicDetail
+	backup Backup
+	// deleteRetention is delete.retention.ms, or 0 if the client may not see it.
+	deleteRetention time.Duration
+}
+
+// Create backs up a topic. The directory must be empty, or not exist.
+func Create(ctx context.Context, topic string, o Options) (Backup, error) {
+	b := &backingUp{Options: o, admin: kadm.NewClient(o.Client)}
+	err := b.run(ctx, topic)
+	return b.backup, err
+}
+
+func (b *backingUp) run(ctx context.Context, topic string) (err error) {
+	if b.topic, err = kafkaclient.TopicNamed(ctx, b.admin, topic); err != nil {
+		return err
+	}
+	b.backup = Backup{Topic: topic, Created: time.Now().UTC(), Partitions: make([]Partition, len(b.topic.Partitions))}
+	if err := b.readConfigs(ctx); errors.Is(err, kerr.TopicAuthorizationFailed) {
+		fmt.Fprintf(b.Says, "the backup has no configs: to see those of %s, you need describe-configs on it\n", topic)
+	} else if err != nil {
+		return err
+	}
+	// Offsets that are committed later could be ahead of the records.
+	if err := b.readGroups(ctx); err != nil {
+		return err
+	}
+	starts, err := b.listOffsets(ctx, b.admin.ListStartOffsets)
+	if err != nil {
+		return err
+	}
+	for p, start := range starts {
+		b.backup.Partitions[p] = Partition{Partition: int32(p), Start: start, End: start, Files: []File{}}
+	}
+	if err := makeEmptyDir(b.Dir); err != nil {
+		return err
+	}
+	if err := b.copyRecords(ctx); err != nil {
+		return fmt.Errorf("%w; the backup in %s is incomplete, delete it", err, b.Dir)
+	}
+	b.backup.limitGroups()
+	return b.backup.write(b.Dir)
+}
+
+func makeEmptyDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	files, err := os.ReadDir(dir)
+	if err == nil && len(files) > 0 {
+		return fmt.Errorf("%s is not empty: choose another directory", dir)
+	}
+	return err
+}
+
+// readConfigs adds the configs that were set for the topic, without those of an import and of delayed delivery.
+func (b *backingUp) readConfigs(ctx context.Context) error {
+	all, err := kafkaclient.ConfigsOfTopic(ctx, b.admin, b.backup.Topic)
+	if err != nil {
+		return err
+	}
+	b.backup.Configs = map[string]string{}
+	for _, c := range all {
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(msg.CopyConfigs, c.Key) &&
+			!slices.Contains(msg.DelayConfigs, c.Key) {
+			b.backup.Configs[c.Key] = *c.Value
+		}
+	}
+	retention := all["delete.retention.ms"]
+	b.deleteRetention, _ = time.ParseDuration(retention.MaybeValue() + "ms") // 0 only makes the backup verify more
+	return nil
+}

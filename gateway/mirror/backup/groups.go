@@ -1,0 +1,104 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sort"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/gateway/ops/overview"
+)
+
+// Group has the offsets that a consumer group had committed in the topic when the backup began.
+type Group struct {
+	Group   string   `json:"group"`
+	Offsets []Offset `json:"offsets"`
+}
+
+// Offset is the offset of a group in one partition.
+type Offset struct {
+	Partition int32  `json:"partition"`
+	At        int64  `json:"offset"`
+	Metadata  string `json:"metadata,omitempty"`
+}
+
+// readGroups adds the offsets of all groups in the topic, as far as the client may see them.
+func (b *backingUp) readGroups(ctx context.Context) error {
+	listed, err := b.admin.ListGroups(ctx)
+	if err != nil {
+		return fmt.Errorf("listing the groups: %w", err)
+	}
+	if err := b.readShareGroups(ctx, listed); err != nil {
+		return err
+	}
+	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType == overview.ShareType })
+	b.backup.Groups, err = groupsOf(ctx, b.admin, listed, b.backup.Topic)
+	return err
+}
+
+// groupsOf returns the committed offsets of consumer groups in a topic.
+func groupsOf(ctx context.Context, admin *kadm.Client, listed kadm.ListedGroups, topic string) ([]Group, error) {
+	var all []Group
+	for name, r := range admin.FetchManyOffsets(ctx, listed.Groups()...) {
+		if r.Err != nil {
+			return nil, fmt.Errorf("requesting the offsets of group %s: %w", name, r.Err)
+		}
+		g := Group{Group: name}
+		for _, o := range r.Fetched[topic] {
+			if o.Err != nil {
+				return nil, fmt.Errorf("requesting the offset of group %s in partition %d: %w", name, o.Partition, o.Err)
+			}
+			if o.At >= 0 {
+				g.Offsets = append(g.Offsets, Offset{o.Partition, o.At, o.Metadata})
+			}
+		}
+		if len(g.Offsets) > 0 {
+			sort.Slice(g.Offsets, func(i, j int) bool { return g.Offsets[i].Partition < g.Offsets[j].Partition })
+			all = append(all, g)
+		}
+	}
+	sort.Slice(all, func(i, j int) bool { return all[i].Group < all[j].Group })
+	return all, nil
+}
+
+// limitGroups moves offsets that are beyond the end of the backup there.
+func (b *Backup) limitGroups() {
+	limit := func(offsets []Offset) {
+		for i, o := range offsets {
+			if int(o.Partition) < len(b.Partitions) {
+				offsets[i].At = min(o.At, b.Partitions[o.Partition].End)
+			}
+		}
+	}
+	for _, g := range b.Groups {
+		limit(g.Offsets)
+	}
+	for _, g := range b.ShareGroups {
+		limit(g.Offsets)
+	}
+}
+
+// restoreGroups commits the offsets of the backup in the new topic. The groups must have no members.
+func (r *restoring) restoreGroups(ctx context.Context) error {
+	failed := r.restoreShareGroups(ctx)
+	for _, g := range r.backup.Groups {
+		offsets := kadm.Offsets{}
+		for _, o := range g.Offsets {
+			offsets.Add(kadm.Offset{Topic: r.Name, Partition: o.Partition, At: o.At, LeaderEpoch: -1, Metadata: o.Metadata})
+		}
+		committed, err := r.cluster.CommitOffsets(ctx, g.Group, offsets)
+		if err == nil {
+			err = committed.Error()
+		}
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("committing the offsets of group %s, which must have no members: %w", g.Group, err))
+		}
+	}
+	if failed != nil {
+		return fmt.Errorf("topic %s is restored, but not all groups: %w", r.Name, failed)
+	}
+	return nil
+}

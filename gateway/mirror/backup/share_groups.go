@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/overview"
+)
+
+// ShareGroup has the start offsets that a share group had in the topic when the backup began, and the configs that were set for it.
+// Which records it had finished after these offsets is not known.
+type ShareGroup struct {
+	Group   string            `json:"group"`
+	Offsets []Offset          `json:"offsets"`
+	Configs map[string]string `json:"configs,omitempty"`
+}
+
+// readShareGroups adds those of the listed groups that are share groups and have read the topic.
+func (b *backingUp) readShareGroups(ctx context.Context, listed kadm.ListedGroups) error {
+	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return listed[name].ProtocolType != overview.ShareType })
+	for _, d := range overview.ShareOffsets(ctx, b.admin, names...).Sorted() {
+		if errors.Is(d.Err, overview.ErrNoShareAPI) {
+			fmt.Fprintf(b.Says, "the backup lacks the offsets of share group %q: %v\n", d.Group, d.Err)
+			continue
+		} else if d.Err != nil {
+			return fmt.Errorf("requesting the start offsets of group %s: %w", d.Group, d.Err)
+		}
+		g := ShareGroup{Group: d.Group}
+		for _, o := range d.Offsets.Sorted() {
+			if o.Topic == b.backup.Topic && o.StartOffset >= 0 {
+				g.Offsets = append(g.Offsets, Offset{Partition: o.Partition, At: o.StartOffset})
+			}
+		}
+		if len(g.Offsets) == 0 {
+			continue
+		}
+		var err error
+		if g.Configs, err = kafkaclient.OwnConfigsOfGroup(ctx, b.Client, g.Group); errors.Is(err, kerr.GroupAuthorizationFailed) {
+			fmt.Fprintf(b.Says, "the backup has no configs of share group %q: to see them, you need describe-configs on it\n", g.Group)
+		} else if err != nil {
+			return fmt.Errorf("requesting the configs of group %s: %w", g.Group, err)
+		}
+		b.backup.ShareGroups = append(b.backup.ShareGroups, g)
+	}
+	return nil
+}
+
+// restoreShareGroups sets the start offsets of the backup in the new topic. The groups must have no members.
+func (r *restoring) restoreShareGroups(ctx context.Context) (failed error) {
+	for _, g := range r.backup.ShareGroups {
+		starts := kadm.Offsets{}
+		for _, o := range g.Offsets {
+			starts.Add(kadm.Offset{Topic: r.Name, Partition: o.Partition, At: o.At})
+		}
+		if err := overview.SetShareStarts(ctx, r.cluster, g.Group, starts); err != nil {
+			failed = errors.Join(failed,
+				fmt.Errorf("setting the start offsets of share group %s, which must have no members: %w", g.Group, err))
+			continue
+		}
+		fmt.Fprintf(r.Says, "share group %q continues at its start offsets; records that it had finished after them come again\n", g.Group)
+		if err := r.restoreConfigs(ctx, g); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("share group %s has its offsets, but not all configs, which `troupe group alter` sets: %w",
+				g.Group, err))
+		}
+	}
+	return failed
+}
+
+// restoreConfigs changes no config that the group has, as it may read other topics here.
+func (r *restoring) restoreConfigs(ctx context.Context, g ShareGroup) error {
+	if len(g.Configs) == 0 {
+		return nil
+	}
+	here, err := kafkaclient.OwnConfigsOfGroup(ctx, r.Client, g.Group)
+	if err != nil {
+		return err
+	}
+	return kafkaclient.CopyGroupConfigs(ctx, r.Client, g.Group, g.Configs, here, true)
+}

@@ -1,0 +1,175 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+)
+
+// quietTime is how long the source must have nothing new before the import can finish. Producers send again after less.
+const quietTime = 5 * time.Second
+
+// ending finishes an import once the producers have stopped.
+type ending struct {
+	importer *Importer
+	ends     map[place]int64 // where the partitions of the source ended
+	since    time.Time       // ends has not changed since then
+}
+
+// advance looks whether the source has stopped, and everything is copied. Then it opens the topics to producers.
+func (e *ending) advance(ctx context.Context) (done bool, err error) {
+	i := e.importer
+	topics := i.copied()
+	if len(topics) == 0 {
+		return true, i.refresh(ctx, false) // it tells whether they were replaced
+	}
+	if err := stopped(topics); err != nil {
+		return false, fmt.Errorf("%w\nthe import is not finished", err)
+	}
+	now, err := i.sourceEnds(ctx, topics)
+	if err != nil {
+		i.problem("the ends of the source", err)
+		return false, nil
+	}
+	i.problem("the ends of the source", nil)
+	if e.ends == nil || len(changed(e.ends, now)) > 0 {
+		e.ends, e.since = now, time.Now()
+		return false, nil
+	}
+	if time.Since(e.since) < quietTime || !isCopied(topics, now) {
+		return false, nil
+	}
+	ready, err := e.copyRest(ctx)
+	if err != nil {
+		return false, fmt.Errorf("%w\nthe import is not finished, and its topics take no producers yet", err)
+	}
+	if topics = i.copied(); !ready || !isCopied(topics, now) {
+		return false, nil // there is a new topic, partition, record or leader
+	}
+	// From now on clients depend on the ACLs here, so a later import must not delete them when they are revoked in the source.
+	if err := i.ledger.clear(ctx); err != nil {
+		i.Say(fmt.Sprintf("%v; delete that topic, or a later import deletes the ACLs and quotas that the source revokes", err))
+	}
+	return true, e.open(ctx, topics)
+}
+
+// stopped returns why partitions can't be copied: the first reason for each topic.
+func stopped(topics []topic) (all error) {
+	for _, t := range topics {
+		if n := slices.IndexFunc(t.partitions, func(p *partition) bool { return p.stopped() != nil }); n >= 0 {
+			all = errors.Join(all, t.partitions[n].stopped())
+		}
+	}
+	return all
+}
+
+// copyRest copies everything but records for the last time. Offsets and ACLs have to be complete, since nothing copies them after the
+// topics are open, and clients would skip or repeat records, or have other permissions. Missing quotas are only reported.
+func (e *ending) copyRest(ctx context.Context) (ready bool, err error) {
+	i := e.importer
+	if err := i.refresh(ctx, false); err != nil {
+		return false, err
+	}
+	ready = true
+	if i.Offsets {
+		i.pending.Store(nil)
+		unread := i.takeSnapshot(ctx)
+		ready, err = i.commitSnapshot(ctx)
+		if err = errors.Join(unread, err); err != nil {
+			err = fmt.Errorf("%w; run the command again when that is corrected, or leave groups out with --exclude-group", err)
+		}
+	}
+	if i.ACLs {
+		if failed := i.copyACLs(ctx); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%w; run the command again when that is corrected, or add --skip acls", failed))
+		}
+	}
+	if i.Quotas {
+		if failed := i.copyQuotas(ctx); failed != nil {
+			i.Say(failed.Error())
+		}
+	}
+	return ready, err
+}
+
+// open ends the import of topics. From then on they are ordinary ones.
+func (e *ending) open(ctx context.Context, topics []topic) error {
+	i := e.importer
+	names := make([]string, len(topics))
+	for n := range topics {
+		names[n] = topics[n].name
+	}
+	off := []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: storedConfig}}
+	for some := range slices.Chunk(names, 200) {
+		answers, err := i.target.AlterTopicConfigs(ctx, off, some...)
+		if err != nil {
+			return fmt.Errorf("opening topics to producers: %w; try again", err)
+		}
+		for _, a := range answers {
+			if a.Err != nil {
+				err = errors.Join(err, fmt.Errorf("opening %s to producers: %w", a.Name,
+					i.to.explain(why(a.Err, a.ErrMessage), "AlterConfigs on topic "+a.Name)))
+			} else {
+				i.forget(a.Name)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	now, err := i.sourceEnds(ctx, topics)
+	if err != nil {
+		return fmt.Errorf("the import is finished, but whether the source got records meanwhile is unknown: %w", err)
+	}
+	if late := changed(e.ends, now); len(late) > 0 {
+		return fmt.Errorf("the import is finished, but the source got records meanwhile, which are missing here: %s; a producer still "+
+			"writes there", strings.Join(late, ", "))
+	}
+	return nil
+}
+
+// sourceEnds returns the high watermarks of the source.
+func (i *Importer) sourceEnds(ctx context.Context, topics []topic) (map[place]int64, error) {
+	names := make([]string, len(topics))
+	for n := range topics {
+		names[n] = topics[n].name
+	}
+	all := map[place]int64{}
+	if len(names) == 0 {
+		return all, nil // an empty list would ask for all topics
+	}
+	listed, err := kafkaclient.CompleteOffsets(i.source.ListEndOffsets(ctx, names...))
+	listed.Each(func(o kadm.ListedOffset) { all[place{o.Topic, o.Partition}] = o.Offset })
+	return all, err
+}
+
+// changed names the partitions whose ends differ.
+func changed(before, now map[place]int64) []string {
+	var names []string
+	for name, end := range now {
+		if was, ok := before[name]; !ok || was != end {
+			names = append(names, fmt.Sprintf("%s (offsets %d to %d)", name, was, end))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// isCopied reports whether the copy ends where the source does, and has been compared with it.
+func isCopied(topics []topic, ends map[place]int64) bool {
+	for _, t := range topics {
+		for _, p := range t.partitions {
+			if end, ok := ends[p.place()]; !ok || p.next.Load() != end || !p.isChecked() || p.stopped() != nil {
+				return false
+			}
+		}
+	}
+	return true
+}

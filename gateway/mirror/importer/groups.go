@@ -1,0 +1,164 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/ops/overview"
+)
+
+// Committed is a committed offset of a consumer group, or a start offset of a share group. Here is -1 if there is none in the target.
+type Committed struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Source    int64  `json:"source"`
+	Here      int64  `json:"here"`
+
+	metadata string
+	// used is set if the group has had members here.
+	used bool
+}
+
+// groupOffsets is what the clusters say about the groups' offsets in the copied topics.
+type groupOffsets struct {
+	// groups are the groups with such offsets, by name.
+	groups map[string][]Committed
+	// active are groups that have members in the source, share those whose start offsets it has no API for.
+	active, share []string
+	// isShare has all share groups.
+	isShare map[string]bool
+}
+
+// groupBatch is how many groups one request asks for.
+const groupBatch = 200
+
+// sourceOffsets returns the offsets that groups have committed for topics in the source. The error names what is missing from them.
+func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) bool) (*groupOffsets, error) {
+	found := &groupOffsets{groups: map[string][]Committed{}, isShare: map[string]bool{}}
+	groups, listErr := i.source.ListGroups(ctx)
+	if listErr != nil {
+		listErr = fmt.Errorf("listing the groups of the source: %w", i.from.explain(listErr, "Describe on the cluster"))
+	}
+	var names []string
+	for _, g := range groups.Sorted() {
+		switch {
+		case i.ExcludesGroup != nil && i.ExcludesGroup(g.Group):
+		case g.ProtocolType == overview.ShareType:
+			found.isShare[g.Group] = true
+		default:
+			names = append(names, g.Group)
+		}
+	}
+	fetched, err := fetchOffsets(ctx, i.from, i.source, names)
+	var errShares error
+	found.share, errShares = fetchStarts(ctx, i.from, i.source, sortedKeys(found.isShare), fetched)
+	if unconfirmed := i.confirm(ctx); unconfirmed != nil {
+		return found, unconfirmed
+	}
+	for _, name := range found.share {
+		i.sayOnce("share group %s is left out, as the source does not tell its offsets: %v", name, overview.ErrNoShareAPI)
+	}
+	for _, name := range sortedKeys(fetched) {
+		for _, o := range fetched[name].Sorted() {
+			if wanted(o.Topic) && o.At >= 0 {
+				found.groups[name] = append(found.groups[name],
+					Committed{Group: name, Topic: o.Topic, Partition: o.Partition, Source: o.At, Here: -1, metadata: o.Metadata})
+			}
+		}
+		if state := groups[name].State; found.groups[name] != nil && state != "Empty" && state != "" {
+			found.active = append(found.active, name)
+		}
+	}
+	return found, errors.Join(listErr, err, errShares)
+}
+
+// compareOffsets adds what this cluster has to the offsets of the source, and returns them sorted by group. It leaves out the groups
+// that the error names.
+func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all []Committed, err error) {
+	if len(found.groups) == 0 {
+		return nil, nil
+	}
+	groups, err := i.target.ListGroups(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the groups of this cluster: %w", err)
+	}
+	names := sortedKeys(found.groups)
+	shares := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !found.isShare[name] })
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return found.isShare[name] })
+	fetched, err := fetchOffsets(ctx, i.to, i.target, others)
+	_, errShares := fetchStarts(ctx, i.to, i.target, shares, fetched)
+	for _, name := range names {
+		here, ok := fetched[name]
+		if !ok {
+			continue
+		}
+		for _, c := range found.groups[name] {
+			if o, ok := here.Lookup(i.here(c.Topic), c.Partition); ok {
+				c.Here = o.At
+			}
+			if c.used = groups[name].ProtocolType != ""; found.isShare[name] {
+				c.used = i.starts.usedHere(&c, i.here(c.Topic))
+			}
+			all = append(all, c)
+		}
+	}
+	return all, errors.Join(err, errShares)
+}
+
+// fetchOffsets returns the offsets of the groups that can be read, and an error that names the others.
+func fetchOffsets(ctx context.Context, c *cluster, admin *kadm.Client, groups []string) (map[string]kadm.OffsetResponses, error) {
+	all := map[string]kadm.OffsetResponses{}
+	failed := groupErrors{}
+	for some := range slices.Chunk(groups, groupBatch) {
+		fetched := admin.FetchManyOffsets(ctx, some...)
+		for _, name := range some {
+			r, ok := fetched[name]
+			err := r.Err
+			if !ok {
+				err = errors.New("the response does not have the group")
+			} else if err == nil {
+				err = r.Fetched.Error()
+			}
+			if err == nil || errors.Is(err, kerr.GroupIDNotFound) {
+				all[name] = r.Fetched
+			} else {
+				failed.add(name, c.explain(err, "Describe on the group"))
+			}
+		}
+	}
+	return all, failed.join("reading the offsets in " + c.name)
+}
+
+// groupErrors are the groups for which something has failed, by the text of the error.
+type groupErrors map[string]groupError
+
+type groupError struct {
+	cause  error
+	groups []string
+}
+
+func (g groupErrors) add(group string, err error) {
+	g[err.Error()] = groupError{err, append(g[err.Error()].groups, group)}
+}
+
+// namedGroups is how many groups an error names.
+const namedGroups = 10
+
+func (g groupErrors) join(doing string) (all error) {
+	for _, cause := range sortedKeys(g) {
+		groups := slices.Sorted(slices.Values(g[cause].groups))
+		names := strings.Join(groups[:min(len(groups), namedGroups)], ", ")
+		if more := len(groups) - namedGroups; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		all = errors.Join(all, fmt.Errorf("group %s: %s: %w", names, doing, g[cause].cause))
+	}
+	return all
+}

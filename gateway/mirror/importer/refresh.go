@@ -1,0 +1,228 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+)
+
+// refresh creates topics and partitions that the target lacks, and has the lanes copy them. A topic that can't be copied is an error. At
+// first nothing is changed then, and later the other topics continue.
+func (i *Importer) refresh(ctx context.Context, first bool) error {
+	plans, err := i.plans(ctx)
+	if err != nil {
+		return err
+	}
+	var failed error
+	if i.Link != nil {
+		failed = i.judgeTopics(ctx, plans)
+	} else {
+		failed = i.checkUnlisted(ctx, plans, first)
+	}
+	for n := range plans {
+		failed = errors.Join(failed, plans[n].obstacle())
+	}
+	if failed != nil && first {
+		return failed
+	}
+	if len(plans) == 0 && first {
+		return errors.New("the source has no topic to copy; it lists only those on which the import's user has Describe")
+	}
+	for n := range plans {
+		if plans[n].err != nil {
+			continue
+		}
+		if err := i.prepare(ctx, &plans[n]); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", plans[n].name, err))
+		}
+	}
+	i.dealLanes()
+	return errors.Join(failed, i.trim(ctx))
+}
+
+// checkUnlisted finds out why the source does not list topics that have an unfinished copy: they are deleted, or the user may not see them.
+func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) (failed error) {
+	isCopy := map[string]bool{}
+	if first {
+		here, err := view(ctx, i.to, i.Target, i.selects)
+		if err != nil {
+			return fmt.Errorf("looking at the topics of this cluster: %w", err)
+		}
+		for name := range here.topics {
+			if strings.HasPrefix(here.own(name, sourceConfig), i.sourceCluster+"/") && here.own(name, storedConfig) == "true" {
+				isCopy[name] = true
+			}
+		}
+	}
+	for _, t := range i.copied() {
+		isCopy[t.name] = true
+	}
+	for _, p := range plans {
+		delete(isCopy, p.name)
+	}
+	for _, name := range sortedKeys(isCopy) {
+		absent, err := i.sourceLacks(ctx, name)
+		if failed = errors.Join(failed, err); absent {
+			i.forget(name)
+			i.sayOnce("%s was deleted in the source. Delete the copy, too, or open it to producers with `troupe topic alter %s --set %s=false`",
+				name, name, storedConfig)
+		}
+	}
+	return failed
+}
+
+// prepare makes a topic ready for its records.
+func (i *Importer) prepare(ctx context.Context, p *plan) error {
+	if p.conflict != nil || p.state != Missing && p.state != Importing {
+		i.forget(p.name)
+		return nil
+	}
+	if p.state == Missing && i.coordinates() {
+		if err := i.create(ctx, p); err != nil {
+			return err
+		}
+	}
+	i.deal(p)
+	if p.state == Missing || !i.coordinates() {
+		return nil
+	}
+	err := i.grow(ctx, p)
+	if i.Link != nil {
+		err = errors.Join(err, i.followConfigs(ctx, p))
+	}
+	return err
+}
+
+// grow adds the partitions that a copy lacks.
+func (i *Importer) grow(ctx context.Context, p *plan) error {
+	if len(p.from.Partitions) <= len(p.to.Partitions) {
+		return nil
+	}
+	name := i.here(p.name)
+	grown, err := i.target.UpdatePartitions(ctx, len(p.from.Partitions), name)
+	if err == nil {
+		err = why(grown[name].Err, grown[name].ErrMessage)
+	}
+	if err != nil {
+		return fmt.Errorf("adding partitions: %w", i.to.explain(err, "Alter on topic "+name))
+	}
+	i.RefreshSoon()
+	return nil
+}
+
+// deal gives the lanes the leaders of a topic, and its new partitions.
+func (i *Importer) deal(p *plan) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	t := i.topics[p.name]
+	if t != nil && hasID(t.places.Load().to) && t.places.Load().to.ID != p.to.ID { // the copy was deleted, and begins again
+		t.over.Store(true)
+		t = nil
+	}
+	if t == nil {
+		t = &topic{name: p.name, shared: &shared{}}
+		i.topics[p.name] = t
+	}
+	before := t.places.Swap(p.places())
+	for _, part := range t.partitions {
+		if before.from.Partitions[part.number].LeaderEpoch != p.from.Partitions[part.number].LeaderEpoch {
+			part.doubt()
+		}
+	}
+	for n := len(t.partitions); n < len(p.from.Partitions); n++ {
+		t.partitions = append(t.partitions, newPartition(t, int32(n), i.serial))
+		i.serial++
+	}
+}
+
+// forget ends the copying of a topic.
+func (i *Importer) forget(name string) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if t := i.topics[name]; t != nil {
+		t.over.Store(true)
+		delete(i.topics, name)
+	}
+}
+
+func (i *Importer) create(ctx context.Context, p *plan) error {
+	q := kmsg.NewPtrCreateTopicsRequest()
+	q.TimeoutMillis = int32(i.Timeout.Milliseconds())
+	t := kmsg.NewCreateTopicsRequestTopic()
+	t.Topic, t.NumPartitions, t.ReplicationFactor = i.here(p.name), int32(len(p.from.Partitions)), i.ReplicationFactor
+	stored := "true"
+	p.configs[sourceConfig], p.configs[storedConfig] = &p.origin, &stored
+	if i.Link != nil {
+		p.configs[msg.LinkNameConfig], p.configs[msg.LinkPathConfig] = &i.Link.Name, new(strings.Join(p.path, ","))
+	}
+	for key, value := range p.configs {
+		c := kmsg.NewCreateTopicsRequestTopicConfig()
+		c.Name, c.Value = key, value
+		t.Configs = append(t.Configs, c)
+	}
+	q.Topics = append(q.Topics, t)
+	answer, err := q.RequestWith(ctx, i.Target)
+	if err != nil {
+		return fmt.Errorf("creating it: %w", err)
+	}
+	if len(answer.Topics) != 1 {
+		return errors.New("creating it: the response does not have it")
+	}
+	err = errorOf(answer.Topics[0].ErrorCode, answer.Topics[0].ErrorMessage)
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // another import may have made it; the next look at it tells
+		return fmt.Errorf("creating it: %w", i.to.explain(err, "Create on topic "+p.name))
+	}
+	i.RefreshSoon()
+	i.sayOnce("created %s with %d partitions", t.Topic, len(p.from.Partitions))
+	for _, lost := range p.lost {
+		i.sayOnce("%s is without %s", p.name, lost)
+	}
+	return nil
+}
+
+// places are where the partitions of a topic are led, and what happens to their records there.
+type places struct {
+	from, to kadm.TopicDetail
+	policy   policy
+}
+
+// trim deletes the records that the source has deleted.
+func (i *Importer) trim(ctx context.Context) error {
+	offsets := kadm.Offsets{}
+	trimmed := map[*partition]int64{}
+	for _, t := range i.copied() {
+		for _, p := range t.partitions {
+			start, next := p.start.Load(), p.next.Load()
+			if start > p.trimmed && next >= start && p.verified.Load() > 0 && p.stopped() == nil {
+				offsets.Add(kadm.Offset{Topic: i.here(t.name), Partition: p.number, At: start})
+				trimmed[p] = start
+			}
+		}
+	}
+	deleted, err := i.target.DeleteRecords(ctx, offsets)
+	if err != nil {
+		return fmt.Errorf("deleting records that the source has deleted: %w", err)
+	}
+	for p, start := range trimmed {
+		d, ok := deleted.Lookup(i.here(p.topic.name), p.number)
+		if !ok {
+			d.Err = kafkaclient.ErrNoPartition
+		}
+		// A topic that is only compacted can't be trimmed. The auditor compares its keys instead.
+		if d.Err == nil || errors.Is(d.Err, kerr.OffsetOutOfRange) || errors.Is(d.Err, kerr.PolicyViolation) {
+			p.trimmed = start
+		} else if err == nil {
+			err = fmt.Errorf("deleting records of %s that the source has deleted: %w", p,
+				i.to.explain(d.Err, "Delete on topic "+p.topic.name))
+		}
+	}
+	return err
+}

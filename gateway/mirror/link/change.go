@@ -1,0 +1,271 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
+)
+
+// change is one request to change a link. link is a copy of the link in image that may be changed and stored. Its Version is 0 if there
+// is no such link.
+type change struct {
+	*linkapi.Change
+	m     *Manager
+	image *metadata.Image
+	link  msg.ClusterLink
+	out   linkapi.Outcome
+}
+
+// action is what a request does, which members of it are used, and whether the link has to exist.
+type action struct {
+	do      func(*change, context.Context) error
+	members []string
+	exists  bool
+}
+
+var actions = map[linkapi.Action]action{
+	linkapi.Create:   {(*change).create, []string{"settings", "credentials", "replace"}, false},
+	linkapi.Pause:    {(*change).pause, nil, true},
+	linkapi.Resume:   {(*change).resume, nil, true},
+	linkapi.Failover: {(*change).failover, []string{"topics"}, true},
+	linkapi.Delete:   {(*change).delete, nil, false},
+	linkapi.Demote:   {(*change).demote, []string{"settings", "credentials", "handover"}, false},
+	linkapi.Promote:  {(*change).promote, []string{"handover"}, true},
+	linkapi.Abort:    {(*change).abort, []string{"handover"}, true},
+	linkapi.Reopen:   {(*change).reopen, []string{"handover"}, false},
+	linkapi.Follow:   {(*change).follow, []string{"handover"}, true},
+	linkapi.Release:  {(*change).release, []string{"handover"}, false},
+}
+
+// conflictAttempts is how often a change is decided again if the link has changed meanwhile.
+const conflictAttempts = 5
+
+// Change implements linkapi.Manager.
+func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, q *linkapi.Change) (*linkapi.Outcome, error) {
+	a, known := actions[what]
+	if !known {
+		return nil, invalid("unknown action %q, want one of %v", what, slices.Sorted(maps.Keys(actions)))
+	}
+	if err := a.check(q); err != nil {
+		return nil, err
+	}
+	if err := m.image().CheckLinksLevel(); err != nil {
+		return nil, msg.Errorf(kerr.UnsupportedVersion, "%v", err)
+	}
+	c := &change{Change: q, m: m, link: msg.ClusterLink{Name: name}, out: linkapi.Outcome{Changes: []string{}}}
+	for attempt := 1; ; attempt++ {
+		if err := c.load(); err != nil && a.exists {
+			return nil, err
+		}
+		err := a.do(c, ctx)
+		if err == nil {
+			return &c.out, nil
+		}
+		conflict := errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, kerr.UnknownTopicID)
+		if !conflict || attempt == conflictAttempts || !pause(ctx, pollPause) {
+			return nil, err
+		}
+	}
+}
+
+func (a action) check(q *linkapi.Change) error {
+	given := map[string]bool{"settings": q.Settings != nil, "credentials": q.Credentials != msg.LinkCredentials{}, "replace": q.Replace,
+		"topics": q.Topics != nil, "handover": q.Handover != nil}
+	for member, set := range given {
+		switch used := slices.Contains(a.members, member); {
+		case set && !used:
+			return invalid("the request has %s, which this action does not use", member)
+		case !set && used && member == "handover":
+			return invalid("the request lacks handover")
+		}
+	}
+	return nil
+}
+
+func invalid(format string, args ...any) error {
+	return msg.Errorf(kerr.InvalidRequest, format, args...)
+}
+
+// rejected is the error for a valid request that the state of a link does not allow.
+func rejected(format string, args ...any) error {
+	return msg.Errorf(kerr.PolicyViolation, format, args...)
+}
+
+// load looks at the link again.
+func (c *change) load() error {
+	image, link, err := c.m.find(c.link.Name)
+	c.image, c.link = image, msg.ClusterLink{Name: c.link.Name}
+	if err == nil {
+		c.link = *link
+	}
+	topics := map[string]msg.LinkTopic{}
+	for name, t := range c.link.Topics {
+		if stateOf(image, &c.link, name) != "" {
+			topics[name] = t
+		}
+	}
+	c.link.Topics = topics
+	return err
+}
+
+func (c *change) exists() bool { return c.link.Version > 0 }
+
+func (c *change) say(format string, args ...any) {
+	c.out.Changes = append(c.out.Changes, fmt.Sprintf(format, args...))
+}
+
+const (
+	// decisionTimeout is how long a change waits for the controller.
+	decisionTimeout = 10 * time.Second
+	// patience is how long a request waits for other things before it responds that it is pending, and pollPause the time between looks.
+	patience  = 2 * time.Second
+	pollPause = 10 * time.Millisecond
+	// topicsPerChange keeps the configs that change with a link within what the controller accepts in one request.
+	topicsPerChange = 2000
+)
+
+// store writes the link with the configs of topics, unless this is a dry run, and loads the result.
+func (c *change) store(ctx context.Context, topics []msg.LinkedConfigs) error {
+	return c.decide(ctx, msg.AlterLink{Link: c.link, Topics: topics})
+}
+
+func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
+	if c.DryRun {
+		return nil
+	}
+	if err := c.m.alter(q); err != nil {
+		return err
+	}
+	// A client may go to any node next. One that does not respond can't keep the change from being made.
+	_, _ = await(ctx, func() (string, error) {
+		if c.load(); !q.Delete && c.link.Version <= q.Link.Version {
+			return "this node has not applied the change", nil
+		}
+		for _, r := range c.m.gather(msg.AskLink{Name: q.Link.Name, Brief: true}).byNode {
+			if q.Delete && r.Version != 0 || !q.Delete && r.Version <= q.Link.Version {
+				return "a node has not applied the change", nil
+			}
+		}
+		return "", nil
+	})
+	return nil
+}
+
+func (m *Manager) alter(q msg.AlterLink) error {
+	decided := make(chan error, 1)
+	admin.Decide(m.o.Admin, decisionTimeout, func() *msg.AlterLink { return new(q) }, func(_ *msg.AlterLink, err error) { decided <- err })
+	return <-decided
+}
+
+// await calls look until it waits for nothing or fails, or until patience is over. It returns what look last waited for.
+func await(ctx context.Context, look func() (waitsFor string, err error)) (string, error) {
+	for began := time.Now(); ; {
+		waitsFor, err := look()
+		if waitsFor == "" || err != nil || time.Since(began) > patience || !pause(ctx, pollPause) {
+			return waitsFor, err
+		}
+	}
+}
+
+func (c *change) pause(ctx context.Context) error {
+	if c.link.Paused {
+		return nil
+	}
+	c.link.Paused = true
+	c.say("pause link %s", c.link.Name)
+	return c.store(ctx, nil)
+}
+
+func (c *change) resume(ctx context.Context) error {
+	switch {
+	case c.link.FailedOver:
+		return rejected("link %s has failed over, and can't resume: `troupe link failback` reverses it", c.link.Name)
+	case len(c.topicsIn(msg.TopicClosed)) > 0:
+		return c.unfinished()
+	case !c.link.Paused:
+		return nil
+	}
+	c.link.Paused = false
+	c.say("resume link %s", c.link.Name)
+	return c.store(ctx, nil)
+}
+
+func (c *change) unfinished() error {
+	return rejected("link %s is part of a switchover or a failback that is not finished: run that command again", c.link.Name)
+}
+
+// topicsIn returns the sorted names of the topics in a state.
+func (c *change) topicsIn(state msg.LinkTopicState) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.link.Topics)), func(name string) bool { return c.link.Topics[name].State != state })
+}
+
+func (c *change) delete(ctx context.Context) error {
+	if !c.exists() {
+		return nil
+	}
+	if len(c.topicsIn(msg.TopicClosed))+len(c.topicsIn(msg.TopicRewinding)) > 0 {
+		return c.unfinished()
+	}
+	c.say("delete link %s", c.link.Name)
+	if copies := copiesOf(c.image, &c.link); len(copies) > 0 {
+		c.say("keep read-only: %s", someOf(namesOf(copies)))
+	}
+	if open := c.topicsIn(msg.TopicFailedOver); len(open) > 0 {
+		c.say("give up the failback of: %s", someOf(open))
+	}
+	return c.remove(ctx)
+}
+
+// remove deletes the link.
+func (c *change) remove(ctx context.Context) error {
+	source := c.link.SourceCluster
+	if err := c.decide(ctx, msg.AlterLink{Link: c.link, Delete: true}); err != nil {
+		return err
+	}
+	return c.releaseRules(ctx, source)
+}
+
+// releaseRules makes the ACLs and quotas that come from a cluster this one's own, unless a link still copies from there.
+func (c *change) releaseRules(ctx context.Context, source string) error {
+	if c.DryRun || slices.ContainsFunc(c.m.image().Links(), func(l *msg.ClusterLink) bool { return l.SourceCluster == source }) {
+		return nil
+	}
+	target, err := c.m.o.Connect()
+	if err == nil {
+		defer target.Close()
+		err = importer.ReleaseRules(ctx, target, requestTimeout, source, c.Handover != nil)
+	}
+	if err != nil {
+		return fmt.Errorf("link %s is deleted, but its ACLs and quotas still count as those of cluster %s: %w", c.link.Name, source, err)
+	}
+	return nil
+}
+
+func namesOf(topics []*metadata.Topic) []string {
+	names := make([]string, len(topics))
+	for n, t := range topics {
+		names[n] = t.Name
+	}
+	return names
+}
+
+// someOf lists the first few names, and the number of the others.
+func someOf(names []string) string {
+	const few = 10
+	if len(names) <= few {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:few], ", "), len(names)-few)
+}

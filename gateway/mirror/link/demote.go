@@ -1,0 +1,304 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
+)
+
+// These steps of a reversal run in the source of the link that is reversed. Here the link is the one in the other direction.
+
+// checkSource checks that this cluster is the source of the handover, and that its link of that name is the reverse one.
+func (c *change) checkSource() error {
+	switch h := c.Handover; {
+	case c.image.ClusterID() != h.Source:
+		return rejected("this is cluster %s, and the link's source is %s: check --source-operator", c.image.ClusterID(), h.Source)
+	case c.exists() && (c.link.SourceCluster != h.Target || c.link.Settings.Prefix != ""):
+		return rejected("the source has another link named %s, so the reverse link can't have that name", c.link.Name)
+	}
+	return nil
+}
+
+func (c *change) demote(ctx context.Context) error {
+	if err := c.checkSource(); err != nil {
+		return err
+	}
+	c.out.Changes = []string{}
+	if err := c.checkSelection(); err != nil {
+		return err
+	}
+	created := !c.exists()
+	if created {
+		if err := c.prepareReverse(ctx); err != nil {
+			return err
+		}
+	}
+	open, configs, err := c.closeTopics()
+	if err != nil {
+		return err
+	}
+	if len(open) > 0 && !created {
+		if err := c.checkReverse(ctx); err != nil {
+			return rejected("link %s of the source would not work as the reverse link, so nothing was changed; correct it there with "+
+				"`troupe link create --replace`: %v", c.link.Name, err)
+		}
+	}
+	if len(open) > 0 {
+		if waitsFor := c.unconfirmed(open, 0); waitsFor != "" {
+			return rejected("%s; nothing was changed", waitsFor)
+		}
+		c.say("close to producers in the source: %s", someOf(namesOf(open)))
+		c.sayWhatStays(open)
+	}
+	if created || len(open) > 0 || c.Handover.Planned { // a new version keeps an earlier switchover from reopening the topics
+		if err := c.store(ctx, configs); err != nil || c.DryRun || c.out.Pending != "" {
+			return err
+		}
+	}
+	if !c.DryRun {
+		c.out.Pending, err = await(ctx, c.drain)
+	}
+	return cmp.Or(err, c.checkSelection())
+}
+
+// sayWhatStays names what does not move with the producers.
+func (c *change) sayWhatStays(closing []*metadata.Topic) {
+	staging := slices.DeleteFunc(slices.Clone(closing), func(t *metadata.Topic) bool {
+		return c.image.Overrides(msg.TopicResource, t.Name)[msg.DelayTargetConfig] == ""
+	})
+	if len(staging) > 0 {
+		c.say("stop delayed delivery from %s, until %s and %s are set in the cluster that takes over", someOf(namesOf(staging)),
+			msg.DelayTargetConfig, msg.DelaySourceConfig)
+	}
+	if left := c.leftBehind(c.Settings); left != nil {
+		c.say("leave open to producers in the source, as the other cluster has no copy: %s", someOf(left))
+	}
+}
+
+// prepareReverse describes the paused link from the target, and checks that it will work.
+func (c *change) prepareReverse(ctx context.Context) error {
+	if err := c.configure(); err != nil {
+		return err
+	}
+	c.link.SourceCluster, c.link.Paused = c.Handover.Target, true
+	if err := c.checkReverse(ctx); err != nil {
+		return rejected("the reverse link would not work, so nothing was changed; check --reverse-from and --reverse-config: %v", err)
+	}
+	c.say("create link %s in the source, from cluster %s", c.link.Name, c.link.SourceCluster)
+	return nil
+}
+
+// checkReverse checks that the link can read the topics of the handover in the target.
+func (c *change) checkReverse(ctx context.Context) error {
+	following := *c
+	following.link.Topics = nil // a link leaves out those that are closed or open
+	planned, notes, err := following.plan(ctx)
+	for _, note := range notes {
+		c.say("have the reverse link leave out %s", note)
+	}
+	readable := map[string]bool{}
+	for _, p := range planned {
+		readable[p.Topic] = p.Unreadable == nil
+	}
+	for _, p := range c.Handover.Topics {
+		if err == nil && !readable[p.Topic] {
+			err = fmt.Errorf("it would not copy %s: the link must select it, and its user needs Read and DescribeConfigs on it", p.Topic)
+		}
+	}
+	return err
+}
+
+// checkSelection rejects a switchover that would leave behind a topic which the link has not copied yet.
+func (c *change) checkSelection() error {
+	if left := c.leftBehind(c.Settings); left != nil && c.Handover.Planned {
+		return rejected("the link has not copied topic %s yet: try again when `troupe link status` shows it, for which the link's "+
+			"user needs Read and DescribeConfigs on it", left[0])
+	}
+	return nil
+}
+
+// leftBehind returns the topics that a link selects, and that are not part of its reversal.
+func (c *change) leftBehind(settings *msg.LinkSettings) (left []string) {
+	if !c.Handover.Planned && !c.Handover.Whole || settings == nil {
+		return nil
+	}
+	listed, filter := map[string]bool{}, filterOf(settings)
+	for _, p := range c.Handover.Topics {
+		listed[p.Topic] = true
+	}
+	for _, t := range c.image.Topics() {
+		path := strings.Split(c.image.Overrides(msg.TopicResource, t.Name)[msg.LinkPathConfig], ",")
+		returning := linkOf(c.image, t.Name) != "" && slices.Contains(path, c.Handover.Target)
+		if !t.Internal && filter.Selects(t.Name) && !listed[t.Name] && !returning {
+			left = append(left, t.Name)
+		}
+	}
+	return left
+}
+
+// closeTopics notes that the topics of the handover are closed, and returns those that were open, with their new configs.
+func (c *change) closeTopics() (open []*metadata.Topic, configs []msg.LinkedConfigs, err error) {
+	for _, p := range c.Handover.Topics {
+		t, exists := c.image.Topic(p.Topic)
+		overrides, state := c.image.Overrides(msg.TopicResource, p.Topic), c.link.Topics[p.Topic].State
+		origin := originOf(c.Handover, &p)
+		switch {
+		case state == msg.TopicClosed || state == msg.TopicRewinding:
+		case msg.LinkOf(overrides) == c.link.Name && overrides[msg.ImportSourceConfig] == origin: // it follows already
+		case c.Handover.Planned && (!exists || t.ID != p.Origin):
+			return nil, nil, rejected("topic %s was deleted in the source: delete its copy, or fail it over", p.Topic)
+		case !exists:
+		case t.Internal || overrides[msg.StoredBatchesConfig] == "true":
+			return nil, nil, rejected("topic %s takes no producers in the source either, so the link can't be reversed", p.Topic)
+		case len(open) == topicsPerChange && !c.DryRun:
+			c.out.Pending = "more topics have to be closed"
+		default:
+			c.link.Topics[t.Name] = msg.LinkTopic{State: msg.TopicClosed, ID: t.ID, Configs: overrides}
+			open, configs = append(open, t), append(configs, msg.LinkedConfigs{ID: t.ID, Configs: copyConfigs(&c.link, origin)})
+		}
+	}
+	return open, configs, nil
+}
+
+func originOf(h *linkapi.Handover, p *linkapi.Point) string { return h.Target + "/" + p.ID.String() }
+
+// copyConfigs returns the configs of a topic that a link copies from an original.
+func copyConfigs(link *msg.ClusterLink, origin string) map[string]string {
+	return map[string]string{msg.StoredBatchesConfig: "true", msg.ImportSourceConfig: origin, msg.LinkNameConfig: link.Name,
+		msg.LinkPathConfig: link.SourceCluster}
+}
+
+// unconfirmed names a node with replicas of the topics that does not have a version of the link, or returns "". Such a node might lead
+// one of them, and take producers.
+func (c *change) unconfirmed(topics []*metadata.Topic, version int64) string {
+	reports := c.m.gather(msg.AskLink{Name: c.link.Name, Brief: true})
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			for _, r := range slices.Concat(p.Replicas, p.Target, p.Dropped) {
+				if report, responds := reports.byNode[r.Node]; !responds {
+					return fmt.Sprintf("node %d of the source has a replica of %s, and does not respond: start it, or decommission it",
+						r.Node, t.Name)
+				} else if report.Version < version {
+					return fmt.Sprintf("node %d of the source does not know yet that %s is closed", r.Node, t.Name)
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// drain sets the points of the closed topics if their ends are final. Otherwise it says what may still change them.
+func (c *change) drain() (waitsFor string, err error) {
+	if err := c.load(); err != nil {
+		return "", err
+	}
+	var topics []*metadata.Topic
+	c.out.Points = nil
+	for _, p := range c.Handover.Topics {
+		if t, exists := c.image.Topic(p.Topic); exists && c.link.Topics[p.Topic].State == msg.TopicClosed {
+			topics, c.out.Points = append(topics, t), append(c.out.Points, p)
+		}
+	}
+	if waitsFor = c.unconfirmed(topics, c.link.Version); waitsFor != "" {
+		return waitsFor, nil
+	}
+	positions, err := c.m.positions(topics)
+	if err != nil {
+		return fmt.Sprintf("a partition of the source does not respond: %v", err), nil
+	}
+	for n, t := range topics {
+		for p, at := range positions[n] {
+			if !at.Sealed {
+				return fmt.Sprintf("%s:%d has writes in flight", t.Name, p), nil
+			}
+			if len(at.Open) > 0 {
+				return fmt.Sprintf("%s:%d has an open transaction of producer %d; `troupe txn list` in the source shows it", t.Name, p,
+					at.Open[0].ProducerID), nil
+			}
+		}
+		c.out.Points[n].Ends = endsOf(positions[n])
+	}
+	return "", nil
+}
+
+func (c *change) reopen(ctx context.Context) error {
+	if err := c.checkSource(); err != nil || !c.exists() {
+		return err
+	}
+	if c.link.Version != c.Handover.Version {
+		return rejected("link %s was changed meanwhile, maybe by another switchover", c.link.Name)
+	}
+	var names []string
+	var configs []msg.LinkedConfigs
+	for _, p := range c.Handover.Topics {
+		if c.link.Topics[p.Topic].State != msg.TopicClosed {
+			continue
+		}
+		if len(names) == topicsPerChange {
+			c.out.Pending = "more topics have to be opened"
+			break
+		}
+		names, configs = append(names, p.Topic), append(configs, c.reopenTopic(p.Topic))
+	}
+	unused := c.link.Paused && len(c.link.Topics) == 0 && len(copiesOf(c.image, &c.link)) == len(names)
+	if len(names) > 0 {
+		c.say("open to producers in the source again: %s", someOf(names))
+	} else if !unused {
+		return nil
+	}
+	return c.decide(ctx, msg.AlterLink{Link: c.link, Delete: unused, Topics: configs})
+}
+
+// follow lets closed topics follow the target. Those that have more than the target's points are left to the coordinator (rewind.go).
+func (c *change) follow(ctx context.Context) (err error) {
+	if err := c.checkSource(); err != nil {
+		return err
+	}
+	if c.out.Pending, err = await(ctx, c.drain); err != nil || c.out.Pending != "" {
+		return err
+	}
+	shared := map[string][]int64{}
+	for _, p := range c.Handover.Topics {
+		shared[p.Topic] = p.Ends
+		if _, exists := c.image.Topic(p.Topic); exists && linkOf(c.image, p.Topic) != c.link.Name {
+			return rejected("topic %s was opened here meanwhile, so BOTH CLUSTERS TAKE PRODUCERS: choose the one that keeps them, and run "+
+				"`troupe link failback` there", p.Topic)
+		}
+	}
+	c.out.Changes, c.out.LeftBehind = []string{}, c.leftBehind(&c.link.Settings)
+	for _, p := range c.out.Points {
+		entry := c.link.Topics[p.Topic]
+		if entry.ID == p.Origin && isPrefix(shared[p.Topic], p.Ends) {
+			entry.Shared = shared[p.Topic]
+		}
+		if entry.Shared != nil && slices.Equal(entry.Shared, p.Ends) {
+			delete(c.link.Topics, p.Topic)
+			continue
+		}
+		entry.State, entry.Origin, entry.Fork = msg.TopicRewinding, originOf(c.Handover, &p), auth.FailbackForkName(p.Topic)
+		c.link.Topics[p.Topic] = entry
+	}
+	if len(c.out.Points) == 0 && !c.link.Paused && !c.link.FailedOver {
+		return nil
+	}
+	c.link.Paused, c.link.FailedOver = false, false
+	c.say("start link %s in the former source", c.link.Name)
+	return c.store(ctx, nil)
+}
+
+// isPrefix reports whether the same partitions end no later in a than in b.
+func isPrefix(a, b []int64) bool {
+	for p := range min(len(a), len(b)) {
+		if a[p] < 0 || a[p] > b[p] {
+			return false
+		}
+	}
+	return len(a) == len(b)
+}

@@ -1,0 +1,28 @@
+// Package link runs the cluster links of a node, and manages them for operators (docs/links.md). A link is a record of the target's
+// metadata. Each node runs an importer (gateway/mirror/importer) for the partitions that it leads, and writes through its own Kafka server,
+// without a socket. The node that leads the metadata log coordinates. A change of the record restarts the importers, which need only the
+// logs.
+//
+// Configs decide who writes to a topic (msg.CopyConfigs). They change in the same batch as the link, and the leader checks them again when
+// it assigns offsets. A replica learns of them through the metadata, and not through its own log. So closing a topic counts only when all
+// nodes with replicas have confirmed it. Opening needs no such barrier: a late leader only rejects producers a little longer.
+//
+// # Reversing a link
+//
+// The command line sends these steps to the source A and the target B. Each is safe to repeat, and at no time do both take producers.
+//
+//	A  demote    closes the topics, creates the paused link from B, and waits until no write or transaction is in flight
+//	B  promote   waits until the copies end where the originals do, copies the offsets of groups, and opens the topics
+//	A  follow    resumes the link from B
+//	B  release   deletes the link from A
+//
+// A switchover takes all four. A failover opens the copies instead of promote, and records where they ended. The failback takes the other
+// three, and follow rewinds the topics that have more than that (rewind.go).
+//
+// # The log changes
+//
+// The importer deals with transactions, retention, compaction and truncation while it copies. The offsets of a failover are read before
+// the topics open, so they may be too low, which costs a few records in both the topic and its fork, but never too high. A rewind steps
+// back to where no transaction is open, since a marker would take an offset that the other cluster has used. If retention or compaction
+// has passed that point, the topic is copied anew.
+package link

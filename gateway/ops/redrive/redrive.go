@@ -1,0 +1,248 @@
+package redrive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/broker/route"
+	"github.com/troupe/troupe/gateway/broker/share"
+	"github.com/troupe/troupe/gateway/budget"
+)
+
+const (
+	// stepTime is after how long a request begins no further round.
+	stepTime = time.Second
+	// maxNamedGone limits the records that one response names as gone.
+	maxNamedGone = 100
+	// roundBytes is the memory for the letters of a round, and partitionBytes that for a partition of the group or of its dead letters.
+	roundBytes, partitionBytes = 1 << 20, 512
+	// coordinatorTimeout limits how long a coordinator is waited for.
+	coordinatorTimeout = 10 * time.Second
+)
+
+// Plan is the body of a request. It is empty in the first one of a run, and then the Next of the previous response.
+type Plan struct {
+	// Topic is the dead-letter topic, and Ranges are its offsets that have yet to be looked at.
+	Topic  string  `json:"topic,omitempty"`
+	Ranges []Range `json:"ranges,omitempty"`
+}
+
+// Range has the offsets of a partition from From up to but not including Until.
+type Range struct {
+	Partition int32 `json:"partition"`
+	From      int64 `json:"from"`
+	Until     int64 `json:"until"`
+}
+
+// Result counts what has become of dead letters.
+type Result struct {
+	// Sent counts the records that the group gets again.
+	Sent int64 `json:"sent"`
+	// Gone counts those that their topic no longer has, or in whose partition the group has no offsets. GoneRecords names the first ones.
+	Gone        int64    `json:"gone"`
+	GoneRecords []Origin `json:"gone_records"`
+	// Skipped counts the records of the dead-letter topic that are no letters of this group.
+	Skipped int64 `json:"skipped"`
+}
+
+// Add adds the result of a later request.
+func (r *Result) Add(o Result) {
+	r.Sent, r.Gone, r.Skipped = r.Sent+o.Sent, r.Gone+o.Gone, r.Skipped+o.Skipped
+	r.GoneRecords = append(r.GoneRecords, o.GoneRecords[:max(0, min(len(o.GoneRecords), maxNamedGone-len(r.GoneRecords)))]...)
+}
+
+// Origin is the record that a dead letter points to.
+type Origin struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+// Progress is the response to a request: what that one has done, and what remains.
+type Progress struct {
+	Result
+	// Examined and Remaining count offsets of the dead-letter topic. The run is complete when none remain.
+	Examined  int64 `json:"examined"`
+	Remaining int64 `json:"remaining"`
+	Next      Plan  `json:"next"`
+	// Waiting says why the next request should wait a moment, or is "".
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// Sender serves the requests of a node. It is safe for concurrent use.
+type Sender struct {
+	Broker    func() *broker.Broker
+	Authority *auth.Authority
+	// busy has the groups with a request in progress.
+	busy sync.Map
+}
+
+// step is one request.
+type step struct {
+	broker *broker.Broker
+	client *auth.Client
+	group  string
+	topic  *metadata.Topic
+	// mayRead returns an error once the client has lost access to the topic.
+	mayRead func() error
+	// read has the partitions in which the group has offsets, as origins with offset 0.
+	read      map[Origin]bool
+	bookmarks map[int32]bookmark
+	Progress
+}
+
+// Send sends back the next dead letters of a group. The client needs Read on the group, on its dead-letter topic, and on the topics that
+// the letters point to. ctx has the reservation of the request.
+func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, plan Plan) (*Progress, error) {
+	t := &step{broker: s.Broker(), client: client, group: group, read: map[Origin]bool{}, bookmarks: map[int32]bookmark{}}
+	if err := cmp.Or(rights.JoinGroup.Check(s.Authority, client, group), share.CheckLevel(t.broker.Admin().Image())); err != nil {
+		return nil, err
+	}
+	if _, busy := s.busy.LoadOrStore(group, true); busy {
+		return nil, msg.Errorf(kerr.ReassignmentInProgress, "the dead letters of group %.255s are being sent back: wait until that ends",
+			group)
+	}
+	defer s.busy.Delete(group)
+	err := t.findTopic(s.Authority, plan)
+	if err == nil {
+		err = t.loadBookmarks(ctx)
+	}
+	if t.Next = plan; err == nil && plan.Topic == "" {
+		t.Next, err = t.newPlan(ctx)
+	}
+	if err == nil {
+		err = t.run(ctx)
+	}
+	return &t.Progress, err
+}
+
+// findTopic looks up the group's partitions and its dead-letter topic, and checks that the plan is one for that.
+func (t *step) findTopic(authority *auth.Authority, plan Plan) error {
+	shares := &msg.DescribeShares{Group: t.group}
+	if err := t.coordinate(t.group, shares); err != nil {
+		return err
+	}
+	for _, p := range shares.Partitions {
+		t.read[Origin{Topic: p.Topic, Partition: p.Partition}] = true
+	}
+	name := t.broker.Shares().Config(t.group).DeadLetters
+	if name == "" {
+		return msg.Errorf(kerr.InvalidRequest, "group %.255s has no dead-letter topic, so it drops the records that it gives up: set %s",
+			t.group, configs.DeadLetterTopic)
+	}
+	t.mayRead = func() error { return rights.Consume.Check(authority, t.client, name) }
+	err := t.mayRead()
+	if err == nil {
+		t.topic, err = t.broker.Topic(t.client, name)
+	}
+	switch {
+	case err != nil:
+		return err
+	case plan.Topic != name && (plan.Topic != "" || len(plan.Ranges) > 0):
+		return msg.Errorf(kerr.InvalidRequest, "invalid topic: got %.255q, want the group's dead-letter topic %q: begin again",
+			plan.Topic, name)
+	}
+	previous := int32(-1)
+	for _, r := range plan.Ranges {
+		if r.Partition <= previous || !t.topic.Has(r.Partition) || r.From < 0 || r.Until < r.From {
+			return msg.Errorf(kerr.InvalidRequest, "invalid range: got %+v, want those of the previous response", r)
+		}
+		previous = r.Partition
+	}
+	return nil
+}
+
+func (t *step) loadBookmarks(ctx context.Context) error {
+	if n := roundBytes + partitionBytes*(len(t.read)+len(t.topic.Partitions)); !budget.FromContext(ctx).Grow(ctx.Done(), n) {
+		return msg.Errorf(kerr.RequestTimedOut, "the request ended while it waited for %d bytes of memory: try again", n)
+	}
+	q := &msg.FetchOffsets{Group: GroupPrefix + t.group, MemberEpoch: msg.Unassigned, All: true}
+	if err := t.coordinate(q.Group, q); errors.Is(err, kerr.GroupIDNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	for _, o := range q.Offsets {
+		if o.Topic == t.topic.Name && o.Err != nil {
+			return o.Err
+		} else if o.Topic == t.topic.Name && o.Offset >= 0 {
+			t.bookmarks[o.Partition] = parseBookmark(o.Offset, o.Metadata)
+		}
+	}
+	return nil
+}
+
+// newPlan returns the plan for all that the dead-letter topic has now.
+func (t *step) newPlan(ctx context.Context) (Plan, error) {
+	plan := Plan{Topic: t.topic.Name}
+	for p := range int32(len(t.topic.Partitions)) {
+		log, err := t.broker.Reader().Status(ctx, t.client, t.topic.Name, p, model.Start{From: model.FromEarliest}, "")
+		if err != nil {
+			return plan, err
+		}
+		plan.Ranges = append(plan.Ranges, Range{p, log.LogStart, log.HighWatermark})
+	}
+	return plan, nil
+}
+
+// run does rounds for a while. It returns an error only if it has nothing to report: the next request meets it again.
+func (t *step) run(ctx context.Context) (err error) {
+	clock := t.broker.Admin().Clock
+	t.GoneRecords = []Origin{}
+	until, before := clock.Now().Add(stepTime), t.dropFinished()
+	for t.Remaining = before; err == nil && t.Remaining > 0 && clock.Now().Before(until); t.Remaining = t.dropFinished() {
+		err = t.round(ctx, &t.Next.Ranges[0])
+	}
+	t.Examined = before - t.Remaining
+	switch unsaved := new(unsavedError); {
+	case errors.As(err, &unsaved):
+		return err
+	case passes(err):
+		t.Waiting = err.Error()
+	case t.Sent+t.Gone+t.Skipped == 0:
+		return err
+	}
+	return nil
+}
+
+// passes reports whether an error goes away by itself.
+func passes(err error) bool {
+	code := kerr.TypedErrorForCode(msg.Code(err))
+	return code != nil && code.Retriable && code != kerr.UnknownTopicOrPartition && code != kerr.UnknownTopicID &&
+		code != kerr.CorruptMessage
+}
+
+// dropFinished removes from the plan what the bookmarks have passed, and returns how many offsets remain.
+func (t *step) dropFinished() (remaining int64) {
+	for i := range t.Next.Ranges {
+		r := &t.Next.Ranges[i]
+		r.From = max(r.From, t.bookmarks[r.Partition].offset)
+		remaining += max(r.Until-r.From, 0)
+	}
+	t.Next.Ranges = slices.DeleteFunc(t.Next.Ranges, func(r Range) bool { return r.From >= r.Until })
+	return remaining
+}
+
+// coordinate waits for a group's coordinator. After an error the request must not be read.
+func (t *step) coordinate(group string, q route.Request) error {
+	done := make(chan error, 2)
+	late := t.broker.Admin().Clock.AfterFunc(coordinatorTimeout, func() {
+		done <- msg.Errorf(kerr.RequestTimedOut, "the coordinator of group %.255s did not respond within %v", group, coordinatorTimeout)
+	})
+	defer late.Stop()
+	t.broker.SendToGroup(group, q, func(err error) { done <- err })
+	return <-done
+}
