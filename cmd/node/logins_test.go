@@ -306,7 +306,7 @@ func TestRevokedRightsEndDeliveries(t *testing.T) {
 	s.allow("ann", kadm.NewACLs().Groups("billing").Operations(kadm.OpRead))
 	ann := s.connect("ann")
 	answers := map[string]*nats.Subscription{}
-	for _, subject := range []string{protocol.TailSubject("orders"), "deliver.push"} {
+	for _, subject := range []string{protocol.TailSubject("orders"), protocol.ASCIITailSubject("orders"), "deliver.push"} {
 		sub, err := ann.SubscribeSync(subject)
 		if err != nil {
 			t.Fatal(err)
@@ -324,18 +324,20 @@ func TestRevokedRightsEndDeliveries(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.await("the tail delivers", func() bool {
-		publish("before")
-		m, err := answers[protocol.TailSubject("orders")].NextMsg(10 * time.Millisecond)
-		return err == nil && string(m.Data) == "before"
-	})
+	for _, subject := range []string{protocol.TailSubject("orders"), protocol.ASCIITailSubject("orders")} {
+		s.await("the tail delivers", func() bool {
+			publish("before")
+			m, err := answers[subject].NextMsg(10 * time.Millisecond)
+			return err == nil && string(m.Data) == "before"
+		})
+	}
 	s.receive(answers["deliver.push"], "before")
 
 	if gone, err := s.admin.DeleteACLs(t.Context(), read.AllowHosts("*")); err != nil || len(gone) == 0 || gone[0].Err != nil {
 		t.Fatalf("deleting the rule: %+v, %v", gone, err)
 	}
 	publish("after")
-	for _, subject := range []string{protocol.TailSubject("orders"), "deliver.push"} {
+	for _, subject := range []string{protocol.TailSubject("orders"), protocol.ASCIITailSubject("orders"), "deliver.push"} {
 		for refused := false; !refused; {
 			m, err := answers[subject].NextMsg(patience)
 			if err != nil {

@@ -158,7 +158,7 @@ func clusterOptions(o Options, host string, port int) server.ClusterOpts {
 // members of a queue group. They are not excluded with a deny list, because "troupe.*.*" would also match tails.
 var RoutedSubjects = []string{
 	"troupe.news.>", "troupe.presence.>", "troupe.actor.>",
-	"troupe.topic.>", "troupe.tail.>", "deliver.>", "_INBOX.>",
+	"troupe.topic.>", "troupe.tail.>", "troupe.ascii.tail.>", "deliver.>", "_INBOX.>",
 }
 
 func routePermission() *server.SubjectPermission {

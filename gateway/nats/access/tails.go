@@ -23,10 +23,23 @@ type tails struct {
 	changes    uint64
 	image      *metadata.Image
 	generation uint64
-	topics     map[string]*tail
+	topics     map[tailName]*tail
 }
 
-func newTails() tails { return tails{topics: map[string]*tail{}} }
+func newTails() tails { return tails{topics: map[tailName]*tail{}} }
+
+// tailName is a topic, and which of its two tails is meant.
+type tailName struct {
+	topic string
+	ascii bool
+}
+
+func (n tailName) subject() string {
+	if n.ascii {
+		return protocol.ASCIITailSubject(n.topic)
+	}
+	return protocol.TailSubject(n.topic)
+}
 
 // tail is the tail of one topic.
 type tail struct {
@@ -48,13 +61,13 @@ func (a *API) checkTails() (accounts int) {
 		return accounts
 	}
 	t.changes, t.image, t.generation = changes, image, generation
-	for topic, subscribers := range wanted {
-		a.serveTail(topic, subscribers)
+	for name, subscribers := range wanted {
+		a.serveTail(name, subscribers)
 	}
-	for topic, old := range t.topics {
-		if wanted[topic] == nil {
-			old.subscribe(a, topic, false)
-			delete(t.topics, topic)
+	for name, old := range t.topics {
+		if wanted[name] == nil {
+			old.subscribe(a, name, false)
+			delete(t.topics, name)
 		}
 	}
 	return accounts
@@ -62,74 +75,82 @@ func (a *API) checkTails() (accounts int) {
 
 // tailSubscribers returns the accounts that subscribe to each topic's tail. list is server.LoginServer.Subscriptions.
 func (a *API) tailSubscribers(image *metadata.Image, list func(func(account, subject string)) error) (
-	wanted map[string]map[*account]bool, accounts int, err error) {
+	wanted map[tailName]map[*account]bool, accounts int, err error) {
 	a.mu.Lock()
 	byName := maps.Clone(a.byName) // names stay valid, as only this goroutine frees them; newer accounts cause another check
 	a.mu.Unlock()
-	wanted = map[string]map[*account]bool{}
-	add := func(acc *account, topic string, may bool) {
-		if wanted[topic] == nil {
-			wanted[topic] = map[*account]bool{}
+	wanted = map[tailName]map[*account]bool{}
+	add := func(acc *account, name tailName, may bool) {
+		if wanted[name] == nil {
+			wanted[name] = map[*account]bool{}
 		}
-		wanted[topic][acc] = may
+		wanted[name][acc] = may
 	}
-	wildcards, idle := map[*account]bool{}, budget.New(2*maxIdleTails)
+	type wildcard struct {
+		acc   *account
+		ascii bool
+	}
+	wildcards, idle := map[wildcard]bool{}, budget.New(2*maxIdleTails)
 	err = list(func(name, subject string) {
-		acc, token := byName[name], strings.TrimPrefix(subject, tailPrefix)
+		token, ascii := strings.CutPrefix(subject, asciiTailPrefix)
+		if !ascii {
+			token = strings.TrimPrefix(subject, tailPrefix)
+		}
+		acc := byName[name]
 		if acc == nil || token == subject {
 			return
 		}
 		if topic, ok := protocol.Topic(token); ok {
-			if _, known := wanted[topic][acc]; known {
+			if _, known := wanted[tailName{topic, ascii}][acc]; known {
 				return
 			}
 			_, exists := image.Topic(topic)
 			may := rights.Consume.Allows(a.o.Authority, acc.client, topic)
 			if slot := idle.For(acc.client.Principal); may && exists || slot.TryGrow(1) {
-				add(acc, topic, may)
+				add(acc, tailName{topic, ascii}, may)
 			}
 			return
 		}
-		if wildcards[acc] {
+		if wildcards[wildcard{acc, ascii}] {
 			return
 		}
-		wildcards[acc] = true
+		wildcards[wildcard{acc, ascii}] = true
 		for _, topic := range image.Topics() { // the subscription has a wildcard
 			if rights.ListedRecords.Shows(a.o.Authority, acc.client, topic.Name) {
-				add(acc, topic.Name, true)
+				add(acc, tailName{topic.Name, ascii}, true)
 			}
 		}
 	})
 	return wanted, len(byName), err
 }
 
-var tailPrefix = strings.TrimSuffix(protocol.TailSubject("t"), "t")
+var tailPrefix, asciiTailPrefix = protocol.TailSubject(""), protocol.ASCIITailSubject("")
 
 // serveTail sends a topic's tail to these accounts. Those that may not read it get an error once.
-func (a *API) serveTail(topic string, subscribers map[*account]bool) {
-	t, before := a.tails.topics[topic], map[*account]bool{}
+func (a *API) serveTail(name tailName, subscribers map[*account]bool) {
+	t, before := a.tails.topics[name], map[*account]bool{}
 	if t != nil {
 		before = *t.accounts.Load()
 	} else {
 		t = &tail{}
-		a.tails.topics[topic] = t
+		a.tails.topics[name] = t
 	}
 	t.accounts.Store(&subscribers)
 	some := false
 	for acc, may := range subscribers {
 		some = some || may
 		if could, known := before[acc]; !may && (!known || could) {
-			acc.sendError([]byte(protocol.TailSubject(topic)), "", rights.Consume.Denied(acc.client, topic))
+			acc.sendError([]byte(name.subject()), "", rights.Consume.Denied(acc.client, name.topic))
 		}
 	}
-	t.subscribe(a, topic, some)
+	t.subscribe(a, name, some)
 }
 
 // subscribe starts or ends the subscription at the node's own server.
-func (t *tail) subscribe(a *API, topic string, on bool) {
-	switch subject := []byte(protocol.TailSubject(topic)); {
+func (t *tail) subscribe(a *API, name tailName, on bool) {
+	switch subject := []byte(name.subject()); {
 	case on && t.subscription == nil:
-		t.subscription = a.relay.Subscribe(string(subject), "", func(m *wire.Message) { t.receive(subject, topic, m) })
+		t.subscription = a.relay.Subscribe(string(subject), "", func(m *wire.Message) { t.receive(subject, name.topic, m) })
 	case !on && t.subscription != nil:
 		t.subscription.Close()
 		t.subscription = nil

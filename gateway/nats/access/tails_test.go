@@ -19,7 +19,7 @@ func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
 		f(acc.name, protocol.TailSubject("t"))
 		return nil
 	})
-	if err != nil || !wanted["t"][acc] {
+	if err != nil || !wanted[tailName{topic: "t"}][acc] {
 		t.Errorf("got %v, %v, want ann's tail of t", wanted, err)
 	}
 }
@@ -28,8 +28,8 @@ func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
 func TestDeniedTailGetsItsErrorAlthoughItIsAllowedByNow(t *testing.T) {
 	acc := annsAccount(t)
 	conn, sent := pipe(t)
-	acc.conn, acc.api.tails.topics = conn, map[string]*tail{}
-	acc.api.serveTail("t", map[*account]bool{acc: false})
+	acc.conn, acc.api.tails.topics = conn, map[tailName]*tail{}
+	acc.api.serveTail(tailName{topic: "t"}, map[*account]bool{acc: false})
 	if got, want := <-sent, "reading t: User:ann may not do this"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -25,6 +25,8 @@ type outgoing struct {
 	tail   bool           // several leaders publish on the subject, so the record must not be split
 	ascii  bool           // keys and header values with other characters are sent in base64
 	more   []byte         // further fields of the header
+	// asciiCopyTo is a second subject for the records of a tail, or "".
+	asciiCopyTo string
 }
 
 // appendHeader appends the message's header without its end, so that more fields can follow. If the record's key and

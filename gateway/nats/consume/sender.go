@@ -128,6 +128,11 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 		from = s.record.Offset + 1
 		o.run = msg.Run{Offset: s.record.Offset, Next: from, Epoch: b.LeaderEpoch()}
 		s.send(subject, &o)
+		if o.asciiCopyTo != "" {
+			second := o
+			second.ascii = true
+			s.send(o.asciiCopyTo, &second)
+		}
 		n++
 	}
 	return n, max(from, b.LastOffset()+1), nil

@@ -85,12 +85,16 @@ func (c *Consumers) runChecks() {
 	}
 }
 
+func (c *Consumers) isTailed(topic string) bool {
+	return c.o.HasSubscribers(protocol.TailSubject(topic)) || c.o.HasSubscribers(protocol.ASCIITailSubject(topic))
+}
+
 // startTails starts readers for the idle partitions of topics whose tails have subscribers. It returns the number of topics
 // checked.
 func (c *Consumers) startTails() (checked int) {
 	var idle []msg.TopicPartition
 	c.led.Topics(func(t *metadata.Topic, led map[int32]bool) {
-		if checked++; c.o.HasSubscribers(protocol.TailSubject(t.Name)) {
+		if checked++; c.isTailed(t.Name) {
 			for p := range led {
 				idle = append(idle, msg.TopicPartition{Topic: t.ID, Partition: p})
 			}
@@ -119,7 +123,7 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 		}
 		on, known := subscribed[r.at.Topic]
 		if !known {
-			on = c.o.HasSubscribers(protocol.TailSubject(r.at.Topic))
+			on = c.isTailed(r.at.Topic)
 			subscribed[r.at.Topic] = on
 		}
 		highWatermark := p.View().State().HighWatermark
@@ -221,7 +225,11 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 }
 
 func (r *reader) tailMessage() outgoing {
-	return outgoing{place: r.at, tail: true, ascii: r.c.wantsASCII("")}
+	o := outgoing{place: r.at, tail: true, ascii: r.c.wantsASCII("")}
+	if subject := protocol.ASCIITailSubject(r.at.Topic); r.c.o.HasSubscribers(subject) {
+		o.asciiCopyTo = subject
+	}
+	return o
 }
 
 // sendLargeTail sends the rest of a batch in the background. It returns false if that has to be tried again later.

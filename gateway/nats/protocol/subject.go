@@ -16,6 +16,7 @@ import (
 //	troupe.fetch.<topic>.p<N>       read from partition N; the receiving node finds its leader
 //	troupe.topic.<topic>.p<N>.fetch read from partition N directly at its leader; there is no responder if it has none
 //	troupe.tail.<topic>             subscribe to records as they are committed
+//	troupe.ascii.tail.<topic>       the same, with model.HeadersASCII
 //	troupe.group.<group>.<verb>     a consumer group
 //	troupe.admin.<verb>             administration
 //
@@ -168,6 +169,10 @@ func LeaderFetchSubject(topic string, partition int32) string {
 
 // TailSubject is the subject on which a topic's records are published as they are committed.
 func TailSubject(topic string) string { return Prefix + tail + "." + TopicToken(topic) }
+
+// ASCIITailSubject is TailSubject with model.HeadersASCII. No wildcard for the other tails matches it, or their subscribers would get
+// each record twice. It has a token more than the subjects of a topic with the name ascii.
+func ASCIITailSubject(topic string) string { return Prefix + "ascii." + tail + "." + TopicToken(topic) }
 
 // GroupSubject is the subject of a request to a consumer group.
 func GroupSubject(name, verb string) string {

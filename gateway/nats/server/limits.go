@@ -34,7 +34,7 @@ func limitClients(options *server.Options, connections int) {
 // send messages to each other: whatever arrives on an inbox, a tail or a delivery subject was sent by a node.
 func clientPermissions() *server.Permissions {
 	return &server.Permissions{
-		Publish:   &server.SubjectPermission{Allow: []string{"troupe.>"}, Deny: []string{"troupe.tail.>"}},
-		Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>", "troupe.tail.*", "deliver.>"}},
+		Publish:   &server.SubjectPermission{Allow: []string{"troupe.>"}, Deny: []string{"troupe.tail.>", "troupe.ascii.tail.>"}},
+		Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>", "troupe.tail.*", "troupe.ascii.tail.*", "deliver.>"}},
 	}
 }

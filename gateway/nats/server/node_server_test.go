@@ -66,7 +66,7 @@ func TestClientsReachOnlyGatewaySubjects(t *testing.T) {
 			}
 			refusedSoon(t, refused, "subscribing to "+subject)
 		}
-		for _, subject := range []string{"troupe.tail.x", "_INBOX.somebody", "deliver.x", "other"} {
+		for _, subject := range []string{"troupe.tail.x", "troupe.ascii.tail.x", "_INBOX.somebody", "deliver.x", "other"} {
 			if err := conn.Publish(subject, nil); err != nil {
 				t.Fatal(err)
 			}

@@ -58,6 +58,7 @@ func TestConsumersGetASCIIHeadersIfTheyOrTheConfigAsk(t *testing.T) {
 			_, err := h.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: configs.NATSHeaderEncoding, Value: &config}})
 			succeed(t, err)
 		}
+		wantEncoding(t, "ASCII tail", h.firstRecord(t, protocol.ASCIITailSubject("t"), publishOne), "ascii")
 		wantEncoding(t, "tail", h.firstRecord(t, protocol.TailSubject("t"), publishOne), config)
 		for _, asked := range []string{"", "utf8", "ascii"} {
 			group := func(verb string) string { return protocol.GroupSubject("Zoë"+config+asked+verb, verb) }
