@@ -1,6 +1,20 @@
 package lint
 
-import "testing"
+import (
+	"go/ast"
+	"testing"
+)
+
+// The simulator is the only package below test that the binary links.
+func TestSimulatorChangesNothingByBeingLinked(t *testing.T) {
+	for _, s := range sources(t) {
+		for _, decl := range s.file.Decls {
+			if f, ok := decl.(*ast.FuncDecl); ok && s.pkg == "test/sim" && !s.isTest && f.Recv == nil && f.Name.Name == "init" {
+				t.Errorf("%s: got an init function, want none: it would run in every node", s.at(f))
+			}
+		}
+	}
+}
 
 // Pebble would add megabytes to the broker, and to each program that uses the client.
 func TestOnlyThoseWhoKeepStateOnDiskLinkPebble(t *testing.T) {
