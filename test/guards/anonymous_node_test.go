@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -32,7 +33,7 @@ type securedNode struct {
 	web  *http.Client
 	acls []msg.ACL
 	// tails counts the probes of tails.
-	tails byte
+	tails atomic.Int32
 }
 
 func usesTLS(listener string) bool {

@@ -157,8 +157,7 @@ func fillLists(v reflect.Value) {
 func (n *securedNode) probeNATS(r protocol.Request, body string) outcome {
 	from := &net.Dialer{}
 	if r.Kind == protocol.Tail { // whose denial is sent once to all subscribers with one principal and address
-		n.tails++
-		from.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1+n.tails)}
+		from.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(1+n.tails.Add(1)))}
 	}
 	conn, err := nats.Connect(n.addresses["nats"], nats.NoReconnect(), nats.Timeout(bystanderDeadline), nats.PermissionErrOnSubscribe(true),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), func(o *nats.Options) error { o.TLSConfig = n.tls; return nil },
@@ -169,7 +168,7 @@ func (n *securedNode) probeNATS(r protocol.Request, body string) outcome {
 	defer conn.Close()
 	var response *nats.Msg
 	if r.Kind == protocol.Tail {
-		response, err = n.tail(conn)
+		response, err = n.tail(conn, subjectOf(r, existing))
 	} else {
 		response, err = conn.Request(subjectOf(r, existing), []byte(body), bystanderDeadline)
 	}
@@ -180,8 +179,8 @@ func (n *securedNode) probeNATS(r protocol.Request, body string) outcome {
 }
 
 // tail returns the first message of a subscription, while admin publishes.
-func (n *securedNode) tail(conn *nats.Conn) (*nats.Msg, error) {
-	sub, err := conn.SubscribeSync(protocol.TailSubject(existing))
+func (n *securedNode) tail(conn *nats.Conn, subject string) (*nats.Msg, error) {
+	sub, err := conn.SubscribeSync(subject)
 	if err != nil {
 		return nil, err
 	}

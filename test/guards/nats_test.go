@@ -102,7 +102,7 @@ func natsEntries(t *testing.T) (all []entry) {
 		case r.Kind == protocol.Publish || r.Kind == protocol.Lead:
 			inputs = publishInputs(r)
 		case r.Kind == protocol.Tail:
-			inputs = sortedInputs(storedBombs, tailInput)
+			inputs = sortedInputs(storedBombs, func(name string, b bomb) input { return tailInput(r, name, b) })
 		default:
 			t.Errorf("the subject %s has no inputs: add its most expensive bodies to natsBodies", r.Subject)
 		}
@@ -164,12 +164,12 @@ func publishInputs(r protocol.Request) []input {
 }
 
 // tailInput has each subscriber produce a batch, and then small ones until a record arrives: a tail may have gaps.
-func tailInput(name string, b bomb) input {
+func tailInput(r protocol.Request, name string, b bomb) input {
 	return input{name, false, func(t *testing.T, n *node, size scale) sender {
 		topic, batch := uniqueName(), b.batch(size)
 		n.createTopic(t, topic, largeBatches)
 		return func(user string) outcome {
-			sub, got := n.subscribe(user, protocol.TailSubject(topic), requestDeadline)
+			sub, got := n.subscribe(user, subjectOf(r, topic), requestDeadline)
 			if sub == nil {
 				return got
 			}

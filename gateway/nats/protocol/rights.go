@@ -38,6 +38,7 @@ func Requests() []Request {
 		{Fetch, "", "troupe.fetch.<topic>.p<N>", []Right{readTopic}, ""},
 		{Lead, "", "troupe.topic.<topic>.p<N>.fetch", []Right{readTopic}, ""},
 		{Tail, "", "troupe.tail.<topic>", []Right{readTopic}, ""},
+		{Tail, "", "troupe.ascii.tail.<topic>", []Right{readTopic}, ""},
 	}
 	for _, r := range []Request{
 		{Verb: VerbPull, Rights: []Right{readGroup, readTopic}},
