@@ -59,24 +59,24 @@ const minMemberSize = 2 + 2 + 2 + 2 + 4 + 4 + 4
 // readClassic reads a value of versions 0 to 3. The members' metadata is known for the group's protocol only, and their
 // sessions have to be renewed.
 func readClassic(value []byte) (*classic, error) {
-	r := reader{b: value}
-	version := r.int16()
+	r := newReader(value)
+	version := r.Int16()
 	if version < 0 || version > 3 {
 		return nil, unknownVersion("a classic group", version)
 	}
 	k := &classic{state: empty, written: true}
 	k.protocolType = r.string()
-	k.generation = r.int32()
+	k.generation = r.Int32()
 	k.protocol = r.optional()
 	k.leader = r.optional()
 	if version >= 2 {
-		k.since = time.UnixMilli(r.int64())
+		k.since = time.UnixMilli(r.Int64())
 	}
-	for n := r.count(minMemberSize - 6); n > 0 && r.err == nil; n-- {
+	for n := r.count(minMemberSize - 6); n > 0 && r.Ok(); n-- {
 		k.admit(readMember(&r, version, k.protocol))
 	}
-	if r.err != nil {
-		return nil, r.err
+	if !r.Ok() {
+		return nil, r.Complete()
 	}
 	if len(k.members.list) > 0 {
 		k.state = stable
@@ -92,9 +92,9 @@ func readMember(r *reader, version int16, protocol string) *member {
 	}
 	m.clientID, m.clientHost = r.string(), r.string()
 	if version >= 1 {
-		m.rebalanceTimeout = time.Duration(r.int32()) * time.Millisecond
+		m.rebalanceTimeout = time.Duration(r.Int32()) * time.Millisecond
 	}
-	m.sessionTimeout = time.Duration(r.int32()) * time.Millisecond
+	m.sessionTimeout = time.Duration(r.Int32()) * time.Millisecond
 	if version == 0 {
 		m.rebalanceTimeout = m.sessionTimeout
 	}

@@ -144,12 +144,12 @@ func (w *writer) partitions(a assignment, since epochs) {
 // partitions reads an assignment, and adds its epochs to since.
 func (r *reader) partitions(since epochs) assignment {
 	a := assignment{}
-	for n := r.compactCount(18); n > 0 && r.err == nil; n-- {
+	for n := r.compactCount(18); n > 0 && r.Ok(); n-- {
 		var t msg.TopicID
-		copy(t[:], r.take(len(t)))
+		copy(t[:], r.Span(len(t)))
 		var listed []int32
 		for m := r.compactCount(4); m > 0; m-- {
-			listed = append(listed, r.int32())
+			listed = append(listed, r.Int32())
 			a.add(t, listed[len(listed)-1])
 		}
 		r.tags(func(tag int, b []byte) {
@@ -163,34 +163,34 @@ func (r *reader) partitions(since epochs) assignment {
 
 // read reads the epochs of a topic's partitions.
 func (e epochs) read(t msg.TopicID, partitions []int32, b []byte) {
-	r := reader{b: b}
+	r := newReader(b)
 	for n, i := r.compactCount(4), 0; i < min(n, len(partitions)); i++ {
 		if e[t] == nil {
 			e[t] = map[int32]int32{}
 		}
-		e[t][partitions[i]] = r.int32()
+		e[t][partitions[i]] = r.Int32()
 	}
 }
 
 // readConsumer reads a group's epoch and hash.
 func readConsumer(value []byte) (epoch int32, hash int64, err error) {
-	r := reader{b: value}
-	if version := r.int16(); version != 0 {
+	r := newReader(value)
+	if version := r.Int16(); version != 0 {
 		return 0, 0, unknownVersion("a consumer group", version)
 	}
-	epoch = r.int32()
+	epoch = r.Int32()
 	r.tags(func(tag int, b []byte) {
 		if tag == 0 {
-			hash = (&reader{b: b}).int64()
+			hash = new(newReader(b)).Int64()
 		}
 	})
-	return epoch, hash, r.err
+	return epoch, hash, r.Complete()
 }
 
 // readConsumerMember reads a member's subscription into m.
 func readConsumerMember(value []byte, m *consumerMember) error {
-	r := reader{b: value}
-	if version := r.int16(); version != 0 {
+	r := newReader(value)
+	if version := r.Int16(); version != 0 {
 		return unknownVersion("a member of a consumer group", version)
 	}
 	m.instance, m.rack = r.compactNullable(), r.compactNullable()
@@ -200,7 +200,7 @@ func readConsumerMember(value []byte, m *consumerMember) error {
 		m.topics = append(m.topics, r.compact())
 	}
 	m.pattern = r.compactNullable()
-	m.rebalanceTimeout = time.Duration(r.int32()) * time.Millisecond
+	m.rebalanceTimeout = time.Duration(r.Int32()) * time.Millisecond
 	m.assignor = ""
 	if wish := r.compactNullable(); wish != nil {
 		m.assignor = *wish
@@ -214,14 +214,14 @@ func readConsumerMember(value []byte, m *consumerMember) error {
 			m.principal = string(b)
 		}
 	})
-	return r.err
+	return r.Complete()
 }
 
 // readClassicMember returns nil for a member without protocols, which is invalid.
 func readClassicMember(b []byte) *classicMember {
-	r := reader{b: b}
-	m := &classicMember{sessionTimeout: time.Duration(r.int32()) * time.Millisecond}
-	for n := r.compactCount(3); n > 0 && r.err == nil; n-- {
+	r := newReader(b)
+	m := &classicMember{sessionTimeout: time.Duration(r.Int32()) * time.Millisecond}
+	for n := r.compactCount(3); n > 0 && r.Ok(); n-- {
 		m.protocols = append(m.protocols, msg.GroupProtocol{Name: r.compact(), Metadata: clone(r.compactBytes())})
 		r.tags(nil)
 	}
@@ -232,12 +232,12 @@ func readClassicMember(b []byte) *classicMember {
 }
 
 func readTarget(value []byte) (assignment, error) {
-	r := reader{b: value}
-	if version := r.int16(); version != 0 {
+	r := newReader(value)
+	if version := r.Int16(); version != 0 {
 		return nil, unknownVersion("a member's target", version)
 	}
 	a := r.partitions(epochs{})
-	return a, r.err
+	return a, r.Complete()
 }
 
 // memberStatus is a member's current assignment and state.
@@ -249,11 +249,11 @@ type memberStatus struct {
 }
 
 func readCurrent(value []byte) (memberStatus, error) {
-	r := reader{b: value}
-	if version := r.int16(); version != 0 {
+	r := newReader(value)
+	if version := r.Int16(); version != 0 {
 		return memberStatus{}, unknownVersion("a member's assignment", version)
 	}
-	s := memberStatus{epoch: r.int32(), previous: r.int32(), state: memberState(r.int8()), since: epochs{}}
+	s := memberStatus{epoch: r.Int32(), previous: r.Int32(), state: memberState(r.Int8()), since: epochs{}}
 	s.assigned, s.revoking = r.partitions(s.since), r.partitions(s.since)
-	return s, r.err
+	return s, r.Complete()
 }

@@ -65,23 +65,23 @@ func offsetKeyOf(group string, at namedPartition) writer {
 
 // readOffset reads a value of versions 0 to 4.
 func readOffset(value []byte) (offset, error) {
-	r := reader{b: value}
-	version := r.int16()
+	r := newReader(value)
+	version := r.Int16()
 	if version < 0 || version > 4 {
 		return offset{}, unknownVersion("a committed offset", version)
 	}
-	v := offset{offset: r.int64(), epoch: -1, expires: -1}
+	v := offset{offset: r.Int64(), epoch: -1, expires: -1}
 	if version >= 3 {
-		v.epoch = r.int32()
+		v.epoch = r.Int32()
 	}
 	if version >= 4 {
 		v.metadata = r.compact()
 	} else {
 		v.metadata = r.string()
 	}
-	v.committed = r.int64()
+	v.committed = r.Int64()
 	if version == 1 {
-		v.expires = r.int64()
+		v.expires = r.Int64()
 	}
 	if version >= 4 {
 		r.tags(func(tag int, b []byte) {
@@ -90,5 +90,5 @@ func readOffset(value []byte) (offset, error) {
 			}
 		})
 	}
-	return v, r.err
+	return v, r.Complete()
 }

@@ -69,32 +69,32 @@ func shareStateRecord(group string, at namedPartition, v offset, s *shareState) 
 
 // replayShare applies a record of a share group. After compaction the group's own record may come after the others.
 func (c *core) replayShare(version int16, id string, key *reader, value []byte) error {
-	r := reader{b: value}
-	if v := r.int16(); value != nil && v != 0 {
+	r := newReader(value)
+	if v := r.Int16(); value != nil && v != 0 {
 		return unknownVersion("a share group", v)
 	}
 	var apply func(*shared)
 	switch version {
 	case shareGroupKey:
-		epoch := r.int32()
+		epoch := r.Int32()
 		apply = func(k *shared) { k.epoch = epoch }
 	case shareMemberKey:
 		apply = readShareMember(key.string(), &r, value == nil)
 	default:
-		apply = readShareState(namedPartition{key.string(), key.int32()}, &r, value == nil)
+		apply = readShareState(namedPartition{key.string(), key.Int32()}, &r, value == nil)
 	}
 	g, exists := c.find(id)
 	k, is := kindAs[*shared](g)
 	switch {
-	case key.err != nil:
-		return key.err
+	case !key.Ok():
+		return key.Complete()
 	case value == nil && !is:
 		return nil
 	case value == nil && version == shareGroupKey:
 		delete(c.groups, id)
 		return nil
-	case value != nil && r.err != nil:
-		return r.err
+	case value != nil && !r.Ok():
+		return r.Complete()
 	case exists && !is && !g.unused():
 		return fmt.Errorf("it belongs to a share group, and the group is a %s group", g.kind.typeName())
 	case !is:
@@ -122,10 +122,10 @@ func readShareState(at namedPartition, r *reader, deleted bool) func(*shared) {
 		return func(k *shared) { k.removeState(at) }
 	}
 	var topic msg.TopicID
-	copy(topic[:], r.take(len(topic)))
-	s := &shareState{owner: uint64(r.int64()), sequence: r.int64()}
-	changed := r.int64()
-	s.Start, s.Finished, s.DeadLettered, s.Dropped = r.int64(), r.int64(), r.int64(), r.int64()
-	s.partitions, s.Ranges = r.int32(), bytes.Clone(r.compactBytes())
+	copy(topic[:], r.Span(len(topic)))
+	s := &shareState{owner: uint64(r.Int64()), sequence: r.Int64()}
+	changed := r.Int64()
+	s.Start, s.Finished, s.DeadLettered, s.Dropped = r.Int64(), r.Int64(), r.Int64(), r.Int64()
+	s.partitions, s.Ranges = r.Int32(), bytes.Clone(r.compactBytes())
 	return func(k *shared) { k.setState(at, topic, s, changed) }
 }

@@ -26,11 +26,11 @@ func (c *core) Replay(b record.Batch, r record.Record) error {
 // replay applies a committed record when a coordinator takes over. An error means that the record can't be read; the
 // core is unchanged then.
 func (c *core) replay(r record.Record) error {
-	k := reader{b: r.Key}
-	version := k.int16()
+	k := newReader(r.Key)
+	version := k.Int16()
 	id := k.string()
-	if k.err != nil {
-		return fmt.Errorf("the key of a group's record: %w", k.err)
+	if !k.Ok() {
+		return fmt.Errorf("the key of a group's record: %w", k.Complete())
 	}
 	var err error
 	switch version {
@@ -53,9 +53,9 @@ func (c *core) replay(r record.Record) error {
 }
 
 func (c *core) replayOffset(id string, k *reader, value []byte) error {
-	at := namedPartition{k.string(), k.int32()}
-	if k.err != nil {
-		return k.err
+	at := namedPartition{k.string(), k.Int32()}
+	if !k.Ok() {
+		return k.Complete()
 	}
 	g, known := c.groups[id]
 	if value == nil {
@@ -79,13 +79,13 @@ func (c *core) replayOffset(id string, k *reader, value []byte) error {
 
 // replayPending applies an offset that was committed in a transaction.
 func (c *core) replayPending(b record.Batch, r record.Record) error {
-	k := reader{b: r.Key}
-	version := k.int16()
-	id, at := k.string(), namedPartition{k.string(), k.int32()}
+	k := newReader(r.Key)
+	version := k.Int16()
+	id, at := k.string(), namedPartition{k.string(), k.Int32()}
 	v, err := readOffset(r.Value)
 	switch {
-	case k.err != nil:
-		return fmt.Errorf("the key of an offset in a transaction: %w", k.err)
+	case !k.Ok():
+		return fmt.Errorf("the key of an offset in a transaction: %w", k.Complete())
 	case version != offsetKeyOld && version != offsetKey:
 		return fmt.Errorf("a record of group %q in a transaction: version %d is that of no offset", id, version)
 	case err != nil:

@@ -40,8 +40,8 @@ func (c *core) findOrAddConsumer(id string) *consumer {
 // replayMember applies a record about one member. key is positioned after the group's id.
 func (c *core) replayMember(version int16, id string, key *reader, value []byte) error {
 	member := key.string()
-	if key.err != nil {
-		return key.err
+	if !key.Ok() {
+		return key.Complete()
 	}
 	if value == nil {
 		if k, is := kindAs[*consumer](c.groups[id]); is {

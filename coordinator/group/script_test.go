@@ -390,8 +390,8 @@ func owning(topics []ownedTopic) string {
 
 // describeRecord prints a record of the log.
 func describeRecord(r record.Record) string {
-	k := reader{b: r.Key}
-	version := k.int16()
+	k := newReader(r.Key)
+	version := k.Int16()
 	id := k.string()
 	text := "+ "
 	if r.Value == nil {
@@ -399,7 +399,7 @@ func describeRecord(r record.Record) string {
 	}
 	switch version {
 	case offsetKey:
-		text += fmt.Sprintf("offset %s %s/%d", id, k.string(), k.int32())
+		text += fmt.Sprintf("offset %s %s/%d", id, k.string(), k.Int32())
 		if v, err := readOffset(r.Value); r.Value != nil && err == nil {
 			text += fmt.Sprintf(" = %d %s", v.offset, v.metadata)
 		}

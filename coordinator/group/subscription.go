@@ -30,13 +30,13 @@ type ownedTopic struct {
 // parseSubscription accepts a subscription whose last fields are missing. Some clients send less than their version
 // requires.
 func parseSubscription(b []byte) (subscription, error) {
-	r := reader{b: b}
-	s := subscription{version: r.int16(), generation: -1}
+	r := newReader(b)
+	s := subscription{version: r.Int16(), generation: -1}
 	for n := r.count(2); n > 0; n-- {
 		s.topics = append(s.topics, r.string())
 	}
-	if r.err != nil {
-		return subscription{}, r.err
+	if !r.Ok() {
+		return subscription{}, r.Complete()
 	}
 	if s.version < 0 {
 		return subscription{}, errors.New("its version is negative")
@@ -45,13 +45,13 @@ func parseSubscription(b []byte) (subscription, error) {
 	if s.version >= 1 {
 		s.owned = readOwned(&r)
 	}
-	if s.version >= 2 && r.err == nil {
-		s.generation = r.int32()
+	if s.version >= 2 && r.Ok() {
+		s.generation = r.Int32()
 	}
-	if s.version >= 3 && r.err == nil {
+	if s.version >= 3 && r.Ok() {
 		s.rack = r.nullable()
 	}
-	if r.err != nil {
+	if !r.Ok() {
 		return subscription{version: 0, topics: s.topics, generation: -1}, nil
 	}
 	return s, nil
@@ -59,10 +59,10 @@ func parseSubscription(b []byte) (subscription, error) {
 
 func readOwned(r *reader) []ownedTopic {
 	var all []ownedTopic
-	for n := r.count(6); n > 0 && r.err == nil; n-- {
+	for n := r.count(6); n > 0 && r.Ok(); n-- {
 		t := ownedTopic{topic: r.string()}
 		for m := r.count(4); m > 0; m-- {
-			t.partitions = append(t.partitions, r.int32())
+			t.partitions = append(t.partitions, r.Int32())
 		}
 		all = append(all, t)
 	}
@@ -74,10 +74,10 @@ func parseAssignment(b []byte) ([]ownedTopic, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
-	r := reader{b: b}
-	r.int16()
+	r := newReader(b)
+	r.Int16()
 	topics := readOwned(&r)
-	return topics, r.err
+	return topics, r.Complete()
 }
 
 // encodeAssignment encodes the assignment of a member of protocol type "consumer" (ConsumerProtocolAssignment):
