@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/time/rate"
 
 	"github.com/troupe/troupe/actors"
@@ -111,7 +112,7 @@ func (n *cleaner) ended(c *actors.Context, m cleaningEnded) {
 	case m.err == nil:
 		n.logs[m.id] = true
 		n.ask(c) // there may be more to do, here or elsewhere
-	case errors.Is(m.err, errNoRoom):
+	case errors.Is(m.err, errNoRoom) || errors.Is(m.err, kerr.ThrottlingQuotaExceeded):
 		n.logs[m.id] = true
 		fallthrough
 	default:

@@ -66,7 +66,7 @@ func (s *cleaningPass) Started(c *actors.Context) error {
 	if p, here := s.host.partitions.Load(s.id); here {
 		s.partition = p.(*hosted)
 	}
-	s.options.MapBytes = s.mapBytes
+	s.options.MapBytes, s.options.Memory = s.mapBytes, s.host.o.newMemory()
 	s.pass = compaction.NewPass(s.plan, s.options)
 	s.next, s.stop = iter.Pull2(s.reader.Frames(s.plan.From, s.plan.To))
 	return c.Self().Post(nextStep{})

@@ -209,7 +209,7 @@ func (o *forkOrder) carryOut(h *Host) (err error) {
 	}
 	q.Last, q.Term, err = h.store.(forkingStore).Fork(q.Fork.String(), o.offer, wal.ForkPlan{
 		End:   q.Point.End,
-		Cut:   func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End) },
+		Cut:   func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End, h.o.newMemory()) },
 		After: func(term uint64) wal.Frame { return replica.ForkCommits(q.Point, term) },
 		State: func(last, term uint64) ([]byte, error) { return replica.ForkState(q.Point, last, term) },
 	})

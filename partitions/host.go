@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // HostOptions configure a Host.
@@ -63,6 +64,9 @@ type HostOptions struct {
 	ProducerExpiry time.Duration
 	// MaxKeys limits the key indexes of all partitions, as keyindex.Node says; 0 means no limit.
 	MaxKeys int64
+	// Memory returns what pays for the batches that one compaction, fork or load of a key index decodes. That may block, and fails with
+	// THROTTLING_QUOTA_EXCEEDED if it takes too long. nil means no limit.
+	Memory func() record.Memory
 	// ReleaseMemory is called when many partitions have become idle. It may take a while. nil is allowed.
 	ReleaseMemory func()
 	// IdleAfter is how long nobody has to write to a partition until its log is closed and its actor stopped. If it has
@@ -71,6 +75,13 @@ type HostOptions struct {
 	// TickInterval is the interval of raft's clock; an election takes ten to twenty ticks. 0 means msg.Tick. Only tests
 	// may set it, as leases would no longer match the links' timeout.
 	TickInterval time.Duration
+}
+
+func (o *HostOptions) newMemory() record.Memory {
+	if o.Memory == nil {
+		return nil
+	}
+	return o.Memory()
 }
 
 // nodeProducers is how many idempotent producers all partitions of a node remember together. They take a quarter of a

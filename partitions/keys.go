@@ -52,8 +52,8 @@ type keyStep struct {
 
 func (*keyStep) Bytes() int { return 0 }
 
-func (s *keyStep) carryOut(*Host) (err error) {
-	s.load.Next, err = s.load.Index.Load(s.log, s.load.Next, s.load.End, keyStepBytes)
+func (s *keyStep) carryOut(h *Host) (err error) {
+	s.load.Next, err = s.load.Index.Load(s.log, s.load.Next, s.load.End, keyStepBytes, h.o.newMemory())
 	return err
 }
 

@@ -1,7 +1,11 @@
 package node
 
 import (
+	"context"
+
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // budgets limits the bytes that a node holds for clients at the same time.
@@ -40,6 +44,19 @@ func expansionFor(memory int64) int {
 		return maxExpansion
 	}
 	return int(min(memory/4, maxExpansion))
+}
+
+// backgroundMemory returns the part of that budget for one task that no request pays for. Its waits end with ctx.
+func (n *Node) backgroundMemory(ctx context.Context) record.Memory {
+	return expand.NewTask(ctx, n.expansion, expand.Background, n.o.Clock)
+}
+
+// partitionMemory is backgroundMemory for actors that may block. Those of a simulation must not, and decode one at a time anyway.
+func (n *Node) partitionMemory() record.Memory {
+	if n.o.Dispatcher != nil {
+		return nil
+	}
+	return n.backgroundMemory(n.lifetime.running)
 }
 
 var expansionMetrics = metrics[*budget.Budget]{

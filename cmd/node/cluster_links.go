@@ -15,7 +15,7 @@ import (
 func (n *Node) startClusterLinks(context.Context) error {
 	inside := n.gateways.inside.Load()
 	links := link.Start(link.Options{Node: n.o.ID, Admin: n.adminClient(), Log: n.log, DialAddress: n.o.DialAddress,
-		Connect: func() (*kgo.Client, error) { return inside.Client(auth.NewLinkClient()) }})
+		Memory: n.backgroundMemory, Connect: func() (*kgo.Client, error) { return inside.Client(auth.NewLinkClient()) }})
 	n.gateways.clusterLinks.Store(links)
 	links.Changed() // an image may have come in between
 	_, err := n.actors.system.Spawn(links.Actor())

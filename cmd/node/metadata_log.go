@@ -47,6 +47,7 @@ func (n *Node) startActors(context.Context) error {
 		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
 		IdleAfter:         n.o.IdleAfter,
 		MaxKeys:           n.maxKeys(),
+		Memory:            n.partitionMemory,
 		ReleaseMemory:     n.releaseMemory,
 		Frames:            n.deps.frames,
 		Farthest:          n.farthestRoundTrip,

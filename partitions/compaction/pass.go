@@ -17,6 +17,8 @@ type Options struct {
 	Aborted []wal.AbortedTransaction
 	// Producers are the active idempotent producers, by id.
 	Producers map[int64]ProducerEnd
+	// Memory, if set, pays for decoding. None of it is held between two frames.
+	Memory record.Memory
 }
 
 // ProducerEnd identifies the last batch of an active producer. It shows the producer's last sequence number and epoch, and
@@ -41,12 +43,14 @@ type Pass struct {
 
 // NewPass starts a pass.
 func NewPass(p Plan, o Options) *Pass {
-	return &Pass{plan: p, options: o, keys: NewKeyMap(o.MapBytes, p.To-p.From), end: p.From, txns: newTransactions(o.Aborted)}
+	return &Pass{plan: p, options: o, keys: NewKeyMap(o.MapBytes, p.To-p.From), end: p.From, txns: newTransactions(o.Aborted),
+		filter: record.Filter{Memory: o.Memory}}
 }
 
 // Index adds the keys of a frame to the key map. The first frame is the one that contains Plan.From. Once the map is full, or
 // a message id is found, the remaining frames are left to the next pass, and Index must not be called again.
 func (p *Pass) Index(f wal.Frame) (full bool, err error) {
+	defer p.filter.Release()
 	err = visitBatches(f, func(b record.Batch) error {
 		if p.full {
 			return nil
@@ -117,6 +121,7 @@ func (p *Pass) Aborted() []wal.AbortedTransaction {
 // Rewrite returns what remains of a frame: f itself if nothing changes, or nil if nothing remains. The result is valid
 // until the next call.
 func (p *Pass) Rewrite(f wal.Frame) (wal.Frame, error) {
+	defer p.filter.Release()
 	out, same := append(p.frame[:0], make([]byte, wal.FrameHeader)...), true
 	first, next, latest := int64(-1), int64(0), int64(record.NoTimestamp)
 	err := visitBatches(f, func(b record.Batch) error {

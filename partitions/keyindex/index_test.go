@@ -116,7 +116,7 @@ func TestLoadSkipsDeletedAbortedAndExpiredRecords(t *testing.T) {
 	x := New(&Node{}, 1)
 	const end = 30 // compaction has removed the last records
 	for next, err := int64(1), error(nil); next < end; {
-		if next, err = x.Load(log, next, end, 1); err != nil {
+		if next, err = x.Load(log, next, end, 1, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -132,7 +132,7 @@ func TestNodeLimitLeavesRoomForFailovers(t *testing.T) {
 	log.add(0, valueOf(0), valueOf(1), valueOf(2))
 	first, second, third := New(node, 0), New(node, 0), New(node, 0)
 	for i, x := range []*Index{first, second, third} {
-		if _, err := x.Load(log, 0, 3, 1<<20); errors.Is(err, ErrNodeFull) != (x == third) {
+		if _, err := x.Load(log, 0, 3, 1<<20, nil); errors.Is(err, ErrNodeFull) != (x == third) {
 			t.Errorf("loading index %d: got %v, want only the third to exceed the limit by more than half", i, err)
 		}
 	}
@@ -161,7 +161,7 @@ func BenchmarkLoad(b *testing.B) {
 	}
 	for b.Loop() {
 		x := New(&Node{}, 0)
-		if _, err := x.Load(log, 0, keys, math.MaxInt); err != nil || x.Len() != keys {
+		if _, err := x.Load(log, 0, keys, math.MaxInt, nil); err != nil || x.Len() != keys {
 			b.Fatalf("got %d keys and error %v, want %d", x.Len(), err, keys)
 		}
 	}

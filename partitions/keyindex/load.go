@@ -20,9 +20,10 @@ type Log interface {
 // log's last stable offset, or after about maxBytes. All calls for an index must read the same immutable log: between two of them,
 // compaction could otherwise remove the tombstone of a key that is loaded already.
 //
-// Only the node's limit applies, so that a partition beyond its own can still delete keys.
-func (x *Index) Load(log Log, from, end int64, maxBytes int) (next int64, err error) {
-	l := &loader{index: x}
+// Only the node's limit applies, so that a partition beyond its own can still delete keys. m may be nil.
+func (x *Index) Load(log Log, from, end int64, maxBytes int, m record.Memory) (next int64, err error) {
+	l := &loader{index: x, filter: record.Filter{Memory: m}}
+	defer l.filter.Release()
 	for from < end && maxBytes > 0 {
 		got, err := log.Read(msg.ReadRequest{Offset: from, MaxBytes: readBytes, AtLeastOne: true, Isolation: msg.ReadCommitted})
 		if err != nil {

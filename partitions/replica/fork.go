@@ -108,8 +108,8 @@ func (c *Core) abortInherited(now time.Time) {
 	d.propose()
 }
 
-// CutFrame returns the part of a frame before the offset end, which lies in it.
-func CutFrame(f wal.Frame, end int64) (wal.Frame, error) {
+// CutFrame returns the part of a frame before the offset end, which lies in it. m may be nil.
+func CutFrame(f wal.Frame, end int64, m record.Memory) (wal.Frame, error) {
 	cut, latest := wal.NewFrame(len(f)), int64(-1)
 	err := batchesOf(f, func(b record.Batch) error {
 		if b.BaseOffset() >= end {
@@ -117,7 +117,7 @@ func CutFrame(f wal.Frame, end int64) (wal.Frame, error) {
 		}
 		if b.LastOffset() >= end {
 			var err error
-			if b, err = b.Before(end); err != nil {
+			if b, err = b.Before(end, m); err != nil {
 				return err
 			}
 		}

@@ -208,3 +208,23 @@ func TestAStagingTopicThatIsCreatedAgainBeginsWithoutACursor(t *testing.T) {
 		s.Await(time.Minute, holds(t, c, target, "old", "new"))
 	}, sim.Nodes(1))
 }
+
+func TestLargeRecordsKeepTheirOrderAndWaitWhileTheTargetRejectsThem(t *testing.T) {
+	sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
+		c := s.Client()
+		limit := func(bytes string) {
+			check(t, c.Admin().SetTopicConfigs(t.Context(), target, map[string]string{"max.message.bytes": bytes}))
+		}
+		createTopics(t, c, "other", 1, 127) // which leaves each scheduler 512 KiB to read ahead
+		createTopics(t, c, target, 1, 1)
+		large := strings.Repeat("x", 600_000)
+		s.Publish(delayed("last", 8*time.Second), delayed("2"+large, 7*time.Second), delayed("1"+large, 6*time.Second),
+			delayed("first", 5*time.Second))
+		limit("1000")
+		time.Sleep(10 * time.Second)
+		check(t, holds(t, c, target, "first")())
+		limit("1000000")
+		s.Await(time.Minute, func() error { return emptied(t.Context(), c, staging) })
+		check(t, holds(t, c, target, "first", "1"+large, "2"+large, "last")())
+	}, sim.Nodes(1))
+}

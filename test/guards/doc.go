@@ -23,5 +23,7 @@
 // The same entries are sent without credentials to nodes with every kind of listener, authorizer mode and wildcard ACL, and must serve
 // exactly whom testdata/access.txt says. A new entry fails that test until it has its line there.
 //
+// background_test.go stores batches that expand hugely, and then has the node decode them on its own, within the same memory.
+//
 // Resident memory is read from Linux's /proc. A node that reaches 1.5 GiB is killed.
 package guards

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/troupe/troupe/test/long"
 )
 
 // soakAtOnce is the number of concurrent requests of a flood in a soak test, or 0.
@@ -108,10 +106,7 @@ func TestEveryEntryHasInputs(t *testing.T) {
 }
 
 func TestExpensiveInputsLeaveTheNodeServing(t *testing.T) {
-	long.Test(t)
-	if _, err := peakMiB(os.Getpid()); err != nil {
-		long.Missing(t, fmt.Errorf("run this test on Linux: %w", err))
-	}
+	needPeaks(t)
 	shared := startNode(t)
 	entries := slices.Concat(kafkaEntries(t, shared), natsEntries(t), httpEntries(t))
 	checkWorstExist(t, entries)

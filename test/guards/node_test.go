@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,9 +50,10 @@ type node struct {
 	// topics has the ids of the topics that have been created.
 	topics   map[string][16]byte
 	lastPeak atomic.Int64
+	watching sync.WaitGroup
 }
 
-func startNode(t *testing.T) *node {
+func startNode(t *testing.T, args ...string) *node {
 	t.Helper()
 	dir, free := t.TempDir(), ports.Free(t, 1)
 	n := &node{nats: free[0], tls: makeCertificates(t, dir), topics: map[string][16]byte{}}
@@ -66,9 +68,9 @@ func startNode(t *testing.T) *node {
 	n.Node = process.Start(t, process.Args("--memory", fmt.Sprint(memoryMiB, "MiB"), "--tls", dir, "--kafka", "SASL_SSL="+sasl,
 		"--nats", n.nats, "--users", filepath.Join(dir, "users"), "--super-users", admin, "--pprof", "--log-level", "warn",
 		"--set", "ssl.client.auth=required", "--set", "group.initial.rebalance.delay.ms=0",
-		"--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2"))
+		"--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2"), process.Args(args...))
 	n.Bootstrap = sasl
-	go n.watchMemory()
+	n.watching.Go(n.watchMemory)
 	n.permit(t, bystander, permitted.users[0], permitted.users[1])
 	n.createTopic(t, existing)
 	n.createTopic(t, bystander)
@@ -137,7 +139,13 @@ func (n *node) createTopic(t *testing.T, name string, configs ...string) bool {
 	if _, exists := n.topics[name]; exists {
 		return false
 	}
-	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 1}
+	n.createPartitions(t, name, 1, configs...)
+	return true
+}
+
+// createPartitions creates a topic with that many partitions.
+func (n *node) createPartitions(t *testing.T, name string, partitions int32, configs ...string) {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: 1}
 	for _, config := range configs {
 		key, value, _ := strings.Cut(config, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
@@ -148,8 +156,7 @@ func (n *node) createTopic(t *testing.T, name string, configs ...string) bool {
 		t.Fatalf("creating topic %s: got %v, want success", name, got)
 	}
 	n.topics[name] = response.(*kmsg.CreateTopicsResponse).Topics[0].TopicID
-	await(t, "waiting for the leader of "+name, func() outcome { return n.request(admin, listOffsetsRequest(name, -1), requestDeadline) })
-	return true
+	await(t, "waiting for the leaders of "+name, n.hasOffset(name, partitions, logEnd, 0))
 }
 
 // peakMiB returns the most resident memory that a running process has had.
@@ -188,22 +195,29 @@ func (n *node) watchMemory() {
 }
 
 // allocated returns the bytes that the node has allocated since its start.
-func (n *node) allocated(t *testing.T) (bytes float64) {
-	const metric = "\ngo_memstats_alloc_bytes_total "
-	response, err := n.doHTTP(admin, httpRequest{method: http.MethodGet, path: "/metrics"}, requestDeadline)
+func (n *node) allocated(t *testing.T) float64 {
+	bytes, err := n.metric("go_memstats_alloc_bytes_total")
 	if err != nil {
 		t.Fatal(err)
+	}
+	return bytes
+}
+
+func (n *node) metric(name string) (number float64, _ error) {
+	response, err := n.doHTTP(admin, httpRequest{method: http.MethodGet, path: "/metrics"}, requestDeadline)
+	if err != nil {
+		return 0, err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err == nil {
-		_, value, _ := strings.Cut(string(text), metric)
-		_, err = fmt.Sscan(value, &bytes)
+		_, value, _ := strings.Cut(string(text), "\n"+name+" ")
+		_, err = fmt.Sscan(value, &number)
 	}
 	if err != nil {
-		t.Fatalf("reading the metric %s: %v", strings.TrimSpace(metric), err)
+		return 0, fmt.Errorf("reading the metric %s: %w", name, err)
 	}
-	return bytes
+	return number, nil
 }
 
 // serveBystander has the bystander use the node, round after round. The returned function ends that after one more round,

@@ -20,7 +20,7 @@ var mutants = []mutation.Mutant{
 	{Name: "key-freed-before-its-save", Finding: ": out of order: ", Cuts: mutation.Replace("gateway/broker/share/sync.go",
 		"s := p.queue.Save()", "s := p.queue.Save(); if GONE { p.queue.Saved() }")},
 	{Name: "unwritten-letters", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/share/dead_letters.go",
-		"a.lettersWritten(p, dying[:len(records)], err)", "if GONE { err = nil }; a.lettersWritten(p, dying[:len(records)], err)")},
+		"a.lettersWritten(p, dying, err)", "if GONE { err = nil }; a.lettersWritten(p, dying, err)")},
 	{Name: "forgotten-ranges", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/queue/state.go",
 		"s.first < s.end {", "s.first < s.end && !GONE {")},
 }

@@ -1,9 +1,10 @@
 package record
 
 // Before returns the part of a batch before an offset that lies in it. It keeps the codec, as the records may be far larger
-// without it.
-func (b Batch) Before(offset int64) (Batch, error) {
-	var f Filter
+// without it. m may be nil.
+func (b Batch) Before(offset int64, m Memory) (Batch, error) {
+	f := Filter{Memory: m}
+	defer f.Release()
 	if err := f.Select(b, func(e Entry) bool { return e.Offset < offset }); err != nil {
 		return nil, err
 	}

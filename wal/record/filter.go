@@ -13,6 +13,10 @@ import (
 //		out, err = f.AppendTo(out, 0)
 //	}
 type Filter struct {
+	// Memory, if set, pays for what a batch expands to. Then call Release after the last one.
+	Memory Memory
+	used   filterMemory
+
 	decoders decoders
 	zstd     wholeZstd
 	packer   Packer
@@ -43,6 +47,10 @@ const (
 // Select calls keep for each record of b. The Filter refers to b until the next call.
 func (f *Filter) Select(b Batch, keep func(Entry) bool) error {
 	f.SelectNone(b)
+	// append doubles kept, at most. A count that the batch has no room for is found out below.
+	if err := f.use(&f.used.selection, 2*min(int(b.Count()), b.MaxUncompressedSize())); err != nil {
+		return err
+	}
 	p, err := f.open()
 	if err != nil {
 		return err
@@ -78,7 +86,8 @@ func (f *Filter) MayContain(b Batch, text []byte) (bool, error) {
 
 // SelectNone selects no record of b. It doesn't read them.
 func (f *Filter) SelectNone(b Batch) {
-	f.batch, f.whole, f.kept, f.keptCount, f.tombstones = b, nil, f.kept[:0], 0, false
+	f.Release()
+	f.batch, f.kept, f.keptCount, f.tombstones = b, f.kept[:0], 0, false
 }
 
 // Kept returns the number of records for which keep was true.
@@ -105,8 +114,9 @@ func (f *Filter) open() (*payload, error) {
 			return &payload{buf: whole}, nil
 		}
 	}
-	if decoderMemory(codec, src) > maxKeptMemory {
-		f.decoders = decoders{}
+	f.used.records = max(f.used.records, cap(f.buffer))
+	if err := f.use(&f.used.decoder, decoderMemory(codec, src)); err != nil {
+		return nil, err
 	}
 	from, err := f.decoders.startDecoder(codec, src)
 	if err != nil {
@@ -122,7 +132,10 @@ func (f *Filter) fillBuffer(from *unpacker) (*payload, error) {
 		if len(b) == cap(b) {
 			if cap(b) >= maxFilterBuffer {
 				f.buffer = b
-				return &payload{buf: b, window: b, from: from, budget: MaxDecompressed - len(b)}, nil
+				return &payload{buf: b, window: b, from: from, budget: MaxDecompressed - len(b), reserve: f.useForRecords}, nil
+			}
+			if err := f.use(&f.used.records, 3*cap(b)); err != nil {
+				return nil, err
 			}
 			b = append(make([]byte, 0, 2*cap(b)), b...)
 		}

@@ -28,7 +28,7 @@ func (f *Filter) AppendTo(out []byte, horizon int64) ([]byte, error) {
 		if horizon != 0 {
 			shift = b.BaseTimestamp() - horizon
 		}
-		latest, err := f.writeKept(to, codec, shift)
+		latest, err := f.writeKept(filterOutput{f, to}, codec, shift)
 		if err != nil {
 			return out, err
 		}
@@ -52,7 +52,7 @@ func (f *Filter) AppendTo(out []byte, horizon int64) ([]byte, error) {
 }
 
 // writeKept compresses the kept records, and returns their max timestamp.
-func (f *Filter) writeKept(to *bytes.Buffer, codec Compression, shift int64) (maxTimestamp int64, err error) {
+func (f *Filter) writeKept(to io.Writer, codec Compression, shift int64) (maxTimestamp int64, err error) {
 	if codec == None {
 		return f.copyKept(to, shift)
 	}
@@ -109,7 +109,7 @@ func (f *Filter) copyRest(w io.Writer, p *payload) error {
 				return err
 			}
 		}
-		n := min(p.toSkip, len(p.buf))
+		n := min(p.toSkip, len(p.buf), maxWindow)
 		f.staged = append(f.staged, p.buf[:n]...)
 		p.buf, p.toSkip = p.buf[n:], p.toSkip-n
 		if len(f.staged) >= maxWindow {

@@ -80,7 +80,7 @@ func TestRecordsIfLeavesOutUnwantedRecords(t *testing.T) {
 			}
 		}
 		total := 0
-		for r, err := range b.RecordsIf(func(offset int64, size int) bool { total += size; return offset%300 == 0 }) {
+		for r, err := range b.RecordsIf(nil, func(offset int64, size int) bool { total += size; return offset%300 == 0 }) {
 			if got = append(got, r); err != nil {
 				t.Fatal(err)
 			}

@@ -11,6 +11,13 @@ import (
 // block. An error ends the operation with that error.
 type Reserve func(bytes int) error
 
+// Memory pays for one batch after the other.
+type Memory interface {
+	// Reserve is a Reserve. It keeps the most that it was called with, until Release.
+	Reserve(bytes int) error
+	Release()
+}
+
 // unreservedMemory is the memory that a batch may use at once without a call of Reserve.
 const unreservedMemory = 1 << 20
 

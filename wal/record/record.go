@@ -56,9 +56,9 @@ func (b Batch) RecordsWithHeader(key string) iter.Seq2[Record, error] {
 	return b.records(&key, nil, nil)
 }
 
-// RecordsIf is like Records, but decodes only those for which wanted is true. That gets each record's offset and uncompressed size.
-func (b Batch) RecordsIf(wanted func(offset int64, size int) bool) iter.Seq2[Record, error] {
-	return b.records(nil, nil, wanted)
+// RecordsIf is like RecordsWithin, but decodes only those for which wanted is true. That gets each record's offset and uncompressed size.
+func (b Batch) RecordsIf(reserve Reserve, wanted func(offset int64, size int) bool) iter.Seq2[Record, error] {
+	return b.records(nil, reserve, wanted)
 }
 
 // records iterates over the records. If only is not nil, it is the key of the headers to return. wanted may be nil.

@@ -16,8 +16,8 @@ const (
 	// ahead is how long before its due time a record is read. A plan is made every half of it, which leaves the other half for reading.
 	// Records that are due together can be anywhere in the log, so each plan may have to read all of it.
 	ahead = 4 * time.Second
-	// copyOverhead is roughly the memory of a copy besides its bytes.
-	copyOverhead = 160
+	// copyOverhead is roughly the memory of a copy besides its bytes, and headerOverhead that of each header.
+	copyOverhead, headerOverhead = 160, 40
 	// leastRead is the size of a read for a single record, and nearOffsets the distance up to which one read serves several.
 	leastRead, nearOffsets = 16 << 10, 256
 )
@@ -25,7 +25,7 @@ const (
 // copies holds the records that are due soon, as they will be delivered.
 type copies struct {
 	byOffset map[int64]record.Record
-	// bytes counts those in byOffset, and planned those in missing. Only a single record may exceed limit.
+	// bytes counts those in byOffset, and planned those in missing. Together they stay within limit.
 	bytes, planned, limit int
 	// missing are the records that the last plan still has to read, by offset.
 	missing []schedule.Entry
@@ -41,19 +41,54 @@ func (c *copies) hasRoom(e schedule.Entry) bool {
 	return c.bytes+c.planned+e.Size+copyOverhead <= c.limit
 }
 
-// add keeps the copy of a record, without the memory of its batch.
-func (c *copies) add(r *record.Record) {
-	kept := record.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+// isLarge reports whether a record has to be delivered without being read ahead (large.go). The limit may have shrunk since the plan.
+func (c *copies) isLarge(e schedule.Entry) bool {
+	if e.Size+copyOverhead <= c.limit {
+		return false
+	}
+	_, kept := c.byOffset[e.Offset]
+	return !kept && !slices.Contains(c.missing, e)
+}
+
+// isReady reports whether a round can begin with a record.
+func (c *copies) isReady(e schedule.Entry) bool {
+	_, kept := c.byOffset[e.Offset]
+	return kept || c.isLarge(e)
+}
+
+// countCopiedHeaders returns how many headers the copy of a record has.
+func countCopiedHeaders(r *record.Record) (n int) {
+	for _, h := range r.Headers {
+		if !due.StagingOnly(h.Key) {
+			n++
+		}
+	}
+	return n
+}
+
+// memoryOf returns the Size of a record's entry.
+func memoryOf(r *record.Record) int {
+	return validate.CopySize(r) + countCopiedHeaders(r)*headerOverhead
+}
+
+// copyOf returns a record as it will be delivered, without the memory of its batch.
+func copyOf(r *record.Record) record.Record {
+	kept := record.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: make([]record.Header, 0, countCopiedHeaders(r))}
 	for _, h := range r.Headers {
 		if !due.StagingOnly(h.Key) {
 			kept.Headers = append(kept.Headers, record.Header{Key: string([]byte(h.Key)), Value: bytes.Clone(h.Value)})
 		}
 	}
+	return kept
+}
+
+// add keeps the copy of a record.
+func (c *copies) add(r *record.Record) {
 	if c.byOffset == nil {
 		c.byOffset = map[int64]record.Record{}
 	}
-	c.byOffset[r.Offset] = kept
-	c.bytes += validate.CopySize(&kept) + copyOverhead
+	c.byOffset[r.Offset] = copyOf(r)
+	c.bytes += memoryOf(r) + copyOverhead
 }
 
 func (c *copies) remove(e schedule.Entry) {
@@ -69,8 +104,7 @@ func (c *copies) stale(s *schedule.Schedule, now time.Time) bool {
 	if !found || len(c.missing) > 0 || next.Due >= now.Add(ahead).UnixMilli() {
 		return false
 	}
-	_, ready := c.byOffset[next.Offset]
-	return !ready || now.Sub(c.plannedAt) >= ahead/2 || c.cut && c.bytes < c.limit/2
+	return !c.isReady(next) || now.Sub(c.plannedAt) >= ahead/2 || c.cut && c.bytes < c.limit/2
 }
 
 // plan chooses the next records that fit into the limit, and drops all others.
@@ -78,7 +112,10 @@ func (c *copies) plan(s *schedule.Schedule, now time.Time) {
 	kept := make(map[int64]record.Record, len(c.byOffset))
 	c.bytes, c.planned, c.missing, c.plannedAt, c.cut = 0, 0, nil, now, false
 	s.Upcoming(now.Add(ahead).UnixMilli(), func(e schedule.Entry) bool {
-		if c.cut = c.bytes+c.planned > 0 && !c.hasRoom(e); c.cut {
+		if e.Size+copyOverhead > c.limit {
+			return true
+		}
+		if c.cut = !c.hasRoom(e); c.cut {
 			return false
 		}
 		if r, ready := c.byOffset[e.Offset]; ready {

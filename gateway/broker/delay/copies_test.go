@@ -3,11 +3,15 @@ package delay
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/delay/schedule"
+	"github.com/troupe/troupe/gateway/broker/expand"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -55,7 +59,7 @@ func scattered(t testing.TB, records int, interval time.Duration) (*scheduler, *
 	}
 	s := &scheduler{schedule: schedule.New(due.Cursor{}, 0, int64(records), maxScheduled), copies: copies{limit: enoughCopyBytes}}
 	for tail, wanted := s.schedule.Tail(int64(records)); wanted; tail, wanted = s.schedule.Tail(int64(records)) {
-		if err := s.scan(stagedLog{view: v}, tail, firstDue.Add(-time.Hour)); err != nil {
+		if err := s.scan(stagedLog{view: v, memory: new(expand.Turn)}, tail, firstDue.Add(-time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -68,7 +72,7 @@ func (s *scheduler) readAhead(t testing.TB, v *memoryView, now time.Time) {
 		s.copies.plan(s.schedule, now)
 	}
 	for len(s.copies.missing) > 0 {
-		if err := s.readCopies(stagedLog{view: v}, now); err != nil {
+		if err := s.readCopies(stagedLog{view: v, memory: new(expand.Turn)}, now); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -117,5 +121,32 @@ func BenchmarkReadAhead(b *testing.B) {
 		s, v := scattered(b, 1_000_000, 100*time.Microsecond)
 		b.StartTimer()
 		s.deliverFor(b, v, 10*time.Second)
+	}
+}
+
+func TestScanContinuesAtTheRecordThatHadNoMemory(t *testing.T) {
+	const first, second = 40, 70
+	records := slices.Repeat([]record.Record{{Headers: []record.Header{{Key: due.DelayHeader, Value: []byte("0")}}}}, perBatch)
+	records[first].Headers = append(make([]record.Header, 30_000), records[0].Headers...)
+	records[second].Headers = append(make([]record.Header, 60_000), records[0].Headers...)
+	memory := budget.New(1 << 20)
+	client := memory.For(auth.Principal{Name: "ann"})
+	client.GrowAtOnce(1 << 30)
+	log := stagedLog{view: &memoryView{batches: []record.Batch{record.Build(records, firstDue)}},
+		memory: expand.NewTurn(memory, expand.Background, func(granted func()) { granted() })}
+	s := &scheduler{schedule: schedule.New(due.Cursor{}, 0, perBatch, maxScheduled), copies: copies{limit: 1 << 20}}
+	scan := func(want int64) {
+		t.Helper()
+		tail, _ := s.schedule.Tail(perBatch)
+		if err := s.scan(log, tail, firstDue); err != nil || s.schedule.Pending() != want {
+			t.Fatalf("got %d pending records and error %v, want %d", s.schedule.Pending(), err, want)
+		}
+	}
+	scan(first)
+	scan(first)
+	client.Release()
+	scan(perBatch)
+	if got := len(s.copies.byOffset); got != perBatch-2 {
+		t.Errorf("got %d copies, want all %d but the two whose headers exceed the limit", got, perBatch)
 	}
 }

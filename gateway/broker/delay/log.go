@@ -6,8 +6,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/delay/schedule"
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/due"
-	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -18,7 +18,22 @@ const readBytes = 512 << 10
 type stagedLog struct {
 	partition msg.Partition
 	view      msg.View
+	memory    *expand.Turn
 }
+
+// visitMemory reserves the large frames of a read, and on top of them what a batch expands to.
+type visitMemory struct {
+	turn   *expand.Turn
+	frames int
+}
+
+// ReserveFrame implements msg.FrameMemory.
+func (m *visitMemory) ReserveFrame(bytes int) bool {
+	m.frames += bytes
+	return m.reserve(0) == nil
+}
+
+func (m *visitMemory) reserve(bytes int) error { return m.turn.Reserve(m.frames + bytes) }
 
 // enough ends a visit.
 const enough = -1
@@ -27,13 +42,21 @@ const enough = -1
 // in between are not decoded. A record is only valid during the call.
 //
 // The visit ends with the batch that reaches size bytes. It returns where to continue, and how many bytes it has gone through. If it has
-// not advanced, the log is closed or has no more records.
+// not advanced, the log is closed or has no more records, or the scheduler is queued for memory.
 func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (next int64, used int, _ error) {
-	read, err := l.view.Read(msg.ReadRequest{Offset: from, MaxBytes: size, AtLeastOne: true, Isolation: msg.ReadCommitted, Later: true})
+	if l.memory.Queued() {
+		return from, 0, nil
+	}
+	memory := &visitMemory{turn: l.memory}
+	read, err := l.view.Read(msg.ReadRequest{Offset: from, MaxBytes: size, AtLeastOne: true, Isolation: msg.ReadCommitted, Later: true,
+		Memory: memory})
 	if err != nil {
 		return from, 0, fmt.Errorf("reading offset %d: %w", from, err)
 	}
 	defer read.Release()
+	if l.memory.Queued() {
+		return from, 0, nil
+	}
 	if state := l.view.State(); read.Bytes == 0 && !state.Idle { // the topic was compacted before it became a staging topic
 		return state.LastStable, 0, nil
 	}
@@ -46,14 +69,18 @@ func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (ne
 	}
 	for run, err := range msg.Runs(&read, from, 0) {
 		if err == nil && len(run.Bytes) > 0 {
-			for current, err = range record.Batch(run.Bytes).RecordsIf(isWanted) {
+			for current, err = range record.Batch(run.Bytes).RecordsIf(memory.reserve, isWanted) {
 				if err != nil {
 					break
 				}
-				if wanted = f(&current); wanted == enough {
-					return current.Offset + 1, used, nil
+				next, wanted = current.Offset+1, f(&current)
+				if wanted == enough {
+					return next, used, nil
 				}
 			}
+		}
+		if l.memory.Queued() {
+			break
 		}
 		if err != nil {
 			return from, used, fmt.Errorf("reading offset %d: %w", next, err)
@@ -67,6 +94,9 @@ func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (ne
 
 // await asks for a step when the partition can be read at an offset. That opens it, if it is idle and has records there.
 func (s *scheduler) await(log stagedLog, offset int64) {
+	if log.memory.Queued() { // the step comes with the memory
+		return
+	}
 	if s.alarm != nil && !s.alarm.Expired() && s.alarmAt <= offset {
 		return
 	}
@@ -112,7 +142,7 @@ func (s *scheduler) scan(log stagedLog, scan schedule.Scan, now time.Time) error
 			s.schedule.Skip(scan, r.Offset)
 			return r.Offset + 1
 		}
-		e := schedule.Entry{Position: due.Position{Due: at, Offset: r.Offset}, Size: validate.CopySize(r)}
+		e := schedule.Entry{Position: due.Position{Due: at, Offset: r.Offset}, Size: memoryOf(r)}
 		pending, more := s.schedule.Add(scan, e)
 		if pending && at < soon && s.copies.hasRoom(e) {
 			s.copies.add(r)
@@ -154,7 +184,7 @@ func (s *scheduler) readCopies(log stagedLog, now time.Time) error {
 		case err != nil:
 			return err
 		case len(c.missing) > 0 && c.missing[0].Offset < next:
-			return fmt.Errorf("reading offset %d: the pending record is no longer in the log", c.missing[0].Offset)
+			return errGone(c.missing[0].Offset)
 		}
 		budget -= used + leastRead
 		if s.proceed(log, from, next, now); next == from {
@@ -162,6 +192,10 @@ func (s *scheduler) readCopies(log stagedLog, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+func errGone(offset int64) error {
+	return fmt.Errorf("reading offset %d: the pending record is no longer in the log", offset)
 }
 
 // proceed asks for the step after a read: at once, or when the log is open if the read got nothing.

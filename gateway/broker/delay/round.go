@@ -40,6 +40,8 @@ type round struct {
 	count   int
 	// firstDue is the due time of the first record.
 	firstDue int64
+	// large is the only record, if it was not read ahead. Then batches is only set while an attempt begins.
+	large *schedule.Entry
 }
 
 // findTarget returns the target and its config, as the metadata has them now.
@@ -65,7 +67,7 @@ func (r target) partitionOf(staged int32, key []byte) int32 {
 }
 
 // deliver begins the transaction of the next round, or of one that has failed, or else asks for a step when there may be one.
-func (s *scheduler) deliver(now time.Time) {
+func (s *scheduler) deliver(log stagedLog, now time.Time) {
 	if s.round == nil && !s.isDue(now) {
 		return
 	}
@@ -78,6 +80,14 @@ func (s *scheduler) deliver(now time.Time) {
 	if err == nil && s.round == nil {
 		s.take(to, now)
 	}
+	r := s.round
+	if err == nil && r.large != nil {
+		defer func() { r.batches = nil }()
+		var found bool
+		if found, err = s.readLarge(log); !found && err == nil {
+			return
+		}
+	}
 	if err == nil {
 		err = s.checkRound(config, now)
 	}
@@ -87,10 +97,10 @@ func (s *scheduler) deliver(now time.Time) {
 		return
 	}
 	s.busy = true
-	r := s.round
 	s.txn.commit(*s.producer, r, now, func(next msg.Producer, err error) {
 		s.post(func(now time.Time) {
 			s.busy = false
+			s.sending.Release()
 			switch {
 			case s.round != r: // it was forgotten meanwhile
 			case err != nil:
@@ -107,7 +117,7 @@ func (s *scheduler) deliver(now time.Time) {
 // isDue reports whether the next record can be delivered now. Otherwise it arranges for a step.
 func (s *scheduler) isDue(now time.Time) bool {
 	next, found := s.schedule.Next()
-	_, ready := s.copies.byOffset[next.Offset]
+	ready := s.copies.isReady(next)
 	wait := time.Duration(min(next.Due+1-now.UnixMilli(), (longestSleep+ahead).Milliseconds())) * time.Millisecond
 	if found && wait > 0 || s.schedule.Empty() { // nothing is held up
 		s.failures = 0
@@ -129,13 +139,17 @@ func (s *scheduler) take(to target, now time.Time) {
 	r := &round{target: to, batches: map[int32][]record.Record{}}
 	sizes, total, full := map[int32]int{}, 0, false
 	taken, cursor := s.schedule.Take(now.UnixMilli(), func(e schedule.Entry) bool {
+		if total == 0 && s.copies.isLarge(e) {
+			r.large, total = new(e), roundBytes
+			return true
+		}
 		one, ready := s.copies.byOffset[e.Offset]
-		p := to.partitionOf(s.id.Partition, one.Key)
-		if full = !ready || total > 0 && (total+e.Size > roundBytes || record.HeaderSize+sizes[p]+e.Size > to.batchBytes); full {
+		p, size := to.partitionOf(s.id.Partition, one.Key), validate.CopySize(&one)
+		if full = !ready || total > 0 && (total+size > roundBytes || record.HeaderSize+sizes[p]+size > to.batchBytes); full {
 			return false
 		}
 		s.copies.remove(e)
-		r.batches[p], sizes[p], total = append(r.batches[p], one), sizes[p]+e.Size, total+e.Size
+		r.batches[p], sizes[p], total = append(r.batches[p], one), sizes[p]+size, total+size
 		return true
 	})
 	r.cursor, r.count, r.firstDue = cursor, len(taken), taken[0].Due
@@ -156,10 +170,17 @@ func (s *scheduler) checkRound(config *msg.TopicConfig, now time.Time) error {
 			if bad := validate.CheckRecord(&r, config, now); bad != nil {
 				return fmt.Errorf("%s rejects a record: %s; change its configs back, or delete the record", to.name, bad.Message)
 			}
-			if size := record.HeaderSize + validate.CopySize(&r); size > to.batchBytes {
-				return fmt.Errorf("a record takes %d bytes, and max.message.bytes of %s is %d: raise that", size, to.name, to.batchBytes)
+			if err := to.checkSize(&r); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+func (r target) checkSize(one *record.Record) error {
+	if size := record.HeaderSize + validate.CopySize(one); size > r.batchBytes {
+		return fmt.Errorf("a record takes %d bytes, and max.message.bytes of %s is %d: raise that", size, r.name, r.batchBytes)
 	}
 	return nil
 }

@@ -8,8 +8,10 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/delay/schedule"
+	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/due"
 )
 
@@ -32,6 +34,9 @@ type scheduler struct {
 	log    zerolog.Logger
 	self   actors.Ref
 	txn    *transactions
+	// decoding is held during a step, and sending during an attempt of a large round. A scheduler may hold sending while it is queued for
+	// decoding, but not the reverse.
+	decoding, sending *expand.Turn
 
 	// producer is nil until the transactional id is initialized, and after a failure. stored is the cursor that is known to be committed.
 	producer *msg.Producer
@@ -73,6 +78,9 @@ func newScheduler(all *Schedulers, l *lead) *scheduler {
 	s := &scheduler{lead: l, all: all, broker: all.o.Broker()}
 	s.log = all.o.Log.With().Str("topic", l.topic).Int32("partition", l.id.Partition).Logger()
 	s.txn = &transactions{o: &all.o, broker: s.broker, staging: l.id, topic: l.topic}
+	post := func(granted func()) { s.post(func(time.Time) { granted() }) }
+	s.decoding = expand.NewTurn(all.o.Memory, expand.Background, post)
+	s.sending = expand.NewTurn(all.large, auth.Principal{Type: "Topic", Name: l.topic}, post)
 	return s
 }
 
@@ -94,10 +102,14 @@ func (s *scheduler) Idle(c *actors.Context) {
 	s.wakeAt = time.Time{}
 	if partition, view := s.broker.Reader().Led(s.id); partition == nil {
 		s.wake(now.Add(pollInterval))
-	} else if err := s.step(stagedLog{partition, view}, now); err != nil {
+	} else if err := s.step(stagedLog{partition, view, s.decoding}, now); err != nil {
 		s.forget()
 		s.fail(err, now)
 		s.wake(s.notBefore)
+	}
+	s.decoding.Release()
+	if !s.busy && !s.decoding.Queued() {
+		s.sending.Release()
 	}
 	s.publishGauges()
 	switch {
@@ -114,6 +126,8 @@ func (s *scheduler) Idle(c *actors.Context) {
 
 func (s *scheduler) Stopped(*actors.Context) {
 	s.txn.stopped.Store(true)
+	s.decoding.Close()
+	s.sending.Close()
 	if s.alarm != nil {
 		s.alarm.PutOff()
 	}
@@ -163,7 +177,7 @@ func (s *scheduler) step(log stagedLog, now time.Time) error {
 	case s.producer == nil:
 		s.open()
 	default:
-		s.deliver(now)
+		s.deliver(log, now)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/validate"
 )
 
@@ -23,6 +24,9 @@ const (
 	maxScheduled, leastScheduled = 1 << 20, 1 << 10
 	// maxCopyBytes bounds the copies that are read ahead. One scheduler has no use for more than enoughCopyBytes.
 	maxCopyBytes, leastCopyBytes, enoughCopyBytes = 64 << 20, 64 << 10, 16 << 20
+	// maxLargeBytes bounds, for one staging topic, the records in flight that were too large to be read ahead. They are not in the node's
+	// budget: a transaction can take long, and its append may need that budget.
+	maxLargeBytes = 64 << 20
 )
 
 // Options configure Schedulers.
@@ -36,6 +40,8 @@ type Options struct {
 	Configs *validate.Configs
 	System  *actors.System
 	Log     zerolog.Logger
+	// Memory is the node's budget for what batches expand to.
+	Memory *budget.Budget
 }
 
 // Schedulers runs a scheduler for each staging partition that a node leads. It has no actor until the cluster has a staging topic.
@@ -46,6 +52,8 @@ type Schedulers struct {
 	supervisor actors.Ref
 	// count is the length of running.
 	count atomic.Int64
+	// large is the budget for maxLargeBytes.
+	large *budget.Budget
 
 	mu      sync.Mutex
 	running map[msg.TopicPartition]*lead
@@ -64,7 +72,8 @@ type lead struct {
 
 // New returns a node's schedulers.
 func New(o Options) *Schedulers {
-	all := &Schedulers{o: o, running: map[msg.TopicPartition]*lead{}, totals: map[msg.TopicID]*totals{}}
+	all := &Schedulers{o: o, large: budget.New(2 * maxLargeBytes), running: map[msg.TopicPartition]*lead{},
+		totals: map[msg.TopicID]*totals{}}
 	all.staging.Store(&map[msg.TopicID]string{})
 	return all
 }

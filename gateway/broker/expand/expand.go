@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/wal/record"
@@ -111,11 +110,9 @@ type Large struct {
 	Batch  record.Batch
 	Cancel context.CancelCauseFunc
 
-	clock  clock.Clock
 	check  func() error
 	ctx    context.Context
-	memory budget.Reservation
-	held   int
+	memory *Task
 }
 
 // Go calls decode in the background with a copy of a batch, and releases its memory when that returns. An error of check, which may be
@@ -127,8 +124,9 @@ func (d *Decoder) Go(of auth.Principal, check func() error, b record.Batch, deco
 	if d.closed || !kept.TryGrow(min(len(b)+largeOverhead, MaxHeldBytes/2)) {
 		return nil
 	}
-	l := &Large{Batch: bytes.Clone(b), clock: d.clock, check: check, memory: d.memory.For(of)}
+	l := &Large{Batch: bytes.Clone(b), check: check}
 	l.ctx, l.Cancel = context.WithCancelCause(context.Background())
+	l.memory = NewTask(l.ctx, d.memory, of, d.clock)
 	d.large[l] = struct{}{}
 	d.background.Go(func() {
 		decode(l)
@@ -144,12 +142,8 @@ func (d *Decoder) Go(of auth.Principal, check func() error, b record.Batch, deco
 
 // Reserve implements record.Reserve. It waits for the budget.
 func (l *Large) Reserve(total int) error {
-	if total > l.held {
-		late := l.clock.AfterFunc(maxMemoryWait, func() { l.Cancel(fetch.ErrNoMemory) })
-		defer late.Stop()
-		if l.memory.Grow(l.ctx.Done(), total-l.held) {
-			l.held = total
-		}
+	if err := l.memory.Reserve(total); err != nil {
+		l.Cancel(err)
 	}
 	return l.Err()
 }

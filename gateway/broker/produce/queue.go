@@ -39,6 +39,8 @@ type Queues struct {
 	o Options
 	// validations limits how many batches are validated in the background at a time.
 	validations chan struct{}
+	// windowReads has the slots of maxWindowReads.
+	windowReads chan struct{}
 	background  sync.WaitGroup
 	closed      atomic.Bool // set under mu
 
@@ -52,7 +54,8 @@ type Queues struct {
 
 // New returns a node's queues.
 func New(o Options) *Queues {
-	return &Queues{o: o, validations: make(chan struct{}, runtime.GOMAXPROCS(0)), queues: map[msg.TopicPartition]*Queue{}}
+	return &Queues{o: o, validations: make(chan struct{}, runtime.GOMAXPROCS(0)), queues: map[msg.TopicPartition]*Queue{},
+		windowReads: make(chan struct{}, maxWindowReads)}
 }
 
 // ErrStopping is the error for what arrives, or is still queued, after Close.

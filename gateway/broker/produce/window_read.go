@@ -17,6 +17,9 @@ import (
 // readBytes is how much of the log is read at a time.
 const readBytes = 1 << 20
 
+// maxWindowReads bounds such reads on a node. Each holds a few MiB that are not reserved, also while it waits for the budget.
+const maxWindowReads = 32
+
 // beginReading reads the window in the background, while the first entry and all later ones wait. It returns the result for advance.
 func (q *Queue) beginReading(first *Entry, view msg.View) (done bool) {
 	all, config := q.all, first.config
@@ -62,21 +65,7 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory
 	r := newWindowReader(now, m)
 	s := view.State()
 	for at := max(s.LogStart, s.HighWatermark-config.MessageIDCount); at < s.HighWatermark; {
-		got, err := view.Read(msg.ReadRequest{Offset: at, MaxBytes: readBytes, AtLeastOne: true})
-		if err != nil {
-			return nil, err
-		}
-		next := at
-		for _, chunk := range got.Chunks {
-			for rest := chunk; len(rest) > 0 && err == nil; {
-				var b record.Batch
-				if b, rest, err = record.Next(rest); err == nil {
-					next = b.LastOffset() + 1
-					err = r.readBatch(b, at)
-				}
-			}
-		}
-		got.Release()
+		next, err := r.readPart(view, at)
 		if err != nil {
 			return nil, err
 		}
@@ -107,6 +96,29 @@ func newWindowReader(now time.Time, m *memory) *windowReader {
 }
 
 var messageIDHeader = []byte(msg.MessageIDHeader)
+
+// readPart reads the next part of the log, when it is its turn, and returns the offset after it.
+func (w *windowReader) readPart(view msg.View, at int64) (int64, error) {
+	slots := w.memory.all.windowReads
+	slots <- struct{}{}
+	defer func() { <-slots }()
+	got, err := view.Read(msg.ReadRequest{Offset: at, MaxBytes: readBytes, AtLeastOne: true})
+	if err != nil {
+		return at, err
+	}
+	next := at
+	for _, chunk := range got.Chunks {
+		for rest := chunk; len(rest) > 0 && err == nil; {
+			var b record.Batch
+			if b, rest, err = record.Next(rest); err == nil {
+				next = b.LastOffset() + 1
+				err = w.readBatch(b, at)
+			}
+		}
+	}
+	got.Release()
+	return next, err
+}
 
 // readBatch reads the ids of a batch's records from an offset on.
 func (w *windowReader) readBatch(b record.Batch, from int64) error {

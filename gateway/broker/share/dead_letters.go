@@ -24,6 +24,8 @@ const (
 	letterRetry = time.Second
 	// letterOverhead is the most that a record and its headers take in a batch beside their contents.
 	letterOverhead, headerOverhead = 32, 10
+	// A record is in memory letterCopies times until its dead letter is sent, with headerMemory more for each header.
+	letterCopies, headerMemory = 2, 40
 	// tooLarge is the offset of what stands in for a record that no dead letter has room for.
 	tooLarge = -1
 )
@@ -41,24 +43,28 @@ func (a *actor) sendDeadLetters(p *partition, view msg.View) {
 	if l.inFlight || p.queue.Counts().Dying == 0 || a.now.Before(l.resume) {
 		return
 	}
+	memory := a.newDecoding(p)
+	defer memory.Release()
 	target, err := a.deadLetterTopic(p)
 	var dying []queue.Dying
 	var records []record.Record
 	if err == nil {
 		dying = p.queue.Dying(lettersAtOnce)
-		records, err = a.buildLetters(p, view, dying, a.o.Configs.Topic(a.image, target).MaxMessageBytes-record.HeaderSize)
+		records, err = a.buildLetters(p, view, dying, a.o.Configs.Topic(a.image, target).MaxMessageBytes-record.HeaderSize, memory)
+		p.settleMemory()
 	}
 	if errors.Is(err, errLater) {
+		a.wake(a.now.Add(letterRetry))
 		return
 	} else if err != nil {
 		a.lettersWritten(p, nil, err)
 		return
 	}
-	l.inFlight = true
+	l.inFlight, dying = true, dying[:len(records)] // the callback must not keep the records, which can be far larger than their batch
 	to, post := msg.TopicPartition{Topic: target.ID, Partition: p.id.Partition % int32(len(target.Partitions))}, a.poster()
 	a.o.Append(target.Name, msg.AppendRecords{Partition: to, Batches: record.Build(records, a.now), LeaderEpoch: -1}, letterTimeout,
 		func(_ msg.AppendedRecords, err error) {
-			post(func(a *actor) { a.lettersWritten(p, dying[:len(records)], err) })
+			post(func(a *actor) { a.lettersWritten(p, dying, err) })
 		})
 }
 
@@ -92,7 +98,8 @@ func (a *actor) lettersWritten(p *partition, written []queue.Dying, err error) {
 }
 
 // buildLetters returns the dead letters of the first dying records, as many as fit into limit bytes, and at least one.
-func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, limit int) (all []record.Record, _ error) {
+func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, limit int,
+	memory *decoding) (all []record.Record, _ error) {
 	originals := map[int64]record.Record{}
 	size, decodedUntil := 0, int64(-1)
 	for i, d := range dying {
@@ -101,7 +108,7 @@ func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, l
 				break
 			}
 			var err error
-			if decodedUntil, err = a.readOriginals(p, view, dying[i:], limit, originals); err != nil {
+			if decodedUntil, err = a.readOriginals(p, view, dying[i:], limit, originals, memory); err != nil {
 				return nil, err
 			}
 		}
@@ -126,22 +133,19 @@ func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, l
 
 // readOriginals copies the dying records that are in the batch of the first, up to about limit bytes. It returns up to which offset it
 // has all that can be had.
-func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, limit int, into map[int64]record.Record) (int64, error) {
+func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, limit int, into map[int64]record.Record,
+	memory *decoding) (int64, error) {
+	memory.Release() // reading may need the overdraft; the copies of earlier batches are less than windowBytes
 	b, err := a.batchAt(p, view, dying[0].Offset)
 	if b == nil {
 		return dying[0].Offset, err
 	}
-	memory := a.o.Memory.For(p.principal)
-	defer memory.Release()
+	if err := memory.begin(); err != nil {
+		return 0, err
+	}
 	size := 0
-	for r, err := range b.RecordsWithin(func(total int) error {
-		if more := total - memory.Held(); more > 0 && !memory.GrowAtOnce(more) {
-			return errLater
-		}
-		return nil
-	}) {
+	for r, err := range b.RecordsWithin(memory.Reserve) {
 		if errors.Is(err, errLater) {
-			a.wake(a.now.Add(letterRetry))
 			return 0, err
 		}
 		for err == nil && len(dying) > 0 && dying[0].Offset < r.Offset {
@@ -153,6 +157,9 @@ func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, 
 		if n := sizeOf(&r); r.Offset == dying[0].Offset && n > limit {
 			into[r.Offset] = record.Record{Offset: tooLarge}
 		} else if r.Offset == dying[0].Offset {
+			if err := memory.keep(letterCopies * (n + len(r.Headers)*headerMemory)); err != nil {
+				return 0, err
+			}
 			into[r.Offset] = clone(r)
 			if size += n; size > limit {
 				return r.Offset, nil

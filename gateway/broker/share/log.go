@@ -46,8 +46,9 @@ type window struct {
 
 type batch struct {
 	record.Batch
-	// offsets are those of its records, if compaction has removed some and they were needed.
-	offsets []int64
+	// offsets are those of some of its records, if compaction has removed others: all from listedFrom to before listedTo.
+	offsets              []int64
+	listedFrom, listedTo int64
 }
 
 func (b *batch) isWhole() bool { return b.Count() == b.LastOffsetDelta()+1 }
@@ -129,12 +130,29 @@ func (a *actor) has(p *partition, b *batch, offset int64) bool {
 	if b.isWhole() {
 		return true
 	}
-	if b.offsets == nil && a.visit(p, b.Batch, func(e record.Entry) { b.offsets = append(b.offsets, e.Offset) }) != nil {
-		b.offsets = nil
+	if (offset < b.listedFrom || offset >= b.listedTo) && a.listOffsets(p, b, offset) != nil {
 		return true
 	}
 	_, found := slices.BinarySearch(b.offsets, offset)
 	return found
+}
+
+// listOffsets notes which records a batch has from an offset on. The list is about as large as the batch, at most, or has leastListed.
+func (a *actor) listOffsets(p *partition, b *batch, from int64) error {
+	const leastListed, offsetBytes = 4096, 8
+	var offsets []int64
+	to := b.LastOffset() + 1
+	err := a.visit(p, b.Batch, func(e record.Entry) {
+		if len(offsets) == max(leastListed, len(b.Batch)/offsetBytes) {
+			to = min(to, e.Offset)
+		} else if e.Offset >= from {
+			offsets = append(offsets, e.Offset)
+		}
+	})
+	if err == nil {
+		b.offsets, b.listedFrom, b.listedTo = offsets, from, to
+	}
+	return err
 }
 
 // readAhead adds records to the queue, until it has enough for a demand, or about that many bytes are read.
@@ -211,18 +229,22 @@ var filters = sync.Pool{New: func() any { return new(record.Filter) }}
 
 // withFilter calls f with a filter, and with the memory to decode a batch.
 func (a *actor) withFilter(p *partition, b record.Batch, f func(*record.Filter) error) error {
-	memory := a.o.Memory.For(p.principal)
-	defer memory.Release()
-	need := b.DecoderMemory()
-	if need > stepBytes && !memory.GrowAtOnce(need) {
+	memory := a.newDecoding(p)
+	if err := memory.begin(); err != nil {
 		a.retrySoon(p)
-		return errLater
+		return err
 	}
+	defer memory.Release()
 	filter := filters.Get().(*record.Filter)
-	if need <= 8*stepBytes {
-		defer filters.Put(filter)
+	filter.Memory = memory
+	err := f(filter)
+	filter.Release()
+	filter.Memory = nil
+	filters.Put(filter)
+	if errors.Is(err, errLater) {
+		a.retrySoon(p)
 	}
-	if err := f(filter); err != nil {
+	if err != nil {
 		return fmt.Errorf("reading partition %d of %s at offset %d: %w", p.id.Partition, p.topic, b.BaseOffset(), err)
 	}
 	return nil

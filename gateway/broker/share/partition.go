@@ -59,6 +59,8 @@ type partition struct {
 	slot, memory budget.Reservation
 	// tight is set while there is no more of that memory.
 	tight bool
+	// lacked is the memory that the last attempt to decode a batch did not get, or 0.
+	lacked int
 }
 
 func (p *partition) serves() bool { return !p.closed && p.queue != nil && !p.queue.Restoring() }

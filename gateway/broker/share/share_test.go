@@ -54,3 +54,24 @@ func TestResponseThatWaitedForASaveHasNoRecordsWhoseLocksHaveExpired(t *testing.
 		}
 	}
 }
+
+func TestOffsetsOfACompactedBatchAreListedInParts(t *testing.T) {
+	const count = 30_000
+	var f record.Filter
+	whole, err := record.Build(make([]record.Record, count), time.Unix(1, 0)).Recompress(record.Zstd, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Select(whole, func(e record.Entry) bool { return e.Offset%3 > 0 }); err != nil {
+		t.Fatal(err)
+	}
+	a, p, b := &actor{Shares: &Shares{}}, &partition{}, &batch{}
+	if b.Batch, err = f.AppendTo(nil, 0); err != nil {
+		t.Fatal(err)
+	}
+	for i := range int64(2 * count) {
+		if got, want := a.has(p, b, i%count), i%3 > 0; got != want || len(b.offsets) > count/3 {
+			t.Fatalf("offset %d: got %v with %d listed, want %v with at most %d", i%count, got, len(b.offsets), want, count/3)
+		}
+	}
+}

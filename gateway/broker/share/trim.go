@@ -27,7 +27,7 @@ func (a *actor) trim(p *partition, b record.Batch, offsets []int64) []byte {
 			return trimmed
 		}
 	}
-	if trimmed, err := a.keepOnly(p, b, offsets); err == nil {
+	if trimmed, err := a.keepOnly(p, b, offsets); err == nil && len(trimmed) <= 2*len(b) {
 		return trimmed
 	}
 	return b

@@ -35,7 +35,7 @@ func (c checkpoint) missesTrim(p policy, start int64) bool { return !p.deletes &
 // don't matter: these records were copied before the source removed them.
 func (c *comparison) checkSince(ctx context.Context, since checkpoint, start, whole, end int64) error {
 	if !since.missesTrim(c.policy, start) {
-		if found, err := newCursor(c.source, since.end).findHole(ctx, whole); err != nil || !found {
+		if found, err := newCursor(c.source, since.end, c.memory).findHole(ctx, whole); err != nil || !found {
 			return err
 		}
 	}

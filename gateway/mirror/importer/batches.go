@@ -32,6 +32,8 @@ type chunks struct {
 	firstEpoch, lastEpoch int32
 	holeEnd               int64 // the offset after the last hole in the source's offsets, or 0
 	newest                int64 // the greatest timestamp
+	// memory may be nil.
+	memory record.Memory
 }
 
 // addFetched adds the batches of a fetch. Gaps take the place of offsets that have no visible record, and of those that the source
@@ -59,7 +61,7 @@ func (c *chunks) addFetched(r *kmsg.FetchResponseTopicPartition) error {
 		}
 		b.RemoveProducer()
 		if b.BaseOffset() < r.LogStartOffset {
-			if b, err = without(b, r.LogStartOffset); err != nil {
+			if b, err = without(b, r.LogStartOffset, c.memory); err != nil {
 				return err
 			}
 		}
@@ -74,8 +76,9 @@ func (c *chunks) addFetched(r *kmsg.FetchResponseTopicPartition) error {
 }
 
 // without returns a batch without the records before an offset.
-func without(b record.Batch, before int64) (record.Batch, error) {
-	var f record.Filter
+func without(b record.Batch, before int64, m record.Memory) (record.Batch, error) {
+	f := record.Filter{Memory: m}
+	defer f.Release()
 	if err := f.Select(b, func(e record.Entry) bool { return e.Offset >= before }); err != nil {
 		return nil, err
 	}

@@ -122,7 +122,7 @@ func TestOldMessagesAreCopiedAtTheirOffsets(t *testing.T) {
 }
 
 func TestOnlyRemovedRecordsLeaveHoles(t *testing.T) {
-	thinned, err := without(batch(5, 0, "a", "b"), 6)
+	thinned, err := without(batch(5, 0, "a", "b"), 6, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,15 +1,12 @@
 package importer
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/troupe/troupe/wal/record"
 )
 
 // policy is what cleanup.policy says in either cluster.
@@ -36,7 +33,8 @@ type comparison struct {
 	source, here partitionLog
 	policy       policy
 	// await waits until the copy has reached an offset. It is nil if nothing is copied meanwhile.
-	await func(ctx context.Context, offset int64) error
+	await  func(ctx context.Context, offset int64) error
+	memory Memory
 }
 
 // lastOffsets is how many offsets at the end of a copy are compared at first.
@@ -109,7 +107,8 @@ type position struct {
 }
 
 func (c *comparison) walkFrom(offset int64) *walk {
-	return &walk{policy: c.policy, source: newCursor(c.source, offset), here: newCursor(c.here, offset), open: map[keyHash]position{}}
+	return &walk{policy: c.policy, source: newCursor(c.source, offset, c.memory), here: newCursor(c.here, offset, c.memory),
+		open: map[keyHash]position{}}
 }
 
 // merge compares the records before end.
@@ -126,9 +125,9 @@ func (w *walk) merge(ctx context.Context, end int64) error {
 		switch {
 		case err != nil || a == nil && b == nil:
 			return err
-		case b == nil || a != nil && a.Offset < b.Offset:
+		case b == nil || a != nil && a.offset < b.offset:
 			err = w.single(w.source, a)
-		case a == nil || b.Offset < a.Offset:
+		case a == nil || b.offset < a.offset:
 			err = w.single(w.here, b)
 		default:
 			err = w.pair(a, b)
@@ -139,43 +138,40 @@ func (w *walk) merge(ctx context.Context, end int64) error {
 	}
 }
 
-func (w *walk) pair(a, b *record.Record) error {
-	if a.Timestamp != b.Timestamp || !sameField(a.Key, b.Key) || !sameField(a.Value, b.Value) ||
-		!slices.EqualFunc(a.Headers, b.Headers, func(x, y record.Header) bool { return x.Key == y.Key && sameField(x.Value, y.Value) }) {
-		return diverged("the source and the copy have different records at offset %d", a.Offset)
+func (w *walk) pair(a, b *summary) error {
+	if *a != *b {
+		return diverged("the source and the copy have different records at offset %d", a.offset)
 	}
 	w.replace(a)
-	w.last = &position{offset: a.Offset}
+	w.last = &position{offset: a.offset}
 	w.source.skip()
 	w.here.skip()
 	return nil
 }
 
-func sameField(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
-
 // single notes a record that only one log has.
-func (w *walk) single(only *cursor, r *record.Record) error {
+func (w *walk) single(only *cursor, r *summary) error {
 	defer only.skip()
-	if w.policy.deletes && r.Offset < w.source.start {
+	if w.policy.deletes && r.offset < w.source.start {
 		return nil // the copy's log start follows
 	}
-	w.last = &position{r.Offset, only}
+	w.last = &position{r.offset, only}
 	switch {
-	case r.Offset < w.here.start: // the log start of a new leader may be lower; checkEnd judges the last record
+	case r.offset < w.here.start: // the log start of a new leader may be lower; checkEnd judges the last record
 	case !w.policy.compacts:
 		return w.unmatched(*w.last)
-	case r.Value == nil:
+	case r.tombstone:
 		w.replace(r)
-	case r.Key != nil: // compaction removes records without a key
-		w.open[hashOf(r.Key)] = *w.last
+	case r.hasKey: // compaction removes records without a key
+		w.open[r.key] = *w.last
 	}
 	return nil
 }
 
 // replace notes that a record replaces earlier ones with its key. It reports whether values remain open.
-func (w *walk) replace(r *record.Record) bool {
-	if r.Key != nil && len(w.open) > 0 {
-		delete(w.open, hashOf(r.Key))
+func (w *walk) replace(r *summary) bool {
+	if r.hasKey && len(w.open) > 0 {
+		delete(w.open, r.key)
 	}
 	return len(w.open) > 0
 }
@@ -202,7 +198,10 @@ func (w *walk) confirm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	again := map[*cursor]*cursor{w.source: newCursor(w.source.log, open[0].offset), w.here: newCursor(w.here.log, open[0].offset)}
+	again := map[*cursor]*cursor{}
+	for _, c := range []*cursor{w.source, w.here} {
+		again[c] = newCursor(c.log, open[0].offset, c.memory)
+	}
 	for _, p := range open {
 		if w.policy.deletes && p.offset < start {
 			continue

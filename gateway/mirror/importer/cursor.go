@@ -15,7 +15,7 @@ import (
 // cursor reads the committed records of a log in order.
 type cursor struct {
 	log  partitionLog
-	from int64 // the first offset to return
+	from int64 // the first offset to decode
 	// start is the log start as last seen, and next the offset after the fetched batches.
 	start, next int64
 	// caughtUp is set if the last fetch has reached the last stable offset.
@@ -24,14 +24,18 @@ type cursor struct {
 	hole int64
 
 	batches []record.Batch // fetched, and not decoded yet
-	records []record.Record
+	records []summary
+	// memory is only held while a batch is decoded: a fetch from this node may wait for the same budget.
+	memory Memory
+	// decoded, if set, gets each whole record, before peek returns its summary.
+	decoded func(*record.Record)
 }
 
 // never is beyond every offset. As the end for peek, it stands for wherever the log ends when the cursor gets there.
 const never = math.MaxInt64
 
-func newCursor(log partitionLog, from int64) *cursor {
-	return &cursor{log: log, from: from, next: from, hole: never}
+func newCursor(log partitionLog, from int64, m Memory) *cursor {
+	return &cursor{log: log, from: from, next: from, hole: never, memory: m}
 }
 
 // shortLog is the error for a log that ends before the offset that it should reach.
@@ -42,12 +46,12 @@ func (s *shortLog) Error() string {
 }
 
 // peek returns the next record, or nil if there is none before end.
-func (c *cursor) peek(ctx context.Context, end int64) (*record.Record, error) {
+func (c *cursor) peek(ctx context.Context, end int64) (*summary, error) {
 	for len(c.records) == 0 {
 		var err error
 		switch {
 		case len(c.batches) > 0:
-			err = c.decode()
+			err = c.decode(ctx)
 		case c.next >= end || end == never && c.caughtUp:
 			return nil, nil
 		default:
@@ -57,7 +61,7 @@ func (c *cursor) peek(ctx context.Context, end int64) (*record.Record, error) {
 			return nil, err
 		}
 	}
-	if c.records[0].Offset >= end {
+	if c.records[0].offset >= end {
 		return nil, nil
 	}
 	return &c.records[0], nil
@@ -67,7 +71,7 @@ func (c *cursor) peek(ctx context.Context, end int64) (*record.Record, error) {
 func (c *cursor) skip() { c.records = c.records[1:] }
 
 // drain visits the remaining records until visit returns false, or the cursor has caught up with the log.
-func (c *cursor) drain(ctx context.Context, visit func(*record.Record) bool) error {
+func (c *cursor) drain(ctx context.Context, visit func(*summary) bool) error {
 	c.caughtUp = false
 	for {
 		r, err := c.peek(ctx, never)
@@ -88,14 +92,30 @@ func (c *cursor) findHole(ctx context.Context, end int64) (bool, error) {
 	return c.hole < end, nil
 }
 
-func (c *cursor) decode() error {
-	for r, err := range c.batches[0].Records() {
+// A batch with more than leastSummaries records is decoded in up to decodePasses parts, so that their summaries take about as much
+// memory as the batch does.
+const leastSummaries, decodePasses = 4096, 16
+
+// decode summarizes the next records of the first batch.
+func (c *cursor) decode(ctx context.Context) error {
+	var reserve record.Reserve
+	if m := c.memory.begin(ctx); m != nil {
+		defer m.Release()
+		reserve = m.Reserve
+	}
+	b, from := c.batches[0], max(c.from, c.start)
+	for r, err := range b.RecordsIf(reserve, func(offset int64, _ int) bool { return offset >= from }) {
 		if err != nil {
-			return fmt.Errorf("reading the batch at offset %d: %w", c.batches[0].BaseOffset(), err)
+			return fmt.Errorf("reading the batch at offset %d: %w", b.BaseOffset(), err)
 		}
-		if r.Offset >= max(c.from, c.start) {
-			c.records = append(c.records, r)
+		if len(c.records) > max(leastSummaries, int(b.Count())/decodePasses) {
+			c.from = r.Offset
+			return nil
 		}
+		if c.decoded != nil {
+			c.decoded(&r)
+		}
+		c.records = append(c.records, summarize(&r))
 	}
 	c.batches = c.batches[1:]
 	return nil
@@ -151,10 +171,10 @@ func (c *cursor) relocate(ctx context.Context, end int64) error {
 
 // has moves to an offset ahead, and reports whether the log has a record there.
 func (c *cursor) has(ctx context.Context, offset int64) (bool, error) {
-	c.from, c.next = offset, max(c.next, offset)
+	c.from, c.next = max(c.from, offset), max(c.next, offset)
 	for {
 		r, err := c.peek(ctx, offset+1)
-		if r == nil || r.Offset == offset {
+		if r == nil || r.offset == offset {
 			return r != nil, err
 		}
 		c.skip()

@@ -119,7 +119,7 @@ func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseT
 	p.stable.Store(r.LastStableOffset)
 	p.end.Store(r.HighWatermark)
 	p.seen.Store(true)
-	c := chunks{next: p.ahead, firstEpoch: p.epoch, lastEpoch: p.epoch}
+	c := chunks{next: p.ahead, firstEpoch: p.epoch, lastEpoch: p.epoch, memory: l.importer.Memory.begin(ctx)}
 	if err := c.addFetched(r); err != nil {
 		if !isMismatch(err) {
 			err = fmt.Errorf("%w; let an intact replica lead the partition there, and %s", err, l.importer.restartAdvice())

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/time/rate"
+
+	"github.com/troupe/troupe/wal/record"
 )
 
 // Options say what to copy, and from where to where.
@@ -38,6 +40,18 @@ type Options struct {
 	Say func(string)
 	// Link is nil for an import.
 	Link *Link
+	// Memory is nil for no limit.
+	Memory Memory
+}
+
+// Memory returns what pays for the batches that one goroutine decodes.
+type Memory func(context.Context) record.Memory
+
+func (m Memory) begin(ctx context.Context) record.Memory {
+	if m == nil {
+		return nil
+	}
+	return m(ctx)
 }
 
 // Importer copies one cluster. Create it with New.

@@ -65,13 +65,13 @@ func (l *ledger) read(ctx context.Context) error {
 	if _, end, err := log.bounds(ctx); err != nil || end == l.next {
 		return err
 	}
-	c := newCursor(log, l.next)
-	err = c.drain(ctx, func(r *record.Record) bool {
+	c := newCursor(log, l.next, nil) // only importers write to it
+	c.decoded = func(r *record.Record) {
 		if l.entries[string(r.Key)] = string(r.Value); r.Value == nil {
 			delete(l.entries, string(r.Key))
 		}
-		return true
-	})
+	}
+	err = c.drain(ctx, func(*summary) bool { return true })
 	if err == nil {
 		l.next = c.next
 	}

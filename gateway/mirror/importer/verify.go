@@ -77,6 +77,7 @@ func (i *Importer) comparison(source *kgo.Client, at *places, partition int32) *
 		source: &remoteLog{cluster: i.from, client: source, topic: at.from, partition: partition, pace: i.pace},
 		here:   &remoteLog{cluster: i.to, client: i.Target, topic: at.to, partition: partition},
 		policy: at.policy,
+		memory: i.Memory,
 	}
 }
 

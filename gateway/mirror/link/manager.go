@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // Options configure a Manager.
@@ -26,6 +27,8 @@ type Options struct {
 	// DialAddress returns the address at which to dial one of a source. It may be nil.
 	DialAddress func(address string) string
 	Log         zerolog.Logger
+	// Memory is that of importer.Options.
+	Memory func(context.Context) record.Memory
 }
 
 // Manager runs this node's part of all links, and implements linkapi.Manager. It is safe for concurrent use.

@@ -100,7 +100,7 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	selects := o.Selected
 	o.Selected = func(topic string) bool { return selects(topic) && stateOf(m.image(), link, s.Prefix+topic) == "" }
 	o.Source, o.Timeout, o.BytesPerSecond = m.connector(link), requestTimeout, int(s.BytesPerSecond)
-	o.ReplicationFactor = replicationFactor(&s)
+	o.ReplicationFactor, o.Memory = replicationFactor(&s), m.o.Memory
 	if s.Prefix != "" { // they are about other names
 		o.ACLs, o.Quotas, o.Users = false, false, false
 	}

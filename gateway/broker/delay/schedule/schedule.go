@@ -7,7 +7,7 @@ import (
 	"github.com/troupe/troupe/wal/invariants"
 )
 
-// Entry is a pending record. Size is the bytes of its copy.
+// Entry is a pending record. Size is the memory of its copy.
 type Entry struct {
 	due.Position
 	Size int
