@@ -1,0 +1,16 @@
+package clock
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits until d has passed or the context has ended, and reports whether the context has lasted. It blocks, so it is not for actors.
+func Sleep(ctx context.Context, c Clock, d time.Duration) bool {
+	if d > 0 {
+		waiting, wake := context.WithCancel(ctx)
+		defer c.AfterFunc(d, wake).Stop()
+		<-waiting.Done()
+	}
+	return ctx.Err() == nil
+}
