@@ -200,7 +200,7 @@ func TestManualSecuresANode(t *testing.T) {
 	env := []string{"TROUPE_HTTP=" + free[1], "TROUPE_PEER=off", "TROUPE_NATS=off", "TROUPE_NATS_ROUTES=off",
 		"TROUPE_PASSWORD=PASSWORD", "TROUPE_NEW_PASSWORD=PASSWORD"}
 	m := newTerminal(t, env, []string{"localhost:9092", listener, "a:9092", listener, "a:8080", http})
-	steps := manual.Read(t, "docs/security.md").Section(t, "secure-a-new-cluster", "sh")
+	steps := manual.Read(t, "docs/securing.md").Section(t, "secure-a-new-cluster", "sh")
 	m.run(t, steps[0].Text)
 	defer m.start(t, steps[3].Text, "ready ")()
 	m.run(t, steps[2].Text)

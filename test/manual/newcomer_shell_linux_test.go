@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +23,7 @@ const hangAfter = 7 * time.Minute
 // newcomer follows a page. The rules for a page are:
 //
 //   - An `sh` example must succeed. A `text` example after it is its output, with standard error.
+//   - A `go` example begins with `// Save as /tmp/FILE`, or with `// From FILE` if it quotes a file of the repository.
 //   - In output, the number of blanks does not count. … stands for any text in a line, and on a line of its own for any lines.
 //   - PID1 to PID9 in output stand for numbers, which replace them in later commands.
 //   - `troupe serve` and `troupe local` run until their ready line, and continue in the background. They get a Ctrl-C when the next one
@@ -28,6 +31,7 @@ const hangAfter = 7 * time.Minute
 type newcomer struct {
 	t    *testing.T
 	dir  string
+	tmp  string // stands for /tmp
 	env  []string
 	pids []string // a name, its number, and so on
 }
@@ -47,6 +51,8 @@ func (n *newcomer) follow(examples []Example) {
 				n.t.Fatalf("%s: got\n%swant\n%s", e, printed, e.Text)
 			}
 			n.pids = append(pids, n.pids...)
+		case e.Language == "go":
+			n.saveOrCompare(e)
 		case e.Language != "sh":
 			n.t.Fatalf("%s: got an example in %q, want commands in sh, or their output in text", e, e.Language)
 		case e.Text == notFollowed:
@@ -62,8 +68,28 @@ func (n *newcomer) follow(examples []Example) {
 	}
 }
 
+// saveOrCompare saves a program, or checks a quotation against its source.
+func (n *newcomer) saveOrCompare(e Example) {
+	first, code, _ := strings.Cut(e.Text, "\n")
+	if name, ok := strings.CutPrefix(first, "// Save as /tmp/"); ok {
+		if err := os.WriteFile(filepath.Join(n.tmp, name), []byte(e.Text), 0o600); err != nil {
+			n.t.Fatal(err)
+		}
+		return
+	}
+	name := strings.TrimPrefix(first, "// From ")
+	source, err := os.ReadFile(filepath.Join(n.dir, name))
+	if err != nil {
+		n.t.Fatalf("%s: %v", e, err)
+	}
+	if _, ok := matchOutput(string(source), "…\n"+code+"…\n"); !ok {
+		n.t.Fatalf("%s: got\n%swant lines of %s", e, code, name)
+	}
+}
+
 func (n *newcomer) shell(ctx context.Context, e Example) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", strings.NewReplacer(n.pids...).Replace(e.Text))
+	script := strings.NewReplacer(append([]string{"/tmp/", n.tmp + "/"}, n.pids...)...).Replace(e.Text)
+	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir, cmd.Env, cmd.SysProcAttr = n.dir, n.env, &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
