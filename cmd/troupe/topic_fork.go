@@ -34,7 +34,7 @@ func (s shell) topicFork() *cobra.Command {
 		Use:   "fork SOURCE NEW",
 		Short: "Create a topic that begins with the records of another one",
 		Long: "The new topic has the same partitions, configs, offsets and timestamps as the source, up to the point --at. From then\n" +
-			"on, neither affects the other. It takes milliseconds at any size, and no disk space, as both topics share the files\n" +
+			"on, neither affects the other. The fork needs almost no disk space at first, as both topics share the files\n" +
 			"with these records. The new topic has all records of a transaction or none: those that were open at the point are\n" +
 			"aborted. To find them at a point in the past, the source may be read; --timeout is 24h by default then.\n" +
 			"Committed offsets of groups stay with the source.",
