@@ -105,10 +105,14 @@ func Check(headers []record.Header, now time.Time, limit time.Duration) (int64, 
 // StagingOnly reports whether a header is left out of the copy that is delivered.
 func StagingOnly(key string) bool { return IsHeader(key) || msg.IsCondition(key) }
 
-// Resembles reports whether the name of a header looks as if it asked for a delay. Publishers reject those that they would ignore.
-func Resembles(name string) bool {
+// Resembles reports whether a header looks as if it asked for a delay. Publishers reject those that they would ignore.
+func Resembles(name, value string) bool {
 	begins := func(prefix string) bool {
 		return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 	}
-	return begins("troupe-delay") || begins("troupe-deliver-")
+	return (begins("troupe-delay") || begins("troupe-deliver-")) && ResemblesTime(value)
 }
+
+// ResemblesTime reports whether a value may be meant as a time or a duration. Plain words, as in delay_reason=fog, are the
+// application's own data. An empty value may come from a variable that was not set.
+func ResemblesTime(value string) bool { return value == "" || strings.ContainsAny(value, "0123456789") }

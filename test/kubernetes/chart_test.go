@@ -172,8 +172,10 @@ func TestIngressKeepsAConsumerWithItsNode(t *testing.T) {
 }
 
 func TestExactNumbersAreKept(t *testing.T) {
-	args := render(t, `config: {a: 9007199254740991, b: "9223372036854775807"}`)["StatefulSet troupe"].Spec.Template.Spec.Containers[0].Args
-	if got, want := args[len(args)-2:], []string{"--set=a=9007199254740991", "--set=b=9223372036854775807"}; !slices.Equal(got, want) {
+	const values = `config: {a: 9007199254740991, b: "9223372036854775807", c: 9000000000000000000}`
+	args := render(t, values)["StatefulSet troupe"].Spec.Template.Spec.Containers[0].Args
+	want := []string{"--set=a=9007199254740991", "--set=b=9223372036854775807", "--set=c=9000000000000000000"}
+	if got := args[len(args)-3:]; !slices.Equal(got, want) {
 		t.Errorf("got the arguments %q, want %q", got, want)
 	}
 }

@@ -59,7 +59,7 @@ func TestImportCopiesWhatClientsNeedBesideRecords(t *testing.T) {
 		t.Errorf("--dry-run created a topic:\n%s", listed)
 	}
 
-	run(t, source, target, "--exclude", "left*", "--finish")
+	run(t, source, target, "--topic", "*", "--topic", "lef*", "--exclude", "left*", "--finish") // an excluded match is no typo
 	if listed := troupe(t, target, "topic list"); strings.Contains(listed, "left-out") {
 		t.Errorf("an excluded topic was copied:\n%s", listed)
 	}

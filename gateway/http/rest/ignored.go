@@ -46,7 +46,7 @@ func (q *request) checkNothingIgnored(records []model.Outgoing) error {
 	}
 	query := q.URL.Query()
 	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if err := check("parameter", name, query.Get(name), q.ignoredParameter(name)); err != nil {
+		if err := check("parameter", name, query.Get(name), q.ignoredParameter(name, query.Get(name))); err != nil {
 			return err
 		}
 	}
@@ -60,7 +60,7 @@ func (q *request) checkNothingIgnored(records []model.Outgoing) error {
 func (q *request) ignoredHeader(name string) spelling.Option {
 	switch meant := spelling.OfHeader(name); {
 	case msg.IsCondition(name), name == idempotencyKey:
-	case due.Resembles(name):
+	case due.Resembles(name, q.Header.Get(name)):
 		return spelling.Delay
 	case name == "If-Match", name == "If-Unmodified-Since", name == "If-None-Match" && q.Header.Get(name) == "*":
 		return spelling.Condition
@@ -77,11 +77,11 @@ func (q *request) ignoredHeader(name string) spelling.Option {
 }
 
 // ignoredParameter returns the option that a parameter asks for in vain. input.CheckQuery has warned of all unknown ones.
-func (q *request) ignoredParameter(name string) spelling.Option {
+func (q *request) ignoredParameter(name, value string) spelling.Option {
 	plain := strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(name, "-", "_")), "troupe_")
 	switch meant := cmp.Or(spelling.OfWord(plain), spelling.OfHeader(name)); {
 	case slices.Contains(queryNames(q.Pattern), name):
-	case strings.HasPrefix(plain, "delay"), strings.HasPrefix(plain, "deliver_at"):
+	case (strings.HasPrefix(plain, "delay") || strings.HasPrefix(plain, "deliver_at")) && due.ResemblesTime(value):
 		return spelling.Delay
 	case strings.HasPrefix(plain, "if_"):
 		return spelling.Condition

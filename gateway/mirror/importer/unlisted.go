@@ -29,7 +29,7 @@ func (i *Importer) sourceLacks(ctx context.Context, topic string) (bool, error) 
 	return errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition), nil
 }
 
-// unmatched returns those of Requested for which the source lists no topic to copy, except for the denied ones, which the error names.
+// unmatched returns those of Requested for which the source lists no topic, except for the denied ones, which the error names.
 func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error) {
 	if len(i.Requested) == 0 {
 		return nil, nil
@@ -39,7 +39,7 @@ func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error
 		return nil, fmt.Errorf("listing the topics of the source: %w", err)
 	}
 	for _, requested := range i.Requested {
-		if i.matchesAny(requested, listed) {
+		if matchesAny(requested, listed) {
 			continue
 		}
 		if !isPattern(requested) {
@@ -56,10 +56,11 @@ func (i *Importer) unmatched(ctx context.Context) (absent []string, failed error
 	return absent, failed
 }
 
-// matchesAny reports whether a name or a pattern matches a topic that is to be copied.
-func (i *Importer) matchesAny(requested string, listed kadm.TopicDetails) bool {
+// matchesAny reports whether a name or a pattern matches a topic that can be copied. One that is excluded counts, as it is left out on
+// purpose.
+func matchesAny(requested string, listed kadm.TopicDetails) bool {
 	for name, t := range listed {
-		if ok, _ := path.Match(requested, name); ok && i.selects(t) {
+		if ok, _ := path.Match(requested, name); ok && !isInternal(t) {
 			return true
 		}
 	}
@@ -67,7 +68,7 @@ func (i *Importer) matchesAny(requested string, listed kadm.TopicDetails) bool {
 }
 
 func describeUnmatched(requested string) string {
-	return fmt.Sprintf("--topic %s: the source lists no such topic that can be copied and is not excluded", requested)
+	return fmt.Sprintf("--topic %s: the source lists no such topic that can be copied", requested)
 }
 
 // checkRequested returns an error if a requested topic is denied. One that is absent may be created later, unless the import is to

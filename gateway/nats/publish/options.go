@@ -47,7 +47,7 @@ func (p *parsedMessage) otherField(f wire.Field) (own bool, _ error) {
 	switch name := text(f.Name); {
 	case msg.IsCondition(name):
 		return true, nil
-	case due.Resembles(name):
+	case due.Resembles(name, text(f.Value)):
 		return false, p.bad(f, remedies[spelling.Delay])
 	case !protocol.Reserved(name):
 		if spelling.OfHeader(name) != spelling.None {

@@ -197,7 +197,7 @@ func (d *documents) load(address, text string) (any, error) {
 		}
 		walk(root, scope{base: base}, func(s map[string]any, base *url.URL) {
 			tidy(s)
-			d.references.add(s, base)
+			d.references.add(s, base, address == place)
 		})
 		d.references.bridge(root)
 	}

@@ -22,10 +22,13 @@ type references struct {
 	byAddress map[string]*schema.Dependency
 	// definitions has the names that pointers use below $defs.
 	definitions map[string]bool
+	// taken has the names to which a $ref is known to lead.
+	taken map[string]bool
 }
 
 func newReferences(all []schema.Dependency) *references {
-	r := &references{byName: map[string]*schema.Dependency{}, byAddress: map[string]*schema.Dependency{}, definitions: map[string]bool{}}
+	r := &references{byName: map[string]*schema.Dependency{}, byAddress: map[string]*schema.Dependency{}, definitions: map[string]bool{},
+		taken: map[string]bool{}}
 	for i := range all {
 		r.byName[plainName(all[i].Name)] = &all[i]
 	}
@@ -83,7 +86,7 @@ func (r *references) addRoot(root map[string]any, address *url.URL) {
 }
 
 // add notes where the $ref of a schema leads.
-func (r *references) add(s map[string]any, base *url.URL) {
+func (r *references) add(s map[string]any, base *url.URL, inRoot bool) {
 	ref, _ := s["$ref"].(string)
 	if _, name, found := strings.Cut(ref, "#/$defs/"); found {
 		r.definitions[name] = true
@@ -91,6 +94,9 @@ func (r *references) add(s map[string]any, base *url.URL) {
 	used := r.byName[plainName(ref)]
 	if used == nil || plainName(ref) == "" {
 		return
+	}
+	if inRoot { // other documents are loaded in any order, on which the verdict must not depend
+		r.taken[plainName(ref)] = true
 	}
 	if base.Opaque != "" { // the compiler takes every relative reference below a URN for the schema itself
 		base, _ = url.Parse(place) // a constant
@@ -115,23 +121,27 @@ func (r *references) bridge(root map[string]any) {
 	}
 }
 
-// find returns the reference with an address. Earlier releases accepted any name that the address ends with, so for a stored schema
-// the longest of those is the last resort.
+// find returns the reference with an address. The last resort is the longest name that the address ends with. In a new schema that
+// must be unambiguous, or a forgotten reference would silently be replaced by another one.
 func (r *references) find(address string, stored bool) (*schema.Dependency, error) {
 	found := r.byAddress[address]
 	if found != nil {
 		return found, nil
 	}
-	longest := ""
+	longest, matches := "", 0
 	for name := range r.byName {
-		if stored && strings.HasSuffix(address, "/"+strings.TrimLeft(name, "./")) && len(name) > len(longest) {
-			longest = name
+		if strings.HasSuffix(address, "/"+strings.TrimLeft(name, "./")) {
+			matches++
+			if len(name) > len(longest) {
+				longest = name
+			}
 		}
 	}
-	if longest == "" {
+	if longest == "" || !stored && (matches > 1 || r.taken[longest]) {
 		return nil, fmt.Errorf("$ref leads to %s: register that schema, and add it to the references under the name that $ref has, as "+
 			"nothing is fetched", strings.TrimPrefix(address, directory))
 	}
+	r.taken[longest] = true
 	return r.byName[longest], nil
 }
 

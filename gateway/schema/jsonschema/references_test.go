@@ -49,13 +49,25 @@ func TestReferenceLeadsToTheSchemaOfItsName(t *testing.T) {
 	}
 }
 
-func TestEndOfAnAddressNamesAReferenceOnlyIfStored(t *testing.T) {
+func TestAmbiguousEndOfAnAddressNamesAReferenceOnlyIfStored(t *testing.T) {
 	const text = `{"$ref":"v2/billing/a.json"}`
 	all := []schema.Dependency{{Name: "a.json", Text: `{"const":1}`}, {Name: "billing/a.json", Text: `{"const":2}`}}
 	if _, err := (Language{}).Parse(text, all, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "to v2/billing/a.json") {
 		t.Errorf("got %v, want that the reference is missing", err)
 	}
 	checkValues(t, text, parseStored(t, text, all...), "2", "1")
+}
+
+func TestEndOfAnAddressNamesAReferenceThatNothingElseCanMean(t *testing.T) {
+	all := []schema.Dependency{{Name: "a.json", Text: `{"const":1}`}, {Name: "b.json", Text: `{"const":2}`}}
+	const text = `{"allOf":[{"$ref":"https://shop.example/v2/a.json"},{"$ref":"https://shop.example/v2/a.json#"}]}`
+	checkValues(t, text, parse(t, text, all...), "1", "2")
+	for _, refs := range [][2]string{{"a.json", "v2/a.json"}, {"v2/a.json", "a.json"}, {"v1/a.json", "v2/a.json"}} {
+		both := `{"anyOf":[{"$ref":"` + refs[0] + `"},{"$ref":"` + refs[1] + `"}]}`
+		if _, err := (Language{}).Parse(both, all, new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "$ref leads to v") {
+			t.Errorf("%s: got %v, want that a reference is missing", both, err)
+		}
+	}
 }
 
 func TestHarmlessViolationsOfTheMetaschemaAreAccepted(t *testing.T) {

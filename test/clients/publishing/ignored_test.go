@@ -45,11 +45,11 @@ func TestNATSRejectsHeadersWhoseLossChangesTheResult(t *testing.T) {
 		"the stream is t":     {"Nats-Expected-Stream other"},
 		"discard the payload": {"Troupe-Null 1"},
 		"reserved for nodes":  {"Troupe-Mark 1"},
-		"warned": {"Troupe-Trace-Id a",
+		"warned": {"Troupe-Trace-Id a", "Troupe-Delay-Reason fog",
 			"Nats-Stream s Nats-Sequence 1 Nats-Time-Stamp 1 Nats-Scheduler s Nats-Schedule-Next purge"},
 		"stored": {"Nats-Expected-Stream t", "Troupe-Partition 0", "key a troupe-env b", "Troupe-Key a Troupe-Key-Base64 YQ==",
 			"troupe-key a Troupe-Topic u Troupe-Partition 5 Troupe-Offset 1 Troupe-Next 2 Troupe-Leader-Epoch 0 Troupe-Delivery 1 " +
-				"Troupe-Continues 1 Troupe-Lock-Ms 1 Troupe-Receipt r Troupe-Delivery-Count 1"},
+				"Troupe-Continues 1 Troupe-Lock-Ms 1 Troupe-Receipt r Troupe-Delivery-Count 1", "troupe-delay-reason fog"},
 	} {
 		for _, headers := range all {
 			var ack struct{ Warning string }
@@ -75,9 +75,10 @@ func TestHTTPRejectsHeadersAndParametersWhoseLossChangesTheResult(t *testing.T) 
 			"/events/t Troupe-Key", "/events/t Nats-Msg-Id", "/events/t Idempotence-Key", "/events/t Troupe-Null", "/events/t Nats-TTL",
 			"/events/t Nats-Expected-Last-Sequence", "/events/t If-Unmodified-Since", "/topics/t Troupe-Transactional-Id",
 			"/events/t?timestamp=5", "/events/t?idempotency_key=a", "/topics/t?key=a", "/topics/t?partition=0", "/topics/t?deliverAt=1",
+			"/events/t?delay_seconds=5", "/events/t?delay_seconds=", "/events/t?delay=long", "/events/t Troupe-Deliver-In",
 		},
 		"warned": {"/events/t?note=1&batch=2&acks=all", "/events/t X-Idempotency-Key", "/events/t Troupe-Offset Troupe-Timestamp",
-			"/topics/t/partitions/0?partition=0"},
+			"/topics/t/partitions/0?partition=0", "/events/t?delay_reason=fog"},
 		"stored": {"/events/t Troupe-Acks Traceparent", "/events/t?key=1 Troupe-Key"},
 	} {
 		for _, input := range all {

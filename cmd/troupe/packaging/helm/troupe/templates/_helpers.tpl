@@ -97,11 +97,13 @@ priorityClassName: {{ . }}
 {{- if and $v.http.ingress.host (eq $v.http.service "none") }}
 {{- fail "http.ingress: it needs the service, and http.service is none" }}
 {{- end }}
-{{- /* Helm reads the numbers of a file as floats, which are exact only below 2^53. */}}
+{{- /* Helm reads the numbers of a file as floats, which are exact only below 2^53. Whole millions that fit an int64 pass: they mean "no limit". */}}
 {{- range $section := list "config" "env" }}
 {{- range $key, $value := get $v $section | default dict }}
 {{- if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) }}
+{{- if not (and (hasSuffix "000000" (toJson $value)) (lt $value 9223372036854775808.0) (gt $value 0.0)) }}
 {{- fail (printf "%s: %s is too large for Helm, which rounds it to %.0f; put the number in quotes, or use --set-string" $section $key $value) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
