@@ -46,7 +46,7 @@ func warnOfUnmatched(found []msg.Findings, last map[int64]msg.Commit) (warning s
 				}
 				closest = b.Time - a.Time
 				warning = fmt.Sprintf("the copy may have part of a transaction: it has a commit of producer %d in partition %d, and lacks "+
-					"one in partition %d that was written %d ms later. Markers of release 28375a93 don't tell whether these are the "+
+					"one in partition %d that was written %d ms later. Markers of release 0.2.0 don't tell whether these are the "+
 					"same transaction, which is likely if they are close in time; if so, copy at another point",
 					producer, a.partition, b.partition, closest)
 			}

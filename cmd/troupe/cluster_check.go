@@ -26,7 +26,7 @@ func (s shell) clusterCheck() *cobra.Command {
 		Use:   "check HOST:PORT...",
 		Short: "Check that the cluster is ready for a rolling restart or upgrade",
 		Long: "Exits with 1 unless all nodes are up and all replicas are in the ISR. The arguments are HTTP listeners, and no\n" +
-			"credentials are needed. One listener is enough, but nodes of release 28375a93 report only on themselves: name them all.",
+			"credentials are needed. One listener is enough, but nodes of release 0.2.0 report only on themselves: name them all.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, addresses []string) error {

@@ -61,6 +61,7 @@ var arrows = []struct {
 	{"cmd/node/joining", []string{"actors", "coordinator/bootstrap", "coordinator/metadata", "cmd/node/datadir"}},
 	{"cmd/node/replicas", []string{"actors/msg", "coordinator/metadata", "partitions"}},
 	{"cmd/troupe/input", nil},
+	{"cmd/troupe/version", nil},
 	{"cmd/troupe/clientconfig", []string{"actors/network/certificates", "gateway/auth", "cmd/troupe/input"}},
 	{"cmd/troupe/offsetsfile", []string{"cmd/troupe/input"}},
 	{"cmd/troupe/settingsfile", []string{"actors/msg", "coordinator/metadata/configs", "cmd/troupe/input"}},

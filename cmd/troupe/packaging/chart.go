@@ -18,9 +18,6 @@ const unreleased = "version: 0.0.0\nappVersion: latest\n"
 
 // writeChart writes the Helm chart for the images of a version, and returns its name.
 func writeChart(out, version string, modified time.Time) (string, error) {
-	if version == "devel" {
-		version = "0.0.0-devel"
-	}
 	var entries []entry
 	err := fs.WalkDir(chart, "helm/troupe", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

@@ -93,9 +93,6 @@ Description: event-streaming broker that speaks Kafka's protocol
 
 // debianVersion returns a version that dpkg sorts as Go does: 1.2.0~rc1 comes before 1.2.0.
 func debianVersion(version string) string {
-	if version == "devel" {
-		return "0~devel" // a version begins with a digit
-	}
 	return strings.Replace(version, "-", "~", 1)
 }
 

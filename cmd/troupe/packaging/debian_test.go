@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/version"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -39,5 +40,17 @@ func TestDebianPackageBringsUnitSettingsAndProgram(t *testing.T) {
 		if info, err := os.Stat(filepath.Join(dir, "root", file)); err != nil || info.Size() == 0 {
 			t.Errorf("the package lacks %s: %v", file, err)
 		}
+	}
+}
+
+func TestPackageUpgradesThoseOfEarlierBuilds(t *testing.T) {
+	long.NeedCommands(t, "dpkg")
+	const first, second = "0.0.0-20260102120000-ffffffffffff", "0.0.0-20260102120001-000000000000"
+	numbered := func(pseudo string) string { return version.Of("v" + pseudo)[1:] }
+	release, _, _ := strings.Cut(numbered(second), "-")
+	for _, c := range [][3]string{
+		{second, "lt", numbered(first)}, {numbered(first), "le", numbered(second)}, {numbered(second), "le", release},
+	} {
+		run(t, "", "", "dpkg", "--compare-versions", debianVersion(c[0]), c[1], debianVersion(c[2]))
 	}
 }

@@ -45,7 +45,7 @@ func release(o options) error {
 		if p, err = compile(o.program, platform); err != nil {
 			return fmt.Errorf("building %s for %s: %w", o.program, platform, err)
 		}
-		if err := checkVersion(p.version); err != nil && !o.unclean {
+		if err := checkVersion(p.info.Main.Version); err != nil && !o.unclean {
 			return err
 		}
 		for _, write := range formsFor(p.os) {
@@ -73,10 +73,10 @@ func formsFor(system string) []func(out string, p program) (name string, err err
 	return []func(string, program) (string, error){writeArchive}
 }
 
-// checkVersion refuses versions that nobody could build again.
+// checkVersion rejects versions of the main module that nobody could build again.
 func checkVersion(version string) error {
-	if version == "devel" {
-		return errors.New("the version is unknown: build in a clone of the repository, not in a copy or a git worktree")
+	if !strings.HasPrefix(version, "v") {
+		return errors.New("the commit is unknown: build in a clone of the repository, not in a copy or a git worktree")
 	}
 	if strings.HasSuffix(version, "+dirty") {
 		return errors.New("the sources have changes that are in no commit: commit them first")

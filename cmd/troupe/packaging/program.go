@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/cmd/troupe/version"
 )
 
 // program is the binary for one platform, with what its build information says.
@@ -15,7 +17,7 @@ type program struct {
 	pkg      string
 	os, arch string
 	binary   []byte
-	version  string    // without a leading v, such as 1.2.0; "devel" outside a git repository
+	version  string    // without a leading v, such as 1.2.0
 	time     time.Time // of the commit
 	info     *buildinfo.BuildInfo
 }
@@ -39,13 +41,11 @@ func compile(pkg, platform string) (program, error) {
 	if err := cmd.Run(); err != nil {
 		return program{}, err
 	}
-	p := program{pkg: pkg, os: goos, arch: goarch, version: "devel", time: time.Unix(0, 0)}
+	p := program{pkg: pkg, os: goos, arch: goarch, time: time.Unix(0, 0)}
 	if p.info, err = buildinfo.ReadFile(file); err != nil {
 		return program{}, err
 	}
-	if v := p.info.Main.Version; v != "" && v != "(devel)" {
-		p.version = strings.TrimPrefix(v, "v")
-	}
+	p.version = strings.TrimPrefix(version.Of(p.info.Main.Version), "v")
 	for _, s := range p.info.Settings {
 		if s.Key == "vcs.time" {
 			if p.time, err = time.Parse(time.RFC3339, s.Value); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/version"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -53,6 +54,9 @@ func TestReleaseCanBeBuiltAgainAndChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir, archive := built(t, filepath.Join(keys, "key"))
+	if want := "troupe-" + version.Of("")[1:]; !strings.HasPrefix(filepath.Base(archive), strings.TrimSuffix(want, "-dev")) {
+		t.Errorf("got the archive %s, want one of %s", archive, want)
+	}
 	_, again := built(t, "")
 	one, err := os.ReadFile(archive)
 	if err != nil {
@@ -115,7 +119,7 @@ func TestModuleWithoutLicenceIsRefused(t *testing.T) {
 }
 
 func TestOnlyCommittedSourcesAreReleased(t *testing.T) {
-	accepted := map[string]bool{"1.2.0": true, "0.0.0-20260102120000-0123456789ab": true, "1.2.0+dirty": false, "devel": false}
+	accepted := map[string]bool{"v1.2.0": true, "v0.0.0-20260102120000-0123456789ab": true, "v1.2.0+dirty": false, "(devel)": false}
 	for version, ok := range accepted {
 		if err := checkVersion(version); (err == nil) != ok {
 			t.Errorf("checkVersion(%s) returned %v; want it accepted: %v", version, err, ok)
