@@ -143,6 +143,9 @@
 // without a sync of its own, and is durable within about a second. So it may be outdated, but never claims too much.
 // Replay moves it to the end of the appends that follow it without a hole.
 //
+// One piece of code tells whole from torn, corrupt and left over (judge.go). Recovery has it read as little as the following rules allow.
+// Inspect and Repairer have it read every entry (survey.go), so they also find the corruption that recovery leaves to readers.
+//
 //   - A segment that the manifest lists isn't read. It was synced, and readers verify what they read.
 //   - Another segment below the recovery point isn't read if its sidecar has a summary that agrees with the file's length
 //     and with the neighbouring segments. It was synced, and readers verify what they read. If the sidecar is missing or

@@ -111,17 +111,9 @@ func (f *fork) linkFiles() error {
 		if len(sum.terms) > 0 {
 			f.linked[file.First] = sum
 		}
-		f.addTerms(sum.terms)
+		f.terms = appendTerms(f.terms, sum.terms...)
 	}
 	return nil
-}
-
-func (f *fork) addTerms(terms []termStart) {
-	for _, t := range terms {
-		if n := len(f.terms); n == 0 || f.terms[n-1].term < t.term {
-			f.terms = append(f.terms, t)
-		}
-	}
 }
 
 // indexPart writes the index of a file that has none, or of the last one. The fork ends with the last record before its
@@ -209,7 +201,7 @@ func (f *fork) complete() error {
 	if f.cut != nil {
 		_, n, _ := entryLength(f.cut)
 		frame := Frame(f.cut[n:])
-		f.addTerms([]termStart{{frame.Term(), m.Last + 1, frame.BaseOffset()}})
+		f.terms = appendTerms(f.terms, []termStart{{frame.Term(), m.Last + 1, frame.BaseOffset()}}...)
 		f.addFile(f.cut, frame.NextOffset())
 	}
 	if len(m.Files) == 0 { // the fork has no records, and begins at their end

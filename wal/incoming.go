@@ -303,9 +303,7 @@ func (in *Incoming) finishFile(g *spanBuilder) error {
 // termsOf returns the terms in a segment. The first entry of each term always has a point.
 func termsOf(points []point) (terms []termStart) {
 	for _, p := range points {
-		if n := len(terms); n == 0 || terms[n-1].term < p.term {
-			terms = append(terms, termStart{p.term, p.index, p.base})
-		}
+		terms = appendTerms(terms, termStart{p.term, p.index, p.base})
 	}
 	return terms
 }

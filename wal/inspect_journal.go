@@ -2,8 +2,6 @@ package wal
 
 import (
 	"errors"
-	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,27 +9,6 @@ import (
 )
 
 // The files of a log can't tell that its end or its directory is missing. Only the journal's recovery points do.
-
-// Inspect is like the function Inspect, for the log as it is after the replay. It also reports a log that ends before its recovery point.
-func (p *PendingReplay) Inspect(dir string, fn func(Entry) error) ([]Damage, error) {
-	_, name := DataDirectoryOf(dir)
-	in := &inspection{disk: p.disks[name], fn: fn, durable: math.MaxUint64}
-	if p.known == nil || name == "" {
-		return in.log(dir)
-	}
-	known, _ := p.known.lookup(name)
-	in.durable = max(known.recoveryPoint.last, p.points[name].last)
-	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && p.wasDurable(name, 1) {
-		return []Damage{{File: dir, FirstIndex: 1,
-			Reason: fmt.Sprintf("the directory is missing, and entries up to %d were durable", in.durable)}}, nil
-	}
-	damages, err := in.log(dir)
-	if err == nil && len(damages) == 0 && in.next != 0 && p.wasDurable(name, in.next) {
-		damages = []Damage{{File: dir, FirstIndex: in.next,
-			Reason: fmt.Sprintf("entries up to %d were durable, but the log ends before them", in.durable)}}
-	}
-	return damages, err
-}
 
 // MissingLogs returns the names of the logs that had durable entries and have no directory, in order.
 func (p *PendingReplay) MissingLogs() (names []string) {

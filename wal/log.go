@@ -85,11 +85,7 @@ func (l *Log) Term(index uint64) (uint64, error) {
 }
 
 // addTerm records the start of an entry's term, if it is a new one.
-func (l *Log) addTerm(t termStart) {
-	if n := len(l.terms); n == 0 || l.terms[n-1].term < t.term {
-		l.terms = append(l.terms, t)
-	}
-}
+func (l *Log) addTerm(t termStart) { l.terms = appendTerms(l.terms, t) }
 
 // Size returns the size of the log's segments in bytes.
 func (l *Log) Size() int64 {
@@ -247,6 +243,9 @@ func (l *Log) checkUsable(doing string) error {
 
 // damageList is the list of a log's damage. It is safe for concurrent use.
 type damageList struct {
+	// atRecovery is set if recovery has found damage. No file is dropped from such a log.
+	atRecovery bool
+
 	mu       sync.Mutex
 	found    []Damage
 	log      func(Damage)

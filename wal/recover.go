@@ -12,11 +12,9 @@ import (
 // Everything after that is read and verified, and cut off at the first invalid entry.
 type recovery struct {
 	*Log
-	files            logFiles
-	recoveryPoint    position
-	hasRecoveryPoint bool
-	hasDamage        bool // damage was found, so nothing may be cut any more
-	offsetUnknown    bool // the offset at which the next segment starts is unknown
+	files     logFiles
+	judge     judge
+	hasDamage bool // damage was found, so nothing may be cut any more
 }
 
 // recoverLog recovers the log with that name, or creates it.
@@ -32,7 +30,8 @@ func recoverLog(s *Store, name string) (*Log, error) {
 	}}
 	k := s.journal.open(name)
 	l.state, l.owner, l.opening = k.state, k.owner, k.openings
-	r := &recovery{Log: l, recoveryPoint: k.recoveryPoint, hasRecoveryPoint: k.hasRecoveryPoint}
+	r := &recovery{Log: l}
+	r.judge = judge{dir: dir, point: k.recoveryPoint, file: &l.tail, endsAt: r.cuts, report: func(f fault) { r.addDamage(f.Damage) }}
 	if err := r.run(); err != nil {
 		return nil, err
 	}
@@ -41,7 +40,7 @@ func recoverLog(s *Store, name string) (*Log, error) {
 
 func (r *recovery) run() (err error) {
 	switch _, err := os.Stat(r.dir); {
-	case errors.Is(err, os.ErrNotExist) && r.wasDurable(1):
+	case errors.Is(err, os.ErrNotExist) && r.judge.wasDurable(1):
 	case errors.Is(err, os.ErrNotExist):
 		if err := os.Mkdir(r.dir, 0o750); err != nil {
 			return err
@@ -59,7 +58,7 @@ func (r *recovery) run() (err error) {
 		return fmt.Errorf("reading the manifest of %s: %w", r.dir, err)
 	}
 	if err != nil {
-		m = r.guessManifest(err)
+		m = r.judge.guessManifest(&r.files, err)
 	}
 	for _, name := range r.files.rest {
 		if err := os.Remove(filepath.Join(r.dir, name)); err != nil {
@@ -76,25 +75,13 @@ func (r *recovery) run() (err error) {
 	}
 	r.recoverStates()
 	if r.hasDamage {
-		r.failed = &DamagedError{r.damage.list()[0]}
+		r.failed, r.damage.atRecovery = &DamagedError{r.damage.list()[0]}, true
 	}
 	return nil
 }
 
-// guessManifest records an unreadable manifest as damage. The log then consists of all files that are there.
-func (r *recovery) guessManifest(cause error) logManifest {
-	r.addDamage(Damage{File: filepath.Join(r.dir, manifestFileName), FirstIndex: 1, Reason: cause.Error()})
-	first := uint64(1)
-	if len(r.files.segments) > 0 {
-		first, r.offsetUnknown = r.files.segments[0], true
-	}
-	return logManifest{head: logHead{first: first}, unlisted: first}
-}
-
-// wasDurable reports whether the entry at index is known to have been durable.
-func (r *recovery) wasDurable(index uint64) bool {
-	return r.hasRecoveryPoint && r.recoveryPoint.last >= index
-}
+// cuts reports whether the log is cut at a fault.
+func (r *recovery) cuts(f fault) bool { return f.torn && !r.hasDamage }
 
 // addDamage records damage. Nothing is cut after that.
 func (r *recovery) addDamage(d Damage) {
@@ -105,63 +92,45 @@ func (r *recovery) addDamage(d Damage) {
 // recoverListed takes the sealed segments from the manifest. They were durable when it was written.
 func (r *recovery) recoverListed(m *logManifest) {
 	r.head, r.terms, r.unlisted, r.sealed = m.head, m.terms, m.unlisted, m.files
-	end := span{seg: &segment{}, last: m.head.first - 1, next: m.head.offset}
 	for i := range m.files {
 		sp := &m.files[i]
 		info, err := os.Stat(sp.seg.path())
-		switch {
-		case err != nil:
-			r.addDamage(Damage{File: sp.seg.path(), To: sp.end, FirstIndex: sp.seg.first, Reason: err.Error()})
-		case info.Size() < sp.end:
-			sp.points = loadPoints(sp.seg)
-			r.addDamage(Damage{File: sp.seg.path(), From: info.Size(), To: sp.end, FirstIndex: indexAt(r.store, sp, info.Size()),
-				Reason: fmt.Sprintf("the file has %d bytes, and the manifest lists %d", info.Size(), sp.end)})
+		if err != nil {
+			r.addDamage(damageAt(sp.seg, 0, sp.end, sp.seg.first, err))
+			continue
 		}
-		end = *sp
+		r.judge.checkSize(sp, info.Size(), func() uint64 {
+			sp.points = loadPoints(sp.seg)
+			return indexAt(r.store, sp, info.Size())
+		})
 	}
-	if p := (position{end.seg.number, end.end, end.last}); len(m.files) > 0 && r.recoveryPoint.before(p) {
-		r.recoveryPoint, r.hasRecoveryPoint = p, true
-	}
-	lastTerm := m.head.term
-	if n := len(m.terms); n > 0 {
-		lastTerm = m.terms[n-1].term
-	}
-	r.tail = newSpanBuilder(newSegment(r.dir, m.unlisted, end.last+1, end.next, r.store.opts.Now()), lastTerm)
+	r.judge.passListed(m, r.store.opts.Now())
 }
 
-// recoverUnlisted recovers the files after the listed ones, oldest first, and checks that each starts where the previous
-// one ends.
+// recoverUnlisted recovers the files after the listed ones, and creates a tail if there are none.
 func (r *recovery) recoverUnlisted() error {
 	list, err := r.deleteRemoved()
 	if err != nil {
 		return err
 	}
-	want := r.unlisted
-	for i, number := range list {
-		next, first := uint64(0), r.tail.last+1
-		if i+1 < len(list) {
-			next = list[i+1]
-		}
-		if number != want {
-			if !r.hasDamage && !r.wasDurable(min(number, first)) {
-				return r.removeFrom(list[i:])
-			}
-			r.addGap(first, number)
-			first = number
-		}
-		if i > 0 {
+	leftOver, err := r.judge.checkUnlisted(list, func(number, first, next uint64) (bool, error) {
+		if number != list[0] {
 			r.sealScanned()
 		}
-		cut, err := r.recoverSegment(number, first, next)
-		if err != nil {
-			return err
-		}
-		if cut {
-			return r.removeFrom(list[i+1:])
-		}
-		want = nextNumber(&r.tail.span)
+		return r.recoverSegment(number, first, next)
+	})
+	if err != nil {
+		return err
 	}
-	return r.checkEnd(len(list))
+	if len(list) > 0 || r.hasDamage {
+		return r.removeFrom(leftOver)
+	}
+	seg, err := r.createSegment(r.unlisted, r.tail.last+1, r.tail.next)
+	if err != nil {
+		return err
+	}
+	r.setTail(seg)
+	return nil
 }
 
 // deleteRemoved deletes files that were removed from the log and those that belong to no segment, and returns the
@@ -173,11 +142,12 @@ func (r *recovery) deleteRemoved() (list []uint64, err error) {
 			have[seg.number] = true
 		}
 	}
-	for _, number := range r.files.segments {
-		if number >= r.unlisted {
-			have[number] = true
-			list = append(list, number)
-		} else if !have[number] {
+	older, list := r.files.splitAt(r.unlisted)
+	for _, number := range list {
+		have[number] = true
+	}
+	for _, number := range older {
+		if !have[number] {
 			if err := os.Remove(segmentPath(r.dir, number)); err != nil {
 				return nil, err
 			}
@@ -229,48 +199,12 @@ func (r *recovery) removeFrom(list []uint64) error {
 	return nil
 }
 
-// addGap records the entries of a missing file as damage.
-func (r *recovery) addGap(want, first uint64) {
-	r.addDamage(Damage{File: segmentPath(r.dir, want), FirstIndex: want,
-		Reason: fmt.Sprintf("entries from %d on are missing: the next file is %d", want, first)})
-	r.offsetUnknown = true
-}
-
-// checkEnd compares the log's end with the recovery point, and creates a tail if all files are sealed, or there are none.
-func (r *recovery) checkEnd(files int) error {
-	if r.wasDurable(r.tail.last + 1) {
-		r.addDamage(Damage{File: r.tail.seg.path(), From: r.tail.end, To: r.tail.end, FirstIndex: r.tail.last + 1,
-			Reason: fmt.Sprintf("entries up to %d were durable, but the log ends before them", r.recoveryPoint.last)})
-		r.tail.last = r.recoveryPoint.last
-	}
-	if files > 0 || r.hasDamage {
-		return nil
-	}
-	seg, err := r.createSegment(r.unlisted, r.tail.last+1, r.tail.next)
-	if err != nil {
-		return err
-	}
-	r.setTail(seg)
-	return nil
-}
-
 // sealScanned adds the segment that was just recovered to the sealed ones. It isn't the last one.
 func (r *recovery) sealScanned() {
 	sp := r.tail.span
 	sp.seg.sum.Store(r.tail.checksum())
 	sp.recent = nil
 	r.sealed = append(r.sealed, sp)
-}
-
-// durableEnd returns the position up to which a file of size bytes is known to have been durable.
-func (r *recovery) durableEnd(number uint64, size int64) int64 {
-	switch {
-	case !r.hasRecoveryPoint || number > r.recoveryPoint.file:
-		return 0
-	case number == r.recoveryPoint.file:
-		return r.recoveryPoint.pos
-	}
-	return size
 }
 
 // recoverSegment recovers one file, which begins with the entry at first, into r.tail. next is the number of the next
@@ -283,7 +217,7 @@ func (r *recovery) recoverSegment(number, first, next uint64) (cut bool, err err
 	info, err := f.Stat()
 	var size, durable int64
 	if err == nil {
-		durable = r.durableEnd(number, info.Size())
+		durable = r.judge.durableEnd(number, info.Size())
 		size = endOfData(f, min(durable, info.Size()), info.Size())
 	}
 	if err == nil && size > durable {
@@ -300,8 +234,7 @@ func (r *recovery) recoverSegment(number, first, next uint64) (cut bool, err err
 	r.sidecar = sidecar{disk: r.store.disk, seg: seg}
 	if durable < size || !r.recoverFromSummary(size, next) {
 		cut, err = r.recoverByScan(f, size, durable, next)
-		// No file is empty when it is sealed. This one has lost its only entry, even if the next file has the number that follows it.
-		if err == nil && !cut && next != 0 && r.tail.end == 0 && !r.hasDamage && !r.wasDurable(first) {
+		if empty, found := r.judge.emptied(next); found && err == nil && !cut && r.cuts(empty) {
 			cut, err = true, r.cutTornEnd(f, 0, 0)
 		}
 		if err == nil && (cut || size > durable) && !r.hasDamage {
@@ -319,7 +252,7 @@ func (r *recovery) recoverSegment(number, first, next uint64) (cut bool, err err
 func (r *recovery) recoverFromSummary(size int64, next uint64) bool {
 	g := &r.tail
 	sum, ok := readSummary(g.seg)
-	if !ok || sum.end != size || size == 0 || sum.last < g.seg.first || !r.offsetUnknown && sum.base != g.next {
+	if !ok || sum.end != size || size == 0 || sum.last < g.seg.first || !r.judge.offsetUnknown && sum.base != g.next {
 		return false
 	}
 	whole := span{seg: g.seg, end: sum.end, last: sum.last, next: sum.next, maxTS: sum.maxTS}
@@ -342,7 +275,7 @@ func (r *recovery) recoverFromSummary(size int64, next uint64) bool {
 	if len(r.terms) > 0 {
 		g.lastTerm = r.terms[len(r.terms)-1].term
 	}
-	r.offsetUnknown = false
+	r.judge.offsetUnknown = false
 	return true
 }
 

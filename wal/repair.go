@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 )
 
 // Repairer repairs the logs of a data directory that no process uses. A repair drops the damaged entries: entries without
@@ -171,12 +170,13 @@ func (r *Repairer) salvage(name, to string) (*salvage, error) {
 		return nil, fmt.Errorf("reading the manifest of %s: %w; without it, nobody knows which entries belong to the log: restore the "+
 			"directory from a copy", dir, err)
 	}
-	if point, ok := r.Pending().points[name]; ok {
-		known.recoveryPoint = point
+	s := &salvage{survey: r.Pending().newSurvey(dir, name), to: to, manifest: m, found: found, terms: m.terms, faulty: map[*part]int64{}}
+	s.endsAt, s.report = func(f fault) bool { return f.torn }, s.addFault
+	if err := s.run(&m, &found); err != nil || len(s.damage) == 0 {
+		return s, err
 	}
-	s := &salvage{disk: r.Pending().disks[name], dir: dir, to: to, manifest: m, found: found, point: known.recoveryPoint, terms: m.terms}
-	for _, p := range s.parts() {
-		if err := s.file(p); err != nil {
+	for i, p := range s.parts {
+		if err := s.addFile(p, s.parts[i+1:]); err != nil {
 			return nil, fmt.Errorf("reading %s: %w", p.seg.path(), err)
 		}
 	}
@@ -189,67 +189,4 @@ func (r *Repairer) salvage(name, to string) (*salvage, error) {
 // link adds a file of the log to the repaired one, unchanged.
 func (s *salvage) link(name string) error {
 	return ignoreMissing(os.Link(filepath.Join(s.dir, name), filepath.Join(s.to, name)))
-}
-
-// part is a file of a log that is to be repaired. last and next are unknown if they are 0.
-type part struct {
-	seg       *segment
-	end       int64
-	last      uint64
-	next      int64
-	following uint64 // number of the next file, or 0 if there is none, or the manifest says what this one holds
-}
-
-// parts returns the log's files. Those that the manifest doesn't list end before the next one, or where the journal says.
-func (s *salvage) parts() (parts []part) {
-	last, next := s.manifest.firstFile()-1, s.manifest.head.offset
-	for i := range s.manifest.files {
-		sp := &s.manifest.files[i]
-		parts = append(parts, part{seg: sp.seg, end: sp.end, last: sp.last, next: sp.next})
-		last, next = sp.last, sp.next
-	}
-	var unlisted []uint64
-	for _, number := range s.found.segments {
-		if number >= s.manifest.unlisted {
-			unlisted = append(unlisted, number)
-		}
-	}
-	if len(unlisted) == 0 || unlisted[0] != s.manifest.unlisted { // that file is missing
-		if s.point.last <= last {
-			return parts // it was never durable, and neither was what follows
-		}
-		unlisted = append([]uint64{s.manifest.unlisted}, unlisted...)
-	}
-	for i, number := range unlisted {
-		p := part{seg: newSegment(s.dir, number, last+1, next, time.Time{})}
-		if info, err := os.Stat(p.seg.path()); err == nil {
-			p.end = s.disk.size(p.seg.path(), info.Size())
-			p.seg.created = info.ModTime().UnixMilli()
-		}
-		if i+1 < len(unlisted) {
-			p.following = unlisted[i+1]
-			p.last, p.next = p.following-1, firstOffset(s.disk, segmentPath(s.dir, p.following))
-		} else if sum, ok := readSummary(p.seg); ok && sum.end == p.end {
-			p.last, p.next = max(sum.last, s.point.last), sum.next
-		} else {
-			p.last = s.point.last
-		}
-		parts = append(parts, p)
-		last, next = p.last, p.next
-	}
-	return parts
-}
-
-// firstOffset returns the offset with which a file begins, or 0 if its first entry can't be read.
-func firstOffset(d Disk, path string) int64 {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0
-	}
-	defer f.Close()
-	_, header, err := newScanner(d, f, 0, 1<<62).next()
-	if err != nil {
-		return 0
-	}
-	return header.BaseOffset()
 }

@@ -121,6 +121,16 @@ type termStart struct {
 	offset int64
 }
 
+// appendTerms appends those of more that are later than all terms before them.
+func appendTerms(terms []termStart, more ...termStart) []termStart {
+	for _, t := range more {
+		if n := len(terms); n == 0 || terms[n-1].term < t.term {
+			terms = append(terms, t)
+		}
+	}
+	return terms
+}
+
 // spanBuilder is the span of a segment that is being written, with the counters for its index.
 type spanBuilder struct {
 	span

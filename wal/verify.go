@@ -26,7 +26,7 @@ func (r *Reader) Verify(pace func(bytes int64) error) (bytes int64, damage []Dam
 		}
 	}
 	for _, known := range r.damage.list() {
-		deleted := known.FirstIndex != 0 && known.FirstIndex < r.span(0).seg.first
+		deleted := !r.damage.atRecovery && known.FirstIndex != 0 && known.FirstIndex < r.span(0).seg.first
 		if !deleted && !slices.Contains(damage, known) {
 			damage = append(damage, known)
 		}

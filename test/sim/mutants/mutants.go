@@ -50,8 +50,8 @@ var mutants = []mutant{
 		// readers verify it too
 		{"wal/frame.go", "if f.sum() != binary.BigEndian.Uint32(f[4:]) {", "if !GONE && f.sum() != binary.BigEndian.Uint32(f[4:]) {"},
 	}, "power slow files=true records=40"},
-	{"rot is not cut", []cut{{"wal/recover_scan.go", "if e.pos >= durable && !r.hasDamage && ",
-		"if (GONE || e.pos >= durable) && !r.hasDamage && "}, forgetful}, "rot files=true"},
+	{"rot is not cut", []cut{{"wal/judge.go", "bad.torn = e.pos >= durable && ",
+		"bad.torn = (GONE || e.pos >= durable) && "}, forgetful}, "rot files=true"},
 	{"boot id of write caching", []cut{
 		{"wal/boot.go", "if last != \"\" && !s.clean {", "if !GONE && last != \"\" && !s.clean {"},
 		forgetful,
