@@ -110,7 +110,7 @@ func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, er
 		release()
 		return msg.ReadResult{Release: noRelease}, v.readError(err)
 	}
-	return msg.ReadResult{Chunks: chunks, Bytes: n, Release: release}, nil
+	return msg.ReadResult{Chunks: chunks, Bytes: n, Release: release, GapEnd: gapEnd(req, n, limit)}, nil
 }
 
 func (v *view) readSections(r sectionReader, req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
@@ -120,10 +120,21 @@ func (v *view) readSections(r sectionReader, req msg.ReadRequest, limit int64) (
 		return msg.ReadResult{Release: noRelease}, v.readError(err)
 	}
 	res := msg.ReadResult{Chunks: p.Chunks, Bytes: p.Bytes, Release: p.Release}
+	if !p.NoMemory {
+		res.GapEnd = gapEnd(req, p.Bytes, limit)
+	}
 	for _, s := range p.Sections {
 		res.Sections = append(res.Sections, msg.Section(s))
 	}
 	return res, nil
+}
+
+// gapEnd returns ReadResult.GapEnd for a read that has searched the log up to limit.
+func gapEnd(req msg.ReadRequest, bytes int, limit int64) int64 {
+	if bytes == 0 && req.AtLeastOne {
+		return limit
+	}
+	return 0
 }
 
 func noRelease() {}

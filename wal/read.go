@@ -53,6 +53,7 @@ type query struct {
 	buf      *readBuffer
 	bytes    int // total size of the sections and chunks
 	full     bool
+	noMemory bool
 }
 
 func (q *query) chunks() [][]byte {
@@ -185,7 +186,8 @@ func (q *query) collectBatches(c *cursor, verify bool) error {
 
 // reserve reports whether there is memory for the current frame.
 func (q *query) reserve(c *cursor, size int64) bool {
-	return size <= largeFrame || q.Memory == nil || c.inWindow(size) || q.Memory.ReserveFrame(int(size))
+	q.noMemory = size > largeFrame && q.Memory != nil && !c.inWindow(size) && !q.Memory.ReserveFrame(int(size))
+	return !q.noMemory
 }
 
 // stopAtLimit ends a read at a frame beyond the limit. If nothing was read yet, it first verifies that frame.

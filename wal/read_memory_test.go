@@ -23,7 +23,7 @@ func TestALargeFrameIsReadOnlyWithItsMemory(t *testing.T) {
 	}{{0, false, false, true}, {1, false, true, false}, {1, true, true, true}} {
 		memory := &frameMemory{grants: c.grants}
 		p, err := l.Reader().ReadPieces(c.offset, l.NextOffset(), 2000, true, ReadOptions{Memory: memory})
-		if err != nil || memory.asked > largeFrame != c.asks || p.Bytes > 0 != c.gets {
+		if err != nil || memory.asked > largeFrame != c.asks || p.Bytes > 0 != c.gets || p.NoMemory == c.gets {
 			t.Errorf("got %d bytes and %v after asking for %d, want %+v", p.Bytes, err, memory.asked, c)
 		}
 		p.Release()

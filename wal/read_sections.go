@@ -19,6 +19,8 @@ type Pieces struct {
 	Chunks   [][]byte
 	Bytes    int
 	Release  func()
+	// NoMemory means that the read has ended at a frame for which ReadOptions.Memory had no room.
+	NoMemory bool
 }
 
 const (
@@ -54,7 +56,7 @@ const largeFrame = 4 << 20
 func (r *Reader) ReadPieces(offset, limit int64, maxBytes int, atLeastOne bool, o ReadOptions) (Pieces, error) {
 	q := &query{offset: max(offset, r.start), limit: limit, maxBytes: maxBytes, atLeastOne: atLeastOne, ReadOptions: o}
 	err := r.read(q)
-	return Pieces{q.sections, q.chunks(), q.bytes, q.release()}, err
+	return Pieces{q.sections, q.chunks(), q.bytes, q.release(), q.noMemory}, err
 }
 
 // readSections adds sections of a span to q, starting at from, and returns the position to continue reading from. q is

@@ -19,9 +19,14 @@ type Run struct {
 // Runs splits what was read into runs of at most room bytes; a larger batch gets a run of its own. An error means that
 // the log is corrupt, and ends the iteration. The runs that are yielded count as consumed.
 func Runs(read *ReadResult, from int64, room int) iter.Seq2[Run, error] {
+	return splitRuns(read, from, room, false)
+}
+
+// splitRuns is Runs, and keeps the control batches if markers is set.
+func splitRuns(read *ReadResult, from int64, room int, markers bool) iter.Seq2[Run, error] {
 	return func(yield func(Run, error) bool) {
 		aborted := NewAbortedFilter(read.Aborted)
-		run := Run{Offset: from, Next: from, Epoch: -1}
+		run := Run{Offset: from, Next: max(from, read.GapEnd), Epoch: -1}
 		flush := func() bool {
 			if len(run.Bytes) == 0 {
 				return true // skipped offsets are covered by the next run
@@ -39,7 +44,7 @@ func Runs(read *ReadResult, from int64, room int) iter.Seq2[Run, error] {
 					return
 				}
 				// Compaction leaves some batches without records, and a damaged log may repeat offsets.
-				wanted := !aborted.Skip(b) && b.Count() > 0 && b.LastOffset() >= run.Next
+				wanted := (!aborted.Skip(b) || markers && b.Control()) && b.Count() > 0 && b.LastOffset() >= run.Next
 				// A batch that is left out ends the run, because the bytes after it are not adjacent to those before
 				// it.
 				if adjoins := wanted && len(run.Bytes)+len(b) <= room; len(run.Bytes) > 0 && !adjoins && !flush() {

@@ -168,6 +168,8 @@ type ReadResult struct {
 	Chunks   [][]byte
 	// Bytes is the total length of sections and chunks.
 	Bytes int
+	// GapEnd is set if the result is empty because the log has no batch from the requested offset up to this one, as after compaction.
+	GapEnd int64
 	// Aborted holds the aborted transactions that overlap the result, sorted by first offset. It is only set for
 	// ReadCommitted.
 	Aborted []AbortedTransaction
@@ -214,8 +216,8 @@ type TimedOffset struct {
 // Their errors have a Kafka code. Damaged data on disk is never returned; the error is KAFKA_STORAGE_ERROR.
 type View interface {
 	State() *State
-	// Read returns batches from req.Offset up to the high watermark or the last stable offset. The result is empty if
-	// there are none yet. An offset outside LogStart to HighWatermark is OFFSET_OUT_OF_RANGE.
+	// Read returns batches from req.Offset up to the high watermark or the last stable offset. An empty result is not
+	// always the end: see Walk. An offset outside LogStart to HighWatermark is OFFSET_OUT_OF_RANGE.
 	Read(req ReadRequest) (ReadResult, error)
 	// OffsetForTime returns the first record with a timestamp of at least ts, below the limit of the isolation level.
 	OffsetForTime(ts int64, iso Isolation) (TimedOffset, error)

@@ -101,8 +101,12 @@ func (l *memoryLog) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 			return msg.ReadResult{Chunks: [][]byte{b}, Bytes: len(b), Aborted: l.aborted, Release: func() {}}, nil
 		}
 	}
-	return msg.ReadResult{Release: func() {}}, nil
+	return msg.ReadResult{GapEnd: logEnd, Release: func() {}}, nil
 }
+
+const logEnd = 30
+
+func (*memoryLog) State() *msg.State { return &msg.State{LastStable: logEnd} }
 
 func valueOf(key int) record.Record { return record.Record{Key: fmt.Append(nil, key), Value: []byte{}} }
 
@@ -114,7 +118,7 @@ func TestLoadSkipsDeletedAbortedAndExpiredRecords(t *testing.T) {
 	aborted.StampProducer(7, 0, 0)
 	aborted.StampTransaction()
 	x := New(&Node{}, 1)
-	const end = 30 // compaction has removed the last records
+	const end = logEnd // compaction has removed the last records
 	for next, err := int64(1), error(nil); next < end; {
 		if next, err = x.Load(log, next, end, 1, nil); err != nil {
 			t.Fatal(err)
@@ -163,6 +167,37 @@ func BenchmarkLoad(b *testing.B) {
 		x := New(&Node{}, 0)
 		if _, err := x.Load(log, 0, keys, math.MaxInt, nil); err != nil || x.Len() != keys {
 			b.Fatalf("got %d keys and error %v, want %d", x.Len(), err, keys)
+		}
+	}
+}
+
+// coldLog is a log whose reads from an offset on return no batches, and miss.
+type coldLog struct {
+	*memoryLog
+	from   int64
+	miss   error
+	misses int
+}
+
+func (l *coldLog) Read(q msg.ReadRequest) (msg.ReadResult, error) {
+	if q.Offset < l.from {
+		return l.memoryLog.Read(q)
+	}
+	l.misses++
+	return msg.ReadResult{Release: func() {}}, l.miss
+}
+
+func TestLoadStopsAtRecordsThatAreNotReadableYet(t *testing.T) {
+	for _, miss := range []error{nil, msg.ErrNotReadable} {
+		x, log := New(&Node{}, 0), &coldLog{memoryLog: &memoryLog{}, from: 1, miss: miss}
+		log.add(0, valueOf(0))
+		log.add(1, valueOf(1))
+		next, err := x.Load(log, 0, logEnd, math.MaxInt, nil)
+		if next != 1 || !errors.Is(err, msg.ErrNotReadable) || log.misses != 1 {
+			t.Fatalf("got offset %d and %v after %d misses, want 1 and %v after one", next, err, log.misses, msg.ErrNotReadable)
+		}
+		if _, err := x.Load(log.memoryLog, next, logEnd, math.MaxInt, nil); err != nil || x.Len() != 2 {
+			t.Errorf("got %d keys and %v, want 2", x.Len(), err)
 		}
 	}
 }

@@ -11,35 +11,18 @@ import (
 // readBytes is how much of the log is read at a time.
 const readBytes = 1 << 20
 
-// Log is the part of a msg.View that Load needs.
-type Log interface {
-	Read(msg.ReadRequest) (msg.ReadResult, error)
-}
-
 // Load adds the committed records from an offset on, and returns the offset at which to continue. It stops at end, which must be the
 // log's last stable offset, or after about maxBytes. All calls for an index must read the same immutable log: between two of them,
 // compaction could otherwise remove the tombstone of a key that is loaded already.
 //
 // Only the node's limit applies, so that a partition beyond its own can still delete keys. m may be nil.
-func (x *Index) Load(log Log, from, end int64, maxBytes int, m record.Memory) (next int64, err error) {
+func (x *Index) Load(log msg.ReadableLog, from, end int64, maxBytes int, m record.Memory) (next int64, err error) {
 	l := &loader{index: x, filter: record.Filter{Memory: m}}
 	defer l.filter.Release()
-	for from < end && maxBytes > 0 {
-		got, err := log.Read(msg.ReadRequest{Offset: from, MaxBytes: readBytes, AtLeastOne: true, Isolation: msg.ReadCommitted})
-		if err != nil {
-			return from, err
-		}
-		next, err := l.load(&got, from)
-		got.Release()
-		if err != nil {
-			return from, err
-		}
-		if next == from { // compaction has left nothing from here on
-			return end, nil
-		}
-		from, maxBytes = next, maxBytes-got.Bytes
+	for ; from < end && maxBytes > 0 && err == nil; maxBytes -= readBytes {
+		from, err = l.load(log, from)
 	}
-	return from, nil
+	return from, err
 }
 
 // groupSize is the number of keys whose cache misses overlap.
@@ -62,7 +45,7 @@ type keyAt struct {
 	offset int64
 }
 
-func (l *loader) load(got *msg.ReadResult, from int64) (next int64, err error) {
+func (l *loader) load(log msg.ReadableLog, from int64) (next int64, err error) {
 	add := func(e record.Entry) bool {
 		if e.Key == nil || e.Offset < from {
 			return false
@@ -75,18 +58,15 @@ func (l *loader) load(got *msg.ReadResult, from int64) (next int64, err error) {
 		}
 		return false
 	}
-	next, aborted := from, msg.NewAbortedFilter(got.Aborted)
-	for _, rest := range got.Chunks {
-		for len(rest) > 0 && l.full == nil {
-			var b record.Batch
-			if b, rest, err = record.Next(rest); err == nil && !aborted.Skip(b) && b.Count() > 0 {
-				err = l.filter.Select(b, add)
-			}
-			if err != nil {
-				return next, fmt.Errorf("reading the keys at offset %d: %w", next, err)
-			}
-			next = max(next, b.LastOffset()+1)
+	next = from
+	for run, err := range (msg.Walk{Offset: from, MaxBytes: readBytes, Isolation: msg.ReadCommitted}).Runs(log) {
+		if err == nil && len(run.Bytes) > 0 && l.full == nil {
+			err = l.filter.Select(run.Bytes, add)
 		}
+		if err != nil {
+			return from, fmt.Errorf("reading the keys at offset %d: %w", next, err)
+		}
+		next = run.Next
 	}
 	l.flush()
 	return next, l.full

@@ -39,7 +39,7 @@ var mutants = []mutation.Mutant{
 		"if GONE && s.round != nil {\n} else if s.round != nil && cursor == s.round.cursor {")},
 
 	{Name: "aborted-records-count", Finding: "aborted: ", Cuts: mutation.Replace(delay+"log.go",
-		"defer read.Release()", "if GONE { read.Aborted = nil }; defer read.Release()")},
+		"var current record.Record", "if GONE { walk.Isolation = msg.ReadUncommitted }; var current record.Record")},
 }
 
 func TestCheckerFindsEachMutant(t *testing.T) {

@@ -1,6 +1,8 @@
 package delay
 
 import (
+	"time"
+
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -8,7 +10,7 @@ import (
 // of that round, within maxLargeBytes. So a partition whose target rejects records holds nothing that others wait for.
 
 // readLarge gives a large round its record. If it returns false without an error, it has arranged for another step.
-func (s *scheduler) readLarge(log stagedLog) (found bool, _ error) {
+func (s *scheduler) readLarge(log stagedLog, now time.Time) (found bool, _ error) {
 	r := s.round
 	if s.sending.Reserve(2*r.large.Size) != nil { // the batch, and the copy that an append gets
 		return false, nil
@@ -25,7 +27,7 @@ func (s *scheduler) readLarge(log stagedLog) (found bool, _ error) {
 	case found:
 		return true, tooLarge
 	case err == nil && next == r.large.Offset:
-		s.await(log, next)
+		s.await(log, next, now)
 		return false, nil
 	case err == nil:
 		err = errGone(r.large.Offset)

@@ -1,6 +1,7 @@
 package delay
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -42,33 +43,21 @@ const enough = -1
 // in between are not decoded. A record is only valid during the call.
 //
 // The visit ends with the batch that reaches size bytes. It returns where to continue, and how many bytes it has gone through. If it has
-// not advanced, the log is closed or has no more records, or the scheduler is queued for memory.
+// not advanced, the log is not readable yet or has no more records, or the scheduler is queued for memory.
 func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (next int64, used int, _ error) {
 	if l.memory.Queued() {
 		return from, 0, nil
 	}
 	memory := &visitMemory{turn: l.memory}
-	read, err := l.view.Read(msg.ReadRequest{Offset: from, MaxBytes: size, AtLeastOne: true, Isolation: msg.ReadCommitted, Later: true,
-		Memory: memory})
-	if err != nil {
-		return from, 0, fmt.Errorf("reading offset %d: %w", from, err)
-	}
-	defer read.Release()
-	if l.memory.Queued() {
-		return from, 0, nil
-	}
-	if state := l.view.State(); read.Bytes == 0 && !state.Idle { // the topic was compacted before it became a staging topic
-		return state.LastStable, 0, nil
-	}
-	read.Counter, next = nil, from // no consumer gets these bytes
-	var current record.Record      // one for all, as there can be millions
-	wanted := from
+	walk := msg.Walk{Offset: from, MaxBytes: size, Isolation: msg.ReadCommitted, Later: true, Memory: memory}
+	var current record.Record // one for all, as there can be millions
+	next, wanted := from, from
 	isWanted := func(offset int64, size int) bool {
 		used += size
 		return offset >= wanted
 	}
-	for run, err := range msg.Runs(&read, from, 0) {
-		if err == nil && len(run.Bytes) > 0 {
+	for run, err := range walk.Runs(l.view) {
+		if err == nil && len(run.Bytes) > 0 && !l.memory.Queued() {
 			for current, err = range record.Batch(run.Bytes).RecordsIf(memory.reserve, isWanted) {
 				if err != nil {
 					break
@@ -79,7 +68,7 @@ func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (ne
 				}
 			}
 		}
-		if l.memory.Queued() {
+		if l.memory.Queued() || errors.Is(err, msg.ErrNotReadable) {
 			break
 		}
 		if err != nil {
@@ -93,8 +82,12 @@ func (l stagedLog) visit(from int64, size int, f func(*record.Record) int64) (ne
 }
 
 // await asks for a step when the partition can be read at an offset. That opens it, if it is idle and has records there.
-func (s *scheduler) await(log stagedLog, offset int64) {
+func (s *scheduler) await(log stagedLog, offset int64, now time.Time) {
 	if log.memory.Queued() { // the step comes with the memory
+		return
+	}
+	if state := log.view.State(); offset < state.LastStable && !state.Idle { // a Wait would end at once
+		s.wake(now.Add(pollInterval))
 		return
 	}
 	if s.alarm != nil && !s.alarm.Expired() && s.alarmAt <= offset {
@@ -107,7 +100,7 @@ func (s *scheduler) await(log stagedLog, offset int64) {
 	wait := &msg.Wait{Offset: offset, Isolation: msg.ReadCommitted, Epoch: log.view.State().Epoch, Waiter: s.alarm}
 	if log.partition.Post(wait) != nil {
 		s.alarm.PutOff()
-		s.wake(s.all.o.System.Clock().Now().Add(pollInterval))
+		s.wake(now.Add(pollInterval))
 	}
 }
 
@@ -121,7 +114,7 @@ func (s *scheduler) read(log stagedLog, now time.Time) error {
 			return err
 		}
 	} else if tail.From >= tail.To {
-		s.await(log, tail.From)
+		s.await(log, tail.From, now)
 	}
 	if refill, wanted := s.schedule.Refill(); wanted {
 		if err := s.scan(log, refill, now); err != nil {
@@ -198,11 +191,11 @@ func errGone(offset int64) error {
 	return fmt.Errorf("reading offset %d: the pending record is no longer in the log", offset)
 }
 
-// proceed asks for the step after a read: at once, or when the log is open if the read got nothing.
+// proceed asks for the step after a read: at once, or when the log may be readable if the read got nothing.
 func (s *scheduler) proceed(log stagedLog, from, next int64, now time.Time) {
 	if next > from {
 		s.wake(now)
 	} else {
-		s.await(log, from)
+		s.await(log, from, now)
 	}
 }

@@ -84,7 +84,7 @@ func (s *scheduler) deliver(log stagedLog, now time.Time) {
 	if err == nil && r.large != nil {
 		defer func() { r.batches = nil }()
 		var found bool
-		if found, err = s.readLarge(log); !found && err == nil {
+		if found, err = s.readLarge(log, now); !found && err == nil {
 			return
 		}
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// pollInterval is the wait for what nobody announces: a renewed lease, or the node's broker.
+	// pollInterval is the wait for what nobody announces: a renewed lease, the node's broker, or records that become readable.
 	pollInterval = 100 * time.Millisecond
 	// longestSleep bounds the wait for a due time, since timers don't follow a clock that is set.
 	longestSleep = 10 * time.Second
@@ -154,7 +154,7 @@ func (s *scheduler) step(log stagedLog, now time.Time) error {
 	}
 	if s.schedule == nil && state.LogStart >= state.LastStable { // an unused partition needs no coordinators
 		s.failures = 0
-		s.await(log, state.LastStable)
+		s.await(log, state.LastStable, now)
 		return nil
 	}
 	records, copyBytes := s.all.share()

@@ -38,6 +38,7 @@ type cluster struct {
 	frame   int // the memory that a read reserves
 	start   int64
 	lostEnd error
+	empty   *emptyRead
 }
 
 // onBothNodes runs a test for a client of the leader, and for one of the other node.
@@ -155,7 +156,7 @@ func (c *cluster) View() msg.View {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	end := int64(len(c.log))
-	return &view{log: c.log, aborted: c.aborted, frame: c.frame,
+	return &view{log: c.log, aborted: c.aborted, frame: c.frame, empty: c.empty,
 		state: msg.State{Role: msg.Leader, Leader: c.leader, Epoch: 1, LogStart: c.start, HighWatermark: end, LastStable: end, LogEnd: end,
 			LostEnd: c.lostEnd}}
 }
@@ -166,12 +167,23 @@ type view struct {
 	log     []record.Batch
 	aborted []msg.AbortedTransaction
 	frame   int
+	empty   *emptyRead
+}
+
+// emptyRead is what reads return instead of batches.
+type emptyRead struct {
+	gapEnd int64
+	err    error
 }
 
 func (v *view) State() *msg.State { return &v.state }
 
 func (v *view) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 	r := msg.ReadResult{Release: func() {}}
+	if v.empty != nil {
+		r.GapEnd = v.empty.gapEnd
+		return r, v.empty.err
+	}
 	if v.frame > 0 && !q.Memory.ReserveFrame(v.frame) {
 		return r, nil
 	}

@@ -1,6 +1,8 @@
 package fetch
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -47,15 +49,12 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	if err != nil || q.MaxBytes == 0 || result.AtEnd() {
 		return result, true
 	}
-	result.Batches, err = view.Read(msg.ReadRequest{Offset: offset, MaxBytes: q.MaxBytes, AtLeastOne: true, Isolation: q.Isolation,
-		Memory: m})
-	if err == nil && result.Batches.Bytes == 0 && m.denied {
+	result.Batches, err = msg.Walk{Offset: offset, MaxBytes: q.MaxBytes, Isolation: q.Isolation, Memory: m, Consumed: true}.Read(view)
+	if errors.Is(err, msg.ErrNotReadable) && m.denied {
 		err = ErrNoMemory
 	}
 	if err != nil {
 		result.fail(err)
-	} else if result.Batches.Bytes == 0 && q.Replay {
-		result.Status.Next = result.Status.End
 	}
 	return result, true
 }

@@ -38,3 +38,18 @@ func TestReplayStaysWithinTheLogAndNeedsNoBudget(t *testing.T) {
 		check(1, "KAFKA_STORAGE_ERROR")
 	})
 }
+
+func TestReplaySkipsDeletedRecordsButNotUnreadableOnes(t *testing.T) {
+	onBothNodes(t, func(t *testing.T, c *cluster, r *Reader) {
+		c.append(1, 0)
+		for empty, want := range map[*emptyRead]string{
+			{}: "KAFKA_STORAGE_ERROR", {err: msg.ErrNotReadable}: "KAFKA_STORAGE_ERROR", {gapEnd: 1}: "0 [] 1", nil: "0 [0] 1",
+		} {
+			c.change(func() { c.empty = empty })
+			result, _ := begin(r, nil, NewReplay("t", topicID, 0))
+			if got := describe(<-result); got != want {
+				t.Errorf("after the read %+v: got %s, want %s", empty, got, want)
+			}
+		}
+	})
+}

@@ -69,9 +69,6 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory
 		if err != nil {
 			return nil, err
 		}
-		if next == at {
-			break
-		}
 		at = next
 	}
 	return r.finish(s.LastStable), nil
@@ -102,22 +99,16 @@ func (w *windowReader) readPart(view msg.View, at int64) (int64, error) {
 	slots := w.memory.all.windowReads
 	slots <- struct{}{}
 	defer func() { <-slots }()
-	got, err := view.Read(msg.ReadRequest{Offset: at, MaxBytes: readBytes, AtLeastOne: true})
-	if err != nil {
-		return at, err
-	}
-	next := at
-	for _, chunk := range got.Chunks {
-		for rest := chunk; len(rest) > 0 && err == nil; {
-			var b record.Batch
-			if b, rest, err = record.Next(rest); err == nil {
-				next = b.LastOffset() + 1
-				err = w.readBatch(b, at)
-			}
+	for run, err := range (msg.Walk{Offset: at, MaxBytes: readBytes, Markers: true}).Runs(view) {
+		if err == nil && len(run.Bytes) > 0 {
+			err = w.readBatch(run.Bytes, at)
 		}
+		if err != nil {
+			return at, err
+		}
+		at = run.Next
 	}
-	got.Release()
-	return next, err
+	return at, nil
 }
 
 // readBatch reads the ids of a batch's records from an offset on.
@@ -125,7 +116,7 @@ func (w *windowReader) readBatch(b record.Batch, from int64) error {
 	if b.Control() {
 		return w.readMarker(b)
 	}
-	if b.Count() == 0 || b.Compression() == record.None && !bytes.Contains(b, messageIDHeader) {
+	if b.Compression() == record.None && !bytes.Contains(b, messageIDHeader) {
 		return nil
 	}
 	defer w.memory.release()

@@ -48,3 +48,34 @@ func TestWaitForMemoryEnds(t *testing.T) {
 		}
 	}
 }
+
+// coldLog is a log whose reads from an offset on return no batches, and miss.
+type coldLog struct {
+	msg.View
+	from   int64
+	miss   error
+	misses int
+}
+
+func (l *coldLog) Read(q msg.ReadRequest) (msg.ReadResult, error) {
+	if q.Offset < l.from {
+		return l.View.Read(q)
+	}
+	l.misses++
+	return msg.ReadResult{Release: func() {}}, l.miss
+}
+
+func TestWindowIsNotBuiltWithoutRecordsThatAreNotReadableYet(t *testing.T) {
+	for _, miss := range []error{nil, msg.ErrNotReadable} {
+		l, now, config := newLeader(t), time.UnixMilli(1), &msg.TopicConfig{MessageIDCount: 10}
+		b := record.Build([]record.Record{{Headers: []record.Header{{Key: msg.MessageIDHeader, Value: []byte("a")}}}}, now)
+		l.log, l.state.HighWatermark = []record.Batch{b}, 1
+		log := &coldLog{View: l.View(), miss: miss}
+		if _, err := readWindow(log, config, now, l.all.newMemory(nil)); !errors.Is(err, msg.ErrNotReadable) || log.misses != 1 {
+			t.Errorf("got %v after %d reads, want %v after one", err, log.misses, msg.ErrNotReadable)
+		}
+		if w, err := readWindow(log.View, config, now, l.all.newMemory(nil)); err != nil || len(w.order) != 1 {
+			t.Errorf("got %v and %v, want a window with one id", w, err)
+		}
+	}
+}

@@ -21,7 +21,7 @@ func (*slowView) State() *msg.State { return &msg.State{HighWatermark: 1} }
 func (v *slowView) Read(msg.ReadRequest) (msg.ReadResult, error) {
 	v.reads.Add(1)
 	<-v.done
-	return msg.ReadResult{Release: func() {}}, nil
+	return msg.ReadResult{GapEnd: 1, Release: func() {}}, nil
 }
 
 func TestWindowsOfManyPartitionsAreReadInTurns(t *testing.T) {

@@ -53,7 +53,7 @@ type batch struct {
 
 func (b *batch) isWhole() bool { return b.Count() == b.LastOffsetDelta()+1 }
 
-// errLater means that the partition is stirred when there may be memory, its log is open, or a transaction has ended.
+// errLater means that the partition is stirred when there may be memory, its log may be readable, or a transaction has ended.
 var errLater = errors.New("the log can't be read at the moment")
 
 // frameMemory implements msg.FrameMemory.
@@ -74,14 +74,13 @@ func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, er
 	}
 	memory := &frameMemory{a.o.Memory.For(p.principal)}
 	defer memory.Release()
-	read, err := view.Read(msg.ReadRequest{Offset: offset, MaxBytes: windowBytes, AtLeastOne: true, Isolation: a.config.Isolation,
-		Later: true, Memory: memory})
-	if err != nil {
-		return nil, err
-	}
-	defer read.Release()
+	walk := msg.Walk{Offset: offset, MaxBytes: windowBytes, Isolation: a.config.Isolation, Later: true, Memory: memory,
+		RunBytes: windowBytes, Consumed: true}
 	w := &window{from: offset, to: offset}
-	for run, err := range msg.Runs(&read, offset, windowBytes) {
+	for run, err := range walk.Runs(view) {
+		if errors.Is(err, msg.ErrNotReadable) {
+			break
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -17,10 +18,11 @@ type fakePartition struct {
 	mu      sync.Mutex
 	log     []record.Batch
 	waiting []msg.Waiter
-	broken  bool       // reads panic
-	frame   int        // the memory that a read reserves
-	moved   bool       // another node leads it
-	leader  msg.NodeID // the new leader, if moved
+	broken  bool         // reads panic
+	frame   int          // the memory that a read reserves
+	moved   bool         // another node leads it
+	leader  msg.NodeID   // the new leader, if moved
+	misses  atomic.Int64 // how many more reads return nothing
 }
 
 // fakeView is a view of a fakePartition.
@@ -30,6 +32,7 @@ type fakeView struct {
 	broken bool
 	frame  int
 	moved  bool
+	misses *atomic.Int64
 }
 
 func (s *fakePartition) Partition(id msg.TopicPartition) (msg.Partition, bool) {
@@ -48,7 +51,7 @@ func (s *fakePartition) Leadership(id msg.TopicPartition) (msg.Leadership, bool)
 func (s *fakePartition) View() msg.View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fakeView{log: s.log, broken: s.broken, frame: s.frame, moved: s.moved}
+	return fakeView{log: s.log, broken: s.broken, frame: s.frame, moved: s.moved, misses: &s.misses}
 }
 
 // Post handles msg.Wait.
@@ -113,7 +116,7 @@ func (v fakeView) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 		panic("the partition is broken")
 	}
 	r := msg.ReadResult{Release: func() {}}
-	if v.frame > 0 && !q.Memory.ReserveFrame(v.frame) {
+	if v.misses.Add(-1) >= 0 || v.frame > 0 && !q.Memory.ReserveFrame(v.frame) {
 		return r, nil
 	}
 	r.Bytes = v.frame

@@ -194,7 +194,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	if !led {
 		return false
 	}
-	if read.Err == fetch.ErrNoMemory {
+	if read.Err == fetch.ErrNoMemory || errors.Is(read.Err, msg.ErrNotReadable) {
 		r.retryTail(c, fetch.MemoryRetryDelay)
 		return false
 	}

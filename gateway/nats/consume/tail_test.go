@@ -38,3 +38,26 @@ func TestTailSurvivesPanic(t *testing.T) {
 	}
 	t.Error("the tail is silent")
 }
+
+func TestTailWaitsForRecordsThatAreNotReadableYet(t *testing.T) {
+	w := newTestNode(t)
+	tail, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.conn.FlushTimeout(patience); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"a", "b"} {
+		w.partition.put(want)
+		for late := time.Now().Add(patience); ; {
+			w.clock.Advance(tailCheckInterval)
+			if m, err := tail.NextMsg(5 * time.Millisecond); err == nil && string(m.Data) == want {
+				break
+			} else if time.Now().After(late) {
+				t.Fatalf("got no record, want %s", want)
+			}
+		}
+		w.partition.misses.Store(3)
+	}
+}

@@ -23,7 +23,7 @@ const (
 	windowBytes = 800 << 10
 	// firstStep is how many offsets are read backwards at first, since the records may be large.
 	firstStep = 100
-	// maxTries and retryPause are for partitions without a leader.
+	// maxTries and retryPause are for partitions without a leader, and for records that are not readable yet.
 	maxTries   = 10
 	retryPause = 300 * time.Millisecond
 )
@@ -117,18 +117,11 @@ func (l *lane) backwards(ctx context.Context) error {
 		start := w.from
 		w.from = from // batches are read as a whole, so records before the window count, too
 		for at := start; at < to; {
-			status, err := l.fill(ctx, w, at)
-			if errors.Is(err, kerr.OffsetOutOfRange) && status.LogStart > at { // old records were deleted meanwhile
-				at, from = status.LogStart, max(from, status.LogStart)
-				continue
-			}
+			next, logStart, err := l.fill(ctx, w, at)
 			if err != nil {
 				return err
 			}
-			if status.Next <= at {
-				break
-			}
-			at = status.Next
+			at, from = next, max(from, logStart)
 		}
 		c := &chunk{next: start, at: w.at}
 		if w.seen > 0 {
@@ -152,11 +145,18 @@ func (l *lane) newWindow(from, to int64) *window {
 		keep: l.Keep, room: l.room}
 }
 
-// fill adds the records of one fetch to a window.
-func (l *lane) fill(ctx context.Context, w *window, at int64) (model.FetchStatus, error) {
+// fill adds the records of one fetch to a window, and returns the offset after them, which is after at. logStart is set if the records
+// at that offset were deleted meanwhile.
+func (l *lane) fill(ctx context.Context, w *window, at int64) (next, logStart int64, _ error) {
 	add := func(r *record.Record) bool { return w.add(ctx, r) }
 	status, err := l.fetch(ctx, &model.FetchRequest{Start: model.Start{Offset: &at}}, add)
-	return status, cmp.Or(err, w.err)
+	switch {
+	case errors.Is(err, kerr.OffsetOutOfRange) && status.LogStart > at:
+		return status.LogStart, status.LogStart, nil
+	case err == nil && status.End <= at: // the log has become shorter
+		return w.to, 0, nil
+	}
+	return status.Next, 0, cmp.Or(err, w.err)
 }
 
 // nextStep returns how many offsets the next window has, so that it takes about windowBytes, or what there is room for.
@@ -198,20 +198,13 @@ func (l *lane) forwards(ctx context.Context) error {
 	}
 	for at < end {
 		w := l.newWindow(at, end)
-		status, err := l.fill(ctx, w, at)
-		if errors.Is(err, kerr.OffsetOutOfRange) && status.LogStart > at {
-			at = status.LogStart
-			continue
-		}
+		next, _, err := l.fill(ctx, w, at)
 		if err != nil {
 			return err
 		}
-		next := min(status.Next, end)
+		next = min(next, end)
 		if w.full {
 			next = w.last + 1
-		}
-		if next <= at {
-			next = end // nothing more can be read
 		}
 		c := &chunk{hits: w.hits(), next: next, at: w.at, done: next >= end}
 		if at = next; !l.send(ctx, c) {
@@ -233,11 +226,11 @@ func (l *lane) fetch(ctx context.Context, q *model.FetchRequest, visit func(*rec
 			return model.FetchStatus{}, err
 		}
 		defer done()
-		return l.Fetch(ctx, l.partition, *q, visit)
+		return l.Fetch.step(ctx, l.partition, *q, visit)
 	})
 }
 
-// retry repeats a fetch while the client has used up its quota, and for a while if there is no leader.
+// retry repeats a fetch while the client has used up its quota, and for a while after other retriable errors.
 func (s *search) retry(ctx context.Context, fetch func() (model.FetchStatus, error)) (model.FetchStatus, error) {
 	for try := 1; ; try++ {
 		status, err := fetch()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
@@ -47,12 +48,22 @@ type Fetch func(ctx context.Context, partition int32, q model.FetchRequest, visi
 // One calls found with the record at an offset, if there is one.
 func (f Fetch) One(ctx context.Context, partition int32, offset int64, found func(*record.Record)) (model.FetchStatus, error) {
 	q := model.FetchRequest{Start: model.Start{Offset: &offset}, MaxBytes: 1, MaxRecords: 1, Isolation: model.IsolationCommitted}
-	return f(ctx, partition, q, func(r *record.Record) bool {
+	return f.step(ctx, partition, q, func(r *record.Record) bool {
 		if r.Offset == offset {
 			found(r)
 		}
 		return r.Offset < offset
 	})
+}
+
+// step calls f. As in a msg.Walk, a read that does not advance before the end is msg.ErrNotReadable, whatever the leader's release.
+func (f Fetch) step(ctx context.Context, partition int32, q model.FetchRequest, visit func(*record.Record) bool,
+) (model.FetchStatus, error) {
+	status, err := f(ctx, partition, q, visit)
+	if err == nil && visit != nil && status.Next <= *q.Offset && *q.Offset < status.End {
+		err = msg.ErrNotReadable
+	}
+	return status, err
 }
 
 // Progress says how far a search has come.

@@ -6,11 +6,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -230,5 +232,29 @@ func TestSearchEndsWithItsClient(t *testing.T) {
 	cancel()
 	if _, err := NewLimits(nil).Run(ctx, o, &found{}); err == nil {
 		t.Error("got no error, want that of the context")
+	}
+}
+
+func TestSearchWaitsForRecordsThatAreNotReadableYet(t *testing.T) {
+	for _, miss := range []error{nil, msg.ErrNotReadable} {
+		for _, newest := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				logs := newTopic(1, 1, 100)
+				o := logs.options()
+				o.Newest, o.Start.From = newest, model.FromEarliest
+				want, readable, misses := all(t, o), time.Now().Add(3*retryPause), 0
+				o.Positions = nil
+				o.Fetch = func(ctx context.Context, p int32, q model.FetchRequest, f func(*record.Record) bool) (model.FetchStatus, error) {
+					if f == nil || !time.Now().Before(readable) {
+						return logs.fetch(ctx, p, q, f)
+					}
+					misses++
+					return model.FetchStatus{Offset: *q.Offset, Next: *q.Offset, End: logs[p].end}, miss
+				}
+				if got := all(t, o); !slices.Equal(got, want) || misses != 3 {
+					t.Errorf("newest first %v: got %d records after %d misses, want %d after 3", newest, len(got), misses, len(want))
+				}
+			})
+		}
 	}
 }

@@ -1,0 +1,51 @@
+package share
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// scriptedLog ends at offset 5, and returns read and err.
+type scriptedLog struct {
+	msg.View
+	read msg.ReadResult
+	err  error
+}
+
+func (scriptedLog) State() *msg.State { return &msg.State{HighWatermark: 5, LastStable: 5} }
+
+func (l scriptedLog) Read(msg.ReadRequest) (msg.ReadResult, error) {
+	l.read.Release = func() {}
+	return l.read, l.err
+}
+
+func TestQueueWaitsForUnreadableRecordsAndSkipsDeletedOnes(t *testing.T) {
+	q, err := queue.New(queue.Settings{MaxLocks: 10, DeliveryLimit: 1}, queue.State{}, 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tick := clock.NewVirtual(time.Time{}).AfterFunc(tickSpacing, func() {})
+	a, p := &actor{Shares: &Shares{o: Options{Memory: budget.New(1 << 20)}}, timer: tick}, &partition{queue: q}
+	for _, miss := range []error{nil, msg.ErrNotReadable} {
+		p.unread = false
+		if _, err := a.addBatch(p, scriptedLog{err: miss}); !errors.Is(err, errLater) || q.Next() != 0 || !p.unread || p.stirred {
+			t.Fatalf("got %v at offset %d, unread %v, stirred %v, want a retry of offset 0 at a tick", err, q.Next(), p.unread, p.stirred)
+		}
+	}
+	b := record.Build(make([]record.Record, 2), time.Unix(1, 0))
+	for _, read := range []msg.ReadResult{{Chunks: [][]byte{b}, Bytes: len(b)}, {GapEnd: 5}} {
+		if _, err := a.addBatch(p, scriptedLog{read: read}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if ready := q.Counts().Ready; ready != 2 || q.Next() != 5 {
+		t.Errorf("got %d records before offset %d, want 2 before 5", ready, q.Next())
+	}
+}
