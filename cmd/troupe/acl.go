@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -237,8 +235,8 @@ func (s shell) aclRefused() *cobra.Command {
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		all := []auth.Refusal{}
-		if err := o.ask(c.Context(), http.MethodGet, "/admin/acls/refused", &all); err != nil {
+		all, err := o.api().Refusals(c.Context())
+		if err != nil {
 			return err
 		}
 		if o.asJSON {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 func (s shell) cluster() *cobra.Command {
@@ -57,19 +59,25 @@ func detachFlag(c *cobra.Command, detach *bool) {
 	c.Flags().BoolVar(detach, "detach", false, "return when the cluster has accepted the request, without waiting until it is carried out")
 }
 
-// ask sends a request to the HTTP endpoint and decodes the response into answer.
-func (o *operator) ask(ctx context.Context, method, path string, answer any) error {
-	return o.askWith(ctx, method, path, nil, answer)
-}
+func (o *operator) api() adminapi.Client { return o.ask }
 
-// askWith is ask for a request with a body.
-func (o *operator) askWith(ctx context.Context, method, path string, body io.Reader, answer any) error {
+// ask is the transport of api, and of the few requests outside of /admin.
+func (o *operator) ask(ctx context.Context, method, path string, request, answer any) (err error) {
 	if err := o.chooseListener(ctx); err != nil { // it has timeouts of its own
 		return err
 	}
+	if err := o.checkSecrecy(request); err != nil {
+		return err
+	}
+	var body []byte
+	if request != nil {
+		if body, err = json.Marshal(request); err != nil {
+			return fmt.Errorf("encoding the request to %s: %w", path, err)
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	a, err := o.send(ctx, method, path, body)
+	a, err := o.send(ctx, method, path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

@@ -185,11 +185,11 @@ func (o *operator) clusterAt(ctx context.Context, address string, limit time.Dur
 	}
 	for _, probe.resolved = range askers {
 		var server serverID
-		if probe.ask(ctx, http.MethodGet, serverIDPath, &server) == nil {
+		if probe.ask(ctx, http.MethodGet, serverIDPath, nil, &server) == nil {
 			return server.Scope.Clusters.Kafka, nil
 		}
 		var page struct{ Cluster string } // older nodes have the id only here
-		if probe.ask(ctx, http.MethodGet, console.Root+"api/cluster", &page) == nil {
+		if probe.ask(ctx, http.MethodGet, console.Root+"api/cluster", nil, &page) == nil {
 			return page.Cluster, nil
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
-	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -211,8 +209,8 @@ func (s shell) clusterBalance() *cobra.Command {
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		var begun httpapi.Balanced
-		if err := o.ask(c.Context(), http.MethodPost, "/admin/balance", &begun); err != nil {
+		begun, err := o.api().Balance(c.Context())
+		if err != nil {
 			return err
 		}
 		if !o.detach {

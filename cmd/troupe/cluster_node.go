@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/signal"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 // nodeChange is a command that changes the state of one node.
@@ -52,8 +51,8 @@ func (s shell) clusterChange(change nodeChange) *cobra.Command {
 }
 
 func (o *operator) change(ctx context.Context, out io.Writer, change nodeChange, id int32) error {
-	var node httpapi.Node
-	if err := o.ask(ctx, http.MethodPost, fmt.Sprintf("/admin/nodes/%d/%s", id, change.verb), &node); err != nil {
+	node, err := o.api().ChangeNode(ctx, id, change.verb)
+	if err != nil {
 		return err
 	}
 	if change.step != nil && !o.detach {
@@ -70,7 +69,7 @@ func (o *operator) change(ctx context.Context, out io.Writer, change nodeChange,
 	return nil
 }
 
-func serviceState(n httpapi.Node) string {
+func serviceState(n adminapi.Node) string {
 	switch {
 	case n.Leaving:
 		return "leaving"

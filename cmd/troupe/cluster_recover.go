@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -41,8 +40,8 @@ func (s shell) clusterRecover() *cobra.Command {
 		if err := o.confirm(c); err != nil {
 			return err
 		}
-		var done struct{}
-		if err := o.ask(c.Context(), http.MethodPost, "/admin/metadata/recover-unsafe", &done); err != nil {
+		done, err := o.api().RecoverMetadata(c.Context())
+		if err != nil {
 			return err
 		}
 		if o.asJSON {

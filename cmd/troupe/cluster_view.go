@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -38,8 +36,8 @@ func (o *operator) partialView(ctx context.Context, client *kgo.Client) (*cluste
 // lookAtChanges adds whether nodes are draining or leaving, which only the HTTP endpoint reports. If it can't be
 // reached, that is left out.
 func (o *operator) lookAtChanges(ctx context.Context, v *clusterView) {
-	var nodes []httpapi.Node
-	if o.ask(ctx, http.MethodGet, "/admin/nodes", &nodes) != nil {
+	nodes, err := o.api().Nodes(ctx)
+	if err != nil {
 		o.listener.chosen = o.listener.chosen && o.listener.failed == nil // a watch looks for the listener again
 		return
 	}

@@ -24,7 +24,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/gateway/auth"
-	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -251,7 +251,7 @@ func backUpReplacedTopic(c *copyTest) {
 
 // fork returns the status and the body of the response.
 func (c *copyTest) fork(name string, ends ...int64) string {
-	body, err := json.Marshal(httpapi.Fork{Topic: name, Ends: ends})
+	body, err := json.Marshal(adminapi.Fork{Topic: name, Ends: ends})
 	c.must(err)
 	r, err := http.Post("http://"+c.http+"/admin/topics/"+c.topic+"/fork", "application/json", bytes.NewReader(body))
 	c.must(err)

@@ -1,14 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"syscall"
@@ -74,13 +70,8 @@ func (s shell) groupRedrive() *cobra.Command {
 
 // advance sends one request. An interrupt waits for its response, so that the counts are complete.
 func (r *redriving) advance(ctx context.Context) (step, error) {
-	body, err := json.Marshal(r.next)
+	p, err := r.api().Redrive(context.WithoutCancel(ctx), r.group, r.next)
 	if err != nil {
-		return step{}, err
-	}
-	var p redrive.Progress
-	path := "/admin/groups/" + url.PathEscape(r.group) + "/redrive"
-	if err := r.askWith(context.WithoutCancel(ctx), http.MethodPost, path, bytes.NewReader(body), &p); err != nil {
 		return step{}, err
 	}
 	r.total.Add(p.Result)

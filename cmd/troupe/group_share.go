@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -75,8 +73,8 @@ func addShareLags(ctx context.Context, admin *kadm.Client, groups []listedGroup)
 
 // addQueue adds what Kafka's protocol does not tell of a share group. The description is of use without it.
 func (o *operator) addQueue(ctx context.Context, v *groupView, warnings io.Writer) {
-	var queue explain.Queue
-	if err := o.ask(ctx, http.MethodGet, "/admin/groups/"+url.PathEscape(v.Group)+"/queue", &queue); err == nil {
+	queue, err := o.api().Queue(ctx, v.Group)
+	if err == nil {
 		v.Queue = &queue
 	} else if ctx.Err() == nil {
 		fmt.Fprintf(warnings, "warning: the states of the records of group %s are not known: %s\n", printable(v.Group, ""),

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -28,8 +26,8 @@ func (s shell) groupWhy() *cobra.Command {
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		var story explain.GroupStory
-		if err := o.ask(c.Context(), http.MethodGet, "/admin/groups/"+url.PathEscape(args[0])+"/why", &story); err != nil {
+		story, err := o.api().ExplainGroup(c.Context(), args[0])
+		if err != nil {
 			return err
 		}
 		if o.asJSON {

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 
@@ -49,7 +46,7 @@ func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Comm
 	var l linking
 	c := &cobra.Command{Use: string(action) + " LINK", Short: short, Long: short + ".\n" + long, Args: arguments(cobra.ExactArgs(1))}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		outcome, err := l.changeLink(c.Context(), args[0], action, linkapi.Change{DryRun: l.dryRun})
+		outcome, err := l.api().ChangeLink(c.Context(), args[0], action, linkapi.Change{DryRun: l.dryRun})
 		if err != nil {
 			return err
 		}
@@ -59,28 +56,11 @@ func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Comm
 	return c
 }
 
-func linkPath(name string) string { return "/admin/links/" + url.PathEscape(name) }
-
-// changeLink sends one request.
-func (o *operator) changeLink(ctx context.Context, name string, action linkapi.Action, change linkapi.Change) (*linkapi.Outcome, error) {
-	if err := o.checkSecrecy(ctx, &change); err != nil {
-		return nil, err
-	}
-	body, err := json.Marshal(change)
-	if err != nil {
-		return nil, fmt.Errorf("encoding the request for link %s: %w", name, err)
-	}
-	outcome := &linkapi.Outcome{}
-	return outcome, o.askWith(ctx, http.MethodPost, linkPath(name)+"/"+string(action), bytes.NewReader(body), outcome)
-}
-
 // checkSecrecy keeps a link's password or key from reaching another machine without encryption.
-func (o *operator) checkSecrecy(ctx context.Context, change *linkapi.Change) error {
+func (o *operator) checkSecrecy(request any) error {
+	change, _ := request.(linkapi.Change)
 	if change.Credentials.Password == "" && change.Credentials.Certificate == "" {
 		return nil
-	}
-	if err := o.chooseListener(ctx); err != nil {
-		return err
 	}
 	who, err := o.access()
 	if err != nil {
@@ -95,19 +75,19 @@ func (o *operator) checkSecrecy(ctx context.Context, change *linkapi.Change) err
 
 // finishLink repeats a request while it is pending, and shows what it waits for.
 func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, action linkapi.Action,
-	change linkapi.Change) (*linkapi.Outcome, error) {
+	change linkapi.Change) (linkapi.Outcome, error) {
 	var changes []string
 	for shown := ""; ; {
 		request := ctx
 		if action == linkapi.Demote && ctx.Err() == nil { // it can't be taken back, so a revert must wait for its result
 			request = context.WithoutCancel(ctx)
 		}
-		outcome, err := o.changeLink(request, name, action, change)
+		outcome, err := o.api().ChangeLink(request, name, action, change)
 		if err != nil && ctx.Err() != nil && shown != "" {
-			return nil, fmt.Errorf("%w: %s", context.Cause(ctx), shown)
+			return outcome, fmt.Errorf("%w: %s", context.Cause(ctx), shown)
 		}
 		if err != nil {
-			return nil, err
+			return outcome, err
 		}
 		if changes = append(changes, outcome.Changes...); outcome.Pending == "" {
 			outcome.Changes = append([]string{}, changes...)
@@ -121,7 +101,7 @@ func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, 
 	}
 }
 
-func (l *linking) printOutcome(out io.Writer, outcome *linkapi.Outcome) error {
+func (l *linking) printOutcome(out io.Writer, outcome linkapi.Outcome) error {
 	if l.asJSON {
 		return printJSON(out, outcome)
 	}

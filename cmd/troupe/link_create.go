@@ -70,7 +70,7 @@ func (l *linkCreation) run(ctx context.Context, out io.Writer, name string) erro
 	if settings.Bootstrap == "" {
 		return misusef("--from HOST:PORT is required: a Kafka listener of the cluster to copy")
 	}
-	outcome, err := l.changeLink(ctx, name, linkapi.Create,
+	outcome, err := l.api().ChangeLink(ctx, name, linkapi.Create,
 		linkapi.Change{DryRun: l.dryRun, Settings: &settings, Credentials: credentials, Replace: l.replace})
 	if err != nil {
 		return err

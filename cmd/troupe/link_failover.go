@@ -35,7 +35,7 @@ func (s shell) linkFailover() *cobra.Command {
 
 func (l *linkFailover) run(c *cobra.Command, name string) error {
 	ctx, out := c.Context(), c.OutOrStdout()
-	planned, err := l.changeLink(ctx, name, linkapi.Failover, linkapi.Change{DryRun: true, Topics: l.topics})
+	planned, err := l.api().ChangeLink(ctx, name, linkapi.Failover, linkapi.Change{DryRun: true, Topics: l.topics})
 	if err != nil {
 		return err
 	}

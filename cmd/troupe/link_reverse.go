@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -90,7 +89,7 @@ func (r *reversal) run(c *cobra.Command, name string, steps func(context.Context
 		err = r.step(ctx, &r.operator, linkapi.Release, &linkapi.Handover{Source: r.there.Cluster, Target: r.there.SourceCluster})
 		err = cmp.Or(err, r.awaitRewind(ctx, nil))
 	case r.here == nil:
-		err = r.ask(ctx, http.MethodGet, linkPath(name), new(linkapi.Status)) // for its error
+		_, err = r.api().Link(ctx, name) // for its error
 	case r.here.Settings.Prefix != "":
 		err = fmt.Errorf("link %s has a prefix, so it can't be reversed: `troupe link failover` opens its topics", name)
 	default:
@@ -116,7 +115,7 @@ func errReversed(link string) error {
 
 func (r *reversal) look(ctx context.Context) (err error) {
 	find := func(o *operator) (*linkapi.Status, error) {
-		links, err := o.listLinks(ctx)
+		links, err := o.api().Links(ctx)
 		if n := slices.IndexFunc(links, func(l linkapi.Status) bool { return l.Name == r.name }); n >= 0 {
 			return &links[n], nil
 		}
@@ -181,10 +180,10 @@ func (r *reversal) advertised(ctx context.Context) (string, error) {
 }
 
 // send sends a step to one of the clusters until it is done.
-func (r *reversal) send(ctx context.Context, to *operator, action linkapi.Action, change linkapi.Change) (*linkapi.Outcome, error) {
+func (r *reversal) send(ctx context.Context, to *operator, action linkapi.Action, change linkapi.Change) (linkapi.Outcome, error) {
 	outcome, err := to.finishLink(ctx, r.says, r.name, action, change)
 	if err != nil && to == &r.source {
-		return nil, inSource(err)
+		return outcome, inSource(err)
 	}
 	if err == nil {
 		r.result.Changes = append(r.result.Changes, outcome.Changes...)
@@ -217,8 +216,8 @@ func (r *reversal) complete(ctx context.Context, h *linkapi.Handover) error {
 // awaitRewind waits until all topics of the source follow, and notes the forks that it has got since an earlier status, which may be nil.
 func (r *reversal) awaitRewind(ctx context.Context, before *linkapi.Status) error {
 	for shown := ""; ; sleep(ctx, progressEvery/2) {
-		var now linkapi.Status
-		if err := r.source.ask(ctx, http.MethodGet, linkPath(r.name), &now); err != nil {
+		now, err := r.source.api().Link(ctx, r.name)
+		if err != nil {
 			return inSource(err)
 		}
 		n := slices.IndexFunc(now.Topics, func(t linkapi.TopicStatus) bool { return t.State == linkapi.Rewinding })
@@ -246,7 +245,7 @@ func (r *reversal) print(out io.Writer) error {
 	if r.asJSON {
 		return printJSON(out, r.result)
 	}
-	if err := r.printOutcome(out, &linkapi.Outcome{Changes: r.result.Changes}); err != nil {
+	if err := r.printOutcome(out, linkapi.Outcome{Changes: r.result.Changes}); err != nil {
 		return err
 	}
 	if r.result.PausedSeconds > 0 {

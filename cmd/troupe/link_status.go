@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +16,7 @@ func (s shell) linkList() *cobra.Command {
 	var o operator
 	c := &cobra.Command{Use: "list", Short: "List the links that copy into this cluster", Args: arguments(cobra.NoArgs)}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		links, err := o.listLinks(c.Context())
+		links, err := o.api().Links(c.Context())
 		if err != nil {
 			return err
 		}
@@ -38,11 +36,6 @@ func (s shell) linkList() *cobra.Command {
 	return c
 }
 
-func (o *operator) listLinks(ctx context.Context) (links []linkapi.Status, err error) {
-	err = o.ask(ctx, http.MethodGet, "/admin/links", &links)
-	return links, err
-}
-
 func (s shell) linkStatus() *cobra.Command {
 	var o operator
 	c := &cobra.Command{
@@ -53,8 +46,8 @@ func (s shell) linkStatus() *cobra.Command {
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		var status linkapi.Status
-		if err := o.ask(c.Context(), http.MethodGet, linkPath(args[0]), &status); err != nil {
+		status, err := o.api().Link(c.Context(), args[0])
+		if err != nil {
 			return err
 		}
 		if o.asJSON {

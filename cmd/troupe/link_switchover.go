@@ -172,7 +172,7 @@ func (o *switchover) revert(ctx context.Context) error {
 			return err
 		}
 		h.Version = o.there.Version
-		outcome, err := o.source.changeLink(ctx, o.name, linkapi.Reopen, linkapi.Change{DryRun: o.dryRun, Handover: h})
+		outcome, err := o.source.api().ChangeLink(ctx, o.name, linkapi.Reopen, linkapi.Change{DryRun: o.dryRun, Handover: h})
 		if err != nil {
 			return inSource(err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -88,7 +87,7 @@ func retryLinkSetup(ctx context.Context, step func(context.Context) error) error
 // findOrCreateLink creates the link, unless one of the clusters has it from an earlier run.
 func (p *linkedPair) findOrCreateLink(ctx context.Context) error {
 	for _, way := range [][2]*local{{p.source, p.target}, {p.target, p.source}} {
-		links, err := way[1].operator().listLinks(ctx)
+		links, err := way[1].operator().api().Links(ctx)
 		if err != nil {
 			return err
 		}
@@ -109,7 +108,7 @@ func (p *linkedPair) findOrCreateLink(ctx context.Context) error {
 	}
 	p.created = true
 	settings := msg.LinkSettings{Bootstrap: strings.Join(p.source.bootstrap(), ",")}
-	_, err := p.target.operator().changeLink(ctx, localLink, linkapi.Create, linkapi.Change{Settings: &settings})
+	_, err := p.target.operator().api().ChangeLink(ctx, localLink, linkapi.Create, linkapi.Change{Settings: &settings})
 	return err
 }
 
@@ -128,8 +127,8 @@ func (l *local) createOrders(ctx context.Context) error {
 
 // awaitLink returns an error until a link that follows knows the lag of its topics, which a switchover needs.
 func (p *linkedPair) awaitLink(ctx context.Context) error {
-	var status linkapi.Status
-	if err := p.target.operator().ask(ctx, http.MethodGet, linkPath(localLink), &status); err != nil {
+	status, err := p.target.operator().api().Link(ctx, localLink)
+	if err != nil {
 		return err
 	}
 	if p.state = status.State; p.state != linkapi.Following {

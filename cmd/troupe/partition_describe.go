@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,8 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
-
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -96,8 +94,7 @@ func (o *operator) describe(ctx context.Context, client *kgo.Client, args []stri
 			return nil, fmt.Errorf("partition %s:%d was deleted", p.topic, p.partition)
 		}
 		one := v.describe(p, metadata)
-		var detail httpapi.Partition
-		if o.ask(ctx, http.MethodGet, fmt.Sprintf("/admin/partitions/%s/%d", p.topic, p.partition), &detail) == nil {
+		if detail, err := o.api().Partition(ctx, p.topic, p.partition); err == nil {
 			one.add(detail)
 		}
 		all = append(all, one)
@@ -174,11 +171,11 @@ func (v *clusterView) describe(p chosen, metadata kmsg.MetadataResponseTopicPart
 }
 
 // add adds what the partition's leader reports.
-func (p *partitionView) add(detail httpapi.Partition) {
+func (p *partitionView) add(detail adminapi.Partition) {
 	p.Start, p.End = detail.LogStart, detail.HighWatermark
 	for i := range p.Replicas {
 		r := &p.Replicas[i]
-		at := slices.IndexFunc(detail.Replicas, func(d httpapi.Replica) bool { return d.Node == r.Node })
+		at := slices.IndexFunc(detail.Replicas, func(d adminapi.Replica) bool { return d.Node == r.Node })
 		if at < 0 {
 			continue
 		}
@@ -197,7 +194,7 @@ func (p *partitionView) add(detail httpapi.Partition) {
 const longUnheard = time.Second
 
 // whyItLags explains why a replica is not in sync.
-func whyItLags(r replicaView, d httpapi.Replica) string {
+func whyItLags(r replicaView, d adminapi.Replica) string {
 	switch {
 	case r.Sync || r.Role == "leader":
 		return ""

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
-	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -186,9 +183,8 @@ func (o *recovery) confirm(c *cobra.Command, partitions []chosen) error {
 }
 
 func (o *recovery) recover(c *cobra.Command, p chosen) error {
-	var done httpapi.Recovered
-	path := fmt.Sprintf("/admin/partitions/%s/%d/recover-unsafe?node=%d", url.PathEscape(p.topic), p.partition, o.node)
-	if err := o.ask(c.Context(), http.MethodPost, path, &done); err != nil {
+	done, err := o.api().RecoverPartition(c.Context(), p.topic, p.partition, o.node)
+	if err != nil {
 		return err
 	}
 	if o.asJSON {

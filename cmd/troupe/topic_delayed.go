@@ -33,7 +33,7 @@ func (s shell) topicDelayed() *cobra.Command {
 		}
 		var d rest.Delayed
 		path := fmt.Sprintf("/topics/%s/delayed?limit=%d", url.PathEscape(args[0]), limit)
-		if err := o.ask(c.Context(), http.MethodGet, path, &d); err != nil {
+		if err := o.ask(c.Context(), http.MethodGet, path, nil, &d); err != nil {
 			return err
 		}
 		if o.asJSON {

@@ -1,18 +1,14 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 // pastForkTimeout replaces the default of --timeout while a node reads the source. Each step of that has a timeout of its own.
@@ -60,7 +56,7 @@ func (s shell) topicFork() *cobra.Command {
 }
 
 func (f *forking) run(ctx context.Context, out io.Writer, source, name string) error {
-	q := httpapi.Fork{Topic: name, Configs: f.configs, ValidateOnly: f.dryRun}
+	q := adminapi.Fork{Topic: name, Configs: f.configs, ValidateOnly: f.dryRun}
 	var ranges offsetRanges
 	if f.at != "now" || f.dryRun {
 		var err error
@@ -71,16 +67,11 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 	for p := 0; f.at != "now" && p < len(ranges); p++ {
 		q.Ends = append(q.Ends, ranges[int32(p)].At)
 	}
-	body, err := json.Marshal(q)
-	if err != nil {
-		return fmt.Errorf("encoding the request to fork %s: %w", source, err)
-	}
-	var forked httpapi.Forked
-	path := "/admin/topics/" + url.PathEscape(source) + "/fork"
 	if q.Ends != nil && !f.timed {
 		f.timeout = pastForkTimeout
 	}
-	if err := f.askWith(ctx, http.MethodPost, path, bytes.NewReader(body), &forked); err != nil {
+	forked, err := f.api().Fork(ctx, source, q)
+	if err != nil {
 		return err
 	}
 	for _, warning := range forked.Warnings {
@@ -90,7 +81,7 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 		for p := range len(ranges) {
 			r := ranges[int32(p)]
 			if p == len(forked.Partitions) {
-				forked.Partitions = append(forked.Partitions, httpapi.ForkedPartition{Partition: p, End: r.At})
+				forked.Partitions = append(forked.Partitions, adminapi.ForkedPartition{Partition: p, End: r.At})
 			}
 			forked.Partitions[p].LogStart = r.Start
 		}
@@ -118,7 +109,7 @@ func (f *forking) findPoint(ctx context.Context, source string) (offsetRanges, e
 	return findRanges(ctx, admin, source, nil, at)
 }
 
-func printForked(out io.Writer, t *httpapi.Forked) error {
+func printForked(out io.Writer, t *adminapi.Forked) error {
 	line := fmt.Sprintf("created %s from %s: %s, id %s", t.Topic, t.Source, counted(int64(len(t.Partitions)), "partition"), t.ID)
 	if t.ID == "" {
 		line = fmt.Sprintf("%s can be created from %s: %s", t.Topic, t.Source, counted(int64(len(t.Partitions)), "partition"))

@@ -1,21 +1,17 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/mirror/backup"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 // restoring has the flags of a restore, and its backup.
@@ -121,10 +117,6 @@ func (r *restoring) create(ctx context.Context) error {
 
 // fork implements backup.RestoreOptions.Fork.
 func (r *restoring) fork(ctx context.Context, staging string, configs map[string]string, validateOnly bool) error {
-	body, err := json.Marshal(httpapi.Fork{Topic: r.name, Configs: configs, OnlyConfigs: true, ValidateOnly: validateOnly})
-	if err != nil {
-		return err
-	}
-	var forked httpapi.Forked
-	return r.askWith(ctx, http.MethodPost, "/admin/topics/"+url.PathEscape(staging)+"/fork", bytes.NewReader(body), &forked)
+	_, err := r.api().Fork(ctx, staging, adminapi.Fork{Topic: r.name, Configs: configs, OnlyConfigs: true, ValidateOnly: validateOnly})
+	return err
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -53,7 +52,7 @@ func (s shell) txnAbort() *cobra.Command {
 
 // abort aborts the transaction of a transactional id, and waits until all its partitions know that.
 func (o *abortion) abort(c *cobra.Command, id string) error {
-	t, err := o.transaction(c.Context(), http.MethodGet, id, "why")
+	t, err := o.transaction(c.Context(), id)
 	if err != nil {
 		return err
 	}
@@ -64,7 +63,7 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 			return err
 		}
 	}
-	if t, err = o.transaction(c.Context(), http.MethodPost, id, "abort"); err != nil {
+	if t, err = o.api().AbortTransaction(c.Context(), id); err != nil {
 		return err
 	}
 	if !o.detach {
@@ -72,7 +71,7 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 			s := abortProgress(t)
 			if !s.finished {
 				var err error
-				if t, err = o.transaction(ctx, http.MethodGet, id, "why"); err != nil {
+				if t, err = o.transaction(ctx, id); err != nil {
 					return step{}, err
 				}
 			}

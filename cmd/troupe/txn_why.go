@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +24,7 @@ func (s shell) txnWhy() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeTransactions(&o.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		t, err := o.transaction(c.Context(), http.MethodGet, args[0], "why")
+		t, err := o.transaction(c.Context(), args[0])
 		if err != nil {
 			return err
 		}
@@ -40,12 +38,12 @@ func (s shell) txnWhy() *cobra.Command {
 	return c
 }
 
-// transaction sends a request about a transactional id.
-func (o *operator) transaction(ctx context.Context, method, id, verb string) (t explain.Transaction, err error) {
+// transaction describes a transactional id.
+func (o *operator) transaction(ctx context.Context, id string) (t explain.Transaction, err error) {
 	if id == "" {
 		return t, misusef("the transactional id is empty")
 	}
-	return t, o.ask(ctx, method, "/admin/transactions/"+url.PathEscape(id)+"/"+verb, &t)
+	return o.api().ExplainTransaction(ctx, id)
 }
 
 func explainTransaction(w io.Writer, t explain.Transaction) {

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
@@ -54,22 +55,6 @@ const adminTimeout = 10 * time.Second
 
 // maxAdminReads is how many GET requests of one route are processed at a time. The others wait.
 const maxAdminReads = 16
-
-// Node describes a node in the response to GET /admin/nodes.
-type Node struct {
-	ID       msg.NodeID `json:"id"`
-	Rack     string     `json:"rack,omitempty"`
-	Fenced   bool       `json:"fenced"`
-	Draining bool       `json:"draining"`
-	Leaving  bool       `json:"leaving"`
-}
-
-// Balanced is the response to POST /admin/balance: how many replicas are being moved, and for how many partitions a
-// change of the leader was requested.
-type Balanced struct {
-	Moves   int `json:"moves"`
-	Leaders int `json:"leaders"`
-}
 
 // Failure is the response to a request that failed.
 type Failure struct {
@@ -242,9 +227,9 @@ func statusOf(err error) int {
 }
 
 func nodes(c *admin.Client, _ *http.Request) (any, error) {
-	all := []Node{}
+	all := []adminapi.Node{}
 	for _, n := range c.Image().Nodes() {
-		all = append(all, Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced, Draining: n.Draining, Leaving: n.Leaving})
+		all = append(all, adminapi.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced, Draining: n.Draining, Leaving: n.Leaving})
 	}
 	return all, nil
 }
@@ -261,9 +246,9 @@ func change(what msg.NodeChange) func(*admin.Client, *http.Request) (any, error)
 		}
 		node, known := c.Image().Node(msg.NodeID(id))
 		if !known {
-			return Node{ID: msg.NodeID(id), Leaving: true}, nil
+			return adminapi.Node{ID: msg.NodeID(id), Leaving: true}, nil
 		}
-		return Node{ID: node.ID, Rack: node.Rack, Fenced: node.Fenced, Draining: node.Draining, Leaving: node.Leaving}, nil
+		return adminapi.Node{ID: node.ID, Rack: node.Rack, Fenced: node.Fenced, Draining: node.Draining, Leaving: node.Leaving}, nil
 	}
 }
 
@@ -272,7 +257,7 @@ func balance(c *admin.Client, _ *http.Request) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("balancing the cluster: %w", err)
 	}
-	return Balanced{Moves: q.Moves, Leaders: q.Leaders}, nil
+	return adminapi.Balanced{Moves: q.Moves, Leaders: q.Leaders}, nil
 }
 
 // ask sends a request to the controller and waits for the answer, for adminTimeout at most.

@@ -12,40 +12,8 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
-
-// Fork is the body of POST /admin/topics/TOPIC/fork.
-type Fork struct {
-	// Topic is the name of the new topic.
-	Topic string `json:"topic"`
-	// Ends has the offset after the last record for each partition, in order. Without it, the new topic gets all records. A
-	// partition ends earlier if the new topic would otherwise get part of a transaction.
-	Ends []int64 `json:"ends,omitempty"`
-	// Configs replace those of the source with the same names, or all if OnlyConfigs is set.
-	Configs      map[string]string `json:"configs,omitempty"`
-	OnlyConfigs  bool              `json:"only_configs,omitempty"`
-	ValidateOnly bool              `json:"validate_only,omitempty"`
-}
-
-// Forked is the response to POST /admin/topics/TOPIC/fork. ID is empty if the request was only validated. Partitions
-// then has only the ends of a point in the past, and is empty if the cluster has had no transactions.
-type Forked struct {
-	Source     string            `json:"source"`
-	Topic      string            `json:"topic"`
-	ID         string            `json:"id,omitempty"`
-	Partitions []ForkedPartition `json:"partitions"`
-	// Warnings say why the new topic may differ from what the source had at the point.
-	Warnings []string `json:"warnings,omitempty"`
-}
-
-// ForkedPartition describes a partition of a forked topic. End is the offset after the last record that it shares with the
-// source. The replicas on the nodes in Copying receive the records from the others.
-type ForkedPartition struct {
-	Partition int          `json:"partition"`
-	LogStart  int64        `json:"log_start"`
-	End       int64        `json:"end"`
-	Copying   []msg.NodeID `json:"copying,omitempty"`
-}
 
 // maxForkBody limits the body of a request. It has room for the offsets of 10,000 partitions.
 const maxForkBody = 1 << 20
@@ -75,7 +43,7 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 	if a.access.isStranger(q) {
 		return nil, &missingRight{"READ on TOPIC " + source + " and CREATE on the new one", kerr.TopicAuthorizationFailed}
 	}
-	var f Fork
+	var f adminapi.Fork
 	if err := readStrictly(w, q, maxForkBody, &f); err != nil {
 		return nil, msg.Errorf(kerr.InvalidRequest, "forking topic %s: the request's body is not the expected JSON of at most %d bytes: %v",
 			source, maxForkBody, err)
@@ -91,12 +59,12 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 	if err != nil {
 		return nil, err
 	}
-	r := Forked{Source: q.PathValue("topic"), Topic: f.Topic, Partitions: []ForkedPartition{}, Warnings: forked.Warnings}
+	r := adminapi.Forked{Source: source, Topic: f.Topic, Partitions: []adminapi.ForkedPartition{}, Warnings: forked.Warnings}
 	if !f.ValidateOnly {
 		r.ID = forked.ID.String()
 	}
 	for n, p := range forked.Partitions {
-		r.Partitions = append(r.Partitions, ForkedPartition{Partition: n, LogStart: p.LogStart, End: p.End, Copying: p.Copying})
+		r.Partitions = append(r.Partitions, adminapi.ForkedPartition{Partition: n, LogStart: p.LogStart, End: p.End, Copying: p.Copying})
 	}
 	return r, nil
 }

@@ -10,37 +10,9 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/explain"
 )
-
-// Partition is the response to GET /admin/partitions: the state of a partition, as its leader sees it.
-type Partition struct {
-	Topic         string     `json:"topic"`
-	Partition     int32      `json:"partition"`
-	Leader        msg.NodeID `json:"leader"`
-	Epoch         int32      `json:"epoch"`
-	LogStart      int64      `json:"log_start"`
-	HighWatermark int64      `json:"high_watermark"`
-	LogEnd        int64      `json:"log_end"`
-	Replicas      []Replica  `json:"replicas"`
-}
-
-// Replica describes one replica of a partition. Numbers that are not known are -1.
-type Replica struct {
-	Node   msg.NodeID `json:"node"`
-	RaftID uint64     `json:"raft_id"`
-	// Voter is false for a learner, a replica that is being added.
-	Voter bool `json:"voter"`
-	// LogEnd is the offset after the replica's last record. Lag is how many records it is behind the leader.
-	LogEnd int64 `json:"log_end"`
-	Lag    int64 `json:"lag"`
-	// HeardMillis is the time since the leader last heard from the replica, and CaughtUpMillis the time since the
-	// replica last had all records.
-	HeardMillis    int64 `json:"heard_ms"`
-	CaughtUpMillis int64 `json:"caught_up_ms"`
-	// Doing is the state of the replication, if it is not the normal one: probing, snapshot or paused.
-	Doing string `json:"doing,omitempty"`
-}
 
 func describePartition(c *admin.Client, q *http.Request) (any, error) {
 	topic, id, err := named(c, q)
@@ -86,15 +58,6 @@ func askPartition(c *admin.Client, node msg.NodeID, id msg.TopicPartition, q adm
 	return <-answered
 }
 
-// Recovered is the response to POST /admin/partitions/TOPIC/NUMBER/recover-unsafe: the replica on Node is the only
-// voter. The replicas on the nodes in Left can't return under their raft ids.
-type Recovered struct {
-	Topic     string       `json:"topic"`
-	Partition int32        `json:"partition"`
-	Node      msg.NodeID   `json:"node"`
-	Left      []msg.NodeID `json:"left"`
-}
-
 func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 	topic, id, err := named(c, q)
 	if err != nil {
@@ -106,7 +69,7 @@ func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 			"recovering partition %d of %s: ?node=%s is not a node id: name the node whose replica becomes the only one", id.Partition,
 			topic.Name, q.URL.Query().Get("node"))
 	}
-	r := Recovered{Topic: topic.Name, Partition: id.Partition, Node: msg.NodeID(number), Left: []msg.NodeID{}}
+	r := adminapi.Recovered{Topic: topic.Name, Partition: id.Partition, Node: msg.NodeID(number), Left: []msg.NodeID{}}
 	held := false
 	for _, at := range topic.Partitions[id.Partition].Replicas {
 		if at.Node == r.Node {
@@ -122,11 +85,11 @@ func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 	return r, askPartition(c, r.Node, id, &msg.RecoverUnsafe{})
 }
 
-func partition(topic string, number int32, leader msg.NodeID, response *msg.DescribePartition, now time.Time) Partition {
-	p := Partition{Topic: topic, Partition: number, Leader: leader, Epoch: response.Epoch, LogStart: response.LogStart,
-		HighWatermark: response.HighWatermark, LogEnd: response.LogEnd, Replicas: []Replica{}}
+func partition(topic string, number int32, leader msg.NodeID, response *msg.DescribePartition, now time.Time) adminapi.Partition {
+	p := adminapi.Partition{Topic: topic, Partition: number, Leader: leader, Epoch: response.Epoch, LogStart: response.LogStart,
+		HighWatermark: response.HighWatermark, LogEnd: response.LogEnd, Replicas: []adminapi.Replica{}}
 	for _, m := range response.Members {
-		r := Replica{Node: m.Node, RaftID: m.RaftID, Voter: !m.Learner, LogEnd: m.LogEnd, Lag: -1,
+		r := adminapi.Replica{Node: m.Node, RaftID: m.RaftID, Voter: !m.Learner, LogEnd: m.LogEnd, Lag: -1,
 			HeardMillis: explain.Ago(now, m.LastFetch), CaughtUpMillis: explain.Ago(now, m.LastCaughtUp), Doing: m.Doing}
 		if m.LogEnd >= 0 {
 			r.Lag = max(0, response.LogEnd-m.LogEnd)

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 // guarded returns the authority of a node whose Kafka clients have to authenticate.
@@ -133,7 +134,7 @@ func TestForkBodiesExpandWithinTheirReservation(t *testing.T) {
 	for _, body := range []string{`{"configs":{` + configs.String() + `"":""}}`, `{"ends":[` + strings.Repeat("0,", 100_000) + `0]}`} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		err := json.NewDecoder(strings.NewReader(body)).Decode(new(Fork))
+		err := json.NewDecoder(strings.NewReader(body)).Decode(new(adminapi.Fork))
 		runtime.ReadMemStats(&after)
 		if got := int(after.TotalAlloc-before.TotalAlloc) / len(body); got >= bodyExpansion || err != nil {
 			t.Errorf("%.12s: got a factor of %d, %v, want less than %d", body, got, err, bodyExpansion)

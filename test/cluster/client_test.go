@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
@@ -99,14 +99,14 @@ func (o operator) isReplicated(t testing.TB, topic string, n int) bool {
 }
 
 // describe returns a partition as its leader sees it. It has no replicas if the first running node gets no response from a leader.
-func (o operator) describe(topic string, partition int32) (p httpapi.Partition) {
+func (o operator) describe(topic string, partition int32) (p adminapi.Partition) {
 	for _, n := range o.cluster.All() {
 		status, body := n.get(fmt.Sprintf("/admin/partitions/%s/%d", topic, partition))
 		if status == 0 {
 			continue
 		}
 		if status != http.StatusOK || json.Unmarshal([]byte(body), &p) != nil {
-			return httpapi.Partition{}
+			return adminapi.Partition{}
 		}
 		break
 	}
@@ -117,7 +117,7 @@ func (o operator) describe(topic string, partition int32) (p httpapi.Partition) 
 // learners, or without an answer.
 func (o operator) voters(topic string, partition int32) int {
 	replicas := o.describe(topic, partition).Replicas
-	if slices.ContainsFunc(replicas, func(r httpapi.Replica) bool { return !r.Voter }) {
+	if slices.ContainsFunc(replicas, func(r adminapi.Replica) bool { return !r.Voter }) {
 		return 0
 	}
 	return len(replicas)
@@ -128,7 +128,7 @@ func (o operator) awaitCopies(t testing.TB, topic string, n int) {
 	t.Helper()
 	await(t, fmt.Sprintf("%d replicas of %s have all records", n, topic), func() bool {
 		replicas := o.describe(topic, 0).Replicas
-		return len(replicas) == n && !slices.ContainsFunc(replicas, func(r httpapi.Replica) bool { return r.Lag != 0 }) &&
+		return len(replicas) == n && !slices.ContainsFunc(replicas, func(r adminapi.Replica) bool { return r.Lag != 0 }) &&
 			o.isReplicated(t, topic, n)
 	})
 }

@@ -10,20 +10,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
-
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // fork forks a topic by a node's HTTP listener.
-func (n *Node) fork(t testing.TB, source, name string) httpapi.Forked {
+func (n *Node) fork(t testing.TB, source, name string) adminapi.Forked {
 	t.Helper()
-	body, err := json.Marshal(httpapi.Fork{Topic: name})
+	body, err := json.Marshal(adminapi.Fork{Topic: name})
 	if err != nil {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	var forked httpapi.Forked
+	var forked adminapi.Forked
 	if err := json.Unmarshal(n.post(t, "topics/"+source+"/fork", body), &forked); err != nil {
 		t.Fatalf("forking %s: %v", source, err)
 	}

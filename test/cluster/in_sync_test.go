@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
@@ -52,7 +52,7 @@ func TestRestartedNodeIsInSyncOnceItHasEverything(t *testing.T) {
 	})
 	t.Logf("node 3 was refused %d times", refusals)
 	_, body := c.Node(1).get("/admin/partitions/" + topic + "/0")
-	var answer httpapi.Partition
+	var answer adminapi.Partition
 	if err := json.Unmarshal([]byte(body), &answer); err != nil {
 		t.Fatalf("%v: %s", err, body)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 )
@@ -70,7 +70,7 @@ func hasVoters(c *cluster.Cluster, topic string, partition int32) bool {
 		return false
 	}
 	defer resp.Body.Close()
-	var p httpapi.Partition
+	var p adminapi.Partition
 	return json.NewDecoder(resp.Body).Decode(&p) == nil && len(p.Replicas) == 3 &&
-		!slices.ContainsFunc(p.Replicas, func(r httpapi.Replica) bool { return !r.Voter })
+		!slices.ContainsFunc(p.Replicas, func(r adminapi.Replica) bool { return !r.Voter })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 var changeRoutes = []route{
@@ -53,12 +54,6 @@ func changeNode(what msg.NodeChange) func(*request) (any, error) {
 	}
 }
 
-// Balanced is the answer to POST balance: how many replicas are being moved, and how many partitions change their leader.
-type Balanced struct {
-	Moves   int `json:"moves"`
-	Leaders int `json:"leaders"`
-}
-
 func balance(q *request) (any, error) {
 	if err := q.mayChange(); err != nil {
 		return nil, err
@@ -67,7 +62,7 @@ func balance(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Balanced{done.Moves, done.Leaders}, nil
+	return adminapi.Balanced{Moves: done.Moves, Leaders: done.Leaders}, nil
 }
 
 // decide waits until the controller has carried out a request.
