@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/url"
@@ -73,31 +72,10 @@ func (o *operator) checkSecrecy(request any) error {
 	return nil
 }
 
-// finishLink repeats a request while it is pending, and shows what it waits for.
-func (o *operator) finishLink(ctx context.Context, says io.Writer, name string, action linkapi.Action,
-	change linkapi.Change) (linkapi.Outcome, error) {
-	var changes []string
-	for shown := ""; ; {
-		request := ctx
-		if action == linkapi.Demote && ctx.Err() == nil { // it can't be taken back, so a revert must wait for its result
-			request = context.WithoutCancel(ctx)
-		}
-		outcome, err := o.api().ChangeLink(request, name, action, change)
-		if err != nil && ctx.Err() != nil && shown != "" {
-			return outcome, fmt.Errorf("%w: %s", context.Cause(ctx), shown)
-		}
-		if err != nil {
-			return outcome, err
-		}
-		if changes = append(changes, outcome.Changes...); outcome.Pending == "" {
-			outcome.Changes = append([]string{}, changes...)
-			return outcome, nil
-		}
-		if outcome.Pending != shown {
-			fmt.Fprintln(says, "waiting:", printable(strings.ReplaceAll(outcome.Pending, "\n", "; "), ""))
-		}
-		shown = outcome.Pending
-		sleep(ctx, linkRetry)
+// sayWaiting returns a function that shows what a link's change waits for.
+func sayWaiting(says io.Writer) func(string) {
+	return func(reason string) {
+		fmt.Fprintln(says, "waiting:", printable(strings.ReplaceAll(reason, "\n", "; "), ""))
 	}
 }
 

@@ -5,7 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/reversal"
 )
 
 // linkFailover holds the flags of link failover.
@@ -58,7 +60,8 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 			return err
 		}
 	}
-	outcome, err := l.finishLink(ctx, c.ErrOrStderr(), name, linkapi.Failover, linkapi.Change{Topics: l.topics})
+	r := reversal.Reversal{Link: name, Target: l.api(), Clock: clock.System(), Waiting: sayWaiting(c.ErrOrStderr())}
+	outcome, err := r.Failover(ctx, l.topics)
 	if err != nil {
 		return err
 	}

@@ -3,9 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +24,7 @@ func (s shell) linkList() *cobra.Command {
 		rows := [][]string{{"LINK", "SOURCE", "STATE", "TOPICS", "LAG", "BEHIND", "PROBLEMS"}}
 		for n := range links {
 			l := &links[n]
-			records, behind := describeLag(totalLag(l))
+			records, behind := totalLag(l).DescribeLag()
 			rows = append(rows, []string{l.Name, l.Settings.Bootstrap, string(l.State), fmt.Sprint(len(l.Topics)), records, behind,
 				fmt.Sprint(len(l.Problems))})
 		}
@@ -74,20 +72,6 @@ func totalLag(l *linkapi.Status) *linkapi.TopicStatus {
 	return total
 }
 
-func describeLag(t *linkapi.TopicStatus) (records, behind string) {
-	if t.State != linkapi.Following && t.State != linkapi.Failed {
-		return "-", "-"
-	}
-	records, behind = "unknown", "unknown"
-	if t.LagRecords != nil {
-		records = fmt.Sprint(*t.LagRecords)
-	}
-	if t.LagSeconds != nil {
-		behind = time.Duration(*t.LagSeconds * float64(time.Second)).Round(100 * time.Millisecond).String()
-	}
-	return records, behind
-}
-
 func printLink(out io.Writer, l *linkapi.Status) error {
 	fmt.Fprintf(out, "link %s from %s (cluster %s): %s\n", l.Name, printable(l.Settings.Bootstrap, ""), printable(l.SourceCluster, ""),
 		l.State)
@@ -97,7 +81,7 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 	if len(l.Topics) == 0 && l.State == linkapi.Following && len(l.Problems) == 0 {
 		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection")
 	}
-	if slices.ContainsFunc(l.Topics, isClosed) {
+	if l.Has(linkapi.Closed) {
 		fmt.Fprintln(out, "closed topics wait for a switchover or a failback in the other cluster: run it again if it was interrupted; if "+
 			"that cluster is lost, `troupe link failover` opens them here")
 	}
@@ -133,7 +117,7 @@ func printLinkedTopics(out io.Writer, topics []linkapi.TopicStatus) error {
 	var notes []string
 	for n := range topics {
 		t := &topics[n]
-		records, behind := describeLag(t)
+		records, behind := t.DescribeLag()
 		rows = append(rows, []string{t.Topic, string(t.State), fmt.Sprint(t.Partitions), records, behind})
 		if note := noteOnLinkedTopic(t); note != "" {
 			notes = append(notes, t.Topic+": "+note)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/demo"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
@@ -71,7 +72,7 @@ func (p *linkedPair) linkAndShow(ctx context.Context) error {
 
 // retryLinkSetup repeats a step, since nodes that have just started may lack leaders. It does not repeat a misuse.
 func retryLinkSetup(ctx context.Context, step func(context.Context) error) error {
-	for until := time.Now().Add(linkSetupTimeout); ; sleep(ctx, linkRetry) {
+	for until := time.Now().Add(linkSetupTimeout); ; clock.Sleep(ctx, clock.System(), 50*time.Millisecond) {
 		err := step(ctx)
 		switch {
 		case ctx.Err() != nil:

@@ -7,7 +7,7 @@ import (
 
 func TestPairRehearsesTheLossOfACluster(t *testing.T) {
 	t.Parallel()
-	p := StartPair(t, Nodes(1), Room(0), Set("offsets.topic.num.partitions", "1"))
+	p := startSmallPair(t)
 	produce := func(value string) {
 		t.Helper()
 		if err := produceOne(t, p.Active(), "orders", value); err != nil {

@@ -85,15 +85,12 @@ func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.
 			s.Forks = append(s.Forks, f)
 		}
 	}
-	has := func(state linkapi.State) bool {
-		return slices.ContainsFunc(s.Topics, func(t linkapi.TopicStatus) bool { return t.State == state })
-	}
 	switch {
 	case link.FailedOver:
 		s.State = linkapi.FailedOver
 	case link.Paused:
 		s.State = linkapi.Paused
-	case has(linkapi.Failed):
+	case s.Has(linkapi.Failed):
 		s.State = linkapi.Failed
 	default:
 		s.State = linkapi.Following

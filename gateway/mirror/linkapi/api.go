@@ -2,6 +2,9 @@ package linkapi
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -133,6 +136,11 @@ type Status struct {
 	Forks   []msg.LinkFork `json:"forks,omitempty"`
 }
 
+// Has reports whether one of the link's topics is in a state.
+func (s *Status) Has(state State) bool {
+	return slices.ContainsFunc(s.Topics, func(t TopicStatus) bool { return t.State == state })
+}
+
 // TopicStatus is a topic of a link.
 type TopicStatus struct {
 	// Topic is the name in this cluster.
@@ -153,4 +161,19 @@ type TopicStatus struct {
 	FailoverOffsets []int64 `json:"failover_offsets,omitempty"`
 	// Source describes the original of a topic that has failed over, while the source is reachable.
 	Source *msg.ReturnedTopic `json:"source,omitempty"`
+}
+
+// DescribeLag returns LagRecords and LagSeconds for people.
+func (t *TopicStatus) DescribeLag() (records, behind string) {
+	if t.State != Following && t.State != Failed {
+		return "-", "-"
+	}
+	records, behind = "unknown", "unknown"
+	if t.LagRecords != nil {
+		records = fmt.Sprint(*t.LagRecords)
+	}
+	if t.LagSeconds != nil {
+		behind = time.Duration(*t.LagSeconds * float64(time.Second)).Round(100 * time.Millisecond).String()
+	}
+	return records, behind
 }
