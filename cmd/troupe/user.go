@@ -1,16 +1,12 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/scram"
 )
 
 func (s shell) user() *cobra.Command {
@@ -23,12 +19,6 @@ func (s shell) user() *cobra.Command {
 	c.AddCommand(s.userList(), s.userAdd(), s.userPassword(), s.userRemove())
 	return c
 }
-
-// scramMechanisms are those for which a user gets a credential, so that every client can log in.
-var scramMechanisms = []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
-
-// scramIterations is how often a password is hashed. More makes each login slower for clients and nodes alike.
-const scramIterations = 4096
 
 // listedUser is a line of user list.
 type listedUser struct {
@@ -89,28 +79,16 @@ func (p *newPassword) read(user string) (string, error) {
 }
 
 func (s shell) userAdd() *cobra.Command {
-	return s.userChange("add NAME", "Add a user", "added user %s\n", func(ctx context.Context, admin *kadm.Client, name string) error {
-		exists, err := hasPassword(ctx, admin, name)
-		if err == nil && exists {
-			err = fmt.Errorf("user %s exists already; change the password with `troupe user password %s`", name, name)
-		}
-		return err
-	})
+	return s.userChange("add NAME", "Add a user", "added user %s\n", false)
 }
 
 func (s shell) userPassword() *cobra.Command {
 	return s.userChange("password NAME", "Change the password of a user, and close its connections", "changed the password of user %s\n",
-		func(ctx context.Context, admin *kadm.Client, name string) error {
-			exists, err := hasPassword(ctx, admin, name)
-			if err == nil && !exists {
-				err = noUser(name)
-			}
-			return err
-		})
+		true)
 }
 
-// userChange returns a command that sets a user's password after a check.
-func (s shell) userChange(use, short, done string, check func(context.Context, *kadm.Client, string) error) *cobra.Command {
+// userChange returns a command that sets a user's password. exists says whether the user must exist, or must not.
+func (s shell) userChange(use, short, done string, exists bool) *cobra.Command {
 	var r remote
 	var p newPassword
 	c := &cobra.Command{Use: use, Short: short, Args: arguments(cobra.ExactArgs(1))}
@@ -121,18 +99,20 @@ func (s shell) userChange(use, short, done string, check func(context.Context, *
 			return err
 		}
 		defer admin.Close()
-		if err := check(c.Context(), admin, name); err != nil {
+		switch known, err := scram.Credentials(c.Context(), admin, name); {
+		case err != nil:
 			return err
+		case !exists && len(known) > 0:
+			return fmt.Errorf("user %s exists already; change the password with `troupe user password %s`", name, name)
+		case exists && len(known) == 0:
+			return noUser(name)
 		}
 		password, err := p.read(name)
 		if err != nil {
 			return misuse{err}
 		}
-		for _, m := range scramMechanisms {
-			credential := []kadm.UpsertSCRAM{{User: name, Mechanism: m, Iterations: scramIterations, Password: password}}
-			if err := alterUser(c.Context(), admin, name, nil, credential); err != nil {
-				return err
-			}
+		if err := scram.SetPassword(c.Context(), admin, name, password); err != nil {
+			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), done, printable(name, ""))
 		return nil
@@ -157,18 +137,15 @@ func (s shell) userRemove() *cobra.Command {
 			return err
 		}
 		defer admin.Close()
-		user, err := describeUser(c.Context(), admin, args[0])
+		known, err := scram.Credentials(c.Context(), admin, args[0])
 		if err != nil {
 			return err
 		}
-		if len(user.CredInfos) == 0 {
+		if len(known) == 0 {
 			return noUser(args[0])
 		}
-		for _, credential := range user.CredInfos {
-			one := []kadm.DeleteSCRAM{{User: args[0], Mechanism: credential.Mechanism}}
-			if err := alterUser(c.Context(), admin, args[0], one, nil); err != nil {
-				return err
-			}
+		if err := scram.Remove(c.Context(), admin, args[0], known); err != nil {
+			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), "removed user %s\n", printable(args[0], ""))
 		return nil
@@ -179,34 +156,4 @@ func (s shell) userRemove() *cobra.Command {
 
 func noUser(name string) error {
 	return fmt.Errorf("there is no user %s with a password; `troupe user list` shows all", name)
-}
-
-func hasPassword(ctx context.Context, admin *kadm.Client, name string) (bool, error) {
-	user, err := describeUser(ctx, admin, name)
-	return len(user.CredInfos) > 0, err
-}
-
-// describeUser returns a user without credentials if there is none with this name.
-func describeUser(ctx context.Context, admin *kadm.Client, name string) (kadm.DescribedUserSCRAM, error) {
-	users, err := admin.DescribeUserSCRAMs(ctx, name)
-	user := users[name]
-	if err == nil && !errors.Is(user.Err, kerr.ResourceNotFound) {
-		err = kafkaclient.SayWhy(user.Err, user.ErrMessage)
-	}
-	if err != nil {
-		return user, fmt.Errorf("looking up user %s: %w", name, err)
-	}
-	return user, nil
-}
-
-// alterUser changes one credential of a user, which is all that a request of Kafka's protocol can do.
-func alterUser(ctx context.Context, admin *kadm.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
-	answers, err := admin.AlterUserSCRAMs(ctx, remove, set)
-	if err == nil {
-		err = kafkaclient.SayWhy(answers[name].Err, answers[name].ErrMessage)
-	}
-	if err != nil {
-		return fmt.Errorf("changing user %s: %w", name, err)
-	}
-	return nil
 }

@@ -1,15 +1,11 @@
 package console
 
 import (
-	"context"
-	"errors"
 	"net/http"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/ops/scram"
 )
 
 var userRoutes = []route{
@@ -26,9 +22,6 @@ type User struct {
 	// Administers is set if the user may change users and rules.
 	Administers bool `json:"administers"`
 }
-
-// scramIterations is how often a password is hashed. More makes each login slower for clients and nodes alike.
-const scramIterations = 4096
 
 func listUsers(q *request) (any, error) {
 	admin, err := q.admin()
@@ -74,7 +67,7 @@ func changePassword(q *request) (any, error) {
 	return nil, q.setPassword(q.PathValue("name"), user.Password, true)
 }
 
-// setPassword gives a user a credential for each mechanism, so that every client can log in.
+// setPassword sets the password of a user, who must exist, or must not.
 func (q *request) setPassword(name, password string, exists bool) error {
 	if name == "" || password == "" {
 		return fail(http.StatusUnprocessableEntity, "a user needs a name and a password")
@@ -83,22 +76,16 @@ func (q *request) setPassword(name, password string, exists bool) error {
 	if err != nil {
 		return err
 	}
-	known, err := describeUser(q.Context(), admin, name)
+	known, err := scram.Credentials(q.Context(), admin, name)
 	switch {
 	case err != nil:
-		return err
-	case !exists && len(known.CredInfos) > 0:
+		return naming(rights.InspectCluster, err)
+	case !exists && len(known) > 0:
 		return fail(http.StatusConflict, "there is a user %s already", name)
-	case exists && len(known.CredInfos) == 0:
+	case exists && len(known) == 0:
 		return noUser(name)
 	}
-	for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
-		credential := []kadm.UpsertSCRAM{{User: name, Mechanism: m, Iterations: scramIterations, Password: password}}
-		if err := alterUser(q.Context(), admin, name, nil, credential); err != nil {
-			return err
-		}
-	}
-	return nil
+	return scram.SetPassword(q.Context(), admin, name, password)
 }
 
 func noUser(name string) error {
@@ -112,39 +99,12 @@ func deleteUser(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("name")
-	user, err := describeUser(q.Context(), admin, name)
-	if err == nil && len(user.CredInfos) == 0 {
-		err = noUser(name)
-	}
+	known, err := scram.Credentials(q.Context(), admin, name)
 	if err != nil {
-		return nil, err
+		return nil, naming(rights.InspectCluster, err)
 	}
-	for _, c := range user.CredInfos {
-		if err := alterUser(q.Context(), admin, name, []kadm.DeleteSCRAM{{User: name, Mechanism: c.Mechanism}}, nil); err != nil {
-			return nil, err
-		}
+	if len(known) == 0 {
+		return nil, noUser(name)
 	}
-	return nil, nil
-}
-
-// describeUser returns a user without credentials if there is none with this name.
-func describeUser(ctx context.Context, admin *kadm.Client, name string) (kadm.DescribedUserSCRAM, error) {
-	users, err := admin.DescribeUserSCRAMs(ctx, name)
-	user := users[name]
-	if err != nil {
-		return user, naming(rights.InspectCluster, err)
-	}
-	if !errors.Is(user.Err, kerr.ResourceNotFound) {
-		err = adminErr("looking up user "+name, user.Err, user.ErrMessage)
-	}
-	return user, err
-}
-
-// alterUser changes one credential of a user, which is all that a request of Kafka's protocol can do.
-func alterUser(ctx context.Context, admin *kadm.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
-	answers, err := admin.AlterUserSCRAMs(ctx, remove, set)
-	if err != nil {
-		return err
-	}
-	return adminErr("changing user "+name, answers[name].Err, answers[name].ErrMessage)
+	return nil, scram.Remove(q.Context(), admin, name, known)
 }
