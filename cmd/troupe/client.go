@@ -165,17 +165,6 @@ func withoutLeader(topic string, err error) error {
 	return err
 }
 
-// checkPartition returns an error that names the valid partitions if p is not one of the topic's n.
-func checkPartition(topic string, n int, p int32) error {
-	switch {
-	case p >= 0 && int(p) < n:
-		return nil
-	case n == 1:
-		return fmt.Errorf("topic %s has no partition %d; its only partition is 0", topic, p)
-	}
-	return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", topic, p, n-1)
-}
-
 // topicID formats a topic id as Kafka's tools do.
 func topicID(id kadm.TopicID) string { return msg.TopicID(id).String() }
 

@@ -96,7 +96,7 @@ func choose(ctx context.Context, admin *kadm.Client, args []string) ([]chosen, e
 		if err != nil {
 			return nil, misusef("invalid partition in %q: got %q, want an integer from 0", arg, number)
 		}
-		if err := checkPartition(topic.Topic, len(topic.Partitions), int32(p)); err != nil {
+		if err := kafkaclient.CheckPartition(topic.Topic, len(topic.Partitions), int32(p)); err != nil {
 			return nil, err
 		}
 		all = append(all, chosen{name, int32(p)})

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // consuming holds the flags of consume.
@@ -196,7 +197,7 @@ func (q *consuming) check(ctx context.Context, cl client.Client, topic string, f
 		return err
 	}
 	for _, p := range q.partitions {
-		if err := checkPartition(topic, len(t.Partitions), p); err != nil {
+		if err := kafkaclient.CheckPartition(topic, len(t.Partitions), p); err != nil {
 			return err
 		}
 	}

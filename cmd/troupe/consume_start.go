@@ -3,16 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -88,43 +83,6 @@ func (s consumeStart) resolve(ctx context.Context, cl client.Client, topic strin
 	return client.AtOffsets(offsets), err
 }
 
-type offsetRanges map[int32]overview.Range
-
-// findRanges resolves from in each of the given partitions, or in all partitions if none are given.
-func findRanges(ctx context.Context, admin *kadm.Client, topic string, partitions []int32, from startAt) (offsetRanges, error) {
-	t, err := kafkaclient.TopicNamed(ctx, admin, topic)
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range partitions {
-		if err := checkPartition(t.Topic, len(t.Partitions), p); err != nil {
-			return nil, err
-		}
-	}
-	found, err := overview.FindRanges(ctx, admin, overview.Position{End: from.end, Offset: from.offset, Time: from.time}, topic)
-	if err != nil {
-		return nil, fmt.Errorf("requesting the offsets of %s: %w", topic, err)
-	}
-	ranges := offsetRanges{}
-	var outside error
-	held := from.offset == nil
-	for _, p := range sortedPartitions(t) {
-		if len(partitions) > 0 && !slices.Contains(partitions, p.Partition) {
-			continue
-		}
-		r, _, err := found.Of(topic, p.Partition)
-		if err != nil {
-			return nil, fmt.Errorf("requesting the offsets of partition %d of %s: %w", p.Partition, topic, err)
-		}
-		ranges[p.Partition] = r
-		holds := from.offset == nil || r.At == *from.offset // otherwise the nearest one counts, as other partitions may have it
-		if held = held || holds; !holds {
-			outside = fmt.Errorf("partition %d of %s starts at offset %d and ends at %d; there is no offset %d", p.Partition, topic,
-				r.Start, r.End, *from.offset)
-		}
-	}
-	if !held {
-		return nil, outside
-	}
-	return ranges, nil
+func (s startAt) position() overview.Position {
+	return overview.Position{End: s.end, Offset: s.offset, Time: s.time}
 }

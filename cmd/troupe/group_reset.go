@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/reset"
 )
 
 // resetting holds the flags of group reset.
@@ -29,23 +28,6 @@ type resetting struct {
 	execute bool
 	// share is set by the flag, or when the group turns out to be a share group.
 	share bool
-}
-
-// movedOffset is the change that group reset makes to one partition. From is -1 if the group had committed nothing.
-type movedOffset struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	From      int64  `json:"from"`
-	To        int64  `json:"to"`
-	// requested is the offset that was replaced by To, as it is outside of the log; nil if there was none.
-	requested *int64
-}
-
-// moveWithin sets To to the offset of a log that is nearest to the requested one.
-func (m *movedOffset) moveWithin(log overview.Range, requested int64) {
-	if m.To = log.Nearest(requested); m.To != requested {
-		m.requested = &requested
-	}
 }
 
 func (s shell) groupReset() *cobra.Command {
@@ -100,31 +82,20 @@ func (q *resetting) run(ctx context.Context, admin *kadm.Client, out, warnings i
 		return fmt.Errorf("--share: group %s is a consumer group; delete it, or use another name", group)
 	}
 	q.share = q.share || share
-	var moves []movedOffset
+	var moves []reset.Move
 	switch {
 	case q.file != "":
-		moves, err = q.fromFile(ctx, admin, group)
+		moves, err = q.fromFile(ctx, admin, group, committed)
 	default:
 		moves, err = q.plan(ctx, admin, group, committed, by, warnings)
 	}
 	if err != nil {
 		return err
 	}
-	for i := range moves {
-		moves[i].From = -1
-		if o, ok := committed.Lookup(moves[i].Topic, moves[i].Partition); ok {
-			moves[i].From = o.At
-		}
-	}
-	if by {
-		if moves, err = keepCommitted(moves, group, warnings); err != nil {
-			return err
-		}
-	}
 	for _, m := range moves {
-		if m.requested != nil {
+		if m.Requested != m.To {
 			fmt.Fprintf(warnings, "warning: partition %d of %s has no offset %d; the nearest one is %d\n", m.Partition, m.Topic,
-				*m.requested, m.To)
+				m.Requested, m.To)
 		}
 	}
 	if len(committed) == 0 && !q.asJSON {
@@ -143,7 +114,7 @@ func (q *resetting) run(ctx context.Context, admin *kadm.Client, out, warnings i
 
 // plan determines the new offset of each partition from --to or --by.
 func (q *resetting) plan(ctx context.Context, admin *kadm.Client, group string, committed kadm.OffsetResponses, by bool,
-	warnings io.Writer) ([]movedOffset, error) {
+	warnings io.Writer) ([]reset.Move, error) {
 	from, err := parseStart(q.to, time.Now())
 	if by {
 		from, err = startAt{}, nil
@@ -151,96 +122,68 @@ func (q *resetting) plan(ctx context.Context, admin *kadm.Client, group string, 
 	if err != nil {
 		return nil, misusef("--to %s: %w", q.to, err)
 	}
-	chosen, err := q.chosen(ctx, admin, committed, warnings)
+	chosen, err := q.chosen(ctx, admin, warnings)
 	if err != nil {
 		return nil, err
 	}
-	if len(chosen) == 0 {
+	moves, err := planReset(ctx, admin, committed, chosen, from)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(moves) == 0:
 		return nil, fmt.Errorf("group %s has no committed offsets; name the topics with --topic", group)
+	case !by:
+		return moves, reset.CheckRequested(moves)
 	}
-	var moves []movedOffset
-	for _, topic := range slices.Sorted(maps.Keys(chosen)) {
-		ranges, err := findRanges(ctx, admin, topic, chosen[topic], from)
-		if err != nil {
-			return nil, withoutLeader(topic, err)
-		}
-		for _, p := range slices.Sorted(maps.Keys(ranges)) {
-			m := movedOffset{Topic: topic, Partition: p, To: ranges[p].At}
-			if o, ok := committed.Lookup(topic, p); by && ok {
-				m.moveWithin(ranges[p], o.At+min(q.by, math.MaxInt64-max(o.At, 0)))
-			} else if from.offset != nil {
-				m.moveWithin(ranges[p], *from.offset)
-			}
-			moves = append(moves, m)
-		}
-	}
-	return moves, nil
-}
-
-// keepCommitted leaves out the partitions that --by can't move, as they have no committed offset, and warns of them.
-func keepCommitted(moves []movedOffset, group string, warnings io.Writer) (kept []movedOffset, err error) {
-	var skipped []string
-	for _, m := range moves {
-		if m.From >= 0 {
-			kept = append(kept, m)
-		} else {
-			skipped = append(skipped, fmt.Sprintf("%s:%d", m.Topic, m.Partition))
-		}
-	}
-	if len(kept) == 0 {
+	moves, skipped := reset.Shift(moves, q.by)
+	if len(moves) == 0 {
 		return nil, fmt.Errorf("--by: group %s has no committed offset in these partitions; set one with --to", group)
 	}
 	if len(skipped) > 0 {
 		fmt.Fprintf(warnings, "warning: --by skips the partitions without a committed offset; set one with --to: %s\n",
 			strings.Join(skipped, ", "))
 	}
-	return kept, nil
+	return moves, nil
+}
+
+// planReset is reset.Plan with advice for a partition without a leader.
+func planReset(ctx context.Context, admin *kadm.Client, committed kadm.OffsetResponses, chosen map[string][]int32, to startAt) (
+	[]reset.Move, error) {
+	moves, err := reset.Plan(ctx, admin, committed, chosen, to.position())
+	if failed, ok := errors.AsType[reset.TopicError](err); ok {
+		err = withoutLeader(failed.Topic, err)
+	}
+	return moves, err
 }
 
 // fromFile reads the new offsets from a file. Offsets outside of a log are replaced by the nearest one that it has.
-func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group string) ([]movedOffset, error) {
+func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group string, committed kadm.OffsetResponses) ([]reset.Move, error) {
 	offsets, err := offsetsfile.Read(q.file, group)
 	if err != nil {
 		return nil, misusef("--from-file: %w", err)
 	}
-	var moves []movedOffset
 	chosen := map[string][]int32{}
 	for _, o := range offsets {
-		moves = append(moves, movedOffset{Topic: o.Topic, Partition: o.Partition, To: o.At})
 		chosen[o.Topic] = append(chosen[o.Topic], o.Partition)
 	}
-	ranges := map[string]offsetRanges{}
-	for _, topic := range slices.Sorted(maps.Keys(chosen)) {
-		if ranges[topic], err = findRanges(ctx, admin, topic, chosen[topic], startAt{}); err != nil {
-			return nil, fmt.Errorf("--from-file %s: %w", q.file, withoutLeader(topic, err))
-		}
+	planned, err := planReset(ctx, admin, committed, chosen, startAt{})
+	if err != nil {
+		return nil, fmt.Errorf("--from-file %s: %w", q.file, err)
 	}
-	for i := range moves {
-		m := &moves[i]
-		m.moveWithin(ranges[m.Topic][m.Partition], m.To)
+	var moves []reset.Move
+	for _, o := range offsets {
+		m := planned[slices.IndexFunc(planned, func(m reset.Move) bool { return m.Partition == o.Partition && m.Topic == o.Topic })]
+		m.Request(o.At)
+		moves = append(moves, m)
 	}
 	return moves, nil
 }
 
-func (q *resetting) commitMoves(ctx context.Context, admin *kadm.Client, group string, moves []movedOffset) error {
-	offsets := kadm.Offsets{}
-	for _, m := range moves {
-		offsets.Add(kadm.Offset{Topic: m.Topic, Partition: m.Partition, At: m.To, LeaderEpoch: -1})
+func (q *resetting) commitMoves(ctx context.Context, admin *kadm.Client, group string, moves []reset.Move) error {
+	err := reset.Commit(ctx, admin, group, q.share, moves)
+	if errors.Is(err, kerr.NonEmptyGroup) {
+		return hasWorkers(group)
 	}
-	if q.share {
-		return setShareStarts(ctx, admin, group, offsets)
-	}
-	answers, err := admin.CommitOffsets(ctx, group, offsets)
-	if err != nil {
-		return fmt.Errorf("committing offsets of group %s: %w", group, err)
-	}
-	failed := map[string]error{}
-	answers.Each(func(o kadm.OffsetResponse) {
-		if o.Err != nil {
-			failed[o.Topic] = fmt.Errorf("committing offsets of group %s: partition %d of %s: %w", group, o.Partition, o.Topic, o.Err)
-		}
-	})
-	err = eachOf(failed)
 	if errors.Is(err, kerr.UnknownMemberID) {
 		return fmt.Errorf("group %s has members, which would continue at their own positions; stop them first: `troupe group describe "+
 			"%s` shows them", group, group)
@@ -248,7 +191,7 @@ func (q *resetting) commitMoves(ctx context.Context, admin *kadm.Client, group s
 	return err
 }
 
-func (q *resetting) print(out io.Writer, moves []movedOffset) error {
+func (q *resetting) print(out io.Writer, moves []reset.Move) error {
 	if q.asJSON {
 		return printJSON(out, moves)
 	}

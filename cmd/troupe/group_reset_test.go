@@ -1,10 +1,13 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 func TestResetFromAFileStaysWithinTheLogsAndNamesUnknownTopics(t *testing.T) {
@@ -57,4 +60,19 @@ func TestResetTakesListsOfPartitionsAndReportsReplacedOffsets(t *testing.T) {
 	test.want("", "group reset g --to 5 --topic letters --execute",
 		"! warning: partition 0 of letters has no offset 5; the nearest one is 2\n")
 	test.want("", "group reset g --by -3", "! warning: partition 0 of letters has no offset -1; the nearest one is 0\n")
+}
+
+func TestResetLeavesOutADeletedTopicUnlessItIsNamed(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	committed := kadm.OffsetResponses{} // as read before the deletion
+	for _, topic := range []string{"deleted", "orders"} {
+		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic}})
+	}
+	q := resetting{to: "end"}
+	moves, err := q.plan(test.ctx, test.admin, "billing", committed, false, io.Discard)
+	if err != nil || len(moves) != 1 || moves[0].Topic != "orders" {
+		t.Errorf("got %+v, %v, want only a move in orders", moves, err)
+	}
+	test.want("", "group reset billing --to end --topic deleted,orders", "topic deleted does not exist", "exit 1")
 }

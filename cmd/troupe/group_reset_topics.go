@@ -29,10 +29,8 @@ func (l *topicLists) Set(text string) error {
 	return err
 }
 
-// chosen returns the partitions to reset by topic: those of --topic, or all of the topics in which the group has committed an
-// offset. No partitions for a topic mean all of them.
-func (q *resetting) chosen(ctx context.Context, admin *kadm.Client, committed kadm.OffsetResponses, warnings io.Writer) (
-	map[string][]int32, error) {
+// chosen returns the partitions of --topic by topic. No partitions for a topic mean all of them.
+func (q *resetting) chosen(ctx context.Context, admin *kadm.Client, warnings io.Writer) (map[string][]int32, error) {
 	chosen := map[string][]int32{}
 	for _, list := range q.topics.lists {
 		items, err := qualifyPartitions(ctx, admin, list, warnings)
@@ -53,9 +51,6 @@ func (q *resetting) chosen(ctx context.Context, admin *kadm.Client, committed ka
 				chosen[topic] = append(partitions, int32(p))
 			}
 		}
-	}
-	if len(chosen) == 0 {
-		committed.Each(func(o kadm.OffsetResponse) { chosen[o.Topic] = nil })
 	}
 	return chosen, nil
 }

@@ -146,12 +146,3 @@ func hasWorkers(group string) error {
 	return fmt.Errorf("group %s has members or workers; stop them, and wait %v: `troupe group describe %s` shows them", group,
 		msg.ShareReportLife, shellWord(group))
 }
-
-func setShareStarts(ctx context.Context, admin *kadm.Client, group string, starts kadm.Offsets) error {
-	if err := overview.SetShareStarts(ctx, admin, group, starts); errors.Is(err, kerr.NonEmptyGroup) {
-		return hasWorkers(group)
-	} else if err != nil {
-		return fmt.Errorf("setting the start offsets of share group %s: %w", group, err)
-	}
-	return nil
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // checkTopic reports whether the topic exists, and returns an error if it lacks the chosen partition.
@@ -20,7 +21,7 @@ func (p *producing) checkTopic(ctx context.Context, cl client.Client, topic stri
 	case err != nil:
 		return false, err
 	case p.partition >= 0:
-		return true, checkPartition(topic, len(t.Partitions), p.partition)
+		return true, kafkaclient.CheckPartition(topic, len(t.Partitions), p.partition)
 	}
 	return true, nil
 }
@@ -34,7 +35,7 @@ func (p *producing) reportCreation(c *cobra.Command, topic string, produced erro
 		partitions := counted(int64(len(t.Partitions)), "partition")
 		fmt.Fprintf(c.ErrOrStderr(), "created topic %s with the cluster's defaults: %s\n", topic, partitions)
 		if p.partition >= 0 {
-			return checkPartition(topic, len(t.Partitions), p.partition)
+			return kafkaclient.CheckPartition(topic, len(t.Partitions), p.partition)
 		}
 		return nil
 	case produced == nil: // the lookup went to a node that does not know the topic yet

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/reset"
 )
 
 // pastForkTimeout replaces the default of --timeout while a node reads the source. Each step of that has a timeout of its own.
@@ -57,7 +59,7 @@ func (s shell) topicFork() *cobra.Command {
 
 func (f *forking) run(ctx context.Context, out io.Writer, source, name string) error {
 	q := adminapi.Fork{Topic: name, Configs: f.configs, ValidateOnly: f.dryRun}
-	var ranges offsetRanges
+	var ranges []reset.Move
 	if f.at != "now" || f.dryRun {
 		var err error
 		if ranges, err = f.findPoint(ctx, source); err != nil {
@@ -65,7 +67,7 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 		}
 	}
 	for p := 0; f.at != "now" && p < len(ranges); p++ {
-		q.Ends = append(q.Ends, ranges[int32(p)].At)
+		q.Ends = append(q.Ends, ranges[p].To)
 	}
 	if q.Ends != nil && !f.timed {
 		f.timeout = pastForkTimeout
@@ -78,12 +80,11 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 		fmt.Fprintln(f.says, "warning:", warning)
 	}
 	if f.dryRun {
-		for p := range len(ranges) {
-			r := ranges[int32(p)]
+		for p, r := range ranges {
 			if p == len(forked.Partitions) {
-				forked.Partitions = append(forked.Partitions, adminapi.ForkedPartition{Partition: p, End: r.At})
+				forked.Partitions = append(forked.Partitions, adminapi.ForkedPartition{Partition: p, End: r.To})
 			}
-			forked.Partitions[p].LogStart = r.Start
+			forked.Partitions[p].LogStart = r.Log.Start
 		}
 	}
 	if f.asJSON {
@@ -92,8 +93,8 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 	return printForked(out, &forked)
 }
 
-// findPoint resolves --at in each partition.
-func (f *forking) findPoint(ctx context.Context, source string) (offsetRanges, error) {
+// findPoint resolves --at in each partition, as a reset would.
+func (f *forking) findPoint(ctx context.Context, source string) ([]reset.Move, error) {
 	at := startAt{end: true}
 	if f.at != "now" {
 		var err error
@@ -106,7 +107,8 @@ func (f *forking) findPoint(ctx context.Context, source string) (offsetRanges, e
 		return nil, err
 	}
 	defer admin.Close()
-	return findRanges(ctx, admin, source, nil, at)
+	point, err := reset.Plan(ctx, admin, nil, map[string][]int32{source: nil}, at.position())
+	return point, cmp.Or(err, reset.CheckRequested(point))
 }
 
 func printForked(out io.Writer, t *adminapi.Forked) error {

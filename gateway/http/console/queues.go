@@ -64,14 +64,6 @@ func (g *TopicGroup) measureShares(logs overview.TopicLogs, starts map[int32]kad
 	g.Lag, g.Uncommitted = overview.ShareLag(starts), len(logs.Ends)-len(g.Partitions)
 }
 
-func setShareStarts(q *request, admin *kadm.Client, name string, starts kadm.Offsets) error {
-	err := overview.SetShareStarts(q.Context(), admin, name, starts)
-	if errors.Is(err, kerr.NonEmptyGroup) {
-		return fail(http.StatusConflict, "The group %s has workers. Stop them, and wait %v.", name, msg.ShareReportLife)
-	}
-	return adminErr("setting the start offsets of group "+name, err, "")
-}
-
 // sendDeadLettersBack takes one step of a run, as POST /admin/groups/{group}/redrive does.
 func sendDeadLettersBack(q *request) (any, error) {
 	if err := q.require(rights.JoinGroup, q.PathValue("group")); err != nil {

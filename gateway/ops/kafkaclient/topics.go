@@ -74,3 +74,14 @@ type explained struct {
 
 func (e explained) Error() string { return e.text }
 func (e explained) Unwrap() error { return e.cause }
+
+// CheckPartition returns an error that names the valid partitions if p is not one of the topic's n.
+func CheckPartition(topic string, n int, p int32) error {
+	switch {
+	case p >= 0 && int(p) < n:
+		return nil
+	case n == 1:
+		return fmt.Errorf("topic %s has no partition %d; its only partition is 0", topic, p)
+	}
+	return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", topic, p, n-1)
+}
