@@ -38,8 +38,6 @@ var onWallClock = []string{
 	"actors/clock",
 	// These never run in a node.
 	"gateway/client", "gateway/client/streams", "gateway/schema/schemaclient", "gateway/mirror/backup", "gateway/ops/perf",
-	// The simulator does not run links.
-	"gateway/mirror/importer", "gateway/mirror/link", "gateway/ops/kafkaclient",
 }
 
 func isCore(file string) bool {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -55,18 +56,18 @@ type auditor struct {
 }
 
 func (a *auditor) run(ctx context.Context) {
-	for saved := time.Now(); ctx.Err() == nil; pause(ctx, failurePause) {
+	for saved := a.importer.Clock.Now(); ctx.Err() == nil; clock.Sleep(ctx, a.importer.Clock, failurePause) {
 		due := a.due()
 		a.load(ctx, due)
 		for _, p := range due {
 			a.importer.judge(p, "comparing the keys of ", a.audit(ctx, p))
-			if time.Since(saved) >= syncEvery {
+			if a.importer.Clock.Now().Sub(saved) >= syncEvery {
 				if err := a.save(ctx); isDenial(err) {
 					a.importer.sayOnce("%v, so the keys of compacted topics are compared again after a restart", err)
 				} else {
 					a.importer.problem("saving checkpoints", err)
 				}
-				saved = time.Now()
+				saved = a.importer.Clock.Now()
 			}
 		}
 	}
@@ -108,7 +109,9 @@ func (a *auditor) audit(ctx context.Context, p *partition) error {
 		return nil
 	}
 	c := a.importer.comparison(a.source, p.topic.places.Load(), p.number)
-	c.await = func(ctx context.Context, offset int64) error { return p.await(ctx, offset, 2*a.importer.Timeout) }
+	c.await = func(ctx context.Context, offset int64) error {
+		return p.await(ctx, a.importer.Clock, offset, 2*a.importer.Timeout)
+	}
 	if err := c.checkSince(ctx, *p.audited.Load(), now.start, min(p.wholeFrom.Load(), now.end), now.end); err != nil {
 		return err
 	}
@@ -117,11 +120,11 @@ func (a *auditor) audit(ctx context.Context, p *partition) error {
 }
 
 // await waits until the lane has copied the records before an offset.
-func (p *partition) await(ctx context.Context, offset int64, patience time.Duration) error {
+func (p *partition) await(ctx context.Context, c clock.Clock, offset int64, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for p.next.Load() < offset {
-		if pause(ctx, quietPause); ctx.Err() != nil {
+		if !clock.Sleep(ctx, c, quietPause) {
 			return fmt.Errorf("waiting for the copy to reach offset %d: %w", offset, ctx.Err())
 		}
 	}

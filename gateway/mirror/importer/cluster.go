@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // cluster is the source or the target. It knows what to tell the administrator when that cluster denies or delays a request.
@@ -18,6 +20,7 @@ type cluster struct {
 	isOwn   bool
 	ofLink  bool
 	timeout time.Duration
+	clock   clock.Clock
 
 	mu       sync.Mutex
 	throttle time.Duration // the last delay that a quota has demanded
@@ -70,7 +73,7 @@ const throttleNotice = 15 * time.Second
 func (c *cluster) quotaProblem() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.resumes) > throttleNotice {
+	if c.clock.Now().Sub(c.resumes) > throttleNotice {
 		return ""
 	}
 	quotas := "consumer_byte_rate"
@@ -86,7 +89,7 @@ func (c *cluster) request(ctx context.Context, client *kgo.Client, node int32, q
 		return nil, kerr.LeaderNotAvailable
 	}
 	c.mu.Lock()
-	patience := 2*c.timeout + max(time.Until(c.resumes), 0)
+	patience := 2*c.timeout + max(c.resumes.Sub(c.clock.Now()), 0)
 	c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -101,7 +104,7 @@ func (c *cluster) request(ctx context.Context, client *kgo.Client, node int32, q
 func (c *cluster) noteThrottle(delay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if resumes := time.Now().Add(delay); delay > 0 && resumes.After(c.resumes) {
+	if resumes := c.clock.Now().Add(delay); delay > 0 && resumes.After(c.resumes) {
 		c.throttle, c.resumes = delay, resumes
 	}
 }
@@ -133,7 +136,7 @@ func (c *cluster) resize(r *kmsg.FetchResponse) {
 	defer c.mu.Unlock()
 	if isWithheld(r) {
 		c.shrunk = min(c.shrunk+1, halvings)
-	} else if time.Since(c.resumes) > throttleNotice {
+	} else if c.clock.Now().Sub(c.resumes) > throttleNotice {
 		c.shrunk = 0
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -32,7 +33,7 @@ func (l *lane) fetch(ctx context.Context) []piece {
 			p.fetchFailed()
 		}
 		l.importer.RefreshSoon()
-		pause(ctx, failurePause)
+		clock.Sleep(ctx, l.importer.Clock, failurePause)
 	}
 	return pieces
 }
@@ -63,7 +64,7 @@ func (l *lane) fetchDue(ctx context.Context, due []*partition) (pieces []piece, 
 	l.session.advance(r)
 	pieces = l.receiveAll(ctx, r, recordBytes(r) < min(quietBytes, int(q.MaxBytes)/2))
 	if !isWithheld(r) { // the partitions that a response leaves out are as they were
-		now := time.Now().UnixMilli()
+		now := l.importer.Clock.Now().UnixMilli()
 		for _, p := range due {
 			if !p.fetchedAt.IsZero() && p.next.Load() >= p.end.Load() {
 				p.completeAsOf(now)
@@ -130,10 +131,10 @@ func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseT
 	if len(r.RecordBatches) == 0 && r.LogStartOffset == r.LastStableOffset {
 		c.fillTo(r.LastStableOffset) // the source has deleted everything
 	}
-	if c.firstEpoch != p.epoch || !hasID(p.topic.places.Load().from) && time.Since(p.fetchedAt) > silence {
+	if c.firstEpoch != p.epoch || !hasID(p.topic.places.Load().from) && l.importer.Clock.Now().Sub(p.fetchedAt) > silence {
 		p.doubt()
 	}
-	p.ahead, p.epoch, p.fetchedAt = c.next, c.lastEpoch, time.Now()
+	p.ahead, p.epoch, p.fetchedAt = c.next, c.lastEpoch, l.importer.Clock.Now()
 	p.wholeFrom.Store(max(p.wholeFrom.Load(), c.holeEnd))
 	p.caughtUp.Store(c.next >= r.LastStableOffset)
 	asOf := p.fetchedAt.UnixMilli()

@@ -40,10 +40,10 @@ func (e *ending) advance(ctx context.Context) (done bool, err error) {
 	}
 	i.problem("the ends of the source", nil)
 	if e.ends == nil || len(changed(e.ends, now)) > 0 {
-		e.ends, e.since = now, time.Now()
+		e.ends, e.since = now, i.Clock.Now()
 		return false, nil
 	}
-	if time.Since(e.since) < quietTime || !isCopied(topics, now) {
+	if i.Clock.Now().Sub(e.since) < quietTime || !isCopied(topics, now) {
 		return false, nil
 	}
 	ready, err := e.copyRest(ctx)

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/time/rate"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -42,6 +44,8 @@ type Options struct {
 	Link *Link
 	// Memory is nil for no limit.
 	Memory Memory
+	// Clock is nil for that of the machine.
+	Clock clock.Clock
 }
 
 // Memory returns what pays for the batches that one goroutine decodes.
@@ -108,9 +112,11 @@ type shared struct {
 
 // New connects to the source.
 func New(ctx context.Context, o Options) (*Importer, error) {
+	o.Clock = cmp.Or(o.Clock, clock.System())
 	i := &Importer{Options: o, target: kadm.NewClient(o.Target), stale: make(chan struct{}, 1), topics: map[string]*topic{},
 		problems: map[string]problem{}, said: map[string]bool{}, lanes: map[laneKey]bool{}}
-	i.from, i.to = &cluster{name: "the source", timeout: o.Timeout}, &cluster{name: "this cluster", isOwn: true, timeout: o.Timeout}
+	i.from = &cluster{name: "the source", timeout: o.Timeout, clock: o.Clock}
+	i.to = &cluster{name: "this cluster", isOwn: true, timeout: o.Timeout, clock: o.Clock}
 	i.ledger = &ledger{topic: importLedger, cluster: i.to, client: o.Target, replicas: o.ReplicationFactor}
 	if o.BytesPerSecond > 0 {
 		i.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), o.BytesPerSecond)
@@ -221,11 +227,11 @@ const topicsProblem = "the clusters' topics"
 func (i *Importer) follow(ctx context.Context, finish bool) error {
 	var synced time.Time
 	end := ending{importer: i}
-	for refreshed := time.Now(); ctx.Err() == nil; {
+	for refreshed := i.Clock.Now(); ctx.Err() == nil; {
 		refreshEvery, syncEvery := i.intervals()
-		if time.Since(synced) >= syncEvery {
+		if i.Clock.Now().Sub(synced) >= syncEvery {
 			i.sync(ctx)
-			synced = time.Now()
+			synced = i.Clock.Now()
 		}
 		if err := i.identity.mismatch.Load(); err != nil {
 			return *err
@@ -244,27 +250,22 @@ func (i *Importer) follow(ctx context.Context, finish bool) error {
 				return err
 			}
 		}
+		due := make(chan struct{})
+		timer := i.Clock.AfterFunc(time.Second, func() { close(due) })
 		select {
 		case <-ctx.Done():
 		case <-i.stale:
-			pause(ctx, refreshEvery/20-time.Since(refreshed))
+			clock.Sleep(ctx, i.Clock, refreshEvery/20-i.Clock.Now().Sub(refreshed))
 			refreshed = time.Time{}
-		case <-time.After(time.Second):
+		case <-due:
 		}
-		if time.Since(refreshed) >= refreshEvery && ctx.Err() == nil {
+		timer.Stop()
+		if i.Clock.Now().Sub(refreshed) >= refreshEvery && ctx.Err() == nil {
 			i.problem(topicsProblem, i.refresh(ctx, false))
-			refreshed = time.Now()
+			refreshed = i.Clock.Now()
 		}
 	}
 	return nil
-}
-
-// pause waits for a while, or until the context ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // RefreshSoon has the leaders looked up again.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -55,7 +56,7 @@ func (l *lane) run(ctx context.Context) {
 		}
 	}()
 	for ctx.Err() == nil {
-		began := time.Now()
+		began := l.importer.Clock.Now()
 		fetched := l.fetch(ctx)
 		failed := <-written
 		l.claim()
@@ -68,11 +69,12 @@ func (l *lane) run(ctx context.Context) {
 		l.pace(ctx, size)
 		switch {
 		case failed:
-			pause(ctx, failurePause)
+			clock.Sleep(ctx, l.importer.Clock, failurePause)
 		case size == 0 && !slices.ContainsFunc(due, (*partition).awaitsVerification):
-			pause(ctx, quietPause-time.Since(began)) // nothing remains of it if the source has waited for records
+			// Nothing remains of the pause if the source has waited for records.
+			clock.Sleep(ctx, l.importer.Clock, quietPause-l.importer.Clock.Now().Sub(began))
 		case size < quietBytes:
-			pause(ctx, busyRound-time.Since(began))
+			clock.Sleep(ctx, l.importer.Clock, busyRound-l.importer.Clock.Now().Sub(began))
 		}
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
@@ -141,7 +141,7 @@ func (l *ledger) append(ctx context.Context, records []record.Record) error {
 		return l.create(ctx)
 	}
 	p := kmsg.NewProduceRequestTopicPartition()
-	p.Records = record.Build(records, time.Now())
+	p.Records = record.Build(records, l.cluster.clock.Now())
 	t := kmsg.NewProduceRequestTopic()
 	t.Topic, t.TopicID, t.Partitions = l.topic, log.topic.ID, []kmsg.ProduceRequestTopicPartition{p}
 	r, err := l.cluster.produce(ctx, l.client, log.leader(), []kmsg.ProduceRequestTopic{t})
@@ -195,8 +195,9 @@ func (l *ledger) remove(ctx context.Context) error {
 // retry repeats an attempt while the topic has no leader, or another one.
 func (l *ledger) retry(ctx context.Context, attempt func(context.Context) error) error {
 	err := attempt(ctx)
-	for began := time.Now(); kerr.IsRetriable(err) && time.Since(began) < 2*l.cluster.timeout && ctx.Err() == nil; err = attempt(ctx) {
-		pause(ctx, quietPause)
+	c := l.cluster.clock
+	for late := c.Now().Add(2 * l.cluster.timeout); kerr.IsRetriable(err) && c.Now().Before(late) && ctx.Err() == nil; err = attempt(ctx) {
+		clock.Sleep(ctx, c, quietPause)
 	}
 	return l.cluster.explain(err, "Create, Read, Write or Delete on topic "+l.topic)
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -161,7 +160,7 @@ func (i *Importer) Report() msg.LinkReport {
 	if v := i.verdicts.Load(); v != nil && i.coordinates() {
 		r.Failures, r.Skipped = maps.Clone(v.failures), v.skipped
 	}
-	if waiting := i.pending.Load(); waiting != nil && time.Since(waiting.taken) >= problemAge {
+	if waiting := i.pending.Load(); waiting != nil && i.Clock.Now().Sub(waiting.taken) >= problemAge {
 		if at := waiting.waitsFor.Load(); at != nil {
 			r.Problems = append(r.Problems, fmt.Sprintf("the offsets of groups are copied when %s has caught up", *at))
 		}

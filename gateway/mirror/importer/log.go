@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -46,10 +46,11 @@ func leaderOf(t kadm.TopicDetail, partition int32) int32 {
 }
 
 func (l *remoteLog) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
-	for began := time.Now(); ; pause(ctx, quietPause) { // opening an idle partition may take longer than a fetch waits
+	// Opening an idle partition may take longer than a fetch waits.
+	for began := l.cluster.clock.Now(); ; clock.Sleep(ctx, l.cluster.clock, quietPause) {
 		r, err := l.fetchOnce(ctx, offset)
 		if err != nil || len(r.RecordBatches) > 0 || max(offset, r.LogStartOffset) >= r.LastStableOffset ||
-			time.Since(began) > l.cluster.timeout {
+			l.cluster.clock.Now().Sub(began) > l.cluster.timeout {
 			return r, err
 		}
 	}

@@ -34,7 +34,7 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	if i.pending.Load() != nil {
 		return nil
 	}
-	s, topics := &snapshot{taken: time.Now()}, byName(i.copied())
+	s, topics := &snapshot{taken: i.Clock.Now()}, byName(i.copied())
 	var unread error
 	s.offsets, unread = i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
 	i.copyShareConfigs(ctx, s.offsets)
@@ -111,7 +111,7 @@ func (i *Importer) CopyOffsets(ctx context.Context, ends map[string][]int64) err
 }
 
 func (i *Importer) copyFinalOffsets(ctx context.Context, ends map[string][]int64) error {
-	s, copied := &snapshot{taken: time.Now(), ends: map[place]int64{}, final: true}, byName(i.copied())
+	s, copied := &snapshot{taken: i.Clock.Now(), ends: map[place]int64{}, final: true}, byName(i.copied())
 	for topic, partitions := range ends {
 		if copied[topic] == nil { // as right after a start
 			return fmt.Errorf("the link's coordinator has not looked at topic %s yet", topic)

@@ -50,7 +50,7 @@ func (i *Importer) setProblem(key string, of *partition, err error) {
 		delete(i.problems, key)
 		return
 	}
-	since := time.Now()
+	since := i.Clock.Now()
 	if known, ok := i.problems[key]; ok {
 		since = known.since
 	}
@@ -70,7 +70,7 @@ func (i *Importer) lastingProblems() (all []string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for _, p := range i.problems {
-		if time.Since(p.since) >= problemAge && (p.of == nil || !p.of.topic.over.Load() && p.of.lane.Load() != nil) {
+		if i.Clock.Now().Sub(p.since) >= problemAge && (p.of == nil || !p.of.topic.over.Load() && p.of.lane.Load() != nil) {
 			all = append(all, p.text)
 		}
 	}

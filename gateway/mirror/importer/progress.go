@@ -34,7 +34,7 @@ func (p *partition) behind(now int64) time.Duration {
 // progress describes the partitions that this process copies, and as stale those that it has copied before. They tell how far the copy
 // is if the source has been unreachable since their leader changed.
 func (i *Importer) progress() (all []msg.CopyProgress) {
-	now := time.Now().UnixMilli()
+	now := i.Clock.Now().UnixMilli()
 	for _, t := range i.copied() {
 		for _, p := range t.partitions {
 			switch left := p.left.Load(); {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"golang.org/x/time/rate"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // A rate limit is paid for after a fetch. So a slow one needs few lanes and small fetches, or they would together take minutes of it at
@@ -29,7 +31,7 @@ func (i *Importer) shareRate(topics []topic) {
 			leaders[at.Leader] = true
 		}
 	}
-	i.limit.SetLimit(rate.Limit(i.BytesPerSecond) / rate.Limit(len(leaders)))
+	i.limit.SetLimitAt(i.Clock.Now(), rate.Limit(i.BytesPerSecond)/rate.Limit(len(leaders)))
 }
 
 // lanesWithinRate returns how many of the wanted lanes to use.
@@ -52,7 +54,7 @@ var errPaced = errors.New("--max-rate delays the next fetch, so the lag may be h
 
 // pace is that of the importer. A long wait is a problem.
 func (l *lane) pace(ctx context.Context, size int) {
-	if i := l.importer; i.limit != nil && size > 0 {
+	if i := l.importer; i.limit != nil && size > 0 && ctx.Err() == nil {
 		key := fmt.Sprint("rate of lane ", l.key)
 		i.setProblem(key, nil, errPaced)
 		i.pace(ctx, size)
@@ -62,9 +64,9 @@ func (l *lane) pace(ctx context.Context, size int) {
 
 // pace waits as the speed limit demands after bytes were read from the source.
 func (i *Importer) pace(ctx context.Context, size int) {
-	for i.limit != nil && size > 0 {
-		n := min(size, i.limit.Burst())
-		_ = i.limit.WaitN(ctx, n) // fails only when the context ends
+	for i.limit != nil && size > 0 && ctx.Err() == nil {
+		n, now := min(size, i.limit.Burst()), i.Clock.Now()
+		clock.Sleep(ctx, i.Clock, i.limit.ReserveN(now, n).DelayFrom(now))
 		size -= n
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // rules are the ACLs, the quotas or the users of both clusters, by their description.
@@ -159,8 +161,9 @@ func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[
 
 // ReleaseRules ends the ownership of this cluster's links for the ACLs, quotas and users that come from a cluster. They stay, whatever that
 // cluster revokes. reversed is set if it follows this one now.
-func ReleaseRules(ctx context.Context, target *kgo.Client, timeout time.Duration, sourceCluster string, reversed bool) error {
-	l := &ledger{topic: linkLedger, cluster: &cluster{name: "this cluster", isOwn: true, timeout: timeout}, client: target}
+func ReleaseRules(ctx context.Context, c clock.Clock, target *kgo.Client, timeout time.Duration, sourceCluster string,
+	reversed bool) error {
+	l := &ledger{topic: linkLedger, cluster: &cluster{name: "this cluster", isOwn: true, timeout: timeout, clock: c}, client: target}
 	entries, err := l.load(ctx)
 	released := map[string]string{}
 	for key := range entries {

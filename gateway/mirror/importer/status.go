@@ -97,13 +97,13 @@ func (i *Importer) Status() Status {
 	for _, t := range topics {
 		s.add(t)
 	}
-	if waiting := i.pending.Load(); waiting != nil && time.Since(waiting.taken) >= problemAge {
+	if waiting := i.pending.Load(); waiting != nil && i.Clock.Now().Sub(waiting.taken) >= problemAge {
 		s.OffsetsWaitFor = i.awaited(waiting)
 	}
 	slices.SortFunc(s.Lags, func(a, b Lag) int { return cmp.Compare(b.Lag, a.Lag) })
 	slices.Sort(s.Problems)
 	s.Problems = slices.Compact(s.Problems)
-	s.Bytes, s.BytesPerSecond, s.Seconds = i.speed.measure(s.Offsets, s.Lag)
+	s.Bytes, s.BytesPerSecond, s.Seconds = i.speed.measure(i.Clock.Now(), s.Offsets, s.Lag)
 	return s
 }
 
@@ -153,10 +153,10 @@ func (m *meter) add(bytes int) {
 }
 
 // measure returns the bytes so far, those per second, and the seconds that the remaining offsets take at this speed.
-func (m *meter) measure(offsets, remaining int64) (bytes, perSecond, seconds int64) {
+func (m *meter) measure(at time.Time, offsets, remaining int64) (bytes, perSecond, seconds int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := point{time.Now(), m.bytes, offsets}
+	now := point{at, m.bytes, offsets}
 	m.points = append(m.points, now)
 	for len(m.points) > 2 && now.at.Sub(m.points[1].at) > 30*time.Second {
 		m.points = m.points[1:]

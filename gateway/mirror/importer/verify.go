@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // A partition is in doubt when the source's log may no longer continue the copy: at the start, after a failed fetch, when the leader
@@ -51,7 +53,7 @@ func (l *lane) verify(ctx context.Context, due []*partition, pieces []piece) []p
 		checks.Go(func() error { return l.verifyEnd(ctx, p) })
 	}
 	if checks.Wait() != nil {
-		pause(ctx, failurePause)
+		clock.Sleep(ctx, l.importer.Clock, failurePause)
 	}
 	return slices.DeleteFunc(pieces, func(f piece) bool {
 		if f.p.inDoubt() || f.p.stopped() != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -74,7 +75,7 @@ func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, 
 			return &c.out, nil
 		}
 		conflict := errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, kerr.UnknownTopicID)
-		if !conflict || attempt == conflictAttempts || !pause(ctx, pollPause) {
+		if !conflict || attempt == conflictAttempts || !clock.Sleep(ctx, m.clock, pollPause) {
 			return nil, err
 		}
 	}
@@ -149,7 +150,7 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 		return err
 	}
 	// A client may go to any node next. One that does not respond can't keep the change from being made.
-	_, _ = await(ctx, func() (string, error) {
+	_, _ = c.await(ctx, func() (string, error) {
 		if c.load(); !q.Delete && c.link.Version <= q.Link.Version {
 			return "this node has not applied the change", nil
 		}
@@ -170,10 +171,10 @@ func (m *Manager) alter(q msg.AlterLink) error {
 }
 
 // await calls look until it waits for nothing or fails, or until patience is over. It returns what look last waited for.
-func await(ctx context.Context, look func() (waitsFor string, err error)) (string, error) {
-	for began := time.Now(); ; {
+func (c *change) await(ctx context.Context, look func() (waitsFor string, err error)) (string, error) {
+	for began := c.m.clock.Now(); ; {
 		waitsFor, err := look()
-		if waitsFor == "" || err != nil || time.Since(began) > patience || !pause(ctx, pollPause) {
+		if waitsFor == "" || err != nil || c.m.clock.Now().Sub(began) > patience || !clock.Sleep(ctx, c.m.clock, pollPause) {
 			return waitsFor, err
 		}
 	}
@@ -245,7 +246,7 @@ func (c *change) releaseRules(ctx context.Context, source string) error {
 	target, err := c.m.o.Connect()
 	if err == nil {
 		defer target.Close()
-		err = importer.ReleaseRules(ctx, target, requestTimeout, source, c.Handover != nil)
+		err = importer.ReleaseRules(ctx, c.m.clock, target, requestTimeout, source, c.Handover != nil)
 	}
 	if err != nil {
 		return fmt.Errorf("link %s is deleted, but its ACLs and quotas still count as those of cluster %s: %w", c.link.Name, source, err)

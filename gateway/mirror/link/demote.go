@@ -63,7 +63,7 @@ func (c *change) demote(ctx context.Context) error {
 		}
 	}
 	if !c.DryRun {
-		c.out.Pending, err = await(ctx, c.drain)
+		c.out.Pending, err = c.await(ctx, c.drain)
 	}
 	return cmp.Or(err, c.checkSelection())
 }
@@ -261,7 +261,7 @@ func (c *change) follow(ctx context.Context) (err error) {
 	if err := c.checkSource(); err != nil {
 		return err
 	}
-	if c.out.Pending, err = await(ctx, c.drain); err != nil || c.out.Pending != "" {
+	if c.out.Pending, err = c.await(ctx, c.drain); err != nil || c.out.Pending != "" {
 		return err
 	}
 	shared := map[string][]int64{}

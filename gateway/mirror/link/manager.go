@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -34,6 +34,7 @@ type Options struct {
 // Manager runs this node's part of all links, and implements linkapi.Manager. It is safe for concurrent use.
 type Manager struct {
 	o       Options
+	clock   clock.Clock
 	changed chan struct{}
 	// runners is replaced, and never changed.
 	runners atomic.Pointer[map[string]*runner]
@@ -43,7 +44,7 @@ type Manager struct {
 
 // Start starts the links that the metadata has. Close ends them.
 func Start(o Options) *Manager {
-	m := &Manager{o: o, changed: make(chan struct{}, 1)}
+	m := &Manager{o: o, clock: o.Admin.Clock, changed: make(chan struct{}, 1)}
 	m.runners.Store(&map[string]*runner{})
 	ctx, stop := context.WithCancel(context.Background())
 	m.stop = stop
@@ -222,13 +223,4 @@ func (r reports) progress() map[place]msg.CopyProgress {
 		}
 	}
 	return all
-}
-
-// pause waits for a while, and reports whether the context has lasted.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -60,7 +60,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 		}
 		topics, ends[p.Topic] = append(topics, t), p.Ends
 	}
-	c.out.Pending, err = await(ctx, func() (string, error) { return c.lagging(topics, ends) })
+	c.out.Pending, err = c.await(ctx, func() (string, error) { return c.lagging(topics, ends) })
 	if err != nil || c.out.Pending != "" {
 		return err
 	}

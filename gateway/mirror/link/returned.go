@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -29,7 +30,7 @@ func (r *runner) watchSource(ctx context.Context, link *msg.ClusterLink) {
 		}
 	}
 	var source *kadm.Client
-	for ok := len(names) > 0; ok; ok = pause(ctx, watchEvery) {
+	for ok := len(names) > 0; ok; ok = clock.Sleep(ctx, r.manager.clock, watchEvery) {
 		if !r.manager.coordinates() {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -25,8 +26,8 @@ const rewindPause = 100 * time.Millisecond
 func (r *runner) rewindAll(ctx context.Context, link *msg.ClusterLink) {
 	due := maps.Clone(link.Topics)
 	maps.DeleteFunc(due, func(_ string, t msg.LinkTopic) bool { return t.State != msg.TopicRewinding })
-	began := time.Now()
-	for ok := len(due) > 0; ok; ok = pause(ctx, rewindPause) {
+	began := r.manager.clock.Now()
+	for ok := len(due) > 0; ok; ok = clock.Sleep(ctx, r.manager.clock, rewindPause) {
 		if !r.manager.coordinates() {
 			r.setProblem("rewind", nil)
 			continue
@@ -43,7 +44,7 @@ func (r *runner) rewindAll(ctx context.Context, link *msg.ClusterLink) {
 			delete(next.Topics, name)
 			next.Forks = append(next.Forks, msg.LinkFork{Topic: name, Fork: t.Fork, From: t.Shared})
 		}
-		late := time.Since(began) > requestTimeout
+		late := r.manager.clock.Now().Sub(began) > requestTimeout
 		if failed == nil || late && len(next.Topics) < len(link.Topics) {
 			failed = errors.Join(failed, r.manager.alter(msg.AlterLink{Link: next}))
 		}

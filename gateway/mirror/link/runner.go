@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 )
@@ -59,7 +60,7 @@ func (r *runner) restart(ctx context.Context, link *msg.ClusterLink) {
 		return
 	}
 	r.work.Go(func() {
-		for ok := true; ok; ok = pause(ctx, retryPause) {
+		for ok := true; ok; ok = clock.Sleep(ctx, r.manager.clock, retryPause) {
 			if err := r.copy(ctx, link); ctx.Err() == nil {
 				r.setProblem("source", err)
 			}
@@ -87,7 +88,7 @@ func (r *runner) copy(ctx context.Context, link *msg.ClusterLink) error {
 	last := r.report()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.last, r.lastAt = last, time.Now()
+	r.last, r.lastAt = last, r.manager.clock.Now()
 	r.importer.Store(nil)
 	return err
 }
@@ -122,6 +123,7 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	if o.Target, err = m.o.Connect(); err != nil {
 		return nil, nil, err
 	}
+	o.Clock = m.clock
 	i, err := importer.New(ctx, o)
 	if err != nil {
 		o.Target.Close()
@@ -171,7 +173,7 @@ func (r *runner) report() msg.LinkReport {
 	defer r.mu.Unlock()
 	for _, c := range r.last.Partitions {
 		if c.Stale = true; c.Behind >= 0 {
-			c.Behind += time.Since(r.lastAt)
+			c.Behind += r.manager.clock.Now().Sub(r.lastAt)
 		}
 		if _, exists := r.manager.image().Topic(r.prefix + c.Topic); exists && !known[place{c.Topic, c.Partition}] {
 			report.Partitions = append(report.Partitions, c)

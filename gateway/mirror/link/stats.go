@@ -53,7 +53,7 @@ func (m *Manager) Stats() (all []Stats) {
 			}
 		}
 		for source, since := range r.unknownLags(image, link, report.Partitions) {
-			of(source).LagSeconds = max(of(source).LagSeconds, time.Since(since).Seconds())
+			of(source).LagSeconds = max(of(source).LagSeconds, m.clock.Now().Sub(since).Seconds())
 		}
 		for source := range report.Failures {
 			of(source).Failed = true
@@ -82,7 +82,7 @@ func (r *runner) unknownLags(image *metadata.Image, link *msg.ClusterLink, parti
 		source := strings.TrimPrefix(t.Name, r.prefix)
 		for p := range int32(len(t.Partitions)) {
 			if !known[place{source, p}] && r.manager.leaderOf(msg.TopicPartition{Topic: t.ID, Partition: p}) == r.manager.o.Node {
-				unknown[source] = cmp.Or(r.unknownSince[source], time.Now())
+				unknown[source] = cmp.Or(r.unknownSince[source], r.manager.clock.Now())
 			}
 		}
 	}
