@@ -241,7 +241,7 @@ func change(what msg.NodeChange) func(*admin.Client, *http.Request) (any, error)
 			return nil, msg.Errorf(kerr.BrokerIDNotRegistered, "%q is not a node id", q.PathValue("id"))
 		}
 		build := func() *msg.ChangeNode { return &msg.ChangeNode{Node: msg.NodeID(id), Change: what} }
-		if _, err := ask(c, build); err != nil {
+		if _, err := admin.Await(c, adminTimeout, build); err != nil {
 			return nil, err
 		}
 		node, known := c.Image().Node(msg.NodeID(id))
@@ -253,21 +253,9 @@ func change(what msg.NodeChange) func(*admin.Client, *http.Request) (any, error)
 }
 
 func balance(c *admin.Client, _ *http.Request) (any, error) {
-	q, err := ask(c, func() *msg.BalanceCluster { return &msg.BalanceCluster{} })
+	q, err := admin.Await(c, adminTimeout, func() *msg.BalanceCluster { return &msg.BalanceCluster{} })
 	if err != nil {
 		return nil, fmt.Errorf("balancing the cluster: %w", err)
 	}
 	return adminapi.Balanced{Moves: q.Moves, Leaders: q.Leaders}, nil
-}
-
-// ask sends a request to the controller and waits for the answer, for adminTimeout at most.
-func ask[Q admin.Request](c *admin.Client, build func() Q) (Q, error) {
-	type answer struct {
-		q   Q
-		err error
-	}
-	answered := make(chan answer, 1)
-	admin.Decide(c, adminTimeout, build, func(q Q, err error) { answered <- answer{q, err} })
-	a := <-answered
-	return a.q, a.err
 }

@@ -125,6 +125,17 @@ func Decide[Q Request](c *Client, timeout time.Duration, build func() Q, answer 
 	p.try(0)
 }
 
+// Await is Decide for callers that may block.
+func Await[Q Request](c *Client, timeout time.Duration, build func() Q) (decided Q, err error) {
+	done := make(chan struct{})
+	Decide(c, timeout, build, func(q Q, failure error) {
+		decided, err = q, failure
+		close(done)
+	})
+	<-done
+	return decided, err
+}
+
 // try sends the request to the present controller, if there is one, or looks for the answer to the last attempt. It does
 // nothing if the turn has passed.
 func (p *petition[Q]) try(turn int) {

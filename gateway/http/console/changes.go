@@ -49,7 +49,8 @@ func changeNode(what msg.NodeChange) func(*request) (any, error) {
 		if err != nil || id < 0 {
 			return nil, fail(http.StatusNotFound, "%q is not a node id", q.PathValue("node"))
 		}
-		_, err = decide(q, func() *msg.ChangeNode { return &msg.ChangeNode{Node: msg.NodeID(id), Change: what} })
+		build := func() *msg.ChangeNode { return &msg.ChangeNode{Node: msg.NodeID(id), Change: what} }
+		_, err = admin.Await(q.console.o.Admin(), decideTimeout, build)
 		return nil, err
 	}
 }
@@ -58,23 +59,11 @@ func balance(q *request) (any, error) {
 	if err := q.mayChange(); err != nil {
 		return nil, err
 	}
-	done, err := decide(q, func() *msg.BalanceCluster { return &msg.BalanceCluster{} })
+	done, err := admin.Await(q.console.o.Admin(), decideTimeout, func() *msg.BalanceCluster { return &msg.BalanceCluster{} })
 	if err != nil {
 		return nil, err
 	}
 	return adminapi.Balanced{Moves: done.Moves, Leaders: done.Leaders}, nil
-}
-
-// decide waits until the controller has carried out a request.
-func decide[Q admin.Request](q *request, build func() Q) (Q, error) {
-	type answer struct {
-		q   Q
-		err error
-	}
-	answered := make(chan answer, 1)
-	admin.Decide(q.console.o.Admin(), decideTimeout, build, func(q Q, err error) { answered <- answer{q, err} })
-	a := <-answered
-	return a.q, a.err
 }
 
 // Elected is the answer to POST leaders. Failed is the number of partitions whose preferred leader can't lead now, Why the reason of

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/point"
 	"github.com/troupe/troupe/wal/record"
@@ -152,7 +153,8 @@ func (s *backupPoint) Wait(partition int, t msg.OpenTransaction) error {
 		fmt.Fprintf(s.Says, "waiting for the transaction of producer %d in partition %d, which may be committed in another one; with "+
 			"the permission Describe on its transactional id, a backup waits only if it is\n", t.ProducerID, partition)
 	}
-	return pause(s.ctx, markerWait+time.Since(s.waited)/50)
+	clock.Sleep(s.ctx, clock.System(), markerWait+time.Since(s.waited)/50)
+	return s.ctx.Err()
 }
 
 func (s *backupPoint) Survey(surveys []msg.Survey) (found []msg.Findings, err error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -107,8 +108,8 @@ func (b *backingUp) fetch(ctx context.Context, read *partitionRead) (*kmsg.Fetch
 
 // findLeaders looks up the partitions' leaders again, after a moment.
 func (b *backingUp) findLeaders(ctx context.Context) error {
-	if err := pause(ctx, 250*time.Millisecond); err != nil {
-		return err
+	if !clock.Sleep(ctx, clock.System(), 250*time.Millisecond) {
+		return ctx.Err()
 	}
 	return b.lookUpTopic(ctx)
 }
@@ -139,13 +140,4 @@ func (b *backingUp) listOffsets(ctx context.Context, list func(context.Context, 
 		offsets[p] = o.Offset
 	}
 	return offsets, nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -221,8 +222,8 @@ var errNotSent = errors.New("a node did not respond")
 
 // resume finds the leader, and what it has, after a failure.
 func (w *restoreWriter) resume(ctx context.Context) error {
-	if err := pause(ctx, 250*time.Millisecond); err != nil {
-		return err
+	if !clock.Sleep(ctx, clock.System(), 250*time.Millisecond) {
+		return ctx.Err()
 	}
 	if staging, err := kafkaclient.TopicNamed(ctx, w.cluster, w.staging.Topic); err == nil {
 		w.staging = staging

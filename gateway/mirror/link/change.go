@@ -165,9 +165,8 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 }
 
 func (m *Manager) alter(q msg.AlterLink) error {
-	decided := make(chan error, 1)
-	admin.Decide(m.o.Admin, decisionTimeout, func() *msg.AlterLink { return new(q) }, func(_ *msg.AlterLink, err error) { decided <- err })
-	return <-decided
+	_, err := admin.Await(m.o.Admin, decisionTimeout, func() *msg.AlterLink { return new(q) })
+	return err
 }
 
 // await calls look until it waits for nothing or fails, or until patience is over. It returns what look last waited for.

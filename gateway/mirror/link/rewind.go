@@ -117,20 +117,16 @@ func (m *Manager) checkKept(original *metadata.Topic, forkName string) error {
 }
 
 func (m *Manager) deleteTopic(id msg.TopicID) error {
-	decided := make(chan error, 1)
 	build := func() *msg.DeleteTopics { return &msg.DeleteTopics{Topics: []*msg.DeletedTopic{{ID: id}}} }
-	admin.Decide(m.o.Admin, decisionTimeout, build, func(q *msg.DeleteTopics, err error) {
-		if err == nil {
-			err = q.Topics[0].Err
-		}
-		decided <- err
-	})
-	return <-decided
+	q, err := admin.Await(m.o.Admin, decisionTimeout, build)
+	if err == nil {
+		err = q.Topics[0].Err
+	}
+	return err
 }
 
 // createEmpty creates a topic to which the link adds the other partitions.
 func (m *Manager) createEmpty(name string, replicas int16, configs map[string]string) error {
-	decided := make(chan error, 1)
 	build := func() *msg.CreateTopics {
 		t := &msg.NewTopic{Name: name, Partitions: 1, ReplicationFactor: replicas, Configs: map[string]*string{}}
 		for key, value := range configs {
@@ -138,11 +134,9 @@ func (m *Manager) createEmpty(name string, replicas int16, configs map[string]st
 		}
 		return &msg.CreateTopics{Topics: []*msg.NewTopic{t}}
 	}
-	admin.Decide(m.o.Admin, decisionTimeout, build, func(q *msg.CreateTopics, err error) {
-		if err == nil {
-			err = q.Topics[0].Err
-		}
-		decided <- err
-	})
-	return <-decided
+	q, err := admin.Await(m.o.Admin, decisionTimeout, build)
+	if err == nil {
+		err = q.Topics[0].Err
+	}
+	return err
 }

@@ -18,20 +18,17 @@ func (s userStore) Credentials() []msg.ScramCredential {
 }
 
 func (s userStore) Alter(changes []msg.AlteredCredential) error {
-	decided := make(chan error, 1)
-	admin.Decide(s.manager.o.Admin, requestTimeout, func() *msg.AlterUsers {
+	q, err := admin.Await(s.manager.o.Admin, requestTimeout, func() *msg.AlterUsers {
 		q := &msg.AlterUsers{}
 		for _, change := range changes {
 			q.Credentials = append(q.Credentials, &change)
 		}
 		return q
-	}, func(q *msg.AlterUsers, err error) {
-		for n := 0; err == nil && n < len(q.Credentials); n++ {
-			if c := q.Credentials[n]; c.Err != nil && !errors.Is(c.Err, kerr.ResourceNotFound) {
-				err = fmt.Errorf("user %q: %w", c.Credential.User, c.Err)
-			}
-		}
-		decided <- err
 	})
-	return <-decided
+	for n := 0; err == nil && n < len(q.Credentials); n++ {
+		if c := q.Credentials[n]; c.Err != nil && !errors.Is(c.Err, kerr.ResourceNotFound) {
+			err = fmt.Errorf("user %q: %w", c.Credential.User, c.Err)
+		}
+	}
+	return err
 }
