@@ -1,6 +1,7 @@
 package input
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/spelling"
 )
 
@@ -31,36 +33,17 @@ func Decode(response http.Header, body []byte, v any) error {
 // DecodeStrictly is Decode for bodies in which every unknown member is an error.
 func DecodeStrictly(body []byte, v any) error { return new(checker).decode(body, v) }
 
-// WarnAboutUnknown adds a warning for each member of a valid body that decoding into v ignores. It is for APIs that reject none.
-func WarnAboutUnknown(response http.Header, body []byte, v any) {
-	(&checker{response: response}).warnAboutUnknown(gjson.ParseBytes(body), reflect.TypeOf(v))
-}
-
-func (c *checker) warnAboutUnknown(v gjson.Result, t reflect.Type) {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if v.Type != gjson.JSON || t.Kind() == reflect.Interface || decodesItself(t) {
-		return
-	}
-	index := 0
-	for name, inner := range v.ForEach {
-		c.path = append(c.path, step{name.Str, index})
-		if t.Kind() != reflect.Struct {
-			c.warnAboutUnknown(inner, t.Elem())
-		} else if i := fieldsOf(t).index(name.Str); i >= 0 {
-			c.warnAboutUnknown(inner, fieldsOf(t)[i].of)
-		} else if len(c.response["Warning"]) < listed {
-			Warn(c.response, "ignored the member %s, which has no effect here", c.at())
-		}
-		c.path, index = c.path[:len(c.path)-1], index+1
-	}
+// DecodeLeniently is Decode for the schema registry, whose clients are written for a server that ignores much. Unknown and repeated
+// fields, and whatever follows the value, only add warnings, and an element may be null.
+func DecodeLeniently(response http.Header, body []byte, v any) error {
+	return (&checker{response: response, lenient: true}).decode(body, v)
 }
 
 // checker compares valid JSON with the type into which it was decoded.
 type checker struct {
 	// response is nil if unknown members are errors.
 	response http.Header
+	lenient  bool
 	// path leads to the present value.
 	path []step
 	// warned are the names that have their warning. Each record of a request may have the same ones.
@@ -78,8 +61,13 @@ func (c *checker) decode(body []byte, v any) error {
 	if err != nil {
 		return err
 	}
+	var first json.RawMessage
+	if c.lenient && !json.Valid(text) && json.NewDecoder(bytes.NewReader(text)).Decode(&first) == nil {
+		Warn(c.response, "ignored what follows the JSON object in the body")
+		text = first
+	}
 	if err := json.Unmarshal(text, v); err != nil {
-		return explain(err)
+		return explain(schema.WithPosition(string(text), err))
 	}
 	return c.check(gjson.ParseBytes(text), reflect.TypeOf(v))
 }
@@ -154,7 +142,7 @@ func (c *checker) checkElements(v gjson.Result, t reflect.Type) error {
 	for name, element := range v.ForEach {
 		s := step{name.Str, index}
 		switch {
-		case element.Type == gjson.Null && !nullable:
+		case element.Type == gjson.Null && !nullable && !c.lenient:
 			c.path = append(c.path, s)
 			return fmt.Errorf("%s is null: give it a value, or leave it out", c.at())
 		case names[s.name]:
@@ -180,7 +168,9 @@ func (c *checker) checkMembers(v gjson.Result, all fields) error {
 			unknown = true
 			continue
 		}
-		if present&(1<<i) != 0 {
+		if present&(1<<i) != 0 && c.lenient {
+			c.warnOnce(all[i].name, "member %s is given twice")
+		} else if present&(1<<i) != 0 {
 			return fmt.Errorf("member %s is given twice", c.at(all[i].name))
 		}
 		if present |= 1 << i; member.Type == gjson.Null {
@@ -220,7 +210,7 @@ func (c *checker) checkUnknown(v gjson.Result, all fields, present uint64) error
 			}
 		}
 		switch {
-		case meant != "":
+		case meant != "" && !c.lenient:
 			return fmt.Errorf("unknown member %s: did you mean %s?", c.at(name.Str), meant)
 		case c.response == nil:
 			return fmt.Errorf("unknown member %s", c.at(name.Str))

@@ -108,3 +108,19 @@ func TestNoParameterIsLostWithoutNotice(t *testing.T) {
 		t.Errorf("for a request without parameters: got %s, want a warning", got)
 	}
 }
+
+func TestLenientDecodingRejectsOnlyWhatWouldBeGarbled(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"items":[null]}`:               "ok",
+		`{"itmes":[]}`:                   `warning: 299 - "ignored the member itmes,`,
+		`{"items":[],"items":[]}`:        `warning: 299 - "member items is given twice`,
+		"\ufeff{}\n}":                    `warning: 299 - "ignored what follows`,
+		`{"auto.offset.reset":"\ud83d"}`: "error: the string auto.offset.reset has half",
+		"\n{,}":                          "error: it is not JSON at byte 3: line 2, column 2",
+	} {
+		response := http.Header{}
+		if got := outcome(response, DecodeLeniently(response, []byte(text), new(body))); !strings.HasPrefix(got, want) {
+			t.Errorf("%q: got %s, want %s", text, got, want)
+		}
+	}
+}

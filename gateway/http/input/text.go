@@ -12,7 +12,7 @@ import (
 // ErrEmpty is the error for a body that has only white space.
 var ErrEmpty = errors.New("it is empty")
 
-// Text returns a JSON body without its byte order mark and the white space around it. The error names the encoding of a body that is
+// Text returns a JSON body without its byte order mark and the white space after it. The error names the encoding of a body that is
 // not UTF-8, of which encoding/json would replace characters.
 func Text(body []byte) ([]byte, error) {
 	begins := func(prefix string) bool { return bytes.HasPrefix(body, []byte(prefix)) }
@@ -25,7 +25,7 @@ func Text(body []byte) ([]byte, error) {
 		at := validPrefix(body)
 		return nil, fmt.Errorf("it is not UTF-8 at byte %d, perhaps Latin-1 or Windows-1252: send it as UTF-8", at+1)
 	}
-	text := bytes.Trim(bytes.TrimPrefix(body, []byte("\ufeff")), " \t\r\n")
+	text := bytes.TrimRight(bytes.TrimPrefix(body, []byte("\ufeff")), " \t\r\n")
 	if len(text) == 0 {
 		return nil, ErrEmpty
 	}

@@ -1,9 +1,7 @@
 package registry
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
@@ -104,22 +102,10 @@ func (q *request) body(v any) error {
 		if err := q.memory.Charge(8*shape.Bytes + 120*shape.Values); err != nil {
 			return err
 		}
-		err = q.decode(text, v)
+		err = input.DecodeLeniently(q.writer.Header(), text, v)
 	}
 	if err != nil {
 		return fail(http.StatusBadRequest, "the body is not the JSON object that it should be: %v", err)
-	}
-	return nil
-}
-
-func (q *request) decode(text []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	if err := d.Decode(v); err != nil {
-		return schema.WithPosition(string(text), err)
-	}
-	input.WarnAboutUnknown(q.writer.Header(), text[:d.InputOffset()], v)
-	if len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
-		q.warn("ignored what follows the JSON object in the body")
 	}
 	return nil
 }
