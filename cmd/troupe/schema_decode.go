@@ -37,6 +37,7 @@ func (d *schemaDecoding) addFlags(c *cobra.Command, r *remote) {
 		f.Lookup(name).NoOptDefVal, f.Lookup(name).Hidden = decodeAuto, name != "decode"
 	}
 	f.BoolVar(&d.skip, "skip-undecodable", false, "report a record that can't be decoded on standard error, and continue")
+	framingFlag(c, &d.decoder.Framing)
 	registryFlag(c, r, &d.access)
 }
 
@@ -45,6 +46,8 @@ func (d *schemaDecoding) connect(c *cobra.Command) (err error) {
 	switch given := c.Flags().Changed("decode") || c.Flags().Changed("use-schema-registry"); {
 	case !given && (d.skip || d.access.url != ""):
 		return misusef("--registry and --skip-undecodable have no effect without --decode")
+	case !given && d.decoder.Framing == schemajson.WithLength:
+		return misusef("--bytes-with-length has no effect without --decode")
 	case !given:
 		return nil
 	case !slices.Contains([]string{decodeAuto, "key", "value", "key,value", "value,key"}, d.parts):

@@ -20,6 +20,7 @@ import (
 type schemaEncoding struct {
 	access     registryAccess
 	key, value encodedPart
+	framing    schemajson.Framing
 }
 
 // encodedPart is how keys or values are encoded.
@@ -38,7 +39,13 @@ func (e *schemaEncoding) addFlags(c *cobra.Command, r *remote) {
 		c.Flags().StringVar(&p.message, p.flag+"message", "",
 			"the `NAME` of the Protobuf message in --"+p.flag+"schema (default: the file's first)")
 	}
+	framingFlag(c, &e.framing)
 	registryFlag(c, r, &e.access)
+}
+
+func framingFlag(c *cobra.Command, f *schemajson.Framing) {
+	c.Flags().BoolVar((*bool)(f), "bytes-with-length", false,
+		`values of the Avro schema "bytes" are stored with their length, as by the REST API and the console`)
 }
 
 // check validates the flags, before anything is sent.
@@ -59,6 +66,8 @@ func (e *schemaEncoding) check(c *cobra.Command, hasKeys bool, headers []client.
 		return misusef("--key-schema needs keys: give --key-separator or --key")
 	case e.key.schema == "" && e.value.schema == "" && e.access.url != "":
 		return misusef("--registry has no effect without --schema or --key-schema; try --schema latest")
+	case e.key.schema == "" && e.value.schema == "" && e.framing == schemajson.WithLength:
+		return misusef("--bytes-with-length has no effect without --schema or --key-schema")
 	}
 	return nil
 }
@@ -84,6 +93,7 @@ func (e *schemaEncoding) load(ctx context.Context, topic string) error {
 		if err != nil {
 			return fmt.Errorf("--%sschema %s: %w", p.flag, p.schema, e.access.explain(err))
 		}
+		p.encoder.Framing = e.framing
 	}
 	return nil
 }

@@ -45,9 +45,18 @@ type Schema interface {
 type Codec interface {
 	// Decode returns a value as JSON. It fails if that takes more than limit bytes.
 	Decode(data []byte, limit int, m *Meter) ([]byte, error)
-	// Encode returns the bytes of a value.
+	// Encode returns the bytes of a value, also if the error is a Doubt.
 	Encode(text []byte, m *Meter) ([]byte, error)
 }
+
+// Doubt is the error for a value that can be encoded, though perhaps not as its author means. What people type is rejected for it. The
+// REST API only warns, since programs send such values and mean them.
+type Doubt struct{ Reason error }
+
+func (d Doubt) Error() string { return d.Reason.Error() }
+
+// IsDoubt reports whether an error is, or wraps, a Doubt.
+func IsDoubt(err error) bool { return errors.As(err, new(Doubt)) }
 
 // ErrTooLarge is returned for a value whose JSON is above the limit.
 var ErrTooLarge = errors.New("the value as JSON is too large")

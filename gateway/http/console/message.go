@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -82,7 +83,7 @@ func (q *request) newData(p schemaid.Part, size, limit int) *Data {
 		d.Schema = id.Number
 		return d
 	}
-	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, p)
+	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, p, schemajson.WithLength)
 	if err != nil { // any bytes can begin like this
 		d := plainData(b, size)
 		d.Schema, d.Unreadable = id.Number, errorOf(err, q.client).Message
@@ -142,12 +143,12 @@ func (q *request) decodeValue(ctx context.Context, value schemaid.Part) (json []
 	if q.console.o.Serde == nil {
 		return nil, false, false
 	}
-	d, err := q.console.o.Serde.Decode(ctx, q.client, value)
+	d, err := q.console.o.Serde.Decode(ctx, q.client, value, schemajson.WithLength)
 	// Any bytes can begin like a value with a schema, so an id that is not registered means nothing.
 	if e, ok := errors.AsType[*registry.Error](err); ok && e.Status() != http.StatusNotFound && ctx.Err() == nil {
 		q.undecoded.CompareAndSwap(nil, e)
 	}
-	return d.JSON, d.Type == schema.Avro, err == nil && utf8.Valid(d.JSON)
+	return d.JSON, d.Type == schema.Avro, err == nil
 }
 
 // hasKeySchema reports whether the keys of a topic may have a schema, so that their bytes are not what people search for.

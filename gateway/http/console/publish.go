@@ -1,7 +1,6 @@
 package console
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -97,10 +97,8 @@ func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
 		return []byte(d.Text), nil
 	case q.console.o.Serde == nil:
 		return nil, fail(http.StatusUnprocessableEntity, "this cluster has no schema registry")
-	case !json.Valid([]byte(d.Text)):
-		return nil, fail(http.StatusUnprocessableEntity, "The %s is not JSON, which its schema needs.", what)
 	}
-	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, json.RawMessage(d.Text))
+	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, []byte(d.Text), schemajson.WithLength)
 	if misfit := new(serde.Mismatch); errors.As(err, &misfit) {
 		return nil, fail(http.StatusUnprocessableEntity, "The %s: %v", what, misfit)
 	}

@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -11,7 +12,9 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
 
 // Found is a schema that records name by its id or its GUID.
@@ -62,12 +65,18 @@ func (r *Registry) chooseByGUID(client *auth.Client, all []*catalog.Version, to 
 }
 
 // Codec parses the schema, which takes long, and returns what converts its values. What that keeps stays charged to m.
-func (f *Found) Codec(m *Memory) (schema.Codec, error) {
+func (f *Found) Codec(m *Memory) (*schemajson.Codec, error) {
 	s, err := f.registry.parse(f.version, m)
 	if err != nil {
 		return nil, err
 	}
-	return s.Codec()
+	rules := schema.ShapeOf(f.version.RuleSet)
+	if err := m.Charge(8*rules.Bytes + 120*rules.Values); err != nil {
+		return nil, err
+	}
+	stored := schemaclient.Stored{ID: f.ID, Schema: schemaclient.Schema{Type: f.Type}}
+	_ = json.Unmarshal(f.version.RuleSet, &stored.RuleSet) // what is absent or malformed is no rule
+	return schemajson.New(&stored, s)
 }
 
 // lookUpID returns the versions that list finds for an id, which are at least one, and sets the topic that they are from.

@@ -210,6 +210,9 @@ func readRecords(q *request) (any, error) {
 	if !acceptsFormat(q.Header.Values("Accept"), c.format) {
 		return nil, fail(codeWrongFormat, "the consumer reads records as %s: accept %s", c.format, typeOf(c.format))
 	}
+	if err := q.readFraming(); err != nil {
+		return nil, err
+	}
 	timeout, err := q.proxyNumber("timeout", defaultTimeout, maxTimeout)
 	if err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"unicode/utf8"
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/guard"
@@ -89,14 +88,14 @@ func (q *request) writeShown(w *jsonstream.Writer, name, format string, p schema
 // showWithSchema shows a key or value that has no schema as the format json does, and in base64 one that can't be read with its schema,
 // so that such a record does not keep a consumer from the ones behind it.
 func (q *request) showWithSchema(p schemaid.Part, left *int) (shown, error) {
-	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, p)
+	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, p, q.framing)
 	*left -= len(decoded.JSON)
 	switch e := new(registry.Error); {
 	case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:
 		return shown{}, schemaError(err)
 	case errors.Is(err, serde.ErrNoSchema), err != nil && p.Header != nil && beginsAsDocument(p.Data): // of another registry
 		return showJSON(p.Data), q.Context().Err()
-	case err == nil && utf8.Valid(decoded.JSON):
+	case err == nil:
 		return shown{decoded.JSON, asSchema}, guard.Reserve(q.Context(), len(decoded.JSON))
 	}
 	return shown{p.Data, asBase64}, q.Context().Err()

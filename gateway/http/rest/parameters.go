@@ -19,8 +19,8 @@ var (
 
 // parameters are those that routes take beside the parts of their paths, by their patterns.
 var parameters = map[string][]parameter{
-	"POST /topics/{topic}":                        {identified, ifEndOffset, ifKeyOffset, ifKeyAbsent},
-	"POST /topics/{topic}/partitions/{partition}": {identified, ifEndOffset, ifKeyOffset, ifKeyAbsent},
+	"POST /topics/{topic}":                        {identified, ifEndOffset, ifKeyOffset, ifKeyAbsent, bytesWithLength},
+	"POST /topics/{topic}/partitions/{partition}": {identified, ifEndOffset, ifKeyOffset, ifKeyAbsent, bytesWithLength},
 	"POST /events/{topic}": {
 		{Name: "key", In: "query", Description: "the key of the record", Schema: aText},
 		{Name: "partition", In: "query", Description: "the partition; without it, the key chooses one", Schema: aNumber}, identified,
@@ -43,7 +43,7 @@ var parameters = map[string][]parameter{
 	rejectRoute:  {reasonParameter},
 	"GET " + instance + "/records": {
 		{Name: "timeout", In: "query", Description: "how many milliseconds to wait for records", Schema: aNumber},
-		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber},
+		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber}, bytesWithLength,
 	},
 }
 

@@ -78,7 +78,7 @@ func (q *request) produce(partition int32) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := q.api.checkFormat(cmp.Or(format, formatBinary)); err != nil {
+	if err := cmp.Or(q.api.checkFormat(cmp.Or(format, formatBinary)), q.readFraming()); err != nil {
 		return nil, err
 	}
 	topic := q.PathValue("topic")

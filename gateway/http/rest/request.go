@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
 
 // maxBodyValues is the limit of the array elements and object members in a body without records.
@@ -40,6 +41,8 @@ type request struct {
 	client *auth.Client
 	// answerType is the content type that the client accepts.
 	answerType string
+	// framing is set by readFraming.
+	framing schemajson.Framing
 	// begun is set once a part of the response has been sent.
 	begun bool
 }

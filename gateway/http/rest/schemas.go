@@ -10,8 +10,22 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
+	kinds "github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
+
+var bytesWithLength = parameter{Name: "bytes_with_length", In: "query", Schema: schema{"type": "boolean", "default": true},
+	Description: "whether values of the Avro schema bytes are stored with their length; Confluent's serializers leave it out"}
+
+// readFraming reads the parameter bytesWithLength.
+func (q *request) readFraming() error {
+	given := cmp.Or(q.URL.Query().Get(bytesWithLength.Name), "true")
+	if given != "true" && given != "false" {
+		return fail(http.StatusUnprocessableEntity, "invalid parameter %s: got %.40q, want true or false", bytesWithLength.Name, given)
+	}
+	q.framing = given == "true"
+	return nil
+}
 
 // encoder converts the keys or the values of one request.
 type encoder struct {
@@ -79,8 +93,12 @@ func (e *encoder) encodeWithSchema(given json.RawMessage) ([]byte, error) {
 		e.used = &id
 	}
 	release := guard.Mark(e.q.Context())
-	data, err := e.q.api.o.Schemas.Encode(e.q.Context(), e.q.client, *e.used, given)
+	data, err := e.q.api.o.Schemas.Encode(e.q.Context(), e.q.client, *e.used, given, e.q.framing)
 	release()
+	if doubt, ok := errors.AsType[kinds.Doubt](err); ok {
+		e.q.warn("accepted a key or value for schema %d, though %.300s", *e.used, doubt)
+		err = nil
+	}
 	if mismatch := new(serde.Mismatch); errors.As(err, &mismatch) {
 		return nil, fail(codeBadRecord, "%v", err)
 	}

@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -20,15 +21,22 @@ type codec struct {
 	// unions is set if arrays or maps hold unions, whose values take a map each.
 	unions bool
 	// padding is the most that a number grows by as a decimal.
-	padding     int
-	hasDecimals bool
+	padding                int
+	hasDecimals, hasFloats bool
+	// byName has the fields of all records, also by their aliases, and the branches of all unions.
+	byName map[partName]*part
+}
+
+type partName struct {
+	of   *node
+	name string
 }
 
 // Codec implements schema.Schema. If the library rejects the schema, values can still be decoded.
 func (s *parsed) Codec() (schema.Codec, error) { return s.newCodec(), nil }
 
 func (s *parsed) newCodec() *codec {
-	c := &codec{root: s.root, defaults: s.defaults}
+	c := &codec{root: s.root, defaults: s.defaults, byName: map[partName]*part{}}
 	c.survey(s.root, map[*node]bool{})
 	anyName := avro.WithLaxNames(func(string) error { return nil })
 	var known avro.SchemaCache
@@ -65,7 +73,7 @@ func bundle(texts []string) string {
 	return b.String() + "]}"
 }
 
-// survey sets unions, padding and hasDecimals.
+// survey sets unions, padding, hasDecimals, hasFloats and byName.
 func (c *codec) survey(n *node, seen map[*node]bool) {
 	if n == nil || seen[n] {
 		return
@@ -73,8 +81,13 @@ func (c *codec) survey(n *node, seen map[*node]bool) {
 	seen[n] = true
 	c.unions, c.padding = c.unions || n.item != nil && n.item.kind == "union", max(c.padding, paddingOf(n.attributes, n))
 	c.hasDecimals = c.hasDecimals || isDecimal(n.attributes, n)
+	c.hasFloats = c.hasFloats || n.kind == "float" || n.kind == "double"
 	c.survey(n.item, seen)
-	for _, p := range n.parts {
+	for i, p := range n.parts {
+		c.byName[partName{n, p.name}] = &n.parts[i]
+		for _, alias := range p.aliases {
+			c.byName[partName{n, alias}] = cmp.Or(c.byName[partName{n, alias}], &n.parts[i])
+		}
 		if p.attributes["logicalType"] != nil {
 			c.padding = max(c.padding, paddingOf(p.attributes, p.annotated()))
 			c.hasDecimals = c.hasDecimals || isDecimal(p.attributes, p.annotated())
@@ -117,5 +130,15 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return c.schema.Encode(v)
+	l := losses{text: text, byName: c.byName, members: map[int]int{}}
+	if c.hasDecimals || c.hasFloats {
+		if err := l.check(c.root, v); err != nil {
+			return nil, err
+		}
+	}
+	data, err := c.schema.Encode(v)
+	if err == nil && l.doubt != nil {
+		err = schema.Doubt{Reason: l.doubt}
+	}
+	return data, err
 }

@@ -1,155 +1,164 @@
 package avro
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/troupe/troupe/gateway/schema"
 )
 
 // In Avro's JSON, a decimal is a string with a character for each of its bytes. So "12.30" and "n/a" are valid, and are large numbers.
-// Decode escapes bytes that look like text, and CheckLosses finds those that are not escaped.
+// Decode escapes bytes that look like text, and Encode doubts those that are not escaped.
 
 // isPlainText reports whether bytes are printable ASCII that JSON does not escape.
 func isPlainText(b []byte) bool {
 	return !slices.ContainsFunc(b, func(c byte) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' })
 }
 
-// CheckLosses returns an error if a value that Encode accepts would be stored as another number than its author means: plain text for a
-// decimal, null or too large a number for a float, or a number that a union would round though it has a type that holds it. s is of
-// this package, and the value has no white space around it.
-func CheckLosses(s schema.Schema, text []byte) error {
-	p := s.(*parsed)
-	mentions := func(text string) bool {
-		return strings.Contains(text, `"decimal"`) || strings.Contains(text, `"float"`) || strings.Contains(text, `"double"`)
-	}
-	if !mentions(p.text) && !slices.ContainsFunc(p.references, mentions) {
-		return nil
-	}
-	return checkLosses(p.root, nil, text)
+// losses compares a text with what the library has decoded from it, to find what would be stored as another number than its author means:
+// plain text for a decimal, null or too large a number for a float, or a number that a union rounds though it has a type that holds it.
+type losses struct {
+	text   schema.Cursor
+	byName map[partName]*part
+	// members has the sizes of objects, by their distance from the end of the text.
+	members map[int]int
+	// doubt is the first reason for a schema.Doubt. It does not end the comparison, as an error may follow.
+	doubt error
 }
 
-// checkLosses checks the value of a type. ofField has the attributes of its field, which may name the logical type.
-func checkLosses(n *node, ofField map[string]any, text []byte) error {
-	if len(text) == 0 { // a field that is left out
-		return nil
-	}
-	var members map[string]json.RawMessage
-	var items []json.RawMessage
-	switch n.kind {
-	case "bytes", "fixed":
-		if (isDecimal(n.attributes, n) || isDecimal(ofField, n)) && text[0] == '"' && isPlainText(text[1:len(text)-1]) {
-			return fmt.Errorf("the decimal %.40s would be read as bytes: write a number without quotes, or bytes as \\u00XX", text)
-		}
-	case "float", "double":
-		return checkFloat(n.kind, string(text))
-	case "union":
-		return checkBranches(n, ofField, text)
-	case "record":
-		_ = json.Unmarshal(text, &members) // Encode has accepted it
-		for _, f := range n.parts {
-			for _, name := range append([]string{f.name}, f.aliases...) {
-				if err := checkLosses(f.node, f.attributes, members[name]); err != nil {
-					return inField(name, err)
-				}
+// check reads the value of a type, which was decoded to v.
+func (l *losses) check(n *node, v any) error {
+	members, _ := v.(map[string]any)
+	if n.kind == "union" {
+		for name, inner := range members {
+			if b := l.byName[partName{n, name}]; b != nil {
+				return l.checkBranch(n, b.node, inner)
 			}
 		}
-	case "map":
-		_ = json.Unmarshal(text, &members)
-		items = slices.Collect(maps.Values(members))
-	case "array":
-		_ = json.Unmarshal(text, &items)
 	}
-	for _, item := range items {
-		if err := checkLosses(n.item, nil, item); err != nil {
-			return err
+	items, _ := v.([]any)
+	text, err := l.text.Read(func(name string) error {
+		if n.kind == "array" && len(items) > 0 {
+			item := items[0]
+			items = items[1:]
+			return l.check(n.item, item)
+		} else if n.kind == "map" {
+			return l.check(n.item, members[name])
+		} else if f := l.byName[partName{n, name}]; f != nil {
+			return l.checkField(name, f.node, members[f.name])
 		}
+		return l.check(n, nil) // only reads it
+	})
+	if err != nil || len(text) == 0 {
+		return err
+	}
+	switch v := v.(type) {
+	case *big.Rat:
+		if l.doubt == nil && text[0] == '"' && isPlainText(text[1:len(text)-1]) {
+			l.doubt = fmt.Errorf("the decimal %.40s would be read as bytes: write a number without quotes, or bytes as \\u00XX", text)
+		}
+	case float32:
+		return checkFloat(n.kind, text, float64(v))
+	case float64:
+		return checkFloat(n.kind, text, v)
 	}
 	return nil
 }
 
-// checkFloat rejects what the library would store as NaN or as infinity.
-func checkFloat(kind, text string) error {
-	bits := 64
-	if kind == "float" {
-		bits = 32
+func (l *losses) checkField(name string, n *node, v any) error {
+	doubted := l.doubt != nil
+	if err := l.check(n, v); err != nil {
+		return inField(name, err)
 	}
-	if _, err := strconv.ParseFloat(text, bits); errors.Is(err, strconv.ErrRange) {
+	if !doubted && l.doubt != nil {
+		l.doubt = inField(name, l.doubt)
+	}
+	return nil
+}
+
+// checkFloat rejects NaN and infinity, unless the text names them.
+func checkFloat(kind string, text []byte, stored float64) error {
+	switch {
+	case math.IsInf(stored, 0) && text[0] != '"':
 		return fmt.Errorf("%.40s is out of range for a %s", text, kind)
-	}
-	if text == "null" {
+	case math.IsNaN(stored) && text[0] == 'n':
 		return fmt.Errorf(`got null, want a %s; write "NaN" if that is meant`, kind)
 	}
 	return nil
 }
 
-// checkBranches checks the branch that a value names, or else the first that takes it.
-func checkBranches(n *node, ofField map[string]any, text []byte) error {
-	var tagged map[string]json.RawMessage
-	if text[0] == '{' && json.Unmarshal(text, &tagged) == nil && len(tagged) == 1 {
-		for _, b := range n.parts {
-			for _, name := range []string{b.node.name, shortName(b.node.name), b.node.kind + ".decimal"} {
-				if tagged[name] != nil {
-					return checkLosses(b.node, ofField, tagged[name])
-				}
-			}
-		}
+// checkBranch reads the value of a union, for which the library has chosen the branch b.
+func (l *losses) checkBranch(union, b *node, v any) error {
+	if l.isTagged(b) {
+		_, err := l.text.Read(func(string) error { return l.check(b, v) })
+		return err
 	}
-	for i, b := range n.parts {
-		if !takes(b.node, ofField, text) {
+	from := l.text
+	if err := l.check(b, v); err != nil || b.kind != "float" && b.kind != "double" {
+		return err
+	}
+	text := string(from[:len(from)-len(l.text)])
+	for _, kind := range []string{"long", "int", "double"} {
+		if l.byName[partName{union, kind}] == nil || !holdsBetter(kind, b.kind, text) {
 			continue
 		}
-		for _, later := range n.parts[i+1:] {
-			if holdsBetter(later.node.kind, b.node.kind, string(text)) {
-				return fmt.Errorf("%.40s would be rounded to a %s: name its type, as in {%q: %.40[1]s}", text, b.node.kind, later.node.kind)
-			}
+		if kind == "double" && l.doubt != nil {
+			break
 		}
-		return checkLosses(b.node, ofField, text)
+		err := fmt.Errorf("%.40s would be rounded to a %s: name its type, as in {%q: %.40[1]s}", text, b.kind, kind)
+		if kind != "double" {
+			return err
+		}
+		l.doubt = err // a program that prints a float sends such numbers
 	}
 	return nil
 }
 
-// takes reports whether a branch accepts a value that comes without its type. It is false for null and booleans, which lose nothing.
-func takes(n *node, ofField map[string]any, text []byte) bool {
-	isNumber := text[0] == '-' || '0' <= text[0] && text[0] <= '9'
-	switch n.kind {
-	case "record", "map":
-		return text[0] == '{'
-	case "array":
-		return text[0] == '['
-	case "string":
-		return text[0] == '"'
-	case "enum":
-		return slices.Contains(n.symbols, string(text))
-	case "bytes", "fixed":
-		return text[0] == '"' || isNumber && (isDecimal(n.attributes, n) || isDecimal(ofField, n))
-	case "int", "long":
-		f, err := strconv.ParseFloat(string(text), 64)
-		return err == nil && f == math.Trunc(f) && (math.Abs(f) <= math.MaxInt32 || n.kind == "long" && math.Abs(f) <= math.MaxInt64)
+// isTagged reports whether the next value is an object that names the branch b, and holds its value.
+func (l *losses) isTagged(b *node) bool {
+	if isObject := l.text.Peek() == '{'; !isObject || b.kind != "record" && b.kind != "map" {
+		return isObject
 	}
-	return isNumber && (n.kind == "float" || n.kind == "double")
+	ahead := l.text[1:]
+	name := ahead.Name()
+	if name != b.name && name != shortName(b.name) || ahead.Peek() != '{' {
+		return false
+	}
+	if whole := l.text; l.members[len(whole)] == 0 { // a field or key can have the name of its type
+		l.countMembers(&whole)
+	}
+	return l.members[len(l.text)] == 1
+}
+
+// countMembers reads a value, and notes all of its objects, so that nested unions don't read them again.
+func (l *losses) countMembers(c *schema.Cursor) {
+	isObject := c.Peek() == '{'
+	at := len(*c)
+	_, _ = c.Read(func(string) error { // the closure returns no error
+		if isObject {
+			l.members[at]++
+		}
+		l.countMembers(c)
+		return nil
+	})
 }
 
 // holdsBetter reports whether a number that the chosen kind rounds fits another kind.
 func holdsBetter(kind, chosen, text string) bool {
-	if chosen != "float" && chosen != "double" {
-		return false
-	}
 	exact, _ := strconv.ParseFloat(text, 64)
 	stored := exact
 	if chosen == "float" {
 		stored, _ = strconv.ParseFloat(text, 32)
 	}
-	if _, err := strconv.ParseInt(text, 10, 64); err == nil && (kind == "long" || kind == "int") {
-		return strconv.FormatFloat(stored, 'f', 0, 64) != text
+	if kind == "double" {
+		return stored != exact
 	}
-	return kind == "double" && stored != exact
+	n, err := strconv.ParseInt(text, 10, 64)
+	return err == nil && (kind == "long" || n == int64(int32(n))) && strconv.FormatFloat(stored, 'f', 0, 64) != text
 }
 
 func isDecimal(attributes map[string]any, n *node) bool {

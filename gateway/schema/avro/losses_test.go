@@ -12,16 +12,17 @@ import (
 const price = `{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}`
 
 func TestPlainTextIsFoundInDecimals(t *testing.T) {
-	s := parse(t, `{"type":"record","name":"R","fields":[{"name":"a","aliases":["old"],"type":["null",`+price+`]},
-		{"name":"b","type":{"type":"map","values":{"type":"array","items":`+price+`}}},{"name":"c","type":["string",`+price+`]},
-		{"name":"d","type":"bytes"},{"name":"e","type":"bytes","logicalType":"decimal","precision":4}]}`)
+	c := codecOf(t, `{"type":"record","name":"R","fields":[{"name":"a","aliases":["old","d"],"type":["null",`+price+`],"default":null},
+		{"name":"b","type":{"type":"map","values":{"type":"array","items":`+price+`}},"default":{}},
+		{"name":"c","type":["string",`+price+`],"default":""},{"name":"d","type":"bytes","default":""},
+		{"name":"e","type":"bytes","logicalType":"decimal","precision":4,"default":"1"}]}`)
 	for text, found := range map[string]bool{
 		`{"a": "12.30"}`: true, `{"old":{"bytes":"-1"}}`: true, `{"b":{"k":[1,"1,5"]}}`: true, `{"c":{"bytes":"1"}}`: true,
 		`{"e":"1"}`: true, `{"a":"n/a"}`: true, `{"a":""}`: true, `{"a":"û2"}`: false,
 		`{"a":12.30,"c":"12.30","d":"12.30"}`: false, `{"a":"\u00312","b":{"1":[]},"c":{"string":"1"}}`: false,
 	} {
-		if err := CheckLosses(s, []byte(text)); (err != nil) != found {
-			t.Errorf("%s: got %v, want an error: %t", text, err, found)
+		if data, err := c.Encode([]byte(text), new(schema.Meter)); data == nil || schema.IsDoubt(err) != found {
+			t.Errorf("%s: got %v, want bytes, and a doubt: %t", text, err, found)
 		}
 	}
 }
@@ -37,9 +38,17 @@ func TestDecodedDecimalsDoNotLookLikeText(t *testing.T) {
 }
 
 func TestNumbersThatWouldChangeAreFound(t *testing.T) {
+	const two = `[{"type":"record","name":"n.A","fields":[{"name":"x","type":"double"}]},
+		{"type":"record","name":"m.B","fields":[{"name":"x","type":["null","int"]},{"name":"B","type":"float"}]}]`
 	for _, c := range []struct{ schema, text, want string }{
 		{`"float"`, `1e39`, "out of range for a float"},
 		{`"float"`, `0.1`, ""},
+		{two, `{"m.B":{"x":null,"B":1}}`, ""},
+		{two, ` { "B" : { "x" : null , "\u0042" : null } } `, "field B: got null"},
+		{two, `{"n.A":{"x":null}}`, "field x: got null"},
+		{`["null",{"type":"map","values":{"type":"array","items":"float"}}]`, `{"map":{"]\"":[],"":[1,null]}}`, "got null"},
+		{`["null",{"type":"map","values":{"type":"map","values":"float"}}]`, `{"map":{"a":null},"b":{}}`, "got null"},
+		{`["int","float"]`, `4294967297`, ""},
 		{`"float"`, `"Infinity"`, ""},
 		{`"double"`, `-1e400`, "out of range for a double"},
 		{`{"type":"record","name":"R","fields":[{"name":"d","type":"double"}]}`, `{"d":null}`, "field d: got null"},
@@ -53,7 +62,7 @@ func TestNumbersThatWouldChangeAreFound(t *testing.T) {
 		{`["double","long"]`, `9007199254740992`, ""},
 		{`["long","float","double"]`, `9007199254740993`, ""},
 	} {
-		err := CheckLosses(parse(t, c.schema), []byte(c.text))
+		_, err := codecOf(t, c.schema).Encode([]byte(c.text), new(schema.Meter))
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s as %s: got %v, want the error %q", c.text, c.schema, err, c.want)
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/http/registry"
-	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
 
 // maxCached bounds the memory of the parsed schemas, in bytes. A schema that is larger is kept alone.
@@ -34,13 +34,13 @@ type key struct {
 type entry struct {
 	key
 	size  int
-	codec schema.Codec
+	codec *schemajson.Codec
 	err   error
 }
 
 // get returns what converts the values of a schema, and charges for it, since it may leave the cache while it is used. A request that
 // does not find it parses it, and does not wait for another: that one may be waiting for the memory that this one holds.
-func (c *cache) get(f *registry.Found, m *registry.Memory) (schema.Codec, error) {
+func (c *cache) get(f *registry.Found, m *registry.Memory) (*schemajson.Codec, error) {
 	k, before := key{f.Topic, f.ID}, m.Used()
 	if err := m.Charge(c.find(k).size); err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
@@ -40,6 +41,8 @@ func FuzzConvert(f *testing.F) {
 			google.protobuf.Any any = 4; google.protobuf.Value v = 5; string s = 6; }`})
 	f.Add(byte(0), []byte("\x06\x00\x02\x02k\x02\x00\x00\x00"))
 	f.Add(byte(0), []byte("\x80\xa8\xd6\xb9\x07\x00\x00"))
+	f.Add(byte(0), []byte(strings.Repeat(`{"a":[],"m":{"k":{"R":`, 100)+`{"a":[],"m":{"k":"`+strings.Repeat("x", 100_000)+`"}}`+
+		strings.Repeat("}}}", 100)))
 	f.Add(byte(1), []byte(`[{"a":"a"},[[1]]]`))
 	f.Add(byte(2), []byte("\x00\n\x02\n\x00\x12\x02\x01\x02\x1a\x03\n\x01k\x22\x09\n\x03x/M\x12\x02\n\x00\x2a\x02\x20\x01\x32\x01\x01"))
 	f.Fuzz(func(t *testing.T, id byte, data []byte) {
@@ -48,9 +51,11 @@ func FuzzConvert(f *testing.F) {
 			t.Fatal(err)
 		}
 		var text []byte
+		p := schemaid.Part{Data: append(schemaid.Prefix(1), data...)}
 		for _, step := range []func(*schema.Meter){
-			func(m *schema.Meter) { text, _ = codec.Decode(data, 64<<10, m) },
-			func(m *schema.Meter) { _, _ = codec.Encode(text, m) },
+			func(m *schema.Meter) { text, _ = codec.Decode(p, schemajson.Raw, 64<<10, m) },
+			func(m *schema.Meter) { _, _ = codec.Encode(text, schemajson.Raw, m) },
+			func(m *schema.Meter) { _, _ = codec.Encode(data, schemajson.Raw, m) },
 		} {
 			var m schema.Meter
 			step(&m)
@@ -65,17 +70,18 @@ func TestConversionsUseTheReservationOfTheRequest(t *testing.T) {
 	own, other := memory.For(user("ann").Principal), memory.For(user("bob").Principal)
 	ctx, cancel := context.WithCancel(budget.NewContext(t.Context(), &own))
 	defer cancel()
-	data, err := s.Encode(ctx, nil, 1, []byte(`"`+strings.Repeat("x", 200_000)+`"`))
-	if want := len(data) - 5; err != nil || own.Held() != want {
+	data, err := s.Encode(ctx, nil, 1, []byte(`"`+strings.Repeat("x", 200_000)+`"`), schemajson.WithLength)
+	if want := len(data); err != nil || own.Held() != want {
 		t.Fatalf("after encoding: got %d bytes reserved and error %v, want the %d of the result", own.Held(), err, want)
 	}
 	own.Release()
-	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}); err != nil || own.Held() != 0 {
+	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}, schemajson.WithLength); err != nil || own.Held() != 0 {
 		t.Fatalf("after decoding: got %d bytes reserved and error %v, want none", own.Held(), err)
 	}
 	other.Grow(nil, 2<<20) // the overdraft
 	cancel()
-	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}); err == nil || !strings.Contains(err.Error(), "waited for memory") {
+	_, err = s.Decode(ctx, nil, schemaid.Part{Data: data}, schemajson.WithLength)
+	if err == nil || !strings.Contains(err.Error(), "waited for memory") {
 		t.Errorf("without room in the budget: got %v, want that it has waited", err)
 	}
 	other.Release()

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
 
 // maxJSON is the limit of a value as JSON, in bytes.
@@ -40,7 +41,7 @@ type Decoded struct {
 
 // Decode returns a key or value as JSON for a client: in Avro's own encoding, in which a value of a union names its type, or in that of
 // Protobuf. The caller accounts for the result.
-func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part) (Decoded, error) {
+func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part, f schemajson.Framing) (Decoded, error) {
 	id, _, named := p.Schema()
 	if !named {
 		return Decoded{}, ErrNoSchema
@@ -51,19 +52,7 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part) (De
 	if err != nil {
 		return Decoded{}, err
 	}
-	var data, text []byte
-	if p.Header != nil && found.Type == schema.Protobuf { // the payload is then a copy
-		err = m.Charge(len(p.Header) + len(p.Data))
-	}
-	if err == nil {
-		data, err = p.Payload(found.Type == schema.Protobuf)
-	}
-	if err == nil {
-		text, err = codec.Decode(data, maxJSON, &m.Meter)
-	}
-	if errors.Is(err, schema.ErrTooLarge) {
-		err = fmt.Errorf("%w: the limit is %d bytes", err, maxJSON)
-	}
+	text, err := codec.Decode(p, f, maxJSON, &m.Meter)
 	if err != nil {
 		return Decoded{}, fmt.Errorf("reading a value with schema %d: %w", found.ID, err)
 	}
@@ -72,22 +61,20 @@ func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part) (De
 
 // Encode returns the bytes of a key or value that a client has sent as JSON. The errors of values that do not fit are of type *Mismatch.
 // The result stays in the reservation of the request. Defaults can make it much larger than the JSON, so a caller that encodes many
-// values has to limit their sum.
-func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage) ([]byte, error) {
+// values has to limit their sum. If the error is a schema.Doubt, the result is valid.
+func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage, f schemajson.Framing) ([]byte, error) {
 	m, kept := registry.NewMemory(ctx), 0
 	defer func() { m.ShrinkTo(kept) }()
 	_, codec, err := s.codec(ctx, c, m, schemaid.ID{Number: id}, rights.EncodeWithSchema)
 	if err != nil {
 		return nil, err
 	}
-	value, err := codec.Encode(text, &m.Meter)
-	if errors.As(err, new(*registry.Error)) {
-		return nil, err
-	} else if err != nil {
-		return nil, &Mismatch{id, err}
+	data, err := codec.Encode(text, f, &m.Meter)
+	if err != nil && !errors.As(err, new(*registry.Error)) {
+		err = &Mismatch{id, err}
 	}
-	kept = len(value)
-	return append(schemaid.Prefix(id), value...), nil
+	kept = len(data)
+	return data, err
 }
 
 // Register returns the id of a schema in a subject. The subject gets the schema if it does not have it.
@@ -110,7 +97,7 @@ func (m *Mismatch) Unwrap() error { return m.Err }
 
 // codec returns what converts the values of a schema, if the client passes the rule for it.
 func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id schemaid.ID, to rights.SubjectRule,
-) (*registry.Found, schema.Codec, error) {
+) (*registry.Found, *schemajson.Codec, error) {
 	if err := s.unknown.get(id); err != nil {
 		return nil, nil, err
 	}

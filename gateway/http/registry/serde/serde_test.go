@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -70,16 +71,16 @@ func TestValuesKeepTheirSchema(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		data, err := s.Encode(ctx, nil, id, []byte(c.json))
+		data, err := s.Encode(ctx, nil, id, []byte(c.json), schemajson.WithLength)
 		if want := fmt.Sprintf("\x00\x00\x00\x00%c%s", id, c.data); err != nil || string(data) != want {
 			t.Errorf("encoding %s: got %q, %v; want %q", c.json, data, err, want)
 		}
-		got, err := s.Decode(ctx, nil, schemaid.Part{Data: data})
+		got, err := s.Decode(ctx, nil, schemaid.Part{Data: data}, schemajson.WithLength)
 		if err != nil || string(got.JSON) != c.json || got.SchemaID != id || got.Type != c.kind {
 			t.Errorf("decoding %q: got %+v, %v; want %s of schema %d", data, got, err, c.json, id)
 		}
 		if mismatch := new(Mismatch); c.kind != schema.JSON {
-			if _, err := s.Encode(ctx, nil, id, []byte(`{"other":1}`)); !errors.As(err, &mismatch) {
+			if _, err := s.Encode(ctx, nil, id, []byte(`{"other":1}`), schemajson.WithLength); !errors.As(err, &mismatch) {
 				t.Errorf("encoding a value that does not fit: got %v, want a mismatch", err)
 			}
 		}
@@ -91,13 +92,13 @@ func TestUnknownIDsAreLookedUpOnce(t *testing.T) {
 	log := &topic{}
 	s := New(registry.New(registry.Options{Store: registry.NewStore(log, zerolog.Nop())}))
 	for _, data := range []string{"", "text", "\x00\x00\x00"} {
-		if _, err := s.Decode(t.Context(), nil, schemaid.Part{Data: []byte(data)}); !errors.Is(err, ErrNoSchema) {
+		if _, err := s.Decode(t.Context(), nil, schemaid.Part{Data: []byte(data)}, schemajson.WithLength); !errors.Is(err, ErrNoSchema) {
 			t.Errorf("decoding %q: got %v, want that it names no schema", data, err)
 		}
 	}
 	for range 1000 {
 		p := schemaid.Part{Data: []byte("\x00\x00\x00\x00\x07 ")}
-		if _, err := s.Decode(t.Context(), nil, p); err == nil || !strings.Contains(err.Error(), "id 7") {
+		if _, err := s.Decode(t.Context(), nil, p, schemajson.WithLength); err == nil || !strings.Contains(err.Error(), "id 7") {
 			t.Fatalf("got %v, want that there is no schema 7", err)
 		}
 	}
@@ -141,12 +142,12 @@ func TestRightsToTheTopicSuffice(t *testing.T) {
 		user           string
 		reads, encodes bool
 	}{{"other", false, false}, {"reader", true, true}, {"writer", false, true}} {
-		data, err := s.Encode(t.Context(), user(c.user), id, []byte(`{"n":null}`))
+		data, err := s.Encode(t.Context(), user(c.user), id, []byte(`{"n":null}`), schemajson.WithLength)
 		if (err == nil) != c.encodes {
 			t.Errorf("%s encodes a value: got %q, %v", c.user, data, err)
 		}
 		p := schemaid.Part{Data: fmt.Append(nil, "\x00\x00\x00\x00\x01\x00")}
-		if got, err := s.Decode(t.Context(), user(c.user), p); (err == nil) != c.reads {
+		if got, err := s.Decode(t.Context(), user(c.user), p, schemajson.WithLength); (err == nil) != c.reads {
 			t.Errorf("%s decodes a value: got %s, %v", c.user, got.JSON, err)
 		}
 	}
@@ -162,7 +163,7 @@ func TestTheSchemasUsedLastAreKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Encode(t.Context(), nil, id, []byte(`{}`)); err != nil {
+		if _, err := s.Encode(t.Context(), nil, id, []byte(`{}`), schemajson.WithLength); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -188,7 +189,7 @@ func TestSchemaInAHeaderDecodesTheWholeValue(t *testing.T) {
 		{guid(file) + "\x02", "\x02", "lacks the indexes"},
 		{guid("other"), "\x00\x00\x00\x00\x01\x00", "no schema has the id"},
 	} {
-		got, err := New(r).Decode(t.Context(), nil, schemaid.Part{Header: []byte(c.header), Data: []byte(c.data)})
+		got, err := New(r).Decode(t.Context(), nil, schemaid.Part{Header: []byte(c.header), Data: []byte(c.data)}, schemajson.WithLength)
 		if string(got.JSON) != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%q with the header %q: got %s and %v, want %s", c.data, c.header, got.JSON, err, c.want)
 		}
@@ -206,7 +207,8 @@ func TestGUIDOfSchemasOfTwoTypesIsNotGuessed(t *testing.T) {
 	// The first quote is also Avro's length of the rest.
 	s, p := New(r), schemaid.Part{Header: fmt.Appendf(nil, "\x01%s", md5.Sum([]byte(text))), Data: []byte(`"0123456789abcdef"`)}
 	for _, c := range [][2]string{{"all", ""}, {"j", `"0123456789abcdef"`}, {"a", `"0123456789abcdef\""`}} {
-		if got, err := s.Decode(t.Context(), user(c[0]), p); string(got.JSON) != c[1] || (err != nil) != (c[1] == "") {
+		got, err := s.Decode(t.Context(), user(c[0]), p, schemajson.WithLength)
+		if string(got.JSON) != c[1] || (err != nil) != (c[1] == "") {
 			t.Errorf("user %s: got %s and %v, want %s", c[0], got.JSON, err, cmp.Or(c[1], "an error"))
 		}
 	}

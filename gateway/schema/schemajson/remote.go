@@ -1,0 +1,124 @@
+package schemajson
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/avro"
+	"github.com/troupe/troupe/gateway/schema/jsonschema"
+	"github.com/troupe/troupe/gateway/schema/protobuf"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+)
+
+// maxJSON is the limit of a decoded key or value.
+const maxJSON = 64 << 20
+
+var languages = map[schema.Type]schema.Lenient{
+	schema.Avro: avro.Language{}, schema.JSON: jsonschema.Language{}, schema.Protobuf: protobuf.Language{},
+}
+
+// Undecodable is the error for a key or value that can't be decoded, though the registry responds.
+type Undecodable struct{ error }
+
+// fetched is the codec of a schema from a registry.
+type fetched struct {
+	*Codec
+	// unusable is why the schema can't convert values.
+	unusable error
+}
+
+// fetch returns only the errors of requests.
+func fetch(ctx context.Context, registry *schemaclient.Client, s *schemaclient.Stored) (*fetched, error) {
+	all, err := registry.Dependencies(ctx, s.Subject, s.References, schemaclient.AsText)
+	if err != nil {
+		return nil, fmt.Errorf("schema %d: %w", s.ID, err)
+	}
+	if languages[s.Type] == nil {
+		return &fetched{unusable: fmt.Errorf("the schema type %q is not supported", s.Type)}, nil
+	}
+	parsed, err := languages[s.Type].ParseStored(s.Text, all, new(schema.Meter))
+	if err != nil {
+		return &fetched{unusable: err}, nil
+	}
+	c, err := New(s, parsed)
+	return &fetched{c, cmp.Or(err, s.CheckReadable())}, nil
+}
+
+// Encoder encodes JSON with one schema.
+type Encoder struct {
+	Framing Framing
+
+	codec *Codec
+}
+
+// NewEncoder returns an encoder for a schema. message names a Protobuf message; "" is the file's first one.
+func NewEncoder(ctx context.Context, registry *schemaclient.Client, s *schemaclient.Stored, message string) (*Encoder, error) {
+	c, err := fetch(ctx, registry, s)
+	if err != nil {
+		return nil, err
+	}
+	if err = cmp.Or(c.unusable, s.CheckWritable()); err == nil && message != "" {
+		chooser, ok := c.values.(schema.Chooser)
+		if !ok {
+			return nil, fmt.Errorf("schema %d has the type %s, and only Protobuf has messages to choose from", s.ID, s.Type)
+		}
+		c.values, err = chooser.Choose(message)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("schema %d: %w", s.ID, err)
+	}
+	return &Encoder{codec: c.Codec}, nil
+}
+
+// Encode returns a key or value.
+func (e *Encoder) Encode(text []byte) ([]byte, error) {
+	data, err := e.codec.Encode(text, e.Framing, new(schema.Meter))
+	if err != nil && !errors.As(err, new(malformed)) {
+		return nil, fmt.Errorf("invalid for schema %d: %w", e.codec.id, err)
+	}
+	return data, err
+}
+
+// Decoder decodes keys and values with the schemas that they name.
+type Decoder struct {
+	Registry *schemaclient.Client
+	Framing  Framing
+
+	codecs schemaclient.Cache[schemaid.ID, *fetched]
+}
+
+// Decode returns a key or value as one line of JSON, and the id or GUID of its schema.
+func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) ([]byte, schemaid.ID, error) {
+	id, _, named := p.Schema()
+	if !named {
+		return nil, id, Undecodable{schemaid.ErrNoSchema}
+	}
+	c, err := d.codecs.Get(ctx, id, func() (*fetched, error) {
+		s, err := d.Registry.ByID(ctx, id, "", schemaclient.AsText)
+		if err != nil {
+			return nil, err
+		}
+		return fetch(ctx, d.Registry, s)
+	})
+	if schemaclient.HasCode(err, schemaclient.SchemaNotFound) {
+		return nil, id, Undecodable{fmt.Errorf("it names schema %s, which the registry at %s does not have", id, d.Registry)}
+	} else if err != nil {
+		return nil, id, err
+	}
+	var text []byte
+	if err = c.unusable; err == nil {
+		text, err = c.Decode(p, d.Framing, maxJSON, new(schema.Meter))
+	}
+	if err != nil {
+		return nil, id, Undecodable{fmt.Errorf("schema %s: %.1000s", id, err)}
+	}
+	var line bytes.Buffer
+	err = json.Compact(&line, text)
+	return line.Bytes(), id, err
+}
