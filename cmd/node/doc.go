@@ -23,4 +23,47 @@
 //	actors               the metadata log's partition, the controller
 //	image                applied up to the registration of this start; partitions of this node started
 //	listeners served     clients are answered
+//
+// # The life of a node
+//
+//   - Start. directory.go locks the data directory and reads which cluster it belongs to. A new directory founds a cluster with its seeds,
+//     or joins theirs (coordinator/bootstrap/founding.go, joining.go), and records that first. The node then opens its links (peers.go),
+//     the bus and the actors, and registers with a new incarnation (coordinator/controller/membership.go). Once it has applied its own
+//     registration, its metadata is current: it starts its partitions and accepts clients.
+//   - Operation. It renews its lease with the controller (coordinator/controller/leases.go) and announces which partitions it leads
+//     (actors/network/leaders/announcer.go). The controller balances replicas (coordinator/controller/balance.go) and leaders
+//     (coordinator/controller/leaders.go).
+//   - Forking a topic. gateway/broker/admin/fork_point.go determines the point with the leaders (actors/point, partitions/survey.go).
+//     gateway/broker/admin/fork.go has the replicas of each partition make the log of the new one (partitions/fork.go): wal/fork.go links
+//     the files, and adds the commit markers that follow the point. Then the controller creates the topic with these logs
+//     (coordinator/controller/prepared_topics.go). Replicas without one get the files from the others. The new leader aborts the other
+//     transactions that were open at the point (partitions/replica/fork.go).
+//   - Idle partitions. A partition with one replica to which nobody writes for half a minute is closed: it has no actor and no open files
+//     (partitions/idle.go). While more than 2,000 are open, two seconds are enough for those that are seldom used
+//     (partitions/idle_actor.go). The last view answers Metadata, ListOffsets and long polls. The first request that needs the log opens
+//     it, in the same leader epoch. The journal remembers what a closed log looks like, so a start opens only the partitions that were in
+//     use when the node crashed. A partition with several replicas keeps its actors when it is idle. Its group is quiesced, and its files
+//     are closed until the next write or read.
+//   - Moving a partition. The controller records the new replicas. The partition's leader adds them as learners, waits until they have
+//     caught up, and changes the membership in one joint step (partitions/replica/move.go). Then the controller records the end of the move
+//     (coordinator/controller/moves.go), and the former replicas are deleted.
+//   - Drain and stop. Leaderships move to followers that have caught up (partitions/host_stop.go), those of idle partitions in turn, as far
+//     as a second allows. A stopping node also has itself fenced, answers requests in flight, and closes its logs (stop.go).
+//   - A failed disk. The partitions of its data directory go offline, and their groups elect other leaders at once (partitions/offline.go).
+//     After a start with another disk in its place, they get new replicas (partitions/directories). If it is the first or only directory,
+//     the node ends.
+//   - A broken link. While a third node is linked to both ends, it relays their frames (actors/network/relay/routes.go), and
+//     actors/network/detour does the same for the bus. Leaders and in-sync replicas stay as they are. Without such a node the controller
+//     fences the nodes that it does not hear. Clients still learn where a partition may be led (gateway/kafka/leadership_hidden.go).
+//   - Death. The node's links break. Beside each link there is a signed connection that only the other machine's kernel can end
+//     (actors/network/peerlink/watch.go). If it ends, the process is dead, and its groups elect new leaders at once
+//     (partitions/host_peers.go). Idle ones hear of it in groups (partitions/link_news.go), and elect after those in use
+//     (partitions/elections.go). Otherwise they wait until the old leader's lease is over. The controller fences the node when its lease
+//     has run out, and gives its vote on the metadata log to another node if it stays away (coordinator/controller/quorum.go). Voters
+//     campaign in turns that follow the measured round trip, and of two that cross, one yields (partitions/replica/yield.go). If leaders
+//     are pinned to racks, the controller moves them afterwards (coordinator/controller/pinning.go).
+//   - Return. With its data directory the node catches up. With an empty one it gets new replicas under raft ids that were never used. The
+//     same happens after an operator recovered the metadata log without this node, or when another directory took its place
+//     (stale_replica.go). If a partition had only one other replica, that one has every committed record and continues alone until the new
+//     one has caught up (partitions/replica/pair.go).
 package node

@@ -44,4 +44,13 @@
 // balance.go (replica placement), leaders.go and pinning.go (partition leadership) and snapshot.go (log size). actor.go
 // connects the core to messages; member.go keeps this node registered. invariants.go asserts the results of a round. After a failed
 // assertion the node's controller only follows the log, and hands its leadership over to another node.
+//
+// # The path of a cluster change
+//
+// gateway/broker/admin sends an administrative request to the active controller, on the node that leads the metadata log. That one
+// (actor.go) validates it against the metadata, appends records to __cluster_metadata, and applies them once they are committed. The
+// request is answered when the node that received it has applied them too. The batch in the log also has the answer. If that was lost with
+// a connection or with the controller, the node asks the next controller what became of its request (answers.go), and repeats it only if it
+// has changed nothing. Every node follows this log: cmd/node/metadata_log.go receives each new version of the metadata, and
+// cmd/node/replicas starts, stops and reconfigures partitions.
 package controller

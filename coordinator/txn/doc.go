@@ -36,4 +36,23 @@
 // three requests of a producer), markers.go, deadlines.go, waiting.go, describe.go and events.go. record.go shows the format
 // of the records and replay.go reads them. coordinators.go runs one coordinator per replica and delivers what
 // cores send. stats.go and meter.go count for the node's metrics.
+//
+// # The path of a transaction
+//
+//  1. gateway/kafka/10_find_coordinator.go names the node that coordinates a transactional id: the leader of the id's partition of
+//     __transaction_state. init.go gives the producer its id and epoch there, after it has aborted what an earlier producer left open.
+//  2. The producer's first batch arrives like any other. partitions/replica/registration.go sets it aside and asks the coordinator, which
+//     gateway/broker/route/router.go finds. add.go registers the partition, or verifies that an older client has done so. Batches of other
+//     producers are not delayed.
+//  3. The batch is appended, and opens the transaction in this partition (partitions/replica/producer_transactions.go). From then on the
+//     last stable offset stays before it (partitions/replica/transactions.go).
+//  4. Offsets that are committed with the transaction go to the group coordinator. It registers its partition of __consumer_offsets in the
+//     same way (coordinator/group/registrations.go), and keeps the offsets pending (coordinator/group/transactions.go).
+//  5. The producer commits or aborts. end.go writes the outcome, and answers once it is committed.
+//  6. markers.go sends markers to the leaders of all registered partitions, and to group coordinators, until each has confirmed them. The
+//     producer's next requests wait for that (waiting.go). A new coordinator starts with this step.
+//  7. partitions/replica/markers.go writes the marker. When it is applied, the last stable offset advances, and an aborted transaction is
+//     listed with the log's files (wal/aborted.go). A lost list is rebuilt from the log (wal/aborted_rebuild.go).
+//  8. partitions/view.go shows read_committed consumers the records before the last stable offset, and which of them belong to aborted
+//     transactions. Kafka clients leave these out themselves, and actors/msg/aborted.go does it for all other readers.
 package txn

@@ -26,3 +26,14 @@ func TestTheMapNamesWhatIsThere(t *testing.T) {
 		}
 	}
 }
+
+func TestPackageCommentsNameFilesThatExist(t *testing.T) {
+	file := regexp.MustCompile(`\b(actors|partitions|coordinator|wal|gateway|cmd|test)/[a-z0-9_/]+\.go\b`)
+	for _, s := range sources(t) {
+		for _, name := range file.FindAllString(s.file.Doc.Text(), -1) {
+			if _, err := os.Stat(filepath.Join("../..", name)); err != nil {
+				t.Errorf("%s names %s: %v", s.path, name, err)
+			}
+		}
+	}
+}

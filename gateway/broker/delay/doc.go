@@ -17,4 +17,15 @@
 // Reading order: schedulers.go starts and stops the schedulers of a node, and scheduler.go is their actor. It reads the log in log.go,
 // keeps the records that are due soon in copies.go, builds rounds in round.go and large.go, and commits them in transaction.go. stats.go
 // has the metrics.
+//
+// # The path of a delayed record
+//
+//  1. A Kafka producer names the staging topic. For NATS and HTTP clients the node does (gateway/broker/delayed.go).
+//     gateway/validate/delay.go checks the due time and the target's consent. From there on it is a record like any other.
+//  2. The staging partition's leader runs a scheduler (schedulers.go). It reads the committed records (log.go), and
+//     gateway/broker/delay/schedule keeps the due times and offsets of the nearest ones.
+//  3. A few seconds before a record is due, it is read again (copies.go). round.go puts those that are due into batches for the target.
+//  4. transaction.go commits these in one transaction with the cursor (gateway/due/cursor.go), a committed offset that says which records
+//     were delivered. The log start then advances to the oldest pending record.
+//  5. A new leader fences the old one with the partition's transactional id, fetches the cursor, and reads the log from there.
 package delay

@@ -22,4 +22,15 @@
 //
 // Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, partition.go, log.go, decoding.go, trim.go, sync.go and
 // dead_letters.go. For workers without a Kafka client: workers.go, take.go, interrupt.go, receipts.go, remote.go.
+//
+// # The path of a job
+//
+//  1. A member of a share group sends gateway/kafka/78_share_fetch.go to a partition's leader. A worker of NATS or HTTP asks any node, and
+//     take.go asks the leaders for it.
+//  2. There the group's actor loads the partition's state from the group coordinator (sync.go), which fences the previous owner
+//     (coordinator/group/share_states.go). It reads the log's view (log.go), and gateway/broker/queue/acquire.go locks the member's part of
+//     the records.
+//  3. An acknowledgement changes the queue at once. The actor saves the whole state of each changed partition in __consumer_offsets, with
+//     one request in flight, and responds when that is committed. Locks are not saved, so a failover delivers their records again.
+//  4. A record that is given up stays unfinished until its dead letter is committed (dead_letters.go).
 package share

@@ -25,4 +25,16 @@
 // the topics open, so they may be too low, which costs a few records in both the topic and its fork, but never too high. A rewind steps
 // back to where no transaction is open, since a marker would take an offset that the other cluster has used. If retention or compaction
 // has passed that point, the topic is copied anew.
+//
+// # The path of a linked record
+//
+//  1. manager.go starts an importer on each node for each link in the metadata. gateway/mirror/importer/lanes.go gives it the partitions
+//     that this node leads, by their leader in the source. Topics, offsets and ACLs that it reads there count only once
+//     gateway/mirror/importer/identity.go has confirmed the cluster's id on each new connection.
+//  2. gateway/mirror/importer/fetch.go waits there for committed batches. gateway/mirror/importer/batches.go removes their producer ids,
+//     and fills the offsets of markers and aborted records with empty batches.
+//  3. gateway/mirror/importer/write.go appends them through the node's own Kafka server, each with its offset. The leader rejects another
+//     offset, and any producer, when it assigns offsets. So a link needs no checkpoint, and two nodes that copy for a moment do no harm.
+//  4. The node that leads the metadata log commits a group's offsets once all records that were written before them are there
+//     (gateway/mirror/importer/offsets.go).
 package link
