@@ -60,7 +60,7 @@ func find(matches func(word string) bool) Option {
 	return None
 }
 
-// OfHeader returns the option that a header asks for, if its name begins with Troupe or Nats in any case. A typing error is assumed
+// OfHeader returns the option that a header asks for, if its name begins with Troupe- or Nats- in any case. A typing error is assumed
 // only after the reserved prefixes Troupe- and Nats-, since applications may use other spellings for headers of their own.
 func OfHeader(name string) Option {
 	if rest, reserved := strings.CutPrefix(name, "Troupe-"); reserved {
@@ -70,10 +70,10 @@ func OfHeader(name string) Option {
 	if rest, reserved := strings.CutPrefix(name, "Nats-"); reserved {
 		return ofJetStream(Fold(rest))
 	}
-	if rest, found := cutPrefixFold(name, "troupe"); found {
+	if rest, found := cutPrefixFold(name, "troupe-"); found {
 		return OfWord(rest)
 	}
-	if rest, found := cutPrefixFold(name, "nats"); found && OfWord(rest) == MessageID {
+	if rest, found := cutPrefixFold(name, "nats-"); found && OfWord(rest) == MessageID {
 		return MessageID
 	}
 	return None
