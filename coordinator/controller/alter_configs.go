@@ -53,7 +53,7 @@ func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bo
 	if err := r.keepLinked(a, before, after); err != nil {
 		return err
 	}
-	if err := setDeadLetterPrincipal(a, by, after); err != nil {
+	if err := setDeadLetterPrincipal(a, by, before, after); err != nil {
 		return err
 	}
 	changed := maps.Clone(after)

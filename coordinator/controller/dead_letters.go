@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,25 +22,40 @@ func (r *round) checkDeadLetters(t msg.ResourceType, key, value string) error {
 }
 
 // setDeadLetterPrincipal records in a group's new overrides who directs its dead letters. by is msg.AlterConfigs.By.
-func setDeadLetterPrincipal(a *msg.AlteredResource, by string, after map[string]string) error {
+func setDeadLetterPrincipal(a *msg.AlteredResource, by string, before, after map[string]string) error {
+	const topic, copies, key = configs.DeadLetterTopic, configs.DeadLetterCopies, configs.DeadLetterPrincipal
 	if a.Type != msg.GroupResource {
 		return nil
 	}
-	var namesTopic, namesPrincipal, directs bool
-	for _, op := range a.Ops {
-		namesTopic = namesTopic || op.Name == configs.DeadLetterTopic
-		namesPrincipal = namesPrincipal || op.Name == configs.DeadLetterPrincipal
-		directs = directs || configs.DirectsDeadLetters(op.Name, after[op.Name])
+	names := func(name string) bool {
+		return slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool { return op.Name == name })
 	}
-	hasTopic, principal := configs.TopicNamedBy(after[configs.DeadLetterTopic]) != "", after[configs.DeadLetterPrincipal]
+	redirects := func(name string) bool {
+		return after[name] != before[name] && configs.DirectsDeadLetters(name, after[name])
+	}
+	// Copies of a group send the source's principal along, whoever makes them. Alone, it is what the client wants.
+	principal, alone := after[key], names(key) && !names(topic) && !names(copies)
 	switch {
-	case !hasTopic && namesPrincipal && principal != "" && !a.Replace:
-		return msg.Errorf(kerr.InvalidConfig, "%s has no effect without %s: set both", configs.DeadLetterPrincipal, configs.DeadLetterTopic)
-	case hasTopic && by != "" && (directs || namesPrincipal):
-		after[configs.DeadLetterPrincipal] = by
-	case !hasTopic || principal == "" || namesTopic && !namesPrincipal:
-		// An administrator who only enables copies has not approved a topic that somebody else chose.
-		delete(after, configs.DeadLetterPrincipal)
+	case configs.TopicNamedBy(after[topic]) == "":
+		if alone && principal != "" {
+			return msg.Errorf(kerr.InvalidConfig, "%s has no effect without %s: set both", key, topic)
+		}
+		principal = ""
+	case by == "":
+		if names(topic) && !names(key) { // who only enables copies has not approved a topic that somebody else chose
+			principal = ""
+		}
+	case alone && principal != before[key] && principal != by && !strings.HasPrefix(by, principal+configs.AddressSeparator):
+		return msg.Errorf(kerr.ClusterAuthorizationFailed, "invalid %s: got %.255q, want your own, %q; another one needs Alter on the cluster",
+			key, principal, by)
+	case redirects(topic) || redirects(copies) || names(key) && principal != before[key]:
+		principal = by
+	default: // a setup that runs again changes nothing
+		principal = before[key]
+	}
+	after[key] = principal
+	if principal == "" {
+		delete(after, key)
 	}
 	return nil
 }

@@ -20,6 +20,9 @@ const (
 // DeadLetterPrincipal is the config of a group that says with whose permissions its dead letters are written.
 const DeadLetterPrincipal = "troupe.deadletterqueue.principal"
 
+// AddressSeparator precedes the client's address in a DeadLetterPrincipal.
+const AddressSeparator = " from "
+
 var principalOrEmpty = rule{"String must be a principal such as User:ann, or empty", func(p parsed) bool {
 	kind, name, _ := strings.Cut(p.text, ":")
 	return p.text == "" || kind != "" && name != ""
@@ -43,8 +46,8 @@ var (
 		{
 			Name: DeadLetterPrincipal, Type: String, Default: is(""), allowed: principalOrEmpty, whenSet: true,
 			Doc: "Not in Kafka: who needs Read on a topic of this share group, and Write on its dead-letter topic, for a dead letter to " +
-				"be written. It becomes the client that sets the topic, enables copies or sets this config, unless that client has " +
-				"Alter on the cluster.",
+				"be written. It becomes the client that changes the topic or enables copies. A client with Alter on the " +
+				"cluster leaves none, or names any; others can name only themselves.",
 		},
 		{
 			Name: "share.ordering", Type: String, Default: is("none"), allowed: oneOf("none", "key"), whenSet: true,

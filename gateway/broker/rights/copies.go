@@ -57,15 +57,12 @@ func (r *Rule) permits(a *auth.Authority, c *auth.Client, name string) bool {
 // administers reports whether a client can give itself any permission.
 func administers(a *auth.Authority, c *auth.Client) bool { return AdministerCluster.permits(a, c, "") }
 
-// addressSeparator precedes the address in a configs.DeadLetterPrincipal.
-const addressSeparator = " from "
-
 // DeadLetterPrincipal returns the value of configs.DeadLetterPrincipal that stands for a client, or "" if no ACL restricts the client.
 func DeadLetterPrincipal(a *auth.Authority, c *auth.Client) string {
 	if a.Mode() != auth.On || administers(a, c) {
 		return ""
 	}
-	return c.Principal.String() + addressSeparator + c.Address.String()
+	return c.Principal.String() + configs.AddressSeparator + c.Address.String()
 }
 
 // CheckDeadLetters returns an error if a group's dead letters may not be written for a topic. That can't be decided when its configs
@@ -79,8 +76,8 @@ func CheckDeadLetters(a *auth.Authority, group *configs.ShareGroup, topic string
 		if r.Allows(a, c, topic) {
 			return nil
 		}
-		return msg.Errorf(r.code, "%.255q, who has configured the group's dead letters, lacks %s: grant that, or set %s again as a user "+
-			"who has it", c.Principal, r.Needs(topic), configs.DeadLetterTopic)
+		return msg.Errorf(r.code, "%.255q, who has configured the group's dead letters, lacks %s: grant that, or set %s to a user "+
+			"who has it", c.Principal, r.Needs(topic), configs.DeadLetterPrincipal)
 	}
 	return cmp.Or(need(Consume, topic), need(Produce, group.DeadLetters))
 }
@@ -88,8 +85,8 @@ func CheckDeadLetters(a *auth.Authority, group *configs.ShareGroup, topic string
 // clientNamedBy reverses DeadLetterPrincipal. An administrator may leave out the address.
 func clientNamedBy(text string) *auth.Client {
 	c := &auth.Client{ID: "dead letters"}
-	if at := strings.LastIndex(text, addressSeparator); at >= 0 {
-		if address, err := netip.ParseAddr(text[at+len(addressSeparator):]); err == nil {
+	if at := strings.LastIndex(text, configs.AddressSeparator); at >= 0 {
+		if address, err := netip.ParseAddr(text[at+len(configs.AddressSeparator):]); err == nil {
 			c.Address, text = auth.Address(address), text[:at]
 		}
 	}
