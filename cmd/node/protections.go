@@ -44,9 +44,22 @@ func (o *Options) LostProtections(other *Options) []Protection {
 		"sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.scope",
 		"authorizer.max.staleness.ms", "connections.max.reauth.ms",
 	} {
-		add(key, "set."+key, !o.enables(key) && other.enables(key))
+		add(key, "set."+key, o.disables(other, key))
 	}
 	return lost
+}
+
+// disables reports whether o turns off a config that other has on, for all listeners or for one.
+func (o *Options) disables(other *Options, key string) bool {
+	for name := range o.Static {
+		if strings.HasPrefix(name, "listener.name.") && strings.HasSuffix(name, "."+key) && !o.enables(name) {
+			listener, mechanism, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "listener.name."), "."+key), ".")
+			if isOn(auth.ListenerConfig(other.Static, listener, mechanism, key)) {
+				return true
+			}
+		}
+	}
+	return !o.enables(key) && other.enables(key)
 }
 
 // hasWeakerListeners reports whether a Kafka listener of o has a lower level than all that it may stand for, or none has the highest level
@@ -131,7 +144,9 @@ func (o *Options) hasAnonymousSuperUser() bool {
 	})
 }
 
-// enables reports whether a static config is set, and is neither empty, false nor 0.
-func (o *Options) enables(key string) bool {
-	return !slices.Contains([]string{"", "false", "0"}, strings.ToLower(strings.TrimSpace(o.Static[key])))
+func (o *Options) enables(key string) bool { return isOn(o.Static[key]) }
+
+// isOn reports whether the value of a config is neither empty, false nor 0.
+func isOn(value string) bool {
+	return !slices.Contains([]string{"", "false", "0"}, strings.ToLower(strings.TrimSpace(value)))
 }

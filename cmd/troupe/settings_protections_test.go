@@ -44,6 +44,7 @@ var weakenings = []struct{ file, setting, value, lost string }{
 	{saslProperties, "set", "sasl.oauthbearer.unsecured.tokens=TRUE", "unsecured"},
 	{saslProperties + "sasl.oauthbearer.expected.issuer=a", "set", "sasl.oauthbearer.expected.issuer=", "issuer"},
 	{saslProperties + "authorizer.max.staleness.ms=60000", "set", "authorizer.max.staleness.ms=0", "staleness"},
+	{saslProperties + "connections.max.reauth.ms=60000", "set", "listener.name.sasl_ssl.plain.connections.max.reauth.ms=0", "reauth"},
 }
 
 func TestVariableThatWeakensTheFileIsRejectedWithRemediesThatWork(t *testing.T) {
