@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 	"github.com/troupe/troupe/gateway/spelling"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // givenHeaders has what can only be judged once all headers of a message are read.
@@ -73,6 +75,18 @@ func (p *parsedMessage) errNoEffect(name string) error {
 	meant := spelling.OfHeader(name)
 	return msg.Errorf(kerr.InvalidRequest, "publishing to %s: the header %.80s would have no effect: %s; nothing was appended",
 		p.message.Subject, name, cmp.Or(remedies[meant], meant.Alternative()))
+}
+
+// restoreID finds the id of a consumed message that was encoded only because it is not ASCII. Other encoded ids are ordinary headers.
+func (p *parsedMessage) restoreID(headers []record.Header) {
+	if !p.given.consumed || p.id != nil {
+		return
+	}
+	for _, h := range headers {
+		if h.Key == protocol.MessageID && len(h.Value) <= maxIDLength && utf8.Valid(h.Value) && utf8.RuneCount(h.Value) < len(h.Value) {
+			p.id = h.Value
+		}
+	}
 }
 
 // checkOptions rejects headers that can't all take effect. It only warns where working programs add the header without asking for

@@ -79,6 +79,7 @@ func (p *parsedMessage) read(m *wire.Message, now int64, headers []record.Header
 	if err := p.noteConditions(headers[first:]); err != nil {
 		return headers, err
 	}
+	p.restoreID(headers[first:])
 	if err := p.checkOptions(len(headers) > first); err != nil {
 		return headers, err
 	}

@@ -11,6 +11,17 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
+func TestIDOfAMessageWithASCIIHeadersCountsWhenItIsPublishedAgain(t *testing.T) {
+	t.Parallel()
+	h := newTestNode(t)
+	h.topic("t", 1)
+	h.publish(message("troupe.t", "x", protocol.MessageID, "é1"))
+	consumed := message("troupe.t", "x", protocol.EncodedHeader, "TmF0cy1Nc2ctSWQ= w6kx", protocol.OffsetHeader, "0")
+	if got := h.publish(consumed); !got.Duplicate {
+		t.Errorf("got %+v, want a duplicate", got)
+	}
+}
+
 // A message with an id is stored once, however often it is published.
 func TestMessageWithIDIsStoredOnce(t *testing.T) {
 	t.Parallel()
