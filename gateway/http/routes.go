@@ -89,6 +89,7 @@ func newHandler(o Options) http.Handler {
 	}
 	if o.rest != nil {
 		mount(mux, rest.Roots, o.knownHosts(gate.loggedIn(o.rest)))
+		mux.Handle("GET /openapi.json", o.knownHosts(o.rest)) // it is the same for every cluster
 	}
 	if o.Kafka != nil && o.Broker != nil && o.Admin != nil {
 		mountConsole(mux, &o, gate)

@@ -1,11 +1,11 @@
 package rest
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
-	"sync/atomic"
 
 	"github.com/troupe/troupe/gateway/http/rest"
 )
@@ -13,20 +13,17 @@ import (
 // pathParameter is a parameter in a path of the description.
 var pathParameter = regexp.MustCompile(`\\\{\w+\\\}`)
 
-// served is the OpenAPI document, which all nodes have alike. It is kept for the callers that can't authenticate.
-var served atomic.Pointer[rest.OpenAPI]
-
 // checkDescribed checks an answer against the OpenAPI document that the node serves. Every request of these tests is checked.
 func (c caller) checkDescribed(method, path string, a answer) {
 	c.Helper()
-	if path == "/openapi.json" && a.status == http.StatusOK {
-		served.Store(new(decode[rest.OpenAPI](c.T, a)))
-	} else if path != "/openapi.json" && served.Load() == nil {
-		c.send("GET", "/openapi.json", "")
+	r, err := c.http.Get(c.url + "/openapi.json")
+	if err != nil {
+		c.Fatal(err)
 	}
-	all := served.Load()
-	if all == nil {
-		c.Fatalf("GET /openapi.json: got %d %s, want the document", a.status, a.body)
+	defer r.Body.Close()
+	var all rest.OpenAPI
+	if err := json.NewDecoder(r.Body).Decode(&all); err != nil {
+		c.Fatal(err)
 	}
 	path, _, _ = strings.Cut(path, "?")
 	for described, methods := range all.Paths {
