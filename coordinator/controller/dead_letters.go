@@ -33,7 +33,7 @@ func setDeadLetterPrincipal(a *msg.AlteredResource, by string, before, after map
 	redirects := func(name string) bool {
 		return after[name] != before[name] && configs.DirectsDeadLetters(name, after[name])
 	}
-	// Copies of a group send the source's principal along, whoever makes them. Alone, it is what the client wants.
+	// Copies of a group send the source's principal along, with any permissions. Alone, it is what the client wants.
 	principal, alone := after[key], names(key) && !names(topic) && !names(copies)
 	switch {
 	case configs.TopicNamedBy(after[topic]) == "":
@@ -46,8 +46,8 @@ func setDeadLetterPrincipal(a *msg.AlteredResource, by string, before, after map
 			principal = ""
 		}
 	case alone && principal != before[key] && principal != by && !strings.HasPrefix(by, principal+configs.AddressSeparator):
-		return msg.Errorf(kerr.ClusterAuthorizationFailed, "invalid %s: got %.255q, want your own, %q; another one needs Alter on the cluster",
-			key, principal, by)
+		return msg.Errorf(kerr.ClusterAuthorizationFailed,
+			"invalid %s: got %.255q, want your own, %q; another one needs Alter on the cluster", key, principal, by)
 	case redirects(topic) || redirects(copies) || names(key) && principal != before[key]:
 		principal = by
 	default: // a setup that runs again changes nothing

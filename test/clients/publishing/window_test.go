@@ -14,7 +14,7 @@ import (
 func TestIDOfAMessageWithASCIIHeadersCountsWhenItIsPublishedAgain(t *testing.T) {
 	t.Parallel()
 	h := newTestNode(t)
-	h.topic("t", 1)
+	h.topic("t", 1, nil)
 	h.publish(message("troupe.t", "x", protocol.MessageID, "é1"))
 	consumed := message("troupe.t", "x", protocol.EncodedHeader, "TmF0cy1Nc2ctSWQ= w6kx", protocol.OffsetHeader, "0")
 	if got := h.publish(consumed); !got.Duplicate {
