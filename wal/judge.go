@@ -193,13 +193,19 @@ func (j *judge) isUnused(sc *scanner, pos, durable int64, next uint64) bool {
 	return sc.onlyZeros(pos)
 }
 
-// emptied returns the fault of a sealed file without entries. No file is empty when it is sealed. This one has lost its only entry,
-// even if the next file has the number that follows it.
-func (j *judge) emptied(next uint64) (_ fault, found bool) {
-	if g := j.file; next != 0 && g.end == 0 {
-		return fault{Damage: damageAt(g.seg, 0, 0, g.seg.first, errors.New("it has no entries")), torn: !j.wasDurable(g.seg.first)}, true
+// checkEmptied checks a file after its entries, and reports whether the log ends at its start. No file is empty when it is sealed. One
+// that is has lost its only entry, even if the next file has the number that follows it.
+func (j *judge) checkEmptied(next uint64) (ends bool) {
+	seg := j.file.seg
+	if next == 0 || j.file.end > 0 {
+		return false
 	}
-	return fault{}, false
+	empty := fault{Damage: damageAt(seg, 0, 0, seg.first, errors.New("it has no entries")), torn: !j.wasDurable(seg.first)}
+	ends = j.endsAt(empty)
+	if !ends && next == seg.number+1 { // otherwise it shows as a gap
+		j.skip(empty, seg.first)
+	}
+	return ends
 }
 
 // skip reports a fault in the current file, and continues after it. last is the index of its last entry.

@@ -78,21 +78,11 @@ func TestRecoveryVerifyAndRepairAgree(t *testing.T) {
 					})
 					if changed == nil {
 						os.Remove(path)
-					} else if len(changed) == 0 && layout == "one entry per file" && file == segmentName(3) {
-						repairFirst(t, dir)
 					}
 					checkAgreement(t, dir)
 				})
 			}
 		}
-	}
-}
-
-// repairFirst is for the one fault that recovery takes for a torn write, and the others rightly don't: the last durable entry was
-// alone in a sealed file that no manifest lists, and that file is empty.
-func repairFirst(t *testing.T, dir string) {
-	if v, r := verifyFiles(t, dir), repairLog(t, dir); !v.corrupt || len(r.Lost) != 1 {
-		t.Errorf("got %+v from verify and %+v from repair, want one lost entry", v.damage, r)
 	}
 }
 

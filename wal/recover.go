@@ -234,7 +234,7 @@ func (r *recovery) recoverSegment(number, first, next uint64) (cut bool, err err
 	r.sidecar = sidecar{disk: r.store.disk, seg: seg}
 	if durable < size || !r.recoverFromSummary(size, next) {
 		cut, err = r.recoverByScan(f, size, durable, next)
-		if empty, found := r.judge.emptied(next); found && err == nil && !cut && r.cuts(empty) {
+		if err == nil && !cut && r.judge.checkEmptied(next) {
 			cut, err = true, r.cutTornEnd(f, 0, 0)
 		}
 		if err == nil && (cut || size > durable) && !r.hasDamage {

@@ -60,11 +60,7 @@ func (s *survey) readUnlisted(number, first, next uint64) (ends bool, err error)
 	g, p := s.file, &part{}
 	*g = newSpanBuilder(newSegment(s.dir, number, first, g.next, time.Time{}), g.lastTerm)
 	ends, err = s.read(p, next)
-	if empty, found := s.emptied(next); found && !ends && err == nil && next == number+1 { // otherwise it shows as a gap
-		if ends = s.endsAt(empty); !ends {
-			s.skip(empty, first)
-		}
-	}
+	ends = ends || err == nil && s.checkEmptied(next)
 	p.span, p.termStarts = g.span, termsOf(g.points)
 	p.points, p.recent = nil, nil
 	return ends, err
