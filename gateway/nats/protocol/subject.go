@@ -172,7 +172,9 @@ func TailSubject(topic string) string { return Prefix + tail + "." + TopicToken(
 
 // ASCIITailSubject is TailSubject with model.HeadersASCII. No wildcard for the other tails matches it, or their subscribers would get
 // each record twice. It has a token more than the subjects of a topic with the name ascii.
-func ASCIITailSubject(topic string) string { return Prefix + "ascii." + tail + "." + TopicToken(topic) }
+func ASCIITailSubject(topic string) string { return Prefix + asciiTail + TopicToken(topic) }
+
+const asciiTail = "ascii." + tail + "."
 
 // GroupSubject is the subject of a request to a consumer group.
 func GroupSubject(name, verb string) string {
@@ -218,6 +220,9 @@ func Parse(subject string) Address {
 	rest, ok := strings.CutPrefix(subject, Prefix)
 	if !ok {
 		return Address{}
+	}
+	if token, isTail := strings.CutPrefix(rest, asciiTail); isTail && verbToken(token) {
+		return topicAddress(Tail, token, "")
 	}
 	first, rest, more := strings.Cut(rest, ".")
 	if !reserved(first) {
