@@ -51,8 +51,8 @@ type fetchPart struct {
 	index     int // index in the fetch
 	topic     string
 	id        msg.TopicID
-	partition int32
 	request   partitionRequest
+	partition int32
 
 	code                                int16
 	highWatermark, lastStable, logStart int64
