@@ -62,6 +62,7 @@ func find(matches func(word string) bool) Option {
 
 // OfHeader returns the option that a header asks for, if its name begins with Troupe- or Nats- in any case. A typing error is assumed
 // only after the reserved prefixes Troupe- and Nats-, since applications may use other spellings for headers of their own.
+// Those may describe a record, as troupe_partition does, but troupe_delay_ms can only be a request.
 func OfHeader(name string) Option {
 	if rest, reserved := strings.CutPrefix(name, "Troupe-"); reserved {
 		rest = Fold(rest)
@@ -70,7 +71,7 @@ func OfHeader(name string) Option {
 	if rest, reserved := strings.CutPrefix(name, "Nats-"); reserved {
 		return ofJetStream(Fold(rest))
 	}
-	if rest, found := cutPrefixFold(name, "troupe-"); found {
+	if rest, found := cutPrefixFold(name, "troupe"); found && (strings.HasPrefix(rest, "-") || OfWord(rest) == Delay) {
 		return OfWord(rest)
 	}
 	if rest, found := cutPrefixFold(name, "nats-"); found && OfWord(rest) == MessageID {

@@ -94,7 +94,8 @@ func (c *Consumers) isTailed(topic string) bool {
 func (c *Consumers) startTails() (checked int) {
 	var idle []msg.TopicPartition
 	c.led.Topics(func(t *metadata.Topic, led map[int32]bool) {
-		if checked++; c.isTailed(t.Name) {
+		checked++
+		if c.isTailed(t.Name) {
 			for p := range led {
 				idle = append(idle, msg.TopicPartition{Topic: t.ID, Partition: p})
 			}

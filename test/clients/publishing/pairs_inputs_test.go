@@ -38,6 +38,7 @@ var (
 	eventInputs = inputs{
 		withKey: "key", withPartition: "partition", withTombstone: "", withID: "identified", withDelay: "delay_ms",
 		withDueTime: "deliver_at", ifEndOffset: "ifEndOffset", ifKeyOffset: "ifKeyOffset", ifKeyAbsent: "ifKeyAbsent",
+		noOption: "bytesWithLength",
 	}
 	recordInputs = inputs{
 		withKey: "key", withPartition: "partition", withTimestamp: "timestamp time", withHeader: "headers header_list",
