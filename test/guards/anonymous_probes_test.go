@@ -35,6 +35,10 @@ func sendProbes(all []probe) []outcome {
 		slots <- struct{}{}
 		sending.Go(func() {
 			outcomes[i] = p.send()
+			for end := time.Now().Add(bystanderDeadline); outcomes[i].verdict == dropped && time.Now().Before(end); {
+				time.Sleep(20 * time.Millisecond) // as while a coordinator is elected
+				outcomes[i] = p.send()
+			}
 			<-slots
 		})
 	}
