@@ -6,7 +6,7 @@ import (
 
 // FeatureLevel is the highest feature level that this program supports. It is raised with every new kind or version of
 // a record, since older programs can't read it.
-const FeatureLevel = 8
+const FeatureLevel = 9
 
 // TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
 // them, so until then nothing transactional is stored, sent or advertised.
@@ -27,6 +27,9 @@ const LogStartLevel = 7
 
 // QueuesLevel is the feature level from which on every node knows share groups, delayed delivery and conditional writes.
 const QueuesLevel = 8
+
+// HealthLevel is the feature level from which on nodes compare their clocks, report their health and load, and repair parts of logs.
+const HealthLevel = 9
 
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1
