@@ -23,6 +23,8 @@ type config struct {
 	login   login
 	// responseTimeout is how long to wait for the response to a batch, over NATS, before it counts as lost.
 	responseTimeout time.Duration
+	hasLogger       bool
+	strict          bool
 }
 
 func configure(opts []Option) config {
@@ -52,9 +54,24 @@ func WithName(name string) Option { return func(c *config) { c.name = name } }
 // the URL should list the nodes of this rack.
 func WithRack(rack string) Option { return func(c *config) { c.rack = rack } }
 
-// WithLogger sets the client's logger. Lost and new connections are logged at Info and Warn, retries at Debug. By
-// default nothing is logged.
-func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log = log } }
+// WithLogger sets the client's logger. Lost and new connections are logged at Info and Warn, retries at Debug. Without
+// a logger, only the events that WithStrictErrors lists are logged, to slog.Default().
+func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log, c.hasLogger = log, true } }
+
+// WithStrictErrors turns three events into errors, which are otherwise only logged:
+//
+//   - A message of PublishAsync has failed: the publisher's next Flush or Close returns the error.
+//   - Messages were deleted before they were read: the consumer or group member ends with an error.
+//   - A topic to read does not exist: the consumer or group member ends with ErrUnknownTopic.
+func WithStrictErrors() Option { return func(c *config) { c.strict = true } }
+
+// lossLog returns the logger for the events of WithStrictErrors, which must not go unnoticed.
+func (c *config) lossLog() *slog.Logger {
+	if c.hasLogger {
+		return c.log
+	}
+	return slog.Default()
+}
 
 // WithHooks sets functions that the client calls as it works, for metrics and traces.
 func WithHooks(h Hooks) Option { return func(c *config) { c.hooks = h } }
