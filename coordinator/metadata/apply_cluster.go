@@ -104,7 +104,7 @@ func (r NodeRegistered) apply(d *Draft) error {
 	}
 	n := Node{Registration: r.Registration}
 	if old, ok := d.next.Node(r.ID); ok {
-		n.Draining, n.Leaving = old.Draining, old.Leaving
+		n.Draining, n.Leaving, n.Sick = old.Draining, old.Leaving, old.Sick
 	}
 	d.putNode(&n)
 	return nil

@@ -31,6 +31,7 @@ var kinds = []kind{
 	{"NodeRegistered", 2, decodeAs[NodeRegistered]},
 	{"NodeFenced", 1, decodeAs[NodeFenced]},
 	{"NodeUnfenced", 1, decodeAs[NodeUnfenced]},
+	{"NodeSick", 1, decodeAs[NodeSick]},
 	{"NodeDraining", 1, decodeAs[NodeDraining]},
 	{"NodeLeaving", 1, decodeAs[NodeLeaving]},
 	{"NodeRemoved", 1, decodeAs[NodeRemoved]},

@@ -11,6 +11,18 @@ type Node struct {
 	// Draining is set if the node must not lead any partition, Leaving if it must give up its replicas and then be
 	// removed.
 	Draining, Leaving bool
+	// Sick is what the node last reported of its health. A sick node gets no leaders, and replicas only if no other node can.
+	Sick msg.Sickness
+}
+
+// NodeSick sets Sick. It is written when a node reports a change of its health. It needs HealthLevel.
+type NodeSick struct {
+	Node msg.NodeID   `json:"node"`
+	Sick msg.Sickness `json:"sick"`
+}
+
+func (r NodeSick) apply(d *Draft) error {
+	return d.changeNode(r.Node, "reported sick", func(n *Node) { n.Sick = r.Sick })
 }
 
 // Endpoint is the address at which clients reach a listener.

@@ -57,6 +57,9 @@ func (n *Node) snapshot() []Record {
 	if n.Fenced {
 		records = append(records, NodeFenced{n.ID})
 	}
+	if n.Sick != 0 {
+		records = append(records, NodeSick{n.ID, n.Sick})
+	}
 	if n.Draining {
 		records = append(records, NodeDraining{n.ID, true})
 	}
@@ -173,7 +176,8 @@ func (i *Image) describesSame(o *Image) bool {
 }
 
 func (n *Node) equal(o *Node) bool {
-	return n.Registration.Equal(&o.Registration) && n.Fenced == o.Fenced && n.Draining == o.Draining && n.Leaving == o.Leaving
+	return n.Registration.Equal(&o.Registration) && n.Fenced == o.Fenced && n.Draining == o.Draining && n.Leaving == o.Leaving &&
+		n.Sick == o.Sick
 }
 
 func (t *Topic) equal(o *Topic) bool {
