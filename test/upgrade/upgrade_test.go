@@ -76,7 +76,6 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	}
 	before := transactions.committed.Load()
 	await(t, "the producer commits further transactions", func() bool { return transactions.committed.Load() > before+20 })
-	t.Logf("%d transactions failed; the last error was: %v", transactions.refused.Load(), transactions.last.Load())
 
 	stop()
 	producers.Wait()
@@ -192,9 +191,9 @@ func (h *handled) consume(ctx context.Context, bootstrap []string) error {
 
 // transactional is a producer that attempts one transaction after the other, with one client.
 type transactional struct {
-	client             *kgo.Client
-	committed, refused atomic.Int64
-	last               atomic.Value // error text
+	t         *testing.T
+	client    *kgo.Client
+	committed atomic.Int64
 }
 
 const transfers = "transfers"
@@ -209,14 +208,15 @@ func startTransactions(t *testing.T, bootstrap []string) *transactional {
 	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 3, 3, nil, transfers); err != nil {
 		t.Fatal(err)
 	}
-	return &transactional{client: cl}
+	return &transactional{t: t, client: cl}
 }
 
 func (p *transactional) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := commit(ctx, p.client, kgo.StringRecord("a"), kgo.StringRecord("b")); err != nil {
-			p.refused.Add(1)
-			p.last.Store(err.Error())
+			// After a failed EndTxn, franz-go begins no transaction until an abort has succeeded.
+			aborted := p.client.EndTransaction(ctx, kgo.TryAbort)
+			p.t.Logf("a transaction failed: %v; its abort: %v", err, aborted)
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
@@ -93,7 +94,7 @@ func (h *testCluster) endOffset(topic string) int64 {
 	h.Helper()
 	for {
 		ends, err := h.adm.ListEndOffsets(h.Context(), topic)
-		if err != nil {
+		if err != nil && !kerr.IsRetriable(err) {
 			h.Fatal(err)
 		}
 		if at, ok := ends.Lookup(topic, 0); ok && at.Err == nil {
