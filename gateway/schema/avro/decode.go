@@ -134,16 +134,28 @@ func (d *decoding) union(n *node, ofField map[string]any, depth int) error {
 	return err
 }
 
-// blocks reads the items of an array or a map. A block begins with their number, or with minus that and its size in bytes.
+// blocks writes an array or a map.
 func (d *decoding) blocks(opening, closing byte, item func() error) error {
 	d.out = append(d.out, opening)
-	for first := true; ; {
+	begin := len(d.out)
+	err := d.items(func() error {
+		if len(d.out) > begin {
+			d.out = append(d.out, ',')
+		}
+		return item()
+	})
+	d.out = append(d.out, closing)
+	return err
+}
+
+// items reads the items of an array or a map. A block begins with their number, or with minus that and its size in bytes.
+func (d *decoding) items(item func() error) error {
+	for {
 		count, err := d.long()
 		if err != nil {
 			return err
 		}
 		if count == 0 {
-			d.out = append(d.out, closing)
 			return nil
 		}
 		if count < 0 {
@@ -152,10 +164,6 @@ func (d *decoding) blocks(opening, closing byte, item func() error) error {
 			}
 		}
 		for range uint64(max(count, -count)) {
-			if !first {
-				d.out = append(d.out, ',')
-			}
-			first = false
 			if err := item(); err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +58,14 @@ func TestAvroDoesNotReplaceAnInvalidRecordWithItsDefaults(t *testing.T) {
 		w.wantError(errorOf(s.Encode(t.Context(), values, object{"after": object{name: object{"id": "x"}}})), true, "id")
 		wantDecoded(w, s, values, encode(w, s, object{"after": object{name: object{"id": 7}}}), object{"after": object{"id": int64(7)}})
 	}
+}
+
+func TestAvroRejectsAValueThatExpandsFarBeyondItsBytes(t *testing.T) {
+	w := newWorld(t)
+	s := avroOf[[]any](w, `{"type":"array","items":{"type":"array","items":"null"}}`, serde.Config{})
+	nulls := []any{make([]any, 4000)}
+	wantDecoded(w, s, values, encode(w, s, nulls), nulls)
+	w.wantError(errorOf(s.Decode(t.Context(), values, encode(w, s, slices.Repeat(nulls, 100)))), true, "expands too much")
 }
 
 func TestAvroDoesNotReadADecimalWithAnotherScale(t *testing.T) {

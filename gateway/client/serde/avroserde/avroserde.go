@@ -86,17 +86,17 @@ func (f *format) parseOwn(ctx context.Context, text string) (err error) {
 }
 
 // parseStored accepts all that the registry does, which is more than the library does.
-func (f *format) parseStored(ctx context.Context, s *schemaclient.Stored) (_ *avro.Schema, isBytes bool, err error) {
+func (f *format) parseStored(ctx context.Context, s *schemaclient.Stored) (*avro.Schema, schema.Schema, error) {
 	all, err := f.registry.Dependencies(ctx, s.Subject, s.References, schemaclient.AsText)
 	if err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
 	parsed, err := language.Language{}.ParseStored(s.Text, all, new(schema.Meter))
 	if err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
 	compiled, err := language.Compiled(parsed)
-	return compiled, language.IsBytes(parsed), err
+	return compiled, parsed, err
 }
 
 func (f *format) RecordName(struct{}) string { return f.name }
@@ -109,11 +109,11 @@ func (f *format) Writer(ctx context.Context, _ struct{}, latest *schemaclient.St
 	if latest == nil {
 		return newWriter(f.own, f.isBytes)
 	}
-	stored, isBytes, err := f.parseStored(ctx, latest)
+	stored, parsed, err := f.parseStored(ctx, latest)
 	if err != nil {
 		return nil, err
 	}
-	w, err := newWriter(stored, isBytes)
+	w, err := newWriter(stored, language.IsBytes(parsed))
 	if err != nil || f.own == nil {
 		return w, err
 	}
@@ -133,7 +133,7 @@ func (f *format) Reader(ctx context.Context, written *schemaclient.Stored) (_ *r
 	if f.own == nil { // otherwise a field that the struct lacks is a mistake, such as a misspelt tag
 		r.options = []avro.Opt{avro.SkipUnknown()}
 	}
-	if r.schema, r.isBytes, err = f.parseStored(ctx, written); err != nil || f.own == nil {
+	if r.schema, r.written, err = f.parseStored(ctx, written); err != nil || f.own == nil {
 		return r, err
 	}
 	if r.schema, err = resolve(r.schema, f.own); err != nil {
@@ -182,13 +182,16 @@ func (w *writer) append(to []byte, v any) ([]byte, error) {
 
 type reader struct {
 	schema  *avro.Schema
-	isBytes bool
+	written schema.Schema
 	options []avro.Opt
 }
 
 func (r *reader) decode(data []byte, v any) error {
-	if r.isBytes {
+	if language.IsBytes(r.written) {
 		data = append(binary.AppendVarint(nil, int64(len(data))), data...)
+	}
+	if err := language.CheckExpansion(r.written, data); err != nil {
+		return err
 	}
 	rest, err := r.schema.Decode(data, v, r.options...)
 	if err == nil && len(rest) > 0 {
