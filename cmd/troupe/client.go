@@ -65,7 +65,7 @@ func (r *remote) resolve() ([]client.Option, error) {
 }
 
 // open connects a client over the protocol that --bootstrap names, or over Kafka's protocol if it names none.
-func (r *remote) open(ctx context.Context) (client.Client, error) {
+func (r *remote) open(ctx context.Context, more ...client.Option) (client.Client, error) {
 	opts, err := r.resolve()
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (r *remote) open(ctx context.Context) (client.Client, error) {
 	if !strings.Contains(url, "://") {
 		url = "kafka://" + url
 	}
-	c, err := client.Connect(ctx, url, opts...)
+	c, err := client.Connect(ctx, url, append(opts, more...)...)
 	if err != nil {
 		return nil, r.unconnected(err)
 	}

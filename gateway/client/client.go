@@ -11,7 +11,8 @@ import (
 )
 
 // Client is a connection to a cluster. It is safe for concurrent use. The interface is small, so that tests can
-// replace it by a fake, such as the one of NewMemory.
+// replace it by a fake, such as the one of NewMemory. A wrapper, for example for metrics, needs a method Unwrap() Client
+// to work with the functions that take a Client. They may bypass its other methods.
 type Client interface {
 	// Publisher creates a publisher, which Close ends with the client. Invalid options are reported by its first use.
 	Publisher(opts ...PublisherOption) Publisher

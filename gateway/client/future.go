@@ -16,6 +16,8 @@ type Future struct {
 	err    error
 	then   func(Ack, error)
 	hook   func(Ack, error) // of Hooks.Publish
+	// failures, if set, is told if the message fails.
+	failures *publishFailures
 }
 
 // NewFuture creates a future, and the function that completes it; further calls of the function have no effect. It is
@@ -92,6 +94,9 @@ func (f *Future) resolve(ack Ack, err error) {
 		close(f.done)
 	}
 	f.mu.Unlock()
+	if err != nil && f.failures != nil {
+		f.failures.add(err)
+	}
 	if hook != nil {
 		hook(ack, err)
 	}

@@ -31,10 +31,16 @@ type kafkaSender struct {
 
 	topics kafkaTopics
 	linked linkedTopics
+
+	splitter kafkaSplitter
+	// aborts counts the aborted transactions, whose messages must not be sent again in a later one. It changes only with resending locked.
+	aborts    atomic.Int64
+	resending sync.Mutex
 }
 
 func (b *kafkaBackend) newSender(c publisherConfig) (sender, error) {
 	s := newKafkaSender(c)
+	s.splitter.splits = isSplittable
 	opts := s.options(b.cfg)
 	switch c.acks {
 	case AcksAll:
@@ -56,6 +62,8 @@ func (b *kafkaBackend) newSender(c publisherConfig) (sender, error) {
 // newKafkaSender creates a sender that needs a franz-go client.
 func newKafkaSender(c publisherConfig) *kafkaSender {
 	s := &kafkaSender{cfg: c, budget: budget{maxBytes: c.bufferBytes}}
+	// One invalid message fails a transaction anyway.
+	s.splitter = kafkaSplitter{splits: isTooLarge, resend: s.resend, topics: map[string]*splitTopic{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -66,13 +74,14 @@ func (s *kafkaSender) options(cfg *config) []kgo.Opt {
 		record.None: kgo.NoCompression(), record.Gzip: kgo.GzipCompression(), record.Snappy: kgo.SnappyCompression(),
 		record.Lz4: kgo.Lz4Compression(), record.Zstd: kgo.ZstdCompression(),
 	}
+	s.splitter.logger = cfg.log
 	opts := []kgo.Opt{
 		kgo.ProducerBatchCompression(codecs[s.cfg.compression]), kgo.ProducerBatchMaxBytes(int32(s.cfg.batchBytes)),
 		kgo.ProducerLinger(max(s.cfg.linger, 0)),
 		kgo.RecordPartitioner(kafkaPartitioner{s.cfg.partitioner}),
 		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.UnknownTopicRetries(8), // some seconds: the leader may be the last to learn of a new topic
-		kgo.WithHooks(&s.requestsWritten),
+		kgo.WithHooks(&s.requestsWritten, &s.splitter), kgo.WithLogger(&s.splitter),
 	}
 	if s.cfg.createsTopics {
 		opts = append(opts, kgo.AllowAutoTopicCreation())
@@ -98,12 +107,39 @@ func (s *kafkaSender) send(ctx context.Context, m Message, f *Future) {
 	for _, h := range m.Headers {
 		p.record.Headers = append(p.record.Headers, kgo.RecordHeader(h))
 	}
-	p.generation = s.topics.beginBuffering(m.Topic, s.cl)
-	defer s.topics.endBuffering()
 	p.sender, p.cl, p.future, p.size, p.written = s, s.cl, f, size, s.requestsWritten.produce.Load()
-	d := s.currentDelivery()
-	d.add(p)
-	s.cl.Produce(d.ctx, &p.record, p.promise)
+	p.aborts = s.aborts.Load()
+	s.currentDelivery().add(p)
+	if s.splitter.admit(p) {
+		s.produce(p)
+	}
+}
+
+func (s *kafkaSender) produce(m *kafkaMessage) {
+	m.generation = s.topics.beginBuffering(m.record.Topic, m.cl)
+	defer s.topics.endBuffering()
+	m.cl.Produce(m.delivery.ctx, &m.record, m.promise)
+}
+
+// resend publishes a round of the splitter.
+func (s *kafkaSender) resend(round []*kafkaMessage) {
+	s.resending.Lock()
+	defer s.resending.Unlock()
+	defer endLinger(round[len(round)-1].cl)
+	for _, m := range round {
+		if m.aborts == s.aborts.Load() {
+			s.produce(m)
+		} else {
+			m.finish(&m.record, errTransactionEnded)
+		}
+	}
+}
+
+// stopResending must precede the abort of a transaction.
+func (s *kafkaSender) stopResending() {
+	s.resending.Lock()
+	defer s.resending.Unlock()
+	s.aborts.Add(1)
 }
 
 // kafkaMessage is a message that franz-go has not finished with.
@@ -118,6 +154,7 @@ type kafkaMessage struct {
 	// generation is that of the topic, and written the number of produce requests, when the message was buffered.
 	generation int
 	written    int64
+	aborts     int64 // of the sender, at that time
 
 	delivery       *kafkaDelivery
 	previous, next *kafkaMessage // guarded by the delivery's lock
@@ -136,7 +173,13 @@ func newKafkaMessage() *kafkaMessage {
 }
 
 func (m *kafkaMessage) finish(r *kgo.Record, err error) {
-	s := m.sender
+	s, cause := m.sender, err
+	if errors.Is(err, kerr.InvalidRecord) && s.linked.reason(s.ctx, m.cl, r) != "" {
+		cause = nil // the topic rejects every record
+	}
+	if s.splitter.takeBack(m, cause) {
+		return
+	}
 	s.budget.release(m.size)
 	m.delivery.remove(m)
 	if err != nil {
@@ -203,11 +246,11 @@ func (s *kafkaSender) timeoutError(topic string, sent bool) error {
 	return e
 }
 
-func (s *kafkaSender) flush(ctx context.Context) error { return s.cl.Flush(ctx) }
+func (s *kafkaSender) flush(ctx context.Context) error { return s.splitter.flush(ctx, s.cl) }
 
 func (s *kafkaSender) close(ctx context.Context) error {
 	s.budget.close()
-	err := s.cl.Flush(ctx)
+	err := s.flush(ctx)
 	s.cl.Close()
 	s.cancel()
 	return err
@@ -231,6 +274,9 @@ type kafkaTopicPartitioner struct {
 }
 
 func (p *kafkaTopicPartitioner) chooseFor(r *kgo.Record, n int) int32 {
+	if _, resent := r.Context.(*splitMark); resent {
+		return r.Partition
+	}
 	p.current = messageFromRecord(r)
 	chosen := p.choose(&p.current, n)
 	p.current = Message{}

@@ -143,6 +143,7 @@ func (s *kafkaTransactionalSession) commit(ctx context.Context) error {
 }
 
 func (s *kafkaTransactionalSession) abort(ctx context.Context) error {
+	s.stopResending()
 	_, err := s.franz.End(ctx, kgo.TryAbort)
 	return wrapError("aborting", err)
 }

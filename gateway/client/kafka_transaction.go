@@ -141,6 +141,7 @@ func commitError(err error, sent int64) error {
 
 func (s *kafkaTransactions) abort(ctx context.Context) error {
 	s.unfinished = true
+	s.stopResending()
 	if err := s.endOffsets(ctx, false); errors.Is(err, ErrFenced) {
 		return err
 	}

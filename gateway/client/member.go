@@ -79,7 +79,8 @@ func Join(ctx context.Context, c Client, name string, topics []string, opts ...G
 func innerClient(c Client, user string) (*client, error) {
 	inner, ok := unwrap(c).(*client)
 	if !ok {
-		return nil, fmt.Errorf("%w: %s needs a client of Connect or NewMemory, and this one is a %T", ErrOption, user, c)
+		return nil, fmt.Errorf("%w: %s needs a client of Connect or NewMemory, and this one is a %T; give a wrapper the method "+
+			"Unwrap() client.Client", ErrOption, user, unwrap(c))
 	}
 	return inner, nil
 }

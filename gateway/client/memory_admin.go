@@ -171,3 +171,8 @@ func (a memoryAdmin) DeleteGroup(_ context.Context, name string) error {
 func (a memoryAdmin) Cluster(context.Context) (ClusterInfo, error) {
 	return ClusterInfo{ID: "memory", Controller: 1, Nodes: []NodeInfo{{ID: 1, Address: "memory"}}}, nil
 }
+
+func newMemoryGroup() *memoryGroup {
+	return &memoryGroup{committed: map[TopicPartition]int64{}, metadata: map[TopicPartition]string{},
+		owners: map[TopicPartition]*memoryGroupSession{}}
+}

@@ -41,8 +41,7 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 	defer b.mu.Unlock()
 	g := b.groups[group]
 	if g == nil {
-		g = &memoryGroup{committed: map[TopicPartition]int64{}, metadata: map[TopicPartition]string{},
-			owners: map[TopicPartition]*memoryGroupSession{}}
+		g = newMemoryGroup()
 		b.groups[group] = g
 	}
 	b.lastMemberID++

@@ -165,12 +165,19 @@ func (p *natsPartition) step() (at time.Time, timed bool) {
 func (p *natsPartition) collectDecisions(e *outbox.Effects[*pendingMessage]) []outbox.Decision[*pendingMessage] {
 	decided := append([]outbox.Decision[*pendingMessage](nil), e.Decided...)
 	for _, d := range decided {
-		if keys := p.replyKeys[d.Batch]; keys != nil {
-			p.sender.forgetSends(keys)
-			delete(p.replyKeys, d.Batch)
-		}
+		p.forgetSends(d.Batch)
+	}
+	for _, b := range e.Split {
+		p.forgetSends(b)
 	}
 	return decided
+}
+
+func (p *natsPartition) forgetSends(b *outbox.Batch[*pendingMessage]) {
+	if keys := p.replyKeys[b]; keys != nil {
+		p.sender.forgetSends(keys)
+		delete(p.replyKeys, b)
+	}
 }
 
 // waitUntil waits for a wake-up, or until the given time if timed is set.

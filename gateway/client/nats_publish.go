@@ -181,6 +181,12 @@ func responseKind(e *model.Error) outbox.Kind {
 	if e.Retriable {
 		return outbox.Retry
 	}
+	switch k := kerr.ErrorForCode(e.Code); {
+	case isTooLarge(k):
+		return outbox.TooLarge
+	case isSplittable(k) && !strings.Contains(e.Message, linkedReason):
+		return outbox.Invalid
+	}
 	return outbox.Refused
 }
 

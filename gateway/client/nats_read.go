@@ -268,15 +268,7 @@ func (f *natsFetcher) decodeMessages(runs []batchRun, next int64) ([]Message, er
 
 // Offsets asks the leader of each partition.
 func (a natsAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error) {
-	positions, err := a.lookUpPositions(ctx, topic, nil, at)
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[int32]int64{}
-	for p, position := range positions {
-		offsets[p] = position.offset
-	}
-	return offsets, nil
+	return a.offsets(ctx, topic, nil, at)
 }
 
 // natsPosition is an offset, and the id of the topic to which it belongs. lastStable is where the partition's first open

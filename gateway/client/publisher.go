@@ -11,6 +11,9 @@ import (
 // Publisher publishes messages in batches. It retries failures until its delivery timeout and is idempotent: each
 // message is appended once. Messages of one partition are appended in the order in which they were published. It is
 // safe for concurrent use and meant to be shared: an application needs only one.
+//
+// A batch that is too large for its topic, or has an invalid message, is split until only the guilty messages have failed. Failures of
+// PublishAsync are logged, and with WithStrictErrors also returned by the next Flush or Close.
 type Publisher interface {
 	// Publish publishes a message and waits for its acknowledgement. If ctx ends first, the message may be appended
 	// nevertheless. Concurrent calls share batches.

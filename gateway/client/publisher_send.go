@@ -17,11 +17,13 @@ type publisher struct {
 	client *client
 	sender sender
 	err    error // why there is no sender
+
+	failures publishFailures
 }
 
 func (c *client) Publisher(opts ...PublisherOption) Publisher {
 	cfg := configurePublisher(opts)
-	p := &publisher{client: c, err: cfg.err}
+	p := &publisher{client: c, err: cfg.err, failures: publishFailures{cfg: &c.cfg}}
 	if p.err == nil {
 		p.err = c.addPublisher(p, func() (err error) {
 			p.sender, err = c.backend.newSender(cfg)
@@ -32,11 +34,14 @@ func (c *client) Publisher(opts ...PublisherOption) Publisher {
 }
 
 func (p *publisher) Publish(ctx context.Context, m Message) (Ack, error) {
-	return p.PublishAsync(ctx, m).Wait(ctx)
+	return p.publish(ctx, m, &Future{}).Wait(ctx)
 }
 
 func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
-	f := &Future{}
+	return p.publish(ctx, m, &Future{failures: &p.failures})
+}
+
+func (p *publisher) publish(ctx context.Context, m Message, f *Future) *Future {
 	if p.err != nil {
 		f.resolve(Ack{}, p.err)
 		return f
@@ -50,15 +55,16 @@ func (p *publisher) Flush(ctx context.Context) error {
 	if p.err != nil {
 		return p.err
 	}
-	return p.sender.flush(ctx)
+	return p.failures.join(p.sender.flush(ctx))
 }
 
 func (p *publisher) Close(ctx context.Context) error {
+	defer p.failures.close()
 	if p.err != nil {
-		return nil
+		return p.failures.join(nil)
 	}
 	if !p.client.removePublisher(p) {
 		return nil // already closed
 	}
-	return p.sender.close(ctx)
+	return p.failures.join(p.sender.close(ctx))
 }

@@ -38,9 +38,7 @@ type TransactionalPublisher struct {
 // such a client and return it from a method Unwrap() Client. Invalid options are reported by the first use.
 func NewTransactionalPublisher(c Client, id string, opts ...TransactionOption) *TransactionalPublisher {
 	p := &TransactionalPublisher{id: id, cfg: configureTransactions(opts)}
-	var ok bool
-	if p.client, ok = unwrap(c).(*client); !ok {
-		p.err = fmt.Errorf("%w: transactions need a client of Connect or NewMemory, and this one is a %T", ErrOption, c)
+	if p.client, p.err = innerClient(c, "a TransactionalPublisher"); p.err != nil {
 		return p
 	}
 	if id == "" {

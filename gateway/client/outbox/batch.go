@@ -22,6 +22,7 @@ type Batch[M any] struct {
 	responseDeadline time.Time
 	decided          bool
 	refusedErr       error // rejected for good; reported when all batches before it are decided
+	splittable       bool  // it is then split instead
 }
 
 // Awaits reports whether the send with this token still waits for its response: no response has decided the batch,
@@ -53,6 +54,9 @@ const (
 	// OutOfOrder: the batch does not have the sequence number that the broker expects next of this producer, or the
 	// broker does not accept the producer's id or epoch.
 	OutOfOrder
+	// TooLarge and Invalid are Refused because of the batch's size, or of one of its messages. The batch is split if it has several.
+	TooLarge
+	Invalid
 )
 
 // Decision is the final outcome of a batch, for all its messages.
@@ -70,4 +74,6 @@ type Effects[M any] struct {
 	Send []*Batch[M]
 	// Decided has to be reported to the messages' publishers.
 	Decided []Decision[M]
+	// Split has the batches that others have replaced. They get no decision.
+	Split []*Batch[M]
 }

@@ -27,6 +27,9 @@
 // epoch is raised, which fences batches that may still be on their way, and all batches behind it get new sequence
 // numbers.
 //
+// A batch that is too large, or has an invalid message, is halved when everything before it is decided, until the halves are appended
+// or single messages are refused. After one that was too large, new batches have at most half its size.
+//
 // All this requires that a broker remembers a producer for longer than a batch may stay undecided: by default it does
 // so for a day (producer.id.expiration.ms).
 //

@@ -57,7 +57,7 @@ type Outbox[M any] struct {
 	lastAppend    time.Time
 
 	// inFlight is the batches in flight, up to MaxInFlight, in the order of their sequence numbers. The first one is
-	// undecided.
+	// undecided. While splits have made them more, only that one is sent.
 	inFlight []*Batch[M]
 	// waiting is the batches that were never sent. Only the last one takes more messages.
 	waiting []*Batch[M]
@@ -142,6 +142,7 @@ func (o *Outbox[M]) Step(now time.Time) *Effects[M] {
 }
 
 func (o *Outbox[M]) resetEffects() {
+	o.effects.Split = nil
 	clear(o.effects.Send)
 	clear(o.effects.Decided)
 	o.effects.Send, o.effects.Decided = o.effects.Send[:0], o.effects.Decided[:0]

@@ -12,10 +12,14 @@ func (o *Outbox[M]) resendBatches(now time.Time) {
 	}
 	o.resend = false
 	for _, b := range o.inFlight {
-		if !b.decided && b.refusedErr == nil && !b.awaitingResponse {
+		if b.refusedErr != nil { // those behind it are sent when it has become the first
+			return
+		}
+		if !b.decided && !b.awaitingResponse {
 			o.send(b, now)
 		}
-		if !o.producerKnown && b.awaitingResponse {
+		if (!o.producerKnown || len(o.inFlight) > MaxInFlight) && b.awaitingResponse {
+			o.resend = true
 			return
 		}
 	}
@@ -91,6 +95,9 @@ func (o *Outbox[M]) raiseEpoch() {
 func (o *Outbox[M]) renumber() {
 	o.nextSequence = 0
 	for _, b := range o.inFlight {
+		if b.splittable { // its messages keep their place in the sequence
+			o.assignSequence(b)
+		}
 		if !b.decided && b.refusedErr == nil {
 			b.awaitingResponse, b.Attempts = false, 0
 			o.assignSequence(b)
@@ -113,8 +120,11 @@ func (o *Outbox[M]) HandleResponse(token uint64, batch *Batch[M], r Response, no
 		o.endProbing(now)
 		o.resend = o.resend || !o.producerKnown
 		o.producerKnown, o.lastAppend = true, now
-	case Refused:
-		batch.refusedErr = r.Err
+	case Refused, TooLarge, Invalid:
+		batch.refusedErr, batch.splittable = r.Err, r.Kind != Refused && len(batch.Messages) > 1
+		if r.Kind == TooLarge && batch.bytes > 0 { // the size of a half is not known
+			o.options.MaxBatchBytes = min(o.options.MaxBatchBytes, batch.bytes/2)
+		}
 	case OutOfOrder:
 		if batch != o.inFlight[0] {
 			o.startProbing(r.Err, now)
@@ -153,6 +163,10 @@ func (o *Outbox[M]) handleOutOfOrder(batch *Batch[M], err error) {
 func (o *Outbox[M]) removeDecided() {
 	for len(o.inFlight) > 0 {
 		b := o.inFlight[0]
+		if b.splittable {
+			o.splitFirst()
+			return
+		}
 		if b.refusedErr != nil && !b.decided {
 			o.decide(Decision[M]{Batch: b, Err: b.refusedErr})
 			o.inFlight = o.inFlight[1:]

@@ -3,6 +3,7 @@ package outbox
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 )
@@ -15,6 +16,8 @@ type fakeBroker struct {
 	nextSequence  int32
 	window        []appendedBatch
 	log           []int
+	// validatesFirst rejects a batch also if it is out of order.
+	validatesFirst bool
 }
 
 type appendedBatch struct {
@@ -25,11 +28,14 @@ type appendedBatch struct {
 var (
 	errOrder   = errors.New("out of order")
 	errRefused = errors.New("refused")
+	errInvalid = errors.New("invalid")
 	errLost    = errors.New("lost")
 )
 
 // isRejected reports whether the broker always refuses the message.
 func isRejected(m int) bool { return m%97 == 0 }
+
+func isInvalid(m int) bool { return m%23 == 0 }
 
 // sentBatch is a copy of a batch, as it was when it was sent.
 type sentBatch struct {
@@ -40,7 +46,24 @@ type sentBatch struct {
 	sequence int32
 }
 
+// validate returns the rejection of a batch, if it has one.
+func validate(messages []int) Response {
+	switch {
+	case slices.ContainsFunc(messages, isRejected):
+		return Response{Kind: Refused, Err: errRefused}
+	case slices.ContainsFunc(messages, isInvalid):
+		return Response{Kind: Invalid, Err: errInvalid}
+	case len(messages) > 6:
+		return Response{Kind: TooLarge, Err: errInvalid}
+	}
+	return Response{}
+}
+
 func (b *fakeBroker) append(s sentBatch) Response {
+	r := validate(s.messages)
+	if r.Err != nil && b.validatesFirst {
+		return r
+	}
 	fresh := !b.producerKnown || s.epoch > b.epoch
 	switch {
 	case b.producerKnown && s.epoch < b.epoch, b.producerKnown && fresh && s.sequence != 0:
@@ -55,10 +78,8 @@ func (b *fakeBroker) append(s sentBatch) Response {
 			return Response{Kind: OutOfOrder, Err: errOrder}
 		}
 	}
-	for _, m := range s.messages {
-		if isRejected(m) {
-			return Response{Kind: Refused, Err: errRefused}
-		}
+	if r.Err != nil {
+		return r
 	}
 	if fresh {
 		b.producerKnown, b.epoch, b.window = true, s.epoch, nil
@@ -112,9 +133,11 @@ type simulation struct {
 func newSimulation(seed uint64) *simulation {
 	s := &simulation{Rand: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(0, 0), decided: map[int]Decision[int]{}}
 	s.outbox = New[int](Options{
-		MaxBatchBytes: 300, MaxBatchMessages: 3, LingerThreshold: 1, Linger: 2 * time.Millisecond, ResponseTimeout: 100 * time.Millisecond,
+		MaxBatchBytes: 3000, MaxBatchMessages: 3 + int(seed%3)*10, LingerThreshold: 1,
+		Linger: 2 * time.Millisecond, ResponseTimeout: 100 * time.Millisecond,
 		Backoff: 5 * time.Millisecond, MaxBackoff: 50 * time.Millisecond, DeliveryTimeout: time.Second,
 	})
+	s.broker.validatesFirst = seed%2 == 0
 	s.outbox.SetProducer(1, 0)
 	return s
 }
@@ -205,6 +228,8 @@ func (s *simulation) check(t *testing.T, seed uint64) {
 	}
 	for m, d := range s.decided {
 		switch {
+		case errors.Is(d.Err, errInvalid) && !isInvalid(m):
+			t.Errorf("seed %d: got %v for message %d, want that only for invalid ones", seed, d.Err, m)
 		case times[m] > 1:
 			t.Errorf("seed %d: message %d is in the log %d times", seed, m, times[m])
 		case d.Err == nil && (times[m] != 1 || s.broker.log[d.Offset] != m):

@@ -59,6 +59,15 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer reader.Close()
+		for timeout, listed := time.Second, false; !listed; timeout *= 2 { // the leaderless partition takes all of it
+			short, stop := context.WithTimeout(ctx, timeout)
+			results, err := client.ListOffsets(short, reader, "orders", client.Latest())
+			stop()
+			listed = err == nil && results[led].Err == nil && results[(led+2)%3].Err != nil
+			if !listed && ctx.Err() != nil {
+				t.Fatalf("listing from %s: got %v, %v, want an error only for the partition without a leader", url, results, err)
+			}
+		}
 		for _, err := range reader.Consumer("orders", client.Partitions(led), client.UntilEnd()).Messages(ctx) {
 			t.Fatalf("reading a partition that has a leader from %s: got %v, want its end", url, err)
 		}

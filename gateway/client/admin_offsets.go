@@ -1,0 +1,150 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// OffsetResult is the offset that was looked up in a partition, or the reason why there is none.
+type OffsetResult struct {
+	Offset int64
+	Err    error
+}
+
+// offsetAdmin is what a protocol can do with offsets beyond Admin, which can't get more methods.
+type offsetAdmin interface {
+	// offsets is Admin.Offsets for at least these partitions.
+	offsets(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error)
+	// commitOutside commits offsets without being a member.
+	commitOutside(ctx context.Context, group string, next map[TopicPartition]int64) error
+}
+
+// ListOffsets is Admin.Offsets with a result for each partition: one without a leader has an error, and the others have their offsets. It
+// returns an error itself only if the topic can't be described. c is as for DescribeTopic.
+func ListOffsets(ctx context.Context, c Client, topic string, at Start) (map[int32]OffsetResult, error) {
+	inner, err := innerClient(c, "ListOffsets")
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := inner.cfg.withTimeout(ctx)
+	defer cancel()
+	info, err := inner.Admin().Topic(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	byLeader := map[int32][]int32{}
+	for _, p := range info.Partitions {
+		byLeader[p.Leader] = append(byLeader[p.Leader], p.Partition)
+	}
+	results := map[int32]OffsetResult{}
+	var mu sync.Mutex
+	var lookups sync.WaitGroup
+	for _, partitions := range byLeader {
+		lookups.Go(func() {
+			offsets, err := inner.Admin().(offsetAdmin).offsets(ctx, topic, partitions, at)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, p := range partitions {
+				results[p] = OffsetResult{Offset: offsets[p]}
+				if err != nil {
+					results[p] = OffsetResult{Offset: -1, Err: err}
+				}
+			}
+		})
+	}
+	lookups.Wait()
+	return results, nil
+}
+
+// SetGroupOffsets commits the offsets at which a consumer group continues, and creates the group if there is none. Partitions that are not
+// named keep theirs. It returns ErrGroupNotEmpty while the group has members. c is as for DescribeTopic.
+func SetGroupOffsets(ctx context.Context, c Client, group string, next map[TopicPartition]int64) error {
+	inner, err := innerClient(c, "SetGroupOffsets")
+	if err != nil || len(next) == 0 {
+		return err
+	}
+	operation := "setting the offsets of group " + group
+	if group == "" {
+		return errorf(kerr.InvalidGroupID, "setting a group's offsets: got an empty name, want the group's")
+	}
+	ctx, cancel := inner.cfg.withTimeout(ctx)
+	defer cancel()
+	var topic TopicInfo
+	for _, tp := range slices.SortedFunc(maps.Keys(next), compareTopicPartitions) { // the cluster would commit the valid ones
+		if next[tp] < 0 {
+			return errorf(kerr.OffsetOutOfRange, "%s: got offset %d for %v, want at least 0", operation, next[tp], tp)
+		}
+		if topic.Name != tp.Topic {
+			if topic, err = inner.Admin().Topic(ctx, tp.Topic); err != nil {
+				return fmt.Errorf("%s: %w", operation, err)
+			}
+		}
+		if _, err := selectPartitions(topic, []int32{tp.Partition}); err != nil {
+			return fmt.Errorf("%s: %w", operation, err)
+		}
+	}
+	err = inner.Admin().(offsetAdmin).commitOutside(ctx, group, next)
+	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.NonEmptyGroup) {
+		return errorf(kerr.NonEmptyGroup, "%s: it has members; stop them first, or use Group.Seek", operation)
+	}
+	return wrapError(operation, err)
+}
+
+func (a *kafkaAdmin) commitOutside(ctx context.Context, group string, next map[TopicPartition]int64) error {
+	offsets := kadm.Offsets{}
+	for tp, offset := range next {
+		offsets.AddOffset(tp.Topic, tp.Partition, offset, -1)
+	}
+	_, err := awaitFailover(ctx, a, func() (struct{}, error) { return struct{}{}, a.cl.CommitAllOffsets(ctx, group, offsets) })
+	return err
+}
+
+func (a natsAdmin) commitOutside(ctx context.Context, group string, next map[TopicPartition]int64) error {
+	var request model.CommitRequest
+	for _, tp := range slices.SortedFunc(maps.Keys(next), compareTopicPartitions) {
+		request.Offsets = append(request.Offsets, model.Position{Topic: tp.Topic, Partition: tp.Partition, Offset: next[tp]})
+	}
+	outsider := natsGroupSession{backend: a.backend, group: group}
+	return outsider.sendOffsets(ctx, "setting the offsets of group "+group, protocol.VerbCommit, request, &model.OffsetsAnswer{})
+}
+
+func (a natsAdmin) offsets(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error) {
+	positions, err := a.lookUpPositions(ctx, topic, partitions, at)
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[int32]int64{}
+	for p, position := range positions {
+		offsets[p] = position.offset
+	}
+	return offsets, nil
+}
+
+func (a memoryAdmin) commitOutside(_ context.Context, group string, next map[TopicPartition]int64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	g := cmp.Or(a.groups[group], newMemoryGroup())
+	if len(g.members) > 0 {
+		return kerr.NonEmptyGroup
+	}
+	a.groups[group] = g
+	for tp, offset := range next {
+		g.committed[tp], g.metadata[tp] = offset, ""
+	}
+	return nil
+}
+
+func (a memoryAdmin) offsets(ctx context.Context, topic string, _ []int32, at Start) (map[int32]int64, error) {
+	return a.Offsets(ctx, topic, at)
+}
