@@ -3,6 +3,8 @@
 //
 // # Test an application
 //
+// Search injects faults into the instances of a consumer by itself, checks what they process, and shrinks a failure. Begin there.
+//
 // Test runs a scenario for many seeds. The scenario starts instances of an application, which use the Go client (gateway/client) or
 // franz-go, and kills, pauses or disconnects them. rebalance_test.go is an example to copy, and docs/testing-applications.md the manual.
 // An application's goroutines are not deterministic: a seed reproduces the faults, and not their interleaving.
@@ -23,9 +25,14 @@
 // promise of the broker ends the run, and can be reproduced. The package must never model the broker itself, but only
 // its environment. These are its files:
 //
+//	search.go        Search, which shrinks and reports; search_app.go and search_process.go are what the application uses;
+//	                 search_trial.go is one run, search_faults.go and search_moments.go its faults and when they strike,
+//	                 search_records.go what was processed, search_check.go the guarantees
 //	scenario.go      Test and its scenarios; scenario_run.go runs one, scenario_hang.go explains one that hangs
-//	instance.go      instances of an application and their faults; instance_client.go their Go clients
-//	timeline.go      what a failed scenario prints; timeline_log.go reads the owners of partitions from the offsets topic
+//	instance.go      instances of an application and their faults; instance_client.go their Go clients,
+//	                 instance_hooks.go what their clients report
+//	timeline.go      what a failed scenario prints; timeline_log.go reads the owners of partitions from the offsets topic,
+//	                 timeline_story.go selects the events of one record
 //	clock.go         the clocks of the nodes, which differ a little
 //	life.go          a process: its steps and timers, which stop while it is paused and are lost when it dies
 //	node.go          a machine, and the parts of the product that run on it (cmd/node.Simulated)

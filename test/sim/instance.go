@@ -20,6 +20,7 @@ import (
 // If the application returns an error or panics, the test fails. Errors after Kill are ignored, and Stop returns those after it.
 type Instance struct {
 	scenario *Scenario
+	trial    *trial // nil unless Search has started the instance
 	name     string
 	machine  *Machine
 	// alive ends with errKilled. The application's context ends with it, or by stop.
@@ -43,16 +44,15 @@ type instanceKey struct{}
 // when its context ends. The name appears in the timeline; if it is used again, as for a restart, it gets a number. opts configure the
 // client, except for its name and dialer.
 func (s *Scenario) Start(name string, app func(ctx context.Context, c client.Client) error, opts ...client.Option) *Instance {
-	return s.start(name, func(ctx context.Context, i *Instance) error {
-		return i.runWithClient(ctx, s.cluster.natsURL(), app, opts)
-	})
+	return s.start(name, nil, withClient(s.cluster.natsURL(), app, opts))
 }
 
 // StartKafka is like Start, with a client that uses Kafka's protocol. It needs go test -tags synctests.
 func (s *Scenario) StartKafka(name string, app func(ctx context.Context, c client.Client) error, opts ...client.Option) *Instance {
-	url := "kafka://" + strings.Join(s.cluster.Brokers(), ",")
-	return s.start(name, func(ctx context.Context, i *Instance) error { return i.runWithClient(ctx, url, app, opts) })
+	return s.start(name, nil, withClient(s.kafkaURL(), app, opts))
 }
+
+func (s *Scenario) kafkaURL() string { return "kafka://" + strings.Join(s.cluster.Brokers(), ",") }
 
 // Endpoint is how an instance reaches the simulated cluster.
 type Endpoint struct {
@@ -63,20 +63,30 @@ type Endpoint struct {
 	Name string
 	// Dial must open all connections, as with kgo.Dialer or client.WithDialer. The addresses exist only there.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+	instance *Instance
 }
 
 // StartRaw is like Start, for an application that creates and closes its clients itself. Kafka's protocol needs go test -tags synctests.
 //
 //	s.StartRaw("a", func(ctx context.Context, e sim.Endpoint) error {
-//		cl, err := kgo.NewClient(kgo.SeedBrokers(e.Brokers...), kgo.Dialer(e.Dial), kgo.ConsumerGroup("billing"))
+//		cl, err := kgo.NewClient(e.FranzOptions(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
 func (s *Scenario) StartRaw(name string, app func(ctx context.Context, e Endpoint) error) *Instance {
-	return s.start(name, func(ctx context.Context, i *Instance) error {
-		return app(ctx, Endpoint{Brokers: s.cluster.Brokers(), NATS: s.cluster.natsURL(), Name: i.name, Dial: i.dial})
-	})
+	return s.start(name, nil, withEndpoint(app))
 }
 
-func (s *Scenario) start(name string, app func(context.Context, *Instance) error) *Instance {
-	i := &Instance{scenario: s, name: name, returned: make(chan struct{})}
+// instanceMain is what an instance runs.
+type instanceMain func(context.Context, *Instance) error
+
+func withEndpoint(app func(context.Context, Endpoint) error) instanceMain {
+	return func(ctx context.Context, i *Instance) error {
+		c := i.scenario.cluster
+		return app(ctx, Endpoint{Brokers: c.Brokers(), NATS: c.natsURL(), Name: i.name, Dial: i.dial, instance: i})
+	}
+}
+
+func (s *Scenario) start(name string, x *trial, app instanceMain) *Instance {
+	i := &Instance{scenario: s, trial: x, name: name, returned: make(chan struct{})}
 	i.alive, i.die = context.WithCancelCause(context.WithValue(context.Background(), instanceKey{}, i))
 	var ctx context.Context
 	ctx, i.stop = context.WithCancel(i.alive)
@@ -93,7 +103,7 @@ func (s *Scenario) start(name string, app func(context.Context, *Instance) error
 	return i
 }
 
-func (i *Instance) run(ctx context.Context, app func(context.Context, *Instance) error) {
+func (i *Instance) run(ctx context.Context, app instanceMain) {
 	defer close(i.returned)
 	defer i.stop()
 	defer i.reportPanic(&i.err)
@@ -101,11 +111,18 @@ func (i *Instance) run(ctx context.Context, app func(context.Context, *Instance)
 	switch s := i.scenario; {
 	case i.alive.Err() != nil:
 	case i.err != nil && ctx.Err() == nil:
-		s.timeline.add("%s fails: %v", i.name, i.err)
-		s.fail("instance %s failed: %v", i.name, i.err)
+		i.note("fails: " + i.err.Error())
+		if i.trial == nil { // Search restarts it
+			s.fail("instance %s failed: %v", i.name, i.err)
+		}
 	default:
-		s.timeline.add("%s has returned", i.name)
+		i.note("has returned")
 	}
+}
+
+// note adds an event of the whole instance to the timeline.
+func (i *Instance) note(what string) {
+	i.scenario.timeline.addEvent(timelineEvent{text: i.name + " " + what, instance: i.name})
 }
 
 // reportPanic turns a panic of the application into a failure of the test, and into *err. It must be deferred.
@@ -149,15 +166,20 @@ func (i *Instance) kill() {
 // it to return. The result is the application's error, unless that is context.Canceled or the instance was killed.
 func (i *Instance) Stop() error {
 	i.inject("is told to stop", func() { i.machine.resume(); i.stop() })
+	i.awaitStop()
+	if i.alive.Err() != nil || errors.Is(i.err, context.Canceled) {
+		return nil
+	}
+	return i.err
+}
+
+// awaitStop ends the run if an instance that was told to stop does not return.
+func (i *Instance) awaitStop() {
 	if !i.awaitReturn() {
 		i.scenario.fail("instance %s has not returned %v after its context ended", i.name, shutdownTimeout)
 		<-i.scenario.over
 	}
 	i.scenario.exitIfOver()
-	if i.alive.Err() != nil || errors.Is(i.err, context.Canceled) {
-		return nil
-	}
-	return i.err
 }
 
 // Pause stalls the instance until Resume, like a long garbage collection or a suspended machine. Its connections stay open, and what is
@@ -178,7 +200,7 @@ func (i *Instance) Reconnect() { i.inject("is reconnected", i.machine.reconnect)
 func (i *Instance) inject(event string, fault func()) {
 	i.scenario.inTurn(func() {
 		if i.alive.Err() == nil {
-			i.scenario.timeline.add("%s %s", i.name, event)
+			i.note(event)
 			fault()
 		}
 	})

@@ -10,15 +10,20 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// runWithClient runs an application with a client of its own.
-func (i *Instance) runWithClient(ctx context.Context, url string, app func(context.Context, client.Client) error,
-	opts []client.Option) error {
-	c, err := connect(ctx, instanceHost+i.name, url, i.dial, opts)
-	if err != nil {
-		return err
+// withClient runs an application with a client of its own.
+func withClient(url string, app func(context.Context, client.Client) error, opts []client.Option) instanceMain {
+	return func(ctx context.Context, i *Instance) error {
+		hooks, err := i.clientHooks(opts)
+		if err != nil {
+			return err
+		}
+		c, err := connect(ctx, instanceHost+i.name, url, i.dial, append(slices.Clone(opts), client.WithHooks(hooks)))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return app(ctx, instanceClient{c, i})
 	}
-	defer c.Close()
-	return app(ctx, instanceClient{c, i})
 }
 
 // connectInterval is the time between two attempts to connect.
@@ -129,9 +134,10 @@ func (i *Instance) deliver(messages iter.Seq2[client.Message, error]) iter.Seq2[
 }
 
 // checkHandledAlive fails the test if a killed instance has gone on to handle a message, which would hide the loss of that message. A
-// handler that reacts to its context returns at the instant of the kill.
+// handler that reacts to its context returns at the instant of the kill. Search needs no such check, as it counts
+// only what Process accepts.
 func (i *Instance) checkHandledAlive(m *client.Message) {
-	if i.alive.Err() == nil || i.scenario.isOver() {
+	if i.alive.Err() == nil || i.trial != nil || i.scenario.isOver() {
 		return
 	}
 	if late := time.Since(i.diedAt); late > 0 {

@@ -95,7 +95,7 @@ func replaceOnce(t *testing.T, text, old, with string) string {
 //
 // This module stays the main module, with the new one as a dependency. With -trimpath, a module's version is part of the keys of the
 // build cache, so as a dependency this one would be compiled again. A go.work needs modules that go.mod does not list.
-func testInOwnModule(t *testing.T, files map[string]string) string {
+func testInOwnModule(t *testing.T, files map[string]string, flags ...string) string {
 	const billing = "example.com/billing"
 	root, dir := manual.Root(t), t.TempDir()
 	mod := readFile(t, filepath.Join(root, "go.mod"))
@@ -108,6 +108,7 @@ func testInOwnModule(t *testing.T, files map[string]string) string {
 		}
 	}
 	cmd := exec.Command("go", "test", "-v", "-vet=off", "-count=1", "-modfile", filepath.Join(dir, "main.mod"), billing)
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "GOPROXY=off", "GOWORK=off", "GOGC=400")
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {

@@ -35,19 +35,24 @@ import (
 // application must not do.
 func Test(t *testing.T, seeds int, scenario func(t *testing.T, s *Scenario), opts ...Option) {
 	t.Helper()
+	forEachSeed(t, "sim.Test", seeds, configure(opts), func(sub *testing.T, o options) { sub.Helper(); runSeed(t, sub, o, scenario) })
+}
+
+// forEachSeed runs a subtest for each seed, until one fails.
+func forEachSeed(t *testing.T, caller string, seeds int, o options, run func(*testing.T, options)) {
+	t.Helper()
 	if seeds < 1 {
-		t.Fatalf("sim.Test: invalid number of seeds: got %d, want at least 1", seeds)
+		t.Fatalf("%s: invalid number of seeds: got %d, want at least 1", caller, seeds)
 	}
-	o := configure(opts)
 	for range seeds {
-		if !t.Run(fmt.Sprint("seed=", o.seed), func(sub *testing.T) { sub.Helper(); runSeed(t, sub, o, scenario) }) {
+		if !t.Run(fmt.Sprint("seed=", o.seed), func(sub *testing.T) { sub.Helper(); run(sub, o) }) {
 			return
 		}
 		o.seed++
 	}
 }
 
-// Scenario is one run of Test: a cluster, and the instances of an application. Its methods are safe for concurrent use, except for
+// Scenario is one run of Test or Search: a cluster, and the instances of an application. Its methods are safe for concurrent use, except for
 // Rand, Between and FailNodes, which the scenario's goroutine calls in an order that the seed determines.
 type Scenario struct {
 	t        *testing.T
@@ -128,7 +133,7 @@ func (s *Scenario) Between(shortest, longest time.Duration) time.Duration {
 	if longest < shortest {
 		s.t.Fatalf("Between: invalid range from %v to %v: want the shorter duration first", shortest, longest)
 	}
-	return shortest + time.Duration(s.random.Uint64N(uint64(longest-shortest)+1))
+	return drawDuration(s.random, shortest, longest)
 }
 
 // survivableFaults are the kinds of faults after which a cluster recovers within seconds.

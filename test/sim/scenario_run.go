@@ -35,38 +35,57 @@ type bubble struct {
 	clean, leaked, skipped bool
 }
 
-// runSeed runs a scenario in the subtest t of parent.
+// runSeed runs a scenario in the subtest t of parent, and reports its failure.
 func runSeed(parent, t *testing.T, o options, scenario func(*testing.T, *Scenario)) {
 	t.Helper()
+	r := runScenario(parent, t, o, scenario)
+	if r.failed() {
+		for _, p := range r.problems {
+			t.Error(p)
+		}
+		t.Errorf("seed %d failed. Repeat its faults with:\n    %s\ntimeline:\n%s", o.seed, rerunCommand(t.Name()), r.timeline)
+	}
+	if r.skipped {
+		t.SkipNow()
+	}
+}
+
+// scenarioResult is how a run has ended.
+type scenarioResult struct {
+	timeline *timeline
+	// problems are yet to be reported. reported is true if the run has failed the test itself.
+	problems                []string
+	reported, hung, skipped bool
+}
+
+func (r scenarioResult) failed() bool { return len(r.problems) > 0 || r.reported }
+
+// runScenario runs a scenario once, in the subtest t of parent.
+func runScenario(parent, t *testing.T, o options, scenario func(*testing.T, *Scenario)) (r scenarioResult) {
 	oneSeed.Lock()
 	defer oneSeed.Unlock()
 	failedBefore := parent.Failed()
 	b := &bubble{done: make(chan struct{})}
 	go b.run(t, o, scenario)
-	var problems []string
 	if hang := b.await(); hang != "" {
-		problems = append(problems, hang)
+		r.problems, r.hung = []string{hang}, true
 	} else if b.leaked && b.clean {
-		problems = append(problems, "goroutines outlived the scenario: each must end with its instance's context, and each client that "+
-			"the application creates must be closed\n\n"+formatStacks(b.goroutines()))
-	} else if b.skipped {
-		defer t.SkipNow()
+		r.problems = []string{"goroutines outlived the scenario: each must end with its instance's context, and each client that " +
+			"the application creates must be closed\n\n" + formatStacks(b.goroutines())}
+	} else {
+		r.skipped = b.skipped
 	}
 	s := b.scenario.Load()
 	if s == nil {
-		return
+		t.FailNow() // newScenario has reported why
 	}
 	// Instances outlive the cluster, and use crypto/rand and pooled timers until the bubble ends.
 	cryptorand.Reader = s.cluster.systemRandom
 	s.cluster.release()
-	problems = slices.Concat(s.failures(), problems)
+	r.timeline, r.problems = s.timeline, slices.Concat(s.failures(), r.problems)
 	// A scenario may use the t of the enclosing test by mistake.
-	if len(problems) > 0 || t.Failed() || parent.Failed() && !failedBefore {
-		for _, p := range problems {
-			t.Error(p)
-		}
-		t.Errorf("seed %d failed. Repeat its faults with:\n    %s\ntimeline:\n%s", o.seed, rerunCommand(t.Name()), s.timeline)
-	}
+	r.reported = t.Failed() || parent.Failed() && !failedBefore
+	return r
 }
 
 // rerunCommand returns the shell command that runs only the named test.

@@ -75,13 +75,17 @@ func (s *shrinker) shorten() (smaller bool) {
 	return smaller
 }
 
-// dropFaults removes as many faults at once as possible (delta debugging): half of them, a quarter, and so on down to
-// single ones.
 func (s *shrinker) dropFaults() (smaller bool) {
-	for size := (len(s.best.Faults) + 1) / 2; size > 0; size /= 2 {
-		for at := 0; at < len(s.best.Faults); {
-			if s.try(func(p *Plan) { p.Faults = slices.Delete(p.Faults, at, min(at+size, len(p.Faults))) }) {
-				smaller = true
+	return dropChunks(s.best.Faults, func(rest []Fault) bool { return s.try(func(p *Plan) { p.Faults = rest }) })
+}
+
+// dropChunks removes as many faults at once as possible (delta debugging): half of them, a quarter, and so on down to
+// single ones. It continues with each rest that still fails.
+func dropChunks[F any](faults []F, fails func(rest []F) bool) (smaller bool) {
+	for size := (len(faults) + 1) / 2; size > 0; size /= 2 {
+		for at := 0; at < len(faults); {
+			if rest := slices.Delete(slices.Clone(faults), at, min(at+size, len(faults))); fails(rest) {
+				faults, smaller = rest, true
 			} else {
 				at += size
 			}

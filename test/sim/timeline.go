@@ -18,24 +18,47 @@ type timeline struct {
 	cluster *Cluster
 
 	mu     sync.Mutex
-	lines  []string
+	events []timelineEvent
 	ended  bool
 	groups map[string]*ownedGroup
+	// onRevoking, if not nil, is called under mu when a coordinator tells an instance to give up partitions.
+	onRevoking func(instance string)
 }
+
+// timelineEvent is a line of the timeline, or of the story of a record.
+type timelineEvent struct {
+	at   time.Duration
+	text string
+	// The other fields say what the event concerns, if they are set: an instance, the record with an id, partitions, and in these the
+	// offsets from first up to but not including end.
+	instance, id string
+	partitions   []client.TopicPartition
+	first, end   int64
+}
+
+// concernsRecords reports whether only stories show the event.
+func (e timelineEvent) concernsRecords() bool { return e.id != "" || e.end > 0 }
+
+func (e timelineEvent) String() string { return fmt.Sprintf("%9.3fs  %s", e.at.Seconds(), e.text) }
 
 func newTimeline(c *Cluster) *timeline {
 	return &timeline{cluster: c, groups: map[string]*ownedGroup{}}
 }
 
 func (l *timeline) add(format string, args ...any) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.addLocked(fmt.Sprintf(format, args...))
+	l.addEvent(timelineEvent{text: fmt.Sprintf(format, args...)})
 }
 
-func (l *timeline) addLocked(event string) {
+func (l *timeline) addEvent(e timelineEvent) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.addLocked(e)
+}
+
+func (l *timeline) addLocked(e timelineEvent) {
 	if !l.ended {
-		l.lines = append(l.lines, fmt.Sprintf("%9.3fs  %s", time.Since(epoch).Seconds(), event))
+		e.at = time.Since(epoch)
+		l.events = append(l.events, e)
 	}
 }
 
@@ -48,7 +71,7 @@ func (l *timeline) end() {
 			l.addOwners(name, topic)
 		}
 	}
-	l.addLocked("the scenario ends")
+	l.addLocked(timelineEvent{text: "the scenario ends"})
 	l.ended = true
 }
 
@@ -58,10 +81,19 @@ const timelineLines = 200
 func (l *timeline) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if omitted := len(l.lines) - timelineLines; omitted > 0 {
-		return fmt.Sprintf("(%d earlier lines)\n%s", omitted, strings.Join(l.lines[omitted:], "\n"))
+	return formatEvents(slices.DeleteFunc(slices.Clone(l.events), timelineEvent.concernsRecords), timelineLines)
+}
+
+// formatEvents returns the last events, one per line.
+func formatEvents(events []timelineEvent, last int) string {
+	var lines []string
+	if omitted := len(events) - last; omitted > 0 {
+		lines, events = []string{fmt.Sprintf("(%d earlier lines)", omitted)}, events[omitted:]
 	}
-	return strings.Join(l.lines, "\n")
+	for _, e := range events {
+		lines = append(lines, e.String())
+	}
+	return strings.Join(lines, "\n")
 }
 
 // addChanges adds a line for each topic whose owners in a group have changed.
@@ -77,7 +109,7 @@ func (l *timeline) addChanges(group string) {
 func (l *timeline) addOwners(group, topic string) {
 	g := l.groups[group]
 	g.shown[topic] = g.owners(topic)
-	l.addLocked(fmt.Sprintf("group %s, topic %s: %s%s", group, topic, g.shown[topic], g.offsets(topic)))
+	l.addLocked(timelineEvent{text: fmt.Sprintf("group %s, topic %s: %s%s", group, topic, g.shown[topic], g.offsets(topic))})
 }
 
 func (l *timeline) partitionsOf(group, owner string) (owned []client.TopicPartition) {
@@ -85,6 +117,16 @@ func (l *timeline) partitionsOf(group, owner string) (owned []client.TopicPartit
 	defer l.mu.Unlock()
 	if g := l.groups[group]; g != nil {
 		owned = g.byOwner()[owner]
+	}
+	return owned
+}
+
+// ownedBy returns the partitions that an instance owns in any group.
+func (l *timeline) ownedBy(instance string) (owned []client.TopicPartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, g := range l.groups {
+		owned = append(owned, g.byOwner()[instance]...)
 	}
 	return owned
 }

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -45,16 +47,20 @@ func (l *timeline) wrote(b record.Batch) {
 		switch kind {
 		case offsetKey:
 			if !b.Transactional() { // an offset in a transaction may be aborted
-				g.readOffset(client.TopicPartition{Topic: key.String(), Partition: key.Int32()}, r.Value)
+				l.readOffset(group, client.TopicPartition{Topic: key.String(), Partition: key.Int32()}, r.Value)
 			}
 			continue
 		case classicKey:
-			g.classic = readClassicOwners(r.Value)
+			l.setClassicOwners(g, readClassicOwners(r.Value))
 		case memberKey:
 			g.readMember(key.String(), r.Value)
 		case currentKey:
 			if m := g.consumer[key.String()]; m != nil {
-				m.partitions = l.readCurrentAssignment(r.Value)
+				assigned, revoking := l.readCurrentAssignment(r.Value)
+				m.partitions = append(assigned, revoking...)
+				if len(revoking) > 0 && l.onRevoking != nil {
+					l.onRevoking(m.name)
+				}
 			}
 		}
 		changed[group] = true
@@ -64,11 +70,34 @@ func (l *timeline) wrote(b record.Batch) {
 	}
 }
 
-func (g *ownedGroup) readOffset(p client.TopicPartition, value []byte) {
+func (l *timeline) readOffset(group string, p client.TopicPartition, value []byte) {
+	g := l.groups[group]
+	before := g.committed[p]
 	delete(g.committed, p)
-	if v := kmsg.NewOffsetCommitValue(); v.ReadFrom(value) == nil {
-		g.committed[p] = v.Offset
+	v := kmsg.NewOffsetCommitValue()
+	if v.ReadFrom(value) != nil {
+		return
 	}
+	g.committed[p] = v.Offset
+	if v.Offset == before || max(v.Offset, before) <= 0 {
+		return
+	}
+	text := fmt.Sprintf("committed: the offset of group %s moves from %d to %d", group, before, v.Offset)
+	if v.Offset < before {
+		text = "no longer " + text
+	}
+	l.addLocked(timelineEvent{text: text, partitions: []client.TopicPartition{p}, first: min(before, v.Offset), end: max(before, v.Offset)})
+}
+
+// setClassicOwners begins a generation. Cooperative members then revoke the partitions that they no longer have.
+func (l *timeline) setClassicOwners(g *ownedGroup, members map[string]*owner) {
+	for id, m := range members {
+		isGone := func(p client.TopicPartition) bool { return !slices.Contains(m.partitions, p) }
+		if before := g.classic[id]; before != nil && l.onRevoking != nil && slices.ContainsFunc(before.partitions, isGone) {
+			l.onRevoking(m.name)
+		}
+	}
+	g.classic = members
 }
 
 // readClassicOwners reads the members of a group with the classic protocol.
@@ -109,19 +138,19 @@ func (g *ownedGroup) readMember(id string, value []byte) {
 }
 
 // readCurrentAssignment reads the partitions that such a member is assigned, and those that it has yet to revoke.
-func (l *timeline) readCurrentAssignment(value []byte) (owned []client.TopicPartition) {
+func (l *timeline) readCurrentAssignment(value []byte) (assigned, revoking []client.TopicPartition) {
 	r := kbin.Reader{Src: value}
 	r.Span(2 + 4 + 4 + 1) // version, epoch, previous epoch, state
-	for range 2 {
+	for _, list := range []*[]client.TopicPartition{&assigned, &revoking} {
 		for range r.CompactArrayLen() {
 			topic := l.cluster.topicName(r.Uuid())
 			for range r.CompactArrayLen() {
-				owned = append(owned, client.TopicPartition{Topic: topic, Partition: r.Int32()})
+				*list = append(*list, client.TopicPartition{Topic: topic, Partition: r.Int32()})
 			}
 			kmsg.SkipTags(&r)
 		}
 	}
-	return owned
+	return assigned, revoking
 }
 
 // topicName returns the name of a topic, or its id if no node knows it.

@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"time"
+)
+
+// Process stands for the write that makes records processed, such as an insert into a database. Call it in a handler, or in the fake
+// through which the application writes, with the records' ids (App.Record). They count as processed if it returns nil, all at once.
+//
+// It takes a fraction of a second of virtual time, and sometimes a few seconds, so the caller must not hold a sync.Mutex. Search injects
+// faults right before and after the write. It returns an error if the instance is killed or ctx ends first. ctx must be derived from the
+// context of an instance that Search has started, or from that of one of its handlers.
+func Process(ctx context.Context, ids ...string) error {
+	return ProcessIf(ctx, func() bool { return true }, ids...)
+}
+
+// ProcessIf is Process for a database transaction. At the moment of the write it calls write, which changes the test's state and reports
+// whether it did. If it returns false, as for a duplicate, the records are not counted and ProcessIf returns nil. Calls of write do not
+// overlap, also between instances, and must not wait.
+func ProcessIf(ctx context.Context, write func() bool, ids ...string) error {
+	i, _ := ctx.Value(instanceKey{}).(*Instance)
+	if i == nil || i.trial == nil {
+		return errors.New("sim.Process: the context belongs to no instance of sim.Search: pass the one that Run or its handler was given")
+	}
+	x := i.trial
+	err := x.records.checkIDs(ids)
+	if x.app.Output != "" {
+		err = errors.New("records count as processed when they appear in App.Output: remove that field, or this call")
+	}
+	if err != nil {
+		x.scenario.fail("instance %s called sim.Process: %v", i.name, err)
+		return err
+	}
+	i.noteRecords(ids, i.name+" begins to process it")
+	if err := x.awaitWrite(ctx, i, ids); err != nil {
+		i.noteRecords(ids, fmt.Sprintf("not processed by %s: %v", i.name, err))
+		return err
+	}
+	if x.write(i, write, ids) && len(ids) > 0 {
+		if t := x.reach(afterProcessing, i.name, len(ids)); t != nil {
+			t.spring(fmt.Sprintf("%s record %q", afterProcessing, ids[0]))
+		}
+	}
+	return nil
+}
+
+// A write takes from shortestWrite to longestWrite, so that concurrent ones overtake each other. slowWrite is longer than the usual
+// interval of automatic commits, 5 s, and in sum still shorter than the shortest session timeout, 6 s.
+const (
+	shortestWrite = 20 * time.Millisecond
+	longestWrite  = 200 * time.Millisecond
+	slowWrite     = 5500 * time.Millisecond
+)
+
+// awaitWrite lets the time before a write pass.
+func (x *trial) awaitWrite(ctx context.Context, i *Instance, ids []string) error {
+	if len(ids) == 0 || ctx.Err() != nil {
+		return Work(ctx, 0)
+	}
+	// The duration does not depend on the order in which goroutines get here.
+	takes := drawDuration(stream(x.seed(), uint64(crc32.ChecksumIEEE([]byte(i.name+ids[0])))), shortestWrite, longestWrite)
+	if t := x.reach(beforeProcessing, i.name, len(ids)); t != nil {
+		when := fmt.Sprintf("%s record %q", beforeProcessing, ids[0])
+		if t.fault.slow {
+			when += ", whose write is slow"
+			if t.fault.action == killInstance {
+				_ = Work(ctx, slowWrite) // commits may pass the record meanwhile; the next call returns the same error
+			} else {
+				takes = slowWrite // the partition may move meanwhile
+			}
+		}
+		t.spring(when)
+	}
+	if err := Work(ctx, takes); err != nil {
+		return err
+	}
+	return ctx.Err() // it may have ended during a pause
+}
+
+// write calls the function of ProcessIf, and counts the records if that accepts them.
+func (x *trial) write(i *Instance, write func() bool, ids []string) bool {
+	x.writing.Lock()
+	defer x.writing.Unlock()
+	if !write() {
+		i.noteRecords(ids, "skipped by "+i.name+": the function of ProcessIf returned false")
+		return false
+	}
+	i.noteRecords(ids, "processed by "+i.name)
+	owned := x.scenario.timeline.ownedBy(i.name)
+	for _, id := range ids {
+		x.records.count(id, processing{instance: i.name}, owned)
+	}
+	return true
+}
+
+func (i *Instance) noteRecords(ids []string, text string) {
+	if i.alive.Err() == nil {
+		for _, id := range ids {
+			i.scenario.timeline.addEvent(timelineEvent{text: text, instance: i.name, id: id})
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// storyLines is how many of the last lines a story shows. Only a record that is retried all the time has more.
+const storyLines = 40
+
+// story returns what has happened to a record from its publication until a time: its own events, the callbacks for its partition, and
+// the faults of the instances that have received it. It also has the processing of the record with the id other, unless that is "".
+func (l *timeline) story(r *inputRecord, other string, until time.Duration) []timelineEvent {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var story []timelineEvent
+	involved := map[string]bool{}
+	for _, e := range l.events {
+		if e.at < r.publishedAt || e.at > until {
+			continue
+		}
+		inPartition := slices.Contains(e.partitions, r.partition)
+		switch {
+		case e.id == r.id, inPartition && e.first <= r.offset && r.offset < e.end:
+			involved[e.instance] = e.instance != ""
+		case e.id != "" && e.id == other:
+			e.text = fmt.Sprintf("(record %q: %s)", other, e.text)
+		case e.concernsRecords():
+			continue
+		case inPartition, e.partitions == nil && involved[e.instance]:
+		default:
+			continue
+		}
+		story = append(story, e)
+	}
+	return story
+}
+
+// describePartition says who owns a record's partition now, and reports whether a group has committed past the record.
+func (l *timeline) describePartition(r *inputRecord) (owners string, committed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var names []string
+	for _, g := range l.groups {
+		committed = committed || g.committed[r.partition] > r.offset
+		for name, owned := range g.byOwner() {
+			if slices.Contains(owned, r.partition) {
+				names = append(names, name)
+			}
+		}
+	}
+	if names == nil {
+		return "its partition has no owner", committed
+	}
+	slices.Sort(names)
+	return "its partition is owned by " + strings.Join(names, " and "), committed
+}
+
+// formatPartitions lists partitions, as in "orders 0,1; refunds 2".
+func formatPartitions(partitions []client.TopicPartition) string {
+	numbers := map[string][]string{}
+	for _, p := range slices.SortedFunc(slices.Values(partitions), compareTopicPartitions) {
+		numbers[p.Topic] = append(numbers[p.Topic], fmt.Sprint(p.Partition))
+	}
+	var all []string
+	for _, topic := range slices.Sorted(maps.Keys(numbers)) {
+		all = append(all, topic+" "+strings.Join(numbers[topic], ","))
+	}
+	return strings.Join(all, "; ")
+}
