@@ -103,20 +103,33 @@ func (g instanceGroup) Messages(ctx context.Context) iter.Seq2[client.Message, e
 }
 
 func (g instanceGroup) Run(ctx context.Context, handle func(context.Context, client.Message) error) error {
-	i := g.instance
-	return g.Group.Run(ctx, func(ctx context.Context, m client.Message) (err error) {
-		defer i.reportPanic(&err) // handlers run on goroutines of the client
-		if err := i.awaitRunning(); err != nil {
-			return err
-		}
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		defer context.AfterFunc(i.alive, cancel)()
-		if err = handle(ctx, m); err == nil {
-			i.checkHandledAlive(&m)
-		}
-		return err
+	return g.Group.Run(ctx, func(ctx context.Context, m client.Message) error {
+		return g.instance.runHandler(ctx, &m, func(ctx context.Context) error { return handle(ctx, m) })
 	})
+}
+
+type batchHandler = func(context.Context, []client.Message) error
+
+// WrapBatchHandler lets client.RunBatches follow the instance's pauses and its death.
+func (g instanceGroup) WrapBatchHandler(handle batchHandler) batchHandler {
+	return func(ctx context.Context, batch []client.Message) error {
+		return g.instance.runHandler(ctx, &batch[0], func(ctx context.Context) error { return handle(ctx, batch) })
+	}
+}
+
+// runHandler calls a group's handler for m once the instance runs, with a context that ends when it is killed.
+func (i *Instance) runHandler(ctx context.Context, m *client.Message, handle func(context.Context) error) (err error) {
+	defer i.reportPanic(&err) // handlers run on goroutines of the client
+	if err := i.awaitRunning(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(i.alive, cancel)()
+	if err = handle(ctx); err == nil {
+		i.checkHandledAlive(m)
+	}
+	return err
 }
 
 // deliver passes messages on to a loop of the application.
