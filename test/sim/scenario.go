@@ -52,8 +52,8 @@ func forEachSeed(t *testing.T, caller string, seeds int, o options, run func(*te
 	}
 }
 
-// Scenario is one run of Test or Search: a cluster, and the instances of an application. Its methods are safe for concurrent use, except for
-// Rand, Between and FailNodes, which the scenario's goroutine calls in an order that the seed determines.
+// Scenario is one run of Test or Search: a cluster, and the instances of an application. Its methods are safe for concurrent use,
+// except for Rand, Between and FailNodes, which the scenario's goroutine calls in an order that the seed determines.
 type Scenario struct {
 	t        *testing.T
 	cluster  *Cluster

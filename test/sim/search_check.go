@@ -93,7 +93,8 @@ func (x *trial) explainWaiting(waiting []*inputRecord, history []processing) *fi
 			return &finding{guarantee: "at-least-once", record: r, text: "is lost", at: now, ending: "never processed"}
 		}
 	}
-	text := fmt.Sprintf("and %d more are waiting, and none was processed for %v (App.ProgressTimeout)", len(waiting)-1, x.app.ProgressTimeout)
+	text := fmt.Sprintf("and %d more are waiting, and none was processed for %v (App.ProgressTimeout)",
+		len(waiting)-1, x.app.ProgressTimeout)
 	if crash := x.lastCrash.Load(); crash != nil {
 		text += "; " + *crash
 	}

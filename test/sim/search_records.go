@@ -60,7 +60,9 @@ func (b *recordBook) add(id string, m client.Message) bool {
 	if b.byID[id] != nil {
 		return false
 	}
-	b.byID[id] = &inputRecord{id: id, key: slices.Clone(m.Key), partition: client.TopicPartition{Topic: m.Topic}, publishedAt: time.Since(epoch)}
+	b.byID[id] = &inputRecord{
+		id: id, key: slices.Clone(m.Key), partition: client.TopicPartition{Topic: m.Topic}, publishedAt: time.Since(epoch),
+	}
 	b.all = append(b.all, b.byID[id])
 	return true
 }
@@ -97,7 +99,8 @@ func (b *recordBook) checkIDs(ids []string) error {
 	defer b.mu.Unlock()
 	for _, id := range ids {
 		if b.byID[id] == nil {
-			return fmt.Errorf("no record has the id %q: want one from App.Record, such as %q; by default it is the record's value", id, b.all[0].id)
+			return fmt.Errorf("no record has the id %q: want one from App.Record, such as %q; by default it is the record's value",
+				id, b.all[0].id)
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ type trial struct {
 
 	// mu may be locked under the timeline's lock.
 	mu sync.Mutex
-	// healthy are the running instances that have no fault. Whoever removes one takes care of its recovery or replacement.
+	// healthy are the running instances that have no fault. A caller that removes one must heal or replace it.
 	healthy []*Instance
 	armed   *trap
 	// These are for the trialResult.
