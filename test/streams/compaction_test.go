@@ -44,11 +44,11 @@ func TestStateIsRestoredFromACompactedChangelog(t *testing.T) {
 }
 
 // runUntil runs a new instance of the counter until it has these results.
-func runUntil(t *testing.T, c client.Client, want results) {
+func runUntil(t *testing.T, c client.Client, want results, opts ...streams.Option) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { defer cancel(); ended <- streams.New(c, counter()).Run(ctx) }()
+	go func() { defer cancel(); ended <- streams.New(c, counter(), opts...).Run(ctx) }()
 	err := want.await(ctx, c, "counts")
 	cancel()
 	must(t, errors.Join(err, <-ended))
