@@ -46,7 +46,8 @@ func (w *workload) sumRevenue(ctx context.Context, registry *serde.Registry) err
 	ended := make(chan error, 1)
 	go func() {
 		defer c.Close()
-		ended <- streams.New(c, revenue.Topology(orders), streams.InstanceName("demo"), streams.CommitEvery(time.Second)).Run(ctx)
+		ended <- streams.New(c, revenue.Topology(orders), streams.Watermarks(revenue.IdleTimeout), streams.InstanceName("demo"),
+			streams.CommitEvery(time.Second)).Run(ctx)
 	}()
 	select {
 	case err := <-ended:

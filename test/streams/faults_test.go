@@ -49,10 +49,7 @@ func (p *slot) start() {
 		p.disk = p.disk.afterCrash(p.s.Rand().Uint64(), 5)
 		opts = append([]streams.Option{streams.WithStorage(p.disk)}, opts...)
 	}
-	start := p.s.Start
-	if p.protocol == "kafka" {
-		start = p.s.StartKafka
-	}
+	start := starter(p.s, p.protocol)
 	p.Instance = start(p.name, func(ctx context.Context, c client.Client) error { return streams.New(c, shop(), opts...).Run(ctx) },
 		logOf(p.name))
 }

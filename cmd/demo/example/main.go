@@ -47,5 +47,5 @@ func run(clusterURL, registryURL string) error {
 		return err
 	}
 	defer c.Close()
-	return streams.New(c, revenue.Topology(orders)).Run(ctx)
+	return streams.New(c, revenue.Topology(orders), streams.Watermarks(revenue.IdleTimeout)).Run(ctx)
 }

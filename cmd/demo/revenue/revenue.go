@@ -18,6 +18,9 @@ import (
 // Application names the consumer group, and begins the names of the internal topics.
 const Application = "revenue"
 
+// IdleTimeout is for the option streams.Watermarks, which all instances set.
+const IdleTimeout = 2 * time.Second
+
 // Order has the fields of an order that the application reads. Avro skips the others.
 type Order struct {
 	Cents int64 `avro:"cents"`
@@ -63,7 +66,7 @@ func Topology(orders serde.Topic[string, Order]) *streams.Topology {
 	byCountry := streams.Rekey(sales.WithValues(serde.JSON[sale]()), "by-country", serde.String(), func(_ string, s sale) string {
 		return s.Country
 	})
-	// Sales of a country come from several tasks, and so out of order.
+	// The grace period is for orders that are published late.
 	minutes := streams.Tumbling(time.Minute).Grace(time.Minute)
 	totals := streams.AggregateWindows(byCountry, "sum", minutes, streams.Aggregator[string, sale, Total]{
 		Serde: Results.Value,

@@ -23,16 +23,20 @@ type App struct {
 	running  atomic.Bool
 	// unowned has the stores of tasks that run elsewhere, with the time since when. A store that was cleared has the zero time.
 	unowned map[string]time.Time
+	// patience belongs to the watchdog of the current session.
+	patience patience
 
 	mu     sync.RWMutex // guards the fields below, and is held while a query reads
 	stores map[*storeSpec]servedStores
 	status Status
+	// misplaced has the steps that are known to have keys in other partitions than murmur2 chooses.
+	misplaced map[string]bool
 }
 
 // New creates an instance. c must come from client.Connect or from a client.Memory.
 func New(c client.Client, t *Topology, opts ...Option) *App {
 	return &App{client: c, topology: t, config: configure(opts), unowned: map[string]time.Time{}, stores: map[*storeSpec]servedStores{},
-		status: Status{Counts: map[Event]int64{}}}
+		status: Status{Counts: map[Event]int64{}}, misplaced: map[string]bool{}}
 }
 
 const (
@@ -55,11 +59,17 @@ func (a *App) Run(ctx context.Context) error {
 	defer a.running.Store(false)
 	log = log.With("application", a.topology.name)
 	id := a.topology.name + "-" + cmp.Or(a.config.instance, fmt.Sprintf("%016x", rand.Uint64()))
-	warned := map[Event]bool{}
+	lossLog := client.LossLogger(a.client).With("application", a.topology.name)
+	warned, slow := map[Event]bool{}, &overrun{}
+	base, interrupt := interruptible(ctx)
 	for backoff := firstBackoff; ; backoff = min(2*backoff, lastBackoff) {
-		s := newSession(a, parts, &environment{config: a.config, topology: a.topology, log: log, hooks: hooks, base: ctx,
-			globals: map[int]Store{}, counts: map[Event]int64{}, warned: warned})
-		err := s.run(id)
+		s := newSession(a, parts, &environment{config: a.config, topology: a.topology, log: log, lossLog: lossLog, hooks: hooks, base: base,
+			globals: map[int]Store{}, counts: map[Event]int64{}, warned: warned, overrun: slow})
+		err := s.run(id, interrupt)
+		if s.isHung() {
+			err = sendError{context.Cause(base)}
+			base, interrupt = interruptible(ctx)
+		}
 		var transient sendError
 		switch retries := errors.As(err, &transient) && client.IsTransient(transient.error); {
 		case err == nil, ctx.Err() != nil && (retries || errors.Is(err, ctx.Err())):
@@ -80,6 +90,11 @@ func (a *App) Run(ctx context.Context) error {
 		case <-time.After(backoff):
 		}
 	}
+}
+
+// interruptible returns the context for the application's functions. It ends only with ctx or a hang, since they may have kept it.
+func interruptible(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	return context.WithCancelCause(ctx)
 }
 
 // withRemedy adds the next step to the error for output that was rejected, which no option skips.

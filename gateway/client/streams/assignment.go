@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -23,6 +24,13 @@ type ownedTask struct {
 	before progress
 	// route has the fields for the part's repartition topics in the metadata of its offsets.
 	route []string
+	// fingerprints has those for the key Serdes of its steps (keys.go).
+	fingerprints []string
+	// With watermarks, the task merges lanes, and blocker is the one that its next record waits for (merge.go). mark is the last one sent.
+	lanes        []lane
+	blocker      lane
+	blockedSince time.Time
+	mark         stamp
 	// idleSince is when the task began to wait for an input without records.
 	idleSince time.Time
 	// heard is when it last had a record or, once it is silent, when its stream time last followed the clock.
@@ -88,7 +96,7 @@ func (s *session) newOwnedTask(p *part, partition int32) *ownedTask {
 	t := &ownedTask{task: newTask(s.environment, p, partition, s.partitions[p])}
 	for _, in := range p.sources {
 		t.inputs = append(t.inputs, &input{TopicPartition: client.TopicPartition{Topic: in.topic, Partition: partition}, source: in,
-			decoder: in.newDecoder(), end: -1, horizon: noHorizon})
+			topicID: s.topics[in.topic].ID, decoder: in.newDecoder(), end: -1, horizon: noHorizon})
 	}
 	for _, through := range p.route {
 		t.route = append(t.route, routeField(through.step, s.topics[through.topic].ID))
@@ -195,6 +203,7 @@ func (t *ownedTask) resume(offsets map[client.TopicPartition]client.Offset) bool
 			return false
 		}
 		in.next, in.committed = max(o.Offset, 0), max(o.Offset, 0)
+		in.hasOffset, in.done = o.Offset >= 0, doneOf(o)
 		t.before.add(in.TopicPartition, o)
 		t.changed = t.changed || !slices.Equal(routeOf(o.Metadata), t.route)
 	}
@@ -248,6 +257,9 @@ func (s *session) restore() (busy bool, err error) {
 }
 
 func (s *session) start(t *ownedTask) error {
+	if err := cmp.Or(t.checkNewRepartitionedTable(), t.checkLaterKeys()); err != nil {
+		return err
+	}
 	for _, c := range t.copies {
 		s.reader.Unassign(client.TopicPartition{Topic: c.topic.Name, Partition: t.partition})
 		state, err := openState(t.task, c.spec, c.store)
@@ -257,14 +269,20 @@ func (s *session) start(t *ownedTask) error {
 		if mismatch := cmp.Or(t.checkNewTable(state), t.before.check(state)); mismatch != nil {
 			return cmp.Or(s.checkOffsetsUnchanged(t), mismatch)
 		}
+		if err := s.checkKeys(t, state); err != nil {
+			return err
+		}
 		if t.states[c.spec.index] = state; c.spec.resume != nil {
 			c.spec.resume(state)
 		}
 		s.app.serve(c.spec, t.partition, t.partitions, c.store)
 	}
 	for _, in := range t.inputs {
-		s.reader.Assign(in.TopicPartition, s.topics[in.Topic].ID, in.next)
+		s.reader.Assign(in.TopicPartition, in.topicID, in.next)
 		in.drained = s.now
+	}
+	if s.watermarks {
+		s.openLanes(t)
 	}
 	t.phase, t.heard, t.committed = running, s.now, s.now
 	s.log.Debug("a task runs", "topics", t.part.topics(), "partition", t.partition)
@@ -290,6 +308,18 @@ func (t *ownedTask) checkNewTable(s *state) error {
 		if in.source.table == s.spec && s.isNew && in.next > 0 {
 			return fmt.Errorf("table %s has no state, and would miss the first %d offsets of %v: set the offsets of group %s for "+
 				"that topic to 0, or reset the application", s.spec.name, in.next, in.TopicPartition, t.topology.name)
+		}
+	}
+	return nil
+}
+
+// checkNewRepartitionedTable is checkNewTable for the task before a RepartitionedTableFrom.
+func (t *ownedTask) checkNewRepartitionedTable() error {
+	in := t.inputs[0]
+	for _, to := range t.part.route {
+		wasWritten := slices.ContainsFunc(t.before.route, func(field string) bool { return strings.HasPrefix(field, to.step+"=") })
+		if to.isTable && to.feeder == in.source && in.next > 0 && t.before.isKnown && !wasWritten {
+			return fmt.Errorf("table %s would miss the first %d offsets of %v: reset the application", to.step, in.next, in.TopicPartition)
 		}
 	}
 	return nil

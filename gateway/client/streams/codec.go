@@ -83,7 +83,7 @@ type decoder interface {
 
 type topicDecoder[K, V any] struct {
 	topic     serde.Topic[K, V]
-	isTable   bool
+	source    *source
 	eventTime func(K, V) time.Time
 	next      *receivers[K, V]
 
@@ -94,7 +94,7 @@ type topicDecoder[K, V any] struct {
 func (d *topicDecoder[K, V]) load(t *task, m *client.Message) int64 {
 	r := &d.first
 	*r = record[K, V]{time: m.Time.UnixMilli(), headers: m.Headers, noKey: m.Key == nil || d.topic.Key == nil,
-		deleted: d.isTable && m.Value == nil}
+		deleted: d.source.isTable && m.Value == nil}
 	d.err = protect(func() (err error) {
 		if !r.noKey {
 			if r.key, err = d.topic.Key.Decode(t.base, serde.Field{Topic: m.Topic, IsKey: true, Headers: m.Headers}, m.Key); err != nil {
@@ -130,11 +130,17 @@ func checkTime(millis int64) error {
 }
 
 func (d *topicDecoder[K, V]) deliver(t *task) {
+	isInternal := d.source.feeder != nil
 	if d.err != nil {
+		if isInternal {
+			d.err = fmt.Errorf("%w; if its type has changed, drain the topic with the former one, or reset the application", d.err)
+		}
 		t.fail(d.topic.Name, d.err)
 		return
 	}
-	t.inputTime = d.first.time
+	if !isInternal || !t.watermarks {
+		t.inputTime = d.first.time
+	}
 	d.next.send(t, d.first)
 	t.inputTime = -1
 }

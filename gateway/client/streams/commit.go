@@ -3,6 +3,7 @@ package streams
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -35,7 +36,7 @@ func (o *output) start(s *session, id string) (err error) {
 	opts := slices.Concat([]client.PublisherOption{client.Linger(min(5*time.Millisecond, s.commitEvery)), client.ExistingTopicsOnly()},
 		s.publisher,
 		[]client.PublisherOption{client.WithAcks(client.AcksAll), client.PartitionBy(func(m *client.Message, partitions int) int32 {
-			if changelogs[m.Topic] {
+			if changelogs[m.Topic] || m.Key == nil && strings.HasSuffix(m.Topic, repartitionSuffix) && stampOf(m).isMark {
 				return m.Partition
 			}
 			return client.ByKey(m, partitions)
@@ -141,12 +142,17 @@ func (s *session) commitIsDue(busy bool) bool {
 
 // commit commits the offsets, the output and the state of all tasks that have any.
 func (s *session) commit() error {
+	s.watchdog.rest()
+	if s.isHung() { // the step may have returned without its result
+		return s.base.Err()
+	}
 	s.now = time.Now()
 	s.committed = s.now
 	offsets := map[client.TopicPartition]client.Offset{}
 	var tasks []*ownedTask
 	var changes []logged
 	for _, t := range s.tasks {
+		s.sendMarks(t)
 		moved := slices.ContainsFunc(t.inputs, func(in *input) bool { return in.position() != in.committed })
 		if t.phase != running || !t.changed && !moved && s.now.Sub(t.committed) < refreshEvery {
 			continue
@@ -157,7 +163,7 @@ func (s *session) commit() error {
 		}
 		metadata := t.metadata()
 		for _, in := range t.inputs {
-			offsets[in.TopicPartition] = client.Offset{Offset: in.position(), Metadata: metadata}
+			offsets[in.TopicPartition] = client.Offset{Offset: in.position(), Metadata: metadata + in.doneField()}
 		}
 	}
 	if tasks == nil {

@@ -5,7 +5,7 @@
 //	clicks := streams.From(t, serde.Topic[string, Click]{Name: "clicks", Key: serde.String(), Value: serde.JSON[Click]()})
 //	counts := streams.CountWindows(clicks, "count", streams.Tumbling(time.Minute).Grace(10*time.Second).Final())
 //	counts.To(serde.Topic[streams.Windowed[string], int64]{Name: "counts", Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
-//	err := streams.New(c, t).Run(ctx)
+//	err := streams.New(c, t, streams.Watermarks(5*time.Second)).Run(ctx)
 //
 // A Topology is built once, and can be run by any number of instances (App), or in a unit test (Driver). Steps that change a type are
 // functions, since methods can't have type parameters. Mistakes in a topology are returned by App.Run and NewDriver. docs/streams.md is
@@ -16,7 +16,11 @@
 // Sources that are merged or joined form a part of the topology. A task runs a part for one partition number. An instance has one
 // goroutine (session.go), which takes records from its tasks in turn (turns.go), and commits all of them in one transaction
 // (commit.go). The consumer group only assigns partitions and fences commits: a client.PartitionReader reads inputs, changelogs and global
-// tables. A task also waits for records that its instance has yet to repartition (upstream.go).
+// tables. A second goroutine only leaves the group if a step hangs (watchdog.go).
+//
+// With Watermarks, repartitioned records carry their sender's stream time (watermark.go). A task sorts them into a channel for each sender
+// (channels.go), and merges those in a fixed order (merge.go). Without the option, it waits only for records that its own instance has yet
+// to repartition (upstream.go).
 //
 // A step writes to a buffer (buffer.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
 // the Store, together with the changelog's offset. So a Store always equals a prefix of its changelog, and every failure is handled alike:
@@ -25,6 +29,7 @@
 // A changelog is not a fixed history. Compaction may remove tombstones that a Store has not seen, so an old one is discarded, as is one
 // whose topic was created again or truncated. Transactions of an earlier owner are waited out before a task runs.
 // Records in a repartition topic exist nowhere else, so no task runs if a change would leave them behind (repartition.go).
+// Nor does one whose stored keys would not be found again (keys.go).
 //
 // Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,
 // join_window.go and processor.go; then app.go, session.go, assignment.go, restore.go and commit.go.

@@ -44,7 +44,9 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 	}
 	d := &Driver{decoders: map[string]driverInput{}, written: map[string][]client.Message{}, offsets: map[string]int64{},
 		heard: map[*task]time.Time{}, silent: map[*task]bool{}}
-	d.env = &environment{config: c, topology: t, log: slog.New(slog.DiscardHandler), base: context.Background(),
+	c.watermarks = false
+	discard := slog.New(slog.DiscardHandler)
+	d.env = &environment{config: c, topology: t, log: discard, lossLog: discard, base: context.Background(),
 		now: time.UnixMilli(0), send: d.capture, globals: map[int]Store{}, counts: map[Event]int64{}, warned: map[Event]bool{}}
 	for _, spec := range t.stores {
 		if spec.source == nil {
@@ -182,7 +184,7 @@ func Output[K, V any](d *Driver, topic serde.Topic[K, V]) (records []Record[K, V
 func (d *Driver) Counts() map[Event]int64 { return maps.Clone(d.env.counts) }
 
 func (d *Driver) view(spec *storeSpec, read func(servedStores) error) error {
-	served := servedStores{1, map[int32]Store{}}
+	served := servedStores{partitions: 1, stores: map[int32]Store{}}
 	if spec.index >= len(d.env.topology.stores) || d.env.topology.stores[spec.index] != spec {
 		return read(served)
 	}

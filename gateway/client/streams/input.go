@@ -9,6 +9,7 @@ import (
 // input is a partition that a task reads.
 type input struct {
 	client.TopicPartition
+	topicID client.TopicID
 	source  *source
 	decoder decoder
 	// queue is the rest of buffer, which is reused when all its records are processed.
@@ -28,6 +29,17 @@ type input struct {
 	answered, drained time.Time
 	committed         int64
 	processed         int64 // records since the last commit
+	// hasOffset is set if the group had an offset, so that any later start of the log is a loss.
+	hasOffset bool
+
+	// seen is when the task learned of the records before the offset seenEnd.
+	seen, seenEnd int64
+	// channels replace queue for a repartition topic with watermarks, and chosen is the one that is next (channels.go).
+	channels  []*channel
+	chosen    *channel
+	sinceSeek int // bytes
+	// done has for each sender the offset after its last record that a task with watermarks has processed.
+	done map[int]int64
 }
 
 // recordsPerTake is how many records an input holds as Messages. The reader keeps the others in less memory.
@@ -35,31 +47,54 @@ const recordsPerTake = 128
 
 // position returns the offset to commit.
 func (in *input) position() int64 {
+	if in.channels != nil {
+		return in.lastChannel().position()
+	}
 	if len(in.queue) > 0 {
 		return in.queue[0].Offset
 	}
 	return in.next
 }
 
+// nextOffset returns the offset of the record that is processed next.
+func (in *input) nextOffset() int64 {
+	if in.chosen != nil {
+		return in.chosen.position()
+	}
+	return in.position()
+}
+
 // fill reports whether the input has a record.
 func (in *input) fill(t *ownedTask, reader *client.PartitionReader) bool {
 	if len(in.queue) == 0 {
-		clear(in.buffer)
-		got, err := reader.TakeInto(in.TopicPartition, in.buffer, recordsPerTake)
-		if err != nil {
-			t.stop(sendError{err})
-			return false
+		in.queue = in.take(t, reader)
+		if in.source.feeder != nil {
+			in.queue = in.recordsOf(in.queue)
 		}
-		if got.Reset && in.next > 0 {
-			in.reportReset(t, got)
-		}
-		in.queue, in.buffer, in.next, in.end, in.answered = got.Messages, got.Messages, got.Next, got.End, got.At
-		in.highWatermark = got.HighWatermark
 	}
 	if len(in.queue) > 0 && !in.loaded {
+		t.watchdog.begin(t.task, &in.queue[0])
 		in.time, in.loaded = in.decoder.load(t.task, &in.queue[0]), true
 	}
 	return in.loaded
+}
+
+// take returns the next messages, which are valid until it is called again.
+func (in *input) take(t *ownedTask, reader *client.PartitionReader) []client.Message {
+	clear(in.buffer)
+	got, err := reader.TakeInto(in.TopicPartition, in.buffer, recordsPerTake)
+	if err != nil {
+		t.stop(sendError{err})
+		return nil
+	}
+	if got.Reset && (in.next > 0 || in.hasOffset) {
+		in.reportReset(t, got)
+	}
+	if got.Next > in.seenEnd {
+		in.seen, in.seenEnd = t.now.UnixMilli(), got.End
+	}
+	in.buffer, in.next, in.end, in.answered, in.highWatermark = got.Messages, got.Next, got.End, got.At, got.HighWatermark
+	return got.Messages
 }
 
 func (in *input) reportReset(t *ownedTask, got client.Fetched) {
@@ -67,8 +102,11 @@ func (in *input) reportReset(t *ownedTask, got client.Fetched) {
 	if len(got.Messages) > 0 {
 		start = got.Messages[0].Offset
 	}
+	if start < in.next {
+		clear(in.done)
+	}
 	t.count(EventLost, in.Topic, max(start-in.next, 0))
-	t.log.Warn("an input does not have the next offset, and is read from its start", "partition", in.TopicPartition, "next", in.next,
+	t.lossLog.Warn("an input does not have the next offset, and is read from its start", "partition", in.TopicPartition, "next", in.next,
 		"start", start)
 }
 
@@ -82,7 +120,15 @@ func (in *input) isExhausted(now time.Time) bool {
 	return len(in.queue) == 0 && !in.isBehind() && in.next >= in.highWatermark && now.Sub(in.answered) <= unansweredAfter
 }
 
+// process leaves the record where it is if the task has to settle first.
 func (in *input) process(t *ownedTask) {
+	if t.watermarks && !t.reach(in) {
+		return
+	}
+	if in.channels != nil {
+		in.processChosen(t)
+		return
+	}
 	t.process(&in.queue[0], in.decoder)
 	in.queue, in.loaded, in.drained = in.queue[1:], false, t.now
 	in.processed++
@@ -91,6 +137,9 @@ func (in *input) process(t *ownedTask) {
 
 // nextInput returns the input whose first record is the earliest. It returns nil if an input without records has to be waited for.
 func (t *ownedTask) nextInput(reader *client.PartitionReader) (earliest *input) {
+	if t.watermarks {
+		return t.nextInOrder(reader)
+	}
 	complete, horizon := true, int64(noHorizon)
 	for _, in := range t.inputs {
 		switch {
@@ -117,8 +166,9 @@ func (t *ownedTask) nextInput(reader *client.PartitionReader) (earliest *input) 
 }
 
 // followClock implements CloseAfterSilence. Stream time does not pass the records that this instance has yet to repartition.
+// With watermarks, a task behind a repartition topic follows its senders instead.
 func (t *ownedTask) followClock() {
-	if t.silence <= 0 {
+	if t.silence <= 0 || t.watermarks && len(t.part.feeders) > 0 {
 		return
 	}
 	horizon := int64(noHorizon)

@@ -71,6 +71,9 @@ func joinTable[K, V, T, O any](s Stream[K, V], table Table[K, T], kind joinKind,
 		if !r.noKey {
 			value, _, found = table.get(t, r.key)
 		}
+		if !r.noKey && !found && t.partitions > 1 {
+			t.checkPlace(kind.name, table.keys.encodeOrNil(t.ctx, r.key)) // get has reported a failure
+		}
 		if !found && !kind.left {
 			return
 		}
@@ -103,6 +106,7 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], kind joinKi
 	right.needLookups(step)
 	out, isNull := derive[O](left.changes, step, nil), nullTest[O]()
 	connect(out, right.changes)
+	out.hold = max(out.hold, right.changes.hold)
 	// join returns the row of a key. ok is false if f has failed.
 	join := func(t *task, key K) (row record[K, O], hasLeft, hasRight, ok bool) {
 		l, leftTime, hasLeft := left.get(t, key)
@@ -131,7 +135,7 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], kind joinKi
 			out.next.send(t, row)
 		}
 	})
-	return Table[K, O]{changes: out, get: func(t *task, key K) (O, int64, bool) {
+	return Table[K, O]{changes: out, keys: left.keys, get: func(t *task, key K) (O, int64, bool) {
 		if row, _, _, ok := join(t, key); ok && !row.deleted {
 			return row.value, row.time, true
 		}
@@ -210,6 +214,7 @@ func (g GlobalTable[K, V]) get(t *task, key K) (value V, found bool, err error) 
 		return value, false, unavailable{fmt.Errorf("reading the global table: %w", err)}
 	}
 	if data == nil {
+		t.checkGlobalKeys(g.stored.spec)
 		return value, false, nil
 	}
 	_, data = splitTimed(data)

@@ -70,8 +70,11 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	spec := l.topology.addStore(name, description, l.source)
 	before, after, grace := w.Before.Milliseconds(), w.After.Milliseconds(), w.Grace.Milliseconds()
 	spec.delay = max(l.delay, r.delay)
+	spec.hold, spec.dueIndex, spec.dueAfter, spec.hasRanges = max(l.hold, r.hold), secondIndex, grace+1, true
+	out.hold = spec.hold
 	if out.delay = spec.delay; kind.left {
 		out.delay += max(before, after) + grace
+		out.hold += max(before, after) + spec.dueAfter
 	}
 	left := &joinSide[K, L]{newKeyValues(spec, l.keys, l.values), "l", before, after, grace, before + after + grace, kind.left,
 		lateReceiver(l, name, w.LateTopic, out.node)}
@@ -126,7 +129,7 @@ func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit 
 	return func(t *task, r record[K, V]) {
 		var none W
 		s := t.states[own.spec.index]
-		now := s.observe(joinTime, r.time) // also for a record that is dropped
+		now := s.advance(r.time) // also for a record that is dropped
 		if t.dropsNull(own.spec.name, isNull(r.value)) {
 			return
 		}

@@ -17,6 +17,9 @@ type config struct {
 	commitEvery                time.Duration
 	sessionTimeout, txnTimeout time.Duration
 	maxIdle, silence           time.Duration
+	idleTimeout                time.Duration
+	processingTimeout          time.Duration
+	watermarks                 bool
 	atLeastOnce, skipFailed    bool
 	deadLetters                string
 	discarded                  []string
@@ -34,10 +37,18 @@ func configure(opts []Option) config {
 	}
 	for d, usual := range map[*time.Duration]time.Duration{
 		&c.commitEvery: 100 * time.Millisecond, &c.sessionTimeout: 10 * time.Second, &c.txnTimeout: 10 * time.Second,
+		&c.idleTimeout: 5 * time.Second,
 	} {
 		if *d <= 0 {
 			*d = usual
 		}
+	}
+	switch {
+	case c.processingTimeout > 0:
+	case c.atLeastOnce:
+		c.processingTimeout = 5 * time.Minute
+	default:
+		c.processingTimeout = max(c.sessionTimeout, c.txnTimeout)
 	}
 	return c
 }
@@ -51,6 +62,9 @@ func (c *config) checkDeadLetters(t *Topology) error {
 }
 
 func (c *config) check() error {
+	if c.watermarks && c.maxIdle > 0 {
+		return fmt.Errorf("%w: MaxIdle has no effect with Watermarks, whose idle timeout replaces it: remove MaxIdle", client.ErrOption)
+	}
 	if !c.atLeastOnce && c.commitEvery > c.txnTimeout/2 {
 		return errors.Join(client.ErrOption, errors.New("CommitEvery must be at most half of TransactionTimeout"))
 	}
@@ -76,6 +90,19 @@ func SessionTimeout(d time.Duration) Option { return func(c *config) { c.session
 
 // TransactionTimeout sets after how long an open transaction is aborted; 10 s by default. No record may take that long.
 func TransactionTimeout(d time.Duration) Option { return func(c *config) { c.txnTimeout = d } }
+
+// ProcessingTimeout sets how long one record, timer or final result may take. Then the context of the application's functions ends, and
+// the instance gives up its tasks until they return. It tries again with twice the time. The default is the longer of SessionTimeout and
+// TransactionTimeout, and five minutes with AtLeastOnce.
+func ProcessingTimeout(d time.Duration) Option { return func(c *config) { c.processingTimeout = d } }
+
+// Watermarks makes results independent of the number and the speed of instances. Event time is carried through repartition topics, and a
+// record waits until all partitions before its task have passed its time. A partition without records or lag is waited for until
+// idleTimeout, 5 s by default; what it gets afterwards may be late. All instances must set the option, and none may be of release 0.3.0,
+// which would read watermarks as records.
+func Watermarks(idleTimeout time.Duration) Option {
+	return func(c *config) { c.watermarks, c.idleTimeout = true, idleTimeout }
+}
 
 // AtLeastOnce uses no transactions. After a failure, records may be processed again, and then count twice in state and output.
 func AtLeastOnce() Option { return func(c *config) { c.atLeastOnce = true } }

@@ -45,6 +45,7 @@ func Process[K, V, S, W any](s Stream[K, V], name string, p Processor[K, V, S, W
 	stored := newKeyValues(s.topology.addStore(name, "processor", s.source), s.keys, p.State)
 	out := derive[W](s, "processor "+name, nil)
 	out.moved = true
+	stored.spec.hold, stored.spec.isEmpty = s.hold, p.State == nil && p.OnTimer == nil
 	contextOf := func(t *task) *Context[K, S, W] { return &Context[K, S, W]{t, stored, out.next, p.OnTimer != nil} }
 	s.each(func(t *task, r record[K, V]) {
 		if _, ok := stateKey(t, &stored.keys, &r); ok {
@@ -62,9 +63,9 @@ func Process[K, V, S, W any](s Stream[K, V], name string, p Processor[K, V, S, W
 	}
 	if p.OnTimer != nil {
 		stored.spec.settle = func(t *task, s *state) {
-			fire(t, s, byEventTime, t.streamTime)
+			fire(t, s, byEventTime, t.timeOf(s.spec))
 			fire(t, s, secondIndex, t.now.UnixMilli())
-			t.unsettled = t.unsettled || isDue(s.first[byEventTime], t.streamTime) // if a timer of the clock has set one
+			t.unsettled = t.unsettled || isDue(s.first[byEventTime], t.timeOf(s.spec)) // if a timer of the clock has set one
 		}
 	}
 	return out
@@ -148,7 +149,7 @@ func (c *Context[K, S, W]) putTimer(timer Timer[K], value []byte) error {
 
 // Emit passes a record to the next steps. Without a time, it gets the task's stream time.
 func (c *Context[K, S, W]) Emit(r Record[K, W]) error {
-	at := max(c.task.streamTime, 0)
+	at := c.StreamTime().UnixMilli()
 	if !r.Time.IsZero() {
 		at = r.Time.UnixMilli()
 	}
@@ -159,8 +160,10 @@ func (c *Context[K, S, W]) Emit(r Record[K, W]) error {
 	return c.task.err
 }
 
-// StreamTime returns the latest event time of the task's input records that have reached a step with state.
-func (c *Context[K, S, W]) StreamTime() time.Time { return time.UnixMilli(max(c.task.streamTime, 0)) }
+// StreamTime returns the latest event time of the task's input records that have reached a step with state, or the watermark.
+func (c *Context[K, S, W]) StreamTime() time.Time {
+	return time.UnixMilli(max(c.task.timeOf(c.stored.spec), 0))
+}
 
 // Now returns the time of the machine, or that of a Driver.
 func (c *Context[K, S, W]) Now() time.Time { return c.task.now }

@@ -11,7 +11,8 @@ import (
 )
 
 // progress is what a task commits as the metadata of its offsets: a format name, its stream time, a hash of each step that has state,
-// and STEP=HASH for each repartition topic of its route, with a hash of the topic's id.
+// and STEP=HASH for each repartition topic of its route, with a hash of the topic's id. HASH:HASH is the fingerprint of a step's keys,
+// and a field with a leading + is input.done. Earlier releases ignore both.
 type progress struct {
 	streamTime   int64
 	steps, route []string
@@ -39,7 +40,34 @@ func (t *ownedTask) metadata() string {
 	for _, spec := range t.part.stores {
 		fields = append(fields, stepHash(spec))
 	}
-	return strings.Join(append(fields, t.route...), " ")
+	return strings.Join(slices.Concat(fields, t.fingerprints, t.route), " ")
+}
+
+// doneField lists, from noSender on, how far beyond the input's position the records of each sender are processed.
+func (in *input) doneField() string {
+	var leads []string
+	position := in.position()
+	for sender, done := range in.done {
+		if done > position {
+			leads = append(leads, make([]string, max(sender-noSender+1-len(leads), 0))...)
+			leads[sender-noSender] = strconv.FormatInt(done-position, 36)
+		}
+	}
+	if leads == nil {
+		return ""
+	}
+	return " +" + strings.Join(leads, ",")
+}
+
+func doneOf(o client.Offset) map[int]int64 {
+	done := map[int]int64{}
+	_, field, _ := strings.Cut(o.Metadata, " +")
+	for n, text := range strings.Split(field, ",") {
+		if lead, err := strconv.ParseInt(text, 36, 64); err == nil {
+			done[n+noSender] = o.Offset + lead
+		}
+	}
+	return done
 }
 
 // add takes over the offset of one input.

@@ -27,12 +27,16 @@ type Instance interface {
 type servedStores struct {
 	partitions int32
 	stores     map[int32]Store
+	// misplaced is set if a key may be in any of them.
+	misplaced bool
 }
 
 func (a *App) view(spec *storeSpec, read func(servedStores) error) error {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
-	return read(a.stores[spec])
+	served := a.stores[spec]
+	served.misplaced = a.misplaced[spec.name] && served.partitions > 1
+	return read(served)
 }
 
 // serve makes a store available to queries, or none if it is nil.
@@ -40,7 +44,7 @@ func (a *App) serve(spec *storeSpec, partition, partitions int32, store Store) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.stores[spec].stores == nil {
-		a.stores[spec] = servedStores{partitions, map[int32]Store{}}
+		a.stores[spec] = servedStores{partitions: partitions, stores: map[int32]Store{}}
 	}
 	if a.stores[spec].stores[partition] = store; store == nil {
 		delete(a.stores[spec].stores, partition)
@@ -78,18 +82,34 @@ func (kv *keyValues[K, V]) encodeKey(ctx context.Context, key K) ([]byte, error)
 	return encoded, nil
 }
 
-// withStore calls read with the store that has a key.
-func (kv *keyValues[K, V]) withStore(ctx context.Context, in Instance, key K, read func(store Store, key string) error) error {
+// withStore calls read with the store that has a key or, if keys are misplaced, with one after the other until it has found it.
+func (kv *keyValues[K, V]) withStore(ctx context.Context, in Instance, key K, read func(store Store, key string) (bool, error)) error {
 	encoded, err := kv.encodeKey(ctx, key)
 	if err != nil {
 		return err
 	}
 	return in.view(kv.spec, func(served servedStores) error {
-		store := served.stores[client.ByKey(&client.Message{Key: encoded}, int(max(served.partitions, 1)))]
-		if store == nil {
-			return fmt.Errorf("querying %s: %w", kv.spec.name, ErrNotHere)
+		home := client.ByKey(&client.Message{Key: encoded}, int(max(served.partitions, 1)))
+		candidates := int32(1)
+		if served.misplaced {
+			candidates = served.partitions
 		}
-		return read(store, string(encoded))
+		complete := true
+		for n := range candidates {
+			store := served.stores[(home+n)%max(served.partitions, 1)]
+			if store == nil {
+				complete = false
+			} else if found, err := read(store, string(encoded)); found || err != nil {
+				return err
+			}
+		}
+		switch {
+		case served.stores[home] == nil:
+			return fmt.Errorf("querying %s: %w", kv.spec.name, ErrNotHere)
+		case !complete:
+			return fmt.Errorf("querying %s: %w", kv.spec.name, ErrMisplaced)
+		}
+		return nil
 	})
 }
 
@@ -100,7 +120,10 @@ func Get[K, V any](ctx context.Context, in Instance, table Queryable[K, V], key 
 		return value, false, err
 	}
 	var data []byte
-	err = kv.withStore(ctx, in, key, func(store Store, key string) (err error) { data, err = store.Get(tagData + key); return err })
+	err = kv.withStore(ctx, in, key, func(store Store, key string) (_ bool, err error) {
+		data, err = store.Get(tagData + key)
+		return data != nil, err
+	})
 	if data == nil || err != nil {
 		return value, false, err
 	}
@@ -172,7 +195,10 @@ func (kv *keyValues[K, V]) yieldRows(ctx context.Context, in Instance, first, to
 // OpenWindows returns the results that a key has in windows that are not closed, in the order of their times.
 func OpenWindows[K, V any](ctx context.Context, in Instance, table WindowTable[K, V], key K) (results []Record[Windowed[K], V], _ error) {
 	var open []windowEntry
-	err := table.state.withStore(ctx, in, key, func(store Store, key string) (err error) { open, err = table.open(store, key); return err })
+	err := table.state.withStore(ctx, in, key, func(store Store, key string) (_ bool, err error) {
+		open, err = table.open(store, key)
+		return open != nil, err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -111,9 +111,12 @@ func (s *session) checkDrained(step, topic string) error {
 	stable := true
 	rest := s.app.client.Consumer(topic, client.From(client.AtOffsets(s.groupOffsets[topic])), client.ReadCommitted(), client.UntilEnd(),
 		client.OnEndOffset(func(partition int32, end int64) { stable = stable && end >= ends[partition] }))
-	for _, err := range rest.Messages(s.base) {
+	for m, err := range rest.Messages(s.base) {
 		if err != nil {
 			return sendError{err}
+		}
+		if stampOf(&m).isMark {
+			continue
 		}
 		return s.rejectLoss(step, "topic "+topic+" has unprocessed records, and the topology no longer reads it",
 			"run a topology with the step "+step+" until that topic is drained")

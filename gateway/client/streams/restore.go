@@ -146,6 +146,9 @@ func (c *logCopy) advance() (progressed bool, _ error) {
 				return false, fmt.Errorf("clearing the state of step %s: %w", c.spec.name, err)
 			}
 			return false, sendError{fmt.Errorf("%v does not have offset %d, so its local state is discarded", c.partitionOf(at), at.next)}
+		case got.Reset && c.spec.source != nil:
+			c.session.lossLog.Warn("the start of a changelog was deleted, so its state may lack keys: reset the application to rebuild it",
+				"step", c.spec.name, "partition", at.partition)
 		}
 		isFresh := c.spec.source == nil && got.Next == got.End && got.At.Sub(at.asOf) >= refreshEvery
 		if got.Next == at.next && !isFresh {
@@ -194,7 +197,7 @@ func (c *logCopy) checkPlace(m *client.Message) {
 		return
 	}
 	if c.session.count(EventMisplaced, c.spec.name, 1); c.session.isFirst(Event{EventMisplaced, c.spec.name}) {
-		c.session.log.Warn("a record of a global table is not in the partition that murmur2 chooses for its key: if the topic has got "+
+		c.session.lossLog.Warn("a record of a global table is not in the partition that murmur2 chooses for its key: if the topic has got "+
 			"more partitions, lookups may return old values, so write the table to a new topic; further ones are only counted",
 			"step", c.spec.name, "topic", m.Topic, "partition", m.Partition, "offset", m.Offset)
 	}

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// session is an instance from joining its group until it stops or anything fails. All of it belongs to the goroutine of Run.
+// session is an instance from joining its group until it stops or anything fails. It belongs to the goroutine of Run, except for leave.
 type session struct {
 	*environment
 	*layout
@@ -21,6 +22,8 @@ type session struct {
 	output     output
 	rebalances chan rebalance
 	over       chan struct{}
+	// leave calls abortAndLeave once.
+	leave func()
 
 	owned        map[client.TopicPartition]bool
 	tasks        []*ownedTask
@@ -57,18 +60,24 @@ func newSession(a *App, parts []*part, e *environment) *session {
 	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
 		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{}}
 	e.send, e.now = s.sendAndFollow, time.Now()
+	e.isOverdue, s.leave = s.turnIsOver, sync.OnceFunc(s.abortAndLeave)
 	s.committed, s.maintained, s.loggedProgress = e.now, e.now, e.now
 	return s
 }
 
-func (s *session) run(transactionalID string) (err error) {
+func (s *session) run(transactionalID string, interrupt context.CancelCauseFunc) (err error) {
 	if s.layout, err = s.app.prepareTopics(s.base, s.parts); err != nil {
+		return err
+	}
+	if err := s.checkWatermarks(); err != nil {
 		return err
 	}
 	if s.reader, err = client.NewPartitionReader(s.app.client); err != nil {
 		return err
 	}
 	defer s.reader.Close()
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	defer s.end()
 	if err := s.output.start(s, transactionalID); err != nil {
 		return sendError{err}
@@ -76,6 +85,7 @@ func (s *session) run(transactionalID string) (err error) {
 	if err := errors.Join(s.openGlobals(), s.join()); err != nil {
 		return err
 	}
+	watching.Go(func() { s.watch(interrupt) })
 	for busy := true; s.base.Err() == nil; {
 		if err := s.await(busy); err != nil {
 			return err
@@ -120,13 +130,17 @@ func (s *session) join() (err error) {
 	return err
 }
 
-// end aborts what is not committed, and then leaves, so that the next owners find no open transaction.
 func (s *session) end() {
-	s.app.unserveAll()
 	s.app.setTasks(nil)
 	for _, t := range s.tasks {
 		s.release(t)
 	}
+	s.leave()
+}
+
+// abortAndLeave aborts what is not committed, and then leaves, so that the next owners find no open transaction.
+func (s *session) abortAndLeave() {
+	s.app.unserveAll()
 	s.output.close(s.base)
 	close(s.over)
 	if s.member != nil {
@@ -195,6 +209,9 @@ func (s *session) work() (busy bool, err error) {
 // progressEvery is the time between two lines in the log about a task that does not run yet.
 const progressEvery = 5 * time.Second
 
+// longWait is the time between two warnings about a task that waits for a watermark.
+const longWait = time.Minute
+
 func (s *session) showProgress() {
 	logs := s.now.Sub(s.loggedProgress) >= progressEvery
 	if logs {
@@ -207,6 +224,10 @@ func (s *session) showProgress() {
 			s.log.Info("a task waits for a transaction of its previous owner", "topics", status.Topics, "partition", t.partition)
 		} else if logs && t.phase == restoring {
 			s.log.Info("a task restores its state", "topics", status.Topics, "partition", t.partition, "offsets_left", status.ToRestore)
+		} else if logs && t.blocker.in != nil && s.now.Sub(t.blockedSince) > longWait+2*s.idleTimeout {
+			t.blockedSince = s.now
+			s.lossLog.Warn("a task holds records back: check that all instances run, and have the option Watermarks", "topics",
+				status.Topics, "partition", t.partition, "waits_for", status.WaitsFor)
 		}
 	}
 	for _, c := range s.globalCopies {
@@ -224,9 +245,18 @@ func (s *session) maintain() error {
 		return err
 	}
 	s.trim(s.base)
+	var fixed []client.TopicDetails
 	for _, c := range s.globalCopies {
-		if now, err := s.app.client.Admin().Topic(s.base, c.topic.Name); err == nil && len(now.Partitions) != len(c.topic.Partitions) {
-			return sendError{fmt.Errorf("topic %s has got more partitions", c.topic.Name)}
+		fixed = append(fixed, c.topic)
+	}
+	for _, in := range s.topology.sources {
+		if s.watermarks && in.feeder != nil { // each of its partitions needs a channel
+			fixed = append(fixed, s.topics[in.feeder.topic])
+		}
+	}
+	for _, topic := range fixed {
+		if now, err := s.app.client.Admin().Topic(s.base, topic.Name); err == nil && len(now.Partitions) != len(topic.Partitions) {
+			return sendError{fmt.Errorf("topic %s has got more partitions", topic.Name)}
 		}
 	}
 	return s.clearUnowned()

@@ -181,9 +181,10 @@ func (s *state) sweep(i index, upTo int64, visit func(time int64, rest string, v
 		if now, buffered := s.dirty.get(key); buffered && now == nil { // a visit has deleted it
 			continue
 		}
-		s.task.budget--
+		s.task.watchdog.begin(s.task, nil)
 		s.put(key, nil)
 		visit(numberAt(key, 1), key[9:], value)
+		s.task.spend()
 	}
 	s.task.unsettled = s.task.unsettled || isDue(s.first[i], upTo)
 }

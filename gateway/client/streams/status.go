@@ -24,6 +24,8 @@ const (
 	// EventCommitted counts commits, and EventRejoined the failures after which the instance went back to the last one.
 	EventCommitted = "committed"
 	EventRejoined  = "rejoined"
+	// EventHung counts how often a step has exceeded ProcessingTimeout.
+	EventHung = "hung"
 )
 
 // Event is what is counted. Step is the name of a step or a topic, or "".
@@ -39,12 +41,15 @@ type Status struct {
 type TaskStatus struct {
 	Topics    []string
 	Partition int32
-	// Running is false while the task waits for transactions of its previous owner, for its state, or for global tables.
+	// Running is false while the task waits for transactions of its previous owner, for its state, or for global tables, and
+	// after ProcessingTimeout.
 	Running bool
 	// ToRestore is the number of offsets that its changelogs are ahead, and Lag that of its inputs, as far as they are known.
 	ToRestore, Lag int64
-	// LagUnknown is set until all its inputs have responded.
+	// LagUnknown is set until all its inputs have responded, and while a step holds up the instance.
 	LagUnknown bool
+	// WaitsFor describes what keeps the task from processing its records, such as a slow step or a watermark, or is empty.
+	WaitsFor string
 }
 
 // Status returns the tasks of the instance, and what it has counted since New.
@@ -59,6 +64,9 @@ func (a *App) report(hooks client.Hooks, counts map[Event]int64) {
 	a.mu.Lock()
 	for event, n := range counts {
 		a.status.Counts[event] += n
+		if event.Name == EventMisplaced {
+			a.misplaced[event.Step] = true
+		}
 	}
 	a.mu.Unlock()
 	for event, n := range counts {
@@ -67,6 +75,12 @@ func (a *App) report(hooks client.Hooks, counts map[Event]int64) {
 		}
 	}
 	clear(counts)
+}
+
+func (a *App) noteMisplaced(step string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.misplaced[step] = true
 }
 
 func (a *App) setTasks(tasks []TaskStatus) {
@@ -82,6 +96,14 @@ func (t *ownedTask) status() TaskStatus {
 	}
 	for _, in := range t.inputs {
 		status.Lag, status.LagUnknown = status.Lag+max(in.end-in.position(), 0), status.LagUnknown || in.end < 0
+	}
+	switch {
+	case t.phase == waiting:
+		status.WaitsFor = "a transaction of its previous owner"
+	case t.phase == restoring:
+		status.WaitsFor = "its state and global tables"
+	case t.blocker.in != nil:
+		status.WaitsFor = t.blocker.String()
 	}
 	return status
 }

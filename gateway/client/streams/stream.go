@@ -24,6 +24,8 @@ type Stream[K, V any] struct {
 	moved bool
 	// delay is how many milliseconds of stream time earlier steps of the task may hold a record back.
 	delay int64
+	// hold is the same for watermarks, and includes the steps of earlier tasks.
+	hold int64
 }
 
 // Record is a record with its event time.
@@ -65,7 +67,7 @@ func (s Stream[K, V]) each(receive func(*task, record[K, V])) { *s.next = append
 // derive returns the output of a step that keeps the keys.
 func derive[W, K, V any](s Stream[K, V], label string, values serde.Serde[W], others ...int) Stream[K, W] {
 	return Stream[K, W]{topology: s.topology, source: s.source, node: s.topology.addNode(label, append([]int{s.node}, others...)...),
-		next: &receivers[K, W]{}, keys: s.keys, values: values, moved: s.moved, delay: s.delay}
+		next: &receivers[K, W]{}, keys: s.keys, values: values, moved: s.moved, delay: s.delay, hold: s.hold}
 }
 
 // From reads a topic, from its start if the application has not read it before. A record's event time is its timestamp. A null key
@@ -86,7 +88,7 @@ func read[K, V any](t *Topology, topic serde.Topic[K, V], from *source, eventTim
 	next := &receivers[K, V]{}
 	from.topic = topic.Name
 	from.newDecoder = func() decoder {
-		return &topicDecoder[K, V]{topic: topic, isTable: from.isTable, eventTime: eventTime, next: next}
+		return &topicDecoder[K, V]{topic: topic, source: from, eventTime: eventTime, next: next}
 	}
 	return Stream[K, V]{topology: t, source: t.addSource(from), node: t.addTopicNode(topic.Name, inputs...), next: next, keys: topic.Key,
 		values: topic.Value}
@@ -137,7 +139,7 @@ func (s Stream[K, V]) Merge(others ...Stream[K, V]) Stream[K, V] {
 	for _, other := range others {
 		connect(out, other)
 		other.each(out.next.send)
-		out.moved, out.delay = out.moved || other.moved, max(out.delay, other.delay)
+		out.moved, out.delay, out.hold = out.moved || other.moved, max(out.delay, other.delay), max(out.hold, other.hold)
 	}
 	return out
 }
@@ -181,7 +183,7 @@ func FlatMap[K, V, W any](s Stream[K, V], f func(context.Context, K, V) ([]W, er
 // MapKey replaces the key of each record, which stays in its partition. It is for output: steps with state need Rekey instead.
 func MapKey[K, V, L any](s Stream[K, V], key func(K, V) L) Stream[L, V] {
 	out := Stream[L, V]{topology: s.topology, source: s.source, node: s.topology.addNode("map key", s.node), next: &receivers[L, V]{},
-		values: s.values, moved: true}
+		values: s.values, moved: true, hold: s.hold}
 	isNull := nullTest[L]()
 	s.each(func(t *task, r record[K, V]) {
 		var k L
@@ -204,11 +206,17 @@ func Rekey[K, V, L any](s Stream[K, V], name string, keys serde.Serde[L], key fu
 // outer join follows.
 func (s Stream[K, V]) Repartition(name string) Stream[K, V] {
 	s.topology.claimName(name)
+	return s.repartition(name)
+}
+
+func (s Stream[K, V]) repartition(name string) Stream[K, V] {
 	s.needSerdes(name, true)
 	topic := serde.Topic[K, V]{Name: s.topology.internalTopic(name, repartitionSuffix), Key: s.keys, Value: s.values}
 	out, write := read(s.topology, topic, &source{feeder: s.source, step: name}, nil, s.node), writer(topic)
+	out.hold = s.hold
 	s.each(func(t *task, r record[K, V]) {
 		if !t.dropsNullKey(name, r.noKey && !s.topology.nodes[out.node].keepsNullKeys) {
+			r.headers = t.stamped(r.headers)
 			write(t, r)
 		}
 	})

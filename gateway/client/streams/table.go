@@ -11,6 +11,8 @@ type Table[K, V any] struct {
 	changes Stream[K, V]
 	// get returns the value of a key with its time. It is nil for a table of windows.
 	get func(*task, K) (V, int64, bool)
+	// keys encodes the keys of get.
+	keys *codec[K]
 	// stored is nil for the result of a join, which has no state of its own.
 	stored *keyValues[K, V]
 }
@@ -23,7 +25,9 @@ type keyValues[K, V any] struct {
 }
 
 func newKeyValues[K, V any](spec *storeSpec, keys serde.Serde[K], values serde.Serde[V]) *keyValues[K, V] {
-	return &keyValues[K, V]{spec, keyCodec(keys, spec.topic, spec.name), valueCodec(values, spec.topic, spec.name)}
+	kv := &keyValues[K, V]{spec, keyCodec(keys, spec.topic, spec.name), valueCodec(values, spec.topic, spec.name)}
+	spec.keys = &kv.keys
+	return kv
 }
 
 // load returns the value of an entry. found is false if there is none, or the task has stopped.
@@ -65,7 +69,7 @@ func (kv *keyValues[K, V]) update(t *task, entry string, r record[K, V], next *r
 
 func newTable[K, V, A any](s Stream[K, V], name, kind string, values serde.Serde[A]) Table[K, A] {
 	kv := newKeyValues(s.topology.addStore(name, kind, s.source), s.keys, values)
-	return Table[K, A]{changes: derive(s, kind+" "+name, values), get: kv.get, stored: kv}
+	return Table[K, A]{changes: derive(s, kind+" "+name, values), get: kv.get, keys: &kv.keys, stored: kv}
 }
 
 // TableFrom reads a topic as a table, in the order of its offsets. A null value deletes its key, and records without a key are dropped.
@@ -73,6 +77,16 @@ func TableFrom[K, V any](t *Topology, name string, topic serde.Topic[K, V]) Tabl
 	from := &source{isTable: true}
 	table := ToTable(read(t, topic, from, nil), name)
 	from.table = table.stored.spec
+	return table
+}
+
+// RepartitionedTableFrom is TableFrom for a topic with another partitioner or number of partitions. Its records and tombstones move as
+// with Repartition. All records of a key must be in one partition of the topic.
+func RepartitionedTableFrom[K, V any](t *Topology, name string, topic serde.Topic[K, V]) Table[K, V] {
+	moved := read(t, topic, &source{isTable: true}, nil).repartition(name)
+	moved.source.isTable = true
+	table := ToTable(moved, name)
+	table.stored.spec.kind = "repartitioned table"
 	return table
 }
 

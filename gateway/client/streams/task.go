@@ -17,9 +17,10 @@ import (
 type environment struct {
 	config
 	topology *Topology
-	log      *slog.Logger
-	hooks    client.Hooks
-	// base is the context of Run.
+	// lossLog is for records that are left out or stuck. It is not silent by default.
+	log, lossLog *slog.Logger
+	hooks        client.Hooks
+	// base is the context of Run. It also ends when a step hangs.
 	base context.Context
 	now  time.Time
 	send func(_ context.Context, _ client.Message, wantsFuture bool) (*client.Future, error)
@@ -27,6 +28,10 @@ type environment struct {
 	globals map[int]Store
 	counts  map[Event]int64
 	warned  map[Event]bool
+	// isOverdue reports whether a sweep has to pause for a commit. It may be nil.
+	isOverdue func() bool
+	overrun   *overrun
+	watchdog  watchdog
 }
 
 // task runs a part of the topology for one partition number.
@@ -41,6 +46,8 @@ type task struct {
 	streamTime, inputTime int64
 	// silentTime is how far passTime has moved stream time. Steps follow it one by one, after those before them have settled.
 	silentTime int64
+	// With watermarks, goal is what stream time is on its way to, and seen is for stamps (watermark.go).
+	goal, seen int64
 
 	// ctx is for handlers, and current the message that causes what happens now, if any.
 	ctx     context.Context
@@ -56,11 +63,12 @@ type task struct {
 
 func newTask(e *environment, p *part, partition, partitions int32) *task {
 	return &task{environment: e, part: p, partition: partition, partitions: partitions, states: make([]*state, len(e.topology.stores)),
-		streamTime: -1, inputTime: -1, silentTime: -1, ctx: e.base, unsettled: true}
+		streamTime: -1, inputTime: -1, silentTime: -1, goal: -1, ctx: e.base, unsettled: true}
 }
 
 // process passes a message that is loaded into a decoder through the steps.
 func (t *task) process(m *client.Message, d decoder) {
+	t.watchdog.begin(t, m)
 	var after func(error)
 	if t.hooks.Receive != nil {
 		m = new(*m) // the hook may keep it, and its input reuses the memory
@@ -81,12 +89,20 @@ const sweepBudget = 1000
 // settle closes windows and fires timers. No record may be processed while the task is unsettled.
 func (t *task) settle() {
 	t.budget, t.unsettled = sweepBudget, false
+	t.settleSteps()
+	for t.streamTime < t.goal && !t.unsettled && t.err == nil {
+		t.streamTime = min(t.goal, t.nextDue())
+		t.settleSteps()
+	}
+}
+
+func (t *task) settleSteps() {
 	for _, spec := range t.part.stores {
 		if spec.settle == nil || t.err != nil || t.unsettled {
 			continue
 		}
 		if spec.followsTime {
-			t.states[spec.index].observe(0, t.silentTime-spec.delay)
+			t.states[spec.index].advance(t.silentTime - spec.delay)
 		}
 		spec.settle(t, t.states[spec.index])
 	}
@@ -97,12 +113,36 @@ func (t *task) settleNow(s *state, settle func(*task, *state)) {
 	budget, current := t.budget, t.current
 	t.budget, t.current = math.MaxInt, nil
 	settle(t, s)
+	if t.budget < math.MaxInt && current != nil && t.isOverdue != nil && t.isOverdue() {
+		*t.overrun = overrun{client.TopicPartition{Topic: current.Topic, Partition: current.Partition}, current.Offset, s.spec, s.clocks[0]}
+	}
 	t.budget, t.current = budget, current
+}
+
+// overrun is the last record in the middle of which a step has settled beyond the time for a commit, with the step's stream time. If its
+// transaction times out, the next session settles the step ahead of the record, in as many transactions as that takes.
+type overrun struct {
+	input  client.TopicPartition
+	offset int64
+	step   *storeSpec
+	time   int64
+}
+
+// spend counts an entry that was swept. In the middle of a record, no commit is possible.
+func (t *task) spend() {
+	t.budget--
+	if t.budget < sweepBudget && t.isOverdue != nil && t.isOverdue() {
+		t.budget = 0
+	}
 }
 
 // passTime advances stream time without a record.
 func (t *task) passTime(d time.Duration) {
 	if t.streamTime < 0 {
+		return
+	}
+	if t.watermarks {
+		t.goal, t.seen, t.unsettled = min(max(t.goal, t.streamTime)+d.Milliseconds(), lastTime), t.now.UnixMilli(), true
 		return
 	}
 	t.streamTime = min(t.streamTime+d.Milliseconds(), lastTime)
@@ -138,7 +178,7 @@ func (e *environment) count(name, step string, n int64) { e.counts[Event{name, s
 func (t *task) drop(name, step, text string) {
 	t.count(name, step, 1)
 	if t.isFirst(Event{name, step}) {
-		t.log.Warn(text+"; further ones are only counted", "step", step, "record", t.origin())
+		t.lossLog.Warn(text+"; further ones are only counted", "step", step, "record", t.origin())
 	}
 }
 
@@ -220,9 +260,8 @@ func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) (string, bool)
 		return "", false
 	}
 	key, ok := keys.encode(t, r.key)
-	if ok && t.partitions > 1 && client.ByKey(&client.Message{Key: key}, int(t.partitions)) != t.partition {
-		t.drop(EventMisplaced, keys.step, "a record is not in the partition that murmur2 chooses for its key, so queries and joins with "+
-			"repartitioned streams miss it: use Repartition, or that partitioner in its producer")
+	if ok {
+		t.checkPlace(keys.step, key)
 	}
 	return string(key), ok
 }

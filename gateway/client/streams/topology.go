@@ -66,6 +66,14 @@ type storeSpec struct {
 	// followsTime is set if the state's first clock is the step's stream time. In silence, it stays behind by the delay of its input.
 	followsTime bool
 	delay       int64
+	// With watermarks, the step stays behind by hold, that of its input. An entry of dueIndex has its result dueAfter its time.
+	hold, dueAfter int64
+	dueIndex       index
+	keys           keyFormat
+	// hasRanges is set if the keys of its entries begin with a keyRange.
+	hasRanges bool
+	// isEmpty is set for a Processor without a store and timers.
+	isEmpty bool
 }
 
 // node is a box of the diagram.
@@ -248,6 +256,10 @@ func appendFeeders(found []*part, s *source, byRoot map[*source]*part) []*part {
 		found = appendFeeders(found, earlier, byRoot)
 	}
 	return found
+}
+
+func (p *part) writes(repartitioned *source) bool {
+	return repartitioned.feeder.root() == p.sources[0].root()
 }
 
 func (p *part) topics() (names []string) {

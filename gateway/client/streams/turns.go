@@ -40,6 +40,7 @@ type team struct {
 
 // takeTurn processes the earliest records of some tasks until they have none, have had their share, or a commit is due.
 func (s *session) takeTurn(team team, ticks bool) (busy bool, _ error) {
+	defer s.watchdog.rest()
 	var queue byNextRecord
 	complete := team.complete
 	for _, t := range team.tasks {
@@ -47,7 +48,9 @@ func (s *session) takeTurn(team team, ticks bool) (busy bool, _ error) {
 			t.followClock()
 		}
 		if ticks || t.unsettled {
-			t.settle()
+			if err := s.settle(t); err != nil {
+				return false, err
+			}
 		}
 		if t.next = t.nextInput(s.reader); t.err != nil {
 			return false, t.err
@@ -80,9 +83,28 @@ func (s *session) takeTurn(team team, ticks bool) (busy bool, _ error) {
 	return true, nil
 }
 
+// settle commits if that is due, since the next task of the team may be as slow.
+func (s *session) settle(t *ownedTask) error {
+	t.settle()
+	if t.err == nil && t.budget <= 0 && s.commitIsDue(true) {
+		return s.commit()
+	}
+	return t.err
+}
+
+func (s *session) turnIsOver() bool {
+	s.now = time.Now()
+	return s.commitIsDue(true) || s.base.Err() != nil
+}
+
 func (s *session) processNext(t *ownedTask) {
 	began, in := s.now, t.next
-	offset := in.position()
+	offset := in.nextOffset()
+	if o := s.overrun; o.offset == offset && o.input == in.TopicPartition {
+		t.states[o.step.index].advance(o.time)
+		*o, t.unsettled = overrun{}, true
+		return
+	}
 	in.process(t)
 	if s.now = time.Now(); !s.atLeastOnce && s.now.Sub(began) > s.txnTimeout/2 {
 		s.log.Warn("a record has taken so long that its transaction may be aborted, again and again: raise TransactionTimeout",
@@ -93,7 +115,8 @@ func (s *session) processNext(t *ownedTask) {
 // awaitsFetch reports whether records are on their way to a task. A partition that can't be reached does not hold up the others.
 func (t *ownedTask) awaitsFetch() bool {
 	return slices.ContainsFunc(t.inputs, func(in *input) bool {
-		return len(in.queue) == 0 && in.isBehind() && min(t.now.Sub(in.answered), t.now.Sub(in.drained)) < unansweredAfter
+		return in.channels == nil && len(in.queue) == 0 && in.isBehind() &&
+			min(t.now.Sub(in.answered), t.now.Sub(in.drained)) < unansweredAfter
 	})
 }
 

@@ -43,7 +43,7 @@ func (s *session) findAwaited() {
 	s.awaited = map[string][]*input{}
 	for _, t := range s.tasks {
 		for _, in := range t.inputs {
-			if t.part.feeders[in.source] == nil || len(t.inputs) == 1 && !t.part.repartitions && s.silence <= 0 {
+			if s.watermarks || t.part.feeders[in.source] == nil || len(t.inputs) == 1 && !t.part.repartitions && s.silence <= 0 {
 				continue
 			}
 			if s.awaited[in.Topic] == nil {

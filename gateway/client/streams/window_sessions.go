@@ -14,7 +14,7 @@ func (w *windowStep[K, V, A]) addToSession(t *task, r record[K, V]) {
 	}
 	s, prefix := t.states[w.spec.index], keyRange(key)
 	closedBefore := w.closedUpTo(s)
-	s.observe(0, r.time)
+	s.advance(r.time)
 	start, end := r.time, r.time
 	var near []windowEntry
 	for entry, data := range s.scan(prefix+number(max(r.time-w.gap, closedBefore)), prefix+number(math.MaxInt64)) {

@@ -131,6 +131,14 @@ func AggregateWindows[K, V, A any](s Stream[K, V], name string, w Windows, a Agg
 	spec.followsTime, spec.delay = true, s.delay
 	out := Stream[Windowed[K], A]{topology: s.topology, source: s.source, next: &receivers[Windowed[K], A]{}, keys: WindowKeys(s.keys),
 		values: a.Serde, moved: true, node: s.topology.addNode(a.kind+" "+name+": "+w.describe(), s.node)}
+	spec.hold, spec.dueAfter, spec.hasRanges = s.hold, w.grace.Milliseconds(), w.sessions
+	if w.sessions {
+		spec.dueAfter += w.gap.Milliseconds() + 1
+	}
+	out.hold = s.hold
+	if w.final {
+		out.hold += w.size.Milliseconds() + spec.dueAfter
+	}
 	step := windowStep[K, V, A]{keyValues: newKeyValues(spec, s.keys, a.Serde), aggregator: a, out: out.next, final: w.final,
 		size: w.size.Milliseconds(), advance: w.advance.Milliseconds(), gap: w.gap.Milliseconds(), grace: w.grace.Milliseconds(),
 		late: lateReceiver(s, name, w.lateTopic, out.node)}
@@ -161,8 +169,8 @@ func lateReceiver[K, V any](s Stream[K, V], step, topic string, node int) func(*
 		write = writer(serde.Topic[K, V]{Name: topic, Key: s.keys, Value: s.values})
 	}
 	return func(t *task, r record[K, V]) {
-		t.drop(EventLate, step, "a record has arrived after its window has closed: raise the grace period, or keep such records with "+
-			"LateTo or LateTopic; behind a repartition topic, catch up with one instance, or set MaxIdle for a join")
+		t.drop(EventLate, step, "a record has arrived after its window has closed: set the option Watermarks if the step is a join or "+
+			"behind a repartition topic, raise its idle timeout or the grace period, or keep such records with LateTo or LateTopic")
 		write(t, r)
 	}
 }
@@ -194,7 +202,7 @@ func (w *windowStep[K, V, A]) addToWindows(t *task, r record[K, V]) {
 		return
 	}
 	s := t.states[w.spec.index]
-	s.observe(0, r.time)
+	s.advance(r.time)
 	closed, start := w.closedUpTo(s), w.firstStart(r.time)
 	if start+w.size <= closed {
 		w.late(t, r)
@@ -244,6 +252,9 @@ func (w *windowStep[K, V, A]) noteFinal(s *state) {
 		s.withheldBefore = math.MaxInt64
 	default:
 		s.withheldBefore = s.clocks[0] + w.size + 1
+		if s.task.watermarks {
+			s.withheldBefore += w.spec.hold
+		}
 	}
 	s.dirty.set(withheldKey, []byte(number(s.withheldBefore)))
 }

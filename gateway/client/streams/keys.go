@@ -1,0 +1,173 @@
+package streams
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/serde"
+)
+
+// State and partitions go by the bytes of a key. So a key is missed if its Serde or schema has changed, or if its producer has another
+// partitioner.
+
+const misplacedRemedy = "have all producers use murmur2 (in librdkafka, partitioner=murmur2_random) for new topics, or repartition " +
+	"every side: streams with Repartition, and tables with RepartitionedTableFrom, then set Watermarks and reset the application"
+
+// ErrMisplaced is the error of a query for a key that any instance may have, since the step's input was not partitioned by murmur2.
+var ErrMisplaced = errors.New("the step has keys that are not in the partition that murmur2 chooses: " + misplacedRemedy)
+
+func (t *task) isMisplaced(key []byte) bool {
+	return t.partitions > 1 && client.ByKey(&client.Message{Key: key}, int(t.partitions)) != t.partition
+}
+
+func (t *task) checkPlace(step string, key []byte) {
+	if key != nil && t.isMisplaced(key) {
+		t.drop(EventMisplaced, step, "a record is not in the partition that murmur2 chooses for its key, so Locate misses it, and so "+
+			"does a join unless all sides have its partitioner and key schema: "+misplacedRemedy)
+	}
+}
+
+// keyFormat is a codec of keys without their type.
+type keyFormat interface {
+	// recode returns the bytes that a stored key would have now.
+	recode(ctx context.Context, stored string) (string, error)
+	// fingerprint returns a hash of the encoded zero key, or "" if there is none.
+	fingerprint(ctx context.Context) string
+}
+
+func (c *codec[T]) recode(ctx context.Context, stored string) (string, error) {
+	var data []byte
+	err := protect(func() error {
+		key, err := c.serde.Decode(ctx, c.field, []byte(stored))
+		if err == nil {
+			data, err = c.serde.Encode(ctx, c.field, key)
+		}
+		return err
+	})
+	return string(data), err
+}
+
+func (c *codec[T]) fingerprint(ctx context.Context) string {
+	if data := c.encodeOrNil(ctx, *new(T)); data != nil {
+		return shortHash(data)
+	}
+	return ""
+}
+
+func (c *codec[T]) encodeOrNil(ctx context.Context, key T) (data []byte) {
+	if protect(func() (err error) { data, err = c.serde.Encode(ctx, c.field, key); return err }) != nil {
+		return nil
+	}
+	return data
+}
+
+// storedKeys yields the application's key of each entry that has one.
+func (s *state) storedKeys() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for entry := range s.scan(tagData, secondIndex.end()) {
+			key, isData := strings.CutPrefix(entry, tagData)
+			switch {
+			case s.spec.hasRanges && !isData:
+				return
+			case s.spec.hasRanges:
+				size, at := binary.Uvarint([]byte(key))
+				if at <= 0 || size > uint64(len(key)-at) {
+					continue
+				}
+				key = key[at:][:size]
+			case entry == withheldKey:
+				continue
+			case !isData:
+				key = entry[9:]
+			}
+			if !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+// keysToCheck is how many stored keys a task looks at when it starts, unless it finds none of them again.
+const keysToCheck = 32
+
+const keysRemedy = "use the former Serde and schema for its keys, rename the step to begin without state, or reset the application"
+
+// noteFingerprint adds that of a step's keys to the task's commits, and reports whether the last commit had another.
+func (t *ownedTask) noteFingerprint(spec *storeSpec) (changed bool) {
+	fingerprint, prefix := spec.keys.fingerprint(t.base), stepHash(spec)+":"
+	if fingerprint == "" {
+		return false
+	}
+	t.fingerprints = append(t.fingerprints, prefix+fingerprint)
+	return !slices.Contains(t.before.steps, prefix+fingerprint) &&
+		slices.ContainsFunc(t.before.steps, func(field string) bool { return strings.HasPrefix(field, prefix) })
+}
+
+// checkLaterKeys keeps a task from repartitioning by other bytes while the next one is restoring. Those records would stay in the wrong
+// partitions after a return to the former Serde.
+func (t *ownedTask) checkLaterKeys() error {
+	hasRun := slices.ContainsFunc(t.inputs, func(in *input) bool { return in.next > 0 })
+	for _, spec := range t.topology.stores {
+		feeds := func(to *source) bool { return t.part.writes(to) && to.root() == spec.source.root() }
+		if spec.source != nil && !spec.isEmpty && slices.ContainsFunc(t.part.route, feeds) && t.noteFingerprint(spec) && hasRun {
+			return fmt.Errorf("the keys of step %s are encoded otherwise than before, so they would move: %s", spec.name, keysRemedy)
+		}
+	}
+	return nil
+}
+
+// checkKeys rejects state in which no key would be found again. The fingerprint is for Serdes such as String, which accept and
+// reproduce the bytes of any other.
+func (s *session) checkKeys(t *ownedTask, state *state) error {
+	spec, changed := state.spec, t.noteFingerprint(state.spec)
+	found, orphaned := 0, 0
+	for key := range state.storedKeys() {
+		switch now, err := spec.keys.recode(s.base, key); {
+		case err != nil && !errors.Is(err, serde.ErrInvalid):
+			return fmt.Errorf("checking the keys of step %s: %w; if their type has changed, reset the application", spec.name, err)
+		case err != nil || now != key || changed:
+			orphaned++
+		default:
+			found++
+		}
+		if t.isMisplaced([]byte(key)) {
+			s.app.noteMisplaced(spec.name)
+		}
+		if changed || found > 0 && found+orphaned >= keysToCheck {
+			break
+		}
+	}
+	switch {
+	case orphaned > 0 && found == 0:
+		return fmt.Errorf("the keys of step %s in partition %d are encoded otherwise than in its state, so none would be found: %s",
+			spec.name, t.partition, keysRemedy)
+	case orphaned > 0:
+		s.lossLog.Warn("some keys of a step are encoded otherwise than in its state, and are not found: "+keysRemedy, "step", spec.name,
+			"partition", t.partition)
+	}
+	return t.err
+}
+
+// checkGlobalKeys is called for a lookup without a result, and looks at the table's first row once. Its producers choose the bytes.
+func (t *task) checkGlobalKeys(spec *storeSpec) {
+	checked := Event{"keys", spec.name}
+	if t.warned[checked] {
+		return
+	}
+	rows, _ := t.globals[spec.index].Scan(tagData, string(tagData[0]+1), 1) // lookups report errors of the store
+	for _, row := range rows {
+		t.warned[checked] = true
+		now, err := spec.keys.recode(t.ctx, row.Key[len(tagData):])
+		if errors.Is(err, serde.ErrInvalid) || err == nil && tagData+now != row.Key {
+			t.count(EventMisplaced, spec.name, 1)
+			t.lossLog.Warn("lookups miss rows of a global table, as its keys are encoded otherwise: use the Serde and schema of its "+
+				"producers", "step", spec.name)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package streams_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/streams"
+)
+
+// byCRC is librdkafka's default partitioner.
+func byCRC(m *client.Message, partitions int) int32 {
+	return int32(hash(string(m.Key)) % uint32(partitions))
+}
+
+func (w world) publishKeys(topic string, keys int, value []byte, partitioner client.Partitioner) {
+	p := w.Publisher(client.PartitionBy(partitioner))
+	for n := range keys {
+		_, err := p.Publish(w.Context(), client.Message{Topic: topic, Key: fmt.Append(nil, n), Value: value})
+		w.must(err)
+	}
+}
+
+func TestJoinReportsAnotherPartitionerOnAnySideAndItsRemedyWorks(t *testing.T) {
+	for name, by := range map[string][2]client.Partitioner{
+		"stream": {byCRC, client.ByKey}, "table": {client.ByKey, byCRC}, "both": {byCRC, byCRC},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"orders", "users", "out"}, func(w world) {
+				w.publishKeys("users", 40, []byte("user"), by[1])
+				w.publishKeys("users", 10, nil, by[1])
+				w.publishKeys("orders", 40, []byte("order"), by[0])
+				direct, moved := streams.NewTopology("app"), streams.NewTopology("app")
+				joinOf(textsOf(direct, "orders"), streams.TableFrom(direct, "users", textTopic("users")))
+				joinOf(textsOf(moved, "orders").Repartition("orders"), streams.RepartitionedTableFrom(moved, "users", textTopic("users")))
+				w.run(direct)
+				w.wantLogged("RepartitionedTableFrom", map[string]int{"stream": 1, "table": 1, "both": 2}[name])
+				w.wantFailure(moved, "reset the application", watermarks)
+				w.must(streams.Reset(w.Context(), w.Client, moved))
+				w.recreate("out")
+				_, stop := w.start(moved, watermarks)
+				time.Sleep(3 * time.Second)
+				w.must(stop())
+				w.wantValues("out", append(slices.Repeat([]string{"order alone"}, 10), slices.Repeat([]string{"order user"}, 30)...)...)
+			})
+		})
+	}
+}
+
+func TestQueryFindsAMisplacedKeyOrFails(t *testing.T) {
+	inWorld(t, []string{"users"}, func(w world) {
+		topology := streams.NewTopology("app")
+		users := streams.TableFrom(topology, "users", textTopic("users"))
+		w.publishKeys("users", 40, []byte("user"), byCRC)
+		query := func(app *streams.App) (found, misplaced int) {
+			for n := range 40 {
+				switch _, ok, err := streams.Get(w.Context(), app, users, fmt.Sprint(n)); {
+				case ok:
+					found++
+				case errors.Is(err, streams.ErrMisplaced):
+					misplaced++
+				case !errors.Is(err, streams.ErrNotHere):
+					w.Errorf("key %d: got no value and %v, want a value, ErrMisplaced or ErrNotHere", n, err)
+				}
+			}
+			return found, misplaced
+		}
+		a, stopA := w.start(topology)
+		if found, _ := query(a); found != 40 {
+			w.Errorf("got %d keys from the only instance, want 40", found)
+		}
+		b, stopB := w.start(topology)
+		if found, misplaced := query(b); found == 0 || misplaced == 0 {
+			w.Errorf("got %d keys and %d times ErrMisplaced from restored state, want some of each", found, misplaced)
+		}
+		w.must(errors.Join(stopA(), stopB()))
+	})
+}
+
+func TestLookupReportsKeysOfAnotherSchema(t *testing.T) {
+	inWorld(t, []string{"lines", "items"}, func(w world) {
+		topology, items := streams.NewTopology("app"), textTopic("items")
+		items.Key = withSchemaID("2")
+		table := streams.Global(topology, "items", items)
+		streams.Lookup(textsOf(topology, "lines"), table, func(k, _ string) string { return k }, joinTexts)
+		w.publish("items", "1k=v")
+		w.publish("lines", "k=v", "k=v")
+		w.run(topology)
+		w.wantLogged("lookups miss rows", 1)
+	})
+}
