@@ -47,6 +47,7 @@ type replicaActor struct {
 	forgetful       bool  // the log lacks what this replica has acknowledged
 	givingUpVote    bool  // it is not durable yet that this replica has given up its vote
 	repairScheduled bool  // a repairDue is scheduled
+	repair          repairState
 	offers          offers
 	incoming        incomingSnapshot
 	forks           []*waitingFork
@@ -72,7 +73,7 @@ func (r *replicaActor) Started(c *actors.Context) error {
 	r.drain(c)
 	if r.core.Damage() != nil {
 		c.Log().Error().Err(r.core.Damage()).Msg("the partition is corrupt")
-		r.startRepair(c)
+		r.requestRepair(c)
 	} else if r.core.OnlyMember() {
 		if err := r.core.Campaign(); err != nil {
 			return fmt.Errorf("electing the only voter: %w", err)
@@ -116,6 +117,8 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Room:           r.room(),
 		Frames:         r.host.o.Frames,
 		Snapshots:      r.snapshots(),
+		Throttle:       r.throttle(),
+		Tolerates:      r.toleratesDamage,
 		Links:          r.host.links(),
 		TickInterval:   r.host.o.TickInterval,
 		ProducerExpiry: r.host.o.ProducerExpiry,
@@ -204,7 +207,7 @@ func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
 	case voteGivenUpDurable:
 		r.reportVoteGivenUp(c)
 	case damageFound:
-		r.stopForRepair(c, true)
+		r.handleDamage(c)
 	case *msg.Assign:
 		r.assign(c, m)
 	case *msg.RecoverUnsafe:
@@ -311,7 +314,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 func (r *replicaActor) drain(c *actors.Context) {
 	for r.core.HasReady() {
 		rd, err := r.ready(c.Now())
-		if err != nil && r.stopForRepair(c, false) {
+		if err != nil && r.stopForRepair(c) {
 			break
 		}
 		if err == nil {
@@ -332,22 +335,6 @@ func (r *replicaActor) propose(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.core.Propose(now)
-}
-
-// ready returns the core's Ready. Raft panics when it can't read the entries that it has to apply. If the log is
-// damaged, ready returns that as an error.
-func (r *replicaActor) ready(now time.Time) (rd replica.Ready, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	defer func() {
-		if damage := r.log.Damage(); len(damage) > 0 {
-			if raised := recover(); raised != nil {
-				rethrowAssertion(raised)
-				err = fmt.Errorf("applying what the log holds: %v", raised)
-			}
-		}
-	}()
-	return r.core.Ready(now)
 }
 
 // write carries out a Ready, in its order.

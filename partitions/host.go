@@ -107,6 +107,9 @@ type Host struct {
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
 	keyLoaders keyLoaders
+	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
+	patches    atomic.Bool
+	scrubbing  atomic.Pointer[ScrubberOptions]
 
 	// mu guards starting and stopping.
 	mu       sync.Mutex

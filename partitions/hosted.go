@@ -29,6 +29,8 @@ type hosted struct {
 	waiters waiters
 	// cleaning is true while a pass of the cleaner needs the log to stay open.
 	cleaning atomic.Bool
+	// fetchedBytes is the size of the files that are to replace the log, as far as they are here.
+	fetchedBytes atomic.Int64
 
 	// These fields belong to the actor while there is one. assigned is the latest Assign; a core that replaces another one
 	// gets it, too. opened is true if this process has had the log open, and closedAt is when it has last closed it, in

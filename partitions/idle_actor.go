@@ -167,7 +167,7 @@ func (r *replicaActor) closeReadFiles() {
 
 // closedLog describes the log for the time in which it is closed, or returns nil if the partition has to be open.
 func (r *replicaActor) closedLog(c *actors.Context) *wal.ClosedLog {
-	if !r.host.canIdle(r.spec) || !r.core.CanClose() {
+	if !r.host.canIdle(r.spec) || !r.core.CanClose() || len(r.log.Damage()) > 0 {
 		return nil
 	}
 	l := r.core.ClosedLog(c.Now())

@@ -19,7 +19,7 @@ import (
 //	snapshot_take.go      the files replace the log, and the partition is opened from them; only now raft gets the
 //	                      snapshot, whose last entry it has: so it acknowledges that entry, and the leader continues
 //	                      with the following ones
-//	snapshot_repair.go    a damaged replica asks for all that by itself
+//	snapshot_repair.go    a damaged replica that can't be patched asks for all that by itself
 //
 // What is lost on the way is requested again. If requests stay unanswered, the file transfer runs into a time limit,
 // and raft begins anew. The files that were fetched until then stay, and serve the next snapshot.

@@ -39,6 +39,8 @@ type cluster struct {
 	tick   time.Duration
 	// farthest is what HostOptions.Farthest returns.
 	farthest time.Duration
+	// patches is whether the nodes call EnablePatches.
+	patches bool
 	// idleAfter is HostOptions.IdleAfter.
 	idleAfter time.Duration
 	voters    []replica.Voter
@@ -73,6 +75,17 @@ type fullDisk struct {
 	wal.Disk
 	mu   sync.Mutex
 	full bool
+	// spare, unless it is 0, is the free space beside the reserve.
+	spare atomic.Int64
+}
+
+const diskReserve = 8 << 20
+
+func (d *fullDisk) Space(dir string) (free, total int64, err error) {
+	if spare := d.spare.Load(); spare > 0 {
+		return diskReserve + spare, 1 << 30, nil
+	}
+	return d.Disk.Space(dir)
 }
 
 func (d *fullDisk) WriteAt(f *os.File, p []byte, off int64) (int, error) {
@@ -144,7 +157,8 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	c.t.Helper()
 	h := &clusterNode{cluster: c, id: id, disk: &fullDisk{Disk: wal.RealDisk()}, handlers: map[peerlink.Kind]func(msg.NodeID, []byte){}}
 	log := c.log.With().Int32("node", id).Logger()
-	store, err := wal.OpenStore(wal.Options{Dir: dir, Log: log, Disk: h.disk, Fatal: func(err error) { c.t.Error(err) }})
+	store, err := wal.OpenStore(wal.Options{Dir: dir, Log: log, Disk: h.disk, Reserve: diskReserve,
+		Fatal: func(err error) { c.t.Error(err) }})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -156,6 +170,9 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: h.peers, Files: h,
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: 50 * time.Millisecond}, h.logs)
+	if c.patches {
+		h.host.EnablePatches()
+	}
 	c.mu.Lock()
 	c.nodes[id] = h
 	c.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -50,10 +51,11 @@ type receiver interface {
 // fetchOrder asks a partition's fetcher for the files of a snapshot. It is answered by fetched alone. A newer order
 // replaces the previous one.
 type fetchOrder struct {
-	data    *snapshotData
-	from    msg.NodeID
-	message *raftpb.Message // with the snapshot
-	to      msg.Target      // gets fetched
+	data     *snapshotData
+	from     msg.NodeID
+	message  *raftpb.Message // with the snapshot
+	to       msg.Target      // gets fetched
+	received *atomic.Int64   // gets the number of bytes that are here
 }
 
 func (*fetchOrder) Bytes() int { return 0 }
@@ -182,6 +184,7 @@ func (f *fetcher) begin(c *actors.Context, o *fetchOrder) {
 		f.finish(c, err)
 		return
 	}
+	o.received.Store(f.in.Received())
 	f.mu.Lock()
 	f.state = &FileTransfer{ID: f.id, From: o.from, Received: f.in.Received(), Bytes: o.data.manifest.Bytes(), Since: c.Now(),
 		Waits: !f.running}
@@ -277,6 +280,7 @@ func (f *fetcher) acceptPiece(c *actors.Context, m *fileMessage) {
 		return
 	}
 	received := f.in.Received()
+	f.order.received.Store(received)
 	if received != expected { // a file was rejected, or an earlier transfer has left some of the next one
 		f.window.rewind()
 	}

@@ -57,6 +57,9 @@ func (r *replicaActor) snapshots() func() (*raftpb.Snapshot, error) {
 // offer holds the log up to the last applied entry, and returns a raft snapshot that describes it. It reuses an offer
 // that is already held if that is not much older, and reaches the entry at floor.
 func (r *replicaActor) offer(floor uint64) (*raftpb.Snapshot, error) {
+	if len(r.log.Damage()) > 0 { // the member waits for the repair, or for another leader
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
+	}
 	o, applied := &r.offers, r.core.Applied()
 	if s := o.newest; s != nil {
 		index := s.GetMetadata().GetIndex()

@@ -1,16 +1,14 @@
 package partitions
 
 import (
-	"fmt"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors"
-	"github.com/troupe/troupe/wal"
 )
 
-// A damaged replica that is not alone takes no part in its group: it neither votes nor acknowledges. It keeps what it
+// A replica whose log can't be patched fetches all of it (repair.go), and neither votes nor acknowledges meanwhile. It keeps what it
 // has, and asks the other members for the log until it has an intact one:
 //
 //	member   asks all others, with a number of its own, every repairTicks ticks
@@ -21,16 +19,6 @@ import (
 // Whatever the member has acknowledged, to this leader or to an earlier one, lies before the end that the leader has
 // noted: the member has acknowledged nothing since. So with this snapshot it forgets nothing, and may vote again.
 
-// repairDue reminds a damaged replica to ask again.
-type repairDue struct{}
-
-func (repairDue) Bytes() int { return 0 }
-
-// damageFound notifies the actor that a reader has found damage in the log.
-type damageFound struct{ damage wal.Damage }
-
-func (damageFound) Bytes() int { return 0 }
-
 // memberRepair is what a leader knows of a member's request.
 type memberRepair struct {
 	number, term uint64 // term is the leader's own
@@ -38,82 +26,17 @@ type memberRepair struct {
 	last         time.Time
 }
 
-// watchDamage has the actor notified of damage that readers find.
-func (r *replicaActor) watchDamage(c *actors.Context) {
-	if l, ok := r.log.(interface{ OnDamage(func(wal.Damage)) }); ok {
-		self := c.Self()
-		l.OnDamage(func(d wal.Damage) {
-			_ = self.Post(damageFound{d}) // a stopped actor finds it again
-		})
+// requestLog asks all other members for the log, unless an answer is being fetched. The replica must have stopped voting.
+func (r *replicaActor) requestLog(c *actors.Context) {
+	if r.incoming.repair == 0 {
+		c.Log().Error().Err(r.core.Damage()).
+			Msg("the partition is corrupt here: this replica stops voting and fetches the log from its leader")
+		r.incoming.repair = uint64(c.Now().UnixNano())
 	}
-}
-
-// stopForRepair takes a replica whose log turned out to be damaged out of its group, and reports whether it did.
-// healthy is whether the replica is able to continue. If it is, and the others have no majority without it, it does
-// continue, as no other member could repair it. It then asks whether one of them can continue alone.
-func (r *replicaActor) stopForRepair(c *actors.Context, healthy bool) bool {
-	if r.host.files == nil || r.core.Damage() != nil || len(r.log.Damage()) == 0 || r.core.OnlyMember() {
-		return false
-	}
-	if healthy && !r.core.Dispensable() {
-		r.askToLeave()
-		return false
-	}
-	if err := r.reopenCore(c); err != nil {
-		r.fail(c, fmt.Errorf("opening the corrupt log %s: %w", r.spec.ID, err))
-	}
-	r.startRepair(c)
-	return true
-}
-
-// reopenCore replaces a core that can't continue with its log.
-func (r *replicaActor) reopenCore(c *actors.Context) error {
-	core, err := r.newCore(c)
-	if err != nil {
-		return err
-	}
-	r.core.Abort(core.Damage())
-	r.core.Answer()
-	r.mu.Lock()
-	r.core = core
-	r.mu.Unlock()
-	r.synced = newSynced(c.Self()) // syncs that were requested until now concern the old core
-	return nil
-}
-
-// startRepair begins to ask for the log, if the replica is damaged and other members may help.
-func (r *replicaActor) startRepair(c *actors.Context) {
-	if r.core.Damage() == nil || r.core.Quarantined() || r.core.OnlyMember() || r.host.files == nil {
-		return
-	}
-	c.Log().Error().Err(r.core.Damage()).Msg("the partition is corrupt here: this replica stops voting and fetches the log from its leader")
-	r.incoming.repair = uint64(c.Now().UnixNano())
-	r.requestRepair(c)
-}
-
-// requestRepair asks all other members for the log, unless an answer is being fetched. If this replica, or an earlier
-// one on this node, has given up its vote, it notifies them of that instead.
-func (r *replicaActor) requestRepair(c *actors.Context) {
-	gone, asks := r.core.GivenUpTo(), r.incoming.repair != 0 && r.core.Damage() != nil
-	if r.host.files == nil || r.givingUpVote || gone == 0 && !asks {
-		return
-	}
-	if !r.repairScheduled {
-		r.repairScheduled = true
-		c.After(r.host.ticks(repairTicks), repairDue{})
-	}
-	switch {
-	case gone != 0:
-		r.notifyHelpers(fileFrame{kind: voteGivenUp, file: gone})
-	case r.incoming.order == nil && !c.Now().Before(r.incoming.pausedUntil):
+	if r.incoming.order == nil && !c.Now().Before(r.incoming.pausedUntil) {
 		r.notifyHelpers(fileFrame{kind: repairRequest, index: r.incoming.repair, file: r.spec.Self, offset: r.log.HardState().Term})
 		r.askToLeave()
 	}
-}
-
-func (r *replicaActor) retryRepair(c *actors.Context) {
-	r.repairScheduled = false
-	r.requestRepair(c)
 }
 
 // askToLeave asks whether this damaged replica may leave the partition to the other one of two voters. It asks all
@@ -150,6 +73,14 @@ func (r *replicaActor) handleFileMessage(c *actors.Context, m *fileMessage) {
 		}
 	case voteGivenUp:
 		r.continueAlone(c, m)
+	case entriesRequest:
+		r.serveEntries(c, m)
+	case entriesData:
+		r.acceptEntries(c, m)
+	case reliefRequest:
+		r.grantRelief(c, m)
+	case reliefGranted:
+		r.acceptRelief(c, m)
 	}
 }
 

@@ -31,7 +31,7 @@ func (c *cluster) corrupt(id msg.NodeID, first uint64) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	b[len(b)/2] ^= 1
+	b[len(b)/2+100] ^= 1
 	if err := os.WriteFile(c.path(id, first), b, 0o640); err != nil {
 		c.t.Fatal(err)
 	}

@@ -106,8 +106,11 @@ func (h *Host) SetTransferRate(bytes int64) {
 }
 
 // delay reserves n bytes of the limit, and returns how long to wait before they may be transferred.
-func (f *files) delay(now time.Time, n int) time.Duration {
-	return f.limit.ReserveN(now, n).DelayFrom(now)
+func (f *files) delay(now time.Time, n int) (wait time.Duration) {
+	for ; n > 0; n -= pieceBytes { // the limiter rejects more than its burst
+		wait = f.limit.ReserveN(now, min(n, pieceBytes)).DelayFrom(now)
+	}
+	return wait
 }
 
 // fileMessage is a frame from another node, as a message to an actor here.
@@ -166,6 +169,7 @@ func (s *server) answer(c *actors.Context, m *fileMessage) {
 		bytes: make([]byte, m.count)}
 	if err := o.ReadAt(piece.bytes, m.file, int64(m.offset)); err != nil {
 		c.Log().Warn().Err(err).Int32("to", m.from).Msg("a piece of a file could not be read for another node")
+		_ = o.Verify(m.file) // notifies the partition if the file is damaged
 		s.send(m.from, fileFrame{kind: pieceUnavailable, id: m.id, index: m.index})
 		return
 	}

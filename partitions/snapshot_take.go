@@ -20,6 +20,8 @@ type incomingSnapshot struct {
 	pausedUntil time.Time   // no snapshot is taken before that
 	// repair is the number with which a damaged replica asks for the log, or 0 if the replica is intact.
 	repair uint64
+	// cramped: the log that it was offered fits on the disk only in place of its own.
+	cramped bool
 	// cleaned: the files of earlier file transfers are deleted. Until then, openedAt is the last entry that the log was
 	// opened with.
 	cleaned  bool
@@ -29,6 +31,7 @@ type incomingSnapshot struct {
 // step passes a message to raft. If it is a snapshot with entries that the replica lacks, the files have to be fetched
 // first.
 func (r *replicaActor) step(c *actors.Context, m *Step) {
+	r.resumeVote(c, m.Message)
 	if m.Message.GetType() == raftpb.MsgSnap && r.host.files != nil && r.takeSnapshot(c, m) {
 		return
 	}
@@ -67,7 +70,7 @@ func (r *replicaActor) takeSnapshot(c *actors.Context, m *Step) bool {
 	if t.order != nil && t.order.from == m.From && t.order.data.manifest.Last == data.manifest.Last {
 		return true
 	}
-	order := &fetchOrder{data: data, from: m.From, message: m.Message, to: c.Self()}
+	order := &fetchOrder{data: data, from: m.From, message: m.Message, to: c.Self(), received: &r.fetchedBytes}
 	if r.host.files.fetch(r.spec.ID, order) {
 		t.order, t.cleaned = order, false
 		c.Log().Info().Int32("from", m.From).Uint64("index", data.manifest.Last).Int64("bytes", data.manifest.Bytes()).
@@ -102,6 +105,11 @@ func (r *replicaActor) finishFetch(c *actors.Context, m *fetched) {
 		}
 		r.host.files.send(m.order.from, fileFrame{kind: fetchAbandoned, id: r.spec.ID, index: m.order.data.manifest.Last,
 			file: r.spec.Self})
+		var short *wal.NoSpaceError
+		if errors.As(m.err, &short) && t.repair != 0 && short.Missing <= r.log.Size() && r.spec.ID.Topic != msg.MetadataTopicID {
+			t.cramped = true
+			r.requestRepair(c)
+		}
 		return
 	}
 	if r.needsSnapshot(m.order.message, m.order.data) {
@@ -124,7 +132,9 @@ func (r *replicaActor) install(c *actors.Context, o *fetchOrder) {
 	if err != nil {
 		r.fail(c, fmt.Errorf("installing the log's files up to entry %d: %w", index, err))
 	}
-	r.incoming.repair, r.incoming.cleaned = 0, true
+	r.incoming.repair, r.incoming.cramped, r.incoming.cleaned = 0, false, true
+	r.publish(c.Now())
+	r.fetchedBytes.Store(0)
 	c.Log().Info().Uint64("index", index).Int32("from", o.from).Msg("the log's files were fetched and are in place")
 }
 
@@ -151,6 +161,7 @@ func (r *replicaActor) discardFetched(c *actors.Context) {
 	if t.cleaned || t.order != nil || r.host.files == nil || r.core.Damage() != nil || r.log.LastIndex() == t.openedAt {
 		return
 	}
+	r.fetchedBytes.Store(0)
 	if store, ok := r.host.store.(receiver); ok {
 		if err := store.Discard(r.spec.ID.String()); err != nil {
 			c.Log().Warn().Err(err).Msg("the files of an ended transfer could not be deleted")
@@ -158,3 +169,6 @@ func (r *replicaActor) discardFetched(c *actors.Context) {
 	}
 	t.cleaned = true
 }
+
+// FetchedBytes returns the size of the files that were fetched to replace the log.
+func (h *hosted) FetchedBytes() int64 { return h.fetchedBytes.Load() }

@@ -64,6 +64,17 @@ const (
 	leaveGranted fileFrameKind = 8
 	// voteGivenUp notifies members that no replica of this node votes any more, up to and including a raft id.
 	voteGivenUp fileFrameKind = 9
+
+	// The following are sent from metadata.HealthLevel on.
+
+	// entriesRequest asks any member for a wal.EntryRange: index is First, file Anchor, offset Term, and count the number of entries.
+	// entriesData repeats the first three, and carries the first of these entries, or none if the member lacks them.
+	entriesRequest fileFrameKind = 10
+	entriesData    fileFrameKind = 11
+	// reliefRequest asks members whether the group can do without the corrupt replica whose raft id is in file. reliefGranted confirms it;
+	// its offset is the term in which the sender leads, or 0.
+	reliefRequest fileFrameKind = 12
+	reliefGranted fileFrameKind = 13
 )
 
 const fileFrameHeader = 53
@@ -99,12 +110,12 @@ func decodeFileFrame(p []byte) (*fileFrame, error) {
 		count:  binary.BigEndian.Uint32(p[49:]),
 		bytes:  p[fileFrameHeader:],
 	}
-	switch {
-	case f.kind < pieceRequest || f.kind > voteGivenUp:
+	switch hasData := f.kind == pieceData || f.kind == entriesData; {
+	case f.kind < pieceRequest || f.kind > reliefGranted:
 		return nil, fmt.Errorf("a frame about files has the unknown kind %d", f.kind)
-	case f.kind == pieceData && int(f.count) != len(f.bytes), f.kind != pieceData && len(f.bytes) > 0:
+	case hasData && int(f.count) != len(f.bytes), !hasData && len(f.bytes) > 0:
 		return nil, fmt.Errorf("a frame about files has %d bytes in it that should be %d", len(f.bytes), f.count)
-	case f.count > pieceBytes:
+	case f.count > pieceBytes && f.kind != entriesData:
 		return nil, fmt.Errorf("a piece of %d bytes is larger than pieces are", f.count)
 	}
 	return f, nil

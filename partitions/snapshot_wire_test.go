@@ -31,7 +31,7 @@ func TestFileFrameRoundTrip(t *testing.T) {
 		}
 	}
 	for name, f := range map[string]fileFrame{
-		"nothing known":        {kind: voteGivenUp + 1},
+		"nothing known":        {kind: reliefGranted + 1},
 		"nothing at all":       {},
 		"a count too large":    {kind: pieceRequest, count: pieceBytes + 1},
 		"bytes without reason": {kind: pieceRequest, count: 1, bytes: []byte{1}},

@@ -20,6 +20,8 @@ type Stats struct {
 	// ExpiredByTime, ExpiredBySize and ExpiredByOldTimestamps count the offsets that retention has deleted in partitions that are led
 	// here, by their replica.ExpiryCause. ExpiredBytes are the bytes of all of them.
 	ExpiredByTime, ExpiredBySize, ExpiredByOldTimestamps, ExpiredBytes uint64
+	// Repairs counts the logs that have ceased to be corrupt. ScrubPasses counts the scrubber's passes over all logs.
+	Repairs, ScrubPasses, ScrubbedBytes uint64
 	// Keys are the counters of conditional writes and key indexes.
 	Keys keyindex.Stats
 }
@@ -28,6 +30,7 @@ type Stats struct {
 type counters struct {
 	elections, taken, filesIn, filesOut                  atomic.Uint64
 	cleanings, cleaningFailures, cleanedBytes, keptBytes atomic.Uint64
+	repairs, scrubPasses, scrubbedBytes                  atomic.Uint64
 	expiredRecords                                       [replica.ExpiryCauses]atomic.Uint64
 	expiredBytes                                         atomic.Uint64
 }
@@ -39,6 +42,7 @@ func (h *Host) Stats() Stats {
 		Elections: c.elections.Load(), Taken: c.taken.Load(), FileBytesIn: c.filesIn.Load(), FileBytesOut: c.filesOut.Load(),
 		Cleanings: c.cleanings.Load(), CleaningFailures: c.cleaningFailures.Load(), CleanedBytes: c.cleanedBytes.Load(),
 		KeptBytes: c.keptBytes.Load(), ExpiredBytes: c.expiredBytes.Load(), Keys: h.keys.Stats(),
+		Repairs: c.repairs.Load(), ScrubPasses: c.scrubPasses.Load(), ScrubbedBytes: c.scrubbedBytes.Load(),
 		ExpiredByTime: c.expiredRecords[replica.ExpiredByTime].Load(), ExpiredBySize: c.expiredRecords[replica.ExpiredBySize].Load(),
 		ExpiredByOldTimestamps: c.expiredRecords[replica.ExpiredByOldTimestamps].Load(),
 	}

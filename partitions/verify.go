@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,23 +18,24 @@ type Verified struct {
 	ID    msg.TopicPartition
 	Topic string
 	Bytes int64
-	// Damage is empty if the log is intact. Repaired is set if the log was then fetched from another replica.
+	// Damage is empty if the log is intact. Repaired is set if other replicas have then repaired all of it.
 	Damage   []wal.Damage
 	Repaired bool
 }
 
-// repairWait is how long Verify waits until a damaged log was fetched again. After that, the replica continues to ask for
+// repairWait is how long Verify waits until a damaged log is repaired. After that, the replica continues to ask for
 // it.
 const repairWait = time.Minute
 
 // verifiable is a Reader of a log that consists of files.
 type verifiable interface {
 	Verify(pace func(bytes int64) error) (bytes int64, damage []wal.Damage, err error)
+	Scrub(offset, maxBytes int64) (next, bytes int64, more bool)
 	HasDamage() bool
 }
 
 // Verify reads and checks all logs of this node, with at most rate bytes per second, and reports each one that is not empty.
-// Their actors learn of damage at once, and fetch the log from other replicas (snapshot_repair.go).
+// Their actors learn of damage at once, and repair it (repair.go).
 func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) error {
 	pace := wal.Pace(ctx, rate)
 	for _, id := range h.All() {
@@ -54,32 +56,38 @@ func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) er
 			}
 			continue
 		}
-		var err error
-		if done.Bytes, done.Damage, err = r.Verify(pace); err != nil {
-			return fmt.Errorf("verifying partition %s of %s: %w", id, v.topic, err)
-		}
-		if len(done.Damage) > 0 && len(v.state.Replicas) > 1 {
-			done.Repaired = h.awaitRepair(ctx, p.(*hosted))
+		for r != nil { // again after a repair, since damage hides what follows it in its file
+			bytes, damage, err := r.Verify(pace)
+			if err != nil {
+				return fmt.Errorf("verifying partition %s of %s: %w", id, v.topic, err)
+			}
+			returned := slices.ContainsFunc(damage, func(d wal.Damage) bool { return slices.Contains(done.Damage, d) })
+			done.Bytes, done.Repaired = bytes, len(damage) == 0 && len(done.Damage) > 0
+			done.Damage = append(done.Damage, damage...)
+			if len(damage) == 0 || returned || len(v.state.Replicas) == 1 {
+				break
+			}
+			r = h.awaitRepair(ctx, p.(*hosted))
 		}
 		report(done)
 	}
 	return ctx.Err()
 }
 
-// awaitRepair waits until a partition is read from a log without damage, and reports whether it is.
-func (h *Host) awaitRepair(ctx context.Context, p *hosted) bool {
+// awaitRepair waits until a partition is read from a log without damage, and returns its reader, or nil.
+func (h *Host) awaitRepair(ctx context.Context, p *hosted) verifiable {
 	ctx, cancel := context.WithTimeout(ctx, repairWait)
 	defer cancel()
 	for {
 		if r, ok := p.view.Load().reader.(verifiable); ok && !r.HasDamage() {
-			return true
+			return r
 		}
 		due := make(chan struct{})
 		h.o.System.Clock().AfterFunc(h.ticks(1), func() { close(due) })
 		select {
 		case <-due:
 		case <-ctx.Done():
-			return false
+			return nil
 		}
 	}
 }

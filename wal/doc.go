@@ -76,6 +76,7 @@
 //	damaged/NAME-TIME/   a log as it was before a repair (repair.go); nothing reads it
 //	partitions/NAME/     one log
 //	    manifest                     which segments belong to the log, once one was sealed (log_manifest.go)
+//	    corrupt                      where entries are known to be corrupt (holes.go)
 //	    00000000000000000001         a segment: entries from index 1 on, as tidwall/wal writes them (frame.go)
 //	    00000000000000000001.index   its sparse index, which can be rebuilt (sidecar_format.go)
 //	    00000000000000000001-5d1c09ae  a segment from which records were removed; it has the same companions
@@ -115,7 +116,8 @@
 // the log is closed.
 //
 // A log can begin with the files of another one (fork.go). These are shared by hard links, so a file that belonged to
-// another log once is never written to or cut.
+// another log once is never written to or cut. The exception to these rules is a patch, which writes the bytes that a file had
+// before it became corrupt (patch.go).
 //
 // # Assumptions about the disk
 //

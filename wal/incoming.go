@@ -33,8 +33,34 @@ type Incoming struct {
 var ErrRefused = errors.New("the received data is corrupt, or does not match the offer")
 
 // Receive starts collecting the files of m for the log with that name, or continues with those that are already there.
-// The log itself may be open and in use.
-func (s *Store) Receive(name string, m Manifest) (*Incoming, error) { return s.receive(name, m, nil) }
+// The log itself may be open and in use. It returns a NoSpaceError rather than fill the disk with a part of the files.
+func (s *Store) Receive(name string, m Manifest) (*Incoming, error) {
+	in, err := s.receive(name, m, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkFits(m.Bytes() - in.Received()); err != nil {
+		in.Close()
+		return nil, fmt.Errorf("receiving the files of %s: %w", name, err)
+	}
+	return in, nil
+}
+
+// NoSpaceError means that a data directory lacks Missing bytes for what another replica sends.
+type NoSpaceError struct{ Missing int64 }
+
+func (e *NoSpaceError) Error() string {
+	return fmt.Sprintf("the disk needs %d more free bytes beside its reserve: free space, or move the replica elsewhere", e.Missing)
+}
+
+// checkFits is like Room, but its failure does not affect producers.
+func (s *Store) checkFits(bytes int64) error {
+	free, _, err := s.disk.Space(s.opts.Dir)
+	if missing := bytes + s.space.reserve - free; err == nil && bytes > 0 && missing > 0 {
+		return &NoSpaceError{missing}
+	}
+	return err
+}
 
 func (s *Store) receive(name string, m Manifest, known map[uint64]summary) (*Incoming, error) {
 	if err := checkLogName(name); err != nil {

@@ -595,8 +595,11 @@ func TestFullDiskInterruptsTransfer(t *testing.T) {
 	}
 	w.checkLog(t, openLog(t, to, "p"))
 
-	disk.set(func(d *faultyDisk) { d.free = 1 })
 	in = newIncoming(t, to, "q", o.Manifest)
+	disk.set(func(d *faultyDisk) { d.free = 1 })
+	if _, err := to.Receive("r", o.Manifest); !errors.As(err, new(*NoSpaceError)) {
+		t.Errorf("got %v for a transfer that can't fit, want a NoSpaceError", err)
+	}
 	waitFor(t, func() bool { return errors.Is(to.Room(1), errDiskFull) })
 	if err := transfer(o, in, 700, 700); !errors.Is(err, errDiskFull) {
 		t.Errorf("a transfer uses the reserve up: %v", err)

@@ -113,7 +113,7 @@ func (o *Offer) ReadAt(p []byte, file uint64, off int64) error {
 	return nil
 }
 
-// Verify scans a segment that the receiver has found damaged. Any damage is recorded as if a reader had found it.
+// Verify scans a segment that can't be read, or that the receiver has rejected. Any damage is recorded as if a reader had found it.
 func (o *Offer) Verify(file uint64) error {
 	i, ok := o.find(file)
 	if !ok {
@@ -122,12 +122,13 @@ func (o *Offer) Verify(file uint64) error {
 	path, size := o.segments[i].path(), o.Files[i].Bytes
 	f, err := os.Open(path)
 	if err != nil {
-		return fmt.Errorf("verifying the offered file %d of %s: %w", file, o.log.name, ErrCutOff)
+		r := Reader{store: o.log.store, damage: o.log.damage, tail: span{seg: o.segments[i], end: size}}
+		return r.verifyFailure(&r.tail, 0, err)
 	}
 	defer f.Close()
 	for sc, index := newScanner(o.log.store.disk, f, 0, size), file; ; index++ {
 		e, _, err := sc.next()
-		if errors.Is(err, io.EOF) {
+		if e.pos == size {
 			return nil
 		}
 		if err != nil {

@@ -3,7 +3,7 @@ package wal
 import (
 	"context"
 	"errors"
-	"io"
+	"os"
 	"slices"
 	"time"
 )
@@ -14,8 +14,10 @@ import (
 func (r *Reader) Verify(pace func(bytes int64) error) (bytes int64, damage []Damage, err error) {
 	for i := range r.spanCount() {
 		sp := r.span(i)
-		n, err := r.verifySpan(sp, pace)
-		bytes += n
+		err := r.verifySpan(sp, 0, func(_ Frame, size int64) error {
+			bytes += size
+			return pace(size)
+		})
 		var damaged *DamagedError
 		switch {
 		case errors.As(err, &damaged):
@@ -34,33 +36,67 @@ func (r *Reader) Verify(pace func(bytes int64) error) (bytes int64, damage []Dam
 	return bytes, damage, nil
 }
 
-func (r *Reader) verifySpan(sp *span, pace func(bytes int64) error) (bytes int64, err error) {
+// Scrub is a step of Verify. It checks about maxBytes from the record at offset on, and returns where to continue, unless it has reached
+// the end. That may be done with a later reader: an offset stays valid when files are replaced.
+func (r *Reader) Scrub(offset, maxBytes int64) (next, bytes int64, more bool) {
+	first, pos := 0, int64(0)
+	if offset > r.start {
+		first = r.spanAt(offset)
+		if sp := r.span(first); offset > sp.seg.base && sp.end > 0 && (sp.points == nil || len(sp.points) > 0) {
+			start, _ := r.store.startPoint(sp, offset) // verifySpan reports a file that can't be read
+			pos = start.pos
+		}
+	}
+	for i := first; i < r.spanCount() && !more; i, pos = i+1, 0 {
+		// Other errors are recorded as damage, or mean that the file has left the log.
+		more = errors.Is(r.verifySpan(r.span(i), pos, func(f Frame, size int64) error {
+			// A step ends before records, since entries without any can't be found by their offset.
+			if bytes >= maxBytes && f.Kind() == KindRecords && f.BaseOffset() > max(offset, r.start) {
+				next = f.BaseOffset()
+				return errStepDone
+			}
+			if f.BaseOffset() >= offset { // the index point may be before it
+				bytes += size
+			}
+			return nil
+		}), errStepDone)
+	}
+	return next, bytes, more
+}
+
+var errStepDone = errors.New("the step is done")
+
+// verifySpan checks the entries from pos on, and passes each one's header and size to visit. It opens the file anew, since a cached
+// descriptor would hide that it is gone.
+func (r *Reader) verifySpan(sp *span, pos int64, visit func(header Frame, size int64) error) error {
 	if sp.end == 0 {
-		return 0, nil
+		return nil
 	}
-	buf := newReadBuffer(scanWindow)
-	defer buf.release()
-	c := cursor{r: r, buf: buf}
-	defer c.close()
-	if err := c.open(sp, 0, scanWindow); err != nil {
-		return 0, err
+	f, err := openForReading(sp.seg.path())
+	if err != nil {
+		return r.verifyFailure(sp, 0, err)
 	}
-	for {
-		_, size, err := c.readHeader()
-		if errors.Is(err, io.EOF) {
-			return bytes, nil
-		}
-		if err == nil {
-			_, err = c.frame(size)
-		}
-		if err == nil {
-			err = pace(size)
-		}
+	defer f.Close()
+	for sc := newScanner(r.store.disk, f, pos, sp.end); sc.pos < sp.end; {
+		e, header, err := sc.next()
 		if err != nil {
-			return bytes, err
+			return r.verifyFailure(sp, e.pos, err)
 		}
-		bytes += size
+		if err := visit(header, e.size); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (r *Reader) verifyFailure(sp *span, pos int64, err error) error {
+	switch {
+	case outOfDescriptors(err):
+		return err
+	case sp.seg.replaced.Load(), sp.seg.closed.Load() && errors.Is(err, os.ErrNotExist):
+		return ErrCutOff
+	}
+	return (&cursor{r: r}).readFailure(sp, pos, err)
 }
 
 // HasDamage reports whether damage is known in the log.

@@ -146,10 +146,14 @@ func metadataSpec(id *bootstrap.Identity) replica.Spec {
 // Until the image has the registration of this start, it is replaying the past. What it contains may have been deleted
 // since, so nothing is started from it.
 func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
+	if i.Level() >= metadata.HealthLevel {
+		n.actors.host.EnablePatches()
+	}
 	if n.startup.isUpToDate() {
 		n.actors.replicas.ApplyChanges(i, c)
 		n.applyTransferRate(i)
 		n.applyCleanerConfigs(i)
+		n.applyScrubberConfigs(i)
 		n.actors.coordinators.Forget(c.Deleted)
 		n.image.Store(i)
 		n.authority.Apply(i)
@@ -186,6 +190,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	}
 	n.applyTransferRate(i)
 	n.applyCleanerConfigs(i)
+	n.applyScrubberConfigs(i)
 	n.actors.replicas.StartAll(i)
 	n.image.Store(i)
 	n.authority.Apply(i)

@@ -35,6 +35,8 @@ type partitionSums struct {
 	offline, moving int
 	// fetching is the number of file transfers to this node.
 	fetching int
+	// corrupt is the number of logs with known corruption.
+	corrupt int
 }
 
 var partitionMetrics = metrics[partitionSums]{
@@ -79,6 +81,14 @@ var partitionMetrics = metrics[partitionSums]{
 		func(s *partitionSums) float64 { return float64(s.FileBytesIn) }},
 	{newDesc("transfers", "out_bytes_total", "Bytes of log files sent to other nodes."), counter,
 		func(s *partitionSums) float64 { return float64(s.FileBytesOut) }},
+	{newDesc("partitions", "corrupt", "Partitions whose logs on this node have corruption that is not repaired yet."), gauge,
+		func(s *partitionSums) float64 { return float64(s.corrupt) }},
+	{newDesc("partitions", "repairs_total", "Corrupt logs on this node that were repaired, or whose corrupt files have expired."), counter,
+		func(s *partitionSums) float64 { return float64(s.Repairs) }},
+	{newDesc("scrubber", "passes_total", "Completed passes of the scrubber, each over all logs."), counter,
+		func(s *partitionSums) float64 { return float64(s.ScrubPasses) }},
+	{newDesc("scrubber", "bytes_total", "Bytes of log that the scrubber has verified."), counter,
+		func(s *partitionSums) float64 { return float64(s.ScrubbedBytes) }},
 	{newDesc("cleaner", "passes_total", "Completed passes of the log cleaner, each over one log."), counter,
 		func(s *partitionSums) float64 { return float64(s.Cleanings) }},
 	{newDesc("cleaner", "failures_total", "Passes of the log cleaner that failed. The log is kept, and tried again later."), counter,
@@ -104,7 +114,7 @@ var partitionMetrics = metrics[partitionSums]{
 // sumPartitions computes the totals from the views of this node's partitions and from the known leaders of all others.
 func (n *Node) sumPartitions() partitionSums {
 	now, image := n.o.Clock.Now(), n.image.Load()
-	s := partitionSums{Stats: n.actors.host.Stats(), fetching: len(n.actors.host.FileTransfers())}
+	s := partitionSums{Stats: n.actors.host.Stats(), fetching: len(n.actors.host.FileTransfers()), corrupt: len(n.actors.host.Corrupt())}
 	var topic msg.TopicID
 	minISR := 1
 	s.addIdle(n.actors.host)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"path/filepath"
 
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/partitions"
 )
@@ -22,4 +24,18 @@ func (n *Node) verifyLogs(ctx context.Context, rate int64, report func(http.Veri
 		}
 		report(shown)
 	})
+}
+
+// scrubberFile, in the first data directory, has the scrubber's progress.
+const scrubberFile = "scrubber.json"
+
+func (n *Node) applyScrubberConfigs(i *metadata.Image) {
+	var o partitions.ScrubberOptions
+	o.BytesPerSecond, o.Interval = configs.ScrubberOf(n.configs().Broker(i))
+	if n.directories != nil {
+		o.File = filepath.Join(n.o.Dir, scrubberFile)
+	} else if n.deps.files == nil { // a simulation with logs in memory
+		return
+	}
+	n.actors.host.ConfigureScrubber(o)
 }

@@ -67,6 +67,9 @@ func (s *Server) describeReplica(resp *kmsg.DescribeLogDirsResponse, topic strin
 		dir := &resp.Dirs[i]
 		out := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
 		out.Partition, out.Size, out.OffsetLag = tp.Partition, state.Size, state.LogEnd-state.HighWatermark
+		if f, ok := p.(interface{ FetchedBytes() int64 }); ok { // tools take a move's progress from the size
+			out.Size = max(out.Size, f.FetchedBytes())
+		}
 		switch {
 		case dir.ErrorCode != 0:
 			continue

@@ -32,6 +32,10 @@ type Config struct {
 	// Snapshots offers the log up to the last applied entry to a member, or returns
 	// raft.ErrSnapshotTemporarilyUnavailable. It is nil where there are no files to send.
 	Snapshots func() (*raftpb.Snapshot, error)
+	// Throttle limits moves. It may be nil, and must be without Snapshots.
+	Throttle Throttle
+	// Tolerates reports whether all damage of the log is in the content of entries up to an index. nil means never.
+	Tolerates func(applied uint64) bool
 	Links
 	// TickInterval is how often Tick is called; 0 means msg.Tick.
 	TickInterval time.Duration
@@ -229,7 +233,7 @@ func (c *Core) recover(now time.Time) error {
 	c.initOwner()
 	c.witness.open(last, hs)
 	c.store = &storage{
-		log: c.Log, members: c.members.conf, ring: ring{first: last + 1}, snapshots: c.offerSnapshot(), farBehind: c.farBehind,
+		log: c.Log, members: c.members.conf, ring: ring{first: last + 1}, snapshots: c.offerSnapshot(), toSend: c.framesToSend,
 	}
 	if c.checkQuarantine() {
 		return nil
@@ -238,7 +242,7 @@ func (c *Core) recover(now time.Time) error {
 		c.appliedTerm, err = c.store.Term(c.applied)
 	}
 	// Opening a log does not read all of it, so the reads above may be the first to find damage.
-	if damage := c.Log.Damage(); len(damage) > 0 {
+	if damage := c.Log.Damage(); len(damage) > 0 && (err != nil || !c.toleratesDamage()) {
 		c.openDamaged(damage[0], now)
 		return nil
 	}
@@ -319,33 +323,6 @@ func (c *Core) startRaft() (err error) {
 		Logger:                    raftLogger{c.Logger},
 	})
 	return err
-}
-
-// openDamaged continues with a damaged log. For a sole voter the log is all there is: everything in it may have been
-// acknowledged, and its intact records can still be read. Other replicas show what they know to be committed, as far as
-// they can tell.
-func (c *Core) openDamaged(d wal.Damage, now time.Time) {
-	c.damage = damagedError(c.Spec, d, c.onlyMember)
-	if !c.onlyMember {
-		c.showCommitted()
-		return
-	}
-	if c.last >= c.Log.FirstIndex() {
-		if _, err := c.Log.Heads(c.last, c.last+1, 1); err != nil {
-			c.lostEnd = c.damage
-		}
-	}
-	c.applyIntact(now)
-	c.highWater, c.commit, c.applied = c.next, c.last, c.last
-	c.settled, c.role, c.lead = true, msg.Leader, c.Self
-}
-
-// showCommitted shows what a damaged or quarantined replica knows to be committed, as far as it can tell.
-func (c *Core) showCommitted() {
-	c.highWater = c.logStart
-	if end, err := c.offsetAfter(c.commit); err == nil {
-		c.highWater = max(end, c.logStart)
-	}
 }
 
 // offsetAfter returns the offset that follows the entry at index.

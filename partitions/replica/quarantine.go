@@ -108,9 +108,14 @@ func (c *Core) noteLeader(m *raftpb.Message, now time.Time) {
 	}
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat, raftpb.MsgApp, raftpb.MsgSnap:
-		c.quarantine.leaderHeard = now
-		c.tickQuarantined(now)
+		c.HeardLeader(now)
 	}
+}
+
+// HeardLeader has a quarantined replica ask to be replaced, as its group has a leader.
+func (c *Core) HeardLeader(now time.Time) {
+	c.quarantine.leaderHeard = now
+	c.tickQuarantined(now)
 }
 
 // tickQuarantined asks for a replacement, repeatedly from the first time that a leader was heard. It does not wait to

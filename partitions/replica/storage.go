@@ -17,10 +17,10 @@ type storage struct {
 	// hard and members are what raft starts with.
 	hard    *raftpb.HardState
 	members *raftpb.ConfState
-	// snapshots makes a snapshot for a member. farBehind reports whether a member gets one although the log still has
-	// the entries that it needs. Both are nil where there are no files to send.
+	// snapshots makes a snapshot for a member. It is nil where there are no files to send.
 	snapshots func() (*raftpb.Snapshot, error)
-	farBehind func(index uint64) bool
+	// toSend, unless it is nil, reads the frames for other members.
+	toSend func(lo, hi uint64, maxBytes int) ([]wal.Frame, error)
 	// applying is set while raft asks for entries to apply. If only the files have them, their heads are enough
 	// (wal.Frame.Heads).
 	applying bool
@@ -44,8 +44,8 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	switch {
 	case s.applying:
 		read = s.log.Heads
-	case s.farBehind != nil && s.farBehind(lo):
-		return nil, raft.ErrCompacted
+	case s.toSend != nil:
+		read = s.toSend
 	}
 	frames, err := read(lo, hi, int(min(maxSize, maxRead)))
 	if err != nil {

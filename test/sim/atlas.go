@@ -92,8 +92,8 @@ func (c *Cluster) bears(without *node, least int) bool {
 // mended removes damage from the list whose files no longer exist, or were overwritten there.
 func (c *Cluster) mended() {
 	c.rotten = slices.DeleteFunc(c.rotten, func(r rot) bool {
-		if r.lasts() {
-			return r.overwritten()
+		if r.lasts() && !r.overwritten() {
+			return false
 		}
 		c.sometimes(repaired)
 		return true

@@ -144,6 +144,14 @@ var logKeys = []*Key{
 		Doc: "The age at which a segment file is closed in topics without their own segment.ms. It overrides log.roll.hours.",
 	},
 	{
+		Name: "log.scrubber.interval.ms", Type: Long, Default: is("86400000"), allowed: atLeast(1000),
+		Doc: "Not in Kafka: how often a node begins to verify the checksums of all its logs in the background.",
+	},
+	{
+		Name: "log.scrubber.io.max.bytes.per.second", Type: Long, Default: is("8388608"), allowed: atLeast(0),
+		Doc: "Not in Kafka: how fast a node reads its logs to verify them in the background. 0 turns that off.",
+	},
+	{
 		Name: "log.segment.bytes", Type: Int, Default: is("1073741824"), allowed: atLeast(1048576),
 		Doc:    "The maximum size of a segment file, in topics without their own segment.bytes.",
 		Effect: smallerFiles,

@@ -42,8 +42,8 @@ var replicationKeys = []*Key{
 	},
 	{
 		Name: "follower.replication.throttled.rate", Type: Long, allowed: atLeast(0), whenSet: true,
-		Doc: "The bytes per second of log files that a node sends and requests when replicas move or have fallen behind. It " +
-			"applies to all replicas; entries for replicas that keep up are not throttled.",
+		Doc: "The bytes per second that a node sends and requests for replicas that move, are repaired, or need the log's files. It " +
+			"applies to all topics; entries for voters are not throttled.",
 	},
 	{
 		Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: is("300"), allowed: atLeast(1), ReadOnly: true,

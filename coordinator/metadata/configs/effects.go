@@ -29,7 +29,7 @@ const (
 	coordinatorWaits  = "Accepted; has no effect here: the coordinator responds when the previous transaction has ended, so nothing " +
 		"is retried."
 	ownStateLog    = "Accepted; has no effect here: the state is loaded in small parts of fixed size."
-	noThrottle     = "Accepted; has no effect here: copying of replicas is not throttled by configs."
+	noThrottle     = "Accepted; has no effect here: only follower.replication.throttled.rate throttles the copying of replicas."
 	raftReplicates = "Accepted; has no effect here: a partition's leader sends records to its followers with raft, and followers do " +
 		"not fetch."
 	raftLeads      = "Accepted; has no effect here: the replicas of a partition elect their leader with raft."
