@@ -115,6 +115,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Reopened:       r.opened,
 		Resume:         r.showsIdle() && r.hosted.log != nil,
 		Room:           r.room(),
+		Health:         r.host.o.Health,
 		Frames:         r.host.o.Frames,
 		Snapshots:      r.snapshots(),
 		Throttle:       r.throttle(),
@@ -131,19 +132,6 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		core.Assign(r.assigned, c.Now())
 	}
 	return core, err
-}
-
-// room returns the check that refuses producers when the disk is full. The cluster's metadata and the state of
-// transactions are exempt, as the reserve on the disk is kept for them: without the one no topic could be deleted, and
-// without the other no transaction could end.
-func (r *replicaActor) room() func(int) error {
-	if r.spec.ID.Topic == msg.MetadataTopicID || r.spec.Topic == msg.TransactionsTopic {
-		return nil
-	}
-	if l, ok := r.log.(interface{ Room(int) error }); ok { // of the disk that the log is on
-		return l.Room
-	}
-	return r.host.store.Room
 }
 
 // scheduleTick schedules raft's next tick while the core needs one. After the last one, the listing stays as it is.
@@ -218,7 +206,7 @@ func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
 		r.core.Transfer(m, c.Now())
 	case *msg.DescribePartition:
 		r.describe(m)
-	case peerDown, peerGone, peerUp, newsHeard:
+	case peerDown, peerGone, peerUp, newsHeard, sickLeader:
 		r.handleLinkChange(c, m)
 	case campaignDue, electionTurn:
 		r.handleCampaign(c, m)
@@ -344,6 +332,7 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 			r.send(c, m)
 		}
 	}
+	defer r.host.o.Health.End(r.host.o.Health.Begin())
 	if err := r.appendFrames(rd); err != nil {
 		return err
 	}

@@ -98,20 +98,20 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 		return
 	}
 	index, stable := r.core.CompactBefore(c.Now())
-	segments := log.Segments()
+	segments, now := log.Segments(), r.host.trustedTime(c.Now())
 	bounds := compaction.Bounds{Compacted: log.Compacted(), Stable: stable, Index: min(index, log.LastReplaceable()),
 		HighWatermark: r.published.HighWatermark, HasIDs: r.hasIDs.Load()}
 	plan := compaction.NewPlan(segments, bounds, compaction.Config{
 		MinDirtyRatio: config.MinDirtyRatio, MinLag: config.MinCompactionLag, MaxLag: config.MaxCompactionLag,
 		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes,
 		IDCount: config.MessageIDCount, IDTime: config.MessageIDTime, IDHeader: []byte(msg.MessageIDHeader),
-	}, c.Now())
+	}, now)
 	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs}
 	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.LimitsCompactionLag()
 	r.cleaning.Store(plan.Due()) // the plan is for this open log; the cleaner or its pass resets it
 	if plan.Due() {
 		p.log, p.reader = log, log.Reader().(frameReader)
-		p.options = compaction.Options{Now: c.Now(), Aborted: p.reader.Aborted(0, plan.To), Producers: r.producerEnds()}
+		p.options = compaction.Options{Now: now, Aborted: p.reader.Aborted(0, plan.To), Producers: r.producerEnds()}
 	}
 	q.answer(p)
 }

@@ -39,6 +39,7 @@
 //	elections.go   lets idle partitions elect their leaders after those in use, a few at a time
 //	distance.go    says what the round trip to other nodes changes
 //	host_stop.go   moves leaderships to other nodes before the node stops
+//	health.go      moves leaderships off sick nodes
 //	owner.go       opens a log for the replica that it belongs to, and drops that of an earlier one
 //	fork.go        makes the logs with which the partitions of a forked topic begin
 //	survey.go      reads the transactions on which the point of a fork depends

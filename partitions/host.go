@@ -48,7 +48,7 @@ type HostOptions struct {
 	Recovered   func(id msg.TopicPartition, r replica.Recovered)
 	Quarantined func(id msg.TopicPartition, raftID uint64)
 	// LeadershipChanged is called with each published state whose role, leader, epoch, log start, replicas in sync or
-	// Idle differ from those of the previous one. It runs in the partition's actor, or in Start. nil is allowed.
+	// Idle differ from those of the previous one. It runs in the partition's actor, in Start or in LeaveSickNodes. nil is allowed.
 	LeadershipChanged func(id msg.TopicPartition, s *msg.State)
 	// Published is called for each view that a partition publishes, in its actor, and for the first one in Start. It
 	// must not block. nil is allowed.
@@ -58,6 +58,8 @@ type HostOptions struct {
 	// Transactions sends a request to the coordinator of its transactional id, on whichever node that is, and answers it in
 	// any case. Partitions ask before they begin a transaction. It must not block. If it is nil, there are no transactions.
 	Transactions func(*msg.AddToTransaction)
+	// Health is that of the nodes. If it is nil, none is sick.
+	Health Health
 	// RetentionInterval is log.retention.check.interval.ms; 0 means 30 s.
 	RetentionInterval time.Duration
 	// ProducerExpiry is producer.id.expiration.ms; 0 means a day.
@@ -103,6 +105,7 @@ type Host struct {
 	breaks     sync.Map // msg.NodeID to *atomic.Uint64: how often the links to that node have broken
 	linkNews   *linkNews
 	elections  *elections
+	handovers  handovers
 	occupancy  occupancy
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
@@ -137,6 +140,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	}
 	if o.TickInterval == 0 {
 		o.TickInterval = msg.Tick
+	}
+	if o.Health == nil {
+		o.Health = unmonitored{}
 	}
 	if o.Farthest == nil {
 		o.Farthest = func() time.Duration { return 0 }

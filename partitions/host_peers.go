@@ -76,7 +76,7 @@ func (h *Host) Quiesced(id msg.TopicPartition) bool {
 	return here && !p.(*hosted).ticking.Load()
 }
 
-// handleLinkChange handles a change of the link to a node.
+// handleLinkChange handles a change of the link to a node, or of a node's health.
 func (r *replicaActor) handleLinkChange(c *actors.Context, m msg.Message) {
 	var after time.Duration
 	switch m := m.(type) {
@@ -86,6 +86,8 @@ func (r *replicaActor) handleLinkChange(c *actors.Context, m msg.Message) {
 		after = r.core.PeerGone(m.node)
 	case peerUp:
 		after = r.core.PeerUp(m.node, c.Now())
+	case sickLeader:
+		r.leaveSickLeader(m, c.Now())
 	case newsHeard:
 		r.host.linkNews.heard(m.group)
 		return

@@ -49,7 +49,7 @@ func (h *Host) retainOpen() {
 
 // retainIdle opens the idle partitions in which retention may have something to delete.
 func (h *Host) retainIdle() {
-	now, opened := h.o.System.Clock().Now(), 0
+	now, opened := h.trustedTime(h.o.System.Clock().Now()), 0
 	h.partitions.Range(func(_, found any) bool {
 		if p := found.(*hosted); p.needsRetention(now) {
 			_ = p.Post(retainIdle{}) // a stopped partition does not need it

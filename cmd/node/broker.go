@@ -15,7 +15,7 @@ func (n *Node) openBroker() error {
 	controller := n.adminClient()
 	o := broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.Watch, At: n.actors.system.At,
-		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers,
+		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers, DiskSick: n.diskSick,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas, AppendBytes: int(budgetsFor(n.o.Memory).publishers),
 	}
@@ -49,7 +49,7 @@ func (n *Node) closeBroker() {
 func (n *Node) adminClient() *admin.Client {
 	if n.actors.admin == nil {
 		n.actors.admin = admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
-			Configs: n.configs(), Name: fmt.Sprintf("node-%d", n.o.ID)})
+			Configs: n.configs(), Health: n.monitor.Status, Name: fmt.Sprintf("node-%d", n.o.ID)})
 	}
 	return n.actors.admin
 }

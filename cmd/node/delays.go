@@ -11,7 +11,7 @@ import (
 func (n *Node) newSchedulers() *delay.Schedulers {
 	return delay.New(delay.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Broker: n.deps.broker, System: n.actors.system,
-		Configs: validate.NewConfigs(n.o.ID, n.static()), Log: n.log, Memory: n.expansion,
+		Configs: validate.NewConfigs(n.o.ID, n.static()), Log: n.log, Memory: n.expansion, TrustsClock: n.monitor.TrustsClock,
 	})
 }
 

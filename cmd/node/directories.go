@@ -39,9 +39,6 @@ func (n *Node) openOtherDirectories() error {
 		Log:    n.log,
 		Reopen: n.reopenLog,
 	}
-	if o.Disk == nil {
-		o.Disk = wal.RealDisk()
-	}
 	isNew := map[string]bootstrap.OtherDirectory{}
 	o.OpenStore = func(path string, failed func(error)) (*wal.Store, error) {
 		store, err := n.openStore(path, failed)

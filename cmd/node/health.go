@@ -107,6 +107,9 @@ func (n *Node) Limitations() []string {
 		all = append(all, fmt.Sprintf("%d of %d partitions are offline on this node, as their data directory has failed or is missing",
 			h.offline, h.hosted))
 	}
+	if sick := n.ownStatus().Sick; sick != 0 {
+		all = append(all, "the node is sick: "+sick.String())
+	}
 	if n.authority.UnsecuredTokens() {
 		all = append(all, "anybody can authenticate as any user: unsigned tokens are accepted (sasl.oauthbearer.unsecured.tokens)")
 	}

@@ -42,7 +42,7 @@ func (n *Node) startActors(context.Context) error {
 		return err
 	}
 	n.actors.host = partitions.NewHostWithStore(partitions.HostOptions{
-		System: n.actors.system, Node: n.o.ID, Log: n.log,
+		System: n.actors.system, Node: n.o.ID, Log: n.log, Health: n.monitor,
 		RetentionInterval: n.durationConfig("log.retention.check.interval.ms"),
 		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
 		IdleAfter:         n.o.IdleAfter,
@@ -65,11 +65,13 @@ func (n *Node) startActors(context.Context) error {
 	})
 	n.actors.coordinators = group.NewCoordinators(group.Options{
 		Node: n.o.ID, Directory: n.actors.host, Image: n.image.Load, Static: n.o.Static, Random: n.o.Random,
+		TrustsClock:  n.monitor.TrustsClock,
 		Transactions: n.router().AddToTransaction, At: n.actors.system.At, Room: n.room, Describable: n.describable,
 	}, n.actors.system, n.log)
 	n.authority.OnChange(n.actors.coordinators.AccessChanged)
 	n.actors.transactions = n.newTransactionCoordinators()
 	n.startup.reachedStage.Store(int32(actorsStarted))
+	n.startMonitor()
 	if err := n.actors.host.Start(metadataSpec(id)); err != nil {
 		return fmt.Errorf("starting the metadata log: %w", err)
 	}
@@ -85,7 +87,7 @@ func (n *Node) startActors(context.Context) error {
 		},
 		Founding: controller.Founding{ClusterID: id.Cluster, Secret: id.Secret, Quorum: foundersOf(id), Configs: n.foundingConfigs(),
 			Users: n.foundingCredentials},
-		Static: n.o.Static, Log: log, Random: n.o.Random, Applied: n.applyImage,
+		Static: n.o.Static, Log: log, Random: n.o.Random, Applied: n.applyImage, Health: n.monitor,
 		Peers: func(node msg.NodeID) msg.Target { return n.actors.system.At(node, msg.ControllerName) },
 		Partition: func(node msg.NodeID, id msg.TopicPartition) msg.Target {
 			return n.actors.system.At(node, msg.PartitionName(id))
@@ -149,6 +151,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	if i.Level() >= metadata.HealthLevel {
 		n.actors.host.EnablePatches()
 	}
+	n.monitorNodes(i)
 	if n.startup.isUpToDate() {
 		n.actors.replicas.ApplyChanges(i, c)
 		n.applyTransferRate(i)

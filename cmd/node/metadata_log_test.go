@@ -56,6 +56,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	h := &oneReplica{}
 	r := replicas.New(replicas.Options{Node: configs.Node{ID: 1}, Directory: "here", Host: h, Logs: h, Log: zerolog.Nop()})
 	n := &Node{o: Options{ID: 1, Clock: clock.System()}, startup: newStartup()}
+	n.newMonitor()
 	n.member.incarnation, n.actors.replicas = "now", r
 	n.member.identity.Store(&bootstrap.Identity{Cluster: "c"})
 	n.image.Store(metadata.Empty())

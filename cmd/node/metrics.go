@@ -102,6 +102,7 @@ func (n *Node) registerMetrics() {
 		collector[share.Stats]{n, shareMetrics, (*Node).shareStats},
 		collector[*budget.Budget]{n, expansionMetrics, func(n *Node) *budget.Budget { return n.expansion }},
 		linkCollector{n},
+		sicknessCollector{n},
 		directoryCollector{n},
 		clusterLinkCollector{n},
 		delayCollector{n},

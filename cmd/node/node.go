@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
@@ -36,6 +37,7 @@ type Node struct {
 	quotas      *quota.Quotas
 	expansion   *budget.Budget // memory for what requests expand to, in all protocols
 	schemas     *registry.Store
+	monitor     *nodehealth.Monitor
 
 	listeners listeners
 	member    membership
@@ -81,8 +83,9 @@ func newNode(o Options) (*Node, error) {
 		expansion: budget.NewMemory(expansionFor(o.Memory)),
 	}
 	n.image.Store(metadata.Empty())
+	n.newMonitor()
 	n.schemas = registry.NewStore(&storage.Log{
-		Broker: n.gateways.broker.Load, Image: n.image.Load, Clock: o.Clock, Node: configs.Node{ID: o.ID, Static: n.static()},
+		Broker: n.gateways.broker.Load, Image: n.image.Load, Clock: n.o.Clock, Node: configs.Node{ID: o.ID, Static: n.static()},
 	}, n.log)
 	var err error
 	n.authority, err = n.newAuthority()
@@ -92,7 +95,7 @@ func newNode(o Options) (*Node, error) {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.bindListeners, n.serveHTTP, n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
-		n.enableLinks, n.awaitImage, n.addFirstUsers,
+		n.enableLinks, n.awaitImage, n.awaitClock, n.addFirstUsers,
 		n.serveKafka, n.startClusterLinks, n.servePublishers, n.serveConsumers, n.serveLogins, n.awaitLeaders,
 	} {
 		if err := step(ctx); err != nil {

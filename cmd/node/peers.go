@@ -57,6 +57,7 @@ func (n *Node) openLinks(context.Context) error {
 	n.network.announcer.Send = sendLeaders(n.network.relay)
 	n.network.transport = partitions.NewPeers(n.network.relay, n.startedHost)
 	n.network.relay.Handle(peerlink.Leaders, n.network.announcer.Receive)
+	n.network.relay.Handle(peerlink.Health, n.monitor.Receive)
 	n.network.actorLink = newActorLink(n.network.relay)
 	n.network.calls = remote.NewCalls(n.network.relay, n.o.Clock)
 	if n.listeners.peer != nil {

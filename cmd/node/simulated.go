@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/cmd/node/replicas"
 	"github.com/troupe/troupe/coordinator/bootstrap"
@@ -29,6 +31,7 @@ type dependencies struct {
 	frames    replica.Frames
 	files     partitions.FileLinks
 	actors    remote.Links
+	links     remote.CallLinks
 	bus       remote.Bus
 	nats      NATS
 	routes    msg.Endpoint
@@ -50,7 +53,7 @@ func (n *Node) setDependencies(context.Context) error {
 	}
 	n.deps = dependencies{
 		store: store, logs: replicas.ListLogs(store), transport: n.network.transport, files: n.network.relay, actors: n.network.actorLink,
-		bus: n.network.bus, nats: n.network.bus,
+		bus: n.network.bus, nats: n.network.bus, links: n.network.relay,
 		routes: n.routesAddress(), updatePeers: n.updatePeers, broker: n.gateways.broker.Load,
 	}
 	return nil
@@ -97,7 +100,7 @@ type Environment struct {
 	Transport func(host func() *partitions.Host) partitions.Transport
 	// Actors sends frames to the actors of other nodes.
 	Actors remote.Links
-	// Calls sends frames to the brokers of other nodes.
+	// Calls sends frames to the brokers and the health monitors of other nodes.
 	Calls remote.CallLinks
 	// Announce sends a frame of leader announcements to a node, which must pass it to Simulated.HandleAnnouncements. It
 	// returns false if the frame was not sent.
@@ -131,8 +134,9 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 	n.network.announcer = leaders.NewAnnouncer(o.ID, n.o.Clock, n.log)
 	n.network.announcer.Send = s.Announce
 	n.network.calls = remote.NewCalls(s.Calls, n.o.Clock)
+	s.Calls.Handle(peerlink.Health, n.monitor.Receive)
 	n.deps = dependencies{
-		store: s.Store, logs: s.Store, files: s.Files,
+		store: s.Store, logs: s.Store, files: s.Files, links: s.Calls,
 		frames:    s.Frames,
 		transport: s.Transport(func() *partitions.Host { return n.actors.host }),
 		actors:    s.Actors, updatePeers: func(*metadata.Image) {},
@@ -188,6 +192,9 @@ func (i *Simulated) CloseNATS() {
 
 // Host returns the node's partitions.
 func (i *Simulated) Host() *partitions.Host { return i.n.actors.host }
+
+// Monitor returns the monitor of the node's health.
+func (i *Simulated) Monitor() *nodehealth.Monitor { return i.n.monitor }
 
 // Image returns the node's current metadata image. It is empty until it is up to date for the first time.
 func (i *Simulated) Image() *metadata.Image { return i.n.Image() }

@@ -28,6 +28,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	if links := n.gateways.clusterLinks.Load(); links != nil {
 		links.Close(ctx)
 	}
+	n.monitor.Close()
 	n.transferLeaderships(ctx)
 	n.fenceSelf(ctx)
 	if client := n.gateways.admin.Load(); client != nil {

@@ -13,7 +13,7 @@ import (
 func (n *Node) newTransactionCoordinators() *statelog.Coordinators {
 	return txn.NewCoordinators(txn.Options{
 		Node: n.o.ID, Directory: n.actors.host, Image: n.image.Load, Static: n.o.Static, At: n.actors.system.At,
-		TakeProducerID: n.takeProducerID, Meter: &n.actors.transactionMeter,
+		TakeProducerID: n.takeProducerID, Meter: &n.actors.transactionMeter, TrustsClock: n.monitor.TrustsClock,
 	}, n.actors.system, n.log)
 }
 

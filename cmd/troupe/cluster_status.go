@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -25,7 +27,8 @@ func (s shell) clusterStatus() *cobra.Command {
 		Long: "Shows how many partitions each node leads and how many replicas it has, the number of partitions that lack a leader or\n" +
 			"are under-replicated (a replica is not in the ISR), the moves in progress, and what would not survive the loss of a rack.\n" +
 			"A node is alive, does not respond (no answer), or is fenced, which means that it has missed its heartbeats. It\n" +
-			"is draining or leaving after `troupe cluster drain` or `decommission`.",
+			"is draining or leaving after `troupe cluster drain` or `decommission`. Nodes with a wrong clock, or a full or slow\n" +
+			"disk, are named as sick.",
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -75,6 +78,12 @@ func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w io.Writ
 // unledSays describes a cluster whose metadata log has no leader that responds.
 const unledSays = "no leader of the metadata log responds: without a majority of its voters, nothing can be changed and no node can start"
 
+var sicknessAdvice = map[string]string{
+	"wrong_clock": "its clock is far from the majority's; synchronize it",
+	"full_disk":   "a disk is full; free some space, or shorten the retention of large topics",
+	"slow_disk":   "a disk is slow or hangs; check the device",
+}
+
 func (v *clusterView) print(w io.Writer) error {
 	if v.Unled {
 		fmt.Fprintf(w, "cluster %s; %s. If the voters are lost for good, see `troupe cluster recover --help`\n", v.ID, unledSays)
@@ -92,6 +101,13 @@ func (v *clusterView) print(w io.Writer) error {
 	fmt.Fprintf(w, "%s, %d without a leader, %d with replicas out of sync\n", counted(int64(v.Partitions), "partition"), v.Leaderless,
 		v.UnderReplicated)
 	for _, n := range v.Nodes {
+		for _, cause := range n.Sick {
+			fmt.Fprintf(w, "node %d is sick: %s\n", n.ID, cmp.Or(sicknessAdvice[cause], strconv.Quote(cause)))
+		}
+		if n.ClockUnconfirmed {
+			fmt.Fprintf(w, "node %d deletes nothing by age and delivers no delayed records, as no majority agrees on the time: "+
+				"synchronize the clocks, or start the nodes that are down\n", n.ID)
+		}
 		for _, dir := range n.OfflineDirectories {
 			fmt.Fprintf(w, "node %d: data directory %s is offline, with its replicas: check the disk, then start the node again\n", n.ID,
 				dir)

@@ -7,6 +7,19 @@ import (
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
+func TestStatusNamesSickNodes(t *testing.T) {
+	v := clusterView{overview.Cluster{Nodes: []overview.Node{
+		{ID: 1, Sick: []string{"full_disk", "new\n"}}, {ID: 2, ClockUnconfirmed: true},
+	}}}
+	var got strings.Builder
+	err := v.print(&got)
+	for _, want := range []string{"node 1 is sick: a disk is full", `node 1 is sick: "new\n"`, "node 2 deletes nothing by age"} {
+		if err != nil || !strings.Contains(got.String(), want) {
+			t.Errorf("got %v and\n%s\nwant %s", err, &got, want)
+		}
+	}
+}
+
 func TestStatusNamesWhatDependsOnARack(t *testing.T) {
 	v := clusterView{overview.Cluster{RackRisks: []overview.RackRisk{
 		{Rack: "a", Metadata: true, Topics: strings.Fields("t1 t2 t3 t4 t5 t6")},

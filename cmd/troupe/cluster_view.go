@@ -33,7 +33,7 @@ func (o *operator) partialView(ctx context.Context, client *kgo.Client) (*cluste
 	return v, nil
 }
 
-// lookAtChanges adds whether nodes are draining or leaving, which only the HTTP endpoint reports. If it can't be
+// lookAtChanges adds whether nodes are sick, draining or leaving, which only the HTTP endpoint reports. If it can't be
 // reached, that is left out.
 func (o *operator) lookAtChanges(ctx context.Context, v *clusterView) {
 	nodes, err := o.api().Nodes(ctx)
@@ -46,6 +46,7 @@ func (o *operator) lookAtChanges(ctx context.Context, v *clusterView) {
 		if n == nil {
 			continue
 		}
+		n.Sick, n.ClockUnconfirmed = reported.Sick, reported.ClockUnconfirmed
 		switch {
 		case reported.Leaving:
 			n.State += ", leaving"

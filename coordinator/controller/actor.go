@@ -60,7 +60,7 @@ type actor struct {
 
 func newActor(o Options, published **metadata.Image) *actor {
 	return &actor{Options: o, published: published, mayWaitAgain: true, member: member{requestedFrom: msg.NoNode}, core: &core{
-		node: o.Node, founding: o.Founding, settings: o.Settings.withDefaults(), static: o.Static, random: o.Random,
+		node: o.Node, founding: o.Founding, settings: o.Settings.withDefaults(), static: o.Static, random: o.Random, health: o.Health,
 		leadership: o.Leadership, image: *published, leader: msg.NoNode, answers: answers{after: (*published).Offset()},
 	}}
 }

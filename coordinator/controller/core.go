@@ -34,6 +34,7 @@ type core struct {
 	settings Settings
 	static   map[string]string
 	random   randomness
+	health   Health
 	// leadership returns the last known leader of a partition. It is nil if this node doesn't track leadership.
 	leadership func(msg.TopicPartition) (msg.Leadership, bool)
 

@@ -97,6 +97,7 @@ func (c *core) fenceNodes(r *round) {
 		case !n.Fenced && c.leases.silence(n.ID, c.now) >= c.settings.SessionTimeout:
 			r.must(metadata.NodeFenced{Node: n.ID})
 		}
+		c.recordSickness(r, n)
 	}
 }
 

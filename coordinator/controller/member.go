@@ -80,7 +80,7 @@ func (a *actor) sendHeartbeat(c *actors.Context) {
 		a.Confirmed(c.Now())
 	}
 	leader, ok := a.remoteController()
-	if !ok || a.core.stopping || !a.core.hasRegistration() {
+	if !ok || a.core.stopping || !a.core.hasRegistration() || a.imageIsStuck(c.Now()) {
 		return
 	}
 	self, sent := a.self, c.Now()

@@ -72,6 +72,8 @@ type Options struct {
 	// Confirmed, if set, is called in the controller's actor about once per heartbeat, with a time before which nothing was
 	// committed that Applied has not got.
 	Confirmed func(at time.Time)
+	// Health is that of the nodes. If it is nil, none is sick.
+	Health Health
 
 	Settings
 }

@@ -134,7 +134,7 @@ const tokenCheckInterval = time.Minute
 
 // removeExpiredTokens removes the delegation tokens that nobody can use or renew any more.
 func (c *core) removeExpiredTokens(r *round) {
-	if c.now.Sub(c.tokensCheckedAt) < tokenCheckInterval {
+	if c.now.Sub(c.tokensCheckedAt) < tokenCheckInterval || c.health != nil && !c.health.TrustsClock() {
 		return
 	}
 	c.tokensCheckedAt = c.now

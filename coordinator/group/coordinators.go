@@ -29,6 +29,8 @@ type Options struct {
 	At msg.Locate
 	// Room returns why nothing more can be written to the disk of a partition on this node, or nil if n more bytes can.
 	Room func(id msg.TopicPartition, n int) error
+	// TrustsClock reports whether offsets and groups may expire. If it is nil, they may.
+	TrustsClock func() bool
 	// Describable returns a function that reports whether a member may describe a topic, and so whether its pattern may match it.
 	// If it is nil, all may. Call AccessChanged when its results change.
 	Describable func(principal, host string) func(topic string) bool
@@ -135,6 +137,12 @@ func (s *cores) Notify(m msg.Message, serving statelog.Core) (known bool) {
 type logCore struct {
 	*core
 	cores *cores
+}
+
+// Tick implements statelog.Core.
+func (c *logCore) Tick(now time.Time) {
+	c.expirySuspended = c.cores.TrustsClock != nil && !c.cores.TrustsClock()
+	c.core.Tick(now)
 }
 
 // Observe implements statelog.Core.

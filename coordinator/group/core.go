@@ -22,6 +22,9 @@ type randomness interface{ Read([]byte) (int, error) }
 // and the time. TakeEffects returns the records to write and the answers to give. The core's state runs ahead of the
 // log: it is valid only once those records are committed. If they never are, the core must be discarded.
 type core struct {
+	// expirySuspended is set while the node's clock is not trusted. Timeouts go on.
+	expirySuspended bool
+
 	settings settings
 	image    *metadata.Image
 	random   randomness

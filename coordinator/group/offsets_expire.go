@@ -10,6 +10,9 @@ import (
 // expireOffsets removes expired offsets, and then groups without any remaining state. It runs every
 // offsets.retention.check.interval.ms. While a transaction has an offset for a partition, none expires there.
 func (c *core) expireOffsets() {
+	if c.expirySuspended {
+		return
+	}
 	for _, g := range c.sorted() {
 		c.dropOffsets(g, func(at namedPartition, v offset) bool { return c.expired(g, at.topic, v) && !g.isPending(at) })
 		if !g.hasOffsets() && g.kind.mayExpire() {

@@ -25,6 +25,8 @@ type Options struct {
 	At msg.Locate
 	// TakeProducerID calls f once, on any goroutine, with a producer id that was never used before.
 	TakeProducerID func(f func(int64, error))
+	// TrustsClock reports whether transactional ids may expire. If it is nil, they may.
+	TrustsClock func() bool
 	// Meter receives the statistics of the coordinators.
 	Meter *Meter
 }
@@ -67,6 +69,12 @@ func (c *nodeCore) Stop(err error) {
 	c.stopped = true
 	c.options.Meter.remove(c.core)
 	c.core.Stop(err)
+}
+
+// Tick implements statelog.Core.
+func (c *nodeCore) Tick(now time.Time) {
+	c.expirySuspended = c.options.TrustsClock != nil && !c.options.TrustsClock()
+	c.core.Tick(now)
 }
 
 // Observe implements statelog.Core.

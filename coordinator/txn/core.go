@@ -22,6 +22,9 @@ type request = statelog.Request
 // core coordinates the transactional ids of one partition. Its inputs are requests, committed records, the results of
 // what it sends, and the time. Package statelog has the contract.
 type core struct {
+	// expirySuspended is set while the node's clock is not trusted. Timeouts go on.
+	expirySuspended bool
+
 	settings settings
 	image    *metadata.Image
 	// epoch is the leader epoch in which this core coordinates.

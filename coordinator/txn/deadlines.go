@@ -71,6 +71,9 @@ func (c *core) abortTimedOut() time.Duration {
 // removeExpired removes transactional ids that were not used for transactional.id.expiration.ms, and returns when to
 // look again.
 func (c *core) removeExpired() time.Duration {
+	if c.expirySuspended {
+		return c.settings.expiryInterval
+	}
 	old := c.sorted(func(t *transaction) bool {
 		return t.status != ongoing && !t.status.ending() && !t.updated.Add(c.settings.expiration).After(c.now)
 	})

@@ -33,6 +33,8 @@ type Options struct {
 	// Directory has this node's partitions, and knows the leaders of all. Leaders waits for changes of those.
 	Directory msg.Directory
 	Leaders   *leaders.Watch
+	// DiskSick reports whether a node's disk is full or slow, so that its followers may stand still. It may be nil.
+	DiskSick func(msg.NodeID) bool
 	// At finds an actor on any node.
 	At msg.Locate
 	// Calls carry records to and from the brokers of other nodes, from metadata.BrokerLevel on.

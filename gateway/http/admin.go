@@ -229,7 +229,12 @@ func statusOf(err error) int {
 func nodes(c *admin.Client, _ *http.Request) (any, error) {
 	all := []adminapi.Node{}
 	for _, n := range c.Image().Nodes() {
-		all = append(all, adminapi.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced, Draining: n.Draining, Leaving: n.Leaving})
+		node := adminapi.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced, Draining: n.Draining, Leaving: n.Leaving}
+		if c.Health != nil {
+			status, _ := c.Health(n.ID)
+			node.Sick, node.ClockUnconfirmed = status.Sick.Causes(), status.ClockUnconfirmed
+		}
+		all = append(all, node)
 	}
 	return all, nil
 }

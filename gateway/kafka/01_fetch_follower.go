@@ -14,7 +14,7 @@ import (
 //
 // A follower whose log ends before the client's offset answers OFFSET_OUT_OF_RANGE, and the client returns to the
 // leader. A follower that knows no leader may be cut off from the cluster. It answers NOT_LEADER_OR_FOLLOWER, so that
-// its clients look for another replica instead of waiting for records that never arrive.
+// its clients look for another replica instead of waiting for records that never arrive. So does one whose disk is sick.
 
 // rackAwareSelector is the only selector included in Kafka that ever chooses a follower.
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -27,8 +27,10 @@ func supportsFollowerFetch(req *kmsg.FetchRequest) bool {
 // canRead reports whether this replica may serve the client.
 func (f *fetch) canRead(state *msg.State) bool {
 	following := state.Role == msg.Follower && state.Leader != msg.NoNode && state.Leader != f.server.Node
-	return state.ServesAsLeader(f.server.Node, f.now) || f.allowFollowers && following
+	return state.ServesAsLeader(f.server.Node, f.now) || f.allowFollowers && following && !f.server.hasSickDisk(f.server.Node)
 }
+
+func (s *Server) hasSickDisk(node msg.NodeID) bool { return s.DiskSick != nil && s.DiskSick(node) }
 
 // selectsReplicas reports whether the client may be sent to a replica in its rack.
 func (f *fetch) selectsReplicas() bool {
@@ -49,7 +51,7 @@ func (f *fetch) preferredReplica(image *metadata.Image, view msg.View, offset in
 	members := view.Members()
 	for _, inSync := range view.State().InSync {
 		node, _, ok := f.server.aliveNodeEndpoint(image, inSync, f.call.Listener)
-		if !ok || node.Rack != f.rack {
+		if !ok || node.Rack != f.rack || f.server.hasSickDisk(inSync) {
 			continue
 		}
 		for i := range members {

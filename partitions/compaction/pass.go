@@ -11,6 +11,7 @@ import (
 
 // Options are what a pass needs besides its plan.
 type Options struct {
+	// Now is zero if the time is not known. Then tombstones and markers stay, and get no delete horizon.
 	Now      time.Time
 	MapBytes int64 // the maximum size of the key map
 	// Aborted are the aborted transactions that overlap the offsets before Plan.To (wal.Reader.Aborted).
@@ -180,7 +181,7 @@ func (p *Pass) rewriteBatch(b record.Batch, out *[]byte) (same bool, err error) 
 		return false, nil
 	}
 	newHorizon := int64(0)
-	if deletable && kept > 0 && !hasHorizon && b.LastOffset() < p.end {
+	if deletable && kept > 0 && !hasHorizon && b.LastOffset() < p.end && !p.options.Now.IsZero() {
 		newHorizon = max(p.options.Now.Add(p.plan.config.DeleteRetention).UnixMilli(), 1)
 	}
 	if kept == int(b.Count()) && newHorizon == 0 {

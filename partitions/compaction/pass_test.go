@@ -284,3 +284,12 @@ func TestUnchangedFrameIsReturnedAsItIs(t *testing.T) {
 		t.Errorf("the frame was copied, %v", err)
 	}
 }
+
+func TestTombstoneDoesNotAgeWhileTheTimeIsUnknown(t *testing.T) {
+	s := newScenario(t)
+	s.write(nil, "a=1", "a", "b=1")
+	for _, s.now = range []int64{time.Time{}.UnixMilli(), 5000, time.Time{}.UnixMilli()} {
+		s.compact()
+		s.expect("0: a b=1")
+	}
+}

@@ -2,6 +2,7 @@ package directories
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/wal"
@@ -27,6 +28,11 @@ func (s *Set) Status() []Status {
 		all = append(all, st)
 	}
 	return all
+}
+
+// Full reports whether a directory that is online has no room for records.
+func (s *Set) Full() bool {
+	return slices.ContainsFunc(s.dirs, func(d *directory) bool { return d.err() == nil && d.store.Room(1) != nil })
 }
 
 // Place is where a log is.

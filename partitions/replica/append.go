@@ -297,7 +297,7 @@ func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch
 	}
 	// Markers may use the disk's reserve, as in WriteMarkers.
 	if c.Room != nil && !slices.ContainsFunc(a.Batches, record.Batch.Control) {
-		if err := c.Room(a.Bytes()); err != nil {
+		if err := c.checkRoomInGroup(a.Bytes(), now); err != nil {
 			return nil, msg.Errorf(kerr.KafkaStorageError, "appending to partition %s of %s: %v; nothing was appended", c.ID, c.Topic, err)
 		}
 	}

@@ -152,3 +152,18 @@ func (c *Core) applyLogStart(f wal.Frame, index uint64) error {
 	c.completeLogStarts(index)
 	return nil
 }
+
+// batchesOf calls do for each batch of a frame of records, or for each batch header if the frame holds heads only.
+func batchesOf(f wal.Frame, do func(record.Batch) error) error {
+	for rest := f.Payload(); len(rest) > 0; {
+		b, after, err := f.NextBatch(rest)
+		if err != nil {
+			return fmt.Errorf("a frame of records at offset %d holds something else: %w", f.BaseOffset(), err)
+		}
+		if err := do(b); err != nil {
+			return err
+		}
+		rest = after
+	}
+	return nil
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/wal"
-	"github.com/troupe/troupe/wal/record"
 )
 
 // Config is what a Core is made of.
@@ -27,6 +26,8 @@ type Config struct {
 	Resume bool
 	// Room returns why a producer may not add n bytes to the disk, or nil if it may. Without Room there is no limit.
 	Room func(n int) error
+	// Health is Unmonitored if it is nil.
+	Health Health
 	// Frames provides the memory for frames; nil means the heap.
 	Frames Frames
 	// Snapshots offers the log up to the last applied entry to a member, or returns
@@ -120,6 +121,7 @@ type Core struct {
 	outbox            []*raftpb.Message
 
 	maintenance maintenance
+	shortage    shortage
 	witness     witness
 }
 
@@ -182,6 +184,9 @@ func New(cfg Config, now time.Time) (*Core, error) {
 	if cfg.Frames == nil {
 		cfg.Frames = freshFrames{}
 	}
+	if cfg.Health == nil {
+		cfg.Health = Unmonitored{}
+	}
 	if cfg.Census == nil {
 		cfg.Census = &Census{}
 	}
@@ -195,6 +200,7 @@ func New(cfg Config, now time.Time) (*Core, error) {
 		Config:    cfg,
 		producers: newProducers(cfg.ProducerExpiry.Milliseconds(), maxProducers, cfg.Census),
 	}
+	c.producers.health = cfg.Health
 	if err := c.recover(now); err != nil {
 		c.producers.leaveCensus()
 		return nil, fmt.Errorf("opening partition %s of %s: %w", cfg.ID, cfg.Topic, err)
@@ -454,18 +460,3 @@ func (c *Core) State(now time.Time) msg.State {
 
 // Producers lists the idempotent producers that have written committed records.
 func (c *Core) Producers() []msg.ProducerState { return c.producers.list() }
-
-// batchesOf calls do for each batch of a frame of records, or for each batch header if the frame holds heads only.
-func batchesOf(f wal.Frame, do func(record.Batch) error) error {
-	for rest := f.Payload(); len(rest) > 0; {
-		b, after, err := f.NextBatch(rest)
-		if err != nil {
-			return fmt.Errorf("a frame of records at offset %d holds something else: %w", f.BaseOffset(), err)
-		}
-		if err := do(b); err != nil {
-			return err
-		}
-		rest = after
-	}
-	return nil
-}

@@ -106,6 +106,8 @@
 //	move.go        changes the members to those that the node assigns
 //	peers.go       what a leader knows of the other members, and which of them are in sync
 //	transfer.go    leadership transfer, also before a node stops
+//	health.go      leaders on sick nodes step aside
+//	space.go       what a follower does while its disk is full
 //	elect.go       who campaigns when a leader's node is lost
 //	ballot.go      how long an election may take before the next one
 //	yield.go       which of two voters goes on if their campaigns cross

@@ -34,6 +34,8 @@ type peer struct {
 	// down: the link to the member's node is broken, and the member has not answered since. returning: it was, and the
 	// member has not had everything since that was committed when it answered again.
 	down, returning bool
+	// full: the member's disk has no room for records (space.go).
+	full bool
 	// quiesced: the member has quiesced as the leader last asked. Its node's links had broken that often by then.
 	quiesced bool
 	breaks   uint64
@@ -126,6 +128,7 @@ func (c *Core) recordAnswer(m *raftpb.Message, since time.Duration, stamped bool
 		}
 		c.trimRing()
 	case raftpb.MsgHeartbeatResp:
+		p.full = m.GetRejectHint() != 0
 		p.recordMatch(0, c.commit, now)
 		if stamped {
 			c.recordAck(p, c.lease.base.Add(since), now)

@@ -29,6 +29,7 @@ type producers struct {
 	expiry     int64 // milliseconds after which an idle producer is forgotten (producer.id.expiration.ms)
 	maxSettled int   // limit of len(settled): the producer that has been idle for the longest is forgotten first
 	census     *Census
+	health     Health // no producer expires by a clock that is not trusted
 
 	nextLimitLog int64 // when a producer beyond max.producer.ids.per.partition is logged again, in milliseconds
 }
@@ -71,6 +72,7 @@ type producedBatch struct {
 func newProducers(expiry int64, maxSettled int, census *Census) *producers {
 	return &producers{
 		census:     census,
+		health:     Unmonitored{},
 		expiry:     expiry,
 		maxSettled: maxSettled,
 	}
@@ -278,7 +280,7 @@ func (t *producers) link(p *producer) {
 // expire forgets the producers that have been idle for too long, and those above the limits. Those with an open
 // transaction stay.
 func (t *producers) expire(now int64) {
-	for p := t.idle.oldest; p != nil && (now-p.settledAt >= t.expiry || t.overLimit()); p = t.idle.oldest {
+	for p := t.idle.oldest; p != nil && (now-p.settledAt >= t.expiry && t.health.TrustsClock() || t.overLimit()); p = t.idle.oldest {
 		if invariants.Enabled {
 			invariants.Check(p.transaction != openTransaction, "a producer with an open transaction is never forgotten")
 		}

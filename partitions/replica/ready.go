@@ -107,7 +107,7 @@ func (c *Core) Ready(now time.Time) (Ready, error) {
 		}
 	}
 	c.endLoans()
-	out.Messages = append(out.Messages, c.outbox...)
+	out.Messages = c.addSpaceNews(append(out.Messages, c.outbox...))
 	c.outbox = nil
 	out.Aborted, c.aborted = c.aborted, nil
 	out.Registrations, c.registrations.questions = c.registrations.questions, nil
@@ -352,6 +352,9 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 	c.rememberSender(m.GetFrom(), from)
 	if t := m.GetType(); (t == raftpb.MsgVote || t == raftpb.MsgPreVote) && c.mustWithholdVote(now) || c.yields(m, now) {
 		return nil
+	}
+	if err := c.checkSpace(m, now); err != nil {
+		return err
 	}
 	what, since, stamped := decodeHeartbeat(m)
 	switch m.GetType() {

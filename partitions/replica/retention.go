@@ -235,5 +235,5 @@ func (c *Core) segmentExpired(segments []wal.Segment, now time.Time) bool {
 
 // exceedsRetentionTime reports whether something written at the given time is older than retention.ms.
 func (c *Core) exceedsRetentionTime(written, now time.Time) bool {
-	return c.TopicConfig.RetentionTime >= 0 && now.Sub(written) > c.TopicConfig.RetentionTime
+	return c.TopicConfig.RetentionTime >= 0 && now.Sub(written) > c.TopicConfig.RetentionTime && c.Health.TrustsClock()
 }

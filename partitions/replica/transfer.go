@@ -50,14 +50,17 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 		} else if id == c.Self || !c.caughtUpRecently(id, now) || node != msg.NoNode && at != node {
 			continue
 		}
+		if c.isSick(id) && !c.isSick(c.Self) {
+			continue
+		}
 		if p := c.peers.find(id); p != nil && (best == 0 || p.match > maxMatch) {
 			best, maxMatch = id, p.match
 		}
 	}
 	if best == 0 || c.transfer.to != 0 && c.transfer.to != best {
 		return 0, msg.Errorf(kerr.PreferredLeaderNotAvailable,
-			"transferring leadership of partition %s of %s to node %d: it has no replica there that is caught up, or leadership is on "+
-				"its way elsewhere; try again later",
+			"transferring leadership of partition %s of %s to node %d: it has no replica there that is caught up, it is sick, or "+
+				"leadership is on its way elsewhere; try again later",
 			c.ID, c.Topic, node)
 	}
 	return best, nil

@@ -72,7 +72,9 @@ func runChild(text string) int {
 	log := zerolog.New(os.Stderr).Level(level).With().Timestamp().Logger()
 	disk := &disk{Disk: wal.RealDisk()}
 	stop, end := context.WithCancel(context.Background())
-	go obey(disk, end)
+	wrong := &ahead{Clock: clock.System()}
+	wrong.seconds.Store(int64(s.Ahead.Seconds()))
+	go obey(disk, wrong, end)
 	certificates, err := s.certificates(log)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "the node has no certificates:", err)
@@ -83,7 +85,7 @@ func runChild(text string) int {
 		ID:  s.ID, Dir: s.Dir, OtherDirs: s.OtherDirs, Rack: s.Rack, Static: s.Static, Log: log,
 		Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: s.Kafka, Advertise: s.Kafka, Protocol: s.Protocol}},
 		HTTP:  s.HTTP, Peer: s.Peer, Routes: s.Routes, NATS: s.NATS, NATSWebSocket: s.WebSocket, Seeds: s.Seeds, Disk: disk, Boot: s.Boot,
-		Clock: ahead{clock.System(), int64(s.Ahead.Seconds())}, SegmentBytes: s.SegmentBytes, IdleAfter: s.IdleAfter,
+		Clock: wrong, SegmentBytes: s.SegmentBytes, IdleAfter: s.IdleAfter,
 		DialAddress: func(address string) string {
 			if through, ok := s.Through[address]; ok {
 				return through
@@ -114,9 +116,10 @@ func runChild(text string) int {
 //	break DIR       make every sync in one data directory fail from now on
 //	full            report that no disk space is left
 //	room            end that
+//	clock DURATION  put the time of day ahead of the machine's
 //
 // When the input ends, the test has ended, and the process exits at once.
-func obey(d *disk, stop func()) {
+func obey(d *disk, c *ahead, stop func()) {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		what, how, _ := strings.Cut(lines.Text(), " ")
@@ -126,6 +129,10 @@ func obey(d *disk, stop func()) {
 		case "slow":
 			if t, err := time.ParseDuration(how); err == nil {
 				d.slow.Store(int64(t))
+			}
+		case "clock":
+			if t, err := time.ParseDuration(how); err == nil {
+				c.seconds.Store(int64(t.Seconds()))
 			}
 		case "break":
 			d.broken.Store(&how)

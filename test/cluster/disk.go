@@ -20,7 +20,9 @@ type disk struct {
 
 // sync delays a sync, or makes it fail.
 func (d *disk) sync(f *os.File, do func() error) error {
-	time.Sleep(time.Duration(d.slow.Load()))
+	for began := time.Now(); time.Since(began) < time.Duration(d.slow.Load()); { // a sync that hangs returns when the delay is ended
+		time.Sleep(min(time.Duration(d.slow.Load())-time.Since(began), 100*time.Millisecond))
+	}
 	if path := d.broken.Load(); path != nil && strings.HasPrefix(f.Name(), *path) {
 		return syscall.EIO
 	}

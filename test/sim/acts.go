@@ -201,9 +201,10 @@ func (c *Cluster) Weather(loss int, tail time.Duration) {
 	c.network.loss, c.network.tail = loss, tail
 }
 
-// Heal ends all faults: cuts, stalls, slow disks, pauses. It starts the nodes that are down.
+// Heal ends all faults: cuts, stalls, slow disks, pauses, wrong clocks. It starts the nodes that are down.
 func (c *Cluster) Heal() {
 	clear(c.network.cut)
+	c.synchronizeClocks()
 	c.Weather(0, 300*time.Microsecond)
 	c.network.heavy = false
 	for _, p := range c.network.pairs {

@@ -37,7 +37,8 @@ func (k *available) look() {
 	c.clock.AfterFunc(lookEvery, k.look)
 	for _, n := range c.nodes {
 		d := n.disk
-		if k.nodes[n].life != n.life || !n.running() || d.slow > 0 || d.full || d.failing || d.treacherous || d.broken || d.hangs {
+		if k.nodes[n].life != n.life || !n.running() || d.slow > 0 || d.full || d.failing || d.treacherous || d.broken || d.hangs ||
+			d.frozen() {
 			k.nodes[n] = undisturbed{since: c.Now(), life: n.life}
 		}
 	}

@@ -25,9 +25,12 @@ var _ clock.Clock = nodeClock{}
 // Now returns a time with a monotonic reading, which does not jump.
 func (c nodeClock) Now() time.Time {
 	passed := c.life.node.cluster.Now()
-	passed += time.Duration(float64(passed) * c.drift)
-	return monotonic(epoch.Add(passed+c.ahead+c.life.node.jumped), passed)
+	drifted := time.Duration(float64(passed) * c.drift)
+	return monotonic(epoch.Add(passed+min(max(drifted, -driftLimit), driftLimit)+c.ahead+c.life.node.jumped), passed+drifted)
 }
+
+// driftLimit is how far the time of day drifts, so that the nodes of a long run still agree on it.
+const driftLimit = time.Minute
 
 // monotonic returns a time with a monotonic reading, which only time.Now can create otherwise. It uses the memory
 // layout of package time: a bit that says so, 33 bits of seconds since 1885, 30 bits of nanoseconds, and the reading. A

@@ -157,6 +157,7 @@ func open(opts ...Option) (*Cluster, error) {
 	c.random = c.stream(streamCluster)
 	c.static = groupConfigs(c.stream(streamGroups - 1))
 	c.static["log.cleaner.backoff.ms"] = "1000"
+	c.static["clock.max.offset.ms"] = fmt.Sprint(clockTolerance.Milliseconds())
 	c.steps = actors.NewDeterministic(o.seed)
 	if c.knobs = drawKnobs(o.seed, c.random); o.knobs != nil {
 		c.knobs = *o.knobs
@@ -174,6 +175,7 @@ func open(opts ...Option) (*Cluster, error) {
 	c.network = newNetwork(c)
 	c.checks.available.look()
 	c.checks.named.look()
+	(&oneSick{cluster: c}).look()
 	c.trace.line(0, "seed %d, %d nodes, %v", o.seed, o.nodes, c.knobs)
 	return c, nil
 }

@@ -43,6 +43,7 @@ type disk struct {
 	treacherous, broken bool
 	// free is when the disk has finished all pending work.
 	free time.Duration
+	freezer
 }
 
 var _ partitions.Store = (*disk)(nil)

@@ -96,6 +96,7 @@ func (d *disk) crashReal(power bool) {
 
 // unmount closes the store at the end of the simulation.
 func (d *disk) unmount() {
+	d.thaw()
 	if d.real != nil {
 		d.real.Abandon()
 		d.real = nil
@@ -127,6 +128,7 @@ func (s *realStore) Remove(name string) error {
 
 // Append implements partitions.Log. tidwall/wal opens its files itself, so write errors are simulated here.
 func (l *realLog) Append(first uint64, frames []wal.Frame) error {
+	l.disk.awaitThaw()
 	if l.disk.failing {
 		return fmt.Errorf("appending entry %d to %s: %w", first, l.name, errIO)
 	}
@@ -173,13 +175,13 @@ func (d *driver) After(after time.Duration, f func()) func() {
 // SyncTakes implements wal.Driver.
 func (d *driver) SyncTakes(int) time.Duration {
 	d.starting = &d.syncing
-	return d.disk.syncTakes() + time.Duration(d.disk.random.Float64()*float64(d.disk.cluster.knobs.syncLag))
+	return d.disk.watched(d.disk.syncTakes()) + time.Duration(d.disk.random.Float64()*float64(d.disk.cluster.knobs.syncLag))
 }
 
 // WriteTakes implements wal.Driver.
 func (d *driver) WriteTakes(int) time.Duration {
 	d.starting = &d.writing
-	return d.disk.writeTakes()
+	return d.disk.watched(max(d.disk.writeTakes(), d.disk.thawsAt-d.disk.cluster.Now()))
 }
 
 // interrupt lets the cycles that are in flight at a crash get as far as their direct write or their first sync, which fails. So they

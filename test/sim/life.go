@@ -29,7 +29,7 @@ func (l *life) Schedule(step func()) {
 
 // step runs one step, and lets the checkers see its results.
 func (l *life) step(step func()) {
-	step()
+	l.node.disk.run(step)
 	l.node.cluster.look(l.node)
 }
 

@@ -104,6 +104,7 @@ func (l *memLog) Term(index uint64) (uint64, error) {
 
 // Append writes entries. It checks every frame, as opening a real log does.
 func (l *memLog) Append(first uint64, frames []wal.Frame) error {
+	l.disk.awaitThaw()
 	if first != l.LastIndex()+1 {
 		return fmt.Errorf("appending entry %d to %s, which ends with %d", first, l.name, l.LastIndex())
 	}
@@ -146,7 +147,7 @@ func (l *memLog) Sync(hs *wal.HardState, done func(error)) {
 	now, hard, crashes := l.content, l.hard, l.crashes
 	l.asked = append(l.asked, hard)
 	life := l.disk.life
-	l.disk.cluster.clock.AfterFunc(l.disk.syncTakes(), func() {
+	l.disk.cluster.clock.AfterFunc(l.disk.watched(l.disk.syncTakes()), func() {
 		if l.crashes != crashes || l.gone {
 			return
 		}
@@ -200,6 +201,7 @@ func (c content) cut(index uint64) content {
 }
 
 func (l *memLog) Roll() error {
+	l.disk.awaitThaw()
 	if l.segments[len(l.segments)-1].Bytes > 0 {
 		next := l.NextOffset()
 		l.segments = append(slices.Clone(l.segments), wal.Segment{FirstIndex: l.LastIndex() + 1, BaseOffset: next, NextOffset: next,

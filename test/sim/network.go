@@ -242,6 +242,16 @@ func (n *network) carry(p *pair, side int, lane peerlink.Lane, arrive func(at *e
 	})
 }
 
+// carryReport is carry for reports of health. It draws no random numbers, so that saved plans keep their course.
+func (n *network) carryReport(p *pair, side int, frame []byte) {
+	from, to, session := p.ends[side].node.id, &p.ends[1-side], p.ends[side].session
+	n.after(max(p.roundTrip/2+time.Millisecond, max(p.stalled, p.ends[side].last[peerlink.Urgent])-n.cluster.Now()), func() {
+		if to.session == session && to.up && !n.cut[way{from, to.node.id}] {
+			to.node.life.do(func() { to.node.port.handlers[peerlink.Health](from, frame) })
+		}
+	})
+}
+
 // port is a process's end of all its links. It replaces *peerlink.Links in the product.
 type port struct {
 	life     *life
@@ -262,6 +272,10 @@ func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload 
 		return false
 	}
 	frame := slices.Concat(payload...)
+	if k == peerlink.Health {
+		n.carryReport(p, side, frame)
+		return true
+	}
 	self.cluster.trace.event(self.cluster.Now(), 's', int64(self.id), int64(to), int64(k), int64(len(frame)))
 	if n.loss > 0 && n.random.IntN(1000) < n.loss {
 		self.cluster.sometimes(frameLost)

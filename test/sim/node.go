@@ -148,6 +148,7 @@ func (n *node) partition(id msg.TopicPartition) (msg.Partition, bool) {
 // end ends the process.
 func (n *node) end(power bool) {
 	n.life.end()
+	n.disk.thaw()
 	if !slices.ContainsFunc(n.cluster.nodes, func(n *node) bool { return !n.life.dead }) {
 		n.cluster.sometimes(allDown)
 	}

@@ -61,6 +61,8 @@ const (
 	Relayed    Kind = 22
 	// Call carries a part of a request with a binary body, or of its response (actors/remote).
 	Call Kind = 23
+	// Health carries a node's health and time of day (actors/nodehealth).
+	Health Kind = 24
 )
 
 // hasChecksum reports whether payloads of this kind have checksums of their own, so that the frame does not add a

@@ -105,6 +105,11 @@ var logKeys = []*Key{
 		Doc: "The maximum size of a partition, in topics without their own retention.bytes. -1 sets no limit.",
 	},
 	{
+		Name: "clock.max.offset.ms", Type: Long, Default: is("60000"), allowed: atLeast(5000), ReadOnly: true,
+		Doc: "Not in Kafka: how far the node's clock may be from those of a majority of the nodes. Beyond that, the node hands over " +
+			"its leaderships, deletes nothing by age and delivers no delayed records.",
+	},
+	{
 		Name: "log.retention.check.interval.ms", Type: Long, Default: is("300000"), allowed: atLeast(1), ReadOnly: true,
 		Doc: "How often the node checks for log files that can be deleted according to the retention configs.",
 	},

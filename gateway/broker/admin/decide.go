@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
@@ -40,6 +41,8 @@ type Options struct {
 	// Configs resolves the configs of topics.
 	Configs configs.Node
 	Clock   clock.Clock
+	// Health is nodehealth.Monitor.Status, or nil. Unlike the image, it is current on a node whose disk hangs.
+	Health func(msg.NodeID) (nodehealth.Status, bool)
 	// Name is different for all clients of a cluster that exist at the same time.
 	Name string
 }

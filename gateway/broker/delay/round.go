@@ -71,6 +71,10 @@ func (s *scheduler) deliver(log stagedLog, now time.Time) {
 	if s.round == nil && !s.isDue(now) {
 		return
 	}
+	if trusts := s.all.o.TrustsClock; trusts != nil && !trusts() {
+		s.wake(now.Add(pollInterval))
+		return
+	}
 	to, config, err := s.findTarget()
 	if err == nil && s.round != nil && s.round.target != to {
 		s.forget()

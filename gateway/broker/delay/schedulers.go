@@ -42,6 +42,8 @@ type Options struct {
 	Log     zerolog.Logger
 	// Memory is the node's budget for what batches expand to.
 	Memory *budget.Budget
+	// TrustsClock reports whether records may be delivered. If it is nil, they may.
+	TrustsClock func() bool
 }
 
 // Schedulers runs a scheduler for each staging partition that a node leads. It has no actor until the cluster has a staging topic.

@@ -55,10 +55,10 @@ func (r *Reader) follows(id msg.TopicPartition, node msg.NodeID) bool {
 }
 
 // followed returns a partition of which this node has a follower that is in sync, or nil. One that knows no leader may be cut off from the
-// cluster, and its clients would wait for records that never arrive.
+// cluster, and its clients would wait for records that never arrive. So would those of one whose disk is sick.
 func (r *Reader) followed(id msg.TopicPartition) (msg.Partition, msg.View) {
 	p, here := r.o.Directory.Partition(id)
-	if !here {
+	if !here || r.o.DiskSick != nil && r.o.DiskSick(r.o.Node) {
 		return nil, nil
 	}
 	view := p.View()

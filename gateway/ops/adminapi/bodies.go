@@ -9,6 +9,7 @@ type Node struct {
 	Fenced   bool       `json:"fenced"`
 	Draining bool       `json:"draining"`
 	Leaving  bool       `json:"leaving"`
+	Health
 }
 
 // Balanced is the response to POST /admin/balance: how many replicas are being moved, and for how many partitions a

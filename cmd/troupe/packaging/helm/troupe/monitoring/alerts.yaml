@@ -41,6 +41,20 @@ groups:
         annotations:
           summary: "The data directory {{ $labels.directory }} of {{ $labels.instance }} has failed"
           description: Its replicas are offline until the disk is repaired or replaced, and the node is restarted.
+      - alert: TroupeNodeSick
+        expr: troupe_node_sick == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is sick: {{ $labels.cause }}"
+          description: Healthy replicas lead its partitions. Synchronize its clock, free disk space or check the disk. It recovers by itself.
+      - alert: TroupeClockUnconfirmed
+        expr: troupe_node_clock_unconfirmed == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} finds no majority of nodes that agrees on the time"
+          description: Retention by age and delayed delivery are suspended. Synchronize the clocks, or start the nodes that are down.
       - alert: TroupeDiskAlmostFull
         expr: troupe_directory_free_bytes >= 0 and troupe_directory_free_bytes / troupe_directory_total_bytes < 0.1
         for: 5m

@@ -1,0 +1,18 @@
+// Package nodehealth finds out whether a node is sick: its clock is far from the majority's, or a disk is full or slow. With three
+// replicas, a sick node must never be worse than that node switched off.
+//
+// Each node judges itself, and reports the result to all others over the links. That needs no disk, no actor and no controller, since
+// each of them may be what hangs.
+//
+//	monitor.go     the checks and the reports, and what the rest of the node asks
+//	clocks.go      compares the time of day with the other nodes', and replaces a wrong one
+//	operations.go  notices disk operations that don't return
+//	recovery.go    how long a node stays sick after the cause has gone
+//	report.go      the frame between nodes
+//
+// Others act on the result. Leaders step aside (partitions/health.go), and with them the coordinators and the controller, which lead
+// partitions too. The controller records it for placement (metadata.Node.Sick). Whatever deletes by age or delivers at a time asks
+// Monitor.TrustsClock first. Timeouts never ask.
+//
+// Nothing is sent before the cluster has metadata.HealthLevel. Until then, and without other nodes, the machine's clock is trusted.
+package nodehealth

@@ -1,0 +1,261 @@
+package nodehealth
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+)
+
+const (
+	checkInterval = 250 * time.Millisecond
+	// reportInterval is the time between two reports without news, and reportLifetime how long one counts.
+	reportInterval = time.Second
+	reportLifetime = 5 * time.Second
+	// handoverDelay is how long a sick node keeps its leaderships. If the cause has struck the others too, they have reported it by then.
+	handoverDelay = time.Second
+	// actInterval is the least time between two calls of Hooks.Act.
+	actInterval = 2 * checkInterval
+	// warnAfter is how long a clock may be unconfirmed before that is logged. It is at every start.
+	warnAfter = 10 * time.Second
+)
+
+// Hooks connect a Monitor to its node.
+type Hooks struct {
+	// Send sends a frame to the Receive of another node. It must not block.
+	Send func(to msg.NodeID, frame []byte)
+	// DiskFull reports whether a data directory is full. It may hang with the disk.
+	DiskFull func() bool
+	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
+	Act func(handOver bool)
+}
+
+// Monitor knows the health of a node, and what the others report of theirs. It is safe for concurrent use.
+type Monitor struct {
+	// Operations are those of all disks of the node.
+	Operations
+
+	node                 msg.NodeID
+	log                  zerolog.Logger
+	clocks               clocks
+	started              time.Time
+	shared, full, closed atomic.Bool
+
+	mu    sync.Mutex
+	hooks Hooks
+	// others are the nodes with which this one compares itself. They are known once hasCluster is set.
+	others     []msg.NodeID
+	hasCluster bool
+	heard      map[msg.NodeID]heardStatus
+	status     Status
+	recovery   recovery
+	// The times of the last report, of the last call of Act, and when the clock was last confirmed; zero after a warning.
+	reported, acted, confirmed time.Time
+}
+
+type heardStatus struct {
+	Status
+	at time.Time
+}
+
+// New returns the monitor of a node. Two clocks agree if they are at most tolerance apart.
+func New(node msg.NodeID, machine clock.Clock, tolerance time.Duration, log zerolog.Logger) *Monitor {
+	now := machine.Now()
+	m := &Monitor{node: node, log: log, started: now, confirmed: now, heard: map[msg.NodeID]heardStatus{},
+		clocks: clocks{Clock: machine, tolerance: tolerance, samples: map[msg.NodeID]sample{}}}
+	m.clocks.verdict.Store(&verdict{})
+	return m
+}
+
+// Start begins the checks. It must be called before SetCluster.
+func (m *Monitor) Start(h Hooks) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.hooks = h
+	m.repeat(m.check)
+	m.repeat(func() {
+		defer m.End(m.Begin())
+		m.full.Store(h.DiskFull())
+	})
+}
+
+// Close ends the checks.
+func (m *Monitor) Close() { m.closed.Store(true) }
+
+func (m *Monitor) repeat(f func()) {
+	m.clocks.AfterFunc(checkInterval, func() {
+		if !m.closed.Load() {
+			f()
+			m.repeat(f)
+		}
+	})
+}
+
+// SetCluster sets the other nodes of the cluster, which are none below metadata.HealthLevel.
+func (m *Monitor) SetCluster(others []msg.NodeID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.hasCluster && slices.Equal(others, m.others) {
+		return
+	}
+	m.others, m.hasCluster = others, true
+	m.shared.Store(len(others) > 0)
+	now := m.clocks.Clock.Now()
+	m.compareClocks(now)
+	m.report(now)
+}
+
+// Receive handles a frame from the monitor of another node.
+func (m *Monitor) Receive(from msg.NodeID, frame []byte) {
+	r, ok := decodeReport(frame)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !ok || m.hooks.Send == nil {
+		return
+	}
+	now := m.clocks.Clock.Now()
+	m.heard[from] = heardStatus{r.Status, now}
+	if !r.response {
+		m.hooks.Send(from, report{m.status, true, r.asked, now}.encode())
+	} else if trip := now.Sub(m.started) - r.asked; trip >= 0 && trip <= longestTrip {
+		m.clocks.samples[from] = sample{r.wall.Add(trip / 2), now}
+		if m.status.ClockUnconfirmed {
+			m.compareClocks(now)
+		}
+	}
+}
+
+func (m *Monitor) compareClocks(now time.Time) *verdict {
+	m.clocks.noticeJump(now)
+	if m.hasCluster {
+		m.clocks.compare(m.others, now)
+	}
+	v := m.clocks.verdict.Load()
+	m.status.ClockUnconfirmed = !v.trusted && !v.wrong
+	return v
+}
+
+// report sends this node's status to all others, which respond with their time.
+func (m *Monitor) report(now time.Time) {
+	m.reported = now
+	frame := report{m.status, false, now.Sub(m.started), now}.encode()
+	for _, node := range m.others {
+		m.hooks.Send(node, frame)
+	}
+}
+
+func (m *Monitor) check() {
+	m.mu.Lock()
+	now, before := m.clocks.Clock.Now(), m.status
+	symptoms := m.examine(now)
+	if m.status != before || m.status.ClockUnconfirmed || now.Sub(m.reported) >= reportInterval {
+		m.report(now)
+	}
+	// A node on probation keeps what it has. Otherwise the first to recover from a common cause would get all leaders.
+	handOver := symptoms != 0 && now.Sub(m.recovery.changed) >= handoverDelay
+	acts := now.Sub(m.acted) >= actInterval && slices.ContainsFunc(m.others, func(node msg.NodeID) bool {
+		s, known := m.statusOf(node)
+		return known && (handOver || m.status.Strained || s.Sick&msg.SlowDisk != 0)
+	})
+	if acts {
+		m.acted = now
+	}
+	sick, warns := m.status.Sick, m.warnsOfClock(now)
+	m.mu.Unlock()
+	if acts {
+		m.hooks.Act(handOver)
+	}
+	if sick != before.Sick || warns {
+		m.clocks.AfterFunc(0, func() { m.logStatus(sick, before.Sick, warns) }) // the log may be on the disk that hangs
+	}
+}
+
+// examine updates the status, and returns what is wrong at this moment.
+func (m *Monitor) examine(now time.Time) (symptoms msg.Sickness) {
+	if m.compareClocks(now).wrong {
+		symptoms |= msg.WrongClock
+	}
+	if m.full.Load() {
+		symptoms |= msg.FullDisk
+	}
+	stalls := m.Operations.check()
+	if stalls >= slowStalls {
+		symptoms |= msg.SlowDisk
+	}
+	m.recovery.observe(symptoms, now)
+	m.status.Sick, m.status.Strained = m.recovery.sick, stalls >= strainedStalls
+	return symptoms
+}
+
+// warnsOfClock reports true once for each time that the clock stays unconfirmed.
+func (m *Monitor) warnsOfClock(now time.Time) bool {
+	if !m.status.ClockUnconfirmed || !m.hasCluster {
+		m.confirmed = now
+	}
+	if m.confirmed.IsZero() || now.Sub(m.confirmed) < warnAfter {
+		return false
+	}
+	m.confirmed = time.Time{}
+	return true
+}
+
+func (m *Monitor) logStatus(sick, before msg.Sickness, unconfirmed bool) {
+	if unconfirmed {
+		m.log.Warn().Msg("no majority of the nodes agrees on the time, so this node deletes nothing by age and delivers no delayed " +
+			"records: synchronize the clocks, or start the nodes that are down")
+	}
+	switch sick {
+	case before:
+	case 0:
+		m.log.Info().Msg("this node is healthy again")
+	default:
+		m.log.Warn().Stringer("cause", sick).Stringer("clock_ahead", m.ClockAhead().Round(time.Second)).
+			Msg("this node is sick: healthy replicas, if there are any, lead its partitions until the cause is removed")
+	}
+}
+
+// Status returns the status of this or another node. known is false if that has not reported lately.
+func (m *Monitor) Status(node msg.NodeID) (s Status, known bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.statusOf(node)
+}
+
+func (m *Monitor) statusOf(node msg.NodeID) (s Status, known bool) {
+	if node == m.node {
+		return m.status, true
+	}
+	if h, ok := m.heard[node]; ok && m.clocks.Clock.Now().Sub(h.at) < reportLifetime {
+		return h.Status, true
+	}
+	return Status{}, false
+}
+
+// Sickness is Status for those that need only Sick.
+func (m *Monitor) Sickness(node msg.NodeID) (sick msg.Sickness, known bool) {
+	s, known := m.Status(node)
+	return s.Sick, known
+}
+
+// Fit reports whether a node is known to be a better leader than a sick one.
+func (m *Monitor) Fit(node msg.NodeID) bool {
+	s, known := m.Status(node)
+	return known && s.Sick == 0 && !s.Strained
+}
+
+// Shared reports whether there are other nodes, and all of them report their health.
+func (m *Monitor) Shared() bool { return m.shared.Load() }
+
+// Clock returns the clock for the rest of the node. While the machine's time of day is wrong, it has that of the majority.
+func (m *Monitor) Clock() clock.Clock { return &m.clocks }
+
+// TrustsClock reports whether the node may delete by age and deliver delayed records.
+func (m *Monitor) TrustsClock() bool { return m.clocks.trusted() }
+
+// ClockAhead returns how far the machine's clock is ahead of the median of the nodes.
+func (m *Monitor) ClockAhead() time.Duration { return m.clocks.verdict.Load().ahead }

@@ -1,0 +1,141 @@
+package node
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/nodehealth"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/wal"
+)
+
+// newMonitor creates the monitor of the node's health. The rest of the node gets its clock, and a disk that it watches.
+func (n *Node) newMonitor() {
+	n.monitor = nodehealth.New(n.o.ID, n.o.Clock, n.durationConfig("clock.max.offset.ms"), n.log)
+	if n.o.Disk == nil {
+		n.o.Disk = wal.RealDisk()
+	}
+	n.o.Clock, n.o.Disk = n.monitor.Clock(), watchedDisk{n.o.Disk, &n.monitor.Operations}
+}
+
+func (n *Node) startMonitor() {
+	n.monitor.Start(nodehealth.Hooks{
+		Send:     func(to msg.NodeID, frame []byte) { n.deps.links.Send(to, peerlink.Urgent, peerlink.Health, frame) },
+		DiskFull: n.diskFull, Act: n.leaveSickNodes,
+	})
+}
+
+func (n *Node) diskFull() bool {
+	if n.directories == nil { // in a simulation
+		return n.deps.store.Room(1) != nil
+	}
+	return n.directories.Full()
+}
+
+func (n *Node) diskSick(node msg.NodeID) bool {
+	sick, _ := n.monitor.Sickness(node)
+	return sick&(msg.FullDisk|msg.SlowDisk) != 0
+}
+
+// leaveSickNodes also disconnects Kafka clients from leaders that are stuck, as the end of the process would. They would wait for
+// their own timeouts.
+func (n *Node) leaveSickNodes(handOver bool) {
+	stuck := n.actors.host.LeaveSickNodes(handOver)
+	if server := n.gateways.kafka.Load(); stuck && server != nil {
+		server.Disconnect("the node's disk hangs, and other nodes lead its partitions")
+	}
+}
+
+// monitorNodes tells the monitor the other nodes of an image, including those that have yet to register.
+func (n *Node) monitorNodes(i *metadata.Image) {
+	var all []msg.NodeID
+	if i.Level() >= metadata.HealthLevel {
+		for _, node := range i.Nodes() {
+			all = append(all, node.ID)
+		}
+		for _, q := range i.Quorum() {
+			all = append(all, q.Node)
+		}
+	}
+	slices.Sort(all)
+	n.monitor.SetCluster(slices.DeleteFunc(slices.Compact(all), func(id msg.NodeID) bool { return id == n.o.ID }))
+}
+
+// clockTimeout is how long a start waits for the first comparison of clocks.
+const clockTimeout = 2 * time.Second
+
+// awaitClock keeps clients waiting until the node knows the time with which it stamps their records.
+func (n *Node) awaitClock(ctx context.Context) (err error) {
+	for until := n.o.Clock.Now().Add(clockTimeout); err == nil && n.ownStatus().ClockUnconfirmed && n.o.Clock.Now().Before(until); {
+		err = n.sleep(ctx, readyPollInterval)
+	}
+	return err
+}
+
+func (n *Node) ownStatus() nodehealth.Status {
+	s, _ := n.monitor.Status(n.o.ID)
+	return s
+}
+
+// watchedDisk counts the syncs in progress. Partitions count their own writes.
+type watchedDisk struct {
+	wal.Disk
+	*nodehealth.Operations
+}
+
+func (d watchedDisk) Sync(f *os.File) error {
+	defer d.End(d.Begin())
+	return d.Disk.Sync(f)
+}
+
+func (d watchedDisk) SyncAll(dir *os.File) error {
+	defer d.End(d.Begin())
+	return d.Disk.SyncAll(dir)
+}
+
+func (d watchedDisk) WriteAt(f *os.File, p []byte, off int64) (int, error) {
+	defer d.End(d.Begin())
+	return d.Disk.WriteAt(f, p, off)
+}
+
+func (d watchedDisk) WriteDirect(f *os.File, p []byte, off int64) error {
+	defer d.End(d.Begin())
+	return d.Disk.WriteDirect(f, p, off)
+}
+
+var (
+	sickDesc = newDesc("node", "sick", "1 while the node is sick, and leaves leadership to others. cause is wrong_clock, full_disk or "+
+		"slow_disk.", "cause")
+	clockUnconfirmedDesc = newDesc("node", "clock_unconfirmed",
+		"1 while no majority of the nodes agrees on the time. The node then deletes nothing by age and delivers no delayed records.")
+	clockOffsetDesc = newDesc("node", "clock_offset_seconds", "How far the machine's clock is ahead of the median of the nodes.")
+)
+
+// sicknessCollector collects the metrics of the node's health.
+type sicknessCollector struct{ n *Node }
+
+// Describe implements prometheus.Collector.
+func (sicknessCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- sickDesc
+	to <- clockUnconfirmedDesc
+	to <- clockOffsetDesc
+}
+
+// Collect implements prometheus.Collector.
+func (c sicknessCollector) Collect(to chan<- prometheus.Metric) {
+	if c.n.stage() < actorsStarted {
+		return
+	}
+	s := c.n.ownStatus()
+	for _, cause := range (^msg.Sickness(0)).Causes() {
+		to <- prometheus.MustNewConstMetric(sickDesc, gauge, boolValue(slices.Contains(s.Sick.Causes(), cause)), cause)
+	}
+	to <- prometheus.MustNewConstMetric(clockUnconfirmedDesc, gauge, boolValue(s.ClockUnconfirmed))
+	to <- prometheus.MustNewConstMetric(clockOffsetDesc, gauge, c.n.monitor.ClockAhead().Seconds())
+}

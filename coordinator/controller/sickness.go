@@ -1,0 +1,35 @@
+package controller
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// Health is the part of nodehealth.Monitor that the controller uses.
+type Health interface {
+	Sickness(node msg.NodeID) (sick msg.Sickness, known bool)
+	TrustsClock() bool
+}
+
+// recordSickness writes what a node reports of its health, if that is news. A silent node keeps its last report.
+func (c *core) recordSickness(r *round, n *metadata.Node) {
+	if c.health == nil || r.image().Level() < metadata.HealthLevel {
+		return
+	}
+	if sick, known := c.health.Sickness(n.ID); known && sick != n.Sick {
+		r.must(metadata.NodeSick{Node: n.ID, Sick: sick})
+	}
+}
+
+// imageIsStuck reports whether a slow disk keeps this node from applying committed metadata. It then lets its lease expire, so that
+// clients ask other nodes: it would tell them that new topics don't exist.
+func (a *actor) imageIsStuck(now time.Time) bool {
+	r := a.member.unapplied
+	if a.Health == nil || r == nil || now.Sub(r.sent) < 2*a.core.settings.HeartbeatInterval {
+		return false
+	}
+	sick, _ := a.Health.Sickness(a.Node.ID)
+	return sick&msg.SlowDisk != 0
+}

@@ -1,0 +1,119 @@
+package partitions
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
+)
+
+// Health is the part of nodehealth.Monitor that partitions use.
+type Health interface {
+	replica.Health
+	Begin() (generation uint32)
+	End(generation uint32)
+}
+
+type unmonitored struct{ replica.Unmonitored }
+
+func (unmonitored) Begin() uint32 { return 0 }
+func (unmonitored) End(uint32)    {}
+
+// idleHandovers is how many idle partitions are asked in one round, since each one causes an election.
+const idleHandovers = 256
+
+// sickLeader tells a replica that its group is led on a sick node, which may be its own.
+type sickLeader struct{ here bool }
+
+func (sickLeader) Bytes() int { return 0 }
+
+// handovers is what one round of LeaveSickNodes leaves for the next.
+type handovers struct {
+	// next is the position of the next idle partition, so that those which can't move don't keep the others waiting.
+	next int
+	// deposed are the views that showed a leader here while another node led. An actor that is not stuck soon replaces its own.
+	deposed map[*view]bool
+}
+
+// LeaveSickNodes is one round of moving leaderships off sick nodes. With handOver, the leaders here step aside. Followers here stop
+// relying on quiesced leaders whose disks are slow. Calls must not overlap.
+//
+// It reports whether it has found a leader here that is stuck: it was replaced, and answers none of its requests.
+func (h *Host) LeaveSickNodes(handOver bool) (stuck bool) {
+	fit, deposed := h.o.Health.Fit(h.o.Node), map[*view]bool{}
+	var idle []*hosted
+	for _, p := range h.open() {
+		v := p.view.Load()
+		leads := handOver && v.state.Lease != nil
+		if v.state.Lease != nil && !fit && h.isDeposed(v) {
+			deposed[v] = true
+			stuck = h.handovers.deposed[v] && p.withdraw(v) || stuck
+		} else if leads && h.isBusy(p) {
+			_ = p.postRunning(sickLeader{here: true}) // a stopped partition does not lead
+		} else if leads || fit && !p.ticking.Load() && h.isSlow(v.state.Leader) {
+			idle = append(idle, p)
+		}
+	}
+	h.handovers.deposed = deposed
+	for range min(len(idle), idleHandovers) {
+		h.handovers.next = (h.handovers.next + 1) % len(idle)
+		_ = idle[h.handovers.next].postRunning(sickLeader{here: handOver})
+	}
+	return stuck
+}
+
+func (h *Host) isSlow(node msg.NodeID) bool {
+	sick, _ := h.o.Health.Sickness(node)
+	return sick&msg.SlowDisk != 0
+}
+
+func (h *Host) isDeposed(v *view) bool {
+	l, known := h.Leadership(v.id)
+	return known && l.Epoch > v.state.Epoch
+}
+
+// withdraw replaces the view of a stuck leader, unless its actor has done so, and reports whether it did. Gateways and coordinators
+// would go on taking its requests. The actor publishes the next view when it learns of the new leader.
+func (h *hosted) withdraw(v *view) bool {
+	closed := closedView(replica.Spec{ID: v.id, Topic: v.topic}, msg.Errorf(kerr.NotLeaderForPartition,
+		"partition %s of %s waits for this node's disk; look up the leader and try again", v.id, v.topic))
+	if !h.view.CompareAndSwap(v, closed) {
+		return false
+	}
+	h.waiters.wakeAll()
+	if changed := h.host.o.LeadershipChanged; changed != nil {
+		changed(v.id, &closed.state)
+	}
+	return true
+}
+
+func (r *replicaActor) leaveSickLeader(m sickLeader, now time.Time) {
+	if !m.here {
+		r.core.SuspectLeader(now)
+	} else if !r.host.o.Health.Fit(r.host.o.Node) { // the message may have waited for the disk
+		r.core.StepAside(now)
+	}
+}
+
+// room returns the check that refuses producers when the disk is full. The cluster's metadata and the state of
+// transactions are exempt, as the reserve on the disk is kept for them: without the one no topic could be deleted, and
+// without the other no transaction could end.
+func (r *replicaActor) room() func(int) error {
+	if r.spec.ID.Topic == msg.MetadataTopicID || r.spec.Topic == msg.TransactionsTopic {
+		return nil
+	}
+	if l, ok := r.log.(interface{ Room(int) error }); ok { // of the disk that the log is on
+		return l.Room
+	}
+	return r.host.store.Room
+}
+
+// trustedTime returns now, or the zero time, at which nothing is old, if the node's clock is not trusted.
+func (h *Host) trustedTime(now time.Time) time.Time {
+	if h.o.Health.TrustsClock() {
+		return now
+	}
+	return time.Time{}
+}

@@ -1,0 +1,116 @@
+package sim
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+const (
+	// wrongBy is how wrong a sick clock is: more than all default retention times.
+	wrongBy = 30 * 24 * time.Hour
+	// clockTolerance is clock.max.offset.ms. It covers the knob skew, and driftLimit in both directions.
+	clockTolerance = 5 * time.Minute
+)
+
+// sickFaults are further kinds that make a node sick, besides full, slow and hang. Draw leaves them out, so that each seed keeps its plan.
+var sickFaults = []faultKind{
+	{"clock-ahead", 1, func(c *Cluster, f Fault) { c.setClock(f.A, wrongBy) }, func(c *Cluster, f Fault) { c.setClock(f.A, 0) }},
+	{"clock-behind", 1, func(c *Cluster, f Fault) { c.setClock(f.A, -wrongBy) }, func(c *Cluster, f Fault) { c.setClock(f.A, 0) }},
+	{"freeze", 1, func(c *Cluster, f Fault) { c.freezeDisk(f.A, f.For) }, nil},
+}
+
+// setClock also has retention come at the worst moment, before the node can compare its clock.
+func (c *Cluster) setClock(id int, ahead time.Duration) {
+	n := c.node(id)
+	c.JumpClock(id, ahead-n.jumped)
+	n.retain()
+}
+
+// retain has all of the node's partitions apply retention.
+func (n *node) retain() {
+	n.life.do(func() {
+		for _, id := range n.inside.Host().All() {
+			if p, here := n.partition(id); here {
+				_ = p.Post(&msg.Retain{}) // a stopped partition deletes nothing
+			}
+		}
+	})
+}
+
+// synchronizeClocks gives all clocks the median of their jumps.
+func (c *Cluster) synchronizeClocks() {
+	var jumps []time.Duration
+	for _, n := range c.nodes {
+		jumps = append(jumps, n.jumped)
+	}
+	slices.Sort(jumps)
+	for _, n := range c.nodes {
+		n.jumped = jumps[len(jumps)/2]
+	}
+}
+
+// freezer is the state of a frozen disk. Its syncs end only when it thaws, and an actor that writes to it is stuck until then.
+type freezer struct {
+	thawsAt time.Duration
+	// suspend suspends the step that runs, if it is a coroutine. stuck resume those that are suspended.
+	suspend func(struct{}) bool
+	stuck   []func() (struct{}, bool)
+}
+
+func (c *Cluster) freezeDisk(id int, during time.Duration) {
+	c.logFault("node %d: the disk freezes for %v", id, during)
+	d := c.node(id).disk
+	d.thawsAt = max(d.thawsAt, c.Now()+during)
+	d.free = max(d.free, d.thawsAt)
+	c.clock.AfterFunc(during, func() {
+		if !d.frozen() {
+			d.life.do(func() { d.life.step(d.thaw) })
+		}
+	})
+}
+
+func (d *disk) frozen() bool { return d.cluster.Now() < d.thawsAt }
+
+// run runs a step of the node. On a frozen disk it is a coroutine, which awaitThaw can leave.
+func (d *disk) run(step func()) {
+	if !d.frozen() {
+		step()
+		return
+	}
+	resume, _ := iter.Pull(func(suspend func(struct{}) bool) {
+		d.suspend = suspend
+		step()
+	})
+	if _, stuck := resume(); stuck {
+		d.stuck = append(d.stuck, resume)
+	}
+	d.suspend = nil
+}
+
+func (d *disk) awaitThaw() {
+	if d.suspend != nil {
+		d.suspend(struct{}{})
+	}
+}
+
+// thaw completes the steps that are stuck. That is also the only way to end them before their process does.
+func (d *disk) thaw() {
+	stuck := d.stuck
+	d.freezer = freezer{}
+	for _, resume := range stuck {
+		resume()
+	}
+}
+
+// watched shows the node's monitor a sync that takes that long, which it returns. No check could notice a short one.
+func (d *disk) watched(takes time.Duration) time.Duration {
+	if n := d.life.node; takes > msg.Tick && n.disk == d && n.inside != nil {
+		monitor := n.inside.Monitor()
+		generation := monitor.Begin()
+		d.cluster.clock.AfterFunc(takes, func() { monitor.End(generation) })
+	}
+	return takes
+}
