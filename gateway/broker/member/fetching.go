@@ -88,7 +88,7 @@ func (m *Member) next() *partition {
 // a push, or to wait there while a pull is still empty.
 func (m *Member) readable(p *partition) bool {
 	if p.position < 0 || p.revoking || p.paused || p.fetch != nil || p.err != nil || p.retryAt.After(m.now) || m.settings.Managed &&
-		!p.assignmentSent {
+		!p.assignmentSent || p.outOfRange && m.settings.ReportGaps {
 		return false
 	}
 	return m.demand.push || p.hasMore || !p.tried || m.demand.messages == 0 && m.waitTime() > 0
@@ -173,7 +173,7 @@ func (m *Member) RunFetched(now time.Time, token int64, r msg.Run) {
 		return
 	}
 	if len(r.Bytes) == 0 {
-		p.position = r.Next
+		p.position, p.gapEnd = r.Next, r.Next
 		return
 	}
 	p.hasMore = true
@@ -212,7 +212,7 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 	}
 	resolveOnly := p.fetch.resolveOnly
 	m.forgetFetch(p)
-	p.tried = true
+	p.tried, p.outOfRange = true, false
 	var throttled Throttled
 	switch code := kerr.TypedErrorForCode(msg.Code(err)); {
 	case err == nil && resolveOnly:
@@ -223,6 +223,8 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 		p.retryAt, p.hasMore = now.Add(busyRetryDelay), true
 	case errors.As(err, &throttled):
 		p.retryAt, p.hasMore = now.Add(time.Duration(throttled)), true
+	case code == kerr.OffsetOutOfRange && !resolveOnly && m.settings.ReportGaps:
+		p.outOfRange, p.hasMore, m.changed = true, false, true
 	case code == kerr.OffsetOutOfRange && !resolveOnly:
 		m.reset(p, cmp.Or(m.settings.OutOfRange, m.settings.Reset), err.Error())
 	case code == kerr.UnknownTopicID: // the next heartbeat brings the assignment of the new topic

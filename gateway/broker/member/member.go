@@ -105,6 +105,10 @@ type partition struct {
 	committed, done int64
 	epoch           int32 // of the last record sent
 	seek            *seeking
+	// gapEnd is the offset after the last run without records, or 0. outOfRange means that the log does not have position, and that the
+	// client decides where to continue.
+	gapEnd     int64
+	outOfRange bool
 
 	fetch *fetching
 	// tried means that the partition was read since the current pull or push began, hasMore that it has more records.
@@ -286,7 +290,7 @@ func (m *Member) update(q *model.Membership) error {
 	next.Format = cmp.Or(q.Format, next.Format, model.FormatRecords)
 	next.HeaderEncoding = cmp.Or(q.HeaderEncoding, next.HeaderEncoding)
 	next.Isolation = cmp.Or(q.Isolation, next.Isolation, model.IsolationUncommitted)
-	next.AutoCommit, next.Managed = q.AutoCommit, q.Managed
+	next.AutoCommit, next.Managed, next.ReportGaps = q.AutoCommit, q.Managed, q.ReportGaps
 	if err := check(&next); err != nil {
 		return err
 	}
@@ -297,8 +301,8 @@ func (m *Member) update(q *model.Membership) error {
 	if m.phase == notJoined && m.epoch == 0 && !m.heartbeatInFlight && q.MemberEpoch > 0 {
 		m.epoch, m.claims = q.MemberEpoch, sortedClaims(q.Owned)
 	}
-	if m.phase == joined {
-		m.reportUnowned(q.Owned)
+	if m.phase == joined || m.epoch == 0 && q.MemberEpoch > 0 {
+		m.reportUnowned(q)
 	}
 	m.settings = next
 	return nil
@@ -328,17 +332,6 @@ func (m *Member) Size() int {
 		}
 	}
 	return n
-}
-
-// reportUnowned reports partitions as lost that the client believes to have but has not. An earlier status with them
-// may have been lost.
-func (m *Member) reportUnowned(claims []model.Position) {
-	for _, c := range claims {
-		if at := (Place{c.Topic, c.Partition}); m.partition(at) == nil || !m.partition(at).isOf(c.TopicID) {
-			m.lost = append(m.lost, at)
-		}
-	}
-	m.sortLost()
 }
 
 func (m *Member) sortLost() {
@@ -413,7 +406,7 @@ func (m *Member) sendStatus(subject, kind string) {
 func (m *Member) status(subject, kind string) SendStatus {
 	s := model.Status{
 		Member: m.settings.Member, MemberEpoch: m.epoch, Delivery: m.last, Assignment: []model.Partitions{},
-		Lost: partitionsOf(m.lost), Error: model.ErrorOf(m.failure),
+		Lost: partitionsOf(m.lost), Gaps: m.gaps(), Error: model.ErrorOf(m.failure),
 	}
 	if m.failure == nil && m.phase == notJoined {
 		s.Error = model.ErrorOf(m.coordinatorErr)

@@ -226,12 +226,13 @@ func (m *Member) removePartition(p *partition) {
 	m.partitions = slices.DeleteFunc(m.partitions, func(other *partition) bool { return other == p })
 }
 
-// loseAll removes all partitions.
+// loseAll removes all partitions, also those that the client brought from an earlier session.
 func (m *Member) loseAll() {
 	for _, p := range slices.Clone(m.partitions) {
 		m.reportLost(p)
 		m.removePartition(p)
 	}
+	m.reportUnowned(&model.Membership{Owned: m.claims})
 	m.epoch, m.claims = 0, nil
 }
 
@@ -265,4 +266,16 @@ func (m *Member) stop() {
 	}
 	m.phase = left
 	m.emit(Stop{})
+}
+
+// reportUnowned reports partitions as lost that the client believes to have but has not, or has not had all the time since its epoch. An
+// earlier status with them may have been lost.
+func (m *Member) reportUnowned(q *model.Membership) {
+	for _, c := range q.Owned {
+		at := Place{c.Topic, c.Partition}
+		if p := m.partition(at); p == nil || !p.isOf(c.TopicID) || q.Managed && q.MemberEpoch > 0 && q.MemberEpoch < p.since {
+			m.lost = append(m.lost, at)
+		}
+	}
+	m.sortLost()
 }

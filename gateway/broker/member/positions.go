@@ -209,6 +209,7 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 		p.seek.refuse(m, p, msg.Errorf(kerr.InvalidRequest, "another seek came meanwhile"))
 	}
 	p.err, p.done, p.hasMore, p.tried = nil, -1, false, false
+	p.gapEnd, p.outOfRange = 0, false
 	if to.Offset != nil {
 		p.position, p.committed, p.start = *to.Offset, *to.Offset, nil
 		s.set(p)
@@ -265,4 +266,20 @@ func (m *Member) pause(named []model.Partitions) {
 			m.forgetFetch(p)
 		}
 	}
+}
+
+// gaps returns Status.Gaps. Every status repeats them, as one may be lost.
+func (m *Member) gaps() (all []model.Position) {
+	for _, p := range m.partitions {
+		gap := model.Position{Topic: p.place.Topic, Partition: p.place.Partition, Offset: p.position}
+		switch {
+		case !m.settings.ReportGaps || p.revoking:
+		case p.outOfRange:
+			gap.Error = model.ErrorOf(msg.Errorf(kerr.OffsetOutOfRange, "the log does not have this offset: seek"))
+			all = append(all, gap)
+		case p.gapEnd > 0 && p.gapEnd == p.position:
+			all = append(all, gap)
+		}
+	}
+	return all
 }

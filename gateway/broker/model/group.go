@@ -89,7 +89,7 @@ func (p *Position) UnmarshalJSON(text []byte) error {
 }
 
 // Membership is the part of a pull or push that describes the member. All fields but Member may be left out once the
-// node knows the member; they then keep their values, except for AutoCommit and Managed, which each request sets.
+// node knows the member; they then keep their values, except for AutoCommit, Managed and ReportGaps, which each request sets.
 type Membership struct {
 	// Member is an id that the client generates, such as a UUID, and keeps for as long as it is the same member.
 	Member string `json:"member"`
@@ -122,6 +122,8 @@ type Membership struct {
 	// partition is delivered before a status has named the partition, and partitions are given up only when Revoked
 	// names them.
 	Managed bool `json:"managed,omitempty"`
+	// ReportGaps makes statuses have Gaps. OutOfRange then has no effect. Releases up to 0.3.0 ignore it.
+	ReportGaps bool `json:"report_gaps,omitempty"`
 
 	// MemberEpoch and Owned let another node resume the membership. They are the values of the last status, with the
 	// offset to continue at for each partition, or -1 for the committed one.
@@ -239,6 +241,9 @@ type Status struct {
 	Assignment []Partitions `json:"assignment"`
 	Revoking   []Partitions `json:"revoking,omitempty"`
 	Lost       []Partitions `json:"lost,omitempty"`
+	// Gaps has the position in each partition in which it is behind transaction markers or aborted records, which no delivery shows.
+	// One with the error OFFSET_OUT_OF_RANGE is not in the log, and its partition is not read until the client seeks.
+	Gaps []Position `json:"gaps,omitempty"`
 	// More means that another pull would return records immediately.
 	More  bool   `json:"more,omitempty"`
 	Error *Error `json:"error,omitempty"`
