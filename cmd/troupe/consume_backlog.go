@@ -85,19 +85,6 @@ func (b *backlog) positions(ctx context.Context) (groupPositions, error) {
 	return at, nil
 }
 
-// lags reports whether a partition of this member is known to have offsets after the committed one.
-func (b *backlog) lags(ctx context.Context) bool {
-	at, err := b.positions(ctx)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for p := range b.owned {
-		if err == nil && at.next[p] < at.ends[p] && (at.committed[p] || !b.fromEnd) {
-			return true
-		}
-	}
-	return false
-}
-
 // refresh drops the partitions whose last record was committed by any member, or was deleted by retention. If they are assigned to g,
 // it first commits their end.
 func (b *backlog) refresh(ctx context.Context, g client.Group) error {

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -204,7 +203,7 @@ func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
 			return func(w *bufio.Writer) { w.WriteString("x") }, nil
 		}}
 		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour))
-		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}}, new(atomic.Bool))
+		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}})
 		offsets, fetchErr := test.admin.FetchOffsets(t.Context(), group)
 		if !errors.Is(err, syscall.EPIPE) || fetchErr != nil || offsets["orders"][0].At > 0 {
 			t.Errorf("%s: got %v, and the offsets %v, %v; want a broken pipe and no offset", group, err, offsets, fetchErr)

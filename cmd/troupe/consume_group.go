@@ -9,19 +9,14 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
 
-const (
-	// longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
-	longJoin = 5 * time.Second
-	// idleCheckInterval is how long a member that follows a topic must be idle before it commits past trailing markers.
-	idleCheckInterval = 3 * time.Second
-)
+// longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
+const longJoin = 5 * time.Second
 
 // runInGroup prints records as a member of a group. Records that were printed are committed every second, and at the
 // end.
@@ -62,14 +57,11 @@ func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading
 	}
 	g := cl.Group(q.group, []string{r.topic}, opts...)
 	var watching sync.WaitGroup
-	var busy atomic.Bool
 	var awaitErr error
 	if q.untilEnd {
 		watching.Go(func() { awaitErr = b.await(ctx, g, assigned, q.timeout); stop() })
-	} else {
-		watching.Go(func() { q.commitEndsWhenIdle(ctx, cl, g, b, &busy) })
 	}
-	err := q.printAsMember(ctx, g, r, b, &busy)
+	err := q.printAsMember(ctx, g, r, b)
 	stop()
 	watching.Wait()
 	return cmp.Or(err, awaitErr)
@@ -83,13 +75,11 @@ func noteWaiting(notes io.Writer, group string, after time.Duration) *time.Timer
 	})
 }
 
-// printAsMember sets busy at each record.
-func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *reading, b *backlog, busy *atomic.Bool) error {
+func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *reading, b *backlog) error {
 	for m, err := range g.Messages(ctx) {
 		if err != nil {
 			return r.failure(err)
 		}
-		busy.Store(true)
 		enough, err := r.print(&m)
 		if err == nil { // the member may commit a record as soon as the loop continues
 			err = r.out.Flush()
@@ -128,20 +118,5 @@ func (q *consuming) dropUncommitted(ctx context.Context, g client.Group, b *back
 	b.mu.Unlock()
 	for _, p := range owned {
 		_ = g.Seek(ctx, client.TopicPartition{Topic: b.topic, Partition: p}, client.Latest())
-	}
-}
-
-// commitEndsWhenIdle commits past trailing markers and aborted records whenever no records arrive, until ctx ends. Failures are
-// retried, and the member reports lasting ones.
-func (q *consuming) commitEndsWhenIdle(ctx context.Context, cl client.Client, g client.Group, b *backlog, busy *atomic.Bool) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(idleCheckInterval):
-		}
-		if !busy.Swap(false) && b.lags(ctx) && q.findBacklog(ctx, cl, b) == nil {
-			_ = b.refresh(ctx, g)
-		}
 	}
 }

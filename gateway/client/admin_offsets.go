@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // OffsetResult is the offset that was looked up in a partition, or the reason why there is none.
@@ -116,7 +115,7 @@ func (a natsAdmin) commitOutside(ctx context.Context, group string, next map[Top
 		request.Offsets = append(request.Offsets, model.Position{Topic: tp.Topic, Partition: tp.Partition, Offset: next[tp]})
 	}
 	outsider := natsGroupSession{backend: a.backend, group: group}
-	return outsider.sendOffsets(ctx, "setting the offsets of group "+group, protocol.VerbCommit, request, &model.OffsetsAnswer{})
+	return outsider.sendCommit(ctx, request)
 }
 
 func (a natsAdmin) offsets(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error) {

@@ -30,6 +30,8 @@
 //
 //	err := c.Group("billing", []string{"orders"}, client.Concurrency(16)).Run(ctx, func(ctx context.Context, m client.Message) error {
 //
+// RunBatches passes a group's messages in batches. docs/sdk-consuming.md describes where a group starts, what it commits, and rebalances.
+//
 // # Queues
 //
 // RunWorker handles messages as a worker of a share group. Any number of workers share a partition, and each message is acknowledged,
@@ -105,7 +107,8 @@
 //
 // Reading order: client.go, publisher.go, consumer.go and group.go are what applications see. publisher_send.go,
 // consumer_read.go and group_run.go implement them for all protocols, and define the interfaces that each protocol
-// implements: sender, reader and, in group_session.go, groupSession. For transactions, these are transaction.go,
+// implements: sender, reader and, in group_session.go, groupSession. subscription*.go decide for all protocols which partitions a
+// member reads, and from where. For transactions, these are transaction.go,
 // transaction_publisher.go and transact.go, and transaction_sender.go has the interfaces. The implementations are nats_*.go
 // for NATS, kafka_*.go for Kafka's protocol, with franz-go, and memory*.go for the cluster in memory. The package outbox
 // decides what is sent to a partition, and sent again; the package order decides in which order messages are handled

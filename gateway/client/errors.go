@@ -65,6 +65,7 @@ var (
 	ErrNotAuthorized    = newError(kerr.TopicAuthorizationFailed)
 	ErrUnknownMember    = newError(kerr.UnknownMemberID)
 	ErrInvalidPartition = newError(kerr.InvalidPartitions)
+	ErrOffsetOutOfRange = newError(kerr.OffsetOutOfRange)
 	ErrInvalidConfig    = newError(kerr.InvalidConfig)
 )
 

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"iter"
+	"regexp"
 	"time"
 
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -13,7 +14,7 @@ import (
 // it dies are read again by another member.
 //
 // A Group is one member. It joins the consumer group when Run or Messages is called, only one of them at a time, and
-// leaves it when that call returns.
+// leaves it when that call returns. Handlers and the functions of OnAssigned, OnRevoked and OnLost may call its other methods.
 type Group interface {
 	// Run calls handle for each message until ctx ends or a handler fails. Then it waits for the handlers that are
 	// running, commits, leaves the group, and returns the handler's error. A message whose handler failed is not
@@ -28,11 +29,11 @@ type Group interface {
 	// that is not handled yet. It returns when the group's coordinator has stored the offsets.
 	Commit(ctx context.Context, messages ...Message) error
 	// Pause stops reading partitions without giving them up. Messages that were already read are still delivered.
-	// Resume continues reading.
+	// Resume continues reading. Both ignore partitions that are not assigned, and a pause ends with the assignment.
 	Pause(partitions ...TopicPartition)
 	Resume(partitions ...TopicPartition)
 	// Seek continues reading an assigned partition at another position. Messages that were already read from it but
-	// not delivered are discarded.
+	// not delivered are discarded. It commits nothing. The error for a partition that is not assigned is ErrUnknownMember.
 	Seek(ctx context.Context, partition TopicPartition, to Start) error
 }
 
@@ -41,6 +42,9 @@ type GroupOption func(*groupConfig)
 
 type groupConfig struct {
 	start          Start
+	earliestInNew  bool
+	pattern        *regexp.Regexp
+	patternErr     error
 	instanceID     string
 	memberName     string
 	copartitioned  bool
@@ -78,12 +82,25 @@ func (c *groupConfig) rebalanceTimeout() time.Duration {
 	return model.RebalanceTimeout(c.sessionTimeout)
 }
 
+// sessionStart is where a session starts in a partition without a committed offset, unless its subscription seeks.
+func (c *groupConfig) sessionStart() Start {
+	if c.earliestInNew {
+		return Earliest()
+	}
+	return c.start
+}
+
 // StartAt sets where to start in a partition for which the group has no committed offset: at Earliest, the default,
-// or at Latest. If retention has deleted the messages at the committed offset, reading continues with the oldest
-// message that remains.
+// or at Latest. The end that Latest finds is committed, so that a restart skips nothing. If retention has deleted the messages at the
+// committed offset, reading continues with the oldest message that remains: see WithStrictErrors.
 func StartAt(s Start) GroupOption { return func(c *groupConfig) { c.start = s } }
 
-// ManualCommit turns automatic commits off: offsets are committed only by Commit.
+// EarliestInNewPartitions limits StartAt(Latest()) to the group's first start, at which the ends of all its partitions are committed,
+// also with ManualCommit. Partitions and topics that come later are read from their first message. All members must set it.
+func EarliestInNewPartitions() GroupOption { return func(c *groupConfig) { c.earliestInNew = true } }
+
+// ManualCommit turns automatic commits off: messages are committed only by Commit. Its first call also commits the ends
+// that StartAt(Latest()) has found. A committed offset still advances past transaction markers that follow it.
 func ManualCommit() GroupOption { return func(c *groupConfig) { c.manualCommit = true } }
 
 // CommitEvery is the interval of automatic commits; 1 s by default. The member also commits before it gives up

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,12 +15,10 @@ import (
 
 // member is one membership of a Group: it lasts from joining the consumer group to leaving it.
 type member struct {
-	group *group
-	cfg   *groupConfig
-	log   *slog.Logger
-	// session is set before sessionReady is closed. The methods that the session calls on rebalances wait for that.
-	session      groupSession
-	sessionReady chan struct{}
+	group        *group
+	cfg          *groupConfig
+	log          *slog.Logger
+	subscription *subscription
 	// handlerCtx is the parent context of all handlers. It does not end with the membership's own context, so that
 	// handlers can finish when the member stops.
 	handlerCtx context.Context
@@ -26,29 +26,34 @@ type member struct {
 	mu          sync.Mutex // guards the fields below
 	changed     *sync.Cond // signalled when there may be a message to hand out or room to read, or a handler has returned
 	queue       *order.Queue[*Message]
-	assignments map[TopicPartition]assignment
-	err         error           // why the membership ends
-	bufferFull  bool            // reading has stopped because the buffer is full
-	leaveCtx    context.Context // bounds the last commit and leaving the group; nil before that
-	seeks       []pendingSeek
+	assignments map[TopicPartition]*assignment
+	err         error              // why the membership ends
+	bufferFull  bool               // reading has stopped because the buffer is full
+	leaveCtx    context.Context    // bounds the last commit and leaving the group; nil before that
+	turns       []TopicPartition   // the assigned partitions; the last one has had the last batch
 	cancelPoll  context.CancelFunc // ends the current poll
 
 	commitSemaphore chan struct{} // allows one commit at a time
 }
 
-// assignment is the context of a partition's handlers. It ends when the partition is no longer assigned.
+// assignment is a partition of a member.
 type assignment struct {
+	// ctx is the context of its handlers. It ends when the partition is no longer assigned.
 	ctx    context.Context
 	cancel context.CancelFunc
+	// committed is set by its first commit. committing is set during each, until a seek outdates that.
+	committed, committing bool
+	batchDue              time.Time // zero while no batch waits
 }
 
 func newMember(ctx context.Context, g *group, mode order.Mode) *member {
 	m := &member{
 		group: g, cfg: &g.cfg, handlerCtx: context.WithoutCancel(ctx),
 		log:   g.client.cfg.log.With("group", g.name),
-		queue: order.New[*Message](mode), assignments: map[TopicPartition]assignment{},
-		sessionReady: make(chan struct{}), commitSemaphore: make(chan struct{}, 1),
+		queue: order.New[*Message](mode), assignments: map[TopicPartition]*assignment{},
+		commitSemaphore: make(chan struct{}, 1),
 	}
+	m.subscription = newSubscription(g, m)
 	m.changed = sync.NewCond(&m.mu)
 	return m
 }
@@ -63,37 +68,57 @@ func topicPartitionOf(p order.Partition) TopicPartition {
 
 // read fills the queue until the membership ends.
 func (m *member) read(ctx context.Context) {
-	defer m.failSeeks()
 	for ctx.Err() == nil {
 		pollCtx, cancel := context.WithCancel(ctx)
-		m.runSeeks(ctx, cancel)
-		err := m.session.poll(pollCtx, m.bufferRoom(), m.addMessages)
-		interrupted := pollCtx.Err() != nil
+		err := m.subscription.poll(pollCtx, m.subscription.session, m.bufferRoom(cancel), m.addMessages)
 		cancel()
-		if err != nil && !interrupted {
+		if err != nil && ctx.Err() == nil {
 			m.fail(err)
 			return
 		}
 	}
 }
 
-// bufferRoom returns how many messages may be read now. If it returns 0, finishMessage ends the poll once there is room
+// bufferRoom returns how many messages may be read now. If it returns 0, resumeReading ends the poll once there is room
 // again.
-func (m *member) bufferRoom() int {
+func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.cancelPoll = cancelPoll
 	m.bufferFull = m.queue.Held() >= m.cfg.maxBuffered
 	return max(0, m.cfg.maxBuffered-m.queue.Held())
 }
 
-func (m *member) addMessages(messages []Message) {
+// resumeReading ends the wait for room if at most so many messages are held. The caller holds mu.
+func (m *member) resumeReading(held int) {
+	if m.bufferFull && m.queue.Held() <= held {
+		m.bufferFull = false
+		m.cancelPoll()
+	}
+}
+
+func (m *member) addMessages(got polled) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for i := range messages {
-		msg := &messages[i]
+	for i := range got.messages {
+		msg := &got.messages[i]
 		m.queue.Add(order.Partition{Topic: msg.Topic, Index: msg.Partition}, msg.Offset, msg.Key, msg)
 	}
+	for tp, next := range got.next {
+		m.queue.Pass(partitionOf(tp), next)
+	}
 	m.changed.Broadcast()
+}
+
+// discard forgets what was read of a partition.
+func (m *member) discard(tp TopicPartition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if a := m.assignments[tp]; a != nil {
+		a.committing = false
+		m.queue.Restart(partitionOf(tp))
+		m.resumeReading(m.cfg.maxBuffered - 1)
+	}
 }
 
 // fail ends the membership. Only the first error is kept.
@@ -122,27 +147,26 @@ func (m *member) nextMessage(ctx context.Context) (handlerCtx context.Context, e
 	}
 }
 
-// finishMessage records that a message's handler has returned. A message whose handler failed is not committed, and
+// finishMessages records that the handler of messages has returned. A message whose handler failed is not committed, and
 // ends the membership, unless the handler only gave up because its partition was taken away, which ends partitionCtx.
-func (m *member) finishMessage(partitionCtx context.Context, e *order.Entry[*Message], err error) {
+func (m *member) finishMessages(partitionCtx context.Context, err error, entries ...*order.Entry[*Message]) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch {
-	case err == nil:
-		m.queue.Done(e)
-	case partitionCtx.Err() != nil && errors.Is(err, context.Canceled):
-		m.queue.Abandon(e)
-	default:
-		if m.err == nil {
-			m.err = err
+	for _, e := range entries {
+		switch {
+		case err == nil:
+			m.queue.Done(e)
+		case partitionCtx.Err() != nil && errors.Is(err, context.Canceled):
+			m.queue.Abandon(e)
+		default:
+			if m.err == nil {
+				m.err = err
+			}
+			m.queue.Stop(e.Partition)
+			m.queue.Abandon(e)
 		}
-		m.queue.Stop(e.Partition)
-		m.queue.Abandon(e)
 	}
-	if m.bufferFull && m.queue.Held() <= m.cfg.maxBuffered/2 {
-		m.bufferFull = false
-		m.cancelPoll()
-	}
+	m.resumeReading(m.cfg.maxBuffered / 2)
 	m.changed.Broadcast()
 }
 
@@ -161,7 +185,7 @@ func (m *member) handleNext(ctx context.Context, handle func(context.Context, Me
 	if after != nil {
 		after(err)
 	}
-	m.finishMessage(partitionCtx, e, err)
+	m.finishMessages(partitionCtx, err, e)
 	return true
 }
 
@@ -183,24 +207,29 @@ func (m *member) commitPeriodically(ctx context.Context) {
 	}
 }
 
-// commitHandled commits the handled messages of the given partitions; nil means all.
+// commitHandled commits the handled messages of the given partitions; nil means all. With ManualCommit it only passes markers.
 func (m *member) commitHandled(ctx context.Context, partitions []TopicPartition) error {
 	return m.commit(ctx, func(next map[TopicPartition]int64) {
+		committable := m.queue.Committable
+		if m.cfg.manualCommit {
+			committable = m.queue.CommittablePastMarkers
+			clear(next)
+		}
 		if partitions == nil {
 			for _, p := range m.queue.Partitions() {
 				partitions = append(partitions, topicPartitionOf(p))
 			}
 		}
 		for _, tp := range partitions {
-			if offset, ok := m.queue.Committable(partitionOf(tp)); ok {
+			if offset, ok := committable(partitionOf(tp)); ok {
 				next[tp] = offset
 			}
 		}
 	})
 }
 
-// commit commits the offsets that selectOffsets puts into next. selectOffsets is called with mu held. Only one commit
-// runs at a time.
+// commit commits the offsets that selectOffsets puts into next, which has the starts that are not committed yet. selectOffsets is
+// called with mu held. Only one commit runs at a time.
 func (m *member) commit(ctx context.Context, selectOffsets func(next map[TopicPartition]int64)) error {
 	select {
 	case m.commitSemaphore <- struct{}{}:
@@ -208,20 +237,31 @@ func (m *member) commit(ctx context.Context, selectOffsets func(next map[TopicPa
 		return ctx.Err()
 	}
 	defer func() { <-m.commitSemaphore }()
-	next := map[TopicPartition]int64{}
+	next := m.subscription.uncommittedStarts()
 	m.mu.Lock()
+	maps.DeleteFunc(next, func(tp TopicPartition, _ int64) bool { return m.assignments[tp] == nil || m.assignments[tp].committed })
 	selectOffsets(next)
+	for tp := range next {
+		m.assignments[tp].committing = true
+	}
 	m.mu.Unlock()
 	if len(next) == 0 {
 		return nil
 	}
-	if err := m.session.commit(ctx, next); err != nil {
+	if err := m.subscription.session.commit(ctx, next); err != nil {
 		return err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for tp, offset := range next {
-		m.queue.Committed(partitionOf(tp), offset)
+		a := m.assignments[tp]
+		if a == nil {
+			continue
+		}
+		a.committed = true
+		if a.committing {
+			m.queue.Committed(partitionOf(tp), offset)
+		}
 	}
 	return nil
 }
@@ -251,7 +291,6 @@ func (m *member) commitMessages(ctx context.Context, messages []Message) error {
 
 // partitionsAssigned starts to accept messages of these partitions.
 func (m *member) partitionsAssigned(partitions []TopicPartition) {
-	<-m.sessionReady
 	if len(partitions) == 0 {
 		return
 	}
@@ -259,8 +298,10 @@ func (m *member) partitionsAssigned(partitions []TopicPartition) {
 	for _, tp := range partitions {
 		if old, exists := m.assignments[tp]; exists {
 			old.cancel()
+		} else {
+			m.turns = append(m.turns, tp)
 		}
-		var a assignment
+		a := &assignment{}
 		a.ctx, a.cancel = context.WithCancel(m.handlerCtx)
 		m.assignments[tp] = a
 		m.queue.Assign(partitionOf(tp))
@@ -279,7 +320,6 @@ const commitTimeout = 10 * time.Second
 
 // partitionsRevoked gives up partitions, after it has waited for their handlers and committed what they handled.
 func (m *member) partitionsRevoked(partitions []TopicPartition) {
-	<-m.sessionReady
 	if len(partitions) == 0 {
 		return
 	}
@@ -342,7 +382,6 @@ func (m *member) wakeWaiters() {
 
 // partitionsLost drops partitions that may already be assigned to another member.
 func (m *member) partitionsLost(partitions []TopicPartition) {
-	<-m.sessionReady
 	if len(partitions) == 0 {
 		return
 	}
@@ -364,6 +403,8 @@ func (m *member) dropPartitions(partitions []TopicPartition) {
 			delete(m.assignments, tp)
 		}
 	}
+	m.turns = slices.DeleteFunc(m.turns, func(tp TopicPartition) bool { return m.assignments[tp] == nil })
+	m.resumeReading(m.cfg.maxBuffered / 2)
 	m.changed.Broadcast()
 }
 
@@ -386,7 +427,7 @@ func (m *member) commitAndLeave() error {
 			m.log.Warn("committing before leaving failed; some messages will be read again", "error", err)
 		}
 	}
-	leaveErr := m.session.leave(ctx)
+	leaveErr := m.subscription.session.leave(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe/troupe/gateway/client/order"
 )
@@ -17,9 +18,8 @@ type group struct {
 	topics []string
 	cfg    groupConfig
 
-	mu      sync.Mutex
-	running bool    // Run or Messages is being called
-	member  *member // the current membership; nil if there is none
+	running      atomic.Bool                  // Run or Messages is being called
+	subscription atomic.Pointer[subscription] // of the current membership; nil if there is none
 }
 
 func (c *client) Group(name string, topics []string, opts ...GroupOption) Group {
@@ -33,7 +33,9 @@ func (g *group) validate() error {
 	switch {
 	case g.name == "":
 		return fmt.Errorf("%w: a group needs a name", ErrOption)
-	case len(g.topics) == 0:
+	case g.cfg.patternErr != nil:
+		return fmt.Errorf("%w: group %s: TopicPattern: %w", ErrOption, g.name, g.cfg.patternErr)
+	case len(g.topics) == 0 && g.cfg.pattern == nil:
 		return fmt.Errorf("%w: group %s needs a topic", ErrOption, g.name)
 	case g.cfg.concurrency < 1:
 		return fmt.Errorf("%w: group %s: a concurrency of %d", ErrOption, g.name, g.cfg.concurrency)
@@ -48,11 +50,16 @@ func (g *group) Run(ctx context.Context, handle func(context.Context, Message) e
 	if g.cfg.concurrency > 1 {
 		mode = order.ByKey
 	}
+	return g.runHandlers(ctx, mode, func(ctx context.Context, m *member) bool { return m.handleNext(ctx, handle) })
+}
+
+// runHandlers runs a membership in which each of the concurrent handlers calls handleNext until that returns false.
+func (g *group) runHandlers(ctx context.Context, mode order.Mode, handleNext func(context.Context, *member) bool) error {
 	return g.runMembership(ctx, mode, func(ctx context.Context, m *member) {
 		var workers sync.WaitGroup
 		for range g.cfg.concurrency {
 			workers.Go(func() {
-				for m.handleNext(ctx, handle) {
+				for handleNext(ctx, m) {
 				}
 			})
 		}
@@ -97,16 +104,16 @@ func (g *group) runMembership(ctx context.Context, mode order.Mode, handleMessag
 		return err
 	}
 	defer g.markStopped()
-	m.session, err = g.client.backend.joinGroup(ctx, g.name, g.topics, g.cfg, m)
-	close(m.sessionReady)
+	session, err := g.client.backend.joinGroup(ctx, g.name, g.topics, g.cfg, m.subscription)
 	if err != nil {
 		if ctx.Err() != nil {
 			return loopError(ctx)
 		}
 		return err
 	}
-	g.setMember(m)
+	m.subscription.start(ctx, session)
 	m.run(ctx, handleMessages)
+	m.subscription.stop()
 	if err := m.commitAndLeave(); err != nil {
 		return err
 	}
@@ -118,9 +125,7 @@ func (m *member) run(ctx context.Context, handleMessages func(context.Context, *
 	readCtx, stop := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { m.read(readCtx) })
-	if !m.cfg.manualCommit {
-		background.Go(func() { m.commitPeriodically(readCtx) })
-	}
+	background.Go(func() { m.commitPeriodically(readCtx) })
 	stopWaking := context.AfterFunc(readCtx, m.wakeWaiters)
 	handleMessages(ctx, m)
 	stop()
@@ -130,57 +135,53 @@ func (m *member) run(ctx context.Context, handleMessages func(context.Context, *
 }
 
 func (g *group) markRunning() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.running {
+	if g.running.Swap(true) {
 		return fmt.Errorf("%w: this member of group %s is already running; create another Group for another member", ErrOption, g.name)
 	}
-	g.running = true
 	return nil
 }
 
-func (g *group) setMember(m *member) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.member = m
-}
-
 func (g *group) markStopped() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.running, g.member = false, nil
+	g.subscription.Store(nil)
+	g.running.Store(false)
 }
 
-func (g *group) currentMember() *member {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.member
+func (g *group) currentMember(call string) (*member, error) {
+	s := g.subscription.Load()
+	if s == nil {
+		return nil, errNotJoined
+	}
+	m, ok := s.listener.(*member)
+	if !ok {
+		return nil, fmt.Errorf("%w: group %s: %s can't be used with Transact, whose transactions move the offsets", ErrOption, g.name, call)
+	}
+	return m, nil
 }
 
 func (g *group) Commit(ctx context.Context, messages ...Message) error {
-	m := g.currentMember()
-	if m == nil {
-		return errNotJoined
+	m, err := g.currentMember("Commit")
+	if err != nil {
+		return err
 	}
 	return m.commitMessages(ctx, messages)
 }
 
 func (g *group) Pause(partitions ...TopicPartition) {
-	if m := g.currentMember(); m != nil {
-		m.session.pause(partitions)
+	if s := g.subscription.Load(); s != nil {
+		s.setPaused(partitions, true)
 	}
 }
 
 func (g *group) Resume(partitions ...TopicPartition) {
-	if m := g.currentMember(); m != nil {
-		m.session.resume(partitions)
+	if s := g.subscription.Load(); s != nil {
+		s.setPaused(partitions, false)
 	}
 }
 
 func (g *group) Seek(ctx context.Context, tp TopicPartition, to Start) error {
-	m := g.currentMember()
-	if m == nil {
-		return errNotJoined
+	m, err := g.currentMember("Seek")
+	if err != nil {
+		return err
 	}
-	return m.seek(ctx, tp, to)
+	return m.subscription.seek(ctx, tp, to, m.discard)
 }

@@ -34,6 +34,21 @@ func (h *Hooks) publish(ctx context.Context, m *Message) func(Ack, error) {
 	return after
 }
 
+// receiveAll calls Receive for messages that one handler gets together. The result takes that of the handler.
+func (h *Hooks) receiveAll(ctx context.Context, messages []Message) func(error) {
+	var after []func(error)
+	for i := 0; h.Receive != nil && i < len(messages); i++ {
+		if _, f := h.Receive(ctx, &messages[i]); f != nil {
+			after = append(after, f)
+		}
+	}
+	return func(err error) {
+		for _, f := range after {
+			f(err)
+		}
+	}
+}
+
 // BatchInfo describes a batch that was acknowledged.
 type BatchInfo struct {
 	Topic     string

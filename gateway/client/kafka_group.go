@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,13 +27,19 @@ type kafkaGroupSession struct {
 	ctx            context.Context // of all requests of cl
 	cancelRequests context.CancelFunc
 
-	mu    sync.Mutex // guards owned
-	owned map[TopicPartition]bool
+	// ready is closed when cl is set.
+	ready chan struct{}
+	// assignedID is the member id with which the partitions were assigned.
+	assignedID atomic.Pointer[string]
+
+	mu            sync.Mutex // guards the fields below
+	owned, paused map[TopicPartition]bool
 }
 
 func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession,
 	error) {
 	s := b.newGroupSession(group, listener)
+	defer close(s.ready)
 	var err error
 	if s.cl, err = b.newKafkaClient(s.options(topics, &c)...); err != nil {
 		s.cancelRequests()
@@ -42,7 +50,8 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 
 // newGroupSession creates a session that needs a franz-go client.
 func (b *kafkaBackend) newGroupSession(group string, listener rebalanceListener) *kafkaGroupSession {
-	s := &kafkaGroupSession{backend: b, group: group, listener: listener, owned: map[TopicPartition]bool{}}
+	s := &kafkaGroupSession{backend: b, group: group, listener: listener, ready: make(chan struct{}),
+		owned: map[TopicPartition]bool{}, paused: map[TopicPartition]bool{}}
 	s.ctx, s.cancelRequests = context.WithCancel(context.Background())
 	return s
 }
@@ -54,7 +63,8 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 	}
 	opts := []kgo.Opt{
 		kgo.WithContext(s.ctx), kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topics...),
-		kgo.ConsumeStartOffset(kafkaStart(c.start)), kgo.ConsumeResetOffset(kafkaStart(Earliest())),
+		kgo.ConsumeStartOffset(kafkaStart(c.sessionStart())), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.KeepControlRecords(),
+		kgo.Balancers(lossDetector{kgo.CooperativeStickyBalancer(), s}),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.SessionTimeout(c.sessionTimeout),
 		kgo.RebalanceTimeout(c.rebalanceTimeout()),
 		kgo.HeartbeatInterval(min(c.sessionTimeout/3, kafkaHeartbeatInterval)),
@@ -62,6 +72,13 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		kgo.OnPartitionsRevoked(callback(func(all []TopicPartition) { s.listener.partitionsRevoked(s.removePartitions(all)) })),
 		kgo.OnPartitionsLost(callback(func(all []TopicPartition) { s.listener.partitionsLost(s.removePartitions(all)) })),
 		kgo.FetchMaxBytes(c.maxBytes), kgo.FetchMaxWait(c.maxWait),
+	}
+	if c.pattern != nil {
+		patterns := []string{c.pattern.String()}
+		for _, topic := range topics {
+			patterns = append(patterns, wholeName(regexp.QuoteMeta(topic)))
+		}
+		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics(patterns...))
 	}
 	if c.instanceID != "" {
 		opts = append(opts, kgo.InstanceID(c.instanceID))
@@ -78,7 +95,35 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 	return opts
 }
 
+// lossDetector is a cooperative balancer that notices that the member was removed from its group. If franz-go learns that from a commit
+// or a join, it joins with another id and keeps its partitions and positions. An error here makes it report and forget them.
+type lossDetector struct {
+	kgo.GroupBalancer
+	session *kafkaGroupSession
+}
+
+func (d lossDetector) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
+	if s := d.session; len(s.ownedPartitions()) > 0 {
+		id, _ := s.cl.GroupMetadata()
+		if err := s.checkID(id); err != nil {
+			return nil, err
+		}
+	}
+	return d.GroupBalancer.ParseSyncAssignment(assignment)
+}
+
+// checkID returns an error unless the member's partitions were assigned to this member id.
+func (s *kafkaGroupSession) checkID(id string) error {
+	if assigned := s.assignedID.Load(); assigned == nil || *assigned != id {
+		return errPartitionsLost(s.group)
+	}
+	return nil
+}
+
 func (s *kafkaGroupSession) addPartitions(partitions []TopicPartition) {
+	<-s.ready
+	id, _ := s.cl.GroupMetadata()
+	s.assignedID.Store(&id)
 	// In transactions, franz-go does not report every partition that was given up.
 	s.listener.partitionsRevoked(s.removePartitions(partitions))
 	s.mu.Lock()
@@ -130,7 +175,7 @@ func compareTopicPartitions(a, b TopicPartition) int {
 	return int(a.Partition) - int(b.Partition)
 }
 
-func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func([]Message)) error {
+func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	if maxMessages == 0 { // franz-go takes part in rebalances by itself
 		<-ctx.Done()
 		return ctx.Err()
@@ -140,15 +185,44 @@ func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func(
 		s.cl.AllowRebalance()
 		s.resubscribe(deletedTopics(fetches))
 	}()
-	messages := make([]Message, 0, fetches.NumRecords())
-	fetches.EachRecord(func(r *kgo.Record) { messages = append(messages, messageFromRecord(r)) })
-	if len(messages) > 0 {
-		add(messages)
+	return s.deliver(ctx, fetches, add)
+}
+
+// deliver passes the result of a poll to add, and returns the error that ends the membership, if any.
+func (s *kafkaGroupSession) deliver(ctx context.Context, fetches kgo.Fetches, add func(polled)) error {
+	got := newPolled()
+	got.messages = make([]Message, 0, fetches.NumRecords())
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		for _, r := range p.Records {
+			if !r.Attrs.IsControl() {
+				got.messages = append(got.messages, messageFromRecord(r))
+			}
+		}
+		if n := len(p.Records); n > 0 {
+			got.next[TopicPartition{p.Topic, p.Partition}] = p.Records[n-1].Offset + 1
+		}
+	})
+	for _, tp := range takeOutOfRange(fetches) {
+		got.outOfRange[tp] = s.position(tp)
+	}
+	if !got.empty() {
+		add(got)
 	}
 	if willRejoin(fetches) || deletedTopics(fetches) != nil {
 		return ctx.Err()
 	}
 	return kafkaPollError(ctx, "reading as a member of "+s.group, fetches)
+}
+
+// position returns the offset from which franz-go reads a partition, or -1 if it does not tell.
+func (s *kafkaGroupSession) position(tp TopicPartition) int64 {
+	if o, ok := s.cl.UncommittedOffsets()[tp.Topic][tp.Partition]; ok {
+		return o.Offset
+	}
+	if o, ok := s.cl.CommittedOffsets()[tp.Topic][tp.Partition]; ok {
+		return o.Offset
+	}
+	return -1
 }
 
 // resubscribe makes franz-go forget topics that were deleted, and subscribe to their names again, for topics that were
@@ -162,6 +236,7 @@ func (s *kafkaGroupSession) resubscribe(topics []string) {
 	s.listener.partitionsLost(s.removePartitions(lost))
 	s.cl.PurgeTopicsFromConsuming(topics...)
 	s.cl.AddConsumeTopics(topics...)
+	s.refresh() // for a pattern
 }
 
 // willRejoin reports whether a poll failed only because the member fell out of its group: the coordinator could not
@@ -184,7 +259,7 @@ func willRejoin(fetches kgo.Fetches) bool {
 	return len(failures) > 0
 }
 
-func (s *kafkaGroupSession) commit(ctx context.Context, next map[TopicPartition]int64) error {
+func epochOffsets(next map[TopicPartition]int64) map[string]map[int32]kgo.EpochOffset {
 	offsets := map[string]map[int32]kgo.EpochOffset{}
 	for tp, offset := range next {
 		if offsets[tp.Topic] == nil {
@@ -192,6 +267,12 @@ func (s *kafkaGroupSession) commit(ctx context.Context, next map[TopicPartition]
 		}
 		offsets[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: -1, Offset: offset}
 	}
+	return offsets
+}
+
+func (s *kafkaGroupSession) commit(ctx context.Context, next map[TopicPartition]int64) error {
+	ctx = kgo.PreCommitFnContext(ctx, func(q *kmsg.OffsetCommitRequest) error { return s.checkID(q.MemberID) })
+	offsets := epochOffsets(next)
 	var commitErr error
 	s.cl.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
 		commitErr = err
@@ -213,12 +294,18 @@ func commitResponseError(response *kmsg.OffsetCommitResponse) error {
 	return nil
 }
 
-func (s *kafkaGroupSession) pause(partitions []TopicPartition) {
-	s.cl.PauseFetchPartitions(groupByTopic(partitions))
-}
-
-func (s *kafkaGroupSession) resume(partitions []TopicPartition) {
-	s.cl.ResumeFetchPartitions(groupByTopic(partitions))
+func (s *kafkaGroupSession) setPaused(tp TopicPartition, paused bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch partition := map[string][]int32{tp.Topic: {tp.Partition}}; {
+	case paused == s.paused[tp]: // franz-go would copy all that are paused
+	case paused:
+		s.paused[tp] = true
+		s.cl.PauseFetchPartitions(partition)
+	default:
+		delete(s.paused, tp)
+		s.cl.ResumeFetchPartitions(partition)
+	}
 }
 
 func groupByTopic(partitions []TopicPartition) map[string][]int32 {
@@ -229,14 +316,11 @@ func groupByTopic(partitions []TopicPartition) map[string][]int32 {
 	return m
 }
 
-func (s *kafkaGroupSession) seek(ctx context.Context, tp TopicPartition, to Start) error {
-	offsets, err := s.backend.adminClient.Offsets(ctx, tp.Topic, to)
-	if err != nil {
-		return err
-	}
-	s.cl.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: {Epoch: -1, Offset: offsets[tp.Partition]}}})
-	return nil
+func (s *kafkaGroupSession) seek(offsets map[TopicPartition]int64) {
+	s.cl.SetOffsets(epochOffsets(offsets))
 }
+
+func (s *kafkaGroupSession) refresh() { s.cl.ForceMetadataRefresh() }
 
 func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	defer s.cancelRequests()
@@ -247,4 +331,34 @@ func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	// Close starts a goroutine that leaves again, and ends with a poll. If that comes first, it blocks the goroutine forever.
 	s.cl.AllowRebalance()
 	return wrapError("leaving group "+s.group, err)
+}
+
+func (s *kafkaGroupSession) stableOffsets(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
+	q := kmsg.NewPtrOffsetFetchRequest()
+	q.Group, q.RequireStable, q.Topics = s.group, true, []kmsg.OffsetFetchRequestTopic{}
+	for topic, numbers := range groupByTopic(partitions) {
+		q.Topics = append(q.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: numbers})
+	}
+	r, err := q.RequestWith(ctx, s.cl)
+	if err == nil {
+		err = kerr.ErrorForCode(r.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[TopicPartition]Offset{}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			switch err := kerr.ErrorForCode(p.ErrorCode); {
+			case errors.Is(err, kerr.UnstableOffsetCommit):
+			case err != nil:
+				return nil, err
+			case p.Metadata == nil:
+				offsets[TopicPartition{t.Topic, p.Partition}] = Offset{Offset: p.Offset}
+			default:
+				offsets[TopicPartition{t.Topic, p.Partition}] = Offset{p.Offset, *p.Metadata}
+			}
+		}
+	}
+	return offsets, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,8 +17,6 @@ import (
 type kafkaMember struct {
 	*kafkaGroupSession
 	requestsWritten requestCounter
-	// assignedID is the member id with which the partitions were assigned. franz-go may get another one without reporting a loss.
-	assignedID atomic.Pointer[string]
 }
 
 // lastWithoutEpochBump is the last version of TxnOffsetCommit and EndTxn before KIP-890.
@@ -36,19 +33,9 @@ func (b *kafkaBackend) joinWithoutReading(_ context.Context, group string, topic
 	versions.SetMaxKeyVersion(int16(kmsg.EndTxn), lastWithoutEpochBump)
 	versions.SetMaxKeyVersion(int16(kmsg.OffsetCommit), lastWithTopicNames)
 	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), lastWithTopicNames)
-	paused := make(chan struct{})
-	defer close(paused)
+	defer close(m.ready)
 	var err error
-	m.cl, err = b.newKafkaClient(append(m.options(topics, &c), kgo.MaxVersions(versions), kgo.WithHooks(&m.requestsWritten),
-		kgo.OnPartitionsAssigned(func(_ context.Context, cl *kgo.Client, assigned map[string][]int32) {
-			<-paused
-			id, _ := cl.GroupMetadata()
-			if before := m.assignedID.Load(); before != nil && *before != id {
-				m.listener.partitionsLost(m.removePartitions(m.ownedPartitions()))
-			}
-			m.assignedID.Store(&id)
-			m.addPartitions(flattenPartitions(assigned))
-		}))...)
+	m.cl, err = b.newKafkaClient(append(m.options(topics, &c), kgo.MaxVersions(versions), kgo.WithHooks(&m.requestsWritten))...)
 	if err != nil {
 		m.cancelRequests()
 		return nil, err
@@ -59,39 +46,9 @@ func (b *kafkaBackend) joinWithoutReading(_ context.Context, group string, topic
 
 func (m *kafkaMember) attend(ctx context.Context) (err error) {
 	for err == nil {
-		err = m.poll(ctx, 1, func([]Message) {})
+		err = m.poll(ctx, 1, func(polled) {})
 	}
 	return err
-}
-
-func (m *kafkaMember) stableOffsets(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
-	q := kmsg.NewPtrOffsetFetchRequest()
-	q.Group, q.RequireStable, q.Topics = m.group, true, []kmsg.OffsetFetchRequestTopic{}
-	for topic, numbers := range groupByTopic(partitions) {
-		q.Topics = append(q.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: numbers})
-	}
-	r, err := q.RequestWith(ctx, m.cl)
-	if err == nil {
-		err = kerr.ErrorForCode(r.ErrorCode)
-	}
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[TopicPartition]Offset{}
-	for _, t := range r.Topics {
-		for _, p := range t.Partitions {
-			switch err := kerr.ErrorForCode(p.ErrorCode); {
-			case errors.Is(err, kerr.UnstableOffsetCommit):
-			case err != nil:
-				return nil, err
-			case p.Metadata == nil:
-				offsets[TopicPartition{t.Topic, p.Partition}] = Offset{Offset: p.Offset}
-			default:
-				offsets[TopicPartition{t.Topic, p.Partition}] = Offset{p.Offset, *p.Metadata}
-			}
-		}
-	}
-	return offsets, nil
 }
 
 func (m *kafkaMember) commitOffsets(ctx context.Context, in transactionalSender, offsets map[TopicPartition]Offset,
@@ -100,8 +57,8 @@ func (m *kafkaMember) commitOffsets(ctx context.Context, in transactionalSender,
 	if err := check(); err != nil {
 		return err
 	}
-	if assigned := m.assignedID.Load(); assigned == nil || *assigned != id {
-		return errPartitionsLost(m.group)
+	if err := m.checkID(id); err != nil {
+		return err
 	}
 	byTopic := kadm.Offsets{}
 	for tp, o := range offsets {

@@ -76,8 +76,9 @@ func (s *kafkaSender) options(cfg *config) []kgo.Opt {
 	}
 	s.splitter.logger = cfg.log
 	opts := []kgo.Opt{
-		kgo.ProducerBatchCompression(codecs[s.cfg.compression]), kgo.ProducerBatchMaxBytes(int32(s.cfg.batchBytes)),
-		kgo.ProducerLinger(max(s.cfg.linger, 0)),
+		kgo.ProducerBatchCompression(codecs[s.cfg.compression]),
+		// franz-go rejects larger values.
+		kgo.ProducerBatchMaxBytes(int32(min(s.cfg.batchBytes, 100<<20))), kgo.ProducerLinger(min(max(s.cfg.linger, 0), time.Minute)),
 		kgo.RecordPartitioner(kafkaPartitioner{s.cfg.partitioner}),
 		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.UnknownTopicRetries(8), // some seconds: the leader may be the last to learn of a new topic

@@ -2,12 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -20,7 +22,7 @@ type kafkaReader struct {
 	// endOffsets holds the end offset of each partition that has not been read to its end. It is nil if the reader has
 	// no end.
 	endOffsets map[int32]int64
-	// nextOffsets holds the offset after the last message that was read of each of these partitions.
+	// nextOffsets holds the offset after the last message that was read of each partition, or else its start, if that is known.
 	nextOffsets map[int32]int64
 	// failingSince is when one of them could not be read for the first time since all could.
 	failingSince time.Time
@@ -45,7 +47,7 @@ func (r *kafkaReader) open(ctx context.Context) error {
 	}
 	opts := []kgo.Opt{
 		kgo.KeepControlRecords(), kgo.FetchMaxBytes(c.maxBytes), kgo.FetchMaxWait(c.maxWait),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.topic: starts}), kgo.ConsumeResetOffset(kafkaStart(Earliest())),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.topic: starts}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 	}
 	if c.readCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -103,13 +105,14 @@ func (r *kafkaReader) startOffsets(ctx context.Context) (map[int32]kgo.Offset, e
 		return nil, err
 	}
 	starts := map[int32]kgo.Offset{}
+	r.nextOffsets = map[int32]int64{}
 	if c.followsNewPartitions() {
 		for _, p := range partitions { // franz-go resolves the offsets, and waits for partitions without a leader
 			starts[p] = kafkaStart(c.start)
 		}
 		return starts, nil
 	}
-	from, err := admin.offsets(ctx, r.topic, c.partitions, c.start)
+	from, err := r.backend.locate(ctx, r.topic, c.partitions, c.start, c.readCommitted)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +121,7 @@ func (r *kafkaReader) startOffsets(ctx context.Context) (map[int32]kgo.Offset, e
 		if ends, err = admin.endOffsets(ctx, r.topic, c.partitions, c.readCommitted); err != nil {
 			return nil, err
 		}
-		r.endOffsets, r.nextOffsets = map[int32]int64{}, map[int32]int64{}
+		r.endOffsets = map[int32]int64{}
 	}
 	for _, p := range partitions {
 		if c.untilEnd {
@@ -126,9 +129,9 @@ func (r *kafkaReader) startOffsets(ctx context.Context) (map[int32]kgo.Offset, e
 			if from[p] >= ends[p] {
 				continue
 			}
-			r.endOffsets[p], r.nextOffsets[p] = ends[p], from[p]
+			r.endOffsets[p] = ends[p]
 		}
-		starts[p] = kgo.NewOffset().At(from[p])
+		starts[p], r.nextOffsets[p] = kgo.NewOffset().At(from[p]), from[p]
 	}
 	return starts, nil
 }
@@ -177,6 +180,7 @@ func (r *kafkaReader) poll(ctx context.Context) ([]Message, error) {
 			return nil, io.EOF
 		}
 	}
+	outOfRange := takeOutOfRange(fetches)
 	if ctx.Err() == nil && deletedTopics(fetches) != nil {
 		return nil, r.reopen(ctx)
 	}
@@ -189,7 +193,52 @@ func (r *kafkaReader) poll(ctx context.Context) ([]Message, error) {
 			messages = append(messages, messageFromRecord(rec))
 		}
 	})
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if n := len(p.Records); n > 0 {
+			r.nextOffsets[p.Partition] = p.Records[n-1].Offset + 1
+		}
+	})
+	for _, tp := range outOfRange {
+		if err := r.skipMissing(ctx, tp); err != nil {
+			return messages, err
+		}
+	}
 	return messages, nil
+}
+
+// takeOutOfRange removes the errors OFFSET_OUT_OF_RANGE from fetches, and returns their partitions.
+func takeOutOfRange(fetches kgo.Fetches) (partitions []TopicPartition) {
+	for _, f := range fetches {
+		for _, t := range f.Topics {
+			for i := range t.Partitions {
+				if p := &t.Partitions[i]; errors.Is(p.Err, kerr.OffsetOutOfRange) {
+					partitions, p.Err = append(partitions, TopicPartition{t.Topic, p.Partition}), nil
+				}
+			}
+		}
+	}
+	return partitions
+}
+
+// skipMissing continues a partition whose log does not have the next offset.
+func (r *kafkaReader) skipMissing(ctx context.Context, tp TopicPartition) error {
+	if _, open := r.endOffsets[tp.Partition]; r.cfg.untilEnd && !open {
+		r.cl.PauseFetchPartitions(groupByTopic([]TopicPartition{tp}))
+		return nil
+	}
+	missing, known := r.nextOffsets[tp.Partition]
+	if !known {
+		missing = -1
+	}
+	next, err := offsetAfterMissing(ctx, r.backend, tp, missing)
+	if repeatable(err) && !r.cfg.untilEnd {
+		return nil // the next fetch fails in the same way
+	} else if err != nil {
+		return err
+	}
+	r.nextOffsets[tp.Partition] = next
+	r.cl.SetOffsets(epochOffsets(map[TopicPartition]int64{tp: next}))
+	return r.backend.cfg.reportSkip("", tp, missing, next)
 }
 
 // beforeEnd reports whether a record lies before the end of its partition. It also records that the end is reached.
@@ -197,7 +246,6 @@ func (r *kafkaReader) beforeEnd(rec *kgo.Record) bool {
 	if r.endOffsets == nil {
 		return true
 	}
-	r.nextOffsets[rec.Partition] = rec.Offset + 1
 	end, open := r.endOffsets[rec.Partition]
 	if open && rec.Offset+1 >= end {
 		delete(r.endOffsets, rec.Partition)

@@ -27,6 +27,7 @@ type kafkaTransactionalSession struct {
 func (b *kafkaBackend) joinInTransactions(_ context.Context, m transactionalMember) (transactionalSession, error) {
 	s := &kafkaTransactionalSession{kafkaSender: newKafkaSender(m.publisher), cancelPoll: func() {}}
 	s.member = b.newGroupSession(m.group, rebalanceObserver{s, m.listener})
+	defer close(s.member.ready)
 	m.cfg.readCommitted = true
 	opts, err := b.options(slices.Concat(s.kafkaSender.options(b.cfg), s.member.options(m.topics, &m.cfg), []kgo.Opt{
 		kgo.TransactionalID(m.id), kgo.TransactionTimeout(m.timeout),
@@ -83,38 +84,37 @@ func (s *kafkaTransactionalSession) preparePoll(ctx context.Context) (context.Co
 		}
 		s.rebalanced = false
 		s.mu.Unlock()
-		if _, err := s.franz.End(ctx, kgo.TryAbort); err != nil {
+		// An interrupted poll must not cut this short, as it returns to the messages that were dropped.
+		endCtx, cancel := s.member.backend.cfg.withTimeout(context.WithoutCancel(ctx))
+		_, err := s.franz.End(endCtx, kgo.TryAbort)
+		cancel()
+		if err != nil {
 			return nil, nil, err
 		}
 	}
 }
 
-func (s *kafkaTransactionalSession) poll(ctx context.Context, maxMessages int) ([]Message, error) {
+func (s *kafkaTransactionalSession) membership() groupSession { return s.member }
+
+func (s *kafkaTransactionalSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	pollCtx, cancel, err := s.preparePoll(ctx)
 	if err != nil {
-		return nil, wrapError("reading as a member of "+s.member.group, err)
+		return wrapError("reading as a member of "+s.member.group, err)
 	}
 	defer cancel()
 	fetches := s.franz.PollRecords(pollCtx, maxMessages)
 	s.mu.Lock()
 	rebalanced := s.rebalanced
 	s.mu.Unlock()
-	if rebalanced || ctx.Err() != nil {
-		return nil, nil // the messages are read again
+	if rebalanced {
+		return nil // the messages are read again
 	}
 	if deleted := deletedTopics(fetches); deleted != nil {
 		s.cl.AllowRebalance()
 		s.member.resubscribe(deleted)
-		return nil, nil
+		return nil
 	}
-	if !willRejoin(fetches) {
-		if err := kafkaPollError(ctx, "reading as a member of "+s.member.group, fetches); err != nil {
-			return nil, err
-		}
-	}
-	messages := make([]Message, 0, fetches.NumRecords())
-	fetches.EachRecord(func(r *kgo.Record) { messages = append(messages, messageFromRecord(r)) })
-	return messages, nil
+	return s.member.deliver(ctx, fetches, add)
 }
 
 func (s *kafkaTransactionalSession) begin(ctx context.Context) error {

@@ -28,6 +28,8 @@ type Member struct {
 
 	mu    sync.Mutex
 	owned map[TopicPartition]bool
+	// callback ends when the last function of the application that was called has returned.
+	callback context.Context
 }
 
 // memberSession is the part of a Member that depends on the protocol.
@@ -52,8 +54,8 @@ func Join(ctx context.Context, c Client, name string, topics []string, opts ...G
 	if err := g.validate(); err != nil {
 		return nil, err
 	}
-	if g.cfg.instanceID != "" {
-		return nil, fmt.Errorf("%w: group %s: InstanceID can't be used with Join", ErrOption, name)
+	if g.cfg.instanceID != "" || g.cfg.pattern != nil {
+		return nil, fmt.Errorf("%w: group %s: InstanceID and TopicPattern can't be used with Join", ErrOption, name)
 	}
 	loop, done, err := inner.startLoop(context.WithoutCancel(ctx))
 	if err != nil {
@@ -68,7 +70,10 @@ func Join(ctx context.Context, c Client, name string, topics []string, opts ...G
 	go func() {
 		defer close(m.left)
 		defer done()
+		var watching sync.WaitGroup
+		watching.Go(func() { m.end(topicWatch{client: inner, group: name, topics: topics}.run(m.ctx)) })
 		m.end(m.session.attend(m.ctx))
+		watching.Wait()
 		ctx, cancel := inner.cfg.withTimeout(context.WithoutCancel(m.ctx))
 		defer cancel()
 		m.leftErr = m.session.leave(ctx)
@@ -91,9 +96,16 @@ func (m *Member) Done() <-chan struct{} { return m.ctx.Done() }
 // Err returns why the member has ended, or nil. After a loss of partitions, it is ErrUnknownMember.
 func (m *Member) Err() error { return context.Cause(m.ctx) }
 
-// Leave gives up the partitions, with a call of OnRevoked, and leaves the group. It must not be called from that function.
+// Leave gives up the partitions, with a call of OnRevoked, and leaves the group. If a callback is running, which may be the caller, Leave
+// waits for that no longer than the client's timeout, and returns ErrTimedOut then. The member still leaves afterwards.
 func (m *Member) Leave() error {
+	m.mu.Lock()
+	callback := m.callback
+	m.mu.Unlock()
 	m.end(ErrClosed)
+	if cfg := &m.group.client.cfg; callback != nil && cfg.sleep(callback, cfg.timeout) == nil {
+		return errorf(kerr.RequestTimedOut, "leaving group %s: a callback is running; the member leaves when it returns", m.group.name)
+	}
 	<-m.left
 	return m.leftErr
 }
@@ -193,12 +205,12 @@ func (l memberListener) setOwned(partitions []TopicPartition, owned bool) {
 func (l memberListener) partitionsAssigned(partitions []TopicPartition) {
 	if l.ctx.Err() == nil {
 		l.setOwned(partitions, true)
-		applicationListener{l.group}.partitionsAssigned(partitions)
+		l.call(applicationListener{l.group}.partitionsAssigned, partitions)
 	}
 }
 
 func (l memberListener) partitionsRevoked(partitions []TopicPartition) {
-	applicationListener{l.group}.partitionsRevoked(partitions)
+	l.call(applicationListener{l.group}.partitionsRevoked, partitions)
 	l.setOwned(partitions, false)
 }
 
@@ -207,5 +219,14 @@ func (l memberListener) partitionsLost(partitions []TopicPartition) {
 		l.end(errPartitionsLost(l.group.name))
 	}
 	l.setOwned(partitions, false)
-	applicationListener{l.group}.partitionsLost(partitions)
+	l.call(applicationListener{l.group}.partitionsLost, partitions)
+}
+
+func (l memberListener) call(callback func([]TopicPartition), partitions []TopicPartition) {
+	running, returned := context.WithCancel(context.Background())
+	defer returned()
+	l.mu.Lock()
+	l.callback = running
+	l.mu.Unlock()
+	callback(partitions)
 }

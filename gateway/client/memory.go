@@ -139,7 +139,21 @@ func (s *memorySender) send(ctx context.Context, m Message, f *Future) {
 		f.resolve(Ack{}, err)
 		return
 	}
-	f.resolve(s.append(m))
+	ack, err := s.append(m)
+	if hook := s.backend.cfg.hooks.Batch; hook != nil && err == nil {
+		hook(BatchInfo{Topic: m.Topic, Partition: ack.Partition, Messages: 1, Bytes: m.size()})
+	}
+	f.resolve(ack, err)
+}
+
+// partitionCount returns the number of partitions that a topic has, or would be created with.
+func (m *Memory) partitionCount(topic string) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if t := m.topics[topic]; t != nil {
+		return len(t.partitions)
+	}
+	return 1
 }
 
 func (s *memorySender) append(m Message) (Ack, error) {
@@ -151,6 +165,7 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	if !protocol.ValidTopic(m.Topic) {
 		return Ack{}, errorf(kerr.InvalidTopicException, "%s: invalid topic name", operation)
 	}
+	p := s.cfg.partitioner(&m, s.backend.partitionCount(m.Topic)) // without the lock, as it may call the client
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
 	var transaction *memoryTransaction
@@ -172,7 +187,6 @@ func (s *memorySender) append(m Message) (Ack, error) {
 		return Ack{}, errKeyIndex(kerr.InvalidRecord, operation, "transactions")
 	}
 	n := len(t.partitions)
-	p := s.cfg.partitioner(&m, n)
 	if p < 0 {
 		p = t.nextPartition % int32(n)
 		t.nextPartition = p + 1

@@ -33,6 +33,8 @@ type memoryGroupSession struct {
 	nextOffsets    map[TopicPartition]int64
 	assignedTopics map[TopicPartition]*memoryTopic // see memoryReader.topic
 	paused         map[TopicPartition]bool
+	// stopExpiry is set while a static member has left and keeps its place.
+	stopExpiry func() bool
 }
 
 func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig,
@@ -50,7 +52,15 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 		group: g, nextOffsets: map[TopicPartition]int64{}, assignedTopics: map[TopicPartition]*memoryTopic{},
 		paused: map[TopicPartition]bool{},
 	}
-	g.members = append(g.members, s)
+	absent := func(other *memoryGroupSession) bool {
+		return other.stopExpiry != nil && other.cfg.instanceID == c.instanceID
+	}
+	if i := slices.IndexFunc(g.members, absent); i >= 0 {
+		g.members[i].stopExpiry()
+		g.members[i] = s
+	} else {
+		g.members = append(g.members, s)
+	}
 	b.notifyChange()
 	return s, nil
 }
@@ -59,14 +69,13 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 // turn to the members that read the topic.
 func (s *memoryGroupSession) targetAssignment() []TopicPartition {
 	var target []TopicPartition
-	for _, topic := range s.topics {
-		t := s.backend.topics[topic]
-		if t == nil {
+	for topic, t := range s.backend.topics {
+		if !s.cfg.subscribes(s.topics, topic) {
 			continue
 		}
 		var readers []*memoryGroupSession
 		for _, other := range s.group.members {
-			if slices.Contains(other.topics, topic) {
+			if other.cfg.subscribes(other.topics, topic) {
 				readers = append(readers, other)
 			}
 		}
@@ -111,7 +120,7 @@ func (s *memoryGroupSession) startOffset(tp TopicPartition) int64 {
 	if committed, ok := s.group.committed[tp]; ok {
 		return committed
 	}
-	return s.backend.topics[tp.Topic].resolveOffsets(s.cfg.start)[tp.Partition]
+	return s.backend.topics[tp.Topic].resolveOffsets(s.cfg.sessionStart())[tp.Partition]
 }
 
 func (s *memoryGroupSession) releasePartitions(partitions []TopicPartition) {
@@ -126,7 +135,7 @@ func (s *memoryGroupSession) releasePartitions(partitions []TopicPartition) {
 	s.backend.notifyChange()
 }
 
-func (s *memoryGroupSession) poll(ctx context.Context, maxMessages int, add func([]Message)) error {
+func (s *memoryGroupSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	for {
 		revoked, lost, assigned, changed := s.updateAssignment()
 		if len(revoked) > 0 {
@@ -140,8 +149,8 @@ func (s *memoryGroupSession) poll(ctx context.Context, maxMessages int, add func
 			s.listener.partitionsLost(lost)
 			s.releasePartitions(lost)
 		}
-		if messages := s.readAvailable(maxMessages); len(messages) > 0 {
-			add(messages)
+		if got := s.readAvailable(maxMessages); !got.empty() {
+			add(got)
 			return nil
 		}
 		if err := waitForChange(ctx, changed); err != nil {
@@ -151,32 +160,30 @@ func (s *memoryGroupSession) poll(ctx context.Context, maxMessages int, add func
 }
 
 // readAvailable returns up to maxMessages messages that can be read now, and moves the positions behind them.
-func (s *memoryGroupSession) readAvailable(maxMessages int) (messages []Message) {
+func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
+	got := newPolled()
 	for _, tp := range s.owned() {
-		t := s.backend.topics[tp.Topic]
-		if s.paused[tp] || t != s.assignedTopics[tp] {
+		t, from := s.backend.topics[tp.Topic], s.nextOffsets[tp]
+		if maxMessages == 0 || s.paused[tp] || t != s.assignedTopics[tp] {
 			continue
 		}
-		var read []Message
-		read, s.nextOffsets[tp] = readLog(t.partitions[tp.Partition], s.nextOffsets[tp], math.MaxInt64, s.cfg.readCommitted,
-			maxMessages-len(messages))
-		messages = append(messages, read...)
+		log := t.partitions[tp.Partition]
+		if from < t.starts[tp.Partition] || from > int64(len(log)) {
+			got.outOfRange[tp] = from
+		} else if read, next := readLog(log, from, math.MaxInt64, s.cfg.readCommitted, maxMessages-len(got.messages)); next > from {
+			got.messages, got.next[tp], s.nextOffsets[tp] = append(got.messages, read...), next, next
+		}
 	}
-	return messages
+	return got
 }
 
 func (s *memoryGroupSession) commit(_ context.Context, next map[TopicPartition]int64) error {
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
 	for tp, offset := range next {
-		if s.group.owners[tp] != s {
-			e := *ErrUnknownMember
-			e.Message = fmt.Sprintf("committing for group %s: %v is assigned to another member", s.groupName, tp)
-			return &e
-		}
-		if s.assignedTopics[tp] != s.backend.topics[tp.Topic] {
+		if t, owned := s.assignedTopics[tp]; owned && t != s.backend.topics[tp.Topic] {
 			return errorf(kerr.UnknownTopicID, "committing for group %s: topic %s was deleted", s.groupName, tp.Topic)
 		}
 		s.group.committed[tp], s.group.metadata[tp] = offset, ""
@@ -184,33 +191,20 @@ func (s *memoryGroupSession) commit(_ context.Context, next map[TopicPartition]i
 	return nil
 }
 
-func (s *memoryGroupSession) pause(partitions []TopicPartition) {
+func (s *memoryGroupSession) setPaused(tp TopicPartition, paused bool) {
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
-	for _, tp := range partitions {
-		s.paused[tp] = true
-	}
-}
-
-func (s *memoryGroupSession) resume(partitions []TopicPartition) {
-	s.backend.mu.Lock()
-	defer s.backend.mu.Unlock()
-	for _, tp := range partitions {
-		delete(s.paused, tp)
-	}
+	s.paused[tp] = paused
 	s.backend.notifyChange()
 }
 
-func (s *memoryGroupSession) seek(_ context.Context, tp TopicPartition, to Start) error {
+func (s *memoryGroupSession) seek(offsets map[TopicPartition]int64) {
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
-	t, err := s.backend.lookUpTopic("seeking", tp.Topic)
-	if err != nil {
-		return err
-	}
-	s.nextOffsets[tp] = t.resolveOffsets(to)[tp.Partition]
-	return nil
+	maps.Copy(s.nextOffsets, offsets)
 }
+
+func (s *memoryGroupSession) refresh() {}
 
 func (s *memoryGroupSession) leave(context.Context) error {
 	s.backend.mu.Lock()
@@ -219,9 +213,33 @@ func (s *memoryGroupSession) leave(context.Context) error {
 	if len(owned) > 0 {
 		s.listener.partitionsRevoked(owned)
 	}
+	defer s.releasePartitions(owned)
+	if s.cfg.instanceID == "" {
+		s.remove()
+		return nil
+	}
 	s.backend.mu.Lock()
-	s.group.members = slices.DeleteFunc(s.group.members, func(other *memoryGroupSession) bool { return other == s })
-	s.backend.mu.Unlock()
-	s.releasePartitions(owned)
+	defer s.backend.mu.Unlock()
+	s.stopExpiry = s.backend.cfg.clock.AfterFunc(s.cfg.sessionTimeout, s.remove)
 	return nil
+}
+
+func (s *memoryGroupSession) remove() {
+	s.backend.mu.Lock()
+	defer s.backend.mu.Unlock()
+	s.group.members = slices.DeleteFunc(s.group.members, func(other *memoryGroupSession) bool { return other == s })
+	s.backend.notifyChange()
+}
+
+func (s *memoryGroupSession) stableOffsets(_ context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
+	s.backend.mu.Lock()
+	defer s.backend.mu.Unlock()
+	offsets := map[TopicPartition]Offset{}
+	for _, tp := range partitions {
+		offsets[tp] = Offset{Offset: -1}
+		if offset, ok := s.group.committed[tp]; ok {
+			offsets[tp] = Offset{offset, s.group.metadata[tp]}
+		}
+	}
+	return offsets, nil
 }

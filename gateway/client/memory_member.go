@@ -16,19 +16,6 @@ func (b *memoryBackend) joinWithoutReading(ctx context.Context, group string, to
 
 func (m memoryMember) attend(ctx context.Context) error { return m.poll(ctx, 0, nil) }
 
-func (m memoryMember) stableOffsets(_ context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
-	m.backend.mu.Lock()
-	defer m.backend.mu.Unlock()
-	offsets := map[TopicPartition]Offset{}
-	for _, tp := range partitions {
-		offsets[tp] = Offset{Offset: -1}
-		if offset, ok := m.group.committed[tp]; ok {
-			offsets[tp] = Offset{offset, m.group.metadata[tp]}
-		}
-	}
-	return offsets, nil
-}
-
 // commitOffsets commits the transaction, too, so that no offset is ever pending.
 func (m memoryMember) commitOffsets(_ context.Context, in transactionalSender, offsets map[TopicPartition]Offset,
 	check func() error) error {

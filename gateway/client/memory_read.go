@@ -39,7 +39,7 @@ func (b *memoryBackend) openReader(topic string, c consumerConfig) (*memoryReade
 	if err != nil {
 		return nil, err
 	}
-	r := &memoryReader{backend: b, topicName: topic, topic: t, nextOffsets: t.resolveOffsets(c.start),
+	r := &memoryReader{backend: b, topicName: topic, topic: t, nextOffsets: t.startsFor(c.start, c.readCommitted),
 		followsNewPartitions: c.followsNewPartitions(), committed: c.readCommitted}
 	if r.partitions, err = selectPartitions(t.describe(topic), c.partitions); err != nil {
 		return nil, err
@@ -87,6 +87,11 @@ func (r *memoryReader) readAvailable() (messages []Message, done bool, changed <
 		end := int64(len(t.partitions[p]))
 		if r.endOffsets != nil {
 			end = r.endOffsets[p]
+		}
+		if next := r.nextOffsets[p]; next < min(t.starts[p], end) {
+			if err := r.backend.cfg.reportSkip("", TopicPartition{r.topicName, p}, next, t.starts[p]); err != nil {
+				return messages, false, nil, err
+			}
 		}
 		var read []Message
 		read, r.nextOffsets[p] = readLog(t.partitions[p], r.nextOffsets[p], end, r.committed, math.MaxInt)

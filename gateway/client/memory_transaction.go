@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -117,20 +118,16 @@ func (b *memoryBackend) joinInTransactions(ctx context.Context, m transactionalM
 	return &memoryTransactionalSession{memoryTransactions: b.newTransactions(m.id, m.publisher), member: member.(*memoryGroupSession)}, nil
 }
 
-func (s *memoryTransactionalSession) poll(ctx context.Context, maxMessages int) (messages []Message, err error) {
-	err = s.member.poll(ctx, maxMessages, func(got []Message) { messages = got })
-	if ctx.Err() != nil {
-		return nil, nil
-	}
-	s.polled, s.begun = map[TopicPartition]int64{}, map[TopicPartition]int64{}
-	for i := range messages {
-		tp := TopicPartition{messages[i].Topic, messages[i].Partition}
-		if _, known := s.begun[tp]; !known {
-			s.begun[tp] = messages[i].Offset
+func (s *memoryTransactionalSession) membership() groupSession { return s.member }
+
+func (s *memoryTransactionalSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
+	return s.member.poll(ctx, maxMessages, func(got polled) {
+		s.polled, s.begun = got.next, map[TopicPartition]int64{}
+		for _, m := range slices.Backward(got.messages) {
+			s.begun[TopicPartition{m.Topic, m.Partition}] = m.Offset
 		}
-		s.polled[tp] = messages[i].Offset + 1
-	}
-	return messages, err
+		add(got)
+	})
 }
 
 func (s *memoryTransactionalSession) commit(ctx context.Context) error {

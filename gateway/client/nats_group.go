@@ -36,13 +36,15 @@ type natsGroupSession struct {
 
 	mu          sync.Mutex // guards the fields below
 	memberEpoch int32
-	assignedAt  map[TopicPartition]int32         // the epoch with which each partition came
-	nextOffsets map[TopicPartition]int64         // next offset of each assigned partition; -1: the committed one
-	topicIDs    map[TopicPartition]model.TopicID // of each assigned partition
-	// paused holds the partitions whose messages are not wanted. dropped holds those of which messages arrived
-	// nevertheless and were dropped, so that the member has to seek back.
-	paused  map[TopicPartition]bool
-	dropped map[TopicPartition]bool
+	// rejectedEpoch is the one in which a commit has found the partitions lost. A member that leaves then gets no other notice.
+	rejectedEpoch int32
+	assignedAt    map[TopicPartition]int32         // the epoch with which each partition came
+	nextOffsets   map[TopicPartition]int64         // next offset of each assigned partition; -1: the committed one
+	topicIDs      map[TopicPartition]model.TopicID // of each assigned partition
+	// paused holds the partitions whose messages are not wanted. moved holds those in which the node's position is not that of
+	// nextOffsets: after a seek, or because messages arrived during a pause and were dropped.
+	paused map[TopicPartition]bool
+	moved  map[TopicPartition]bool
 }
 
 func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession,
@@ -54,7 +56,7 @@ func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string
 	return &natsGroupSession{
 		backend: b, group: group, memberID: nuid.Next(), topics: topics, cfg: c, listener: listener, requester: requester,
 		nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
-		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
+		paused: map[TopicPartition]bool{}, moved: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
 	}, nil
 }
 
@@ -62,20 +64,22 @@ func (s *natsGroupSession) subject(verb string) string { return protocol.GroupSu
 
 // poll pulls until messages arrive. If maxMessages is 0, it only shows that the member is alive, and takes part in
 // rebalances.
-func (s *natsGroupSession) poll(ctx context.Context, maxMessages int, add func([]Message)) error {
+func (s *natsGroupSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	for n := 0; ; n++ {
-		err := s.seekBack(ctx)
-		var got []Message
-		if err == nil && maxMessages > 0 {
-			got, err = s.pull(ctx, maxMessages, add)
-		} else if err == nil {
+		s.sendSeeks(ctx)
+		var got polled
+		var err error
+		if maxMessages > 0 {
+			got, err = s.pull(ctx, maxMessages)
+		} else {
 			err = s.heartbeat(ctx)
 		}
 		switch {
+		case !got.empty():
+			add(got)
+			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err == nil && len(got) > 0:
-			return nil
 		case err == nil:
 			n = -1
 			continue
@@ -124,32 +128,30 @@ func (s *natsGroupSession) owned() []TopicPartition {
 	return slices.SortedFunc(maps.Keys(s.nextOffsets), compareTopicPartitions)
 }
 
-// pull requests messages once, and passes them to add.
-func (s *natsGroupSession) pull(ctx context.Context, maxMessages int, add func([]Message)) ([]Message, error) {
+// pull requests messages once.
+func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polled, err error) {
 	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
 		Batch: min(maxMessages, model.MaxBatch), MaxBytes: int(s.cfg.maxBytes), WaitMillis: int(s.cfg.maxWait.Milliseconds()),
 	})
 	if err != nil {
-		return nil, err
+		return got, err
 	}
 	runs, err := decodeRuns(response)
 	if err != nil {
-		return nil, err
+		return got, err
 	}
 	s.updateAssignment(status)
-	var got []Message
-	if len(runs) == status.Messages {
-		if got, err = s.acceptMessages(runs); err != nil {
-			return nil, err
-		}
-		s.lastDelivery = &status.Delivery
-		if len(got) > 0 {
-			add(got)
-		}
-	}
 	s.revokePartitions(status)
-	return got, nil
+	// After a loss, the messages may be from the earlier assignment. The node repeats those that still apply.
+	if len(runs) != status.Messages || len(status.Lost) > 0 {
+		return got, nil
+	}
+	if got, err = s.acceptMessages(runs); err == nil {
+		s.lastDelivery = &status.Delivery
+		s.acceptGaps(status.Gaps, got)
+	}
+	return got, err
 }
 
 // heartbeat shows that the member is alive, and waits for a while for changes of its assignment. It is a pull with all
@@ -204,12 +206,15 @@ func (s *natsGroupSession) membership() model.Membership {
 		Member: s.memberID, Topics: s.topics, Instance: s.cfg.instanceID, Client: cmp.Or(s.cfg.memberName, s.backend.cfg.name),
 		SessionMillis: s.cfg.sessionTimeout.Milliseconds(), RebalanceMillis: s.cfg.rebalanceTimeout().Milliseconds(),
 		Reset: model.FromEarliest, OutOfRange: model.FromEarliest, Format: model.FormatBatches, Managed: true,
-		MemberEpoch: s.memberEpoch,
+		MemberEpoch: s.memberEpoch, ReportGaps: true,
+	}
+	if s.cfg.pattern != nil {
+		m.Pattern = s.cfg.pattern.String()
 	}
 	if s.cfg.copartitioned {
 		m.Assignor = "range"
 	}
-	if s.cfg.start.kind == atLatest {
+	if s.cfg.sessionStart().kind == atLatest {
 		m.Reset = model.FromLatest
 	}
 	if s.cfg.readCommitted {
@@ -225,15 +230,15 @@ func (s *natsGroupSession) membership() model.Membership {
 func (s *natsGroupSession) receipt() model.Receipt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	paused := encodePartitions(slices.SortedFunc(maps.Keys(s.paused), compareTopicPartitions))
+	paused := encodePartitions(slices.DeleteFunc(s.owned(), s.wanted))
 	return model.Receipt{After: s.lastDelivery, Revoked: encodePartitions(s.givenUp), Paused: &paused}
 }
 
 // updateAssignment adds newly assigned partitions, and drops those that were lost.
 func (s *natsGroupSession) updateAssignment(status *model.Status) {
 	var assigned []TopicPartition
-	lost := decodePartitions(status.Lost)
 	s.mu.Lock()
+	lost := slices.DeleteFunc(decodePartitions(status.Lost), func(tp TopicPartition) bool { _, owned := s.nextOffsets[tp]; return !owned })
 	s.memberEpoch = status.MemberEpoch
 	for _, tp := range lost {
 		s.removePartition(tp)
@@ -248,8 +253,11 @@ func (s *natsGroupSession) updateAssignment(status *model.Status) {
 		}
 	}
 	s.mu.Unlock()
-	s.listener.partitionsLost(lost)
-	s.listener.partitionsAssigned(assigned)
+	if len(lost)+len(assigned) > 0 {
+		defer s.keepAlive()()
+		s.listener.partitionsLost(lost)
+		s.listener.partitionsAssigned(assigned)
+	}
 }
 
 // position returns an offset in a partition, in the form in which it is sent. The caller holds mu.
@@ -262,44 +270,58 @@ func (s *natsGroupSession) removePartition(tp TopicPartition) {
 	delete(s.topicIDs, tp)
 	delete(s.assignedAt, tp)
 	delete(s.paused, tp)
-	delete(s.dropped, tp)
+	delete(s.moved, tp)
+}
+
+// wanted reports whether messages of a partition are accepted now. The caller holds mu.
+func (s *natsGroupSession) wanted(tp TopicPartition) bool {
+	_, assigned := s.nextOffsets[tp]
+	return assigned && !s.paused[tp] && !s.moved[tp]
 }
 
 // acceptMessages returns the wanted messages of a response: not those of paused partitions, and none that were received
 // before. None is from before a seek: those belong to the previous pull, which the seek has ended.
-func (s *natsGroupSession) acceptMessages(runs []batchRun) ([]Message, error) {
+func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
 	decoded := make([][]Message, len(runs))
 	for i, run := range runs { // all first: if one can't be decoded, the whole response is requested again
 		var err error
 		if decoded[i], err = run.decodeMessages(); err != nil {
-			return nil, err
+			return polled{}, err
 		}
 	}
-	var all []Message
+	got := newPolled()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for i, run := range runs {
-		s.mu.Lock()
-		next, assigned := s.nextOffsets[run.partition]
-		if s.paused[run.partition] {
-			s.dropped[run.partition] = true
-			if assigned && next < 0 {
-				s.nextOffsets[run.partition] = run.startOffset // there was no position yet, and seekBack needs one to return to
+		tp := run.partition
+		switch next, assigned := s.nextOffsets[tp]; {
+		case !assigned:
+		case !s.wanted(tp):
+			s.moved[tp] = true
+			if next < 0 {
+				s.nextOffsets[tp] = run.startOffset // there was no position yet, and sendSeeks needs one to return to
 			}
-			assigned = false
+		case run.nextOffset > next:
+			got.messages = append(got.messages, slices.DeleteFunc(decoded[i], func(m Message) bool { return m.Offset < next })...)
+			s.nextOffsets[tp], got.next[tp] = run.nextOffset, run.nextOffset
 		}
-		s.mu.Unlock()
-		if !assigned {
-			continue
-		}
-		for _, m := range decoded[i] {
-			if m.Offset >= next {
-				all = append(all, m)
-			}
-		}
-		s.mu.Lock()
-		s.nextOffsets[run.partition] = max(next, run.nextOffset)
-		s.mu.Unlock()
 	}
-	return all, nil
+	return got, nil
+}
+
+// acceptGaps adds the gaps of a complete response to got.
+func (s *natsGroupSession) acceptGaps(gaps []model.Position, got polled) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, gap := range gaps {
+		switch tp := (TopicPartition{gap.Topic, gap.Partition}); {
+		case !s.wanted(tp):
+		case gap.Error != nil:
+			got.outOfRange[tp] = max(gap.Offset, s.nextOffsets[tp])
+		case gap.Offset > s.nextOffsets[tp]:
+			s.nextOffsets[tp], got.next[tp] = gap.Offset, gap.Offset
+		}
+	}
 }
 
 // revokePartitions gives up the partitions that the coordinator revokes, and meanwhile keeps showing that the member is

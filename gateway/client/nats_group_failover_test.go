@@ -114,8 +114,8 @@ func (f *fakeCoordinator) respondWithStatus(m *nats.Msg, body any) {
 // pollOffsets polls once, and returns the offsets of the messages.
 func pollOffsets(ctx context.Context, t *testing.T, s *natsGroupSession) (offsets []int64) {
 	t.Helper()
-	if err := s.poll(ctx, 10, func(all []Message) {
-		for _, m := range all {
+	if err := s.poll(ctx, 10, func(got polled) {
+		for _, m := range got.messages {
 			offsets = append(offsets, m.Offset)
 		}
 	}); err != nil {
@@ -131,9 +131,8 @@ func TestSeekHoldsAfterSwitchToAnotherNode(t *testing.T) {
 	if got := pollOffsets(ctx, t, s); len(got) != 1 || got[0] != 0 {
 		t.Fatalf("first poll: got offsets %v, want [0]", got)
 	}
-	if err := s.seek(ctx, ordersPartition0, AtOffset(7)); err != nil {
-		t.Fatal(err)
-	}
+	s.seek(map[TopicPartition]int64{ordersPartition0: 7})
+	s.sendSeeks(ctx)
 	f.switchNode()
 	if got := pollOffsets(ctx, t, s); len(got) != 1 || got[0] != 7 {
 		t.Errorf("after a seek to 7: got offsets %v, want [7]", got)
@@ -146,7 +145,7 @@ func TestResumedPartitionSeeksBackAtAnotherNode(t *testing.T) {
 	f, s, ctx := joinFakeGroup(t)
 	pollOffsets(ctx, t, s)
 	s.mu.Lock()
-	s.dropped[ordersPartition0] = true
+	s.moved[ordersPartition0] = true
 	s.mu.Unlock()
 	f.switchNode()
 	if got := pollOffsets(ctx, t, s); len(got) != 1 || got[0] != 1 {
@@ -199,9 +198,7 @@ func TestSeekWaitsForAssignment(t *testing.T) {
 	f.mu.Lock()
 	f.seeksBeforeAssignment = 2 * maxUnknownTopicRetries
 	f.mu.Unlock()
-	if err := s.seek(ctx, ordersPartition0, AtOffset(7)); err != nil {
-		t.Fatal(err)
-	}
+	s.seek(map[TopicPartition]int64{ordersPartition0: 7})
 	if got := pollOffsets(ctx, t, s); len(got) != 1 || got[0] != 7 {
 		t.Errorf("after a seek to 7: got offsets %v, want [7]", got)
 	}

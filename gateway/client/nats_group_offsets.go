@@ -2,8 +2,8 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -27,19 +27,25 @@ func (s *natsGroupSession) commitIn(ctx context.Context, t *model.Transaction, n
 	s.mu.Unlock()
 	ctx, cancel := s.backend.cfg.withTimeout(ctx)
 	defer cancel()
-	var response model.OffsetsAnswer
-	return s.sendOffsets(ctx, "committing for group "+s.group, protocol.VerbCommit, request, &response)
+	err := s.sendCommit(ctx, request)
+	if errors.Is(err, ErrUnknownMember) || t != nil && (errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch)) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.rejectedEpoch = request.MemberEpoch
+	}
+	return err
 }
 
 // maxUnknownTopicRetries is how often a commit is retried for an unknown topic, as a node may learn of a new topic a
-// little later. A seek is retried without this limit, as its partition may be assigned at any time.
+// little later.
 const maxUnknownTopicRetries = 4
 
-// sendOffsets sends a commit or a seek. Both are idempotent, and are retried while the error may pass.
-func (s *natsGroupSession) sendOffsets(ctx context.Context, operation, verb string, request any, response *model.OffsetsAnswer) error {
+// sendCommit retries while the error may pass, as a commit is idempotent.
+func (s *natsGroupSession) sendCommit(ctx context.Context, request model.CommitRequest) error {
+	operation := "committing for group " + s.group
 	for n := 0; ; n++ {
-		*response = model.OffsetsAnswer{}
-		if err := s.backend.request(ctx, operation, s.subject(verb), request, response); err != nil {
+		var response model.OffsetsAnswer
+		if err := s.backend.request(ctx, operation, s.subject(protocol.VerbCommit), request, &response); err != nil {
 			return err
 		}
 		protocolErr := response.Error
@@ -51,8 +57,7 @@ func (s *natsGroupSession) sendOffsets(ctx context.Context, operation, verb stri
 		if protocolErr == nil {
 			return nil
 		}
-		unknownTopic := verb == protocol.VerbCommit &&
-			(errors.Is(protocolErr, kerr.UnknownTopicOrPartition) || errors.Is(protocolErr, kerr.UnknownTopicID))
+		unknownTopic := errors.Is(protocolErr, kerr.UnknownTopicOrPartition) || errors.Is(protocolErr, kerr.UnknownTopicID)
 		if !protocolErr.Retriable || unknownTopic && n >= maxUnknownTopicRetries {
 			return fromProtocolError(operation, protocolErr)
 		}
@@ -62,90 +67,65 @@ func (s *natsGroupSession) sendOffsets(ctx context.Context, operation, verb stri
 	}
 }
 
-func (s *natsGroupSession) pause(partitions []TopicPartition) {
+func (s *natsGroupSession) setPaused(tp TopicPartition, paused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, tp := range partitions {
-		if _, assigned := s.nextOffsets[tp]; assigned {
-			s.paused[tp] = true
-		}
+	s.paused[tp] = paused
+}
+
+func (s *natsGroupSession) seek(offsets map[TopicPartition]int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp, offset := range offsets {
+		s.nextOffsets[tp], s.moved[tp] = offset, true
 	}
 }
 
-func (s *natsGroupSession) resume(partitions []TopicPartition) {
+// sendSeeks tries once to give the node the positions that have moved. Until that succeeds, pulls pause their partitions. They must go on,
+// as only they introduce the member to another node, and show that a partition was taken away.
+func (s *natsGroupSession) sendSeeks(ctx context.Context) {
+	request := model.SeekRequest{Member: s.memberID}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, tp := range partitions {
-		delete(s.paused, tp)
+	for _, tp := range sortedPartitions(s.moved) {
+		request.Positions = append(request.Positions,
+			model.SeekPosition{Topic: tp.Topic, Partition: tp.Partition, Start: model.Start{Offset: new(s.nextOffsets[tp])}})
 	}
-}
-
-// seekBack seeks back in resumed partitions whose messages were dropped while they were paused.
-func (s *natsGroupSession) seekBack(ctx context.Context) error {
-	s.mu.Lock()
-	var back []TopicPartition
-	for tp := range s.dropped {
-		if !s.paused[tp] && s.nextOffsets[tp] >= 0 {
-			back = append(back, tp)
-		}
-	}
-	slices.SortFunc(back, compareTopicPartitions)
 	s.mu.Unlock()
-	for _, tp := range back {
-		s.mu.Lock()
-		next := s.nextOffsets[tp]
-		s.mu.Unlock()
-		if err := s.seekTo(ctx, tp, model.Start{Offset: &next}); err != nil {
-			return err
-		}
+	if request.Positions == nil {
+		return
 	}
-	return nil
-}
-
-func (s *natsGroupSession) seek(ctx context.Context, tp TopicPartition, to Start) error {
-	err := s.seekTo(ctx, tp, protocolStart(to.in(tp.Partition)))
-	if clientErr := (*Error)(nil); errors.As(err, &clientErr) {
-		return err
-	}
-	return wrapNATSError(fmt.Sprintf("seeking in %v", tp), err)
-}
-
-// seekTo changes the member's position in a partition.
-func (s *natsGroupSession) seekTo(ctx context.Context, tp TopicPartition, to model.Start) error {
-	request := model.SeekRequest{Member: s.memberID,
-		Positions: []model.SeekPosition{{Topic: tp.Topic, Partition: tp.Partition, Start: to}}}
-	ctx, cancel := s.backend.cfg.withTimeout(ctx)
+	ctx, cancel := context.WithTimeout(ctx, maxResponseGap)
 	defer cancel()
 	var response model.OffsetsAnswer
-	operation := fmt.Sprintf("seeking in %v as a member of %s", tp, s.group)
-	err := s.sendOffsets(ctx, operation, protocol.VerbSeek, request, &response)
-	if errors.Is(err, ErrUnknownMember) { // another node than before: heartbeat makes it serve the member
-		if err = s.heartbeat(ctx); err == nil {
-			err = s.sendOffsets(ctx, operation, protocol.VerbSeek, request, &response)
-		}
+	payload, err := json.Marshal(request)
+	if err == nil {
+		err = s.backend.requestOnce(ctx, s.subject(protocol.VerbSeek), payload, &response)
 	}
 	if err != nil {
-		return err
+		s.backend.cfg.log.Debug("a seek failed; it will be retried", "group", s.group, "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.dropped, tp)
 	for _, o := range response.Offsets {
-		if _, assigned := s.nextOffsets[tp]; assigned && o.Topic == tp.Topic && o.Partition == tp.Partition {
-			s.nextOffsets[tp] = o.Offset
+		if o.Error == nil {
+			delete(s.moved, TopicPartition{o.Topic, o.Partition})
 		}
 	}
-	return nil
 }
+
+func (s *natsGroupSession) refresh() {}
 
 // leave gives up the assigned partitions, and leaves the group. A static member reports that it may return.
 func (s *natsGroupSession) leave(ctx context.Context) error {
 	defer s.requester.close()
 	s.mu.Lock()
-	owned := s.owned()
+	owned, giveUp := s.owned(), s.listener.partitionsRevoked
+	if s.rejectedEpoch == s.memberEpoch {
+		giveUp = s.listener.partitionsLost
+	}
 	s.mu.Unlock()
 	stop := s.keepAlive()
-	s.listener.partitionsRevoked(owned)
+	giveUp(owned)
 	stop()
 	operation := "leaving group " + s.group
 	request := model.LeaveRequest{Member: s.memberID, Returns: s.cfg.instanceID != ""}
@@ -155,4 +135,38 @@ func (s *natsGroupSession) leave(ctx context.Context) error {
 		return nil // it was removed already, or never joined
 	}
 	return err
+}
+
+func (s *natsGroupSession) stableOffsets(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
+	operation := "looking up the offsets of group " + s.group
+	var d model.Description
+	err := s.backend.request(ctx, operation, s.subject(protocol.VerbDescribe), model.DescribeRequest{Stable: true}, &d)
+	if err == nil && d.Error != nil {
+		err = fromProtocolError(operation, d.Error)
+	}
+	switch {
+	case errors.Is(err, ErrUnknownGroup): // the node has not heard of the group yet
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case !d.Stable:
+		return nil, errorf(kerr.UnsupportedVersion, "%s: the node can't wait for transactions: upgrade it, or use kafka://", operation)
+	}
+	offsets := map[TopicPartition]Offset{}
+	for _, tp := range partitions {
+		offsets[tp] = Offset{Offset: -1}
+	}
+	for _, o := range d.Offsets {
+		tp := TopicPartition{o.Topic, o.Partition}
+		switch _, wanted := offsets[tp]; {
+		case !wanted:
+		case o.Error == nil:
+			offsets[tp] = Offset{o.Offset, o.Metadata}
+		case errors.Is(o.Error, kerr.UnstableOffsetCommit):
+			delete(offsets, tp)
+		default:
+			return nil, fromProtocolError(operation, o.Error)
+		}
+	}
+	return offsets, nil
 }

@@ -20,19 +20,13 @@ func (noopListener) partitionsAssigned([]TopicPartition) {}
 func (noopListener) partitionsRevoked([]TopicPartition)  {}
 func (noopListener) partitionsLost([]TopicPartition)     {}
 
-func newTestSession() *natsGroupSession {
-	return &natsGroupSession{
-		listener: noopListener{}, nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
-		paused: map[TopicPartition]bool{}, dropped: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
-	}
-}
-
 // A partition may be paused while its first messages are on their way. When it is resumed, reading continues with
 // these messages.
 func TestPartitionPausedBeforeFirstMessageResumesThere(t *testing.T) {
-	s, tp := newTestSession(), TopicPartition{"orders", 2}
+	_, s, _ := joinFakeGroup(t)
+	tp := TopicPartition{"orders", 2}
 	s.updateAssignment(&model.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})})
-	s.pause([]TopicPartition{tp})
+	s.setPaused(tp, true)
 	b := record.Build([]record.Record{{Value: []byte("a")}, {Value: []byte("b")}}, time.UnixMilli(1))
 	b.Stamp(40, 1)
 	runs, err := decodeRuns([]*nats.Msg{{Data: b, Header: nats.Header{
@@ -41,21 +35,22 @@ func TestPartitionPausedBeforeFirstMessageResumesThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := s.acceptMessages(runs); err != nil || len(got) > 0 {
+	if got, err := s.acceptMessages(runs); err != nil || len(got.messages) > 0 {
 		t.Fatalf("while the partition is paused: got messages %v, error %v; want none", got, err)
 	}
-	s.resume([]TopicPartition{tp})
-	if next := s.nextOffsets[tp]; !s.dropped[tp] || next != 41 {
-		t.Errorf("got next offset %d, dropped %v; want 41, true", next, s.dropped[tp])
+	s.setPaused(tp, false)
+	if next := s.nextOffsets[tp]; !s.moved[tp] || next != 41 {
+		t.Errorf("got next offset %d, moved %v; want 41, true", next, s.moved[tp])
 	}
 }
 
 // A member that was removed from its group and joins again gets new assignments, and none of them is paused.
 func TestRejoiningMemberHasNothingPaused(t *testing.T) {
-	s, tp := newTestSession(), TopicPartition{"orders", 2}
+	_, s, _ := joinFakeGroup(t)
+	tp := TopicPartition{"orders", 2}
 	status := &model.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})}
 	s.updateAssignment(status)
-	s.pause([]TopicPartition{tp})
+	s.setPaused(tp, true)
 	if err := s.handleError(model.ErrorOf(kerr.UnknownMemberID)); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +63,8 @@ func TestRejoiningMemberHasNothingPaused(t *testing.T) {
 // If one batch of a response can't be decoded, no message of the response is accepted, and all of it is requested
 // again.
 func TestResponseWithBadBatchIsRejectedWhole(t *testing.T) {
-	s, tp := newTestSession(), TopicPartition{"orders", 2}
+	_, s, _ := joinFakeGroup(t)
+	tp := TopicPartition{"orders", 2}
 	s.updateAssignment(&model.Status{MemberEpoch: 1, Assignment: encodePartitions([]TopicPartition{tp})})
 	b := record.Build([]record.Record{{Value: []byte("a")}}, time.UnixMilli(1))
 	runs := []batchRun{{partition: tp, startOffset: 0, nextOffset: 1, batches: b},
@@ -77,7 +73,7 @@ func TestResponseWithBadBatchIsRejectedWhole(t *testing.T) {
 		t.Fatalf("with a truncated batch: got messages %v, want an error", got)
 	}
 	runs[1].batches = nil
-	if got, err := s.acceptMessages(runs); err != nil || len(got) != 1 {
+	if got, err := s.acceptMessages(runs); err != nil || len(got.messages) != 1 {
 		t.Errorf("when the response is repeated: got messages %v, error %v; want one message", got, err)
 	}
 }

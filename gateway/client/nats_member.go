@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // natsMember is a group member that only sends heartbeats.
@@ -25,40 +24,6 @@ func (b *natsBackend) joinWithoutReading(ctx context.Context, group string, topi
 }
 
 func (m natsMember) attend(ctx context.Context) error { return m.poll(ctx, 0, nil) }
-
-func (m natsMember) stableOffsets(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
-	operation := "looking up the offsets of group " + m.group
-	var d model.Description
-	err := m.backend.request(ctx, operation, m.subject(protocol.VerbDescribe), model.DescribeRequest{Stable: true}, &d)
-	if err == nil && d.Error != nil {
-		err = fromProtocolError(operation, d.Error)
-	}
-	switch {
-	case errors.Is(err, ErrUnknownGroup): // the node has not heard of the group yet
-		return nil, nil
-	case err != nil:
-		return nil, err
-	case !d.Stable:
-		return nil, errorf(kerr.UnsupportedVersion, "%s: the node can't wait for transactions: upgrade it, or use kafka://", operation)
-	}
-	offsets := map[TopicPartition]Offset{}
-	for _, tp := range partitions {
-		offsets[tp] = Offset{Offset: -1}
-	}
-	for _, o := range d.Offsets {
-		tp := TopicPartition{o.Topic, o.Partition}
-		switch _, wanted := offsets[tp]; {
-		case !wanted:
-		case o.Error == nil:
-			offsets[tp] = Offset{o.Offset, o.Metadata}
-		case errors.Is(o.Error, kerr.UnstableOffsetCommit):
-			delete(offsets, tp)
-		default:
-			return nil, fromProtocolError(operation, o.Error)
-		}
-	}
-	return offsets, nil
-}
 
 // commitOffsets commits each partition with the epoch with which it came. The coordinator accepts that as long as the member has had it
 // ever since. The latest epoch would pass after a loss whose notice was lost.
@@ -83,7 +48,7 @@ func (m natsMember) commitOffsets(ctx context.Context, in transactionalSender, o
 		if s, ok := in.(*natsTransactions); ok {
 			request.Transaction, s.hasOffsets = s.transaction(), true
 		}
-		err := m.sendOffsets(ctx, "committing for group "+m.group, protocol.VerbCommit, request, &model.OffsetsAnswer{})
+		err := m.sendCommit(ctx, request)
 		if errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch) {
 			return errPartitionsLost(m.group)
 		} else if err != nil {

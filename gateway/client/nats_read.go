@@ -58,7 +58,8 @@ func (b *natsBackend) newReader(ctx context.Context, topic string, c consumerCon
 	r := &natsReader{backend: b, topic: topic, cfg: c, results: make(chan fetchResult), openPartitions: len(partitions)}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	for _, p := range partitions {
-		f := &natsFetcher{reader: r, partition: p, topicID: from[p].topicID, nextOffset: from[p].offset, endOffset: -1}
+		f := &natsFetcher{reader: r, partition: p, topicID: from[p].topicID, endOffset: -1,
+			nextOffset: from[p].startFor(c.start, c.readCommitted)}
 		if ends != nil {
 			f.endOffset = ends[p].offset
 			if c.readCommitted {
@@ -167,6 +168,8 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 		switch {
 		case err == nil || r.ctx.Err() != nil:
 			return messages, nil
+		case errors.Is(err, ErrOffsetOutOfRange):
+			return nil, err
 		case errors.As(err, &protocolErr) && !protocolErr.Retriable && protocolErr.Code != kerr.OffsetOutOfRange.Code:
 			return nil, fromProtocolError(operation, protocolErr)
 		case f.endOffset >= 0 && time.Since(began) >= r.backend.cfg.timeout:
@@ -203,8 +206,14 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 		subject = protocol.FetchSubject // the node that the client is connected to chooses the replica
 	}
 	runs, status, err := f.requester.fetch(r.ctx, subject(r.topic, f.partition), request)
-	if status.Error != nil {
-		f.handleRefusal(&status)
+	switch {
+	case status.Error == nil:
+	case status.Error.Code == kerr.OffsetOutOfRange.Code && status.LogStart != f.nextOffset:
+		missing := f.nextOffset
+		f.nextOffset = status.LogStart
+		return nil, r.backend.cfg.reportSkip("", TopicPartition{r.topic, f.partition}, missing, status.LogStart)
+	case status.Error.Code == kerr.UnknownTopicID.Code && !slices.Contains(f.deletedIDs, status.TopicID):
+		f.followNewTopic(&status)
 	}
 	if err != nil {
 		return nil, err
@@ -232,19 +241,14 @@ func (r *natsRequester) fetch(ctx context.Context, subject string, request model
 	return runs, status, err
 }
 
-// handleRefusal decides where to continue if the log does not have the requested offset, or the topic was replaced.
-func (f *natsFetcher) handleRefusal(status *model.FetchStatus) {
-	log := f.reader.backend.cfg.log.With("topic", f.reader.topic, "partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
-	switch {
-	case status.Error.Code == kerr.OffsetOutOfRange.Code:
-		log.Warn("the next offset is not in the log; reading continues at the start of the log")
-		f.nextOffset = status.LogStart
-	case status.Error.Code == kerr.UnknownTopicID.Code && !slices.Contains(f.deletedIDs, status.TopicID):
-		log.Warn("the topic was deleted and created again; reading continues at its beginning")
-		f.deletedIDs = append(f.deletedIDs, f.topicID)
-		if f.topicID, f.nextOffset = status.TopicID, status.LogStart; f.endOffset >= 0 {
-			f.endOffset = 0 // the messages that were to be read are deleted
-		}
+// followNewTopic continues with the topic that has replaced the one that was read.
+func (f *natsFetcher) followNewTopic(status *model.FetchStatus) {
+	f.reader.backend.cfg.log.Warn("the topic was deleted and created again; reading continues at its beginning", "topic", f.reader.topic,
+		"partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
+	f.deletedIDs = append(f.deletedIDs, f.topicID)
+	f.topicID, f.nextOffset = status.TopicID, status.LogStart
+	if f.endOffset >= 0 {
+		f.endOffset = 0 // the messages that were to be read are deleted
 	}
 }
 

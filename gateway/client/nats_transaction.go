@@ -201,18 +201,15 @@ func (b *natsBackend) joinInTransactions(ctx context.Context, m transactionalMem
 		stopAlive: func() {}}, nil
 }
 
-func (s *natsTransactionalSession) poll(ctx context.Context, maxMessages int) (messages []Message, err error) {
+func (s *natsTransactionalSession) membership() groupSession { return s.member }
+
+func (s *natsTransactionalSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	s.stopAlive()
-	err = s.member.poll(ctx, maxMessages, func(got []Message) { messages = got })
-	s.stopAlive = s.member.keepAlive()
-	if ctx.Err() != nil {
-		return nil, nil
-	}
-	s.polled = map[TopicPartition]int64{}
-	for i := range messages {
-		s.polled[TopicPartition{messages[i].Topic, messages[i].Partition}] = messages[i].Offset + 1
-	}
-	return messages, err
+	defer func() { s.stopAlive = s.member.keepAlive() }()
+	return s.member.poll(ctx, maxMessages, func(got polled) {
+		s.polled = got.next
+		add(got)
+	})
 }
 
 // commit commits the offsets with the messages. If the member is not the current one of its partitions, the coordinator

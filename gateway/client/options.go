@@ -61,8 +61,8 @@ func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log, c.has
 // WithStrictErrors turns three events into errors, which are otherwise only logged:
 //
 //   - A message of PublishAsync has failed: the publisher's next Flush or Close returns the error.
-//   - Messages were deleted before they were read: the consumer or group member ends with an error.
-//   - A topic to read does not exist: the consumer or group member ends with ErrUnknownTopic.
+//   - Messages were deleted before they were read: the consumer or group member ends with ErrOffsetOutOfRange.
+//   - A topic to read does not exist: the group member or worker ends with ErrUnknownTopic, as a consumer always does.
 func WithStrictErrors() Option { return func(c *config) { c.strict = true } }
 
 // lossLog returns the logger for the events of WithStrictErrors, which must not go unnoticed.

@@ -80,7 +80,7 @@ func WithAcks(a Acks) PublisherOption { return func(c *publisherConfig) { c.acks
 
 // Linger is how long a message may wait for others to share its batch. Over NATS the default is a few milliseconds,
 // and messages wait only while several batches are in flight: a message for an idle partition is sent at once. Over
-// Kafka's protocol the default is 0, and a linger that is set applies to every message.
+// Kafka's protocol the default is 0, and a linger that is set applies to every message, for a minute at most.
 func Linger(d time.Duration) PublisherOption { return func(c *publisherConfig) { c.linger = d } }
 
 // BatchBytes is the maximum size of a batch before compression; 1,000,012 by default, as Kafka's max.message.bytes. A

@@ -33,7 +33,8 @@ import (
 // aborted, and their messages are read again, by this member or their new one.
 //
 // The group's messages of open and aborted transactions are left out. The options Concurrency, ManualCommit and CommitEvery
-// have no use here: Transact commits, and handle may process its messages in any number of goroutines.
+// have no use here: Transact commits, and handle may process its messages in any number of goroutines. The group's Commit and
+// Seek return ErrOption.
 //
 // g is a group of a Client, or wraps one and returns it from a method Unwrap() Group.
 func Transact(ctx context.Context, g Group, handle func(ctx context.Context, tx *Transaction, messages []Message) error,
@@ -65,6 +66,8 @@ type processor struct {
 	log    *slog.Logger
 	// done counts the transactions that were committed.
 	done int
+	// missing has the topics that did not exist at first.
+	missing map[string]bool
 }
 
 // transactionalMember is what a protocol has to know to join a group whose offsets are committed in transactions.
@@ -92,6 +95,10 @@ func (p *processor) run(ctx context.Context) error {
 		return err
 	}
 	defer p.group.markStopped()
+	// Over Kafka's protocol one client reads and publishes, and so has all its topics created.
+	if p.missing, err = (topicWatch{client: p.group.client, group: p.group.name, topics: p.group.topics}).checkFirst(ctx); err != nil {
+		return err
+	}
 	for backoff := minRejoinBackoff; ; backoff = min(2*backoff, maxRejoinBackoff) {
 		before := p.done
 		err := p.runSession(ctx, member)
@@ -129,17 +136,20 @@ func (p *processor) describeMember() (transactionalMember, error) {
 	// The offsets are committed only for the current member of a partition (KIP-447). So the id need not be the same after a
 	// restart, and no two members can have the same one by mistake.
 	id := fmt.Sprintf("%s-%016x", g.name, rand.Uint64())
-	return transactionalMember{id: id, group: g.name, topics: g.topics, cfg: g.cfg, timeout: p.cfg.timeout, publisher: publisher,
-		listener: applicationListener{g}}, err
+	return transactionalMember{id: id, group: g.name, topics: g.topics, cfg: g.cfg, timeout: p.cfg.timeout, publisher: publisher}, err
 }
 
 // runSession joins the group, and processes messages until ctx ends or something fails.
 func (p *processor) runSession(ctx context.Context, m transactionalMember) error {
+	s := newSubscription(p.group, applicationListener{p.group})
+	s.transactional, s.missing, m.listener = true, p.missing, s
 	session, err := p.group.client.backend.joinInTransactions(ctx, m)
 	if err != nil {
 		return err
 	}
-	err = p.processMessages(ctx, session)
+	s.start(ctx, session.membership())
+	err = p.processMessages(ctx, s, session)
+	s.stop()
 	leaveCtx, cancel := p.group.client.cfg.withTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	if leaveErr := session.close(leaveCtx); err == nil {
@@ -148,16 +158,17 @@ func (p *processor) runSession(ctx context.Context, m transactionalMember) error
 	return err
 }
 
-func (p *processor) processMessages(ctx context.Context, session transactionalSession) error {
+func (p *processor) processMessages(ctx context.Context, s *subscription, session transactionalSession) error {
 	for ctx.Err() == nil {
-		messages, err := session.poll(ctx, p.group.cfg.maxBuffered)
+		var got polled
+		err := s.poll(ctx, session, p.group.cfg.maxBuffered, func(result polled) { got = result })
 		if err != nil {
 			return err
 		}
-		if len(messages) == 0 {
+		if len(got.next) == 0 || ctx.Err() != nil {
 			continue
 		}
-		err = p.process(ctx, session, messages)
+		err = p.process(ctx, session, got.messages)
 		if err != nil && !errors.Is(err, errRebalanced) {
 			return err
 		}
@@ -173,31 +184,24 @@ func (p *processor) processMessages(ctx context.Context, session transactionalSe
 // errRebalanced is why a transaction was aborted whose member could not commit its offsets. The member can go on.
 var errRebalanced = errors.New("the group was rebalanced meanwhile")
 
-// process handles messages in a transaction.
+// process handles messages in a transaction. One without messages commits the offsets behind markers.
 func (p *processor) process(ctx context.Context, session transactionalSession, messages []Message) error {
 	c := p.group.client
 	tx, err := c.beginTransaction(ctx, "group "+p.group.name, session, p.cfg.timeout, true, func(error) {})
 	if err != nil {
 		return err
 	}
-	var after []func(error)
-	if hook := c.cfg.hooks.Receive; hook != nil {
-		for i := range messages {
-			if _, f := hook(tx.ctx, &messages[i]); f != nil {
-				after = append(after, f)
-			}
-		}
-	}
-	err = p.handle(tx.ctx, tx, messages)
-	for _, f := range after {
-		f(err)
+	if len(messages) > 0 {
+		report := c.cfg.hooks.receiveAll(tx.ctx, messages)
+		err = p.handle(tx.ctx, tx, messages)
+		report(err)
 	}
 	late := tx.ctx.Err() != nil
 	commitCtx, cancel := c.cfg.withTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	failure := tx.firstFailure()
 	switch {
-	case late:
+	case late && len(messages) > 0:
 		_ = tx.abort(commitCtx) // it is aborted in any case
 		return handlerError{fmt.Errorf("%w: the handler of group %s took longer for %d messages than the transaction may take; raise "+
 			"TransactionTimeout (%v), or lower MaxBuffered", ErrAborted, p.group.name, len(messages), p.cfg.timeout)}

@@ -20,7 +20,8 @@ type transactionalSender interface {
 // transactionalSession is a group member that commits its offsets in transactions.
 type transactionalSession interface {
 	transactionalSender
-	// poll waits for up to about maxMessages committed messages, until ctx ends. Their offsets are committed with the next
-	// transaction. If that is aborted, they are returned again, or go to another member.
-	poll(ctx context.Context, maxMessages int) ([]Message, error)
+	// The offsets of a poll are committed with the next transaction. If that is aborted, the messages are returned again, or go to
+	// another member.
+	poller
+	membership() groupSession
 }

@@ -79,7 +79,13 @@ func RunWorker(ctx context.Context, c Client, group string, topics []string, han
 		}
 		return err
 	}
-	return errors.Join(newWorker(ctx, &inner.cfg, &cfg, session, wrapJobHandler(c, handle)).run(), loopError(ctx))
+	w, missing := newWorker(ctx, &inner.cfg, &cfg, session, wrapJobHandler(c, handle)), make(chan error, 1)
+	go func() {
+		defer w.stop()
+		missing <- topicWatch{client: inner, group: group, topics: cfg.topics}.run(w.ctx)
+	}()
+	err = w.run()
+	return errors.Join(err, <-missing, loopError(ctx))
 }
 
 // joinQueue fails for a missing topic, for which Kafka's protocol would wait without a word. Other errors show when the worker takes jobs.

@@ -14,6 +14,8 @@ const (
 	Strict Mode = iota
 	// ByKey keeps only the order of messages with the same partition and key. Messages without a key have no order.
 	ByKey
+	// InBatches hands messages out by Take, and not by Next.
+	InBatches
 )
 
 // Partition identifies a partition.
@@ -57,8 +59,12 @@ type partitionState[M any] struct {
 	committable int64
 	// committed is the last offset passed to Committed; -1 while there is none.
 	committed int64
-	running   int
-	stopped   bool // its messages are no longer handed out
+	// afterLast is the offset after the last message, and passed that of Pass.
+	afterLast, passed int64
+	running           int
+	// earlier is the state before a Restart, if handlers were running then.
+	earlier *partitionState[M]
+	stopped bool // its messages are no longer handed out
 }
 
 // New creates an empty queue.
@@ -75,6 +81,30 @@ func (q *Queue[M]) Assign(p Partition) {
 	q.partitions[p] = &partitionState[M]{lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1}
 }
 
+// Restart forgets the messages of a partition, and what was handled and committed. Handlers that are running still count for Running.
+func (q *Queue[M]) Restart(p Partition) {
+	earlier := q.partitions[p]
+	if earlier == nil {
+		return
+	}
+	stopped := earlier.stopped
+	q.Assign(p)
+	for earlier != nil && earlier.running == 0 {
+		earlier = earlier.earlier
+	}
+	q.partitions[p].stopped, q.partitions[p].earlier = stopped, earlier
+}
+
+// Pass records that a partition has no messages before next except those that were added, so that commits pass transaction markers.
+func (q *Queue[M]) Pass(p Partition, next int64) {
+	if state := q.partitions[p]; state != nil && !state.stopped {
+		state.passed = next
+		if len(state.entries) == 0 {
+			state.committable = next
+		}
+	}
+}
+
 // Add adds a message that was read. It drops the message if its partition is not assigned or has been stopped. The
 // offsets of a partition must increase.
 func (q *Queue[M]) Add(p Partition, offset int64, key []byte, value M) {
@@ -84,7 +114,11 @@ func (q *Queue[M]) Add(p Partition, offset int64, key []byte, value M) {
 	}
 	e := &Entry[M]{Partition: p, Offset: offset, Value: value, state: state}
 	state.entries = append(state.entries, e)
+	state.afterLast, state.passed = offset+1, offset+1
 	q.held++
+	if q.mode == InBatches {
+		return
+	}
 	if q.mode == ByKey && key != nil {
 		e.key, e.keyed = string(key), true
 		previous := state.lastByKey[e.key]
@@ -120,6 +154,21 @@ func (q *Queue[M]) Next() *Entry[M] {
 	return nil
 }
 
+// Waiting returns how many messages of a partition Take can hand out: none while any is being handled.
+func (q *Queue[M]) Waiting(p Partition) int {
+	if state := q.partitions[p]; state != nil && !state.stopped && q.Running(p) == 0 {
+		return len(state.entries)
+	}
+	return 0
+}
+
+// Take hands out the next n messages of a partition, which must be Waiting.
+func (q *Queue[M]) Take(p Partition, n int) []*Entry[M] {
+	state := q.partitions[p]
+	state.running += n
+	return slices.Clone(state.entries[:n])
+}
+
 // Done records that a message that was handed out has been handled.
 func (q *Queue[M]) Done(e *Entry[M]) {
 	state := e.state
@@ -140,6 +189,9 @@ func (q *Queue[M]) Done(e *Entry[M]) {
 		state.committable = state.entries[0].Offset + 1
 		state.entries[0] = nil
 		state.entries = state.entries[1:]
+	}
+	if len(state.entries) == 0 {
+		state.committable = state.passed
 	}
 }
 
@@ -172,11 +224,11 @@ func countDone[M any](entries []*Entry[M]) (n int) {
 }
 
 // Running returns how many messages of a partition are being handled.
-func (q *Queue[M]) Running(p Partition) int {
-	if state := q.partitions[p]; state != nil {
-		return state.running
+func (q *Queue[M]) Running(p Partition) (n int) {
+	for state := q.partitions[p]; state != nil; state = state.earlier {
+		n += state.running
 	}
-	return 0
+	return n
 }
 
 // Revoke removes a partition. Messages of it that are still being handled no longer count.
@@ -214,7 +266,19 @@ func (q *Queue[M]) CommittableAfter(p Partition, offsets []int64) (next int64, o
 			return e.Offset, e.Offset > state.committed
 		}
 	}
+	if next == state.afterLast {
+		next = state.passed
+	}
 	return next, next > state.committed
+}
+
+// CommittablePastMarkers returns the offset of Pass, if it is not committed although all messages before it are.
+func (q *Queue[M]) CommittablePastMarkers(p Partition) (next int64, ok bool) {
+	state := q.partitions[p]
+	if state == nil || state.committed < state.afterLast {
+		return 0, false
+	}
+	return state.passed, state.passed > state.committed
 }
 
 // Committed records that an offset was committed.

@@ -24,9 +24,7 @@ func topicsAreMadeAndChanged(t *testing.T, w *world) {
 	if err := a.CreateTopic(w.ctx(), topic+".less", client.TopicConfig{Partitions: -3}); !errors.Is(err, client.ErrInvalidPartition) {
 		t.Errorf("a topic of -3 partitions: got %v, want %v", err, client.ErrInvalidPartition)
 	}
-	if err := a.AddPartitions(w.ctx(), topic, 3); err != nil {
-		t.Error(err)
-	}
+	w.addPartitions(c, topic, 3)
 	if err := a.AddPartitions(w.ctx(), topic, 1); !errors.Is(err, client.ErrInvalidPartition) {
 		t.Errorf("fewer partitions: %v", err)
 	}

@@ -80,9 +80,7 @@ func (w *world) makeAgain(c client.Client, topic string) {
 	if err := c.Admin().DeleteTopic(w.ctx(), topic); err != nil {
 		w.Fatal(err)
 	}
-	if err := c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 1}); err != nil {
-		w.Fatal(err)
-	}
+	w.create(c, topic, client.TopicConfig{Partitions: 1})
 }
 
 // Messages may fail until the publisher learns that its topic was deleted. Then it continues with the new one.

@@ -41,38 +41,6 @@ func aGroupGoesOnWhereItWas(t *testing.T, w *world) {
 	same(t, "committed", info.Committed, map[client.TopicPartition]int64{{Topic: topic}: 3})
 }
 
-func aGroupCanBeginAtTheEnd(t *testing.T, w *world) {
-	c := w.connect()
-	topic := w.topic(c, 1)
-	w.publish(c, topic, "a", "b", "c", "d")
-	assigned := make(chan struct{})
-	g := c.Group("late "+topic, []string{topic}, client.StartAt(client.Latest()),
-		client.OnAssigned(func(context.Context, []client.TopicPartition) { close(assigned) }))
-	ctx, cancel := context.WithCancel(w.ctx())
-	defer cancel()
-	go func() {
-		<-assigned
-		// The member finds the end of the log only after it has joined, so publish until it receives something.
-		p := c.Publisher()
-		for ctx.Err() == nil {
-			p.Publish(ctx, message(topic, "e"))
-			select {
-			case <-ctx.Done():
-			case <-time.After(100 * time.Millisecond):
-			}
-		}
-	}()
-	for m, err := range g.Messages(ctx) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		if string(m.Value) != "e" {
-			t.Errorf("the first message is %s", shown(m))
-		}
-		break
-	}
-}
-
 func manualCommitsCountAlone(t *testing.T, w *world) {
 	c := w.connect()
 	topic := w.topic(c, 1)
@@ -361,10 +329,11 @@ func aMemberSeeks(t *testing.T, w *world) {
 func whatNoGroupCanBe(t *testing.T, w *world) {
 	c := w.connect()
 	for what, g := range map[string]client.Group{
-		"no name":      c.Group("", []string{"t"}),
-		"no topic":     c.Group("g", nil),
-		"no handlers":  c.Group("g", []string{"t"}, client.Concurrency(0)),
-		"a start time": c.Group("g", []string{"t"}, client.StartAt(client.AtOffset(1))),
+		"no name":       c.Group("", []string{"t"}),
+		"no topic":      c.Group("g", nil),
+		"a bad pattern": c.Group("g", nil, client.TopicPattern("a)(b")),
+		"no handlers":   c.Group("g", []string{"t"}, client.Concurrency(0)),
+		"a start time":  c.Group("g", []string{"t"}, client.StartAt(client.AtOffset(1))),
 	} {
 		if err := g.Run(w.ctx(), nil); !errors.Is(err, client.ErrOption) {
 			t.Errorf("%s: %v", what, err)

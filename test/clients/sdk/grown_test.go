@@ -68,9 +68,7 @@ func aConsumerReadsNewPartitionsFromTheirBeginning(t *testing.T, w *world) {
 // grow adds a second partition to a topic, with a message that has an old timestamp.
 func (w *world) grow(c client.Client, topic string) {
 	w.Helper()
-	if err := c.Admin().AddPartitions(w.ctx(), topic, 2); err != nil {
-		w.Fatal(err)
-	}
+	w.addPartitions(c, topic, 2)
 	m := client.Message{Topic: topic, Partition: 1, Value: []byte("new"), Time: time.Now().Add(-time.Hour)}
 	if _, err := c.Publisher(client.PartitionBy(client.ByPartition)).Publish(w.ctx(), m); err != nil {
 		w.Fatal(err)

@@ -1,8 +1,12 @@
 package sdk
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
@@ -32,4 +36,81 @@ func TestAdminEndsWithItsClient(t *testing.T) {
 			t.Errorf("listing topics with a closed client: got %v, want %v", err, client.ErrClosed)
 		}
 	})
+}
+
+func publisherOptionsTakeEffect(t *testing.T, w *world) {
+	t.Parallel()
+	c := w.connect()
+	topic, value := w.topic(c, 1), strings.Repeat("x", 2000)
+	var want []string
+	for i, opt := range []client.PublisherOption{client.Compress("none"), client.Compress("gzip"), client.Compress("snappy"),
+		client.Compress("lz4"), client.Compress("zstd"), client.Linger(time.Minute), client.Linger(time.Hour), client.Buffer(1),
+		client.BatchBytes(3000), client.BatchBytes(1 << 30), client.DeliveryTimeout(time.Hour), client.ExistingTopicsOnly(),
+		client.WithAcks(client.AcksLeader)} {
+		p := c.Publisher(opt)
+		p.PublishAsync(w.ctx(), message(topic, value))
+		last := p.PublishAsync(w.ctx(), message(topic, value))
+		w.failsWith(fmt.Sprint("flushing with option ", i), p.Flush(w.ctx()), nil)
+		want = append(want, value, value)
+		if ack, err, _ := last.Result(); err != nil || ack.Offset != int64(len(want)-1) {
+			t.Errorf("option %d: got %+v and error %v, want offset %d", i, ack, err, len(want)-1)
+		}
+	}
+	ack, err := c.Publisher(client.WithAcks(client.AcksNone)).Publish(w.ctx(), message(topic, value))
+	w.must(err)
+	same(t, "the offset with AcksNone", ack.Offset, -1)
+	_, err = c.Publisher(client.BatchBytes(1000)).Publish(w.ctx(), message(topic, value))
+	w.failsWith("a message above BatchBytes", err, client.ErrTooLarge)
+	_, err = c.Publisher(client.ExistingTopicsOnly()).Publish(w.ctx(), message(topic+".missing", value))
+	w.failsWith("ExistingTopicsOnly", err, client.ErrUnknownTopic)
+	same(t, "the values", w.awaitCommitted(c, topic, len(want)+1), append(want, value))
+}
+
+func aFullBufferBlocksAndAnUnacknowledgedMessageExpires(t *testing.T, w *world) {
+	if w.is("memory") {
+		t.Skip("it acknowledges at once")
+	}
+	t.Parallel()
+	var wire deafDialer
+	c := w.connect(client.WithDialer(wire.dial))
+	m := message(w.topic(c, 1), strings.Repeat("x", 2000))
+	full, expiring := c.Publisher(client.Buffer(3000)), c.Publisher(client.DeliveryTimeout(time.Second))
+	for _, p := range []client.Publisher{full, expiring} {
+		w.eventually("a message is acknowledged", func() bool { _, err := p.Publish(w.ctx(), m); return err == nil })
+	}
+	wire.lost.Store(true)
+	defer wire.lost.Store(false)
+	full.PublishAsync(w.ctx(), m)
+	ctx, cancel := context.WithTimeout(w.ctx(), 50*time.Millisecond)
+	defer cancel()
+	_, err, _ := full.PublishAsync(ctx, m).Result()
+	w.failsWith("a message for a full buffer", err, context.DeadlineExceeded)
+	_, err = expiring.Publish(w.ctx(), m)
+	w.failsWith("a message without a response", err, client.ErrTimedOut)
+	_, _ = full.Close(ctx), expiring.Close(ctx) // they give their messages up
+}
+
+func hooksSeeWhatTheClientDoes(t *testing.T, w *world) {
+	type key struct{}
+	var events, batches journal
+	c := w.connect(client.WithHooks(client.Hooks{
+		Publish: func(_ context.Context, m *client.Message) func(client.Ack, error) {
+			m.Headers = []client.Header{{Key: "trace", Value: []byte("7")}}
+			return func(ack client.Ack, err error) { events.add("published %d %v", ack.Offset, err) }
+		},
+		Batch: func(b client.BatchInfo) { batches.add("%s %d %d %v", b.Topic, b.Partition, b.Messages, b.Bytes > 0) },
+		Receive: func(ctx context.Context, m *client.Message) (context.Context, func(error)) {
+			trace, _ := m.Header("trace")
+			return context.WithValue(ctx, key{}, trace), func(err error) { events.add("handled: %v", err) }
+		},
+		Rebalance: func(r client.RebalanceInfo) { events.add("%s +%d -%d", r.Group, len(r.Assigned), len(r.Revoked)) },
+	}))
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a")
+	w.awaitLines(&events, 1)
+	_ = c.Group(topic, []string{topic}).Run(w.ctx(), func(ctx context.Context, _ client.Message) error {
+		return fmt.Errorf("trace %s", ctx.Value(key{}))
+	})
+	same(t, "the events", events.all(), []string{"published 0 <nil>", topic + " +1 -0", "handled: trace 7", topic + " +0 -1"})
+	w.awaitText(&batches, topic+" 0 1 true")
 }

@@ -167,9 +167,8 @@ func whatCantBePublished(t *testing.T, w *world) {
 		t.Errorf("compression that there isn't: %v", err)
 	}
 	small := w.topic(c, 1)
-	if err := c.Admin().SetTopicConfigs(w.ctx(), small, map[string]string{"max.message.bytes": "1000"}); err != nil {
-		t.Fatal(err)
-	}
+	w.must(c.Admin().SetTopicConfigs(w.ctx(), small, map[string]string{"max.message.bytes": "1000"}))
+	w.awaitChanges(c)
 	if _, err := p.Publish(w.ctx(), client.Message{Topic: small, Value: make([]byte, 2000)}); !errors.Is(err, client.ErrTooLarge) {
 		t.Errorf("a message larger than max.message.bytes: got %v, want %v", err, client.ErrTooLarge)
 	}

@@ -19,7 +19,7 @@ func (w *world) pickyTopic(c client.Client) string {
 	w.Helper()
 	name := fmt.Sprintf("topic.%d", w.number.Add(1))
 	configs := map[string]string{"max.message.bytes": "20000", "cleanup.policy": "compact"}
-	w.must(c.Admin().CreateTopic(w.ctx(), name, client.TopicConfig{Partitions: 2, Configs: configs}))
+	w.create(c, name, client.TopicConfig{Partitions: 2, Configs: configs})
 	return name
 }
 

@@ -3,15 +3,12 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
-	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // overEachProtocol runs a test on one node with each protocol, for behaviour that the in-memory cluster does not have.
@@ -28,38 +25,119 @@ func overEachProtocol(t *testing.T, test func(t *testing.T, w *world, c *cluster
 	}
 }
 
-// removeRecords advances a partition's log start, as retention does.
-func (w *world) removeRecords(c *cluster.Cluster, topic string, before int64) {
+func (w *world) deleteBefore(c client.Client, topic string, offset int64) {
 	w.Helper()
-	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))
-	if err != nil {
-		w.Fatal(err)
-	}
-	defer cl.Close()
-	to := kadm.Offsets{}
-	to.Add(kadm.Offset{Topic: topic, Partition: 0, At: before})
-	answer, err := kadm.NewClient(cl).DeleteRecords(w.ctx(), to)
-	if err == nil {
-		err = answer.Error()
-	}
-	if err != nil {
-		w.Fatal(err)
-	}
+	w.must(client.DeleteMessages(w.ctx(), c, map[client.TopicPartition]int64{{Topic: topic}: offset}))
 }
 
 // If retention has removed the record at a group's committed offset, members continue with the first one that is left,
 // whatever StartAt says.
-func TestGroupsContinueAtTheLogStartAfterRetention(t *testing.T) {
+func aGroupReportsDeletedMessages(t *testing.T, w *world, run runner) {
+	for _, start := range []client.Start{client.Earliest(), client.Latest()} {
+		var log, got journal
+		c := w.connect(client.WithLogger(log.logger()))
+		topic := w.topic(c, 1)
+		w.publish(c, topic, "a", "b", "c", "d")
+		w.take(c.Group(topic, []string{topic}), 1)
+		w.deleteBefore(c, topic, 3)
+		strict := w.connect(client.WithStrictErrors()).Group(topic, []string{topic}, client.StartAt(start))
+		w.failsWith("a strict member", w.consume(run, strict, &got).wait(), client.ErrOffsetOutOfRange)
+		w.consume(run, c.Group(topic, []string{topic}, client.StartAt(start)), &got)
+		w.awaitLines(&got, 1)
+		same(t, fmt.Sprintf("the messages with StartAt(%v)", start), got.all(), []string{"d"})
+		same(t, fmt.Sprint("the number of warnings in ", log.all()), log.count("partition=0 offset=1 start=3"), 1)
+	}
+}
+
+func aRunningGroupPassesDeletedMessagesAndANewOneMissesNone(t *testing.T, w *world) {
 	t.Parallel()
-	overEachProtocol(t, func(t *testing.T, w *world, on *cluster.Cluster) {
+	var log, got journal
+	c := w.connect(client.WithLogger(log.logger()))
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a", "b")
+	w.deleteBefore(c, topic, 1)
+	g, tp := c.Group(topic, []string{topic}, commitSoon), client.TopicPartition{Topic: topic}
+	w.consume(runners["Run"], g, &got)
+	w.awaitOffsets(c, topic, 2)
+	same(t, "the warnings of a new group", log.count("deleted"), 0)
+	g.Pause(tp)
+	w.must(g.Seek(w.ctx(), tp, client.Earliest())) // discards what a fetch in flight gets
+	w.publish(c, topic, "c", "d")
+	w.deleteBefore(c, topic, 4)
+	g.Resume(tp)
+	w.awaitText(&log, "offset=1 start=4")
+	w.awaitOffsets(c, topic, 4)
+}
+
+func aConsumerReportsDeletedMessages(t *testing.T, w *world) {
+	var log journal
+	read := func(opt client.Option) (got []string, _ error) {
+		c := w.connect(opt)
+		topic := w.topic(c, 1)
+		w.publish(c, topic, "a", "b", "c")
+		keepLast := client.OnEndOffset(func(_ int32, end int64) { w.deleteBefore(c, topic, end-1) })
+		for m, err := range c.Consumer(topic, client.UntilEnd(), keepLast).Messages(w.ctx()) {
+			if err != nil {
+				return got, err
+			}
+			got = append(got, shown(m))
+		}
+		return got, nil
+	}
+	got, err := read(client.WithLogger(log.logger()))
+	w.must(err)
+	same(t, "the messages", got, []string{"0/2 =c"})
+	same(t, "the number of warnings", log.count("partition=0 offset=0 start=2"), 1)
+	got, err = read(client.WithStrictErrors())
+	same(t, "the messages of a strict consumer", got, nil)
+	w.failsWith("a strict consumer", err, client.ErrOffsetOutOfRange)
+}
+
+func aGroupReportsAMissingTopic(t *testing.T, w *world, run runner) {
+	var log, got journal
+	c, topic := w.connect(client.WithLogger(log.logger())), fmt.Sprint("late.", w.number.Add(1))
+	w.consume(run, c.Group(topic, []string{topic}, atLatest, client.EarliestInNewPartitions()), &got)
+	strict := w.connect(client.WithStrictErrors()).Group("strict "+topic, []string{w.topic(c, 1), topic + ".typo"})
+	w.failsWith("a strict member", w.consume(run, strict, &got).wait(), client.ErrUnknownTopic)
+	w.awaitText(&log, "a topic does not exist")
+	w.publish(c, topic, "first") // creates it
+	w.awaitText(&got, "first")
+	same(t, "the number of warnings", log.count("a topic does not exist"), 1)
+}
+
+func strictMembersAndWorkersEndWhenTheirTopicIsDeleted(t *testing.T, w *world) {
+	t.Parallel()
+	clock := minutes{make(chan struct{})}
+	c := w.connect(client.WithStrictErrors(), client.WithClock(clock))
+	topic := w.queue(c, nil)
+	w.publish(c, topic, "a")
+	var got journal
+	member := w.consume(runners["Run"], c.Group("run "+topic, []string{topic}), &got)
+	worker := w.start(func(ctx context.Context) error { return client.RunWorker(ctx, c, topic, []string{topic}, got.note) })
+	w.awaitLines(&got, 2)
+	w.must(c.Admin().DeleteTopic(w.ctx(), topic))
+	close(clock.passed)
+	joined := w.join(c, "join "+topic, []string{topic})
+	w.failsWith("Run", member.wait(), client.ErrUnknownTopic)
+	w.failsWith("RunWorker", worker.wait(), client.ErrUnknownTopic)
+	w.eventually("the member of Join ends", func() bool { return joined.Err() != nil })
+	w.failsWith("Join", joined.Err(), client.ErrUnknownTopic)
+}
+
+// It is not parallel, as it replaces the default logger.
+func TestSkippedMessagesAndMissingTopicsReachTheDefaultLogger(t *testing.T) {
+	var log journal
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(log.logger())
+	inVirtualTime(t, func(w *world) {
 		c := w.connect()
-		for _, start := range []client.Start{client.Earliest(), client.Latest()} {
-			topic := w.topic(c, 1)
-			w.publish(c, topic, "a", "b", "c", "d", "e")
-			w.take(c.Group("r "+topic, []string{topic}), 1)
-			w.removeRecords(on, topic, 3)
-			got := w.take(c.Group("r "+topic, []string{topic}, client.StartAt(start)), 1)
-			same(t, fmt.Sprintf("the first message with StartAt(%v)", start), got, []string{"0/3 =d"})
+		topic := w.topic(c, 1)
+		w.publish(c, topic, "a", "b")
+		w.take(c.Group(topic, []string{topic}), 1)
+		w.deleteBefore(c, topic, 2)
+		w.consume(runners["Run"], c.Group(topic, []string{topic, "missing"}, client.TopicPattern("none.*")), new(journal))
+		for _, warning := range []string{"messages were deleted", "a topic does not exist", "no topic matches"} {
+			w.awaitText(&log, warning)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-func (w *world) isKafka() bool { return strings.Contains(w.Name(), "/kafka/") }
+func (w *world) isKafka() bool { return w.is("kafka") || w.is("apache") }
 
 // queue returns a topic, and configures the share group of the same name to begin with its oldest message.
 func (w *world) queue(c client.Client, configs map[string]string) string {
@@ -23,6 +23,7 @@ func (w *world) queue(c client.Client, configs map[string]string) string {
 	topic, all := w.topic(c, 1), map[string]string{"share.auto.offset.reset": "earliest"}
 	maps.Copy(all, configs)
 	w.must(client.SetGroupConfigs(w.ctx(), c, topic, all))
+	w.awaitChanges(c)
 	return topic
 }
 
@@ -67,7 +68,7 @@ func (j *journal) sorted() []string { return slices.Sorted(slices.Values(j.all()
 
 func (w *world) awaitLines(j *journal, n int) {
 	w.Helper()
-	w.eventually(fmt.Sprint(n, " jobs are handled"), func() bool { return len(j.all()) >= n })
+	w.eventually(fmt.Sprint(n, " lines are noted"), func() bool { return len(j.all()) >= n })
 }
 
 func workersShareAPartition(t *testing.T, w *world) {
@@ -250,7 +251,7 @@ func whatNoWorkerCanDo(t *testing.T, w *world) {
 	if err := client.RunWorker(w.ctx(), c, "", []string{"missing"}, handle); !errors.Is(err, client.ErrOption) {
 		t.Errorf("no group: got %v, want ErrOption", err)
 	}
-	if topic := w.topic(c, 1); !strings.Contains(w.Name(), "/memory/") {
+	if topic := w.topic(c, 1); !w.is("memory") {
 		w.awaitPartitions(w.join(c, topic, []string{topic}), 1)
 		if err := client.RunWorker(w.ctx(), c, topic, []string{topic}, handle); !strings.Contains(fmt.Sprint(err), "not a share group") {
 			t.Errorf("a consumer group: got %v, want that it is not a share group", err)

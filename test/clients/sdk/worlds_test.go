@@ -3,8 +3,10 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -34,13 +36,33 @@ var behaviour = []struct {
 	{"a consumer reads new partitions from their beginning", aConsumerReadsNewPartitionsFromTheirBeginning},
 	{"what can't be read", whatCantBeRead},
 	{"a group goes on where it was", aGroupGoesOnWhereItWas},
-	{"a group can begin at the end", aGroupCanBeginAtTheEnd},
 	{"manual commits count alone", manualCommitsCountAlone},
 	{"a failed handler commits nothing", aFailedHandlerCommitsNothing},
 	{"keys are handled in order, at the same time", keysAreHandledInOrderAtTheSameTime},
 	{"members share the work", membersShareTheWork},
 	{"paused partitions wait", pausedPartitionsWait},
 	{"a member seeks", aMemberSeeks},
+	{"a group that began at the end misses nothing in a restart", alsoInTransact(aGroupThatBeganAtTheEndMissesNothingInARestart)},
+	{"a manual commit includes the ends at which the group began", aManualCommitIncludesTheEndsAtWhichTheGroupBegan},
+	{"new partitions can be read from their beginning", alsoInTransact(newPartitionsCanBeReadFromTheirBeginning)},
+	{"the end of committed messages is before an open transaction", theEndOfCommittedMessagesIsBeforeAnOpenTransaction},
+	{"a finished group has no lag", alsoInTransact(aFinishedGroupHasNoLag)},
+	{"manual commits pass markers but no message", manualCommitsPassMarkersButNoMessage},
+	{"a seek in OnAssigned decides the first message", aSeekInOnAssignedDecidesTheFirstMessage},
+	{"a group reports deleted messages", alsoInTransact(aGroupReportsDeletedMessages)},
+	{"a running group passes deleted messages and a new one misses none", aRunningGroupPassesDeletedMessagesAndANewOneMissesNone},
+	{"a consumer reports deleted messages", aConsumerReportsDeletedMessages},
+	{"a group reports a missing topic", alsoInTransact(aGroupReportsAMissingTopic)},
+	{"strict members and workers end when their topic is deleted", strictMembersAndWorkersEndWhenTheirTopicIsDeleted},
+	{"a member hears of a loss also if it gets the partition back", alsoInTransact(aMemberHearsOfALossAlsoIfItGetsThePartitionBack)},
+	{"a pause lasts as long as the assignment", alsoInTransact(aPauseLastsAsLongAsTheAssignment)},
+	{"a static member keeps its place during a restart", aStaticMemberKeepsItsPlaceDuringARestart},
+	{"a pattern subscribes to present and later topics", alsoInTransact(aPatternSubscribesToPresentAndLaterTopics)},
+	{"a batch is committed as a whole", aBatchIsCommittedAsAWhole},
+	{"every call from every callback works or fails", everyCallFromEveryCallbackWorksOrFails},
+	{"publisher options take effect", publisherOptionsTakeEffect},
+	{"a full buffer blocks and an unacknowledged message expires", aFullBufferBlocksAndAnUnacknowledgedMessageExpires},
+	{"hooks see what the client does", hooksSeeWhatTheClientDoes},
 	{"a topic is made again", aTopicIsMadeAgain},
 	{"a publisher goes on with a topic that is made again", aPublisherGoesOnWithATopicThatIsMadeAgain},
 	{"a topic is deleted", aTopicIsDeleted},
@@ -84,45 +106,50 @@ var behaviour = []struct {
 	{"the cluster is described", theClusterIsDescribed},
 }
 
+type dialFunc func(context.Context, ...client.Option) (client.Client, error)
+
+func dialer(url string) dialFunc {
+	return func(ctx context.Context, opts ...client.Option) (client.Client, error) {
+		return client.Connect(ctx, url, opts...)
+	}
+}
+
+func inMemory(*testing.T) dialFunc {
+	m := client.NewMemory()
+	return func(_ context.Context, opts ...client.Option) (client.Client, error) { return m.Connect(opts...), nil }
+}
+
 // worlds are the protocols, each with a function that starts a cluster for it.
 var worlds = []struct {
 	name  string
-	start func(t *testing.T) func(context.Context, ...client.Option) (client.Client, error)
+	start func(t *testing.T) dialFunc
 }{
-	{"memory", func(*testing.T) func(context.Context, ...client.Option) (client.Client, error) {
-		m := client.NewMemory()
-		return func(_ context.Context, opts ...client.Option) (client.Client, error) { return m.Connect(opts...), nil }
-	}},
-	{"kafka", func(t *testing.T) func(context.Context, ...client.Option) (client.Client, error) {
-		c := oneNode(t)
-		return func(ctx context.Context, opts ...client.Option) (client.Client, error) {
-			return client.Connect(ctx, "kafka://"+c.Bootstrap()[0], opts...)
-		}
-	}},
-	{"websocket", func(t *testing.T) func(context.Context, ...client.Option) (client.Client, error) {
-		c := oneNode(t)
-		return func(ctx context.Context, opts ...client.Option) (client.Client, error) {
-			return client.Connect(ctx, c.WebSocket(), opts...)
-		}
-	}},
-	{"nats", func(t *testing.T) func(context.Context, ...client.Option) (client.Client, error) {
-		c := oneNode(t)
-		return func(ctx context.Context, opts ...client.Option) (client.Client, error) {
-			return client.Connect(ctx, c.NATS(), opts...)
-		}
-	}},
+	{"memory", inMemory},
+	{"kafka", func(t *testing.T) dialFunc { return dialer("kafka://" + oneNode(t).Bootstrap()[0]) }},
+	{"websocket", func(t *testing.T) dialFunc { return dialer(oneNode(t).WebSocket()) }},
+	{"nats", func(t *testing.T) dialFunc { return dialer(oneNode(t).NATS()) }},
 }
+
+// inVirtualTime is for the timing of code that all protocols share.
+func inVirtualTime(t *testing.T, test func(*world)) {
+	t.Run("memory", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { test(&world{T: t, dial: inMemory(t), number: new(atomic.Int64)}) })
+	})
+}
+
+// is reports whether the test runs in the world with this name.
+func (w *world) is(name string) bool { return strings.Contains(w.Name(), "/"+name) }
 
 func oneNode(t *testing.T) *cluster.Cluster {
 	t.Helper()
 	return cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.LogLevel("warn"),
-		cluster.Set("group.initial.rebalance.delay.ms", "0"),
+		cluster.Set("group.initial.rebalance.delay.ms", "0"), cluster.Set("group.min.session.timeout.ms", "1000"),
 		cluster.Set("group.consumer.min.heartbeat.interval.ms", "200"), cluster.Set("group.consumer.heartbeat.interval.ms", "200"))
 }
 
 // The clients leave no goroutine behind. This test is not parallel, because other tests have goroutines, too.
 func TestClientsBehaveTheSameOverEachProtocol(t *testing.T) {
-	dials := make([]func(context.Context, ...client.Option) (client.Client, error), len(worlds))
+	dials := make([]dialFunc, len(worlds))
 	for i, way := range worlds {
 		dials[i] = way.start(t)
 	}
@@ -144,7 +171,7 @@ func TestClientsBehaveTheSameOverEachProtocol(t *testing.T) {
 // world is a cluster with a protocol to reach it, for one test.
 type world struct {
 	*testing.T
-	dial   func(context.Context, ...client.Option) (client.Client, error)
+	dial   dialFunc
 	number *atomic.Int64 // of topics that were made
 }
 
@@ -175,10 +202,20 @@ func (w *world) ctx() context.Context {
 func (w *world) topic(c client.Client, partitions int32) string {
 	w.Helper()
 	name := fmt.Sprintf("topic.%d", w.number.Add(1))
-	if err := c.Admin().CreateTopic(w.ctx(), name, client.TopicConfig{Partitions: partitions}); err != nil {
-		w.Fatal(err)
-	}
+	w.create(c, name, client.TopicConfig{Partitions: partitions})
 	return name
+}
+
+func (w *world) create(c client.Client, topic string, config client.TopicConfig) {
+	w.Helper()
+	w.must(c.Admin().CreateTopic(w.ctx(), topic, config))
+	w.awaitLeaders(c, topic, config.Partitions)
+}
+
+func (w *world) addPartitions(c client.Client, topic string, total int32) {
+	w.Helper()
+	w.must(c.Admin().AddPartitions(w.ctx(), topic, total))
+	w.awaitLeaders(c, topic, total)
 }
 
 // publish publishes "key=value" pairs, or values, in order.

@@ -1,0 +1,116 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client/order"
+)
+
+// BatchHandler handles consecutive messages of one partition.
+type BatchHandler = func(ctx context.Context, batch []Message) error
+
+// RunBatches is Group.Run with a handler of batches. A batch is committed if its handler returns nil, and no message of it otherwise. The
+// batches of a partition are handled one after the other; Concurrency handles those of several partitions at the same time.
+//
+// g is as for Transact. If it has the method WrapBatchHandler(BatchHandler) BatchHandler, handle is passed through it.
+func RunBatches(ctx context.Context, g Group, handle BatchHandler, opts ...BatchOption) error {
+	inner, ok := unwrap(g).(*group)
+	if !ok {
+		return fmt.Errorf("%w: RunBatches needs a group of a client of Connect or NewMemory, and this one is a %T", ErrOption, g)
+	}
+	var cfg batchConfig
+	for _, o := range opts {
+		o(&cfg)
+	}
+	cfg.size = positiveOr(cfg.size, min(defaultBatchSize, inner.cfg.maxBuffered))
+	if cfg.size > inner.cfg.maxBuffered {
+		return fmt.Errorf("%w: group %s: got BatchSize %d, want at most MaxBuffered, which is %d", ErrOption, inner.name, cfg.size,
+			inner.cfg.maxBuffered)
+	}
+	handle = wrapBatchHandler(g, handle)
+	return inner.runHandlers(ctx, order.InBatches, func(ctx context.Context, m *member) bool { return m.handleBatch(ctx, cfg, handle) })
+}
+
+func wrapBatchHandler(g Group, handle BatchHandler) BatchHandler {
+	if wrapper, ok := g.(interface {
+		WrapBatchHandler(BatchHandler) BatchHandler
+	}); ok {
+		handle = wrapper.WrapBatchHandler(handle)
+	}
+	if wrapper, ok := g.(interface{ Unwrap() Group }); ok {
+		return wrapBatchHandler(wrapper.Unwrap(), handle)
+	}
+	return handle
+}
+
+// BatchOption changes how RunBatches forms batches.
+type BatchOption func(*batchConfig)
+
+type batchConfig struct {
+	size int
+	wait time.Duration
+}
+
+// defaultBatchSize is that of Kafka's max.poll.records.
+const defaultBatchSize = 500
+
+// BatchSize is the most messages in a batch; 500 by default. It can't exceed MaxBuffered.
+func BatchSize(n int) BatchOption { return func(c *batchConfig) { c.size = n } }
+
+// BatchWait is how long a batch that is not full waits for more messages, unless MaxBuffered is reached; 0 by default.
+func BatchWait(d time.Duration) BatchOption { return func(c *batchConfig) { c.wait = d } }
+
+// handleBatch takes a batch and calls its handler. It returns false when the membership ends.
+func (m *member) handleBatch(ctx context.Context, cfg batchConfig, handle BatchHandler) bool {
+	partitionCtx, entries := m.nextBatch(ctx, cfg)
+	if entries == nil {
+		return false
+	}
+	batch := make([]Message, len(entries))
+	for i, e := range entries {
+		batch[i] = *e.Value
+	}
+	report := m.group.client.cfg.hooks.receiveAll(partitionCtx, batch)
+	err := handle(partitionCtx, batch)
+	report(err)
+	m.finishMessages(partitionCtx, err, entries...)
+	return true
+}
+
+// nextBatch is nextMessage for a batch. The partitions take turns.
+func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (context.Context, []*order.Entry[*Message]) {
+	clock := m.group.client.cfg.clock
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for ctx.Err() == nil && m.err == nil {
+		now, soonest := clock.Now(), time.Duration(0)
+		for i, tp := range m.turns {
+			a, waiting := m.assignments[tp], m.queue.Waiting(partitionOf(tp))
+			if waiting == 0 {
+				continue
+			}
+			if a.batchDue.IsZero() {
+				a.batchDue = now.Add(cfg.wait)
+			}
+			left := a.batchDue.Sub(now)
+			if left <= 0 || waiting >= cfg.size || m.queue.Held() >= m.cfg.maxBuffered {
+				a.batchDue, m.turns = time.Time{}, append(slices.Delete(m.turns, i, i+1), tp)
+				return a.ctx, m.queue.Take(partitionOf(tp), min(waiting, cfg.size))
+			}
+			soonest = min(cmp.Or(soonest, left), left)
+		}
+		if soonest == 0 {
+			m.changed.Wait()
+			continue
+		}
+		m.resumeReading(m.cfg.maxBuffered - 1)
+		stop := clock.AfterFunc(soonest, m.wakeWaiters)
+		m.changed.Wait()
+		stop()
+	}
+	return nil, nil
+}

@@ -1,0 +1,246 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// subscription stands between a groupSession and the code that calls the application: a member, or Transact. For all protocols, it decides
+// which partitions are read, and from where. No call of the application waits for a poll or a rebalance, so callbacks may make them.
+type subscription struct {
+	group    *group
+	listener rebalanceListener
+	// transactional is set for Transact, with the topics that were missing before it joined.
+	transactional bool
+	missing       map[string]bool
+	// session and ctx are set before ready is closed. Rebalances wait for that.
+	session    groupSession
+	ready      chan struct{}
+	ctx        context.Context
+	cancel     context.CancelFunc
+	background sync.WaitGroup
+	// placeNow wakes the goroutine of place, checkTopics that of the topicWatch.
+	placeNow, checkTopics chan struct{}
+	// begun means that the group's first start is over. Only place uses it.
+	begun bool
+
+	mu      sync.Mutex // guards the fields below; it is locked before those of the member and the session
+	err     error
+	cursors map[TopicPartition]*cursor
+	// seeks are passed to the session before the next poll. Until then, messages of their partitions are from the old position.
+	seeks map[TopicPartition]int64
+	// skips are those of the seeks that pass deleted messages, and so may be committed.
+	skips                                 map[TopicPartition]int64
+	cancelPoll, cancelPlacing, cancelWait context.CancelFunc
+}
+
+// cursor is the state of an assigned partition.
+type cursor struct {
+	// paused and sought are the application's doing.
+	paused, sought bool
+	// The partition is not read while its start is to be found, or while the log does not have the offset missing.
+	needsStart, outOfRange bool
+	missing                int64
+	// start is the end at which reading begins, if the subscription has not committed it, or else -1.
+	start int64
+}
+
+func newSubscription(g *group, listener rebalanceListener) *subscription {
+	return &subscription{group: g, listener: listener, ready: make(chan struct{}),
+		placeNow: make(chan struct{}, 1), checkTopics: make(chan struct{}, 1),
+		cursors: map[TopicPartition]*cursor{}, seeks: map[TopicPartition]int64{}, skips: map[TopicPartition]int64{},
+		cancelPoll: func() {}, cancelPlacing: func() {}, cancelWait: func() {}}
+}
+
+// start takes over the session that has the subscription as its listener. It stops when ctx ends.
+func (s *subscription) start(ctx context.Context, session groupSession) {
+	s.ctx, s.cancel = context.WithCancel(ctx)
+	s.session = session
+	g := s.group
+	g.subscription.Store(s)
+	close(s.ready)
+	watch := topicWatch{client: g.client, group: g.name, topics: g.topics, pattern: g.cfg.pattern, wake: s.checkTopics,
+		refresh: session.refresh, missing: s.missing}
+	s.background.Go(func() { s.fail(watch.run(s.ctx)) })
+	s.background.Go(func() { s.fail(s.place()) })
+}
+
+// stop ends the work in the background. Rebalances are still passed on.
+func (s *subscription) stop() {
+	s.cancel()
+	s.background.Wait()
+}
+
+// fail makes poll return err, unless the subscription is stopped.
+func (s *subscription) fail(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() == nil {
+		s.err = err
+		s.cancel()
+		s.cancelPoll()
+	}
+}
+
+// poll polls once. It returns nil if it was interrupted, also by ctx.
+func (s *subscription) poll(ctx context.Context, from poller, maxMessages int, add func(polled)) error {
+	pollCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := s.preparePoll(cancel, add); err != nil {
+		return err
+	}
+	err := from.poll(pollCtx, maxMessages, func(got polled) { s.accept(got, add) })
+	if pollCtx.Err() != nil && errors.Is(err, pollCtx.Err()) {
+		return nil
+	}
+	return err
+}
+
+func (s *subscription) preparePoll(cancel context.CancelFunc, add func(polled)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cancelPoll = cancel
+	if s.err != nil || len(s.seeks) == 0 {
+		return s.err
+	}
+	s.session.seek(s.seeks)
+	for tp := range s.seeks {
+		delete(s.seeks, tp)
+		s.updatePause(tp)
+	}
+	if !s.transactional { // a transaction commits only what its session has polled
+		add(polled{next: s.skips})
+	}
+	clear(s.skips)
+	return nil
+}
+
+// accept passes on what no seek has outdated.
+func (s *subscription) accept(got polled, add func(polled)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp := range s.seeks {
+		if _, advanced := got.next[tp]; advanced {
+			got.messages = slices.DeleteFunc(got.messages, func(m Message) bool { return tp == TopicPartition{m.Topic, m.Partition} })
+		}
+		delete(got.next, tp)
+		delete(got.outOfRange, tp)
+	}
+	for tp, offset := range got.outOfRange {
+		if c := s.cursors[tp]; c != nil {
+			c.outOfRange, c.missing = true, offset
+			s.updatePause(tp)
+			signal(s.placeNow)
+		}
+	}
+	add(got)
+}
+
+// updatePause tells the session whether to read an assigned partition. The caller holds mu.
+func (s *subscription) updatePause(tp TopicPartition) {
+	c := s.cursors[tp]
+	_, seeking := s.seeks[tp]
+	s.session.setPaused(tp, c.paused || c.needsStart || c.outOfRange || seeking)
+}
+
+func (s *subscription) setPaused(partitions []TopicPartition, paused bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, tp := range partitions {
+		if c := s.cursors[tp]; c != nil {
+			c.paused = paused
+			s.updatePause(tp)
+		}
+	}
+}
+
+// seek implements Group.Seek. It calls discard between the last message from the old position and the first from the new one.
+func (s *subscription) seek(ctx context.Context, tp TopicPartition, to Start, discard func(TopicPartition)) error {
+	notAssigned := errorf(kerr.UnknownMemberID, "seeking in %v: it is not assigned to this member of group %s", tp, s.group.name)
+	s.mu.Lock()
+	c := s.cursors[tp]
+	s.mu.Unlock()
+	if c == nil {
+		return notAssigned
+	}
+	offsets, err := s.locate(ctx, tp.Topic, []int32{tp.Partition}, to)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cursors[tp] != c {
+		return notAssigned
+	}
+	c.sought, c.outOfRange = true, false
+	s.seeks[tp] = offsets[tp.Partition]
+	delete(s.skips, tp)
+	discard(tp)
+	s.cancelPoll()
+	return nil
+}
+
+func (s *subscription) locate(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error) {
+	return s.group.client.backend.(locator).locate(ctx, topic, partitions, at, s.group.cfg.readCommitted || s.transactional)
+}
+
+// startPatience is how long OnAssigned is delayed for the starts of its partitions. After that, the other partitions are read meanwhile.
+const startPatience = 5 * time.Second
+
+func (s *subscription) partitionsAssigned(partitions []TopicPartition) {
+	<-s.ready
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	needsStart := s.group.cfg.start.kind == atLatest
+	var wanted []TopicPartition
+	s.mu.Lock()
+	for _, tp := range partitions {
+		if !s.group.reads(tp.Topic) { // a coordinator matches patterns with internal topics, too
+			s.session.setPaused(tp, true)
+			continue
+		}
+		wanted = append(wanted, tp)
+		s.cursors[tp] = &cursor{needsStart: needsStart, start: -1}
+		s.updatePause(tp)
+	}
+	s.cancelWait = cancel
+	s.mu.Unlock()
+	if needsStart && len(wanted) > 0 {
+		signal(s.placeNow)
+		_ = s.group.client.cfg.sleep(ctx, startPatience) // place ends it
+	}
+	s.listener.partitionsAssigned(wanted)
+}
+
+func (s *subscription) partitionsRevoked(partitions []TopicPartition) {
+	partitions = s.withoutInternal(partitions)
+	s.listener.partitionsRevoked(slices.Clone(partitions))
+	s.remove(partitions)
+}
+
+func (s *subscription) partitionsLost(partitions []TopicPartition) {
+	partitions = s.withoutInternal(partitions)
+	s.remove(partitions)
+	s.listener.partitionsLost(partitions)
+}
+
+func (s *subscription) withoutInternal(partitions []TopicPartition) []TopicPartition {
+	return slices.DeleteFunc(slices.Clone(partitions), func(tp TopicPartition) bool { return !s.group.reads(tp.Topic) })
+}
+
+func (s *subscription) remove(partitions []TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, tp := range partitions {
+		delete(s.cursors, tp)
+		delete(s.seeks, tp)
+		delete(s.skips, tp)
+		s.cancelPlacing() // it must not commit a start for the partition's next owner
+		signal(s.checkTopics)
+	}
+}

@@ -1,0 +1,60 @@
+package sdk
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/internal/kafka"
+)
+
+// onlyInTroupe has the rows of behaviour that need what Apache Kafka lacks.
+var onlyInTroupe = map[string]string{
+	"conditions decide about appends":          "conditional writes",
+	"a lookup returns the message as it was":   "lookups",
+	"conditional writers lose no update":       "conditional writes",
+	"no condition is dropped":                  "conditional writes",
+	"a handler's result decides about its job": "dead letters",
+	"workers keep the order of keys":           "share.ordering",
+}
+
+func TestClientsBehaveTheSameWithApacheKafka(t *testing.T) {
+	t.Parallel()
+	dial := dialer("kafka://" + kafka.Start(t, `group.initial.rebalance.delay.ms=0
+group.min.session.timeout.ms=1000
+group.share.min.heartbeat.interval.ms=500
+group.share.heartbeat.interval.ms=500
+share.coordinator.state.topic.num.partitions=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+log.retention.ms=-1
+num.partitions=1
+`))
+	number := new(atomic.Int64)
+	for _, b := range behaviour {
+		t.Run("apache/"+b.name, func(t *testing.T) {
+			if feature, lacks := onlyInTroupe[b.name]; lacks {
+				t.Skip("Apache Kafka has no", feature)
+			}
+			b.test(t, &world{T: t, dial: dial, number: number})
+		})
+	}
+}
+
+// awaitLeaders waits for new partitions. Apache Kafka responds to a change before its brokers know of it; Troupe must need no wait.
+func (w *world) awaitLeaders(c client.Client, topic string, partitions int32) {
+	w.Helper()
+	if w.is("apache") {
+		w.eventually("the partitions have leaders", func() bool {
+			ends, _ := c.Admin().Offsets(w.ctx(), topic, client.Latest())
+			return len(ends) == int(partitions)
+		})
+	}
+}
+
+// awaitChanges is awaitLeaders for configs. A broker applies changes in order, so it has them when it has a later topic.
+func (w *world) awaitChanges(c client.Client) {
+	if w.is("apache") {
+		w.topic(c, 1)
+	}
+}
