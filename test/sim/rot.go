@@ -1,9 +1,16 @@
 package sim
 
 import (
+	"encoding/binary"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/partitions"
 )
 
 // rot is a byte on a disk that differs from what was written and synced. It exists only in real files, as logs in
@@ -36,6 +43,62 @@ func (c *Cluster) Rot(id int) {
 		c.rotten = append(c.rotten, *r)
 		c.sometimes(rotted)
 	}
+}
+
+// rotFaults are for plans only: no seed draws them. rot-wipe replaces the disk of node B at the moment at which that of A rots.
+var rotFaults = []faultKind{
+	{"rot-old", 1, func(c *Cluster, f Fault) { c.harm(f, 2, func() { c.rotOld(f.A) }) }, nil},
+	{"rot-wipe", 2, func(c *Cluster, f Fault) {
+		c.harm(Fault{A: f.B, For: f.For}, 3, func() {
+			c.rotOld(f.A)
+			c.Wipe(f.B)
+		})
+	}, nil},
+}
+
+// rotOld flips a bit in the oldest segment of each log, while the node runs. Scrubbers then pass every five seconds.
+func (c *Cluster) rotOld(id int) {
+	n := c.node(id)
+	if n.disk.real == nil {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.disk.real.open)) {
+		if r, err := n.disk.real.open[name].flipOld(); err != nil {
+			c.violated("scratch", "flipping a bit: %v", err)
+		} else if r != nil {
+			c.rotten = append(c.rotten, *r)
+			c.sometimes(rotted)
+		}
+	}
+	c.static["log.scrubber.interval.ms"] = "5000" // takes effect only with the next image
+	n.inside.Host().ConfigureScrubber(partitions.ScrubberOptions{BytesPerSecond: 8 << 20, Interval: 5 * time.Second})
+}
+
+// flipOld damages the last byte of an entry in the first half of the oldest segment, so the end of the log can still be found. It returns
+// nil if there is no such segment.
+func (l *realLog) flipOld() (*rot, error) {
+	o, err := l.Offer(l.LastIndex(), nil) // the directory also has files that compaction has replaced
+	if err != nil {
+		return nil, nil
+	}
+	defer o.Close()
+	for _, f := range o.Files {
+		path := filepath.Join(l.disk.ledger.dir, "partitions", l.name, fmt.Sprintf("%020d", f.First))
+		if f.Rewritten {
+			path += fmt.Sprintf("-%08x", f.Sum)
+		}
+		content, _ := os.ReadFile(path) // after a truncation, it has another name
+		if len(content) == 0 {
+			continue
+		}
+		end := 0
+		for within := l.disk.random.IntN(len(content)) / 2; end <= within; {
+			size, n := binary.Uvarint(content[end:])
+			end += n + int(size)
+		}
+		return l.disk.ledger.flipAt(path, int64(end-1))
+	}
+	return nil, nil
 }
 
 // flip damages the byte at the relative position part of all synced log data. It returns nil if there is none.
@@ -94,7 +157,7 @@ func (l *ledger) flipAt(path string, at int64) (*rot, error) {
 	return &rot{path, inode(info), at, b[0]}, nil
 }
 
-// overwritten reports whether the byte has changed again. Replay writes synced bytes, too, if they are beyond the recovery point.
+// overwritten reports whether the byte has changed again: by a patch, or by a replay of what is beyond the recovery point.
 func (r rot) overwritten() bool {
 	f, err := os.Open(r.path)
 	if err != nil {
