@@ -31,6 +31,8 @@ type Hooks struct {
 	Send func(to msg.NodeID, frame []byte)
 	// DiskFull reports whether a data directory is full. It may hang with the disk.
 	DiskFull func() bool
+	// Corrupt returns Status.Corrupt. It must not block, and may be nil.
+	Corrupt func() bool
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
 	Act func(handOver bool)
 }
@@ -153,6 +155,7 @@ func (m *Monitor) check() {
 	m.mu.Lock()
 	now, before := m.clocks.Clock.Now(), m.status
 	symptoms := m.examine(now)
+	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
 	if m.status != before || m.status.ClockUnconfirmed || now.Sub(m.reported) >= reportInterval {
 		m.report(now)
 	}

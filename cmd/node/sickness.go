@@ -28,6 +28,7 @@ func (n *Node) startMonitor() {
 	n.monitor.Start(nodehealth.Hooks{
 		Send:     func(to msg.NodeID, frame []byte) { n.deps.links.Send(to, peerlink.Urgent, peerlink.Health, frame) },
 		DiskFull: n.diskFull, Act: n.leaveSickNodes,
+		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
 	})
 }
 

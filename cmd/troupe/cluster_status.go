@@ -104,6 +104,9 @@ func (v *clusterView) print(w io.Writer) error {
 		for _, cause := range n.Sick {
 			fmt.Fprintf(w, "node %d is sick: %s\n", n.ID, cmp.Or(sicknessAdvice[cause], strconv.Quote(cause)))
 		}
+		if n.Corrupt {
+			fmt.Fprintf(w, "node %d has a corrupt log that no replica has repaired yet: run `troupe log verify` there\n", n.ID)
+		}
 		if n.ClockUnconfirmed {
 			fmt.Fprintf(w, "node %d deletes nothing by age and delivers no delayed records, as no majority agrees on the time: "+
 				"synchronize the clocks, or start the nodes that are down\n", n.ID)

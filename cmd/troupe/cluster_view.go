@@ -46,7 +46,7 @@ func (o *operator) lookAtChanges(ctx context.Context, v *clusterView) {
 		if n == nil {
 			continue
 		}
-		n.Sick, n.ClockUnconfirmed = reported.Sick, reported.ClockUnconfirmed
+		n.Sick, n.ClockUnconfirmed, n.Corrupt = reported.Sick, reported.ClockUnconfirmed, reported.Corrupt
 		switch {
 		case reported.Leaving:
 			n.State += ", leaving"

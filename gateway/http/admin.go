@@ -232,7 +232,7 @@ func nodes(c *admin.Client, _ *http.Request) (any, error) {
 		node := adminapi.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced, Draining: n.Draining, Leaving: n.Leaving}
 		if c.Health != nil {
 			status, _ := c.Health(n.ID)
-			node.Sick, node.ClockUnconfirmed = status.Sick.Causes(), status.ClockUnconfirmed
+			node.Sick, node.ClockUnconfirmed, node.Corrupt = status.Sick.Causes(), status.ClockUnconfirmed, status.Corrupt
 		}
 		all = append(all, node)
 	}

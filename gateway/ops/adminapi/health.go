@@ -6,4 +6,6 @@ type Health struct {
 	Sick []string `json:"sick,omitempty"`
 	// ClockUnconfirmed means that the node knows of no majority that agrees on the time.
 	ClockUnconfirmed bool `json:"clock_unconfirmed,omitempty"`
+	// Corrupt means that a log of the node has corruption that is not repaired yet.
+	Corrupt bool `json:"corrupt,omitempty"`
 }

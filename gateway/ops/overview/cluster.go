@@ -69,9 +69,10 @@ type Node struct {
 	OfflineDirectories []string `json:"offline_directories,omitempty"`
 	// OpenListeners are those that other machines can use without authentication.
 	OpenListeners []string `json:"open_listeners,omitempty"`
-	// Sick and ClockUnconfirmed are those of adminapi.Health. Collect does not set them.
+	// Sick, ClockUnconfirmed and Corrupt are those of adminapi.Health. Collect does not set them.
 	Sick             []string `json:"sick,omitempty"`
 	ClockUnconfirmed bool     `json:"clock_unconfirmed,omitempty"`
+	Corrupt          bool     `json:"corrupt,omitempty"`
 }
 
 // LeaderTimeout limits the wait for the leader of the metadata log. If there is none, the other parts of the state

@@ -55,6 +55,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds no majority of nodes that agrees on the time"
           description: Retention by age and delayed delivery are suspended. Synchronize the clocks, or start the nodes that are down.
+      - alert: TroupeLogCorrupt
+        expr: troupe_partitions_corrupt > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} corrupt logs that are not repaired"
+          description: Start the nodes with their other replicas. `troupe log verify` names the partitions.
+      - alert: TroupeLogRepaired
+        expr: increase(troupe_partitions_repairs_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} had a corrupt log"
+          description: The log is intact again. Check the node's disks and memory.
       - alert: TroupeDiskAlmostFull
         expr: troupe_directory_free_bytes >= 0 and troupe_directory_free_bytes / troupe_directory_total_bytes < 0.1
         for: 5m
