@@ -63,7 +63,7 @@ func TestFailedSyncEndsOnlyItsNode(t *testing.T) {
 	work.stopAndVerify()
 }
 
-// Bits of a log flip while its node is down. The replica stops voting, fetches the log from the leader, and then counts
+// Bits of a log flip while its node is down. The replica fetches what is corrupt, and then counts
 // for a majority again, so another node may fail.
 func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 	long.Test(t)
@@ -89,10 +89,11 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 	}
 	rotten.Start()
 	await(t, "the node says that it is damaged", func() bool {
-		return strings.Contains(rotten.Log(), "the partition is corrupt here: this replica stops voting")
+		return strings.Contains(rotten.Log(), "the log is corrupt")
 	})
-	await(t, "it has fetched the log anew", func() bool {
-		return strings.Contains(rotten.Log(), "the log's files were fetched and are in place")
+	await(t, "it has fetched the entries, or the log if its end is lost", func() bool {
+		return strings.Contains(rotten.Log(), "corrupt entries were replaced") ||
+			strings.Contains(rotten.Log(), "the log's files were fetched and are in place")
 	})
 	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	c.Node(1).Kill()
