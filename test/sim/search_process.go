@@ -78,6 +78,12 @@ func (x *trial) awaitWrite(ctx context.Context, i *Instance, ids []string) error
 	if err := Work(ctx, takes); err != nil {
 		return err
 	}
+	if takes < slowWrite && x.records.isFirstAfterRevocation(i.name, ids[0]) {
+		i.noteRecords(ids, "the write of "+i.name+" is slow") // so that the next owner overtakes it
+		if err := Work(ctx, slowWrite-takes); err != nil {
+			return err
+		}
+	}
 	return ctx.Err() // it may have ended during a pause
 }
 

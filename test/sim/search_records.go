@@ -40,6 +40,8 @@ type recordBook struct {
 	history []processing
 	// revokedAt has the partitions whose last callback in an instance was a revocation.
 	revokedAt map[instancePartition]time.Duration
+	// outlived is the time of each instance's last revocation that a write has outlived.
+	outlived map[string]time.Duration
 	// zombies are the instances that were paused or disconnected. No application can keep them from writing late.
 	zombies map[string]bool
 }
@@ -50,7 +52,10 @@ type instancePartition struct {
 }
 
 func newRecordBook() *recordBook {
-	return &recordBook{byID: map[string]*inputRecord{}, revokedAt: map[instancePartition]time.Duration{}, zombies: map[string]bool{}}
+	return &recordBook{
+		byID: map[string]*inputRecord{}, revokedAt: map[instancePartition]time.Duration{},
+		outlived: map[string]time.Duration{}, zombies: map[string]bool{},
+	}
 }
 
 // add reports false if the id is taken.
@@ -85,6 +90,18 @@ func (b *recordBook) setRevoked(instance string, partitions []client.TopicPartit
 			delete(b.revokedAt, instancePartition{instance, p})
 		}
 	}
+}
+
+// isFirstAfterRevocation reports, once for each revocation, that an instance still works on a record whose partition it has given up.
+func (b *recordBook) isFirstAfterRevocation(instance, id string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	at := b.revokedAt[instancePartition{instance, b.byID[id].partition}]
+	if at <= b.outlived[instance] {
+		return false
+	}
+	b.outlived[instance] = at
+	return true
 }
 
 func (b *recordBook) addZombie(instance string) {

@@ -129,3 +129,11 @@ func TestSearchRestartsAFailedInstanceAndKeepsItsHooks(t *testing.T) {
 		t.Errorf("got %d calls of Receive and %d of Rebalance, want some of both", received.Load(), rebalanced.Load())
 	}
 }
+
+func TestSearchReportsAPanicInABatchHandler(t *testing.T) {
+	checkSearchFails(t, 1, func() sim.App {
+		return sim.App{Topic: "orders", Run: func(ctx context.Context, c client.Client) error {
+			return client.RunBatches(ctx, billingGroup(c), func(context.Context, []client.Message) error { panic("oops") })
+		}}
+	}, `instance \w panicked: oops`)
+}
