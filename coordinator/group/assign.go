@@ -13,6 +13,8 @@ type assignorInput struct {
 	topics  sizes
 	// racks are the racks of each partition's replicas, by topic. It is nil if no member has specified its rack.
 	racks map[msg.TopicID][][]string
+	// sets is nil, or has equal numbers for the only topics that ranges must assign alike (assign_sets.go).
+	sets map[msg.TopicID]int
 }
 
 // subscriber is a member as an assignor sees it.

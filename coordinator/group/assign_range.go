@@ -20,8 +20,12 @@ func ranges(q assignorInput) map[string]assignment {
 		result[m.id] = assignment{}
 	}
 	l, steps := localityOf(q), 0
+	var loads map[*subscriber]int
+	if q.sets != nil {
+		loads = map[*subscriber]int{}
+	}
 	for _, s := range groupTopics(q) {
-		s.steps = steps
+		s.steps, s.loads = steps, loads
 		s.share(l)
 		steps = s.steps
 		for n, owner := range s.owners {
@@ -40,13 +44,15 @@ type topicGroup struct {
 	owners  []*subscriber // by partition
 	room    map[*subscriber]int
 	steps   int // readers and partitions looked at, a measure of the work done
+	// loads counts the partition numbers of all sets so far. It is nil without sets.
+	loads map[*subscriber]int
 }
 
 // groupTopics groups the topics that are to be assigned alike, in the order of their ids.
 func groupTopics(q assignorInput) []*topicGroup {
 	type key struct {
-		readers string
-		count   int
+		readers    string
+		count, set int
 	}
 	readers := map[msg.TopicID][]*subscriber{}
 	for i := range q.members {
@@ -64,7 +70,7 @@ func groupTopics(q assignorInput) []*topicGroup {
 		for _, r := range readers[t] {
 			text = append(append(text, r.id...), 0)
 		}
-		k := key{string(text), q.topics[t]}
+		k := key{string(text), q.topics[t], q.sets[t]}
 		s := known[k]
 		if s == nil {
 			s = &topicGroup{readers: readers[t], owners: make([]*subscriber, q.topics[t])}
@@ -80,10 +86,17 @@ func groupTopics(q assignorInput) []*topicGroup {
 func (s *topicGroup) share(l *locality) {
 	s.sort(l == nil)
 	s.room = make(map[*subscriber]int, len(s.readers))
-	for i, r := range s.readers {
+	byLoad := s.readers
+	if s.loads != nil {
+		byLoad = slices.SortedStableFunc(slices.Values(s.readers), func(a, b *subscriber) int { return s.loads[a] - s.loads[b] })
+	}
+	for i, r := range byLoad {
 		s.room[r] = len(s.owners) / len(s.readers)
 		if i < len(s.owners)%len(s.readers) {
 			s.room[r]++
+		}
+		if s.loads != nil {
+			s.loads[r] += s.room[r]
 		}
 	}
 	if l != nil {

@@ -17,7 +17,7 @@ type assignorTest struct {
 }
 
 func (s *assignorTest) input() assignorInput {
-	return assignorInput{s.members, s.topics, s.racks}
+	return assignorInput{members: s.members, topics: s.topics, racks: s.racks}
 }
 
 // randomAssignorTest returns members that read any of a few topics.

@@ -364,7 +364,7 @@ func (c *core) assignorOf(k *consumer) string {
 	if best == "" && len(c.settings.assignors) > 0 {
 		best = c.settings.assignors[0]
 	}
-	if assignors[best] == nil {
+	if assignors[assignorName(best)] == nil {
 		return "uniform"
 	}
 	return best

@@ -18,7 +18,7 @@ func (k *consumer) empty() bool            { return len(k.members.list) == 0 }
 // revoke are included in its assignment.
 func (k *consumer) describe(c *core, q *msg.DescribeGroup) {
 	q.State, q.ProtocolType, q.Epoch, q.AssignmentEpoch = k.state().String(), consumerType, k.epoch, k.targetEpoch
-	q.Assignor = c.assignorOf(k)
+	q.Assignor = assignorName(c.assignorOf(k))
 	for _, m := range k.members.list {
 		q.Members = append(q.Members, msg.DescribedMember{
 			ID: m.id, InstanceID: m.instance, ClientID: m.clientID, ClientHost: m.clientHost, Rack: m.rack, Epoch: m.epoch,

@@ -2,7 +2,6 @@ package group
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -96,8 +95,8 @@ func (c *core) checkHeartbeat(q *msg.HeartbeatConsumer) error {
 		return invalid("InstanceId can't be null.")
 	case q.Epoch < leaveStaticEpoch:
 		return invalid(fmt.Sprintf("MemberEpoch is %d, but must be greater than or equal to -2.", q.Epoch))
-	case q.Assignor != nil && (assignors[*q.Assignor] == nil || !slices.Contains(c.settings.assignors, *q.Assignor)):
-		return msg.Errorf(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *q.Assignor,
+	case q.Assignor != nil && !c.offersAssignor(*q.Assignor):
+		return msg.Errorf(kerr.UnsupportedAssignor, "ServerAssignor %.255s is not supported. Supported assignors: %s.", *q.Assignor,
 			strings.Join(c.settings.assignors, ", "))
 	}
 	return nil

@@ -12,7 +12,7 @@ func (k *consumer) measure(c *core) int {
 	var last []string
 	for _, m := range k.members.list {
 		n += len(m.id) + len(orEmpty(m.instance)) + len(m.clientID) + len(orEmpty(m.rack)) + len(orEmpty(m.pattern)) +
-			partitionOverhead*k.target[m.id].count()
+			len(m.assignor) + partitionOverhead*k.target[m.id].count()
 		if !sameBacking(m.topics, last) {
 			n, last = n+sizeOfNames(m.topics), m.topics
 		}

@@ -147,7 +147,7 @@ func (c *core) evenOut(g *group) {
 	}
 	k.uneven = false
 	q := c.newAssignorInput(g, true)
-	target := assignors[c.assignorOf(k)](q)
+	target := c.runAssignor(k, q)
 	if slices.ContainsFunc(q.members, func(m subscriber) bool { return !target[m.id].equal(m.before) }) {
 		k.hurriesUntil = c.now.Add(2 * c.timesOf(g).heartbeat)
 		c.raiseEpoch(g, "the partitions of members that have left are spread evenly")

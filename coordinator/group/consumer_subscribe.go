@@ -124,8 +124,8 @@ func (c *core) computeTarget(g *group) error {
 	}
 	q := c.newAssignorInput(g, true)
 	k.nextTargetAt = c.now.Add(q.targetPause())
-	name := c.assignorOf(k)
-	target := assignors[name](q)
+	name := assignorName(c.assignorOf(k))
+	target := c.runAssignor(k, q)
 	for _, m := range q.members {
 		if err := c.checkRecordSize("what member "+m.id+" is to have", target[m.id].size()); err != nil {
 			return err

@@ -125,7 +125,7 @@ func (g *group) growthByHeartbeat(q *msg.HeartbeatConsumer) int {
 		m, n = &consumerMember{}, memberOverhead+len(q.Group)
 	}
 	n += len(q.ClientID) - len(m.clientID) + max(0, len(q.MemberID)-len(m.id))
-	for _, text := range [...][2]*string{{q.InstanceID, m.instance}, {q.Rack, m.rack}} {
+	for _, text := range [...][2]*string{{q.InstanceID, m.instance}, {q.Rack, m.rack}, {q.Assignor, &m.assignor}} {
 		if text[0] != nil {
 			n += len(*text[0]) - len(orEmpty(text[1]))
 		}

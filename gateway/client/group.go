@@ -48,6 +48,7 @@ type groupConfig struct {
 	instanceID     string
 	memberName     string
 	copartitioned  bool
+	sets           topicSets
 	manualCommit   bool
 	commitInterval time.Duration
 	concurrency    int

@@ -87,7 +87,7 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		opts = append(opts, kgo.ClientID(c.memberName))
 	}
 	if c.copartitioned {
-		opts = append(opts, kgo.Balancers(kgo.RangeBalancer()), kgo.Rack("")) // with racks, each topic would be assigned on its own
+		opts = append(opts, c.sets.balancers(), kgo.Rack("")) // with racks, each topic would be assigned on its own
 	}
 	if c.readCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))

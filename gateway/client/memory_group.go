@@ -69,6 +69,7 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 // turn to the members that read the topic.
 func (s *memoryGroupSession) targetAssignment() []TopicPartition {
 	var target []TopicPartition
+	starts := s.group.members[0].setStarts()
 	for topic, t := range s.backend.topics {
 		if !s.cfg.subscribes(s.topics, topic) {
 			continue
@@ -79,7 +80,8 @@ func (s *memoryGroupSession) targetAssignment() []TopicPartition {
 				readers = append(readers, other)
 			}
 		}
-		for p := slices.Index(readers, s); p < len(t.partitions); p += len(readers) {
+		first := (slices.Index(readers, s) + len(readers) - starts[topic]%len(readers)) % len(readers)
+		for p := first; p < len(t.partitions); p += len(readers) {
 			target = append(target, TopicPartition{topic, int32(p)})
 		}
 	}

@@ -105,6 +105,10 @@ func (s *natsGroupSession) handleError(err error) error {
 		return nil
 	}
 	switch protocolErr.Code {
+	case kerr.InvalidRequest.Code, kerr.UnsupportedAssignor.Code:
+		if s.dropSets() {
+			return nil
+		}
 	case kerr.UnknownMemberID.Code, kerr.FencedMemberEpoch.Code, kerr.StaleMemberEpoch.Code, kerr.IllegalGeneration.Code:
 		s.mu.Lock()
 		lost := s.owned()
@@ -212,7 +216,7 @@ func (s *natsGroupSession) membership() model.Membership {
 		m.Pattern = s.cfg.pattern.String()
 	}
 	if s.cfg.copartitioned {
-		m.Assignor = "range"
+		m.Assignor = s.cfg.sets.assignor()
 	}
 	if s.cfg.sessionStart().kind == atLatest {
 		m.Reset = model.FromLatest

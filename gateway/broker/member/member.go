@@ -3,6 +3,7 @@ package member
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -353,7 +354,7 @@ func check(s *model.Membership) error {
 		return invalid("format %.40q: it is records, bare or batches", s.Format)
 	case s.Isolation != model.IsolationUncommitted && s.Isolation != model.IsolationCommitted:
 		return invalid("isolation %.40q: it is read_uncommitted or read_committed", s.Isolation)
-	case s.Assignor != "" && s.Assignor != model.AssignorUniform && s.Assignor != model.AssignorRange:
+	case s.Assignor != "" && s.Assignor != model.AssignorUniform && !strings.HasPrefix(s.Assignor+":", model.AssignorRange+":"):
 		return invalid("invalid assignor: got %.40q, want uniform or range", s.Assignor)
 	}
 	for _, t := range s.Topics {

@@ -429,3 +429,25 @@ func TestFilteredRecordDoesNotAdvanceStreamTime(t *testing.T) {
 		t.Errorf("got %d late records and %v, want none", got, err)
 	}
 }
+
+func TestTasksOfIndependentPartsAreSpreadEvenly(t *testing.T) {
+	inWorld(t, nil, func(w world) {
+		topology := streams.NewTopology("app")
+		for _, part := range []string{"a", "b", "c", "d"} {
+			w.create("left-"+part, 2)
+			w.create("right-"+part, 2)
+			textsOf(topology, "left-"+part).Merge(textsOf(topology, "right-"+part))
+		}
+		var apps []*streams.App
+		for range 4 {
+			app, stop := w.start(topology)
+			defer func() { w.must(stop()) }()
+			apps = append(apps, app)
+		}
+		for _, app := range apps {
+			if got := app.Status().Tasks; len(got) != 2 {
+				w.Errorf("got the tasks %+v, want two of the eight", got)
+			}
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -108,15 +109,15 @@ func (s *session) join() (err error) {
 		case <-s.over:
 		}
 	}
-	var topics []string
-	for _, source := range s.topology.sources {
-		topics = append(topics, source.topic)
+	var sets [][]string
+	for _, p := range s.parts {
+		sets = append(sets, p.topics())
 	}
 	name := "" // that of the client
 	if s.address != "" {
 		name = s.topology.name + addressSeparator + s.address
 	}
-	s.member, err = client.Join(s.base, s.app.client, s.topology.name, topics, client.Copartitioned(),
+	s.member, err = client.Join(s.base, s.app.client, s.topology.name, slices.Concat(sets...), client.CopartitionedSets(sets...),
 		client.SessionTimeout(s.sessionTimeout), client.MemberName(name),
 		client.OnAssigned(func(_ context.Context, assigned []client.TopicPartition) { notify(rebalance{assigned: assigned}) }),
 		client.OnRevoked(func(_ context.Context, revoked []client.TopicPartition) {

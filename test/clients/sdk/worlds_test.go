@@ -79,6 +79,7 @@ var behaviour = []struct {
 	{"a failed handler aborts its transaction", aFailedHandlerAbortsItsTransaction},
 	{"every message is processed once", everyMessageIsProcessedOnce},
 	{"copartitioned members get equal numbers and show their names", copartitionedMembersGetEqualNumbersAndShowTheirNames},
+	{"copartitioned sets stay together and are spread", copartitionedSetsStayTogetherAndAreSpread},
 	{"a member commits offsets with and without messages", aMemberCommitsOffsetsWithAndWithoutMessages},
 	{"a member commits nothing for partitions that it has not", aMemberCommitsNothingForPartitionsThatItHasNot},
 	{"a fenced publisher commits no offsets", aFencedPublisherCommitsNoOffsets},
