@@ -80,9 +80,8 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	o.Collectors = append(o.Collectors, keeper)
 	o.Version, o.Revision = thisBuild().Version, thisBuild().Revision
 	for _, dir := range set.directories() {
-		if onOverlay(dir) {
-			o.Log.Warn().Str("data", dir).Msg("the data directory is on an overlay file system: in a container, all records are lost " +
-				"with it; mount a volume there")
+		if warning := volumeWarning(dir); warning != "" {
+			o.Log.Warn().Str("data", dir).Msg(warning)
 		}
 	}
 	manager := newSupervisor(lookup, o.Log)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
@@ -39,13 +40,14 @@ func TestDirectoryWithoutVolumeIsRecognised(t *testing.T) {
 	}
 	container := filepath.Join(volume, "container")
 	mount(t, "overlay", "lowerdir="+layer("image")+",upperdir="+layer("written")+",workdir="+layer("work"), container)
-	for dir, want := range map[string]bool{
-		container: true,
-		filepath.Join(container, "not", "there yet"): true,
-		volume: false,
+	for dir, want := range map[string]string{
+		container: "overlay",
+		filepath.Join(container, "not", "there yet"): "overlay",
+		volume:  "tmpfs",
+		"/proc": "",
 	} {
-		if got := onOverlay(dir); got != want {
-			t.Errorf("onOverlay(%s) returned %v, want %v", dir, got, want)
+		if got := volumeWarning(dir); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("warning about %s: got %q, want %q", dir, got, want)
 		}
 	}
 }

@@ -2,5 +2,5 @@
 
 package main
 
-// onOverlay reports whether a directory is on an overlay file system, which only Linux has.
-func onOverlay(string) bool { return false }
+// volumeWarning knows only the file systems of Linux.
+func volumeWarning(string) string { return "" }
