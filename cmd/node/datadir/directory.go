@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/troupe/troupe/wal"
 )
@@ -24,25 +25,34 @@ func CheckNotOfKafka(dir string) error {
 	return nil
 }
 
-// Make creates dir and its missing parents, and syncs each.
-func Make(dir string) error {
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(dir); err == nil {
+// Make creates dir and its missing parents. Unless dir was used before, it syncs all parents in the same file system, also those that an
+// operator has just created: a power failure would otherwise take the whole directory away.
+func Make(dir string) error { return makeAndSync(dir, syncDirectory) }
+
+func makeAndSync(dir string, sync func(string) error) error {
+	if wal.IsDataDirectory(dir) {
 		return nil
 	}
-	parent := filepath.Dir(dir)
-	if parent != dir {
-		if err := Make(parent); err != nil {
-			return err
+	dir, err := filepath.Abs(dir)
+	if err == nil {
+		err = os.MkdirAll(dir, 0o750)
+	}
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	for ; err == nil && !isMountPoint(dir); dir = filepath.Dir(dir) {
+		err = sync(filepath.Dir(dir))
+		if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) { // a service may be confined to its directory
+			err = nil
 		}
 	}
-	if err := os.Mkdir(dir, 0o750); err != nil && !errors.Is(err, os.ErrExist) {
-		return err
-	}
-	return syncDirectory(parent)
+	return err
+}
+
+func isMountPoint(dir string) bool {
+	var own, parent syscall.Stat_t
+	return dir == filepath.Dir(dir) || syscall.Stat(dir, &own) != nil || syscall.Stat(filepath.Dir(dir), &parent) != nil ||
+		own.Dev != parent.Dev
 }
 
 // writeDurably writes a file atomically: after a crash the file is complete or unchanged.
