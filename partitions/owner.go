@@ -68,9 +68,10 @@ func (r *replicaActor) openLog(c *actors.Context) (err error) {
 		return err
 	}
 	owner := r.owner()
-	if owner.Missing && owner.Replica == 0 { // what this replica had is on a disk that is gone
+	if owner.Forgot && owner.Replica == 0 { // its disk or its journal is gone; the next replica must not take the log for its own
 		owner.Replica = r.spec.Self
 		r.recordOwner(replica.Ready{Owner: &owner})
+		r.log.Sync(nil, func(error) {}) // a sync that fails ends the node
 	}
 	past := owner.Replica
 	if past == 0 || past >= r.spec.Self {

@@ -33,8 +33,9 @@ type AbortedTransaction struct {
 // All integers are big-endian. After a start, the owner applies everything after its last saved state again. So the file is
 // written before a state that includes a new transaction.
 //
-// Most segments have no such file. The empty file NAME.txn says that this one has, so that its loss is noticed. Recovery then rebuilds
-// it, as it does a corrupt one (aborted_rebuild.go). Earlier releases neither write nor read NAME.txn, and recovery adds it.
+// Most segments have no such file. NAME.txn says that this one has, and its length is the number of transactions, so that a loss or an
+// older copy is noticed. Recovery then rebuilds the file, as it does a corrupt one (aborted_rebuild.go). Earlier releases leave NAME.txn
+// out or empty, and recovery completes it.
 const (
 	abortedHeader = 16
 	abortedSize   = 32
@@ -132,11 +133,17 @@ func (f abortedFile) write(d Disk) error {
 	if err := replaceFile(d, f.seg.abortedPath(), encodeAborted(f.seg.first, f.list), f.seg.dir); err != nil {
 		return err
 	}
-	return f.seg.markAborted()
+	return f.seg.markAborted(len(f.list))
 }
 
-// markAborted notes that the segment has a file of aborted transactions. That needs no sync: recovery notes it again.
-func (s *segment) markAborted() error { return os.WriteFile(s.path()+abortedMarkSuffix, nil, 0o640) }
+// markAborted notes that the segment has a file of n aborted transactions. That needs no block, and no sync: recovery notes it again.
+func (s *segment) markAborted(n int) error {
+	f, err := os.OpenFile(s.path()+abortedMarkSuffix, os.O_CREATE|os.O_WRONLY, 0o640)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(int64(n)), f.Close())
+}
 
 // removeAborted removes the file of aborted transactions of the segment at path, and its mark.
 func removeAborted(path string) error {

@@ -3,7 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"os"
 
 	"github.com/troupe/troupe/wal/record"
 )
@@ -12,9 +12,16 @@ import (
 // log is too corrupt for that, the file is recorded as damage.
 func (r *recovery) loadAborted(scan *abortedScan, sp *span) ([]AbortedTransaction, error) {
 	list, cause := readAborted(sp.seg)
+	marked := -1
+	if info, err := os.Stat(sp.seg.path() + abortedMarkSuffix); err == nil {
+		marked = int(info.Size())
+	}
+	if cause == nil && len(list) < marked {
+		cause = fmt.Errorf("it is outdated: got %d transactions, want %d", len(list), marked)
+	}
 	if cause == nil {
-		if !slices.Contains(r.files.abortedMarks, sp.seg.name()) {
-			_ = sp.seg.markAborted() // a full disk must not keep the log from opening; the next opening tries again
+		if len(list) > marked {
+			_ = sp.seg.markAborted(len(list)) // a full disk must not keep the log from opening; the next opening tries again
 		}
 		return list, nil
 	}

@@ -43,7 +43,7 @@ func (s *Store) checkBoot() error {
 	if last == boot {
 		return nil
 	}
-	if last != "" && !s.clean {
+	if !s.clean { // also if the file is lost
 		if err := s.markPossibleLosses(); err != nil {
 			return err
 		}
@@ -73,6 +73,9 @@ func (s *Store) updateCachedOwners(change func(*Owner)) (marked int, err error) 
 	}
 	if marked == 0 {
 		return 0, nil
+	}
+	if err := dropJournalChecksum(s.disk, s.opts.Dir); err != nil {
+		return 0, err
 	}
 	return marked, s.journal.rewrite(s.opts.Dir)
 }

@@ -158,6 +158,7 @@ func TestVersion1JournalIsUpgraded(t *testing.T) {
 		t.Fatal(err)
 	}
 	copy(text, oldJournalMagic)
+	mustSucceed(t, dropJournalChecksum(realDisk{}, dir))
 	if err := os.WriteFile(path, text, 0o640); err != nil {
 		t.Fatal(err)
 	}

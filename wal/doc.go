@@ -63,7 +63,7 @@
 //
 //	LOCK                 locked by the process that uses the directory (layout.go)
 //	format               the version of this layout
-//	clean                exists between a clean stop and the next start
+//	clean                exists between a clean stop and the next start, with the journal's checksum (clean_mark.go)
 //	boot                 the kernel's boot in which the directory was last used (boot.go)
 //	journal              hard states, owners and recovery points of all logs, and what closed logs look like
 //	                     (journal_format.go, idle.go)
@@ -73,7 +73,7 @@
 //	incoming/NAME/       the files received so far of a log that another replica sends (incoming.go)
 //	incoming/NAME.fork/    the files of a log that is being forked (fork.go)
 //	incoming/NAME.install  marks these files as the log, until they are in partitions/NAME (install.go)
-//	damaged/NAME-TIME/   a log as it was before a repair (repair.go); nothing reads it
+//	damaged/NAME-TIME/   a log or the journal as it was before a repair (repair.go); only its name is read
 //	partitions/NAME/     one log
 //	    manifest                     which segments belong to the log, once one was sealed (log_manifest.go)
 //	    corrupt                      where entries are known to be corrupt (holes.go)
@@ -81,8 +81,9 @@
 //	    00000000000000000001.index   its sparse index, which can be rebuilt (sidecar_format.go)
 //	    00000000000000000001-5d1c09ae  a segment from which records were removed; it has the same companions
 //	    00000000000000000001.aborted the aborted transactions whose markers it holds, if any (aborted.go)
-//	    00000000000000000001.txn     empty; says that there is such a file
+//	    00000000000000000001.txn     its length says how many that file has
 //	    00000000000000000900.state   the owner's state as of index 900 (state.go)
+//	    00000000000000000900.saved   empty; says that there is such a state
 //
 // This is format 2. Format 1 had no manifests, and is upgraded by the next start: from then on, earlier releases refuse
 // the directory. Its logs are read as they are, and each gets a manifest when its files next change.
@@ -160,9 +161,11 @@
 //   - A bad entry below the recovery point, a file that is too short, and a missing file or directory are damage.
 //     Nothing is cut or repaired. The log opens, its intact parts can be read, and appends are refused. Its owner sees
 //     Damage, stops voting, and fetches the log from another replica.
+//   - A manifest that is corrupt, or that the files contradict, is damage. If the log was compacted, truncated or forked, none of it can
+//     be read until a repair has rebuilt the manifest (repair_manifest.go).
 //   - Data that the disk fails to read is damage, wherever it is.
-//   - A missing or corrupt index of aborted transactions is rebuilt from the log.
-//   - An unreadable state of the owner is damage if the log no longer reaches back to the previous state.
+//   - A missing, corrupt or outdated index of aborted transactions is rebuilt from the log.
+//   - An unreadable or missing state of the owner is damage if the log no longer reaches back to the previous state.
 //   - Valid entries beyond the recovery point are synced before Open returns, because raft treats what it finds as
 //     durable.
 //   - After a power failure, the journal on disk may lack about the last second of acknowledged writes. An entry from
@@ -170,7 +173,8 @@
 //     loses synced data, both at once. (If only the process is killed, the journal loses nothing.) Ruling this out
 //     would cost a second sync in every cycle.
 //   - A torn end of the journal is cut off. Damage before that is an error of OpenStore, since a vote may be lost. If
-//     only the very last record is bad, the two can't be distinguished, and it is treated as torn.
+//     only the very last record is bad, the two can't be distinguished, and it is treated as torn. After a clean stop, any
+//     change of the journal is damage. A repair salvages it, and marks every log as Forgot (repair_journal.go).
 //   - Damage that is found later, by a reader, is returned to that reader and listed. Appends continue, and the owner
 //     decides what to do. If the damage keeps tidwall/wal from opening the tail, which it reads as a whole, the log
 //     continues in a new segment.

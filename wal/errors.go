@@ -14,6 +14,12 @@ var (
 	// ErrCommitLogCorrupt means that the commit log lacks appends that were acknowledged, and that the logs may lack them, too.
 	ErrCommitLogCorrupt = errors.New("the commit log is corrupt, so acknowledged records may be lost: run `troupe log repair` on " +
 		"the data directory; partitions with other replicas then fetch their logs from these, and the others continue with what is left")
+	// ErrJournalCorrupt means that the journal lacks records that were durable.
+	ErrJournalCorrupt = errors.New("the journal is corrupt, so votes and recovery points may be lost: run `troupe log repair` on " +
+		"the data directory; partitions with other replicas then fetch their logs from these, and the others continue with their records")
+	// ErrFormatCorrupt means that the format file is missing, or is none that any release writes.
+	ErrFormatCorrupt = errors.New("the format file is corrupt: run `troupe log repair` on the data directory, with the release " +
+		"that ran last")
 	// ErrCompacted means that an index is before the log's first entry.
 	ErrCompacted = errors.New("the index is before the log's first entry")
 	// ErrOutOfRange means that an index is after the log's last entry.
@@ -41,7 +47,7 @@ type Damage struct {
 type DamagedError struct{ Damage }
 
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("bytes %d to %d of %s (from index %d on) are corrupt: %s. Restore the file from a replica or a backup; `troupe "+
-		"log verify` shows what is whole",
+	return fmt.Sprintf("bytes %d to %d of %s (from index %d on) are corrupt: %s. Without another replica, stop the node "+
+		"and run `troupe log repair` on its data directory",
 		e.From, e.To, e.File, e.FirstIndex, e.Reason)
 }

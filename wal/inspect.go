@@ -45,10 +45,10 @@ func (p *PendingReplay) Inspect(dir string, fn func(Entry) error) ([]Damage, err
 		return nil, fmt.Errorf("reading the manifest of %s: %w", dir, err)
 	}
 	if err != nil {
-		m = in.guessManifest(&files, err)
+		m = in.withoutManifest(err)
 	}
 	err = in.run(&m, &files)
-	return in.damages, err
+	return append(in.damages, in.checkStates(&m, &files)...), err
 }
 
 // tornRemark ends the reason of a fault that is no corruption.

@@ -15,8 +15,8 @@ import (
 // PendingReplay is what the next start of a data directory would replay from its commit log. It has only the appends that the segments
 // lack, so it is empty unless the machine went down.
 type PendingReplay struct {
-	// Damage is set if the commit log can't be read, and Corrupt if that is because it lacks acknowledged cycles. The logs in Affected
-	// may then lack acknowledged entries.
+	// Damage is set if the journal, the commit log or the format file is unusable, and Corrupt if a repair changes that. The logs in
+	// Affected may then lack acknowledged entries or votes.
 	Damage   *Damage
 	Corrupt  bool
 	Affected []string
@@ -54,38 +54,44 @@ func ReadPendingReplay(dir string) *PendingReplay {
 
 func readPendingReplay(d Disk, data, only string) *PendingReplay {
 	p := &PendingReplay{data: data, disks: map[string]replayedDisk{}, points: map[string]position{}}
-	before, err := peekJournal(data)
-	format, formatErr := os.ReadFile(filepath.Join(data, formatFile))
+	known, err := peekJournal(data)
+	format, formatErr := readFormat(data)
 	switch {
 	case errors.Is(err, os.ErrPermission):
 		p.Denied = err
-		return p
-	case err == nil && errors.Is(formatErr, os.ErrNotExist):
-		path := filepath.Join(data, formatFile)
-		p.Damage = &Damage{File: path, Reason: path + " is missing, and a node does not start without it"}
-		return p
+	case errors.Is(formatErr, ErrVersion):
+		p.Damage = fileDamage(data, formatFile, formatErr)
+	case formatErr != nil && lacksJournal(known.path): // no data directory
+	case errors.Is(err, ErrJournalCorrupt):
+		p.Damage, p.Corrupt = fileDamage(data, journalFile, err), true
+		p.known, _ = salvageJournal(data) // the caller gets the error when it lists the logs
+		p.Affected = p.known.entries.names()
+		_ = p.collect(d, data, only, &p.known.entries) // all logs are affected already
 	case err == nil:
-		p.known = before
+		p.known = known
+		p.inspectCommitLog(d, only)
+		if p.Damage == nil && errors.Is(formatErr, ErrFormatCorrupt) {
+			p.Damage, p.Corrupt = fileDamage(data, formatFile, formatErr), true
+		}
+	case format == commitLogFormatText || !errors.Is(err, os.ErrNotExist):
+		p.Damage = fileDamage(data, journalFile, err)
 	}
-	// Format 3 with a journal of version 2 is a start or a stop in progress. But without a journal, nobody knows what to replay.
-	needsJournal := string(format) == commitLogFormatText
-	if needsJournal && err == nil && before.liveSize == 0 {
-		err = fmt.Errorf("%s is empty, and only it records what to replay", before.path)
-	}
-	if before.magic != commitLogJournalMagic && (err == nil || !needsJournal) {
-		return p
-	}
-	if err != nil {
-		p.Damage = &Damage{File: before.path, Reason: err.Error()}
-		return p
+	return p
+}
+
+// inspectCommitLog reads the commit log that the journal refers to, if any.
+func (p *PendingReplay) inspectCommitLog(d Disk, only string) {
+	before, data := p.known, p.data
+	if before.entries.commit.salt == 0 {
+		return
 	}
 	// A running node completes the cycle that was being written, and overwrites others only after it has moved the mark. So the commit
 	// log is corrupt only if it fails twice at the same place, with the same mark.
 	mark := before.entries.commit
-	err = p.collect(d, data, only, &before.entries)
+	err := p.collect(d, data, only, &before.entries)
 	if errors.Is(err, os.ErrPermission) {
 		p.Denied = err
-		return p
+		return
 	}
 	if err != nil {
 		if again := readCommitLog(d, data, mark, func(committed) error { return nil }); again == nil || again.Error() != err.Error() {
@@ -105,19 +111,19 @@ func readPendingReplay(d Disk, data, only string) *PendingReplay {
 		}
 	}
 	if err != nil && now.salt == mark.salt && now.first == mark.first {
-		p.Damage, p.Corrupt = commitLogDamage(data, err), errors.Is(err, ErrCommitLogCorrupt)
+		p.Damage, p.Corrupt = fileDamage(data, commitLogFile, err), errors.Is(err, ErrCommitLogCorrupt)
 		p.Affected = logsWithGeneration(&before.entries)
 	}
-	return p
 }
 
 // peekJournal reads the journal of a data directory, without cutting off a torn end. The result can't be written, and is never nil.
 func peekJournal(dir string) (*journal, error) {
 	j := &journal{disk: discardingDisk{}, path: filepath.Join(dir, journalFile), magic: journalMagic, entries: newJournalEntries()}
-	text, err := os.ReadFile(j.path)
-	if err != nil {
-		j.magic = ""
-	} else {
+	if err := checkJournalExists(dir); err != nil {
+		return j, err
+	}
+	text, err := readJournalFile(dir)
+	if err == nil {
 		err = j.load(text)
 	}
 	if err != nil {
@@ -179,9 +185,12 @@ func (p *PendingReplay) drop(name string) {
 	delete(p.points, name)
 }
 
-// commitLogDamage describes an error of readCommitLog, without its advice.
-func commitLogDamage(data string, cause error) *Damage {
-	d := &Damage{File: filepath.Join(data, commitLogFile), Reason: strings.TrimSuffix(cause.Error(), ": "+ErrCommitLogCorrupt.Error())}
+// fileDamage describes the error about a file that all logs of a data directory share, without its advice.
+func fileDamage(data, file string, cause error) *Damage {
+	d := &Damage{File: filepath.Join(data, file), Reason: cause.Error()}
+	for _, advice := range []error{ErrCommitLogCorrupt, ErrJournalCorrupt, ErrFormatCorrupt} {
+		d.Reason = strings.TrimSuffix(d.Reason, ": "+advice.Error())
+	}
 	if info, err := os.Stat(d.File); err == nil {
 		d.To = info.Size()
 	}

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sort"
+	"path/filepath"
+	"regexp"
 	"sync"
 	"time"
 )
@@ -46,7 +47,7 @@ const minJournalGrowth = 4 << 20
 func openJournal(d Disk, f *os.File, space *diskSpace) (*journal, error) {
 	path := f.Name()
 	j := &journal{disk: d, path: path, magic: journalMagic, space: space, now: time.Now, entries: newJournalEntries(), file: f}
-	text, err := os.ReadFile(path)
+	text, err := readJournalFile(filepath.Dir(path))
 	if err == nil {
 		err = j.load(text)
 	}
@@ -57,6 +58,9 @@ func openJournal(d Disk, f *os.File, space *diskSpace) (*journal, error) {
 	j.entries.byID = nil
 	return j, nil
 }
+
+// laterJournal matches what a later release may write.
+var laterJournal = regexp.MustCompile(`^TROUPE-JOURNAL [4-9]`)
 
 func (j *journal) load(text []byte) error {
 	if isUnwrittenJournal(text) {
@@ -71,7 +75,11 @@ func (j *journal) load(text []byte) error {
 			return err
 		}
 	default:
-		return fmt.Errorf("it does not begin with %q: %w", journalMagic, ErrVersion)
+		cause := ErrJournalCorrupt
+		if laterJournal.Match(text) {
+			cause = ErrVersion
+		}
+		return fmt.Errorf("it does not begin with %q: %w", journalMagic, cause)
 	}
 	rest := text[len(journalMagic):]
 	for len(rest) > 0 {
@@ -122,8 +130,7 @@ func (j *journal) cutTornEnd(at int64, rest []byte, bad error) error {
 	for i := 1; i+durableSize <= len(rest); i++ {
 		kind, payload, _, err := nextRecord(rest[i : i+durableSize])
 		if err == nil && kind == recordDurable && len(payload) == 8 && int64(binary.BigEndian.Uint64(payload)) > at {
-			return fmt.Errorf("it is corrupt at byte %d: %w. Votes and recovery points may be lost: restore the file from a "+
-				"copy of this disk, or let this node join anew with an empty data directory", at, bad)
+			return fmt.Errorf("it is corrupt at byte %d: %w: %w", at, bad, ErrJournalCorrupt)
 		}
 	}
 	j.size, j.liveSize = at, at
@@ -314,15 +321,10 @@ func (j *journal) compact() []byte {
 
 // appendEntries appends the records of everything that is known.
 func (j *journal) appendEntries(buf []byte) []byte {
-	names := make([]string, 0, len(j.entries.byName))
-	for name := range j.entries.byName {
-		names = append(names, name)
-	}
-	sort.Strings(names)
 	if j.entries.commit.salt != 0 {
 		buf = appendCommitMark(buf, j.entries.commit)
 	}
-	for _, name := range names {
+	for _, name := range j.entries.names() {
 		e := j.entries.byName[name]
 		buf = appendName(buf, e.id, name)
 		if e.hasState {

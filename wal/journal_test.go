@@ -106,7 +106,7 @@ func TestJournalCutsTornEnd(t *testing.T) {
 			}
 			j, err := testJournal(t, dir, realDisk{})
 			if cut < int64(len(journalMagic)) && len(torn) > len(journalMagic) {
-				if !errors.Is(err, ErrVersion) {
+				if !errors.Is(err, ErrJournalCorrupt) {
 					t.Fatalf("cut at %d, zeros behind: %v", cut, err)
 				}
 				continue

@@ -54,14 +54,27 @@ func (j *judge) durableEnd(number uint64, size int64) int64 {
 	return size
 }
 
-// guessManifest reports an unreadable manifest. The log then consists of all files that are there.
-func (j *judge) guessManifest(files *logFiles, cause error) logManifest {
-	j.report(fault{Damage: Damage{File: filepath.Join(j.dir, manifestFileName), FirstIndex: 1, Reason: cause.Error()}})
-	first := uint64(1)
-	if len(files.segments) > 0 {
-		first, j.offsetUnknown = files.segments[0], true
+// withoutManifest reports an unreadable manifest, and returns that of a new log. Whatever was removed from the log then shows as a gap:
+// only the manifest tells it from what is lost.
+func (j *judge) withoutManifest(cause error) logManifest {
+	j.report(fault{Damage: manifestDamage(j.dir, cause)})
+	return logManifest{head: logHead{first: 1}, unlisted: 1}
+}
+
+func manifestDamage(dir string, cause error) Damage {
+	return Damage{File: filepath.Join(dir, manifestFileName), FirstIndex: 1, Reason: cause.Error()}
+}
+
+// checkStates returns the damage that LoadState would find, once all segments are judged.
+func (j *judge) checkStates(m *logManifest, files *logFiles) []Damage {
+	found, _ := findState(j.dir, files.states, files.stateMark, j.file.last)
+	if !found.leavesGap(m.head.first) {
+		return nil
 	}
-	return logManifest{head: logHead{first: first}, unlisted: first}
+	if now, err := listLog(j.dir); err != nil || !slices.Equal(now.states, files.states) { // a running node has saved another one
+		return nil
+	}
+	return []Damage{found.damage(j.dir, m.head.first)}
 }
 
 // checkSize checks that a file of size bytes is as long as the manifest lists it. firstLost returns the first index that it may lack.

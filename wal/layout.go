@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sort"
 	"strconv"
@@ -32,6 +33,7 @@ const (
 	abortedSuffix     = ".aborted"
 	abortedMarkSuffix = ".txn"
 	stateSuffix       = ".state"
+	stateMarkSuffix   = ".saved"
 	tempSuffix        = ".tmp"
 
 	// A file next to the directory of a log that is being received.
@@ -86,21 +88,34 @@ func IsDataDirectory(dir string) bool {
 
 // checkFormat refuses a directory in another format, and writes the format file in a new one.
 func checkFormat(d Disk, dir string) error {
+	_, err := readFormat(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return replaceFile(d, filepath.Join(dir, formatFile), []byte(formatText), dir)
+	}
+	return err
+}
+
+// laterFormat matches what a later release may write.
+var laterFormat = regexp.MustCompile(`^troupe log format ([4-9]|[1-9]\d)`)
+
+// readFormat returns the content of the format file. The error is os.ErrNotExist only for a new directory.
+func readFormat(dir string) (string, error) {
 	path := filepath.Join(dir, formatFile)
 	text, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		if _, err := os.Stat(filepath.Join(dir, partitionsDir)); err == nil {
-			return fmt.Errorf("%s contains partitions, but no format file: %w", dir, ErrVersion)
-		}
-		return replaceFile(d, path, []byte(formatText), dir)
+	switch {
+	case errors.Is(err, os.ErrNotExist) && !isMissing(filepath.Join(dir, partitionsDir)):
+		return "", fmt.Errorf("%s is missing: %w", path, ErrFormatCorrupt)
+	case err != nil, slices.Contains([]string{formatText, oldFormatText, commitLogFormatText}, string(text)):
+		return string(text), err
+	case laterFormat.Match(text):
+		return "", fmt.Errorf("%s contains %q, and this version requires %q: %w", path, text, formatText, ErrVersion)
 	}
-	if err != nil {
-		return err
-	}
-	if !slices.Contains([]string{formatText, oldFormatText, commitLogFormatText}, string(text)) {
-		return fmt.Errorf("%s contains %q, and this version requires %q: %w", path, text, formatText, ErrVersion)
-	}
-	return nil
+	return "", fmt.Errorf("%s contains %q: %w", path, text, ErrFormatCorrupt)
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // upgradeFormat changes the format file of a directory in the old format, so that earlier releases refuse it from now on.
@@ -122,34 +137,6 @@ func (s *Store) setFormat(format string) error {
 	return replaceFile(s.disk, path, []byte(format), s.opts.Dir)
 }
 
-// hasCleanMark reports whether the last process stopped cleanly.
-func hasCleanMark(dir string) (bool, error) {
-	_, err := os.Stat(filepath.Join(dir, cleanFile))
-	if errors.Is(err, os.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// removeCleanMark removes the mark of the last clean stop, durably, since it must not be there after the next crash. It
-// must run after checkBoot: if the process crashes before that, nothing was lost to a restart of the machine.
-func (s *Store) removeCleanMark() error {
-	if !s.clean {
-		return nil
-	}
-	if _, err := s.updateCachedOwners(func(o *Owner) { o.Cached = false }); err != nil { // a clean stop has synced all of them
-		return err
-	}
-	err := ignoreMissing(os.Remove(filepath.Join(s.opts.Dir, cleanFile)))
-	if err == nil {
-		err = syncDir(s.disk, s.opts.Dir)
-	}
-	if err != nil {
-		return fmt.Errorf("removing the marker of the last clean stop: %w", err)
-	}
-	return nil
-}
-
 // checkLogName refuses names that can't be directory names.
 func checkLogName(name string) error {
 	if name == "" || len(name) > 230 || name[0] == '.' || strings.ContainsAny(name, "/\\\x00") || strings.HasSuffix(name, installSuffix) {
@@ -163,6 +150,7 @@ type logFiles struct {
 	segments, indexes, states []uint64
 	rewritten, aborted        []string // rewritten segments and their indexes; the segments of .aborted files
 	abortedMarks              []string // the segments of .txn files
+	stateMark                 uint64   // the index of the .saved file, or 0
 	hasManifest, hasHead      bool
 	rest                      []string // temporary files left by a crash
 }
@@ -191,6 +179,8 @@ func listLog(dir string) (files logFiles, err error) {
 			files.abortedMarks = append(files.abortedMarks, segment)
 		} else if i, ok := parseName(name, stateSuffix); ok {
 			files.states = append(files.states, i)
+		} else if i, ok := parseName(name, stateMarkSuffix); ok {
+			files.stateMark = i
 		} else if strings.HasSuffix(name, tempSuffix) {
 			files.rest = append(files.rest, name)
 		} else if number, _, ok := strings.Cut(name, "-"); ok && len(number) == 20 {

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -168,17 +170,40 @@ func (m *logManifest) firstFile() uint64 {
 
 // readLogManifest reads the manifest of a log, whose files were listed before.
 func readLogManifest(dir string, files *logFiles) (logManifest, error) {
+	m, err := readManifestOrHead(dir, files)
+	if err != nil {
+		return m, err
+	}
+	return m, m.checkCurrent(dir, files)
+}
+
+// checkCurrent returns an error if a rewritten segment has taken the place of a file that the manifest relies on. That file was deleted
+// only after a later manifest was written.
+func (m *logManifest) checkCurrent(dir string, files *logFiles) error {
+	for _, name := range files.rewritten {
+		number, ok := parseName(name[:20], "")
+		i, listed := slices.BinarySearchFunc(m.files, number, func(sp span, n uint64) int { return cmp.Compare(sp.seg.number, n) })
+		if !ok || strings.HasSuffix(name, indexSuffix) || !listed && number < m.unlisted {
+			continue
+		}
+		original := segmentName(number)
+		if listed {
+			original = m.files[i].seg.name()
+		}
+		if original != name && isMissing(filepath.Join(dir, original)) {
+			return fmt.Errorf("it is missing or outdated: it does not list %s", name)
+		}
+	}
+	return nil
+}
+
+func readManifestOrHead(dir string, files *logFiles) (logManifest, error) {
 	if files.hasManifest {
 		b, err := os.ReadFile(filepath.Join(dir, manifestFileName))
 		if err != nil {
 			return logManifest{}, err
 		}
 		return parseLogManifest(dir, b)
-	}
-	for _, name := range files.rewritten { // the original is deleted once a manifest lists the rewritten segment
-		if number, ok := parseName(name[:20], ""); ok && !slices.Contains(files.segments, number) {
-			return logManifest{}, fmt.Errorf("it is missing, and only it records what %s holds: restore it from a copy of this disk", name)
-		}
 	}
 	head := logHead{first: 1}
 	if files.hasHead {

@@ -28,7 +28,7 @@ func (r *Reader) read(q *query) (err error) {
 	for i := r.spanAt(q.offset); i < r.spanCount() && !q.full; i++ {
 		sp := r.span(i)
 		if i > 0 && r.span(i-1).seg.rewritten { // the offset may have been in a gap at its end
-			q.offset = max(q.offset, sp.seg.base)
+			q.offset = max(q.offset, r.span(i-1).next)
 		}
 		if sp.end == 0 || sp.seg.base >= q.limit {
 			continue

@@ -45,26 +45,26 @@ func (r *Reader) visitFrames(sp *span, buf *readBuffer, from, to int64, visit fu
 	}
 	for {
 		pos := c.pos
-		header, size, err := c.readHeader()
+		_, size, err := c.readHeader()
 		switch {
 		case errors.Is(err, io.EOF):
 			return true, nil
 		case err != nil:
 			return false, err
-		case header.BaseOffset() >= to:
-			return false, nil
-		case header.Kind() != KindRecords || header.NextOffset() <= from:
-			c.pos += size
-			continue
 		}
 		if !c.inWindow(size) { // read as much as the buffer holds
 			if err := c.load(pos, max(size, int64(len(buf.mem)))); err != nil {
 				return false, err
 			}
 		}
-		if f, err := c.frame(size); err != nil {
+		// Frames that are skipped are verified, too: with a corrupt header, compaction would drop their records.
+		switch f, err := c.frame(size); {
+		case err != nil:
 			return false, err
-		} else if !visit(f, pos) {
+		case f.BaseOffset() >= to:
+			return false, nil
+		case f.Kind() != KindRecords || f.NextOffset() <= from:
+		case !visit(f, pos) || f.NextOffset() >= to:
 			return false, nil
 		}
 	}

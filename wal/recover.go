@@ -15,6 +15,8 @@ type recovery struct {
 	files     logFiles
 	judge     judge
 	hasDamage bool // damage was found, so nothing may be cut any more
+	// isAmbiguous is set if only the right manifest could tell which records of the files belong to the log.
+	isAmbiguous bool
 }
 
 // recoverLog recovers the log with that name, or creates it.
@@ -26,12 +28,16 @@ func recoverLog(s *Store, name string) (*Log, error) {
 	l.damage = &damageList{log: func(d Damage) {
 		s.log.Error().Str("log", name).Str("file", d.File).Int64("from", d.From).Int64("to", d.To).Uint64("index", d.FirstIndex).
 			Str("reason", d.Reason).
-			Msg("the log is corrupt: its intact entries can still be read, the others must be restored from a replica or a backup")
+			Msg("the log is corrupt: another replica restores it; without one, stop the node and run `troupe log repair` on its " +
+				"data directory")
+		if s.opts.Damaged != nil {
+			s.opts.Damaged(name, d)
+		}
 	}}
 	k := s.journal.open(name)
 	l.state, l.owner, l.opening = k.state, k.owner, k.openings
 	r := &recovery{Log: l}
-	r.judge = judge{dir: dir, point: k.recoveryPoint, file: &l.tail, endsAt: r.cuts, report: func(f fault) { r.addDamage(f.Damage) }}
+	r.judge = judge{dir: dir, point: k.recoveryPoint, file: &l.tail, endsAt: r.cuts, report: r.addFault}
 	if err := r.run(); err != nil {
 		return nil, err
 	}
@@ -58,7 +64,7 @@ func (r *recovery) run() (err error) {
 		return fmt.Errorf("reading the manifest of %s: %w", r.dir, err)
 	}
 	if err != nil {
-		m = r.judge.guessManifest(&r.files, err)
+		m, r.isAmbiguous = r.judge.withoutManifest(err), len(r.files.rewritten) > 0
 	}
 	for _, name := range r.files.rest {
 		if err := os.Remove(filepath.Join(r.dir, name)); err != nil {
@@ -67,6 +73,12 @@ func (r *recovery) run() (err error) {
 	}
 	r.recoverListed(&m)
 	if err := r.recoverUnlisted(); err != nil {
+		return err
+	}
+	if r.isAmbiguous {
+		r.hideFiles()
+	}
+	if err := r.deleteReplaced(); err != nil {
 		return err
 	}
 	r.dropTerms()
@@ -82,6 +94,20 @@ func (r *recovery) run() (err error) {
 
 // cuts reports whether the log is cut at a fault.
 func (r *recovery) cuts(f fault) bool { return f.torn && !r.hasDamage }
+
+// addFault records a fault as damage. A file that overlaps the next one was cut by a truncation or a fork, which the manifest must list.
+func (r *recovery) addFault(f fault) {
+	r.isAmbiguous = r.isAmbiguous || f.following != 0 && f.following < f.missing
+	r.addDamage(f.Damage)
+}
+
+// hideFiles leaves the log as if its directory were missing, so that no reader takes a part of it for the whole.
+func (r *recovery) hideFiles() {
+	last := r.tail.last
+	r.head, r.sealed, r.terms = logHead{first: 1}, nil, nil
+	r.tail = newSpanBuilder(newSegment(r.dir, 1, 1, 0, r.store.opts.Now()), 0)
+	r.tail.last = max(last, 1)
+}
 
 // addDamage records damage. Nothing is cut after that.
 func (r *recovery) addDamage(d Damage) {
@@ -163,7 +189,7 @@ func (r *recovery) deleteRemoved() (list []uint64, err error) {
 	if r.files.hasManifest && r.files.hasHead { // left over from format 1
 		return list, os.Remove(filepath.Join(r.dir, headFile))
 	}
-	return list, r.deleteReplaced()
+	return list, nil
 }
 
 // deleteReplaced deletes rewritten segments that the manifest doesn't list.
@@ -282,8 +308,9 @@ func (r *recovery) recoverFromSummary(size int64, next uint64) bool {
 // recoverStates keeps the states up to the end of the log and removes later ones, because their indexes will be used
 // again for different entries.
 func (r *recovery) recoverStates() {
-	r.states.kept = r.files.states
+	r.states.kept, r.states.marked = r.files.states, r.files.stateMark
 	if !r.hasDamage {
 		r.states.dropAfter(r.tail.last)
+		r.states.markNewest()
 	}
 }

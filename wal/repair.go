@@ -3,8 +3,11 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -17,9 +20,15 @@ import (
 // Other replicas have what is dropped. So the journal notes that the log may lack acknowledged entries, and if there are
 // other replicas, this one fetches the log from them.
 type Repairer struct {
+	// DecodeState, if it is set, returns what a state of a log's owner says: the term of its last entry, and the offset before which
+	// records were deleted. A manifest is rebuilt with these.
+	DecodeState func(state []byte) (term uint64, logStart int64)
+
 	dir     string
 	store   *Store // without a syncer, and without a journal until something is changed
 	journal *journal
+	// journalErr is set if the journal was corrupt, and journal is what was salvaged of it.
+	journalErr error
 	// pending is what Examine sees beside the files. It is empty once replayed is set.
 	pending  *PendingReplay
 	replayed bool
@@ -40,6 +49,8 @@ type LostEntries struct {
 	FirstOffset, NextOffset int64
 	// EndMissing is set if they were the end of the log, and may have had further records.
 	EndMissing bool
+	// Compacted is set if they were in a compacted segment. The indexes are then those of the segment, and some offsets had no record.
+	Compacted bool
 }
 
 // NewRepairer locks the data directory. It changes nothing else.
@@ -47,10 +58,7 @@ func NewRepairer(dir string) (*Repairer, error) {
 	switch _, err := os.Stat(filepath.Join(dir, journalFile)); {
 	case errors.Is(err, os.ErrPermission):
 		return nil, err
-	case err != nil && IsDataDirectory(dir):
-		return nil, fmt.Errorf("the journal of %s is missing, and with it the votes and recovery points, which no repair restores: "+
-			"put it back, or let this node join anew with an empty directory", dir)
-	case err != nil:
+	case err != nil && !IsDataDirectory(dir):
 		return nil, fmt.Errorf("%s is not a data directory: %w", dir, err)
 	}
 	lock, err := lockDir(dir, os.O_CREATE|os.O_RDWR)
@@ -63,7 +71,11 @@ func NewRepairer(dir string) (*Repairer, error) {
 	s := &Store{opts: Options{Dir: dir}, disk: realDisk{}, lock: lock}
 	s.opts.setDefaults()
 	r := &Repairer{dir: dir, store: s}
-	if r.journal, err = peekJournal(dir); err != nil {
+	if r.journal, err = peekJournal(dir); errors.Is(err, ErrJournalCorrupt) {
+		r.journalErr = err
+		r.journal, err = salvageJournal(dir)
+	}
+	if err != nil {
 		lock.Close()
 		return nil, err
 	}
@@ -99,7 +111,7 @@ func (r *Repairer) Repair(name string) (Repair, error) {
 	if err != nil || len(found.Damage) == 0 {
 		return found, err
 	}
-	found.Copy = filepath.Join(r.dir, damagedDir, name+"-"+r.store.opts.Now().UTC().Format("20060102T150405.000"))
+	found.Copy = r.copyPath(name)
 	repaired := found.Copy + tempSuffix
 	if err := os.MkdirAll(repaired, 0o750); err != nil {
 		return found, err
@@ -124,6 +136,22 @@ func (r *Repairer) Repair(name string) (Repair, error) {
 	return found, errors.Join(syncDir(r.store.disk, filepath.Dir(dir)), syncDir(r.store.disk, filepath.Dir(repaired)))
 }
 
+// copyPath returns the directory that keeps what a repair replaces.
+func (r *Repairer) copyPath(name string) string {
+	return filepath.Join(r.dir, damagedDir, name+"-"+r.store.opts.Now().UTC().Format("20060102T150405.000"))
+}
+
+// RepairCopy returns a directory that keeps a log as it was before a repair, or "" if there is none.
+func (s *Store) RepairCopy(name string) string {
+	copies, _ := listDirs(filepath.Join(s.opts.Dir, damagedDir))
+	for _, dir := range copies {
+		if strings.HasPrefix(dir, name+"-") {
+			return filepath.Join(s.opts.Dir, damagedDir, dir)
+		}
+	}
+	return ""
+}
+
 // writeRepaired writes the repaired log into the directory to, and checks it.
 func (r *Repairer) writeRepaired(name, to string) error {
 	s, err := r.salvage(name, to)
@@ -131,6 +159,9 @@ func (r *Repairer) writeRepaired(name, to string) error {
 		return err
 	}
 	for _, state := range s.found.states {
+		if _, err := readState(s.dir, state); errors.Is(err, errBadState) {
+			continue
+		}
 		if err := s.link(segmentName(state) + stateSuffix); err != nil {
 			return err
 		}
@@ -140,7 +171,10 @@ func (r *Repairer) writeRepaired(name, to string) error {
 			return err
 		}
 	}
-	m := &logManifest{head: s.manifest.head, unlisted: nextNumber(&s.files[len(s.files)-1]), files: s.files, terms: s.terms}
+	m := &logManifest{head: s.manifest.head, unlisted: s.manifest.unlisted, files: s.files, terms: s.terms}
+	if n := len(s.files); n > 0 {
+		m.unlisted = nextNumber(&s.files[n-1])
+	}
 	if err := m.check(); err != nil {
 		return err
 	}
@@ -162,28 +196,80 @@ func (r *Repairer) salvage(name, to string) (*salvage, error) {
 	if err != nil && (!errors.Is(err, os.ErrNotExist) || known.recoveryPoint.last == 0) {
 		return nil, err
 	}
-	m, err := readLogManifest(dir, &found)
-	if errors.Is(err, os.ErrPermission) {
+	s, err := r.surveyLog(dir, &found)
+	if err != nil {
 		return nil, err
 	}
-	if err != nil {
-		return nil, fmt.Errorf("reading the manifest of %s: %w; without it, nobody knows which entries belong to the log: restore the "+
-			"directory from a copy", dir, err)
-	}
-	s := &salvage{survey: r.Pending().newSurvey(dir, name), to: to, manifest: m, found: found, terms: m.terms, faulty: map[*part]int64{}}
-	s.endsAt, s.report = func(f fault) bool { return f.torn }, s.addFault
-	if err := s.run(&m, &found); err != nil || len(s.damage) == 0 {
-		return s, err
+	s.to, s.damage = to, append(s.damage, s.checkStates(&s.manifest, &found)...)
+	if len(s.damage) == 0 {
+		return s, nil
 	}
 	for i, p := range s.parts {
 		if err := s.addFile(p, s.parts[i+1:]); err != nil {
 			return nil, fmt.Errorf("reading %s: %w", p.seg.path(), err)
 		}
 	}
-	if len(s.files) == 0 {
-		return nil, fmt.Errorf("%s holds no entries", dir)
-	}
 	return s, nil
+}
+
+// surveyLog judges a log by its manifest, or by a rebuilt one if that is unreadable or outdated.
+func (r *Repairer) surveyLog(dir string, found *logFiles) (*salvage, error) {
+	m, cause := readLogManifest(dir, found)
+	if errors.Is(cause, os.ErrPermission) || errors.Is(cause, ErrVersion) {
+		return nil, fmt.Errorf("reading the manifest of %s: %w", dir, cause)
+	}
+	if cause != nil {
+		rebuilt, err := r.surveyRebuilt(dir, found)
+		if err != nil {
+			return nil, fmt.Errorf("reading the manifest of %s: %v; it can't be rebuilt, as %v: restore the directory from a copy", dir,
+				cause, err)
+		}
+		rebuilt.damage = slices.Insert(rebuilt.damage, 0, manifestDamage(dir, cause))
+		return rebuilt, nil
+	}
+	s, err := r.surveyWith(dir, found, m)
+	if err != nil || !slices.ContainsFunc(s.damage, func(d Damage) bool { return isMissing(d.File) }) {
+		return s, err
+	}
+	// If the log is whole without the missing files, they were removed on purpose.
+	rebuilt, err := r.surveyRebuilt(dir, found)
+	if err != nil || len(rebuilt.damage)+len(rebuilt.lost) > 0 || rebuilt.file.last < s.file.last {
+		return s, nil
+	}
+	rebuilt.damage = s.damage
+	return rebuilt, nil
+}
+
+// surveyRebuilt judges a log by a rebuilt manifest. What lies before its first file counts as lost, unless the owner has deleted it.
+func (r *Repairer) surveyRebuilt(dir string, found *logFiles) (*salvage, error) {
+	var state savedState
+	if newest, _ := findState(dir, found.states, 0, math.MaxUint64); newest.index > 0 && r.DecodeState != nil {
+		state.index = newest.index
+		state.term, state.logStart = r.DecodeState(newest.state)
+	}
+	m, err := rebuildManifest(r.Pending().newSurvey(dir, filepath.Base(dir)), found, state)
+	if err != nil {
+		return nil, err
+	}
+	s, err := r.surveyWith(dir, found, m)
+	if first := m.firstFile(); m.head.offset > state.logStart || first > state.index+1 {
+		s.lost = []LostEntries{{FirstIndex: 1, LastIndex: first - 1, FirstOffset: min(state.logStart, m.head.offset),
+			NextOffset: m.head.offset}}
+	}
+	return s, err
+}
+
+// savedState is what the newest readable state of a log's owner tells about the log.
+type savedState struct {
+	index, term uint64
+	logStart    int64
+}
+
+func (r *Repairer) surveyWith(dir string, found *logFiles, m logManifest) (*salvage, error) {
+	s := &salvage{survey: r.Pending().newSurvey(dir, filepath.Base(dir)), manifest: m, found: *found, terms: m.terms,
+		faulty: map[*part]int64{}}
+	s.endsAt, s.report = func(f fault) bool { return f.torn }, s.addFault
+	return s, s.run(&m, found)
 }
 
 // link adds a file of the log to the repaired one, unchanged.

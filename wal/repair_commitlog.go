@@ -17,12 +17,15 @@ func (r *Repairer) Pending() *PendingReplay {
 
 // Replay completes the installations and removals that a crash has interrupted, replays the commit log, and discards it, so that no start
 // writes it into a repaired log. If it is corrupt, the rest is replayed, and the journal notes that the logs which have used it may lack
-// acknowledged entries. It returns that damage and these logs.
+// acknowledged entries. It returns that damage and these logs. A corrupt journal or format file is replaced first, and returned likewise.
 //
 // The marks of the boot and of a clean stop stay as they are, so the next start still finds out what else a crash may have lost.
 func (r *Repairer) Replay() (damage *Damage, affected []string, err error) {
 	if r.replayed {
 		return nil, nil, nil
+	}
+	if damage, affected, err = r.replaceCorruptFiles(); err != nil {
+		return nil, nil, err
 	}
 	if err := r.openForWriting(); err != nil {
 		return nil, nil, err
@@ -37,7 +40,9 @@ func (r *Repairer) Replay() (damage *Damage, affected []string, err error) {
 		return nil, nil, err
 	}
 	if err := s.replayCommitLog(); errors.Is(err, ErrCommitLogCorrupt) {
-		damage, affected = commitLogDamage(r.dir, err), logsWithGeneration(&s.journal.entries)
+		if r.journalErr == nil {
+			damage, affected = fileDamage(r.dir, commitLogFile, err), logsWithGeneration(&s.journal.entries)
+		}
 	} else if err != nil {
 		return nil, nil, err
 	}
@@ -54,13 +59,25 @@ func (r *Repairer) Replay() (damage *Damage, affected []string, err error) {
 	return damage, affected, nil
 }
 
+// replaceCorruptFiles replaces the format file and the journal, if they are corrupt.
+func (r *Repairer) replaceCorruptFiles() (damage *Damage, affected []string, err error) {
+	if _, err = readFormat(r.dir); errors.Is(err, ErrFormatCorrupt) {
+		damage = fileDamage(r.dir, formatFile, err)
+		err = replaceFile(r.store.disk, damage.File, []byte(commitLogFormatText), r.dir) // until the commit log is replayed
+	}
+	if err != nil || r.journalErr == nil {
+		return damage, nil, err
+	}
+	return fileDamage(r.dir, journalFile, r.journalErr), r.journal.entries.names(), r.replaceJournal()
+}
+
 // openForWriting gives the store what the steps of a start need, and replaces the journal that was only read.
 func (r *Repairer) openForWriting() (err error) {
 	s := r.store
 	if s.journal != nil {
 		return nil
 	}
-	if err := checkFormat(s.disk, r.dir); err != nil {
+	if err := dropJournalChecksum(s.disk, r.dir); err != nil {
 		return err
 	}
 	for _, d := range []string{partitionsDir, trashDir, incomingDir} {

@@ -102,6 +102,9 @@ func (r *fileSalvage) build() error {
 	}
 	last, next, known := r.findEnd()
 	if r.seg.rewritten {
+		if n := len(r.whole); n == 0 || r.whole[n-1].to < r.end {
+			r.loseCompacted(next)
+		}
 		r.g.last, r.g.next = last, next
 	}
 	if last <= r.g.last {
@@ -148,12 +151,21 @@ func (r *fileSalvage) keep(x extent) error {
 		if err != nil {
 			return err
 		}
+		if r.seg.rewritten && e.pos == x.from && e.pos > 0 {
+			r.loseCompacted(header.BaseOffset())
+		}
 		r.add(header, e.size)
 	}
 	if r.out != nil {
 		_, err = io.Copy(r.out, io.NewSectionReader(f, x.from, x.to-x.from))
 	}
 	return err
+}
+
+// loseCompacted notes that a rewritten file has lost its records between those that were kept so far and the offset next.
+func (r *fileSalvage) loseCompacted(next int64) {
+	r.lost = append(r.lost, LostEntries{FirstIndex: r.seg.first, LastIndex: r.last, FirstOffset: r.g.next, NextOffset: next,
+		Compacted: true})
 }
 
 func (r *fileSalvage) add(header Frame, size int64) {

@@ -1,7 +1,9 @@
 package wal
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -63,6 +65,12 @@ func (s *scanner) next() (e entry, header Frame, err error) {
 	if err != nil {
 		return e, nil, err
 	}
+	return s.verify(p)
+}
+
+// verify is next for an entry whose first bytes are taken to be p.
+func (s *scanner) verify(p []byte) (e entry, header Frame, err error) {
+	e.pos = s.pos
 	size, n, err := entryLength(p)
 	if err != nil {
 		return e, nil, err
@@ -103,8 +111,8 @@ func (s *scanner) matches(p point) bool {
 }
 
 // findValid finds the next valid entry with a known index after a bad one. That is the next entry if the bad one's
-// header is plausible, or else one at an index point. bad is the index of the bad entry. If there is none, to is the
-// end of the file.
+// header is plausible or has one flipped bit, or else one at an index point. bad is the index of the bad entry. If there
+// is none, to is the end of the file.
 func (s *scanner) findValid(e entry, header Frame, points []point, bad uint64) (to int64, index uint64, found bool) {
 	if header != nil {
 		after := e.pos + e.size
@@ -113,12 +121,32 @@ func (s *scanner) findValid(e entry, header Frame, points []point, bad uint64) (
 			return after, bad + 1, true
 		}
 	}
+	if after, ok := s.endDespiteFlippedHeader(e.pos); ok {
+		return after, bad + 1, true
+	}
 	for _, p := range points {
 		if p.pos > e.pos && p.index > bad && s.matches(p) {
 			return p.pos, p.index, true
 		}
 	}
 	return s.end, 0, false
+}
+
+// endDespiteFlippedHeader returns the end of the entry at pos, if that is valid but for one bit of its length or header.
+func (s *scanner) endDespiteFlippedHeader(pos int64) (end int64, ok bool) {
+	p, _ := s.peek(pos, int(min(maxEntryHeader, s.end-pos))) // empty if it can't be read
+	p = bytes.Clone(p)
+	for bit := range 8 * len(p) {
+		p[bit/8] ^= 1 << (bit % 8)
+		s.pos = pos
+		if _, _, err := s.verify(p); err == nil {
+			return s.pos, true
+		} else if errors.As(err, new(*readError)) {
+			break
+		}
+		p[bit/8] ^= 1 << (bit % 8)
+	}
+	return 0, false
 }
 
 func damageAt(seg *segment, from, to int64, index uint64, reason error) Damage {

@@ -33,6 +33,8 @@ type Options struct {
 	Now     func() time.Time
 	// Fatal is called once when a sync has failed. Nothing that depends on this store may be acknowledged any more.
 	Fatal func(error)
+	// Damaged, if set, is called with the damage that is found in a log. It must not block or call the log's methods.
+	Damaged func(log string, d Damage)
 	// Boot identifies the boot of the kernel. By default it is the kernel's own id.
 	Boot string
 	// Disk replaces the real disk, to inject faults.
@@ -191,15 +193,8 @@ func (s *Store) startSyncer() error {
 // openJournal reads the journal, or creates it if the directory has no logs yet.
 func (s *Store) openJournal() (*journal, error) {
 	path := filepath.Join(s.opts.Dir, journalFile)
-	if lacksJournal(path) {
-		names, err := s.Logs()
-		if err != nil {
-			return nil, err
-		}
-		if len(names) > 0 {
-			return nil, fmt.Errorf("%s is missing or empty, but there are %d logs: votes and recovery points are lost with it. "+
-				"Put it back, or let this node join anew with an empty directory", path, len(names))
-		}
+	if err := checkJournalExists(s.opts.Dir); err != nil {
+		return nil, err
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o640)
 	if err != nil {
@@ -214,6 +209,19 @@ func (s *Store) openJournal() (*journal, error) {
 		j.now = s.opts.Now
 	}
 	return j, err
+}
+
+// checkJournalExists returns an error if a data directory has logs, but no journal.
+func checkJournalExists(dir string) error {
+	path := filepath.Join(dir, journalFile)
+	if !lacksJournal(path) {
+		return nil
+	}
+	names, err := listDirs(filepath.Join(dir, partitionsDir))
+	if len(names) > 0 {
+		return fmt.Errorf("%s is missing or empty, but there are %d logs: %w", path, len(names), ErrJournalCorrupt)
+	}
+	return ignoreMissing(err)
 }
 
 // lacksJournal reports whether the journal at path is missing, or was never synced.
@@ -332,7 +340,7 @@ func (s *Store) Close() error {
 	s.journal.close()
 	s.files.closeAll()
 	if err == nil {
-		err = replaceFile(s.disk, filepath.Join(s.opts.Dir, cleanFile), []byte("stopped cleanly\n"), s.opts.Dir)
+		err = s.writeCleanMark()
 	}
 	if cerr := s.lock.Close(); err == nil {
 		err = cerr

@@ -27,14 +27,13 @@ func TestOtherFormatVersionIsRefused(t *testing.T) {
 		"another version": func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, formatFile), []byte("troupe log format 4\n"), 0o640)
 		},
-		"no version": func(dir string) error { return os.Remove(filepath.Join(dir, formatFile)) },
 		"another journal": func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, journalFile), []byte("TROUPE-JOURNAL 4"), 0o640)
 		},
 	} {
 		dir := t.TempDir()
 		openStore(t, dir).Close()
-		if err := spoil(dir); err != nil {
+		if err := errors.Join(spoil(dir), dropJournalChecksum(realDisk{}, dir)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := OpenStore(Options{Dir: dir, Log: zerolog.Nop()}); !errors.Is(err, ErrVersion) {
@@ -159,6 +158,7 @@ func TestJournalOfZerosIsAcceptedOnlyWithoutLogs(t *testing.T) {
 		rewriteFile(t, filepath.Join(dir, journalFile), func([]byte) []byte { return make([]byte, len(journalMagic)) })
 	}
 	openStore(t, dir).Close()
+	mustSucceed(t, os.Remove(filepath.Join(dir, cleanFile)))
 	zeroJournal()
 	s := openStore(t, dir)
 	openLog(t, s, "a-0")

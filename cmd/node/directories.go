@@ -23,9 +23,13 @@ func (n *Node) openStore(dir string, failed func(error)) (*wal.Store, error) {
 	store, err := wal.OpenStore(wal.Options{
 		Dir: dir, TailMemory: n.o.TailMemory / int64(count), SegmentBytes: n.o.SegmentBytes, Reserve: n.o.Reserve, Stores: count,
 		Log: n.log, Now: n.o.Clock.Now, Fatal: failed, Disk: n.o.Disk, Boot: n.o.Boot, CommitLogBytes: n.o.CommitLogBytes,
+		Damaged: n.failOnCorruptMetadata,
 	})
 	if err != nil {
 		return nil, openError(dir, err)
+	}
+	if err := datadir.ProtectIdentity(dir); err != nil {
+		n.log.Warn().Err(err).Str("data", dir).Msg("can't write the checksum and the copy of node.json; the next start tries again")
 	}
 	return store, nil
 }

@@ -228,16 +228,13 @@ func TestInvalidStartIsRefused(t *testing.T) {
 func TestMetadataOfAnotherClusterIsRefused(t *testing.T) {
 	o := options(t, t.TempDir())
 	stop(t, start(t, o))
-	path := filepath.Join(o.Dir, datadir.IdentityFile)
 	id, _, err := datadir.ReadIdentity(o.Dir, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(strings.Replace(string(text), id.Cluster, "another-cluster", 1)), 0o600); err != nil {
+	other := id
+	other.Cluster = "another-cluster"
+	if err := datadir.WriteIdentity(o.Dir, other); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)

@@ -52,7 +52,7 @@ func (n *Node) setDependencies(context.Context) error {
 		store = partitions.OnDisk(n.store)
 	}
 	n.deps = dependencies{
-		store: store, logs: replicas.ListLogs(store), transport: n.network.transport, files: n.network.relay, actors: n.network.actorLink,
+		store: store, logs: n.removableLogs(store), transport: n.network.transport, files: n.network.relay, actors: n.network.actorLink,
 		bus: n.network.bus, nats: n.network.bus, links: n.network.relay,
 		routes: n.routesAddress(), updatePeers: n.updatePeers, broker: n.gateways.broker.Load,
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -90,7 +91,7 @@ func showDamage(d wal.Damage) shownDamage {
 }
 
 func (d shownDamage) String() string {
-	if d.File == commitLogName || d.File == "journal" || d.File == "format" { // they have no entries
+	if sharedFiles[d.File] != "" || d.File == "manifest" || d.File == datadir.IdentityFile { // they have no entries
 		return fmt.Sprintf("DAMAGED  %s: %s", d.File, d.Reason)
 	}
 	return fmt.Sprintf("DAMAGED  %s, bytes %d to %d, from index %d on: %s", d.File, d.From, d.To, d.Index, d.Reason)
@@ -99,14 +100,20 @@ func (d shownDamage) String() string {
 // commitLogName is the name of the commit log's file. If that is corrupt, results list it like a log of that name.
 const commitLogName = "commitlog"
 
-// printCommitLogAdvice explains a corrupt commit log, if there is one. dir is the argument of the command.
+// sharedFiles has the files that all logs of a data directory depend on, with their names in prose.
+var sharedFiles = map[string]string{commitLogName: "commit log", "journal": "journal", "format": "format file"}
+
+// printCommitLogAdvice explains a corrupt one of sharedFiles, if there is one. dir is the argument of the command.
 func printCommitLogAdvice(w io.Writer, pending *wal.PendingReplay, dir string) {
 	if !pending.Corrupt {
 		return
 	}
 	data, _ := wal.DataDirectoryOf(dir)
-	fmt.Fprintf(w, "The commit log is corrupt, so %s may lack acknowledged records, and a node can't use the data directory.\n"+
-		"See what a repair does: troupe log repair %s\n", counted(int64(len(pending.Affected)), "log"), shellWord(data))
+	fmt.Fprintf(w, "The %s is corrupt, ", sharedFiles[filepath.Base(pending.Damage.File)])
+	if len(pending.Affected) > 0 {
+		fmt.Fprintf(w, "so %s may lack acknowledged records, ", counted(int64(len(pending.Affected)), "log"))
+	}
+	fmt.Fprintf(w, "and a node can't use the data directory.\nSee what a repair does: troupe log repair %s\n", shellWord(data))
 }
 
 // damaged is the error of a command that has found damage and has already reported it.

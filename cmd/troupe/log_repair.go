@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -20,7 +21,7 @@ type repairedLog struct {
 	Lost   []shownLost   `json:"lost"`
 	// Copy is the directory that has the log as it was before the repair, if it was repaired.
 	Copy string `json:"copy,omitempty"`
-	// Affected are the logs that may lack acknowledged records, if this is the result for a corrupt commit log. Discarded is set if
+	// Affected are the logs that may lack acknowledged records, if this is the result for one of sharedFiles. Discarded is set if
 	// that was repaired.
 	Affected  []string `json:"affected_logs,omitempty"`
 	Discarded bool     `json:"discarded,omitempty"`
@@ -34,6 +35,8 @@ type shownLost struct {
 	Next       int64  `json:"next_offset"`
 	// EndMissing is set if there may have been further records, whose offsets are used again.
 	EndMissing bool `json:"end_missing,omitempty"`
+	// Compacted is set if only some of the offsets had records. The indexes are then those of the whole segment.
+	Compacted bool `json:"compacted,omitempty"`
 }
 
 func logRepair() *cobra.Command {
@@ -46,6 +49,7 @@ func logRepair() *cobra.Command {
 			"If a partition has other replicas, start the node instead: it fetches the log from them, and nothing is lost. If it has\n" +
 			"none, and there is no backup, --apply drops the corrupt entries, so that the partition can be written again. The other\n" +
 			"records keep their offsets. The directory damaged/ in the data directory keeps the log as it was, until you delete it.\n" +
+			"It also rebuilds a corrupt manifest, journal or format file, which drops no record.\n" +
 			"--apply first replays the commit log. If that is corrupt, it replays the rest and discards it, also if DIR is only one\n" +
 			"log. All logs that have used it may then lack acknowledged records. If root runs it, --apply changes to the user who owns\n" +
 			"the data directory's journal, so that the node can open the new files.",
@@ -54,8 +58,8 @@ func logRepair() *cobra.Command {
 	c.RunE = func(c *cobra.Command, args []string) error {
 		found, all, err := repairDirectory(args[0], apply)
 		if err != nil {
-			if len(found) > 0 && found[0].Log == commitLogName { // once it is discarded, no later run can tell
-				printCommitLogRepair(c.ErrOrStderr(), found[0], args[0])
+			if len(found) > 0 && sharedFiles[found[0].Log] != "" { // once it is discarded, no later run can tell
+				printSharedRepair(c.ErrOrStderr(), found[0], args[0])
 			}
 			return adviseOnPermission(err)
 		}
@@ -78,7 +82,8 @@ func logRepair() *cobra.Command {
 func repairDirectory(dir string, apply bool) (found []repairedLog, all int, err error) {
 	data, log := wal.DataDirectoryOf(dir)
 	if apply {
-		if err := becomeOwner(filepath.Join(data, "journal")); err != nil {
+		// The second counts if the journal is missing.
+		if err := errors.Join(becomeOwner(filepath.Join(data, "journal")), becomeOwner(filepath.Join(data, "format"))); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -93,6 +98,7 @@ func repairDirectory(dir string, apply bool) (found []repairedLog, all int, err 
 		return nil, 0, err
 	}
 	defer r.Close()
+	r.DecodeState = replica.DescribeState
 	if _, err := logDirs(dir, r.Pending()); err != nil { // a mistyped name must not discard the commit log
 		return nil, 0, err
 	}
@@ -122,7 +128,7 @@ func becomeOwner(path string) error {
 	return nil
 }
 
-// repairCommitLog examines the commit log, or replays and discards it. It returns a result if it is corrupt.
+// repairCommitLog examines the commit log, or replays and discards it. It returns a result if one of sharedFiles is corrupt.
 func repairCommitLog(r *wal.Repairer, apply bool) (found []repairedLog, err error) {
 	var damage *wal.Damage
 	var affected []string
@@ -136,8 +142,8 @@ func repairCommitLog(r *wal.Repairer, apply bool) (found []repairedLog, err erro
 	if damage == nil {
 		return []repairedLog{}, err
 	}
-	return []repairedLog{{Log: commitLogName, Damage: []shownDamage{showDamage(*damage)}, Lost: []shownLost{}, Affected: affected,
-		Discarded: apply}}, nil
+	return []repairedLog{{Log: filepath.Base(damage.File), Damage: []shownDamage{showDamage(*damage)}, Lost: []shownLost{},
+		Affected: affected, Discarded: apply}}, nil
 }
 
 // repairLogs examines or repairs logs, and returns those that are damaged.
@@ -159,11 +165,30 @@ func repairLogs(r *wal.Repairer, logs []string, apply bool) (damagedLogs []repai
 			shown.Damage = append(shown.Damage, showDamage(d))
 		}
 		for _, l := range done.Lost {
-			shown.Lost = append(shown.Lost, shownLost{l.FirstIndex, l.LastIndex, l.FirstOffset, l.NextOffset, l.EndMissing})
+			shown.Lost = append(shown.Lost, shownLost{l.FirstIndex, l.LastIndex, l.FirstOffset, l.NextOffset, l.EndMissing, l.Compacted})
 		}
 		damagedLogs = append(damagedLogs, shown)
 	}
 	return damagedLogs, nil
+}
+
+// printSharedRepair says what the repair of one of sharedFiles does.
+func printSharedRepair(w io.Writer, l repairedLog, dir string) {
+	if l.Log == commitLogName {
+		printCommitLogRepair(w, l, dir)
+		return
+	}
+	fmt.Fprintln(w, l.Damage[0])
+	if len(l.Affected) > 0 {
+		fmt.Fprintf(w, "  After the repair, the replicas of %s give up their votes and fetch everything from the other replicas. A\n"+
+			"  partition without others continues with its records; after a power loss, the last ones may be missing.\n",
+			counted(int64(len(l.Affected)), "log"))
+	}
+	if l.Discarded {
+		fmt.Fprintf(w, "  The %s was rebuilt.\n", sharedFiles[l.Log])
+		return
+	}
+	fmt.Fprintf(w, "  A node can't use the data directory like this. Rebuild the file: troupe log repair %s --apply\n", shellWord(dir))
 }
 
 // printCommitLogRepair says what the repair of a corrupt commit log may lose.
@@ -186,9 +211,9 @@ func printCommitLogRepair(w io.Writer, l repairedLog, dir string) {
 
 func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
 	summary := "%d of %s damaged\n"
-	if len(found) > 0 && found[0].Log == commitLogName {
-		printCommitLogRepair(w, found[0], dir)
-		found, summary = found[1:], "apart from the commit log, "+summary
+	if len(found) > 0 && sharedFiles[found[0].Log] != "" {
+		printSharedRepair(w, found[0], dir)
+		found, summary = found[1:], "apart from the "+sharedFiles[found[0].Log]+", "+summary
 	}
 	for _, l := range found {
 		fmt.Fprintln(w, l.Log)
@@ -199,7 +224,14 @@ func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
 		if l.Copy != "" {
 			verb = "dropped"
 		}
+		if len(l.Lost) == 0 {
+			fmt.Fprintf(w, "  %s no record\n", verb)
+		}
 		for _, lost := range l.Lost {
+			if lost.Compacted {
+				fmt.Fprintf(w, "  %s what compaction had left of offsets %d to %d\n", verb, lost.First, lost.Next-1)
+				continue
+			}
 			fmt.Fprintf(w, "  %s entries %d to %d: %s from offset %d on\n", verb, lost.FirstIndex, lost.LastIndex,
 				counted(lost.Next-lost.First, "record"), lost.First)
 			if lost.EndMissing {

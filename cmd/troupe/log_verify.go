@@ -12,7 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/coordinator/bootstrap"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/wal"
 )
@@ -61,14 +63,18 @@ func (s shell) logVerify() *cobra.Command {
 	return c
 }
 
-// verifyFiles checks the logs in a directory, and the commit log that belongs to them.
+// verifyFiles checks the logs in a directory, and the files that they share.
 func verifyFiles(c *cobra.Command, root string, rate int64, asJSON bool) error {
 	pending := wal.ReadPendingReplay(root)
 	dirs, err := logDirs(root, pending)
 	if err != nil {
 		return err
 	}
-	all, broken, pace := []verifiedLog{}, pending.Damage != nil, wal.Pace(c.Context(), rate)
+	shared := pending.Damage
+	if err := datadir.CheckIdentity(root); shared == nil && errors.Is(err, bootstrap.ErrDamaged) {
+		shared = &wal.Damage{File: datadir.IdentityFile, Reason: err.Error()}
+	}
+	all, broken, pace := []verifiedLog{}, shared != nil, wal.Pace(c.Context(), rate)
 	for _, dir := range dirs {
 		v, err := verifyLog(pending, dir, pace)
 		if err != nil {
@@ -77,7 +83,7 @@ func verifyFiles(c *cobra.Command, root string, rate int64, asJSON bool) error {
 		all = append(all, v)
 		broken = broken || len(v.Damage) > 0
 	}
-	if err := printVerified(c.OutOrStdout(), asJSON, all, pending.Damage); err != nil {
+	if err := printVerified(c.OutOrStdout(), asJSON, all, shared); err != nil {
 		return err
 	}
 	if !asJSON {

@@ -73,13 +73,14 @@ func (d *Draft) ApplyBatch(b record.Batch) error {
 		return fmt.Errorf("applying the metadata batch at offset %d: the image is at offset %d already", b.BaseOffset(), d.next.offset)
 	}
 	if !b.Control() {
+		d.next.hasGap = d.next.hasGap || b.Count() == 0
 		for r, err := range b.Records() {
 			if err != nil {
 				return fmt.Errorf("reading the metadata batch at offset %d: %w", b.BaseOffset(), err)
 			}
 			d.at = r.Offset
 			change, err := Decode(r)
-			if err == nil {
+			if err == nil && !d.dependsOnGap(change) {
 				err = d.Apply(change)
 			}
 			if err != nil {
@@ -90,6 +91,10 @@ func (d *Draft) ApplyBatch(b record.Batch) error {
 	d.next.offset = b.LastOffset()
 	return nil
 }
+
+// dependsOnGap reports whether a record can't be applied after a repair has dropped others, such as the creation of its topic. It is
+// skipped, or no node could start with this log.
+func (d *Draft) dependsOnGap(r Record) bool { return d.next.hasGap && d.next.Draft().Apply(r) != nil }
 
 // writeTopics copies the topic list for the draft.
 func (d *Draft) writeTopics() {

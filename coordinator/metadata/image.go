@@ -39,6 +39,9 @@ type Image struct {
 	nextProducerID int64
 	nextRaftID     uint64
 
+	// hasGap is set if a repair has dropped records of the log.
+	hasGap bool
+
 	// snapshot is the image as described so far by the snapshot that is being read, or nil if there is none.
 	snapshot *Image
 	// snapshotBegin and snapshotEnd are the offsets of the first and the last record of the last complete snapshot, or

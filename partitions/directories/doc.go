@@ -3,7 +3,8 @@
 // own logs.
 //
 // The first directory has a file, the placement, that says which logs are in the others (placement.go). It alone decides:
-// a copy of a log in any other place is deleted at the next start. So a log moves with one durable record, and after a
+// a copy of a log in any other place is deleted at the next start, unless it is the only one.
+// So a log moves with one durable record, and after a
 // crash it is whole in the old or in the new place (move.go). At the moment when its place changes, the log can't be opened,
 // created or removed (lock.go).
 //

@@ -74,7 +74,8 @@ func (p *placement) load(text string) error {
 		if !ok || !whole {
 			for l := range strings.Lines(after) {
 				if _, ok := parseLine(strings.TrimSuffix(l, "\n")); ok {
-					return fmt.Errorf("byte %d is corrupt: restore the file from a copy of this disk", len(text)-len(rest))
+					return fmt.Errorf("byte %d is corrupt: delete %s and start the node with all its data directories, in which "+
+						"it then finds the logs", len(text)-len(rest), p.path)
 				}
 			}
 			break

@@ -155,11 +155,14 @@ func (s *Set) removeStraysIn(d *directory) error {
 	}
 	for _, log := range logs {
 		at, placed := s.placement.find(log)
-		if !placed && d != first && !first.store.Has(log) { // its partition decides whether it is the right replica
-			if err := s.placement.record(log, d.ID); err != nil {
+		if s.isOnlyCopy(log, d) { // its partition decides whether it is the right replica
+			at, placed = d.ID, d != first
+			if !placed {
+				at = removed
+			}
+			if err := s.placement.record(log, at); err != nil {
 				return err
 			}
-			at, placed = d.ID, true
 		}
 		if placed && at == d.ID || !placed && d == first {
 			d.logs.Add(1)
@@ -171,6 +174,15 @@ func (s *Set) removeStraysIn(d *directory) error {
 		}
 	}
 	return nil
+}
+
+// isOnlyCopy reports whether the placement puts a log of d into another directory that has no such log, as an outdated placement does.
+func (s *Set) isOnlyCopy(log string, d *directory) bool {
+	other := s.dirs[0]
+	if at, placed := s.placement.find(log); placed {
+		other = s.byID(at)
+	}
+	return other != nil && other != d && other.err() == nil && !other.store.Has(log)
 }
 
 // Close cancels all moves and closes all directories except for the first one.
@@ -311,7 +323,7 @@ func (s *Set) openMissing(log string) (partitions.Log, error) {
 		SetOwner(wal.Owner)
 	})
 	owner := l.Owner()
-	if owner == (wal.Owner{}) {
+	if owner.Replica == 0 {
 		owner = wal.Owner{Forgot: true, Missing: true}
 		l.SetOwner(owner)
 	}

@@ -221,6 +221,9 @@ func (c *Core) recover(now time.Time) error {
 	c.commit = min(max(hs.Commit, c.applied), last)
 	c.members = saved.members
 	c.onlyMember = c.members.isOnlyMember(c.Self)
+	if term, _ := c.Log.Term(last); c.onlyMember && term > hs.Term { // the journal is older than the log
+		hs, c.term = wal.HardState{Term: term, Commit: hs.Commit}, term
+	}
 	if c.resumes(hs) {
 		c.commit = last
 	}

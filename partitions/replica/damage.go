@@ -93,6 +93,7 @@ func (c *Core) openDamaged(d wal.Damage, now time.Time) {
 		}
 	}
 	c.applyIntact(now)
+	c.logStart = min(c.logStart, c.next) // the saved state may be of a part that is lost
 	c.highWater, c.commit, c.applied = c.next, c.last, c.last
 	c.settled, c.role, c.lead = true, msg.Leader, c.Self
 }

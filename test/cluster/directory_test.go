@@ -35,7 +35,7 @@ func TestDirectoryOfAnotherNodeOrVersionIsRefused(t *testing.T) {
 	n := c.Node(2)
 	n.Kill()
 	for file, change := range map[string]struct{ old, new, why string }{
-		"node.json": {`"version":`, `"version":9`, "use a newer version of troupe"},
+		"node.json": {`"checksum":`, `"version":92,"new":`, "use a newer version of troupe"},
 		"format":    {"format ", "format 9", "has a format that this version does not know"},
 	} {
 		path := filepath.Join(n.Dir, file)

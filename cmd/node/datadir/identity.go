@@ -1,13 +1,9 @@
 package datadir
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/bootstrap"
@@ -27,26 +23,9 @@ func ReadIdentity(dir string, node msg.NodeID) (id bootstrap.Identity, ok bool, 
 	return id, err == nil, err
 }
 
-// readIdentityFile returns the content and the path of a directory's identity file. text is nil if there is none.
-func readIdentityFile(dir string) (text []byte, path string, err error) {
-	path = filepath.Join(dir, IdentityFile)
-	text, err = os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, path, nil
-	}
-	if err != nil {
-		return nil, path, fmt.Errorf("reading the identity of the data directory: %w", err)
-	}
-	return text, path, nil
-}
-
 // WriteIdentity stores the identity in a directory. The caller must hold the directory's lock.
 func WriteIdentity(dir string, id bootstrap.Identity) error {
-	text, err := json.Marshal(id)
-	if err != nil {
-		return err
-	}
-	if err := writeDurably(filepath.Join(dir, IdentityFile), append(text, '\n')); err != nil {
+	if err := writeIdentityFile(dir, id); err != nil {
 		return fmt.Errorf("writing the identity of data directory %s: %w", dir, err)
 	}
 	return nil
@@ -62,15 +41,17 @@ func Identify(store *wal.Store, dir string, node msg.NodeID, random io.Reader) (
 		return bootstrap.Identity{}, fmt.Errorf("looking for logs in %s: %w", dir, err)
 	}
 	if len(logs) > 0 {
-		return bootstrap.Identity{},
-			fmt.Errorf("%s holds %d logs but no %s, which names their node; restore that file, or give this node an empty "+
-				"directory with --data", dir, len(logs), IdentityFile)
+		return bootstrap.Identity{}, noIdentityError(dir, len(logs))
 	}
 	id, err := bootstrap.NewIdentity(node, random)
 	if err != nil {
 		return bootstrap.Identity{}, err
 	}
 	return id, WriteIdentity(dir, id)
+}
+
+func noIdentityError(dir string, logs int) error {
+	return fmt.Errorf("%s holds %d logs but no %s, which names their node; %s", dir, logs, IdentityFile, restoreAdvice(dir))
 }
 
 // ReadOther creates the directory if necessary, and reads whose it is. known is false if it is new. Errors of the
@@ -91,15 +72,10 @@ func ReadOther(dir string, first bootstrap.Identity) (id bootstrap.OtherDirector
 func IdentifyOther(store *wal.Store, dir string, id bootstrap.OtherDirectory) error {
 	logs, err := store.Logs()
 	if err == nil && len(logs) > 0 {
-		err = fmt.Errorf("%s holds %d logs but no %s, which names their node; restore that file, or empty the directory", dir,
-			len(logs), IdentityFile)
-	}
-	var text []byte
-	if err == nil {
-		text, err = json.Marshal(id)
+		err = noIdentityError(dir, len(logs))
 	}
 	if err == nil {
-		err = writeDurably(filepath.Join(dir, IdentityFile), append(text, '\n'))
+		err = writeIdentityFile(dir, id)
 	}
 	if err != nil {
 		return errors.Join(err, store.Close())
