@@ -1,0 +1,129 @@
+package files
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/test/scratch"
+)
+
+const hangAfter = time.Minute
+
+// cluster runs the binary, since the test reads its advice and runs its commands. The files of the first node are spoiled.
+type cluster struct {
+	binary, root string
+	nodes        []*node
+}
+
+type node struct {
+	args, dirs       []string
+	kafka, http, log string
+	process          *os.Process
+	exited           chan struct{}
+}
+
+func newCluster(t *testing.T, size int) *cluster {
+	c := &cluster{binary: program.Troupe(t), root: filepath.Join(scratch.Dir(t), "data")}
+	peers := ports.Free(t, size)
+	for i, peer := range peers {
+		id, at := strconv.Itoa(i+1), ports.Free(t, 3)
+		n := &node{kafka: at[0], http: at[1], log: c.root + id + ".log",
+			dirs: []string{filepath.Join(c.root, id, "a"), filepath.Join(c.root, id, "b")}}
+		n.args = []string{"serve", "--node-id", id, "--data", strings.Join(n.dirs, ","), "--kafka", n.kafka, "--http", n.http,
+			"--peer", peer, "--nats", "off", "--nats-routes", at[2], "--set", "log.cleaner.backoff.ms=50",
+			"--set", "log.retention.check.interval.ms=50", "--set", "transaction.state.log.num.partitions=1"}
+		if size > 1 {
+			n.args = append(n.args, "--seeds", strings.Join(peers, ","))
+		}
+		c.nodes = append(c.nodes, n)
+	}
+	t.Cleanup(func() { c.stop(syscall.SIGKILL) })
+	return c
+}
+
+// start starts the nodes that don't run.
+func (c *cluster) start(t *testing.T) {
+	for _, n := range c.nodes {
+		if n.runs() {
+			continue
+		}
+		log, err := os.Create(n.log)
+		must(t, err)
+		cmd, exited := exec.Command(c.binary, n.args...), make(chan struct{})
+		cmd.Stdout, cmd.Stderr = log, log
+		must(t, cmd.Start())
+		log.Close()
+		n.process, n.exited = cmd.Process, exited
+		go func() {
+			_ = cmd.Wait() // the log has the reason
+			close(exited)
+		}()
+	}
+}
+
+func (c *cluster) stop(signal syscall.Signal) {
+	for _, n := range c.nodes {
+		n.stop(signal)
+	}
+}
+
+func (n *node) stop(signal syscall.Signal) {
+	if n.runs() {
+		_ = n.process.Signal(signal) // it may just have exited
+		<-n.exited
+	}
+}
+
+func (n *node) runs() bool {
+	select {
+	case <-n.exited:
+		return false
+	default:
+		return n.process != nil
+	}
+}
+
+func (n *node) output() string {
+	text, _ := os.ReadFile(n.log) // there is none before the first start
+	return string(text)
+}
+
+func (n *node) ready(query string) error {
+	response, err := (&http.Client{Timeout: hangAfter}).Get("http://" + n.http + "/readyz?" + query)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("not ready: %s", text)
+	}
+	return err
+}
+
+// await repeats f until it succeeds.
+func (c *cluster) await(t *testing.T, f func() error) {
+	t.Helper()
+	deadline := time.Now().Add(hangAfter)
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+		err := f()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%v\n%s", err, c.nodes[0].output())
+		}
+		time.Sleep(pause)
+	}
+}
