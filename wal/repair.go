@@ -242,11 +242,7 @@ func (r *Repairer) surveyLog(dir string, found *logFiles) (*salvage, error) {
 
 // surveyRebuilt judges a log by a rebuilt manifest. What lies before its first file counts as lost, unless the owner has deleted it.
 func (r *Repairer) surveyRebuilt(dir string, found *logFiles) (*salvage, error) {
-	var state savedState
-	if newest, _ := findState(dir, found.states, 0, math.MaxUint64); newest.index > 0 && r.DecodeState != nil {
-		state.index = newest.index
-		state.term, state.logStart = r.DecodeState(newest.state)
-	}
+	state := r.newestState(dir, found)
 	m, err := rebuildManifest(r.Pending().newSurvey(dir, filepath.Base(dir)), found, state)
 	if err != nil {
 		return nil, err
@@ -263,6 +259,14 @@ func (r *Repairer) surveyRebuilt(dir string, found *logFiles) (*salvage, error) 
 type savedState struct {
 	index, term uint64
 	logStart    int64
+}
+
+func (r *Repairer) newestState(dir string, found *logFiles) (state savedState) {
+	if newest, _ := findState(dir, found.states, 0, math.MaxUint64); newest.index > 0 && r.DecodeState != nil {
+		state.index = newest.index
+		state.term, state.logStart = r.DecodeState(newest.state)
+	}
+	return state
 }
 
 func (r *Repairer) surveyWith(dir string, found *logFiles, m logManifest) (*salvage, error) {

@@ -87,8 +87,8 @@ func (r *Repairer) replaceJournal() error {
 	return dropJournalChecksum(r.store.disk, r.dir) // only now, as it may be all that shows the corruption
 }
 
-// updateFromLog raises the term to that of the log's last entry. After a clean stop the whole log was durable, so it also moves the
-// recovery point to the end: no corrupt entry is then cut off as a torn write.
+// updateFromLog raises the term to that of the log's last entry or state. After a clean stop the whole log was durable, so it also
+// moves the recovery point to the end: no corrupt entry is then cut off as a torn write.
 func (r *Repairer) updateFromLog(e *journalEntry, clean bool) error {
 	s := r.Pending().newSurvey(filepath.Join(r.dir, partitionsDir, e.name), e.name)
 	s.endsAt, s.report = func(fault) bool { return false }, func(fault) {}
@@ -106,7 +106,7 @@ func (r *Repairer) updateFromLog(e *journalEntry, clean bool) error {
 	if err := s.run(&m, &files); err != nil {
 		return err
 	}
-	if term := s.file.lastTerm; term > e.state.Term {
+	if term := max(s.file.lastTerm, r.newestState(s.dir, &files).term); term > e.state.Term {
 		e.state, e.hasState = HardState{Term: term, Commit: e.state.Commit}, true
 	}
 	if end := (position{s.file.seg.number, s.file.end, s.file.last}); clean && e.recoveryPoint.before(end) {

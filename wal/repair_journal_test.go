@@ -71,3 +71,17 @@ func TestLostBootFileCountsAsAReboot(t *testing.T) {
 		t.Errorf("got %+v, want Forgot", got)
 	}
 }
+
+func TestCompactedLogKeepsItsTermWithoutJournalAndManifest(t *testing.T) {
+	dir, rng := scratch.Dir(t), rand.New(rand.NewPCG(5, 8))
+	s := openStore(t, dir, noBallast)
+	l, w := newFilledLog(t, s, "p", rng, 1, 4)
+	l.SaveState(l.LastIndex(), []byte("state"), nil)
+	mustSucceed(t, sealAndSync(l), rewrite(t, l, w, 0, 1, func(Frame) bool { return true }))
+	waitForBackground(s)
+	mustSucceed(t, s.Close(), os.Remove(s.journal.path), os.Remove(filepath.Join(l.dir, manifestFileName)))
+	repairWithoutLoss(t, dir, "p", 0)
+	if got := openLog(t, openStore(t, dir, noBallast), "p").HardState().Term; got != 1 {
+		t.Errorf("got term %d, want 1, as in the state", got)
+	}
+}

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -100,16 +101,30 @@ func (n *node) output() string {
 }
 
 func (n *node) ready(query string) error {
-	response, err := (&http.Client{Timeout: hangAfter}).Get("http://" + n.http + "/readyz?" + query)
+	_, err := n.get("/readyz?" + query)
+	return err
+}
+
+// repaired returns an error while the node knows of corruption.
+func (n *node) repaired() error {
+	metrics, err := n.get("/metrics")
+	if err == nil && !strings.Contains(metrics, "\ntroupe_partitions_corrupt 0\n") {
+		return errors.New("got corrupt partitions, want them repaired")
+	}
+	return err
+}
+
+func (n *node) get(path string) (string, error) {
+	response, err := (&http.Client{Timeout: hangAfter}).Get("http://" + n.http + path)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("not ready: %s", text)
+		return "", fmt.Errorf("%s: %s", path, text)
 	}
-	return err
+	return string(text), err
 }
 
 // await repeats f until it succeeds.

@@ -44,7 +44,10 @@ func (o *operator) recover() {
 	o.c.await(o.t, func() error {
 		err := n.ready("scope=node")
 		serves := err == nil
-		if serves {
+		if serves && len(o.c.nodes) > 1 { // a replica can't fetch a whole log while it is made the leader
+			err = n.repaired()
+		}
+		if err == nil {
 			err = o.checkTopics()
 		}
 		runs := n.runs()
