@@ -1,20 +1,28 @@
 package clock
 
 import (
+	"reflect"
 	"time"
 	"unsafe"
 )
 
 // Shift returns t with a time of day that is later by some seconds, and the same monotonic reading. time.Time.Add would move both,
-// and with them all leases and timeouts. So Shift writes the field in which time.Time keeps the time of day. A test checks its layout:
+// and with them all leases and timeouts. So Shift writes the field in which time.Time keeps the time of day:
 //
 //	wall  1 bit: has a monotonic reading   33 bits: seconds since 1885   30 bits: nanoseconds
+//
+// If another version of Go has another layout, or the result is outside of these years, Shift returns t.
 func Shift(t time.Time, seconds int64) time.Time {
-	shifted := t.Add(time.Duration(seconds) * time.Second)
-	wall := *(*uint64)(unsafe.Pointer(&shifted))
-	if wall>>63 == 0 {
-		return shifted
+	want := t.Add(time.Duration(seconds) * time.Second)
+	if t == t.Round(0) { // it has no monotonic reading
+		return want
 	}
-	*(*uint64)(unsafe.Pointer(&t)) = wall
-	return t
+	shifted := t
+	if reflect.TypeFor[time.Time]().Field(0).Type.Kind() == reflect.Uint64 {
+		*(*uint64)(unsafe.Pointer(&shifted)) = *(*uint64)(unsafe.Pointer(&want))
+	}
+	if shifted.UnixNano() != want.UnixNano() || shifted.Sub(t) != 0 {
+		return t
+	}
+	return shifted
 }

@@ -18,3 +18,10 @@ func TestShiftMovesOnlyTheTimeOfDay(t *testing.T) {
 		}
 	}
 }
+
+func TestShiftThatCannotKeepTheMonotonicReadingChangesNothing(t *testing.T) {
+	now := System().Now()
+	if got := Shift(now, 200*365*86400); got.String() != now.String() {
+		t.Errorf("got %v, want %v", got, now)
+	}
+}

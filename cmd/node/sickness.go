@@ -69,7 +69,7 @@ func (n *Node) monitorNodes(i *metadata.Image) {
 }
 
 // clockTimeout is how long a start waits for the first comparison of clocks.
-const clockTimeout = 2 * time.Second
+const clockTimeout = time.Second
 
 // awaitClock keeps clients waiting until the node knows the time with which it stamps their records.
 func (n *Node) awaitClock(ctx context.Context) (err error) {

@@ -49,6 +49,9 @@ func (s *Set) Place(log string) Place {
 	s.mu.Lock()
 	m, wanted := s.moves[log], s.wanted[log]
 	s.mu.Unlock()
+	if _, placed := s.placement.find(log); !placed && m == nil && wanted == nil {
+		return Place{Path: s.dirs[0].Path} // locate would wait for the journal, and so for a disk that hangs
+	}
 	var p Place
 	d, lost, err := s.locate(log)
 	switch {
