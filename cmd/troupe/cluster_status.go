@@ -38,12 +38,12 @@ func (s shell) clusterStatus() *cobra.Command {
 		}
 		defer client.Close()
 		if watch == 0 {
-			return o.showStatus(c.Context(), client, c.OutOrStdout())
+			return o.showStatus(c.Context(), client, c.OutOrStdout(), c.ErrOrStderr())
 		}
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		for {
-			err := o.showStatus(ctx, client, c.OutOrStdout())
+			err := o.showStatus(ctx, client, c.OutOrStdout(), c.ErrOrStderr())
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -64,13 +64,16 @@ func (s shell) clusterStatus() *cobra.Command {
 	return c
 }
 
-func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w io.Writer) error {
+func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w, warnings io.Writer) error {
 	v, err := o.view(ctx, client)
 	if err != nil {
 		return err
 	}
 	if o.asJSON {
 		return printJSON(w, v)
+	}
+	if v.HealthUnknown != "" {
+		fmt.Fprintf(warnings, "warning: can't tell whether nodes are sick, draining or leaving: %s\n", printable(v.HealthUnknown, ""))
 	}
 	return v.print(w)
 }

@@ -39,6 +39,7 @@ func (o *operator) lookAtChanges(ctx context.Context, v *clusterView) {
 	nodes, err := o.api().Nodes(ctx)
 	if err != nil {
 		o.listener.chosen = o.listener.chosen && o.listener.failed == nil // a watch looks for the listener again
+		v.HealthUnknown = err.Error()
 		return
 	}
 	for _, reported := range nodes {

@@ -31,6 +31,8 @@ type Cluster struct {
 	Moves           []Move `json:"moves"`
 	// RackRisks are sorted by rack.
 	RackRisks []RackRisk `json:"rack_risks,omitempty"`
+	// HealthUnknown is why the health of the nodes could not be read. Collect does not set it.
+	HealthUnknown string `json:"health_unknown,omitempty"`
 
 	// Refused is the error if the client may not describe the cluster. Then Voters, Moves and sizes are not known.
 	Refused error `json:"-"`
