@@ -16,6 +16,8 @@ type Traffic struct{ BytesIn, RecordsIn, BytesOut int64 }
 type trafficCounter struct {
 	topic                        msg.TopicID
 	bytesIn, recordsIn, bytesOut atomic.Int64
+	// totalIn and totalOut are bytes that are never taken (load.go).
+	totalIn, totalOut atomic.Int64
 	// listed is true while the counter is in active.
 	listed atomic.Bool
 	active *activeCounters
@@ -32,6 +34,7 @@ func (c *trafficCounter) countAppended(frames []wal.Frame) {
 		if records := f.NextOffset() - f.BaseOffset(); records > 0 {
 			c.recordsIn.Add(records)
 			c.bytesIn.Add(int64(len(f.Payload())))
+			c.totalIn.Add(int64(len(f.Payload())))
 			c.list()
 		}
 	}
@@ -40,6 +43,7 @@ func (c *trafficCounter) countAppended(frames []wal.Frame) {
 // CountConsumed implements msg.ConsumedCounter.
 func (c *trafficCounter) CountConsumed(bytes int) {
 	c.bytesOut.Add(int64(bytes))
+	c.totalOut.Add(int64(bytes))
 	c.list()
 }
 

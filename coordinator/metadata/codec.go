@@ -41,6 +41,7 @@ var kinds = []kind{
 	{"PartitionBegun", 1, decodeAs[PartitionBegun]},
 	{"PartitionMoving", 1, decodeAs[PartitionMoving]},
 	{"PartitionMoved", 1, decodeAs[PartitionMoved]},
+	{"PartitionsPlaced", 1, decodeAs[PartitionsPlaced]},
 	{"TopicDeleted", 1, decodeAs[TopicDeleted]},
 	{"ConfigSet", 1, decodeAs[ConfigSet]},
 	{"ConfigRemoved", 1, decodeAs[ConfigRemoved]},

@@ -46,6 +46,8 @@ var exampleRecords = []struct {
 	{NodeRemoved{Node: 1, Directory: "d"}, "NodeRemoved", `{"v":1,"data":{"node":1,"directory":"d"}}`},
 	{TopicCreated{ID: msg.TopicID{15: 9}, Name: "t", Internal: true, AutoFactor: true},
 		"TopicCreated", `{"v":2,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ","name":"t","internal":true,"autoFactor":true}}`},
+	{PartitionsPlaced{Topic: msg.TopicID{15: 9}, First: 1, Count: 2, Manual: true},
+		"PartitionsPlaced", `{"v":1,"data":{"topic":"AAAAAAAAAAAAAAAAAAAACQ","first":1,"count":2,"manual":true}}`},
 	{TopicFactorFixed{ID: msg.TopicID{15: 9}}, "TopicFactorFixed", `{"v":1,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ"}}`},
 	{PartitionCreated{Topic: msg.TopicID{15: 9}, Number: 3, Replicas: []Replica{{Node: 1, Directory: "d", RaftID: 7}},
 		Founders: []Replica{{Node: 2, Directory: "e", RaftID: 8}}, Target: []Replica{{Node: 3, Directory: "f", RaftID: 9}}},

@@ -82,7 +82,7 @@ func (i *Image) topicSnapshot(t *Topic) []Record {
 			records = append(records, PartitionBegun{Topic: t.ID, Number: int32(n), Beginning: p.Beginning})
 		}
 	}
-	return records
+	return append(records, t.manualSnapshot()...)
 }
 
 func (i *Image) overridesSnapshot(t msg.ResourceType) []Record {
@@ -188,7 +188,7 @@ func (t *Topic) equal(o *Topic) bool {
 // Equal reports whether two partitions have the same replicas and the same move.
 func (p Partition) Equal(o Partition) bool {
 	return slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.Founders, o.Founders) && slices.Equal(p.Target, o.Target) &&
-		slices.Equal(p.Dropped, o.Dropped) && p.Move == o.Move && p.Beginning == o.Beginning
+		slices.Equal(p.Dropped, o.Dropped) && p.Move == o.Move && p.Beginning == o.Beginning && p.Manual == o.Manual
 }
 
 // compare finds the differences between two images of which the second was built from a snapshot.

@@ -149,6 +149,7 @@ func TestContradictingSnapshotIsRefused(t *testing.T) {
 		{NodeLeaving{1, true}},
 		{NodeRegistered{msg.Registration{ID: 1, Directory: "d", Rack: "r"}}},
 		{NodeRemoved{8, "h"}},
+		{PartitionsPlaced{id, 0, 1, true}},
 		{TopicFactorFixed{id}, PartitionMoving{id, 0, []Replica{{2, "e", 8}}}},
 		{PartitionMoved{id, 0, []Replica{{2, "e", 8}}}},
 		{PartitionMoving{id, 0, []Replica{{2, "e", 8}}}, PartitionMoving{Topic: id}},

@@ -37,6 +37,8 @@ type Partition struct {
 	Dropped []Replica
 	// Move counts the changes of the target. It identifies answers that belong to an earlier target.
 	Move uint64
+	// Manual means that an operator has chosen its nodes, so the balancer leaves it alone.
+	Manual bool
 }
 
 // Moving reports whether the partition's group may have members other than Replicas.

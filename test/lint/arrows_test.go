@@ -29,7 +29,7 @@ var arrows = []struct {
 	{"partitions/directories", []string{"wal", "actors/clock", "partitions"}},
 	{"partitions", []string{"wal", "actors", "partitions/replica", "partitions/compaction", "partitions/keyindex"}},
 	{"coordinator/metadata", []string{"actors", "wal/record", "coordinator/metadata"}},
-	{"coordinator", []string{"actors", "wal/record", "coordinator/metadata", "coordinator/statelog"}},
+	{"coordinator", []string{"actors", "wal/record", "coordinator/metadata", "coordinator/statelog", "coordinator/planner"}},
 	{"gateway/broker/model", []string{"actors/msg", "wal/record"}},
 	{"gateway/broker/queue", nil},
 	{"gateway/broker", belowProtocols},

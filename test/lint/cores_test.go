@@ -15,7 +15,7 @@ var cores = []string{
 	"coordinator/bootstrap/*.go",
 	"coordinator/metadata/*.go",
 	"coordinator/metadata/configs/*.go",
-	"coordinator/controller/*.go", "!coordinator/controller/actor.go",
+	"coordinator/controller/*.go", "!coordinator/controller/actor.go", "coordinator/planner/*.go",
 	"coordinator/group/*.go", "coordinator/txn/*.go", "coordinator/statelog/core.go",
 	"partitions/replica/*.go",
 	// The actors of a node share a Census, and readers look at a lease that the core renews.

@@ -1,0 +1,20 @@
+// Package planner decides where replicas and preferred leaders should be. It is pure: Make takes a description of the cluster and returns
+// moves, each with its reason, and what can't be done yet. The controller calls it in an actor of its own, and starts the moves.
+//
+// The goals have an order:
+//
+//	repair.go    replicas leave decommissioned and dead nodes, lost ones are replaced, and topics get their replication factor
+//	protect.go   each partition is spread over the racks; then each disk has free space
+//	goals.go     the nodes have their share of leaders, bytes, traffic and replicas; then their share of each topic
+//
+// No step makes an earlier goal worse, and each one makes its own goal better by a minimum. So while the load stays the same, no placement
+// can come back, and planning ends. That also holds if only the first moves of each plan are made (Cluster.MaxMoves), since a partition
+// that is moving counts as if it had arrived. Against a load that changes there are the tolerances of goals.go, the median of meter.go,
+// and Cluster.Left.
+//
+// The search (balance.go) is greedy. It takes the node that is farthest from its share, and shifts load between it and one other node: a
+// leadership, a replica, or else one in each direction. It prefers what copies the fewest bytes. It does not find every placement that
+// exists, such as one that takes a rotation among three nodes.
+//
+// Reading order: plan.go (input and output), model.go, then the files above.
+package planner

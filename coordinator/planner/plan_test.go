@@ -1,0 +1,99 @@
+package planner
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+const twelveOnThree = "123 231 312 123 231 312 123 231 312 123 231 312"
+
+var examples = []struct {
+	name, racks string
+	build       func(c *testCluster)
+	want        string
+}{
+	{"a new node gets its share", "----", func(c *testCluster) { c.add(Load{}, twelveOnThree) }, "[9 9 9 9] [copy for replicas:9]"},
+	{"a small disk gets what fits", "----", func(c *testCluster) {
+		c.add(Load{Size: 12 * mib}, twelveOnThree)
+		c.node(4).Disk.Total = 14 * mib
+	}, "[12 12 12 0] []"},
+	{"bytes are evened out though the counts are even", "----", func(c *testCluster) {
+		c.add(Load{Size: 19 * mib}, "123 231 312")
+		c.add(Load{}, "4 4 4")
+	}, "[3 3 3 3] [copy for bytes:2 copy for replicas:2]"},
+	{"kilobytes and a trickle stay", "---", func(c *testCluster) {
+		c.add(Load{Size: 900 << 10, In: 100 << 10}, "1 1")
+		c.add(Load{}, "2")
+	}, "[2 1 0] []"},
+	{"an operator has small differences evened out", "---", func(c *testCluster) {
+		c.add(Load{}, "1 1 2")
+		c.Thorough = true
+	}, "[1 1 1] [copy for replicas:1]"},
+	{"one huge partition does not wander", "---", func(c *testCluster) {
+		c.add(Load{Size: 50 * gib, In: 50 * mib}, "1")
+		c.add(Load{Size: mib}, "1 2 2 3 3")
+	}, "[2 2 2] []"},
+	{"traffic is evened out without copies", "--", func(c *testCluster) {
+		c.add(Load{Size: gib, Out: 50 * mib}, "12 12")
+		c.add(Load{Size: gib}, "21 21")
+	}, "[4 4] [traffic:2]"},
+	{"topics do not crowd", "--", func(c *testCluster) {
+		c.add(Load{Size: gib}, strings.Repeat("1 ", 8))
+		c.add(Load{Size: gib}, strings.Repeat("2 ", 8))
+	}, "[8 8] [copy for bytes of t0:4]"},
+	{"a nearly full disk sheds", "--", func(c *testCluster) { c.add(Load{Size: 45 * gib}, "1 1") }, "[1 1] [copy for free space:1]"},
+	{"full disks are named", "--", func(c *testCluster) { c.add(Load{Size: 45 * gib}, "1 1 2 2") },
+		"[2 2] [] : node 1 has 90.0 GiB of logs, and space for 100.0 GiB, and no more of its replicas can move"},
+	{"new racks get a replica each", "aaabc", func(c *testCluster) { c.add(Load{}, "123") }, "[1 0 0 1 1] [copy for racks:1]"},
+	{"a rack that is down is waited for", "aabc", func(c *testCluster) {
+		c.add(Load{}, "123")
+		c.node(4).Fenced = true
+	}, `[1 1 1 0] [] t0: 2 of its 3 replicas are in rack "a", and the racks with fewer have no healthy node with room for 0.0 MiB`},
+	{"racks come before an even load", "abcc", func(c *testCluster) { c.add(Load{Size: gib}, twelveOnThree) },
+		"[12 12 6 6] [copy for bytes:6 leaders:1]"},
+	{"pinned leaders keep their rack", "ab", func(c *testCluster) { c.add(Load{Size: gib}, "1 1 1 1").LeaderRacks = []string{"a"} },
+		"[4 0] []"},
+	{"what an operator has placed stays", "aab", func(c *testCluster) { c.add(Load{Size: 90 * gib}, "12").Partitions[0].Manual = true },
+		`[1 1 0] [] t0: 2 of its 2 replicas are in rack "a": an operator has placed it`},
+	{"a decommission overrides operator and pause", "---", func(c *testCluster) {
+		c.add(Load{}, "12 2 2 2 2").Partitions[0].Manual = true
+		c.node(1).Leaving, c.Paused = true, true
+	}, "[0 5 1] [copy for repair:1]"},
+	{"a decommission waits for room", "--", func(c *testCluster) {
+		c.add(Load{Size: 50 * gib}, "1 2")
+		c.node(1).Leaving = true
+	}, "[1 1] [] t0: node 1 is being decommissioned, and no other node in service can take a replica of 50.0 GiB"},
+	{"a decommission waits for the only replica", "--", func(c *testCluster) {
+		c.add(Load{}, "1")
+		c.node(1).Leaving, c.node(1).Fenced = true, true
+	}, "[1 0] [] t0: it has no live replica to copy"},
+	{"sick and silent nodes get nothing", "-----", func(c *testCluster) {
+		c.add(Load{Size: gib}, twelveOnThree)
+		c.node(4).Sick, c.node(5).Unreported = msg.SlowDisk, true
+	}, "[12 12 12 0 0] [] : node 5 has not reported its load, and is left out of balancing"},
+	{"a move to a disk that fills up is taken back", "--", func(c *testCluster) {
+		c.add(Load{Size: gib}, "1").Partitions[0].Target = c.replicas(2)
+		c.node(2).Sick = msg.FullDisk
+	}, "[1 0] [copy for repair:1]"},
+	{"a smaller new disk gets back what fits", "----", func(c *testCluster) {
+		c.add(Load{Size: 10 * gib}, "123 231 312")
+		c.node(3).Directory, c.node(3).Disk.Total, c.Paused = "new", 15*gib, true
+	}, "[3 3 1 2] [copy for repair:2 repair:1]"},
+}
+
+func TestExamplesSettleAfterOnePlan(t *testing.T) {
+	for _, e := range examples {
+		c := newTestCluster(e.racks)
+		e.build(c)
+		plan := c.plan()
+		c.apply(plan)
+		if got := c.summary(plan); got != e.want {
+			t.Errorf("%s:\n got %s\nwant %s", e.name, got, e.want)
+		}
+		if again := c.plan().Moves; len(again) > 0 {
+			t.Errorf("%s: got the further moves %v, want none", e.name, again)
+		}
+	}
+}

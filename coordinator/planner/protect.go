@@ -1,0 +1,90 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// These are parts of the space that a node has for logs. Moves fill it up to fillLimit, and repairs up to repairLimit. Above shedLimit it
+// gives replicas away. The gap keeps a node from giving away what it has just got.
+const (
+	fillLimit   = 0.80
+	shedLimit   = 0.85
+	repairLimit = 0.95
+)
+
+// spreadOverRacks moves replicas to racks that have at least two fewer of their partition. Nodes without a rack are left out, so that
+// nothing moves only because the first nodes have been restarted with one.
+func (m *model) spreadOverRacks() {
+	for _, p := range m.partitions {
+		for p.settled && m.spreadOnce(p) {
+		}
+	}
+}
+
+func (m *model) spreadOnce(p *partition) bool {
+	var from *node
+	most := 2
+	for _, n := range p.on { // of equals the last, which does not lead
+		count := p.inRack(n, nil)
+		if n.Rack != "" && (count > most || count == most && (from == nil || n.load[replicas] >= from.load[replicas])) {
+			from, most = n, count
+		}
+	}
+	better := func(n *node) bool { return n.Rack != "" && !n.Leaving && p.inRack(n, nil) <= most-2 && !p.isOn(n) }
+	if from == nil || !m.hasSlot() && !p.copying || !slices.ContainsFunc(m.nodes, better) {
+		return false
+	}
+	crowded := fmt.Sprintf("%d of its %d replicas are in rack %.40q", most, len(p.on), from.Rack)
+	if p.manual {
+		m.wait(from, p, "%s: %s", crowded, releaseAdvice)
+		return false
+	}
+	to := m.pick(p, from, func(n *node) bool { return better(n) && n.healthy() && n.fits(p, fillLimit) })
+	if to == nil {
+		m.wait(from, p, "%s, and the racks with fewer have no healthy node with room for %s", crowded, bytes.format(p.Size))
+		return false
+	}
+	return m.require(p, from, to, "racks: "+crowded)
+}
+
+// canCopy reports whether a replica may move to a node that has none, without harm to racks, free space and pinned leaders.
+func (p *partition) canCopy(from, to *node) bool {
+	return p.inRack(to, from) <= p.inRack(from, from) && to.fits(p, fillLimit) && (p.leader() != from || p.rank(to) <= p.rank(from))
+}
+
+// freeSpace moves replicas off disks that are nearly full.
+func (m *model) freeSpace() {
+	for _, n := range m.nodes {
+		// A copy that is arriving takes space before it counts as a log, so the node's space seems smaller than it is.
+		if n.Disk.Total > 0 && !n.Fenced && !n.Leaving && !n.Unreported && (!n.receiving || n.full()) && n.overLimit() > 0 {
+			m.shed(n)
+		}
+	}
+}
+
+// overLimit counts no more than the node has reported. While it starts, logs that it has not opened yet look like other files.
+func (n *node) overLimit() float64 {
+	return min(n.load[bytes], float64(n.Disk.Logs)) - shedLimit*n.Disk.ForLogs()
+}
+
+func (m *model) shed(n *node) {
+	state := fmt.Sprintf("node %d has %s of logs, and space for %s", n.ID, bytes.format(n.load[bytes]),
+		bytes.format(n.Disk.ForLogs()))
+	movable := slices.DeleteFunc(slices.Clone(n.held), func(p *partition) bool { return !p.settled || p.manual || p.Size < copyOverhead })
+	want := n.load[bytes] - fillLimit*n.Disk.ForLogs()
+	slices.SortStableFunc(movable, func(a, b *partition) int { return cmp.Compare(math.Abs(a.Size-want), math.Abs(b.Size-want)) })
+	for _, p := range movable {
+		if n.overLimit() <= 0 || !m.hasSlot() {
+			return
+		}
+		if to := m.pick(p, n, func(to *node) bool { return p.isOn(n) && to.healthy() && p.canCopy(n, to) }); to != nil {
+			m.require(p, n, to, "free space: "+state)
+		}
+	}
+	if n.overLimit() > 0 {
+		m.wait(n, nil, "%s, and no more of its replicas can move; add a node, lower retention, or release placed partitions", state)
+	}
+}

@@ -1,0 +1,178 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+const releaseAdvice = "an operator has placed it; release it with `troupe cluster move --release`"
+
+// hasQuorum reports whether a partition's raft group can change its members. Most replicas must be alive. A group of two can also change
+// if one replica is alive and the other lost its disk: the survivor continues alone once the lost replica has a replacement
+// (partitions/replica/pair.go).
+func (m *model) hasQuorum(p *partition) bool {
+	alive, lost, all := 0, 0, len(p.stored.Replicas)
+	for _, r := range p.stored.Replicas {
+		if n := m.byID[r.Node]; n.serves(r) {
+			alive++
+		} else if !n.Fenced {
+			lost++
+		}
+	}
+	return 2*alive > all || alive == 1 && lost == 1 && all == 2
+}
+
+// canFinish reports whether a running move can finish.
+func (m *model) canFinish(p *partition) bool {
+	return m.hasQuorum(p) && !slices.ContainsFunc(p.stored.Target, func(r metadata.Replica) bool {
+		return p.joins(r) && (!m.byID[r.Node].serves(r) || m.byID[r.Node].full())
+	})
+}
+
+// replaceReplicas moves replicas away from nodes where they can't stay, and explains the moves that are stuck.
+func (m *model) replaceReplicas() {
+	for _, p := range m.partitions {
+		switch {
+		case p.settled:
+		case !m.hasQuorum(p):
+			m.waitForQuorum(p)
+		default:
+			for _, r := range p.stored.Members() {
+				m.replaceReplica(p, r)
+			}
+		}
+	}
+}
+
+func (m *model) waitForQuorum(p *partition) {
+	var missing []int32
+	var concerned *node
+	for _, r := range p.stored.Replicas {
+		n := m.byID[r.Node]
+		if !n.serves(r) {
+			missing = append(missing, n.ID)
+		}
+		if n.Leaving || concerned == nil && (n.Dead || n.Directory != r.Directory || n.Fenced && p.stored.Moving()) {
+			concerned = n
+		}
+	}
+	switch {
+	case concerned == nil:
+	case len(missing) == len(p.stored.Replicas):
+		m.wait(concerned, p, "it has no live replica to copy; start the nodes %v with their data, or delete the topic", missing)
+	default:
+		m.wait(concerned, p, "it has no majority; start the nodes %v with their data, or see `troupe partition recover`", missing)
+	}
+}
+
+func (m *model) replaceReplica(p *partition, r metadata.Replica) {
+	n := m.byID[r.Node]
+	switch {
+	case n.Leaving:
+		m.evict(p, n, "is being decommissioned")
+	case !n.Fenced && n.Directory != r.Directory:
+		to := n
+		if !p.manual && n.Disk.Total > 0 && n.load[bytes] > repairLimit*n.Disk.ForLogs() {
+			to = cmp.Or(m.pickForRepair(p, n), n) // the new disk is smaller
+		}
+		m.require(p, n, to, fmt.Sprintf("repair: node %d has lost its disk", n.ID))
+	case n.Dead && p.manual:
+		m.wait(n, p, "its replica on the dead node %d is not re-created: %s", n.ID, releaseAdvice)
+	case n.Dead:
+		m.evict(p, n, "is dead")
+	case !p.joins(r):
+	case n.Away && !p.manual:
+		m.evict(p, n, "went down during a move")
+	case n.Fenced:
+		m.wait(n, p, "it is moving to node %d, which is down", n.ID)
+	case n.full() && !p.manual && !p.storedOn(n):
+		m.evict(p, n, "ran out of space during a move")
+	case n.full():
+		m.wait(n, p, "it is moving to node %d, whose disk is full", n.ID)
+	}
+}
+
+func (m *model) evict(p *partition, from *node, why string) {
+	if !m.hasSlot() && !p.copying {
+		return
+	}
+	if to := m.pickForRepair(p, from); to != nil {
+		m.require(p, from, to, fmt.Sprintf("repair: node %d %s", from.ID, why))
+		return
+	}
+	m.wait(from, p, "node %d %s, and no other node in service can take a replica of %s; add a node or free space", from.ID, why,
+		bytes.format(p.Size))
+}
+
+// require plans a move that is not optional, and reports whether it could start.
+func (m *model) require(p *partition, from, to *node, reason string) bool {
+	if !m.hasSlot() && !p.copying {
+		return false
+	}
+	m.change(p, from, to, reason)
+	m.countCopy(p)
+	p.required = true
+	return true
+}
+
+// addReplicas adds replicas to partitions that were created when there were too few nodes. It adds all or none, since two replicas are less
+// available than one.
+func (m *model) addReplicas() {
+	usable := slices.DeleteFunc(slices.Clone(m.nodes), func(n *node) bool { return !n.usable() })
+	for _, p := range m.partitions {
+		want := p.topic.Factor
+		if len(p.on) >= want || len(usable) < want || !m.hasSlot() || p.stored.Moving() || p.copying || !m.hasQuorum(p) {
+			continue
+		}
+		free := slices.DeleteFunc(slices.Clone(usable), func(n *node) bool { return p.isOn(n) || !n.fits(p, repairLimit) })
+		if len(p.on)+len(free) < want {
+			m.wait(p.on[0], p, "it should have %d replicas, and too few nodes have room for %s", want, bytes.format(p.Size))
+			continue
+		}
+		p.settled, m.Thorough = false, true // all leaders are on the old nodes
+		for range want - len(p.on) {
+			m.require(p, nil, m.pickForRepair(p, nil), fmt.Sprintf("repair: the topic grows to %d replicas", want))
+		}
+	}
+}
+
+func (m *model) pickForRepair(p *partition, from *node) *node {
+	return m.pick(p, from, func(n *node) bool { return n.usable() && (p.storedOn(n) || n.fits(p, repairLimit)) })
+}
+
+// pick returns the best of the allowed nodes for the replica on from, or for another one if from is nil. It returns nil if there is none.
+func (m *model) pick(p *partition, from *node, allowed func(*node) bool) (best *node) {
+	pinned := len(p.topic.LeaderRacks)
+	for _, n := range p.on {
+		if n != from {
+			pinned = min(pinned, p.rank(n))
+		}
+	}
+	var least [8]float64
+	for _, n := range m.nodes {
+		if p.isOn(n) || !allowed(n) {
+			continue
+		}
+		use := 0.0
+		if p.Size >= copyOverhead {
+			use = (n.load[bytes] + p.Size) / float64(max(1, n.Disk.Total))
+		}
+		cost := [...]float64{unless(n.Sick == 0), float64(p.inRack(n, from)), float64(min(p.rank(n), pinned)), unless(p.storedOn(n)),
+			unless(!n.Unreported), unless(n.fits(p, fillLimit)), use, n.load[replicas]}
+		if best == nil || slices.Compare(cost[:], least[:]) < 0 {
+			best, least = n, cost
+		}
+	}
+	return best
+}
+
+// unless is the cost of lacking a quality.
+func unless(has bool) float64 {
+	if has {
+		return 0
+	}
+	return 1
+}

@@ -1,0 +1,45 @@
+package partitions
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+const (
+	// listedBytes is the size or traffic from which a replica is reported by itself.
+	listedBytes = 64 << 10
+	// maxListedReplicas keeps a report within the size that a message between nodes may always have.
+	maxListedReplicas = 8000
+)
+
+// ReplicaLoads returns this node's report without its disks, and the size of the logs that it covers. It opens no idle partition.
+func (h *Host) ReplicaLoads() (load msg.NodeLoad, bytes int64) {
+	count := 0
+	h.partitions.Range(func(key, p any) bool {
+		id, v := key.(msg.TopicPartition), p.(*hosted).view.Load()
+		if id.Topic == msg.MetadataTopicID {
+			return true
+		}
+		r := msg.ReplicaLoad{Topic: id.Topic, Partition: id.Partition, Size: v.state.Size}
+		if v.traffic != nil {
+			r.In, r.Out = v.traffic.totalIn.Load(), v.traffic.totalOut.Load()
+		}
+		if r.Size+r.In+r.Out >= listedBytes {
+			load.Replicas = append(load.Replicas, r)
+		}
+		count, bytes = count+1, bytes+r.Size
+		return true
+	})
+	slices.SortFunc(load.Replicas, func(a, b msg.ReplicaLoad) int {
+		return cmp.Or(cmp.Compare(b.Size+b.In+b.Out, a.Size+a.In+a.Out), a.ID().Compare(b.ID()))
+	})
+	load.Replicas = load.Replicas[:min(len(load.Replicas), maxListedReplicas)]
+	others := bytes
+	for _, r := range load.Replicas {
+		others -= r.Size
+	}
+	load.OthersSize = others / int64(max(1, count-len(load.Replicas)))
+	return load, bytes
+}
