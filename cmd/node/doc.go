@@ -31,7 +31,7 @@
 //     the bus and the actors, and registers with a new incarnation (coordinator/controller/membership.go). Once it has applied its own
 //     registration, its metadata is current: it starts its partitions and accepts clients.
 //   - Operation. It renews its lease with the controller (coordinator/controller/leases.go) and announces which partitions it leads
-//     (actors/network/leaders/announcer.go). The controller balances replicas (coordinator/controller/balance.go) and leaders
+//     (actors/network/leaders/announcer.go). The controller balances replicas (coordinator/controller/moves.go) and leaders
 //     (coordinator/controller/leaders.go).
 //   - Forking a topic. gateway/broker/admin/fork_point.go determines the point with the leaders (actors/point, partitions/survey.go).
 //     gateway/broker/admin/fork.go has the replicas of each partition make the log of the new one (partitions/fork.go): wal/fork.go links

@@ -79,7 +79,10 @@ func (n *Node) startActors(context.Context) error {
 	if !ok {
 		return fmt.Errorf("the metadata log stopped as soon as it was started")
 	}
-	var err error
+	planner, err := n.startPlanner()
+	if err != nil {
+		return err
+	}
 	n.actors.controller, err = n.actors.system.Spawn(controller.Spec(controller.Options{
 		Node: msg.Registration{
 			ID: n.o.ID, Incarnation: n.member.incarnation, Directory: id.Directory, Rack: n.o.Rack, Listeners: n.endpoints(),
@@ -87,7 +90,7 @@ func (n *Node) startActors(context.Context) error {
 		},
 		Founding: controller.Founding{ClusterID: id.Cluster, Secret: id.Secret, Quorum: foundersOf(id), Configs: n.foundingConfigs(),
 			Users: n.foundingCredentials},
-		Static: n.o.Static, Log: log, Random: n.o.Random, Applied: n.applyImage, Health: n.monitor,
+		Static: n.o.Static, Log: log, Random: n.o.Random, Applied: n.applyImage, Health: n.monitor, Planner: planner,
 		Peers: func(node msg.NodeID) msg.Target { return n.actors.system.At(node, msg.ControllerName) },
 		Partition: func(node msg.NodeID, id msg.TopicPartition) msg.Target {
 			return n.actors.system.At(node, msg.PartitionName(id))

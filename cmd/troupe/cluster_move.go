@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -19,18 +20,22 @@ import (
 func (s shell) clusterMove() *cobra.Command {
 	var o operator
 	var to string
-	var cancel bool
+	var cancel, release bool
 	c := &cobra.Command{
 		Use:   "move TOPIC[:PARTITION]… --to NODE,…",
 		Short: "Reassign partitions to other nodes, or cancel their moves",
 		Long: "Moves partitions to the nodes of --to. The first node gets the preferred leader; with several partitions, each next one\n" +
 			"begins one node later, which spreads the leaders. With leader.racks, the racks decide first.\n" +
-			"A topic without a partition means all of its partitions. Old replicas are removed only when the new ones are complete.",
+			"A topic without a partition means all of its partitions. Old replicas are removed only when the new ones are complete.\n" +
+			"The balancer leaves these partitions alone, also after --cancel, until --release.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.ValidArgsFunction = completeTopics(&o.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		nodes, err := moveTo(to, cancel)
+		if release && (cancel || to != "") {
+			return misusef("give --release without --to and --cancel")
+		}
+		nodes, err := moveTo(to, cancel || release)
 		if err != nil {
 			return err
 		}
@@ -43,12 +48,16 @@ func (s shell) clusterMove() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if release {
+			return o.release(c.Context(), c.OutOrStdout(), args)
+		}
 		return o.move(c.Context(), client, c.OutOrStdout(), chosen, nodes)
 	}
 	s.operatorFlags(c, &o)
 	detachFlag(c, &o.detach)
 	c.Flags().StringVar(&to, "to", "", "the nodes to move to, `NODE,…`, the preferred leader first")
 	c.Flags().BoolVar(&cancel, "cancel", false, "cancel the moves of these partitions instead")
+	c.Flags().BoolVar(&release, "release", false, "let the balancer move these partitions again instead")
 	return c
 }
 
@@ -131,7 +140,8 @@ func (o *operator) move(ctx context.Context, client *kgo.Client, out io.Writer, 
 		return err
 	}
 	if nodes != nil && !o.detach {
-		if err := o.waitWith(ctx, client, out, arrivalOf(partitions, nodes)); err != nil {
+		concerns := func(w msg.Obstacle) bool { return slices.Contains(partitions, chosen{w.Topic, w.Partition}) }
+		if err := o.waitWith(ctx, client, out, o.explained(ctx, concerns, arrivalOf(partitions, nodes))); err != nil {
 			return err
 		}
 	}
@@ -199,33 +209,24 @@ func sameNodes(a, b []int32) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-func (s shell) clusterBalance() *cobra.Command {
-	var o operator
-	c := &cobra.Command{
-		Use:   "balance",
-		Short: "Spread replicas and leaders evenly over the nodes now",
-		Long: "The cluster balances itself only when replicas or leaders are spread very unevenly. This command balances it at once,\n" +
-			"as evenly as possible.",
-		Args: arguments(cobra.NoArgs),
-	}
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		begun, err := o.api().Balance(c.Context())
+// release lets the balancer move the partitions of arguments that choose has accepted.
+func (o *operator) release(ctx context.Context, out io.Writer, args []string) error {
+	released := 0
+	for _, arg := range args {
+		topic, number, one := strings.Cut(arg, ":")
+		partition := -1
+		if one {
+			partition, _ = strconv.Atoi(number)
+		}
+		done, err := o.api().Release(ctx, topic, int32(partition))
 		if err != nil {
 			return err
 		}
-		if !o.detach {
-			if err := o.wait(c.Context(), c.OutOrStdout(), movesOf(nil)); err != nil {
-				return err
-			}
-		}
-		if o.asJSON {
-			return printJSON(c.OutOrStdout(), begun)
-		}
-		fmt.Fprintf(c.OutOrStdout(), "%s started, leader changes requested for %s\n", counted(int64(begun.Moves), "move"),
-			counted(int64(begun.Leaders), "partition"))
-		return nil
+		released += done.Released
 	}
-	s.operatorFlags(c, &o)
-	detachFlag(c, &o.detach)
-	return c
+	if o.asJSON {
+		return printJSON(out, map[string]int{"released": released})
+	}
+	fmt.Fprintf(out, "released %s\n", counted(int64(released), "partition"))
+	return nil
 }

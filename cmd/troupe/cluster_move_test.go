@@ -5,8 +5,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
+
+func TestProgressNamesThePartitionsThatShareItsObstacle(t *testing.T) {
+	status := msg.Balance{Waits: []msg.Obstacle{
+		{Node: 1, Reason: "full"}, {Node: 2, Topic: "a", Reason: "down"}, {Node: 2, Topic: "b", Reason: "other"},
+		{Node: 2, Topic: "c", Partition: 3, Reason: "down"},
+	}}
+	for node, want := range map[int32]string{1: "; waiting: full", 2: "; waiting for a:0, c:3: down", 3: ""} {
+		if got := waitingFor(status, func(w msg.Obstacle) bool { return w.Node == node }); got != want {
+			t.Errorf("node %d: got %q, want %q", node, got, want)
+		}
+	}
+}
 
 // TestAMoveThatIsCancelledDoesNotArrive has the moves end with the partition where it was.
 func TestAMoveThatIsCancelledDoesNotArrive(t *testing.T) {

@@ -6,12 +6,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
@@ -56,7 +58,11 @@ func (o *operator) change(ctx context.Context, out io.Writer, change nodeChange,
 		return err
 	}
 	if change.step != nil && !o.detach {
-		if err := o.wait(ctx, out, func(v, first *clusterView) step { return change.step(v, id, first) }); err != nil {
+		how := func(v, first *clusterView) step { return change.step(v, id, first) }
+		if node.Leaving {
+			how = o.explained(ctx, func(w msg.Obstacle) bool { return w.Node == id }, how)
+		}
+		if err := o.wait(ctx, out, how); err != nil {
 			return err
 		}
 	}
@@ -120,8 +126,24 @@ func drained(v *clusterView, node int32, first *clusterView) step {
 		return step{err: fmt.Errorf("node %d still leads partitions that have no other replica and would be unavailable while it is "+
 			"stopped: %s; move them with `troupe cluster move`", node, someOf(alone))}
 	}
-	return step{done: int64(before.Leads - now.Leads), all: int64(before.Leads),
-		says: fmt.Sprintf("node %d still leads %s", node, counted(int64(now.Leads), "partition"))}
+	says := fmt.Sprintf("node %d still leads %s", node, counted(int64(now.Leads), "partition"))
+	if stuck := v.withoutSuccessor(node); len(stuck) > 0 {
+		says += fmt.Sprintf("; waiting for %s: no healthy node in service has another replica in sync", someOf(stuck))
+	}
+	return step{done: int64(before.Leads - now.Leads), all: int64(before.Leads), says: says}
+}
+
+// withoutSuccessor returns the partitions that a node leads and that no other can take over now.
+func (v *clusterView) withoutSuccessor(node int32) (all []string) {
+	mayLead := func(id int32) bool { return id != node && v.Node(id) != nil && v.Node(id).State == "alive" }
+	for _, t := range v.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader == node && !slices.ContainsFunc(p.ISR, mayLead) {
+				all = append(all, fmt.Sprintf("%s:%d", *t.Topic, p.Partition))
+			}
+		}
+	}
+	return all
 }
 
 // aloneOn returns the partitions that a node leads and that have no other replica.

@@ -121,6 +121,8 @@ func (a *actor) Receive(c *actors.Context, m msg.Message) {
 		}
 		a.proposed = nil
 		a.core.appended(m.append.Base, unfinishedAppendError(m.append.Err))
+	case *job:
+		a.core.finishJob(m)
 	case Revisit:
 		if t, there := (*a.published).TopicByID(msg.TopicID(m)); there && a.Applied != nil {
 			a.Applied(*a.published, metadata.Changes{Moved: []*metadata.Topic{t}})
@@ -257,6 +259,10 @@ func (a *actor) applyEffects(c *actors.Context) {
 		answer.request.AnswerAt(applied, answer.err)
 	}
 	a.sendUnconfirmed(out)
+	for _, m := range out.moves {
+		c.Log().Info().Str("topic", m.Topic).Int32("partition", m.Partition).Ints32("from", m.From).Ints32("to", m.To).
+			Str("reason", m.Reason).Msg("moving a partition")
+	}
 	if out.propose == nil {
 		return
 	}
@@ -273,6 +279,10 @@ func (a *actor) applyEffects(c *actors.Context) {
 func (a *actor) sendUnconfirmed(out effects) {
 	if out.assign != nil {
 		_ = a.Log.Post(&msg.Assign{Members: out.assign})
+	}
+	if out.job != nil && a.Planner != nil {
+		out.job.replyTo = a.self
+		_ = a.Planner.Post(out.job)
 	}
 	if out.deleteBefore > 0 {
 		_ = a.Log.Post(&msg.DeleteRecords{Offset: out.deleteBefore, Done: func(int64, error) {}})

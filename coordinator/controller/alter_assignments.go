@@ -16,6 +16,9 @@ func (r *round) alterAssignments(q *msg.AlterAssignments) {
 		if p.Err = tooMany(i); p.Err == nil {
 			p.Err = r.reassign(p, q.AllowFactorChange)
 		}
+		if p.Err == nil { // also after a cancellation, or the balancer would begin its move again
+			r.keepPlaced(p.Topic, int(p.Partition), 1)
+		}
 	}
 }
 

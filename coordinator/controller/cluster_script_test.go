@@ -29,7 +29,7 @@ import (
 // and the requests
 //
 //	register node=N inc=I dir=D rack=R levels=1-2
-//	heartbeat node=N inc=I bytes=N stopping
+//	heartbeat node=N inc=I stopping
 //	join node=N dir=D
 //	drain, undrain, decommission node=N
 //	reassign factor                   lines "TOPIC NUMBER N,N,N", or "TOPIC NUMBER cancel", or "TOPIC NUMBER" (no replicas)
@@ -126,8 +126,7 @@ func (s *coreTest) sendHeartbeats(t *testing.T, d *datadriven.TestData) {
 		s.core.now = s.core.now.Add(min(pass, time.Second))
 		for _, arg := range d.CmdArgs {
 			if n, ok := s.core.image.Node(msg.NodeID(atoi(arg.Key))); ok {
-				s.core.enqueue(&msg.Heartbeat{Completion: msg.Completion{Done: func(error) {}}, Node: n.ID, Incarnation: n.Incarnation,
-					DiskBytes: s.core.leases.load(n.ID).DiskBytes})
+				s.core.enqueue(&msg.Heartbeat{Completion: msg.Completion{Done: func(error) {}}, Node: n.ID, Incarnation: n.Incarnation})
 			}
 		}
 		s.core.out.answers = nil
@@ -143,11 +142,21 @@ func atoi(text string) int {
 	return n
 }
 
+// decide lets the core decide, with a planner that responds at once and has no reports.
+func (s *coreTest) decide() {
+	s.core.decide()
+	if j := s.core.out.job; j != nil {
+		new(planning).run(j)
+		s.core.finishJob(j)
+		s.core.decide()
+	}
+}
+
 // round lets the core decide and commits its proposals, until it makes no more.
 func (s *coreTest) round() {
 	for range 100 {
 		s.core.voters.group = s.group
-		s.core.decide()
+		s.decide()
 		s.print()
 		if s.proposed == nil {
 			return
@@ -234,11 +243,7 @@ func clusterRequest(t *testing.T, d *datadriven.TestData, asked msg.Completion, 
 		}
 		return &msg.RegisterNode{Completion: asked, Node: n}
 	case "heartbeat":
-		q := &msg.Heartbeat{Completion: asked, Node: node, Incarnation: arg("inc"), Stopping: d.HasArg("stopping")}
-		if bytes := arg("bytes"); bytes != "" {
-			q.DiskBytes = number(bytes)
-		}
-		return q
+		return &msg.Heartbeat{Completion: asked, Node: node, Incarnation: arg("inc"), Stopping: d.HasArg("stopping")}
 	case "join":
 		return &msg.JoinCluster{Completion: asked, Node: node, Directory: arg("dir")}
 	case "drain":

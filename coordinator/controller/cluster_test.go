@@ -37,6 +37,7 @@ type simulatedCluster struct {
 	transfers     []msg.NodeID // whom leadership of a partition was asked for
 	registrations int          // registrations that were taken
 	heartbeats    map[msg.NodeID]*msg.Heartbeat
+	sizes         map[string]int64 // of each partition of a topic
 }
 
 // simulatedNode is a node.
@@ -56,6 +57,9 @@ type simulatedNode struct {
 	refused      []error
 	renewed      time.Time // the lease
 	starts       int       // of its process
+	rack         string
+	disk         int64 // its size, or 0
+	mute         bool  // it does not report its load
 }
 
 func newSimulatedCluster(t *testing.T, seed uint64, nodes int) *simulatedCluster {
@@ -75,12 +79,15 @@ func (cluster *simulatedCluster) startNode(id msg.NodeID) {
 	p.starts++
 	p.stopped, p.waits = false, nil
 	p.system = actors.NewSystem(actors.Options{Node: id, Clock: cluster.clock, Log: zerolog.New(io.Discard), Dispatcher: cluster.steps})
-	var err error
+	planner, err := p.system.Spawn(PlannerSpec(func(to msg.NodeID, _ string) msg.Target { return link{p, cluster.nodes[to]} }))
+	if err != nil {
+		cluster.t.Fatal(err)
+	}
 	p.ref, err = p.system.Spawn(Spec(Options{
 		Node: msg.Registration{ID: id, Incarnation: fmt.Sprint("start", p.starts), Directory: fmt.Sprint("dir", id), MinLevel: 1,
-			MaxLevel: metadata.FeatureLevel},
+			MaxLevel: metadata.FeatureLevel, Rack: p.rack},
 		Founding: Founding{ClusterID: "c", Secret: "s", Quorum: []metadata.Quorum{{Node: 1, Directory: "dir1", RaftID: 1, Voter: true}}},
-		Log:      p, Random: seededRandom{cluster.rnd}, Settings: cluster.settings,
+		Log:      p, Random: seededRandom{cluster.rnd}, Settings: cluster.settings, Planner: planner,
 		Applied:    func(i *metadata.Image, _ metadata.Changes) { p.images = append(p.images, i) },
 		Peers:      func(to msg.NodeID) msg.Target { return link{p, cluster.nodes[to]} },
 		Partition:  func(node msg.NodeID, _ msg.TopicPartition) msg.Target { return transferCounter{cluster, node} },
@@ -106,6 +113,9 @@ func (w link) Post(m msg.Message) error {
 		return msg.ErrStopped
 	}
 	switch m := m.(type) {
+	case *msg.ReadLoad:
+		w.to.report(m)
+		return nil
 	case *msg.RegisterNode:
 		w.to.registrations++
 	case *msg.Heartbeat:

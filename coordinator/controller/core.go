@@ -111,6 +111,9 @@ type effects struct {
 	assign []msg.Placed
 	// transfers are leadership transfers to request.
 	transfers []transfer
+	// job is a request to the planner, or nil. moves are those that its plan starts, for the node's log.
+	job   *job
+	moves []msg.PlannedMove
 	// deleteBefore is the new start offset of the log, or 0 to leave it unchanged.
 	deleteBefore int64
 }
@@ -150,10 +153,10 @@ func (c *core) resetLeadership() {
 // refuseWaiting refuses the waiting requests when this node stops leading. In-flight requests are answered when their
 // append completes.
 func (c *core) refuseWaiting() {
-	for _, q := range c.waiting {
+	for _, q := range slices.Concat(c.waiting, c.moves.asked) {
 		c.answer(q, c.notController())
 	}
-	c.waiting = nil
+	c.waiting, c.moves = nil, moves{}
 }
 
 func (c *core) notController() error {
@@ -176,7 +179,7 @@ func (c *core) enqueue(q request) {
 		c.answer(q, c.notController())
 	case q.Slot().AttemptEpoch != 0 && q.Slot().AttemptEpoch < c.epoch:
 		c.answer(q, c.sentEarlier(q.Slot().AttemptEpoch))
-	default:
+	case !c.awaitPlan(q):
 		c.addWaiting(q)
 	}
 }

@@ -56,7 +56,11 @@ func (r *round) addPartitions(t *msg.ExpandedTopic, validateOnly bool) error {
 	if err != nil {
 		return err
 	}
-	return r.write(r.partitionRecords(topic.ID, has, assignment), validateOnly)
+	err = r.write(r.partitionRecords(topic.ID, has, assignment), validateOnly)
+	if err == nil && !validateOnly {
+		r.keepPlaced(t.Name, has, len(t.Assignment))
+	}
+	return err
 }
 
 func unknownTopic(name string) error {

@@ -84,6 +84,9 @@ func (r *round) createTopic(t *msg.NewTopic, validateOnly bool) error {
 	if !validateOnly {
 		t.ID = id
 	}
+	if !validateOnly && t.Prepared == nil { // nobody has chosen the nodes of a fork
+		r.keepPlaced(t.Name, 0, len(t.Assignment))
+	}
 	return nil
 }
 
@@ -158,7 +161,7 @@ func (r *round) defaultReplicas(t *msg.NewTopic) int {
 	default:
 		return n
 	}
-	want := r.wantedReplicas(&metadata.Topic{Name: t.Name, AutoFactor: true})
+	want := wantedReplicas(&metadata.Topic{Name: t.Name, AutoFactor: true}, r.factors())
 	if _, err := r.candidates(want); err != nil {
 		return 1
 	}

@@ -28,11 +28,17 @@
 //
 // The path of a partition move:
 //
-//	operator   AlterAssignments, or the plan in moves.go, writes PartitionMoving with the target replicas;
+//	operator   AlterAssignments, or a plan, writes PartitionMoving with the target replicas;
 //	           new replicas get new raft ids
 //	node       sends the new members to the partition's raft group (msg.Assign)
 //	leader     sends MoveDone when the group has these members
 //	core       writes PartitionMoved: the target becomes the replica list
+//
+// The path of a plan:
+//
+//	core       sends a job with the image to the planner's actor, after a change and at intervals (moves.go)
+//	planner    asks the nodes for their loads if it needs new ones (planning_actor.go), and calls coordinator/planner (planning.go)
+//	core       starts the moves, unless the nodes or the partition have changed meanwhile
 //
 // The path of a fork (gateway/broker/admin/fork.go): the replicas of the source make the logs of the new partitions, each on its
 // node. Then CreateTopics creates the topic with these logs (prepared_topics.go), in one batch. So there is a whole fork
@@ -40,7 +46,7 @@
 //
 // Reading order: core.go (events in, effects out), round.go, then one file per request, such as create_topics.go. Rules
 // that several requests share are in names.go, overrides.go, assignment.go and placement.go. The controller's own work
-// is in leases.go (which nodes are alive), quorum.go (voters of the metadata log), layout.go, moves.go, lost.go and
+// is in leases.go (which nodes are alive), quorum.go (voters of the metadata log), moves.go, manual.go, lost.go and
 // balance.go (replica placement), leaders.go and pinning.go (partition leadership) and snapshot.go (log size). actor.go
 // connects the core to messages; member.go keeps this node registered. invariants.go asserts the results of a round. After a failed
 // assertion the node's controller only follows the log, and hands its leadership over to another node.

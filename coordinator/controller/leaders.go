@@ -1,11 +1,13 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // transfer is a request to the leader of a partition to transfer leadership to another node.
@@ -23,6 +25,10 @@ type leaders struct {
 	// requested holds the partitions for which a transfer was requested recently, and when.
 	requested map[msg.TopicPartition]time.Time
 	pinning   pinning
+	// displaced holds since when each partition could have had its preferred leader.
+	displaced map[msg.TopicPartition]time.Time
+	// urgent makes the next check return all leaders at once. unfinished is set if the last one had more than maxTransfers.
+	urgent, unfinished bool
 }
 
 var metadataLog = msg.TopicPartition{Topic: msg.MetadataTopicID}
@@ -32,6 +38,10 @@ const (
 	transferRetryDelay = 5 * time.Second
 	// drainInterval is the interval between checks of nodes that must not lead.
 	drainInterval = 200 * time.Millisecond
+	// Without a configured interval, leaders are checked every preferInterval, and return to a replica that has been in sync for
+	// preferDelay. A node that keeps failing right after its start gets none.
+	preferInterval = 5 * time.Second
+	preferDelay    = 10 * time.Second
 	// maxTransfers limits the transfers requested in one check.
 	maxTransfers = 500
 	// maxLeaderCheck is longer than any interval between two checks.
@@ -39,7 +49,7 @@ const (
 )
 
 // checkNextRound makes the next round compare the actual leaders with the preferred ones.
-func (l *leaders) checkNextRound(now time.Time) { l.checked = now.Add(-maxLeaderCheck) }
+func (l *leaders) checkNextRound() { l.urgent, l.unfinished = true, false }
 
 // balanceLeaders moves leadership away from nodes that must not lead, into the racks to which it is pinned, and periodically
 // to the preferred leaders, as configured by leader.imbalance.check.interval.seconds and auto.leader.rebalance.enable.
@@ -54,18 +64,37 @@ func (c *core) balanceLeaders(r *round) int {
 		c.drainLeaders(r)
 	}
 	c.pinLeaders(r)
-	if r.brokerBool("auto.leader.rebalance.enable") && c.now.Sub(c.leaders.checked) >= r.leaderCheckInterval() {
-		if !c.leaders.checked.IsZero() {
-			c.preferLeaders(r)
-		}
-		c.leaders.checked = c.now
+	if r.brokerBool("auto.leader.rebalance.enable") {
+		c.returnLeaders(r)
 	}
 	return len(c.out.transfers) - before
 }
 
-func (r *round) leaderCheckInterval() time.Duration {
-	n, _ := r.brokerNumber("leader.imbalance.check.interval.seconds")
-	return min(time.Duration(n)*time.Second, maxLeaderCheck)
+// returnLeaders compares the actual leaders with the preferred ones if that is due.
+func (c *core) returnLeaders(r *round) {
+	l, interval := &c.leaders, preferInterval
+	seconds, source := r.brokerNumber("leader.imbalance.check.interval.seconds")
+	switch {
+	case l.unfinished:
+		interval = drainInterval
+	case l.urgent:
+		interval = 0
+		clear(l.requested)
+	case source != configs.Default:
+		interval = min(time.Duration(seconds), maxLeaderCheck/time.Second) * time.Second
+	}
+	if l.checked.IsZero() {
+		l.checked = c.now
+	}
+	if c.now.Sub(l.checked) < interval {
+		return
+	}
+	maps.DeleteFunc(l.requested, func(_ msg.TopicPartition, at time.Time) bool { return c.now.Sub(at) >= transferRetryDelay })
+	if len(r.image().Nodes()) > 1 {
+		c.preferLeaders(r, l.urgent || source != configs.Default)
+	}
+	l.checked, l.unfinished = c.now, len(c.out.transfers) >= maxTransfers
+	l.urgent = l.urgent && l.unfinished
 }
 
 // drainLeaders requests transfers for the partitions that draining and leaving nodes lead.
@@ -126,24 +155,32 @@ func (c *core) transfer(image *metadata.Image, tp msg.TopicPartition, l msg.Lead
 	}
 }
 
-// mayLead reports whether a node may take over a partition: it is alive, in sync, and neither draining nor leaving.
+// mayLead reports whether a node may take over a partition: it is alive, healthy, in sync, and neither draining nor leaving.
 func mayLead(image *metadata.Image, l msg.Leadership, node msg.NodeID) bool {
 	n, ok := image.Node(node)
-	return ok && !n.Fenced && !n.Draining && !n.Leaving && slices.Contains(l.InSync, node)
+	return ok && !n.Fenced && !n.Draining && !n.Leaving && n.Sick == 0 && slices.Contains(l.InSync, node)
 }
 
 // preferLeaders requests transfers to the preferred leaders of partitions that other nodes lead.
-func (c *core) preferLeaders(r *round) {
-	image := r.image()
-	clear(c.leaders.requested)
+func (c *core) preferLeaders(r *round, atOnce bool) {
+	image, before := r.image(), c.leaders.displaced
+	c.leaders.displaced = map[msg.TopicPartition]time.Time{}
 	for _, t := range image.Topics() {
 		racks := r.leaderRacks(t)
 		for i := range t.Partitions {
-			tp := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
+			p, tp := &t.Partitions[i], msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
 			l, ok := c.leadership(tp)
-			preferred := image.LeaderOrder(t.Partitions[i].Replicas, racks)[:1]
-			if ok && l.Leader != msg.NoNode && l.Leader != preferred[0].Node {
-				c.transfer(image, tp, l, preferred)
+			to := image.LeaderOrder(p.Replicas, racks)[0]
+			switch {
+			case !ok || l.Leader == msg.NoNode || l.Leader == to.Node || !mayLead(image, l, to.Node) || !slices.Contains(p.Members(), to):
+			case atOnce:
+				c.transfer(image, tp, l, []metadata.Replica{to})
+			case image.RackRank(l.Leader, racks) == image.RackRank(to.Node, racks): // else it is for pinLeaders
+				since, known := before[tp]
+				if !known || c.pinLeader(image, tp, l, to, since, preferDelay) {
+					since = c.now
+				}
+				c.leaders.displaced[tp] = since
 			}
 		}
 	}

@@ -22,7 +22,6 @@ type leases struct {
 type lease struct {
 	// renewedAt is when the node was last heard from, or the zero time if it never was.
 	renewedAt time.Time
-	load      Load
 	// stoppedIncarnation is the incarnation that has announced its stop. Its later heartbeats are ignored.
 	stoppedIncarnation string
 }
@@ -64,14 +63,6 @@ func (l *leases) silence(node msg.NodeID, now time.Time) time.Duration {
 func (l *leases) valid(node msg.NodeID, now time.Time) bool {
 	own, ok := l.nodes[node]
 	return ok && !own.renewedAt.IsZero() && now.Sub(own.renewedAt) < l.session
-}
-
-// load is the load from the node's last heartbeat.
-func (l *leases) load(node msg.NodeID) Load {
-	if own, ok := l.nodes[node]; ok {
-		return own.load
-	}
-	return Load{}
 }
 
 // restartSessions restarts all sessions after a time in which this node was paused or could not decide, since it
@@ -121,7 +112,6 @@ func (c *core) heartbeat(q *msg.Heartbeat) {
 		c.answer(q, staleIncarnation(q.Node))
 	default:
 		c.leases.renew(q.Node, q.Incarnation, c.now)
-		c.leases.get(q.Node).load = Load{DiskBytes: q.DiskBytes, Led: q.Led}
 		c.answer(q, nil)
 	}
 }

@@ -137,7 +137,7 @@ func (r *round) changeNode(q *msg.ChangeNode) {
 	case msg.UndrainNode:
 		if n.Draining {
 			changes = append(changes, metadata.NodeDraining{Node: n.ID})
-			r.core.leaders.checkNextRound(r.core.now)
+			r.core.leaders.checkNextRound()
 		}
 		if n.Leaving {
 			changes = append(changes, metadata.NodeLeaving{Node: n.ID})

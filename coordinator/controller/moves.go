@@ -8,171 +8,159 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/planner"
 )
 
-// moves is what the controller remembers about its checks of replica placement.
+// moves is what the controller remembers about its plans.
 type moves struct {
-	// checkedImage is the image that was last checked, at checkedAt.
+	// checkedImage is the image of the last job, which began at checkedAt. The next one waits until rest has passed since then.
 	checkedImage *metadata.Image
 	checkedAt    time.Time
-	// balancing is set while replicas are being balanced, which starts when nodes are too uneven or an operator
-	// requests it.
-	balancing bool
+	rest         time.Duration
+	// job is the one in progress, or nil. Its results may be read once planned is set.
+	job     *job
+	planned bool
+	// asked are the requests that wait for a plan. The job is for the first served of them.
+	asked  []request
+	served int
+	// last is the plan that was last carried out.
+	last planner.Plan
 }
 
 const (
-	// minCheckInterval is the minimum time between two checks, since there may be many replicas.
+	// minCheckInterval is the minimum time between two plans, since there may be many replicas.
 	minCheckInterval = 100 * time.Millisecond
-	// maxCheckInterval is the interval between checks if the image doesn't change. Load and missing heartbeats aren't
-	// part of the image. They don't matter to a node without others.
-	maxCheckInterval = 5 * time.Second
-	// autoFactor is the number of replicas of a partition whose topic doesn't specify one.
-	autoFactor = 3
+	// Load and missing heartbeats aren't part of the image. So without a change there is a plan every maxCheckInterval, or every
+	// troubledInterval while a node is down or something waits.
+	maxCheckInterval = 30 * time.Second
+	troubledInterval = 5 * time.Second
+	// jobTimeout is when a job counts as lost, as after a panic of the planner.
+	jobTimeout = time.Minute
+	// maxLeaderChanges limits the partitions that get a new preferred leader in one round.
+	maxLeaderChanges = 1000
 )
 
-// due reports whether an image has not been checked yet.
-func (m *moves) due(image *metadata.Image) bool { return m.checkedImage != image }
+// due reports whether a job should begin soon.
+func (m *moves) due(image *metadata.Image) bool {
+	return m.job == nil && (m.checkedImage != image || len(m.asked) > 0)
+}
 
-// planMoves starts the moves that the state of the cluster calls for. In this order, they take replicas off leaving
-// nodes and lost disks, add replicas where no replication factor was specified, and balance the load of the nodes. The
-// number of concurrent moves is limited.
+// finishJob takes a job back from the planner. The next round carries it out.
+func (c *core) finishJob(j *job) {
+	if j == c.moves.job {
+		c.moves.planned = true
+	}
+}
+
+// planMoves carries out the plan that has arrived, or requests the next one. There is one at a time, so each knows the moves of the last.
 func (c *core) planMoves(r *round) {
-	m, since := &c.moves, c.now.Sub(c.moves.checkedAt)
-	nodes := r.image().Nodes()
-	leaving := slices.ContainsFunc(nodes, func(n *metadata.Node) bool { return n.Leaving })
-	if since < minCheckInterval || !m.due(c.image) && !leaving && (since < maxCheckInterval || len(nodes) == 1) {
+	m, since, nodes := &c.moves, c.now.Sub(c.moves.checkedAt).Abs(), r.image().Nodes()
+	if m.planned {
+		c.carryOut(r)
 		return
 	}
-	m.checkedImage, m.checkedAt = c.image, c.now
-	p := c.newPlan(r)
-	p.replaceReplicas()
-	p.addReplicas()
-	m.balancing = p.balanceReplicas(m.balancing)
-	p.spreadLeaders()
-	p.write(r)
+	interval := maxCheckInterval
+	switch {
+	case m.job != nil:
+		interval = jobTimeout
+	case len(m.asked) > 0:
+		interval = m.rest
+	case len(nodes) == 1:
+		m.checkedImage, m.last = c.image, planner.Plan{}
+		return
+	case m.due(c.image):
+		interval = max(minCheckInterval, m.rest)
+	case slices.ContainsFunc(nodes, func(n *metadata.Node) bool { return n.Leaving }):
+		interval = max(c.settings.HeartbeatInterval, m.rest)
+	case m.last.Waiting > 0 || slices.ContainsFunc(nodes, func(n *metadata.Node) bool { return n.Fenced }):
+		interval = troubledInterval
+	}
+	if since >= interval && len(r.records) == 0 {
+		m.job = c.newJob(r)
+		m.checkedImage, m.checkedAt, m.served, c.out.job = c.image, c.now, len(m.asked), m.job
+	}
+}
+
+func (c *core) newJob(r *round) *job {
+	j := &job{image: c.image, configs: r.node, factors: r.factors()}
+	for _, q := range c.moves.asked {
+		_, dryRun := q.(*msg.DescribeBalance)
+		j.requested, j.dryRun = j.requested || !dryRun, j.dryRun || dryRun
+	}
+	j.cluster = planner.Cluster{MaxMoves: c.settings.MaxMoves, Paused: r.paused(), Thorough: j.requested || c.moves.last.Thorough}
+	timeout, err := strconv.ParseInt(*configs.Resolve(msg.BrokerResource, configs.DeadNodeTimeout, r.node.Broker(c.image)).Value, 10, 64)
+	for _, n := range c.image.Nodes() {
+		silence := c.leases.silence(n.ID, c.now)
+		j.cluster.Nodes = append(j.cluster.Nodes, planner.Node{
+			Node: n, Away: n.Fenced && silence >= c.settings.ReplaceAfter,
+			Dead: n.Fenced && err == nil && timeout >= 0 && silence.Milliseconds() >= timeout,
+		})
+	}
+	return j
+}
+
+func (r *round) paused() bool { return !r.brokerBool(configs.BalancerEnable) }
+
+// carryOut starts the moves of a finished job, unless the nodes have changed since it began.
+func (c *core) carryOut(r *round) {
+	m, j := &c.moves, c.moves.job
+	m.job, m.planned, m.rest = nil, false, 0
+	if !slices.Equal(j.image.Nodes(), r.image().Nodes()) || j.cluster.Paused != r.paused() {
+		return
+	}
+	if len(j.plan.Moves) == 0 {
+		m.rest = min(2*c.now.Sub(m.checkedAt), troubledInterval) // planning in vain takes at most half a processor
+	}
+	m.last = j.plan
+	c.startMoves(r, j)
 	c.removeNodes(r)
+	c.answerAsked(r, j)
 }
 
-// plan collects the moves of one check.
-type plan struct {
-	*layout
-	core           *core
-	wanted         func(*metadata.Topic) int
-	leaderRacks    func(*metadata.Topic) configs.Racks
-	firstNewRaftID uint64
-	moves          []metadata.PartitionMoving
-	moved          []metadata.PartitionMoved
-	// taken holds the partitions that this check already moves.
-	taken map[msg.TopicPartition]bool
-}
-
-func (c *core) newPlan(r *round) *plan {
-	l := newLayout(r.image(), &c.leases)
-	return &plan{layout: l, core: c, wanted: r.wantedReplicas, leaderRacks: r.leaderRacks, firstNewRaftID: l.nextRaftID,
-		taken: map[msg.TopicPartition]bool{}}
-}
-
-// hasRoom reports whether another move may start.
-func (p *plan) hasRoom() bool { return p.moving < p.core.settings.MaxMoves }
-
-// addMove adds a move to the plan.
-func (p *plan) addMove(t *metadata.Topic, number int, target []metadata.Replica) {
-	part := &t.Partitions[number]
-	p.count(part.Members(), -1)
-	p.count(target, 1)
-	p.moves = append(p.moves, metadata.PartitionMoving{Topic: t.ID, Number: int32(number), Target: target})
-	p.taken[msg.TopicPartition{Topic: t.ID, Partition: int32(number)}] = true
-	p.moving++
-}
-
-// eachMovable calls f for every partition that this check has not moved yet and whose group can change its members,
-// while there is room for moves.
-func (p *plan) eachMovable(f func(t *metadata.Topic, number int, part *metadata.Partition)) {
-	for _, t := range p.image.Topics() {
-		for n := range t.Partitions {
-			if !p.hasRoom() {
-				return
-			}
-			if !p.taken[msg.TopicPartition{Topic: t.ID, Partition: int32(n)}] && p.canChangeMembers(&t.Partitions[n]) {
-				f(t, n, &t.Partitions[n])
-			}
+// startMoves writes the moves of a plan, except for partitions that have changed since.
+func (c *core) startMoves(r *round, j *job) {
+	next, reorders := r.image().NextRaftID(), 0
+	var records []metadata.Record
+	for _, move := range j.plan.Moves {
+		t, _ := j.image.Topic(move.Topic)
+		p, ok := r.partition(msg.TopicPartition{Topic: t.ID, Partition: move.Partition})
+		if !ok || !p.Equal(t.Partitions[move.Partition]) {
+			continue
+		}
+		var target []metadata.Replica
+		for _, id := range move.To {
+			n, _ := r.image().Node(id)
+			target = append(target, replicaOn(p, n, &next))
+		}
+		if p.Moving() || !sameGroup(target, p.Replicas) {
+			records = append(records, metadata.PartitionMoving{Topic: t.ID, Number: move.Partition, Target: target})
+			c.out.moves = append(c.out.moves, move.PlannedMove)
+		} else if reorders < maxLeaderChanges {
+			records = append(records, metadata.PartitionMoved{Topic: t.ID, Number: move.Partition, Replicas: target})
+			reorders++
 		}
 	}
+	if next > r.image().NextRaftID() {
+		r.must(metadata.RaftIDsIssued{Next: next})
+	}
+	for _, record := range records {
+		r.must(record)
+	}
 }
 
-// replaceReplicas moves replicas away from nodes where they can't stay.
-func (p *plan) replaceReplicas() {
-	p.eachMovable(func(t *metadata.Topic, n int, part *metadata.Partition) {
-		if target := p.withReplacements(t, part); !slices.Equal(target, part.Members()) {
-			p.addMove(t, n, target)
-		}
-	})
-}
-
-// withReplacements returns a partition's members, with replacements for those that can't stay.
-func (p *plan) withReplacements(t *metadata.Topic, part *metadata.Partition) []metadata.Replica {
-	target := slices.Clone(part.Members())
-	for i, r := range target {
-		n := p.node(r)
-		joining := !slices.Contains(part.Replicas, r)
-		switch {
-		case !n.Leaving && !n.Fenced && n.Directory != r.Directory:
-			target[i] = p.replicaOf(part, n) // its disk was lost
-		case n.Leaving, joining && n.Fenced && p.core.leases.silence(n.ID, p.core.now) >= p.core.settings.ReplaceAfter:
-			if other, ok := p.pickNode(slices.Delete(slices.Clone(target), i, i+1), p.leaderRacks(t)); ok {
-				target[i] = p.replicaOf(part, other)
-			}
+// replicaOn returns a partition's replica on a node: the existing or planned one, or a new one with the next raft id. A lost one is not
+// replaced while its node is down or leaving, since the move would wait for that node.
+func replicaOn(p *metadata.Partition, n *metadata.Node, next *uint64) metadata.Replica {
+	for _, r := range p.Members() {
+		if r.Node == n.ID && (r.Directory == n.Directory || n.Fenced || n.Leaving) {
+			return r
 		}
 	}
-	return target
-}
-
-// addReplicas adds replicas to partitions that were created when there were too few nodes.
-func (p *plan) addReplicas() {
-	p.eachMovable(func(t *metadata.Topic, n int, part *metadata.Partition) {
-		want := p.wanted(t)
-		if part.Moving() || len(part.Replicas) >= want || len(p.receivers) < want {
-			return
-		}
-		target := slices.Clone(part.Replicas)
-		for len(target) < want {
-			node, _ := p.pickNode(target, p.leaderRacks(t)) // always found: there are at least as many receivers as wanted replicas
-			target = append(target, p.replicaOf(part, node))
-		}
-		p.addMove(t, n, target)
-	})
-}
-
-// write writes the plan's records.
-func (p *plan) write(r *round) {
-	if p.nextRaftID > p.firstNewRaftID {
-		r.must(metadata.RaftIDsIssued{Next: p.nextRaftID})
+	if r, ok := placedOn(p, n.ID, n.Directory); ok {
+		return r
 	}
-	for _, move := range p.moves {
-		r.must(move)
-	}
-	for _, moved := range p.moved {
-		r.must(moved)
-	}
-}
-
-// factorConfigs names the configs with the replication factors of internal topics.
-var factorConfigs = map[string]string{
-	"__consumer_offsets":  "offsets.topic.replication.factor",
-	"__transaction_state": "transaction.state.log.replication.factor",
-	"__share_group_state": "share.coordinator.state.topic.replication.factor",
-}
-
-// wantedReplicas is the number of replicas that a topic's partitions grow to, or 0 if they don't grow.
-func (r *round) wantedReplicas(t *metadata.Topic) int {
-	if !t.AutoFactor {
-		return 0
-	}
-	if config, ok := factorConfigs[t.Name]; ok {
-		n, _ := r.brokerNumber(config)
-		return n
-	}
-	return autoFactor
+	*next++
+	return metadata.Replica{Node: n.ID, Directory: n.Directory, RaftID: *next - 1}
 }
 
 // removeNodes removes leaving nodes that hold neither partitions nor a vote on the metadata log any more.

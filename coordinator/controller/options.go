@@ -20,7 +20,7 @@ type Founding struct {
 	Users func() []msg.ScramCredential
 }
 
-// Load is a node's load, as reported in its heartbeats.
+// Load is a node's load, as reported in its heartbeats. Only controllers of release 0.3.0 and earlier use it.
 type Load struct {
 	// DiskBytes is the size of the node's logs.
 	DiskBytes int64
@@ -53,6 +53,8 @@ type Options struct {
 	// panics, it is called again, with the changes since the last image for which it returned.
 	Applied func(*metadata.Image, metadata.Changes)
 
+	// Planner is the actor of PlannerSpec. If it is nil, only operators move replicas.
+	Planner msg.Target
 	// Peers returns the address of another node's controller. It is nil if there are no other nodes.
 	Peers func(node msg.NodeID) msg.Target
 	// Partition returns the address of a partition on a node, for leadership transfers. If it is nil, none are

@@ -21,10 +21,11 @@ type pinning struct {
 	misplaced map[msg.TopicPartition]time.Time
 }
 
-// pinRequest is the last transfer that pinning has requested for a partition. A node can be in sync and yet not keep a leadership: a
+// pinRequest is the last transfer to a better leader of a partition. A node can be in sync and yet not keep a leadership: a
 // standby gives it away. So the delay doubles while requests for the same node follow each other.
 type pinRequest struct {
-	to    msg.NodeID
+	// to is another pointer once the node has been restarted or has changed its state, which ends the doubling.
+	to    *metadata.Node
 	at    time.Time
 	delay time.Duration
 }
@@ -71,7 +72,7 @@ func (c *core) pinLeaders(r *round) {
 	check := func(tp msg.TopicPartition, l msg.Leadership, replicas []metadata.Replica, racks configs.Racks) {
 		if better := betterLeaders(image, l, replicas, racks); len(better) > 0 {
 			since, known := before[tp]
-			if !known || c.pinLeader(image, tp, l, better[0], since) {
+			if !known || c.pinLeader(image, tp, l, better[0], since, pinDelay) {
 				since = c.now
 			}
 			p.misplaced[tp] = since
@@ -91,9 +92,11 @@ func (c *core) pinLeaders(r *round) {
 }
 
 // pinLeader requests a transfer if the leader has been misplaced for long enough, and reports whether it has.
-func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, to metadata.Replica, since time.Time) bool {
-	delay, requested := pinDelay, len(c.out.transfers)
-	if last, ok := c.pinRequests[tp]; ok && last.to == to.Node {
+func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, to metadata.Replica, since time.Time,
+	delay time.Duration) bool {
+	requested := len(c.out.transfers)
+	node, _ := image.Node(to.Node)
+	if last, ok := c.pinRequests[tp]; ok && last.to == node {
 		delay = min(2*last.delay, maxPinDelay)
 	}
 	if c.now.Sub(since) >= delay {
@@ -105,7 +108,7 @@ func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Lea
 	if c.pinRequests == nil {
 		c.pinRequests = map[msg.TopicPartition]pinRequest{}
 	}
-	c.pinRequests[tp] = pinRequest{to.Node, c.now, delay}
+	c.pinRequests[tp] = pinRequest{node, c.now, delay}
 	return true
 }
 
@@ -118,15 +121,6 @@ func betterLeaders(image *metadata.Image, l msg.Leadership, replicas []metadata.
 		}
 	}
 	return image.LeaderOrder(better, racks)
-}
-
-// bestRank returns the rank of the best rack that has one of the replicas.
-func bestRank(image *metadata.Image, replicas []metadata.Replica, racks configs.Racks) int {
-	best := len(racks)
-	for _, r := range replicas {
-		best = min(best, image.RackRank(r.Node, racks))
-	}
-	return best
 }
 
 // pinPlacement has the nodes of the best rack that can lead take turns at being the first replica of new partitions. Each takes the place

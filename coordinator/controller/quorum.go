@@ -72,8 +72,8 @@ func (v *voters) isVoter(q metadata.Quorum) bool {
 	return slices.ContainsFunc(v.group, func(m msg.Member) bool { return m.RaftID == q.RaftID && !m.Learner })
 }
 
-// pickVoters changes the voters of the metadata log if the cluster calls for it: it adds voters as nodes join, and
-// replaces those on nodes that are leaving or have been away too long.
+// pickVoters changes the voters of the metadata log if the cluster calls for it: it adds voters as nodes join,
+// replaces those on nodes that are leaving or have been away too long, and spreads them over the racks.
 //
 // Raft changes the voters in one joint step, which needs a majority of both the old and the new voters. So a change
 // starts only after the previous one has finished, replaces one voter at a time, and must leave a live majority. A
@@ -117,7 +117,10 @@ func (s *voterSelection) next() []metadata.Quorum {
 	if next := s.replaceVoter(func(q metadata.Quorum) bool { return s.away(q, s.core.settings.ReplaceAfter) }); next != nil {
 		return next
 	}
-	return s.addVoters()
+	if next := s.addVoters(); next != nil {
+		return next
+	}
+	return s.spreadVoters()
 }
 
 // hasLiveMajority reports whether a majority of a quorum's voters is alive.
@@ -163,7 +166,7 @@ func (s *voterSelection) candidates(quorum []metadata.Quorum) []metadata.Quorum 
 		switch {
 		case ok && q.Voter:
 			perRack[n.Rack]++
-		case ok && !q.Voter && !n.Fenced && !n.Leaving && n.Directory == q.Directory:
+		case ok && !q.Voter && !n.Fenced && !n.Leaving && n.Sick == 0 && n.Directory == q.Directory:
 			out = append(out, q)
 		}
 	}
@@ -212,24 +215,21 @@ func (s *voterSelection) removeVoters() []metadata.Quorum {
 	return quorum
 }
 
-// addVoters adds voters: three once three nodes are alive, five once five are.
+// addVoters adds voters: three once three nodes are alive, five once five are, unless that makes the quorum depend on one rack.
 func (s *voterSelection) addVoters() []metadata.Quorum {
-	quorum := slices.Clone(s.image.Quorum())
-	voters, alive := s.count(quorum)
-	candidates := s.candidates(quorum)
-	want := 0
-	for _, size := range []int{3, 5} {
-		if alive+len(candidates) >= size {
-			want = size
+	voters, alive := s.count(s.image.Quorum())
+	candidates := len(s.candidates(s.image.Quorum()))
+	for _, want := range []int{5, 3} {
+		if want <= voters || alive+candidates < want {
+			continue
+		}
+		quorum := slices.Clone(s.image.Quorum())
+		for range want - voters {
+			quorum[slices.Index(quorum, s.candidates(quorum)[0])].Voter = true
+		}
+		if !s.needsOneRack(quorum) {
+			return quorum
 		}
 	}
-	if want <= voters || want-voters > len(candidates) {
-		return nil
-	}
-	for voters < want {
-		best := s.candidates(quorum)[0]
-		quorum[slices.Index(quorum, best)].Voter = true
-		voters++
-	}
-	return quorum
+	return nil
 }

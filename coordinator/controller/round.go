@@ -112,8 +112,12 @@ func (r *round) decideKind(q request) {
 		r.replicaLost(q)
 	case *msg.BalanceCluster:
 		r.core.balanceCluster(r, q)
+	case *msg.DescribeBalance:
+		r.describeBalance(q)
+	case *msg.ReleasePartitions:
+		r.releasePartitions(q)
 	case *msg.FindAnswer:
-		r.core.answers.find(q)
+		r.core.findAnswer(q)
 	default:
 		r.refuse(q, msg.Errorf(kerr.InvalidRequest, "the controller knows no request %T: ask a newer one", q))
 	}

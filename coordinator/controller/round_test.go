@@ -346,12 +346,12 @@ func TestPlacementIsCheckedAgainOnlyWithOtherNodes(t *testing.T) {
 	s := newLeadingCore("d")
 	checksAgain := func() bool {
 		s.core.now = s.core.now.Add(time.Minute)
-		for s.core.decide(); s.core.inFlight != nil; s.core.decide() {
+		for s.decide(); s.core.inFlight != nil; s.decide() {
 			s.commitRound()
 		}
 		before := s.core.moves.checkedAt
 		s.core.now = s.core.now.Add(maxCheckInterval)
-		s.core.decide()
+		s.decide()
 		return s.core.moves.checkedAt != before
 	}
 	if checksAgain() {

@@ -115,7 +115,7 @@ func (s *coreTest) run(t *testing.T, d *datadriven.TestData) {
 		}
 	case "decide":
 		s.core.voters.group = s.group
-		s.core.decide()
+		s.decide()
 	case "round":
 		s.round()
 	case "appended":

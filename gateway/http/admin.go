@@ -35,6 +35,9 @@ import (
 //	POST /admin/topics/TOPIC/fork         create a topic that begins with the records of another one (fork.go)
 //	POST /admin/metadata/recover-unsafe   the same for the metadata log, with the replica of this node
 //	POST /admin/balance                   balance replicas and leaders now
+//	GET  /admin/balance/status            what the balancer waits for (balance.go)
+//	GET  /admin/balance/plan              also what it would move
+//	POST /admin/topics/TOPIC/release      let the balancer move what an operator has placed; also below /admin/partitions
 //	POST /admin/logs/verify?rate=BYTES    check the logs of this node, reading BYTES per second; one line for each
 //	GET  /admin/groups/GROUP/why          recent events of a consumer group, and why it lags
 //	GET  /admin/groups/GROUP/queue        the records of a share group by their state, and why it is behind (queues.go)
@@ -95,6 +98,10 @@ func (a *administration) routes() []route {
 		{"POST /admin/nodes/{id}/undrain", alterCluster, "", change(msg.UndrainNode)},
 		{"POST /admin/nodes/{id}/decommission", alterCluster, "", change(msg.DecommissionNode)},
 		{"POST /admin/balance", alterCluster, "", balance},
+		{"GET /admin/balance/status", describeCluster, "", describeBalance(false)},
+		{"GET /admin/balance/plan", alterCluster, "", describeBalance(true)},
+		{"POST /admin/topics/{topic}/release", alterCluster, "", releaseTopic},
+		{"POST /admin/partitions/{topic}/{number}/release", alterCluster, "", releasePartition},
 		{"GET /admin/partitions/{topic}/{number}", need{rights.DescribeTopic, "topic"}, "", describePartition},
 		{"POST /admin/partitions/{topic}/{number}/recover-unsafe", alterCluster, "", recoverUnsafe},
 		{"GET /admin/groups/{group}/why", need{rights.DescribeGroup, "group"}, "and on its topics", a.explainGroup},

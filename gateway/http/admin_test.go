@@ -67,6 +67,10 @@ func (c *controller) Post(m msg.Message) error {
 	case *msg.BalanceCluster:
 		q.Moves, q.Leaders = 4, 2
 		q.Answer(nil)
+	case *msg.DescribeBalance:
+		q.Answer(nil)
+	case *msg.ReleasePartitions:
+		q.Answer(nil)
 	case *msg.DescribePartition:
 		q.Epoch, q.LogStart, q.HighWatermark, q.LogEnd = 7, 1, 8, 9
 		q.Members = []msg.Member{

@@ -34,6 +34,10 @@
 //	POST /admin/nodes/{id}/undrain                           Alter on cluster
 //	POST /admin/nodes/{id}/decommission                      Alter on cluster
 //	POST /admin/balance                                      Alter on cluster
+//	GET /admin/balance/status                                Describe on cluster
+//	GET /admin/balance/plan                                  Alter on cluster
+//	POST /admin/topics/{topic}/release                       Alter on cluster
+//	POST /admin/partitions/{topic}/{number}/release          Alter on cluster
 //	GET /admin/partitions/{topic}/{number}                   Describe on topic
 //	POST /admin/partitions/{topic}/{number}/recover-unsafe   Alter on cluster
 //	GET /admin/groups/{group}/why                            Describe on group (and on its topics)

@@ -63,6 +63,8 @@ var schemas = func() bodies {
 
 // httpBodies has the most expensive bodies of each route. A route that may have a body must be here.
 var httpBodies = map[string]bodies{
+	"POST /admin/topics/{topic}/release":                     noBody,
+	"POST /admin/partitions/{topic}/{number}/release":        noBody,
 	"POST /admin/balance":                                    noBody,
 	"POST /admin/logs/verify":                                noBody,
 	"POST /admin/metadata/recover-unsafe":                    noBody,

@@ -19,8 +19,7 @@ var replicationKeys = []*Key{
 	},
 	{
 		Name: "auto.leader.rebalance.enable", Type: Boolean, Default: is("true"), ReadOnly: true,
-		Doc:    "Whether leadership automatically returns to the preferred replica of a partition.",
-		Effect: raftLeads,
+		Doc: "Whether leadership automatically returns to the preferred replica of a partition.",
 	},
 	{
 		Name: "client.quota.callback.class", Type: Class, ReadOnly: true,
@@ -47,8 +46,8 @@ var replicationKeys = []*Key{
 	},
 	{
 		Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: is("300"), allowed: atLeast(1), ReadOnly: true,
-		Doc:    "How often the controller checks for leaders that are not the preferred replica.",
-		Effect: raftLeads,
+		Doc: "How often the controller checks for leaders that are not the preferred replica. Unless it is set, leaders " +
+			"return within 30 s.",
 	},
 	{
 		Name: "leader.replication.throttled.rate", Type: Long, allowed: atLeast(0), whenSet: true,

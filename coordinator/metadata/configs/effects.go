@@ -32,7 +32,6 @@ const (
 	noThrottle     = "Accepted; has no effect here: only follower.replication.throttled.rate throttles the copying of replicas."
 	raftReplicates = "Accepted; has no effect here: a partition's leader sends records to its followers with raft, and followers do " +
 		"not fetch."
-	raftLeads      = "Accepted; has no effect here: the replicas of a partition elect their leader with raft."
 	ownQuorum      = "Accepted; has no effect here: the metadata quorum is a raft group with fixed timing."
 	ownSeeds       = "Accepted; has no effect here: the voters of the metadata quorum are managed automatically."
 	ownMetadataLog = "Accepted; has no effect here: the files and snapshots of the metadata log are managed automatically."

@@ -76,7 +76,7 @@ var catalogue = map[msg.ResourceType][]*Key{
 	msg.GroupResource: sorted(groupKeys, queueGroupKeys),
 	msg.BrokerResource: sorted(
 		schemaKeys,
-		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys,
+		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys, balancerKeys,
 		groupCoordinatorKeys, shareKeys, queueBrokerKeys, streamsKeys, transactionKeys, securityKeys, saslKeys, oauthKeys, tlsKeys,
 		countKeys, conditionBrokerKeys, natsKeys,
 	),
