@@ -21,7 +21,7 @@ FIRST = ./test/upgrade
 RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
 # The race detector has nothing to find in packages whose tests run on one goroutine, are all long, or whose nodes are a binary built without it.
 NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
-	./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
+	./coordinator/planner ./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
 	./gateway/client/outbox ./gateway/schema/avro ./gateway/schema/jsonschema ./gateway/schema/protobuf \
 	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/broker/model \
 	./gateway/mirror/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./test/lint ./test/manual ./test/sim/mutants ./wal/invariants ./wal/record \
