@@ -125,7 +125,7 @@ func aTopicIsDeleted(t *testing.T, w *world) {
 // Offsets of a deleted topic can't be committed. A member soon stops trying, and continues with its other topics. One
 // that tried until its client's timeout would take an hour.
 func aDeletedTopicHoldsNobodyUp(t *testing.T, w *world) {
-	c := w.connect(client.WithTimeout(time.Hour))
+	c := w.connect(client.WithTimeout(time.Hour), quiet)
 	gone, stays := w.topic(c, 1), w.topic(c, 1)
 	w.publish(c, gone, "a")
 	ctx, cancel := context.WithCancel(w.ctx())

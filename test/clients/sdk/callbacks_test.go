@@ -2,7 +2,6 @@ package sdk
 
 import (
 	"context"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -124,7 +123,6 @@ func callFrom(w *world, name string, calls []call) {
 		s.tp.Topic = w.topic(other, 1)
 	}
 	w.publish(other, s.tp.Topic, "a")
-	quiet := client.WithLogger(slog.New(slog.DiscardHandler))
 	s.client = w.connect(client.WithDialer(s.wire.dial), client.WithTimeout(patience/4), quiet, client.WithHooks(client.Hooks{
 		Publish: func(context.Context, *client.Message) func(client.Ack, error) { s.visit("Publish"); return nil },
 		Batch:   func(client.BatchInfo) { s.visit("Batch") },

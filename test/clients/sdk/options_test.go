@@ -72,7 +72,7 @@ func aFullBufferBlocksAndAnUnacknowledgedMessageExpires(t *testing.T, w *world) 
 	}
 	t.Parallel()
 	var wire deafDialer
-	c := w.connect(client.WithDialer(wire.dial))
+	c := w.connect(client.WithDialer(wire.dial), quiet)
 	m := message(w.topic(c, 1), strings.Repeat("x", 2000))
 	full, expiring := c.Publisher(client.Buffer(3000)), c.Publisher(client.DeliveryTimeout(time.Second))
 	for _, p := range []client.Publisher{full, expiring} {

@@ -67,6 +67,9 @@ var runners = map[string]runner{
 
 // subtests runs a subtest for each name. They mostly wait, so all run at once, whatever -parallel says.
 func (w *world) subtests(names []string, test func(w *world, name string)) {
+	if w.is("websocket") {
+		w.Skip("tables cost time, and it differs from nats only in its connection")
+	}
 	var all sync.WaitGroup
 	for _, name := range names {
 		all.Go(func() { w.Run(name, func(t *testing.T) { test(&world{T: t, dial: w.dial, number: w.number}, name) }) })
@@ -125,6 +128,9 @@ func (j *journal) Write(line []byte) (int, error) {
 }
 
 func (j *journal) logger() *slog.Logger { return slog.New(slog.NewTextHandler(j, nil)) }
+
+// quiet is for clients whose warnings are expected.
+var quiet = client.WithLogger(slog.New(slog.DiscardHandler))
 
 func (j *journal) count(part string) int { return strings.Count(strings.Join(j.all(), "\n"), part) }
 
