@@ -54,6 +54,7 @@ type Member struct {
 
 	phase             phase
 	epoch             int32
+	rejectedEpoch     int32 // the last one that the coordinator has rejected, which a client may still send
 	heartbeatInFlight bool
 	heartbeatSent     bool             // a heartbeat was sent, so the coordinator may know the member, whatever it answered
 	heartbeatAt       time.Time        // when the next heartbeat is due
@@ -299,7 +300,7 @@ func (m *Member) update(q *model.Membership) error {
 	if m.phase == joined && (!slices.Equal(next.Topics, m.settings.Topics) || next.Pattern != m.settings.Pattern) {
 		m.heartbeatAt = immediately
 	}
-	if m.phase == notJoined && m.epoch == 0 && !m.heartbeatInFlight && q.MemberEpoch > 0 {
+	if m.phase == notJoined && m.epoch == 0 && !m.heartbeatInFlight && q.MemberEpoch > 0 && q.MemberEpoch != m.rejectedEpoch {
 		m.epoch, m.claims = q.MemberEpoch, sortedClaims(q.Owned)
 	}
 	if m.phase == joined || m.epoch == 0 && q.MemberEpoch > 0 {

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -170,7 +171,8 @@ func (m *Member) addClaimed(owned []msg.AssignedTopic) {
 // addPartition adds a partition, if the member does not have it already.
 func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 	if known := m.partition(at); known != nil && known.id == id {
-		if known.revoking {
+		// A managed client that has heard of the revocation drops its records. It gets the partition anew when it has given it up.
+		if known.revoking && (!m.settings.Managed || !known.revocationSent) {
 			known.revoking, known.revocationSent, m.changed = false, false, true
 		}
 		return
@@ -233,7 +235,8 @@ func (m *Member) loseAll() {
 		m.removePartition(p)
 	}
 	m.reportUnowned(&model.Membership{Owned: m.claims})
-	m.epoch, m.claims = 0, nil
+	m.rejectedEpoch = cmp.Or(m.epoch, m.rejectedEpoch)
+	m.epoch, m.claims, m.coordinatorErr = 0, nil, nil
 }
 
 // reportLost reports a partition as lost, if the client knows that it had it.
