@@ -53,7 +53,7 @@ var mutants = []mutant{
 	{"rot is not cut", []cut{{"wal/judge.go", "bad.torn = e.pos >= durable && ",
 		"bad.torn = (GONE || e.pos >= durable) && "}, forgetful}, "rot files=true"},
 	{"boot id of write caching", []cut{
-		{"wal/boot.go", "if last != \"\" && !s.clean {", "if !GONE && last != \"\" && !s.clean {"},
+		{"wal/boot.go", "if !s.clean {", "if !GONE && !s.clean {"},
 		forgetful,
 	}, "power files=true caching=true"},
 
