@@ -126,7 +126,6 @@ func (s *kafkaSender) produce(m *kafkaMessage) {
 func (s *kafkaSender) resend(round []*kafkaMessage) {
 	s.resending.Lock()
 	defer s.resending.Unlock()
-	defer endLinger(round[len(round)-1].cl)
 	for _, m := range round {
 		if m.aborts == s.aborts.Load() {
 			s.produce(m)

@@ -31,7 +31,8 @@ type kafkaSplitter struct {
 type splitTopic struct {
 	context.Context
 	partitions map[int32]*splitPartition
-	unplaced   int // records that franz-go has not given a partition yet
+	cl         *kgo.Client // of the last record
+	unplaced   int         // records that franz-go has not given a partition yet
 
 	// changed wakes run. It is nil while that is not running.
 	changed  *sync.Cond
@@ -73,7 +74,7 @@ func (s *kafkaSplitter) admit(m *kafkaMessage) bool {
 		t = &splitTopic{Context: context.Background(), partitions: map[int32]*splitPartition{}}
 		s.topics[m.record.Topic] = t
 	}
-	m.record.Context = t
+	m.record.Context, t.cl = t, m.cl
 	if t.changed != nil {
 		t.waiting = append(t.waiting, m)
 		return false
@@ -186,6 +187,10 @@ func (s *kafkaSplitter) run(t *splitTopic) {
 func (s *kafkaSplitter) nextRound(t *splitTopic) (round []*kafkaMessage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// Batches linger unless a flush is in progress when their turn comes.
+	flushing, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func(cl *kgo.Client) { _ = cl.Flush(flushing) }(t.cl)
 	for t.unplaced > 0 || slices.ContainsFunc(t.rejected, func(p *splitPartition) bool { return p.buffered > 0 }) {
 		t.changed.Wait()
 	}
@@ -241,7 +246,9 @@ func (s *kafkaSplitter) flush(ctx context.Context, cl *kgo.Client) error {
 			return nil
 		}
 		if running > 0 {
-			endLinger(cl)
+			if err := cl.Flush(ctx); err != nil {
+				return err
+			}
 			select {
 			case <-idle:
 			case <-ctx.Done():
@@ -254,6 +261,3 @@ func (s *kafkaSplitter) flush(ctx context.Context, cl *kgo.Client) error {
 		flushed = started
 	}
 }
-
-// endLinger sends what is buffered, without waiting for the responses.
-func endLinger(cl *kgo.Client) { _ = cl.Flush(cancelledContext()) }

@@ -51,8 +51,11 @@ func (w *world) wantNumbers(c client.Client, topic string, want []int) {
 
 func onlyGuiltyMessagesOfARejectedBatchFail(t *testing.T, w *world) {
 	c := w.connect(client.WithLogger(slog.New(slog.DiscardHandler)))
-	for _, option := range []client.PublisherOption{client.Linger(0), client.Linger(time.Minute), client.WithAcks(client.AcksLeader)} {
-		topic, p := w.pickyTopic(c), c.Publisher(option)
+	for _, options := range [][]client.PublisherOption{
+		{client.Linger(0)}, {client.WithAcks(client.AcksLeader)},
+		{client.Linger(time.Minute)}, {client.Linger(time.Minute), client.BatchBytes(4000)}, // no resent batch may linger
+	} {
+		topic, p := w.pickyTopic(c), c.Publisher(options...)
 		var futures []*client.Future
 		var valid []int
 		for n := range 3000 {
