@@ -94,6 +94,10 @@ func (t *task) stamped(headers []client.Header) []client.Header {
 		return headers
 	}
 	t.streamTime = max(t.streamTime, t.inputTime)
+	if ahead := time.UnixMilli(t.streamTime).Sub(t.now); ahead > plausibleLead && t.isFirst(Event{Name: "ahead"}) {
+		t.lossLog.Warn("a watermark is ahead of the clock, so the records of its partition wait until the others catch up or are idle: "+
+			"filter out records with wrong times, or correct them with FromAt", "ahead", ahead, "record", t.origin())
+	}
 	return append(slices.Clip(headers), t.stamp().header())
 }
 
@@ -168,7 +172,7 @@ func (s *state) advance(eventTime int64) int64 {
 }
 
 // plausibleLead is how far a record may be ahead of both the clock and the watermark, and still advance that if it is filtered out.
-const plausibleLead = time.Hour
+const plausibleLead = time.Minute
 
 // senders returns how many tasks write a repartition topic.
 func (s *session) senders(p *part, in *source) int { return int(s.partitions[p.feeders[in][0]]) }

@@ -195,7 +195,7 @@ func TestEmptyPartitionHoldsRecordsBackUntilItIsIdle(t *testing.T) {
 func TestSilenceClosesWindowsThroughWatermarks(t *testing.T) {
 	inWorld(t, []string{"lines", "out"}, func(w world) {
 		w.publishAt("lines", "k", "a", 1)
-		w.publishAt("lines", "k", "future", time.Now().AddDate(1, 0, 0).UnixMilli())
+		w.publishAt("lines", "k", "future", time.Now().Add(50*time.Minute).UnixMilli())
 		w.publishAt("lines", "k", "b", 2)
 		_, stop := w.start(topologyOf("app", func(in textStream) {
 			finalConcat(in.Filter(func(_, v string) bool { return v != "future" }).Repartition("a").Repartition("b"))
