@@ -29,7 +29,7 @@ type Group interface {
 	// that is not handled yet. It returns when the group's coordinator has stored the offsets.
 	Commit(ctx context.Context, messages ...Message) error
 	// Pause stops reading partitions without giving them up. Messages that were already read are still delivered.
-	// Resume continues reading. Both ignore partitions that are not assigned, and a pause ends with the assignment.
+	// Resume continues reading. Over Kafka's protocol a pause outlasts the assignment; otherwise it ends with it.
 	Pause(partitions ...TopicPartition)
 	Resume(partitions ...TopicPartition)
 	// Seek continues reading an assigned partition at another position. Messages that were already read from it but

@@ -80,7 +80,7 @@ func (c *config) reportSkip(group string, tp TopicPartition, missing, start int6
 	}
 	log, remedy := c.lossLog(), "read from there"
 	if group != "" {
-		log, remedy = log.With("group", group), "seek in OnAssigned, or set the offsets of group "+group
+		log, remedy = log.With("group", group), "seek there in OnAssigned, or set the offsets of group "+group
 	}
 	if c.strict {
 		return errorf(kerr.OffsetOutOfRange, "reading %v at offset %d: %s, and the log starts at %d; to continue, %s",

@@ -32,6 +32,8 @@ type subscription struct {
 	mu      sync.Mutex // guards the fields below; it is locked before those of the member and the session
 	err     error
 	cursors map[TopicPartition]*cursor
+	// paused has the partitions of Group.Pause. How long they stay differs between the protocols, and programs rely on that.
+	paused map[TopicPartition]bool
 	// seeks are passed to the session before the next poll. Until then, messages of their partitions are from the old position.
 	seeks map[TopicPartition]int64
 	// skips are those of the seeks that pass deleted messages, and so may be committed.
@@ -41,8 +43,8 @@ type subscription struct {
 
 // cursor is the state of an assigned partition.
 type cursor struct {
-	// paused and sought are the application's doing.
-	paused, sought bool
+	// sought is the application's doing.
+	sought bool
 	// The partition is not read while its start is to be found, or while the log does not have the offset missing.
 	needsStart, outOfRange bool
 	missing                int64
@@ -52,7 +54,7 @@ type cursor struct {
 
 func newSubscription(g *group, listener rebalanceListener) *subscription {
 	return &subscription{group: g, listener: listener, ready: make(chan struct{}),
-		placeNow: make(chan struct{}, 1), checkTopics: make(chan struct{}, 1),
+		placeNow: make(chan struct{}, 1), checkTopics: make(chan struct{}, 1), paused: map[TopicPartition]bool{},
 		cursors: map[TopicPartition]*cursor{}, seeks: map[TopicPartition]int64{}, skips: map[TopicPartition]int64{},
 		cancelPoll: func() {}, cancelPlacing: func() {}, cancelWait: func() {}}
 }
@@ -145,15 +147,17 @@ func (s *subscription) accept(got polled, add func(polled)) {
 func (s *subscription) updatePause(tp TopicPartition) {
 	c := s.cursors[tp]
 	_, seeking := s.seeks[tp]
-	s.session.setPaused(tp, c.paused || c.needsStart || c.outOfRange || seeking)
+	s.session.setPaused(tp, s.paused[tp] || c.needsStart || c.outOfRange || seeking)
 }
 
 func (s *subscription) setPaused(partitions []TopicPartition, paused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	_, onlyAssigned := s.group.client.backend.(*natsBackend)
 	for _, tp := range partitions {
-		if c := s.cursors[tp]; c != nil {
-			c.paused = paused
+		assigned := s.cursors[tp] != nil
+		s.paused[tp] = paused && (assigned || !onlyAssigned)
+		if assigned {
 			s.updatePause(tp)
 		}
 	}
@@ -169,6 +173,9 @@ func (s *subscription) seek(ctx context.Context, tp TopicPartition, to Start, di
 		return notAssigned
 	}
 	offsets, err := s.locate(ctx, tp.Topic, []int32{tp.Partition}, to)
+	if to = to.in(tp.Partition); err == nil && to.kind == atOffset && 0 <= to.offset && to.offset < offsets[tp.Partition] {
+		err = s.group.client.cfg.reportSkip(s.group.name, tp, to.offset, offsets[tp.Partition])
+	}
 	if err != nil {
 		return err
 	}
@@ -236,7 +243,11 @@ func (s *subscription) withoutInternal(partitions []TopicPartition) []TopicParti
 func (s *subscription) remove(partitions []TopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	_, keepsPauses := s.group.client.backend.(*kafkaBackend)
 	for _, tp := range partitions {
+		if !keepsPauses {
+			delete(s.paused, tp)
+		}
 		delete(s.cursors, tp)
 		delete(s.seeks, tp)
 		delete(s.skips, tp)

@@ -193,6 +193,7 @@ func (s *subscription) startWithGroup(ctx context.Context, partitions []TopicPar
 			return err
 		}
 		s.begun = true
+		s.group.client.cfg.lossLog().Info("the group has no offsets, and skips the messages that exist now", "group", s.group.name)
 		for tp, end := range ends {
 			committed[tp] = Offset{Offset: end}
 		}

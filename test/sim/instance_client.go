@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -31,7 +32,8 @@ const connectInterval = 500 * time.Millisecond
 
 // connect connects a client. It retries while the nodes are down or the machine is cut off, as a supervisor restarts a process.
 func connect(ctx context.Context, name, url string, dial client.Dialer, opts []client.Option) (client.Client, error) {
-	opts = append(slices.Clone(opts), client.WithName(name), client.WithDialer(dial))
+	quiet := client.WithLogger(slog.New(slog.DiscardHandler)) // the warnings about each fault would bury the test's result
+	opts = slices.Concat([]client.Option{quiet}, opts, []client.Option{client.WithName(name), client.WithDialer(dial)})
 	for {
 		c, err := client.Connect(ctx, url, opts...)
 		if err == nil || errors.Is(err, client.ErrOption) || errors.Is(err, client.ErrTLS) || errors.Is(err, client.ErrLogin) {

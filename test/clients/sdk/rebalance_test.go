@@ -66,7 +66,7 @@ func TestRejectedCommitLeadsToOnLost(t *testing.T) {
 }
 
 // Both partitions are paused, so the one that comes back shows that a pause ends with the assignment.
-func aPauseLastsAsLongAsTheAssignment(t *testing.T, w *world, run runner) {
+func aPauseOutlastsTheAssignmentOnlyOverKafka(t *testing.T, w *world, run runner) {
 	c := w.connect()
 	topic := w.topic(c, 2)
 	var events, got journal
@@ -83,7 +83,14 @@ func aPauseLastsAsLongAsTheAssignment(t *testing.T, w *world, run runner) {
 	other := w.join(c, topic, []string{topic})
 	w.awaitPartitions(other, 1)
 	moved := other.partitions()[0].Partition
+	assignments := len(events.all())
 	w.must(other.Leave())
+	if w.isKafka() {
+		w.awaitLines(&events, assignments+1)
+		time.Sleep(100 * time.Millisecond) // time for a wrong delivery
+		same(t, "the number of messages before Resume", len(got.all()), 0)
+		g.Resume(client.TopicPartition{Topic: topic, Partition: moved})
+	}
 	w.awaitLines(&got, 1)
 	same(t, "the partitions that are read", slices.Compact(got.all()), []string{fmt.Sprint(moved)})
 	g.Resume(client.TopicPartition{Topic: topic, Partition: 1 - moved})

@@ -49,6 +49,19 @@ func aGroupReportsDeletedMessages(t *testing.T, w *world, run runner) {
 	}
 }
 
+func aSeekReportsDeletedMessages(t *testing.T, w *world) {
+	c := w.connect(client.WithStrictErrors())
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a", "b", "c", "d")
+	w.deleteBefore(c, topic, 2)
+	var g client.Group
+	g = c.Group(topic, []string{topic}, client.OnAssigned(func(ctx context.Context, assigned []client.TopicPartition) {
+		w.failsWith("seeking to 1", g.Seek(ctx, assigned[0], client.AtOffset(1)), client.ErrOffsetOutOfRange)
+		w.failsWith("seeking to 2", g.Seek(ctx, assigned[0], client.AtOffset(2)), nil)
+	}))
+	same(t, "the message", w.take(g, 1), []string{"0/2 =c"})
+}
+
 func aRunningGroupPassesDeletedMessagesAndANewOneMissesNone(t *testing.T, w *world) {
 	t.Parallel()
 	var log, got journal
