@@ -96,7 +96,7 @@ func (n *Node) startActors(context.Context) error {
 			return n.actors.system.At(node, msg.PartitionName(id))
 		},
 		Leadership: n.actors.host.Leadership, Load: n.load, Refused: n.setWaitReason,
-		Renewed: func(at time.Time) { n.member.leaseRenewed.Store(&at) }, Confirmed: n.authority.Confirm,
+		Renewed: func(at time.Time) { n.member.leaseRenewed.Store(&at) }, Confirmed: n.authority.Confirm, Stuck: n.authority.SetStuck,
 	}))
 	if err != nil {
 		return fmt.Errorf("starting the controller: %w", err)

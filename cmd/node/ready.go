@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,7 +51,15 @@ func (n *Node) InSync() error {
 	if err := n.Ready(); err != nil {
 		return err
 	}
-	return n.checkReplicas(n.establishedPartitions())
+	return cmp.Or(n.checkDisk(n.o.ID), n.checkReplicas(n.establishedPartitions()))
+}
+
+// checkDisk returns an error if the replicas of a node can't take writes. Idle ones remain in the ISR.
+func (n *Node) checkDisk(node msg.NodeID) error {
+	if n.diskSick(node) && len(n.image.Load().Nodes()) > 1 {
+		return fmt.Errorf("node %d has a full or slow disk, so its replicas can't stand in for others", node)
+	}
+	return nil
 }
 
 // CaughtUp is InSync without the partitions that have found no leader since the start. These are unavailable whichever node is
@@ -105,6 +114,9 @@ func (n *Node) ClusterInSync(nodeLimit int) error {
 	for _, other := range image.Nodes() {
 		if other.Fenced || other.ID != n.o.ID && !n.network.announcer.Reaches(other.ID) {
 			return fmt.Errorf("node %d is down", other.ID)
+		}
+		if err := n.checkDisk(other.ID); err != nil {
+			return err
 		}
 	}
 	for _, t := range image.Topics() {

@@ -118,8 +118,8 @@ func (o *operator) send(ctx context.Context, method, path string, body io.Reader
 		defer a.Body.Close()
 		failed := decodeFailure(a.Body)
 		if failed.Error == "" {
-			return nil, fmt.Errorf("%s responded to %s with %s; check that --operator is the HTTP listener of a node", o.http, path,
-				a.Status)
+			return nil, fmt.Errorf("%s responded to %s with %s; check that --operator is the HTTP listener of a node, and that the "+
+				"node's release is not older than this command's", o.http, path, a.Status)
 		}
 		if failed.Code == kerr.RequestTimedOut.Message {
 			return nil, fmt.Errorf("%s; `troupe cluster status` shows which nodes respond, and whether one of them is the controller",

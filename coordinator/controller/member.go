@@ -79,8 +79,11 @@ func (a *actor) sendHeartbeat(c *actors.Context) {
 	if a.Confirmed != nil && a.knowsAllCommits(c.Now()) {
 		a.Confirmed(c.Now())
 	}
+	if a.Stuck != nil {
+		a.Stuck(a.imageIsStuck(c.Now(), a.core.settings.SessionTimeout))
+	}
 	leader, ok := a.remoteController()
-	if !ok || a.core.stopping || !a.core.hasRegistration() || a.imageIsStuck(c.Now()) {
+	if !ok || a.core.stopping || !a.core.hasRegistration() || a.imageIsStuck(c.Now(), 2*a.core.settings.HeartbeatInterval) {
 		return
 	}
 	self, sent := a.self, c.Now()

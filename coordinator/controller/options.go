@@ -74,6 +74,8 @@ type Options struct {
 	// Confirmed, if set, is called in the controller's actor about once per heartbeat, with a time before which nothing was
 	// committed that Applied has not got.
 	Confirmed func(at time.Time)
+	// Stuck, if set, is told at each heartbeat whether a slow disk has kept committed metadata from Applied for as long as a lease lasts.
+	Stuck func(bool)
 	// Health is that of the nodes. If it is nil, none is sick.
 	Health Health
 

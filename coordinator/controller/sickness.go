@@ -23,11 +23,11 @@ func (c *core) recordSickness(r *round, n *metadata.Node) {
 	}
 }
 
-// imageIsStuck reports whether a slow disk keeps this node from applying committed metadata. It then lets its lease expire, so that
-// clients ask other nodes: it would tell them that new topics don't exist.
-func (a *actor) imageIsStuck(now time.Time) bool {
+// imageIsStuck reports whether a slow disk has kept this node from applying committed metadata for some time. It then lets its lease
+// expire, so that clients ask other nodes: it would tell them that new topics don't exist.
+func (a *actor) imageIsStuck(now time.Time, atLeast time.Duration) bool {
 	r := a.member.unapplied
-	if a.Health == nil || r == nil || now.Sub(r.sent) < 2*a.core.settings.HeartbeatInterval {
+	if a.Health == nil || r == nil || now.Sub(r.sent) < atLeast {
 		return false
 	}
 	sick, _ := a.Health.Sickness(a.Node.ID)

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,6 +26,7 @@ type staleness struct {
 	mu       sync.Mutex
 	deadline time.Time
 	timer    clock.Timer
+	stuck    bool
 }
 
 // trust is a period in which the node is not stale.
@@ -54,9 +56,30 @@ func (a *Authority) Confirm(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deadline = at.Add(s.limit)
-	left := s.deadline.Sub(a.o.Clock.Now())
-	a.checkStalenessAfter(left)
-	if left > 0 && a.Stale() != nil {
+	a.checkStalenessAfter(s.deadline.Sub(a.o.Clock.Now()))
+	a.resume()
+}
+
+var errStuck = errors.New("this node's disk hangs, so its topics, users and ACLs are outdated: try another node")
+
+// SetStuck makes the node stale, whatever the limit, while it knows of committed metadata that it can't apply. That costs no
+// availability: a majority has committed it.
+func (a *Authority) SetStuck(stuck bool) {
+	s := a.staleness
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stuck = stuck
+	if stuck && a.Stale() == nil {
+		s.trust.Load().end(errStuck)
+		a.o.Clock.AfterFunc(0, a.reportChange)
+		a.o.Log.Error().Err(errStuck).Msg("this node serves no clients until it has caught up with the metadata log")
+	}
+	a.resume()
+}
+
+// resume ends staleness that has no cause any more. The caller holds staleness.mu.
+func (a *Authority) resume() {
+	if s := a.staleness; a.Stale() != nil && !s.stuck && (s.limit == 0 || s.deadline.After(a.o.Clock.Now())) {
 		s.beginTrust()
 		a.o.Log.Info().Msg("this node's users and ACLs are current again: it serves clients")
 	}
@@ -103,7 +126,7 @@ func (a *Authority) Stale() error { return context.Cause(a.UntilStale()) }
 
 // UntilStale returns a context that ends when the node becomes stale. Its Done is nil if it never can.
 func (a *Authority) UntilStale() context.Context {
-	if a == nil || a.staleness.limit == 0 {
+	if a == nil {
 		return context.Background()
 	}
 	return a.staleness.trust.Load().ctx

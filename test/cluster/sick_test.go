@@ -80,6 +80,10 @@ func (f sickFault) measure(t *testing.T) (row string) {
 			return named() && m[fmt.Sprintf("troupe_node_sick{cause=%q}", f.cause)] == 1 && !leads
 		})
 	}
+	if _, text := other.get("/readyz?scope=cluster&replicas=in-sync"); strings.HasSuffix(f.cause, "disk") &&
+		!strings.Contains(text, "slow disk") && !strings.Contains(text, "is down") {
+		t.Errorf("the check before a restart: got %q, want it to name the sick node", text)
+	}
 	flows()
 	ended := time.Now()
 	f.end(sick)

@@ -218,7 +218,7 @@ func TestProducerDoesNotWaitForALeaderThatIsStuck(t *testing.T) {
 	c.Check()
 }
 
-func TestNodeIsFencedWhileItsMetadataIsStuck(t *testing.T) {
+func TestNodeIsFencedAndServesNobodyWhileItsMetadataIsStuck(t *testing.T) {
 	c := ward(t, false, nil, nil)
 	c.freezeDisk(3, 25*time.Second)
 	c.Produce("orders", 3)
@@ -226,6 +226,9 @@ func TestNodeIsFencedWhileItsMetadataIsStuck(t *testing.T) {
 		c.Run(20 * time.Second)
 		if got := c.node(1).inside.Image().Alive(3); got != want {
 			t.Errorf("at %v: got alive %t, want %t", c.Now(), got, want)
+		}
+		if r, _ := c.call(3, &kmsg.MetadataRequest{Version: 9}, time.Second); (r != nil) != want {
+			t.Errorf("at %v: got the metadata %v, want a response: %t", c.Now(), r, want)
 		}
 	}
 }

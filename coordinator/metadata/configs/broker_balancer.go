@@ -1,5 +1,7 @@
 package configs
 
+import "math"
+
 // The names of the balancer's configs.
 const (
 	BalancerEnable  = "balancer.enable"
@@ -8,8 +10,9 @@ const (
 
 var balancerKeys = []*Key{
 	{
-		Name: DeadNodeTimeout, Type: Long, Default: is("-1"), allowed: atLeast(-1), whenSet: true, ClusterWide: true,
-		Doc: "Not in Kafka: how long a node may be down before its replicas are re-created on other nodes. -1 means never.",
+		Name: DeadNodeTimeout, Type: Long, Default: is("-1"), allowed: betweenOr(10_000, math.MaxInt64, -1), whenSet: true,
+		ClusterWide: true,
+		Doc:         "Not in Kafka: how long a node may be down before its replicas are re-created on other nodes. -1 means never.",
 	},
 	{
 		Name: BalancerEnable, Type: Boolean, Default: is("true"), whenSet: true, ClusterWide: true,
