@@ -151,8 +151,12 @@ func (r *replicaActor) scheduleTick(c *actors.Context) {
 
 func (r *replicaActor) tick(now time.Time) {
 	r.tickScheduled = false
-	r.sendCommits()
 	r.core.Tick(now)
+	if r.core.AskedToQuiesce(now) {
+		// That heartbeat has the commit index, and the response to a held message would cancel the request.
+		r.commits.Release(func(*raftpb.Message) {})
+	}
+	r.sendCommits()
 	r.refreshListing(now)
 }
 

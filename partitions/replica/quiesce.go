@@ -135,6 +135,9 @@ func (c *Core) askToQuiesce(now time.Time) {
 	}
 }
 
+// AskedToQuiesce reports whether the Tick at that time has asked the members to quiesce.
+func (c *Core) AskedToQuiesce(at time.Time) bool { return c.askedAt.Equal(at) }
+
 // memberQuiesced notes the answer of a member that has quiesced as it was asked to at a given time. The leader quiesces
 // when it has the last answer.
 func (c *Core) memberQuiesced(id uint64, asked, now time.Time) {

@@ -191,6 +191,7 @@ func (c *Core) startAppend(m *raftpb.Message, out *Ready, now time.Time) error {
 	entries := m.GetEntries()
 	if len(entries) > 0 {
 		c.wake(now)
+		c.unheardTicks = 0 // the leader can't quiesce before this member has responded
 		if err := c.makeFrames(entries, out); err != nil {
 			return err
 		}
