@@ -160,6 +160,8 @@ type LinkReport struct {
 	// Skipped are the topics that the source has copied from this cluster.
 	Skipped  []string                 `json:"skipped,omitempty"`
 	Returned map[string]ReturnedTopic `json:"returned,omitempty"`
+	// Warnings name what the copies lack. Unlike Problems, they don't keep the link from advancing.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // CopyProgress is how far a node has copied a partition. Its names in JSON are short, as a report has one for each.

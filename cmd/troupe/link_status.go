@@ -91,10 +91,17 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 	for _, f := range l.Forks {
 		fmt.Fprintln(out, describeFork(f.Topic, f.Fork, f.From))
 	}
+	printWarnings(out, l.Warnings)
 	for _, problem := range l.Problems {
 		fmt.Fprintln(out, "problem:", printable(problem, "\n"))
 	}
 	return nil
+}
+
+func printWarnings(to io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(to, "warning:", printable(warning, "\n"))
+	}
 }
 
 func describeFork(topic, fork string, from []int64) string {

@@ -79,6 +79,7 @@ func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.
 	}
 	slices.Sort(s.Problems)
 	s.Problems, s.Skipped = slices.Compact(s.Problems), coordinator.Skipped
+	s.Warnings = coordinator.Warnings
 	s.Topics = topicsOf(image, link, r.progress(), &coordinator)
 	for _, f := range link.Forks {
 		if _, exists := image.Topic(f.Fork); exists {

@@ -134,6 +134,8 @@ type Status struct {
 	// Skipped are the topics that the source has copied from this cluster.
 	Skipped []string       `json:"skipped,omitempty"`
 	Forks   []msg.LinkFork `json:"forks,omitempty"`
+	// Warnings name what the copies lack.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Has reports whether one of the link's topics is in a state.
