@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // identity notices another cluster at an address of the source, such as one that was set up again after a disaster. Following it would
@@ -18,9 +21,10 @@ import (
 // A connection never changes its cluster, so only nodes with a new one are checked. Lanes need no check: they fetch by topic id, or
 // compare the logs after each failure.
 type identity struct {
-	// connected has the ids of the nodes with a connection that is not checked yet.
-	connected sync.Map
-	checking  sync.Mutex
+	// connected has the ids of the nodes with a connection that is not checked yet, and heard those of them that have responded since the
+	// importer began. The client has tried all bootstrap addresses before that, dropped the slow ones, and given their ids to others.
+	connected, heard sync.Map
+	checking         kafkaclient.Mutex
 	// mismatch is set for good once another cluster has responded.
 	mismatch atomic.Pointer[error]
 }
@@ -29,6 +33,14 @@ type identity struct {
 func (d *identity) OnBrokerConnect(node kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err == nil {
 		d.connected.Store(node.NodeID, true)
+	}
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (d *identity) OnBrokerRead(node kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	handshake := slices.Contains([]kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate}, kmsg.Key(key))
+	if _, unchecked := d.connected.Load(node.NodeID); unchecked && err == nil && !handshake {
+		d.heard.Store(node.NodeID, true)
 	}
 }
 
@@ -41,8 +53,9 @@ func (i *Importer) confirm(ctx context.Context) (failed error) {
 	d := &i.identity
 	d.checking.Lock()
 	defer d.checking.Unlock()
-	d.connected.Range(func(node, _ any) bool {
+	d.heard.Range(func(node, _ any) bool {
 		d.connected.Delete(node)
+		d.heard.Delete(node)
 		q := kmsg.NewPtrMetadataRequest()
 		q.Topics = []kmsg.MetadataRequestTopic{}
 		r, err := q.RequestWith(ctx, i.sourceClient.Broker(int(node.(int32))))

@@ -125,6 +125,7 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	if err != nil {
 		return nil, err
 	}
+	i.identity.heard.Clear()
 	i.sourceClient, i.source = client, kadm.NewClient(client)
 	for _, admin := range []*kadm.Client{i.source, i.target} {
 		admin.SetTimeoutMillis(int32(o.Timeout.Milliseconds()))
