@@ -80,6 +80,11 @@ type LinkCredentials struct {
 	User      string `json:"user,omitempty"`
 	Password  string `json:"password,omitempty"`
 	Delegated bool   `json:"delegated,omitempty"`
+	// With OAUTHBEARER, User and Password are the id and the secret of a client, and Extensions is NAME=VALUE,…. With AWS_MSK_IAM they are
+	// an access key, or empty for the node's role. Both mechanisms need metadata.CloudLinksLevel.
+	TokenURL   string `json:"token_url,omitempty"`
+	Scope      string `json:"scope,omitempty"`
+	Extensions string `json:"extensions,omitempty"`
 }
 
 // LinkTopicState says why a link does not copy a topic.
