@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,8 +15,20 @@ import (
 // startClusterLinks starts this node's part of the links from other clusters.
 func (n *Node) startClusterLinks(context.Context) error {
 	inside := n.gateways.inside.Load()
-	links := link.Start(link.Options{Node: n.o.ID, Admin: n.adminClient(), Log: n.log, DialAddress: n.o.DialAddress,
-		Memory: n.backgroundMemory, Connect: func() (*kgo.Client, error) { return inside.Client(auth.NewLinkClient()) }})
+	return n.runClusterLinks(link.Options{Admin: n.adminClient(), Dial: n.dialSource, Memory: n.backgroundMemory,
+		Connect: func() (*kgo.Client, error) { return inside.Client(auth.NewLinkClient()) }})
+}
+
+func (n *Node) dialSource(ctx context.Context, network, address string) (net.Conn, error) {
+	if n.o.DialAddress != nil {
+		address = n.o.DialAddress(address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+func (n *Node) runClusterLinks(o link.Options) error {
+	o.Node, o.Log = n.o.ID, n.log
+	links := link.Start(o)
 	n.gateways.clusterLinks.Store(links)
 	links.Changed() // an image may have come in between
 	_, err := n.actors.system.Spawn(links.Actor())

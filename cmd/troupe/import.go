@@ -2,21 +2,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
 	"os/signal"
-	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
-	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
@@ -29,9 +25,7 @@ type importing struct {
 	maxRate          string
 	dryRun, finish   bool
 
-	mu     sync.Mutex // of source, as lanes connect at the same time
-	source remote
-	says   io.Writer
+	says io.Writer
 }
 
 func (s shell) importCommand() *cobra.Command {
@@ -102,49 +96,16 @@ func (m *importing) check() (o importer.Options, err error) {
 		return o, err
 	}
 	o = m.filter.Options()
-	o.BytesPerSecond, o.Timeout, o.ReplicationFactor, o.Source = int(limit), m.timeout, m.replicas, m.connectSource
+	o.BytesPerSecond, o.Timeout, o.ReplicationFactor = int(limit), m.timeout, m.replicas
+	if o.Source, err = m.sourceConnector(); err != nil {
+		return o, err
+	}
 	o.Say = func(text string) {
 		if !m.asJSON {
 			fmt.Fprintln(m.says, printable(text, ""))
 		}
 	}
 	return o, nil
-}
-
-// connectSource connects to the cluster to copy. Its login comes from --from-config only: that of this cluster is not sent there.
-func (m *importing) connectSource(ctx context.Context, franz ...kgo.Opt) (*kgo.Client, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.source.flags == nil {
-		own := m.shell
-		own.lookup = func(string) (string, bool) { return "", false }
-		m.source = remote{credentials: credentials{config: m.fromConfig, shell: own, flags: pflag.NewFlagSet("", pflag.ContinueOnError)},
-			timeout: m.timeout}
-		m.source.flags.StringVar(&m.source.bootstrap, "bootstrap", "", "")
-		if m.from != "" {
-			if err := m.source.flags.Set("bootstrap", m.from); err != nil {
-				return nil, err
-			}
-		}
-	}
-	opts, err := m.source.resolve()
-	if err != nil {
-		return nil, err
-	}
-	if m.source.bootstrap == "" {
-		return nil, misusef("%s has no bootstrap.servers: give --from HOST:PORT", m.fromConfig)
-	}
-	cl, err := client.ConnectKafka(ctx, "kafka://"+m.source.bootstrap, opts, append(franz, kgo.DialTimeout(m.timeout), findsLeadersSoon)...)
-	if errors.Is(err, client.ErrOption) {
-		return nil, misusef("--from %s: %w", m.source.bootstrap, err)
-	}
-	if errors.Is(err, client.ErrLogin) {
-		return nil, fmt.Errorf("the cluster to copy: %w; --from-config FILE has the credentials for that cluster", err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the cluster to copy: %w", err)
-	}
-	return cl, nil
 }
 
 func (m *importing) run(ctx context.Context, out io.Writer) error {
@@ -161,6 +122,7 @@ func (m *importing) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer i.Close()
+	printWarnings(m.says, m.schemaWarnings(ctx, o))
 	if !m.dryRun {
 		if err := m.copy(ctx, i, out); err != nil || !m.finish {
 			return err

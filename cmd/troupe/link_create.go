@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/troupe/clientconfig"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
@@ -75,6 +74,7 @@ func (l *linkCreation) run(ctx context.Context, out io.Writer, name string) erro
 	if err != nil {
 		return err
 	}
+	printWarnings(l.shell.err, outcome.Warnings)
 	if err := l.printOutcome(out, outcome); err != nil || l.asJSON || len(outcome.Changes) == 0 {
 		return err
 	}
@@ -94,7 +94,7 @@ func readLinkCredentials(warnings io.Writer, file string) (bootstrap string, to 
 	if file == "" {
 		return "", to, nil
 	}
-	c, err := clientconfig.Read(file)
+	c, err := clientconfig.ReadSource(file)
 	if err != nil {
 		return "", to, misuse{err}
 	}
@@ -102,19 +102,11 @@ func readLinkCredentials(warnings io.Writer, file string) (bootstrap string, to 
 		fmt.Fprintf(warnings, "warning: %s: %s\n", file, warning)
 	}
 	if c.TokenFile != "" {
-		return "", to, misusef("%s: a link can't renew an OAUTHBEARER token: give it a password, a delegation token or a certificate", file)
+		return "", to, misusef("%s: a link can't renew an OAUTHBEARER token from a file: give it the URL of a token endpoint, with the id "+
+			"and the secret of a client", file)
 	}
-	to = msg.LinkCredentials{TLS: c.TLS, AnyName: c.TLS && c.AnyName, Mechanism: c.Mechanism, User: c.User, Password: c.Password,
-		Delegated: c.Delegated}
-	for into, from := range map[*string]string{&to.Authorities: c.Authorities, &to.Certificate: c.Certificate, &to.Key: c.Key} {
-		if from == "" || !c.TLS {
-			continue
-		}
-		text, err := certificates.ReadPEM(from)
-		if err != nil {
-			return "", to, misusef("%s: %w", file, err)
-		}
-		*into = string(text)
+	if to, err = c.Credentials(); err != nil {
+		return "", to, misusef("%s: %w", file, err)
 	}
 	return c.Bootstrap, to, nil
 }

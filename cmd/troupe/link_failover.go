@@ -1,7 +1,7 @@
 package main
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -48,9 +48,7 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 	if err := printLinkedTopics(shown, planned.Topics); err != nil {
 		return err
 	}
-	for _, warning := range planned.Warnings {
-		fmt.Fprintln(shown, "warning:", printable(warning, "\n"))
-	}
+	printWarnings(shown, planned.Warnings)
 	if l.dryRun || len(planned.Changes) == 0 {
 		return l.printOutcome(out, planned)
 	}
@@ -65,6 +63,8 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	outcome.Topics, outcome.Warnings = planned.Topics, planned.Warnings
+	later := slices.DeleteFunc(outcome.Warnings, func(w string) bool { return slices.Contains(planned.Warnings, w) })
+	printWarnings(shown, later)
+	outcome.Topics, outcome.Warnings = planned.Topics, append(planned.Warnings, later...)
 	return l.printOutcome(out, outcome)
 }

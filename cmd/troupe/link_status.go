@@ -91,6 +91,9 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 	for _, f := range l.Forks {
 		fmt.Fprintln(out, describeFork(f.Topic, f.Fork, f.From))
 	}
+	for _, c := range l.Consumers {
+		fmt.Fprintln(out, printable(describeConsumer(c), ""))
+	}
 	printWarnings(out, l.Warnings)
 	for _, problem := range l.Problems {
 		fmt.Fprintln(out, "problem:", printable(problem, "\n"))
@@ -102,6 +105,14 @@ func printWarnings(to io.Writer, warnings []string) {
 	for _, warning := range warnings {
 		fmt.Fprintln(to, "warning:", printable(warning, "\n"))
 	}
+}
+
+func describeConsumer(c linkapi.Consumer) string {
+	format := "group %s reads the copy of %s here, and its commits don't reach the source; if it was to move, restart it there: %s"
+	if c.InSource {
+		format = "group %s still reads %s in the source, and gets none of this cluster's records; restart it here: %s"
+	}
+	return fmt.Sprintf(format, c.Group, someOf(c.Topics), someOf(c.Clients))
 }
 
 func describeFork(topic, fork string, from []int64) string {

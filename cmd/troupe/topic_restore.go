@@ -6,10 +6,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -22,6 +24,9 @@ type restoring struct {
 	configs  map[string]string
 	groups   bool
 	dryRun   bool
+
+	skipSchemas   bool
+	schemaContext string
 
 	dir    string
 	backup *backup.Backup
@@ -43,6 +48,10 @@ func (s shell) topicRestore() *cobra.Command {
 		if err := convertUnits(c.ErrOrStderr(), r.configs); err != nil {
 			return err
 		}
+		r.schemaContext = strings.TrimPrefix(r.schemaContext, ".")
+		if r.schemaContext != "" && (r.skipSchemas || msg.CheckTopicName(r.schemaContext) != nil) {
+			return misusef("--schema-context %q: want letters, digits, '.', '_' and '-', and no --skip-schemas", r.schemaContext)
+		}
 		r.dir, r.says = args[0], c.ErrOrStderr()
 		if err := r.run(c.Context(), c.OutOrStdout()); err != nil {
 			return fmt.Errorf("restoring %s: %w", r.dir, err)
@@ -55,6 +64,8 @@ func (s shell) topicRestore() *cobra.Command {
 	c.Flags().Var(assignments{&r.configs}, "set", "a topic config that replaces that of the backup, `KEY=VALUE`"+unitsHelp)
 	c.Flags().BoolVar(&r.groups, "groups", false,
 		"also set the offsets that groups had, and the configs of share groups; they must have no members")
+	c.Flags().BoolVar(&r.skipSchemas, "skip-schemas", false, "don't add the records' schemas to the schema registry")
+	c.Flags().StringVar(&r.schemaContext, "schema-context", "", "add the schemas to the registry's context `NAME`, which has ids of its own")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only check the backup; create nothing")
 	return c
 }
@@ -112,6 +123,7 @@ func (r *restoring) create(ctx context.Context) error {
 	return r.backup.Restore(ctx, backup.RestoreOptions{
 		Options: backup.Options{Client: cl, Dir: r.dir, Says: r.says, Quiet: r.asJSON},
 		Name:    r.name, ReplicationFactor: r.replicas, Configs: r.configs, Groups: r.groups, Timeout: r.timeout, Fork: r.fork,
+		SkipSchemas: r.skipSchemas, SchemaContext: r.schemaContext,
 	})
 }
 

@@ -13,6 +13,9 @@ import (
 // LinksLevel is the feature level from which on a cluster has links to others. The records of this file need it.
 const LinksLevel = 7
 
+// CloudLinksLevel is the feature level from which on links authenticate with OAUTHBEARER and AWS_MSK_IAM.
+const CloudLinksLevel = 9
+
 // LinkSet creates or replaces a link. It is written for AlterLink.
 type LinkSet struct{ msg.ClusterLink }
 

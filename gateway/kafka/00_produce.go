@@ -203,7 +203,8 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 		p.validateStored(partition, target, config, requested, out)
 		return
 	}
-	batch, refusal := p.validateBatch(requested.Records, image, config, now)
+	at, records := validate.RegistryPosition(topic.Name, requested.Records)
+	batch, refusal := p.validateBatch(records, image, config, now)
 	var conditions *msg.Conditions
 	if refusal == nil {
 		batch, refusal = p.checks.ReadConditions(batch, config, p.conditional, &conditions)
@@ -218,6 +219,7 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	p.appends = append(p.appends, producedBatch{partition: partition, target: target, out: out, batch: [1]record.Batch{batch}})
 	a := &p.appends[len(p.appends)-1]
 	a.Append = msg.Append{Batches: a.batch[:], Acks: p.acks, LeaderEpoch: -1, Conditions: conditions, Sink: p, Slot: len(p.appends) - 1}
+	a.Expected = at
 	if batch.Transactional() {
 		a.Transaction = p.transaction
 	}

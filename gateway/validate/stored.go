@@ -56,3 +56,14 @@ func (q *Request) Stored(p []byte) (batches []record.Batch, bad *Refusal) {
 	}
 	return batches, nil
 }
+
+// RegistryPosition is Position for a client that adds schemas to the registry's topic, which it may only do with knowledge of all earlier
+// ones. For other topics, and without a position, at is nil.
+func RegistryPosition(topic string, p []byte) (at *int64, rest []byte) {
+	if topic == msg.SchemasTopic {
+		if at, rest, bad := Position(p); bad == nil {
+			return at, rest
+		}
+	}
+	return nil, p
+}

@@ -20,6 +20,8 @@ func TestLink(t *testing.T) {
 		"follows new topics and partitions":          testNewTopicsAndPartitions,
 		"follows configs and deleted records":        testConfigsAndRetention,
 		"follows schemas":                            testSchemas,
+		"works beside a slow address":                testSlowAddressIsNoObstacle,
+		"names consumers that were not moved":        testConsumersThatWereNotMovedAreNamed,
 		"keeps copies read-only":                     testReadOnly,
 		"takes no marker into a copy":                testMarkersStayOut,
 		"holds offsets back at an open transaction":  testOffsetsWaitForOutput,
@@ -126,12 +128,15 @@ func testSchemas(t *testing.T, east, west *site) {
 	west.awaitResponse("POST", "/subjects/c/versions", `{"schema": "\"long\""}`, `"id":3`)
 	east.awaitResponse("GET", "/schemas/ids/3/schema", "", `"long"`)
 
-	// Both clusters give out the next id after a failover. The failback must replace the schema that the former source has for it.
-	east.link("failover", "schemas", "--yes")
-	west.awaitResponse("POST", "/subjects/d/versions", `{"schema": "\"float\""}`, `"id":4`)
-	east.awaitResponse("POST", "/subjects/d/versions", `{"schema": "\"double\""}`, `"id":4`)
-	east.link(reversing("failback", "schemas", west)...)
-	west.awaitResponse("GET", "/schemas/ids/4/schema", "", `"double"`)
+	// Both clusters register a schema after a failover. The records of either must decode in both after the failback.
+	contains(t, east.link("failover", "schemas", "--yes"), "give new schemas the ids from")
+	lost, kept := west.register("d", "float"), east.register("d", "double")
+	contains(t, east.link(reversing("failback", "schemas", west)...), "add the source's schemas with the id 4")
+	for _, s := range []*site{east, west} {
+		s.awaitSchema(kept, "double")
+		s.awaitSchema(lost, "float")
+		s.awaitResponse("GET", "/subjects/d/versions/latest/schema", "", `"double"`)
+	}
 }
 
 func testReadOnly(t *testing.T, east, west *site) {

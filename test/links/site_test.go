@@ -133,7 +133,20 @@ func contains(t *testing.T, got string, want ...string) {
 
 // command returns `troupe link ARGS` for this cluster. It ignores the variables of the user who runs the tests.
 func (s *site) command(args ...string) *exec.Cmd {
-	all := slices.Concat([]string{"link"}, args, []string{"-b", s.kafka, "--operator", s.http, "--timeout", "1m"}, s.flags)
+	return s.program(slices.Concat([]string{"link"}, args, []string{"--operator", s.http})...)
+}
+
+// troupe runs another command, and returns its output, followed by its exit status unless that is 0.
+func (s *site) troupe(args ...string) string {
+	out, err := s.program(args...).CombinedOutput()
+	if err != nil {
+		out = fmt.Append(out, err)
+	}
+	return string(out)
+}
+
+func (s *site) program(args ...string) *exec.Cmd {
+	all := slices.Concat(args, []string{"-b", s.kafka, "--timeout", "1m"}, s.flags)
 	cmd := exec.CommandContext(s.ctx(), program.Troupe(s.t), all...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TROUPE_") })
 	return cmd

@@ -24,6 +24,8 @@ type Config struct {
 	User, Password string
 	Delegated      bool
 	TokenFile      string
+	// TokenURL, Scope and Extensions are those of msg.LinkCredentials. Only ReadSource sets them.
+	TokenURL, Scope, Extensions string
 	// Authorities, Certificate and Key are the names of PEM files, or their content.
 	Authorities, Certificate, Key string
 	Registry                      Registry
@@ -45,7 +47,9 @@ var (
 )
 
 // Read reads a file of properties. Its errors never show a value, which may be a password.
-func Read(name string) (*Config, error) {
+func Read(name string) (*Config, error) { return read(name, parse) }
+
+func read(name string, parse func(string) (*Config, error)) (*Config, error) {
 	text, err := input.ReadAnyTextFile(name)
 	if err != nil {
 		return nil, err
@@ -57,7 +61,10 @@ func Read(name string) (*Config, error) {
 	return c, nil
 }
 
-func parse(text string) (*Config, error) {
+func parse(text string) (*Config, error) { return parseWith(text, (*Config).readLogin) }
+
+// parseWith leaves the SASL credentials to readLogin, whose get returns the first of several properties that is set.
+func parseWith(text string, readLogin func(c *Config, get func(names ...string) string) error) (*Config, error) {
 	p, err := input.ParseProperties(text)
 	if err != nil {
 		return nil, err
@@ -83,7 +90,7 @@ func parse(text string) (*Config, error) {
 		return nil, err
 	}
 	if c.Warnings = misspeltProperties(p); login {
-		return c, c.readLogin(get("sasl.jaas.config"), get("sasl.oauthbearer.token.endpoint.url"))
+		return c, readLogin(c, get)
 	}
 	if get("sasl.jaas.config", "sasl.username", "sasl.oauthbearer.token.endpoint.url") != "" {
 		c.Warnings = append(c.Warnings, "the SASL credentials are ignored: they need security.protocol=SASL_SSL or SASL_PLAINTEXT")
@@ -123,7 +130,8 @@ func (c *Config) readProtocol(name string) (login bool, err error) {
 	return login, nil
 }
 
-func (c *Config) readLogin(jaas, tokenURL string) error {
+func (c *Config) readLogin(get func(names ...string) string) error {
+	jaas, tokenURL := get("sasl.jaas.config"), get("sasl.oauthbearer.token.endpoint.url")
 	if c.Mechanism == "OAUTHBEARER" {
 		file, err := url.Parse(tokenURL)
 		if err != nil || file.Scheme != "file" {

@@ -20,6 +20,7 @@ var ownKeys = map[string]bool{
 	msg.ConditionsConfig: true, MaxKeys: true, MaxKeysPerNode: true, "clock.max.offset.ms": true,
 	"validate.compressed.records": true, "log.validate.compressed.records": true, "log.cleaner.absent.replica.wait.ms": true,
 	"max.groups.per.coordinator": true, "max.producer.ids.per.partition": true, "max.transactional.ids.per.coordinator": true,
+	MinSchemaID: true, LinkTokenURLs: true, LinkNodeRole: true,
 	BalancerEnable: true, DeadNodeTimeout: true,
 	LeaderRacks: true, DefaultLeaderRacks: true, RackAwareReads: true, NATSHeaderEncoding: true,
 }

@@ -75,7 +75,7 @@ var catalogue = map[msg.ResourceType][]*Key{
 	msg.TopicResource: sorted(topicKeys, queueTopicKeys, conditionTopicKeys, delayKeys),
 	msg.GroupResource: sorted(groupKeys, queueGroupKeys),
 	msg.BrokerResource: sorted(
-		schemaKeys,
+		schemaKeys, linkKeys,
 		nodeKeys, networkKeys, logKeys, topicDefaultKeys, cleanerKeys, tieredKeys, quorumKeys, replicationKeys, balancerKeys,
 		groupCoordinatorKeys, shareKeys, queueBrokerKeys, streamsKeys, transactionKeys, securityKeys, saslKeys, oauthKeys, tlsKeys,
 		countKeys, conditionBrokerKeys, natsKeys,

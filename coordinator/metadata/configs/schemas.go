@@ -41,6 +41,19 @@ var schemaKeys = []*Key{
 		Doc: "How many versions a subject of the schema registry may have. Soft-deleted ones count. Existing versions are not affected. " +
 			"0 sets no limit.",
 	},
+	{
+		Name: MinSchemaID, Type: Int, Default: is("1"), allowed: between(1, 1_000_000_000), ClusterWide: true,
+		Doc: "The lowest id that the schema registry gives to a new schema. The failover of a cluster link raises it, so that no id is " +
+			"reused which the source has given and the link has not copied.",
+	},
+}
+
+// MinSchemaID is the name of a broker config.
+const MinSchemaID = "schema.registry.min.id"
+
+// MinSchemaIDOf returns its value.
+func MinSchemaIDOf(node Layers) int {
+	return int(brokerNumber(MinSchemaID, node.brokerLayers(msg.BrokerResource)))
 }
 
 // SchemaLimits returns max.schema.subjects, max.schema.versions and max.schema.memory.

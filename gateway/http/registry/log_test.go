@@ -22,6 +22,8 @@ type memory struct {
 	unanswered int
 }
 
+func (*memory) MinID() int { return 1 }
+
 func (m *memory) Create() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

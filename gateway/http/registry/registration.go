@@ -141,7 +141,7 @@ func (g *registration) decide(c *catalog.Catalog) ([]record.Record, error) {
 	}
 	var known bool
 	if v.ID, known = c.IDOf(&v); !known {
-		v.ID = c.NextID(catalog.ContextOf(v.Subject))
+		v.ID = c.NextID(catalog.ContextOf(v.Subject), g.registry.store.log.MinID())
 	}
 	if v.ID > maxNumber {
 		return nil, fail(internalError, "there is no id left: %d are used", v.ID-1)

@@ -24,6 +24,7 @@ type Log interface {
 	Read(ctx context.Context, at storage.Position) (storage.Page, error)
 	Append(ctx context.Context, at storage.Position, records []record.Record) error
 	Create() error
+	MinID() int
 	Topic() (id msg.TopicID, ok bool)
 }
 

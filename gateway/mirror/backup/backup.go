@@ -69,7 +69,10 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 	if err := makeEmptyDir(b.Dir); err != nil {
 		return err
 	}
-	if err := b.copyRecords(ctx); err != nil {
+	if err = b.copyRecords(ctx); err == nil {
+		err = b.readSchemas(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("%w; the backup in %s is incomplete, delete it", err, b.Dir)
 	}
 	b.backup.limitGroups()

@@ -20,8 +20,10 @@
 // delete.retention.ms. If a partition has taken nearly as long, it is read again, to find the keys whose last record in the backup
 // is gone. The next round must have a later record for each of them.
 //
+// Schemas: the files are read once more for the ids that their records name (schemas.go).
+//
 // # Restoring
 //
 // The records are first written to a topic of their own, the staging topic. The restored topic is a fork of that one, so it appears at
-// once, with everything in it (restore.go).
+// once, with everything in it (restore.go). The registry gets the schemas just before that (restore_schemas.go).
 package backup

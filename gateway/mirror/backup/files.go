@@ -42,6 +42,8 @@ type Backup struct {
 	Groups []Group `json:"groups,omitempty"`
 	// ShareGroups are apart from them, as earlier releases would restore them as consumer groups.
 	ShareGroups []ShareGroup `json:"share_groups,omitempty"`
+	// Schemas is nil in backups of earlier releases, which also ignore it.
+	Schemas *Schemas `json:"schemas,omitempty"`
 }
 
 // Partition describes the records of a partition, which have the offsets from Start up to but not including End.

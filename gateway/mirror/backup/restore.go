@@ -30,6 +30,9 @@ type RestoreOptions struct {
 	Configs map[string]string
 	// Groups commits the offsets of the backup's groups, too.
 	Groups bool
+	// SkipSchemas leaves the registry alone. SchemaContext is the context that gets the schemas, without its dot.
+	SkipSchemas   bool
+	SchemaContext string
 	// Timeout is how long to wait for a response.
 	Timeout time.Duration
 	// Fork creates the new topic as a fork of the staging topic, with exactly these configs, or checks that this is possible.
@@ -70,7 +73,13 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	maps.Copy(configs, r.Configs)
 	partitions := int32(len(r.backup.Partitions))
 	err = created(r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name))
+	if errors.Is(err, kerr.TopicAlreadyExists) && r.Name == msg.SchemasTopic {
+		return r.completeRegistry(ctx, err)
+	}
 	if err != nil {
+		return err
+	}
+	if err := errors.Join(r.restoreSchemas(ctx, true), r.warnOfSchemas()); err != nil {
 		return err
 	}
 	staging := r.Name + auth.RestoringSuffix
@@ -107,6 +116,9 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		if err := r.restorePartition(ctx, &r.backup.Partitions[i]); err != nil {
 			return fmt.Errorf("partition %d: %w; nothing was created", r.backup.Partitions[i].Partition, err)
 		}
+	}
+	if err := r.restoreSchemas(ctx, false); err != nil {
+		return err
 	}
 	if err := r.Fork(ctx, staging, configs, false); err != nil || !r.Groups {
 		return err

@@ -13,8 +13,11 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/mirror/cloudauth"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/mirror/schemas"
 )
 
 var (
@@ -38,8 +41,12 @@ func (c *change) configure() error {
 	case s.ReplicationFactor < 0 || s.BytesPerSecond < 0:
 		return invalid("the replication factor and the rate of a link can't be negative")
 	}
-	_, err := clientOptions(&c.Credentials)
-	if err = errors.Join(err, filterOf(s).Check()); err != nil {
+	if cloudauth.Handles(c.Credentials.Mechanism) && c.image.Level() < metadata.CloudLinksLevel {
+		return rejected("the cluster has feature level %d, and links with %s need %d: upgrade all nodes", c.image.Level(),
+			c.Credentials.Mechanism, metadata.CloudLinksLevel)
+	}
+	_, _, err := c.m.login(&c.Credentials)
+	if err = errors.Join(err, cloudauth.CheckSupported(c.Credentials.Mechanism), filterOf(s).Check()); err != nil {
 		return invalid("%v", err)
 	}
 	c.link.Settings, c.link.Credentials = *s, c.Credentials
@@ -85,6 +92,10 @@ func (c *change) create(ctx context.Context) error {
 	}
 	for _, note := range notes {
 		c.say("leave out %s", note)
+	}
+	isRegistry := func(t linkapi.TopicStatus) bool { return t.Topic == msg.SchemasTopic }
+	if !slices.ContainsFunc(c.out.Topics, isRegistry) {
+		c.out.Warnings, _ = c.m.compareSchemas(ctx, &c.link, &schemas.Registry{}, &schemas.Registry{}) // the warnings have the error
 	}
 	return c.store(ctx, nil)
 }

@@ -16,8 +16,8 @@
 //	A  follow    resumes the link from B
 //	B  release   deletes the link from A
 //
-// A switchover takes all four. A failover opens the copies instead of promote, and records where they ended. The failback takes the other
-// three, and follow rewinds the topics that have more than that (rewind.go).
+// A switchover takes all four. A failover opens the copies instead of promote, and records where they ended. In the failback, promote
+// only recovers schemas (schemas.go), and follow rewinds the topics that have more than that (rewind.go).
 //
 // # The log changes
 //

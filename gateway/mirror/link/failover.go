@@ -39,6 +39,7 @@ func (c *change) failover(ctx context.Context) error {
 	if len(topics) > 0 {
 		c.say("open to producers: %s", someOf(namesOf(topics)))
 	}
+	c.reserveSchemaIDs(ctx, chosen)
 	if c.DryRun {
 		return nil
 	}
@@ -68,7 +69,7 @@ func warningsOf(s *linkapi.Status) (warnings []string) {
 				t.Failure))
 		}
 	}
-	return append(warnings, s.Problems...)
+	return slices.Concat(warnings, s.Problems, s.Warnings)
 }
 
 // chooseTopics returns the requested topics that are not open yet.

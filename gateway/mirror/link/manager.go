@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,11 +25,13 @@ type Options struct {
 	Admin *admin.Client
 	// Connect returns a client of this cluster that may write to linked topics.
 	Connect func() (*kgo.Client, error)
-	// DialAddress returns the address at which to dial one of a source. It may be nil.
-	DialAddress func(address string) string
-	Log         zerolog.Logger
+	// Dial connects to a node of a source.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	Log  zerolog.Logger
 	// Memory is that of importer.Options.
 	Memory func(context.Context) record.Memory
+	// Schedule, if it is set, runs the responses of Actor. In a simulation, only one goroutine may use actors.
+	Schedule func(func())
 }
 
 // Manager runs this node's part of all links, and implements linkapi.Manager. It is safe for concurrent use.
@@ -158,7 +161,14 @@ func (r reporter) Receive(c *actors.Context, m msg.Message) {
 		c.Log().Error().Type("message", m).Msg("unexpected message to the actor of cluster links")
 		return
 	}
-	go func() { q.Answer(r.manager.report(q)) }()
+	go func() {
+		err := r.manager.report(q)
+		if schedule := r.manager.o.Schedule; schedule != nil {
+			schedule(func() { q.Answer(err) })
+		} else {
+			q.Answer(err)
+		}
+	}()
 }
 
 func (m *Manager) report(q *msg.AskLink) error {

@@ -38,6 +38,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 	}
 	points := slices.DeleteFunc(slices.Clone(c.Handover.Topics), c.isOpen)
 	if len(points) == 0 {
+		c.recoverSchemas(ctx)
 		return nil
 	}
 	if c.DryRun { // before the source is closed

@@ -29,6 +29,8 @@ type runner struct {
 	work   sync.WaitGroup
 
 	importer atomic.Pointer[importer.Importer] // nil while none runs
+	// schemaWarnings is nil unless the clusters have separate registries.
+	schemaWarnings atomic.Pointer[[]string]
 
 	mu sync.Mutex
 	// last is the report of the last importer, from the time lastAt.
@@ -59,6 +61,7 @@ func (r *runner) restart(ctx context.Context, link *msg.ClusterLink) {
 	if link.FailedOver {
 		return
 	}
+	r.work.Go(func() { r.watchSchemas(ctx, link) })
 	r.work.Go(func() {
 		for ok := true; ok; ok = clock.Sleep(ctx, r.manager.clock, retryPause) {
 			if err := r.copy(ctx, link); ctx.Err() == nil {
@@ -165,6 +168,9 @@ func (r *runner) report() msg.LinkReport {
 		report = i.Report()
 	}
 	report.Coordinates = r.manager.coordinates()
+	if warnings := r.schemaWarnings.Load(); warnings != nil {
+		report.Warnings = append(report.Warnings, *warnings...)
+	}
 	known := map[place]bool{}
 	for _, c := range report.Partitions {
 		known[place{c.Topic, c.Partition}] = true

@@ -57,12 +57,14 @@ func (m *Manager) List(context.Context) []linkapi.Status {
 }
 
 // Status implements linkapi.Manager.
-func (m *Manager) Status(_ context.Context, name string) (*linkapi.Status, error) {
+func (m *Manager) Status(ctx context.Context, name string) (*linkapi.Status, error) {
 	image, link, err := m.find(name)
 	if err != nil {
 		return nil, err
 	}
-	return statusOf(image, link, m.gather(msg.AskLink{Name: name})), nil
+	s := statusOf(image, link, m.gather(msg.AskLink{Name: name}))
+	m.addConsumers(ctx, link, s)
+	return s, nil
 }
 
 func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.Status {

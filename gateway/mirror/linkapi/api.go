@@ -38,7 +38,7 @@ const (
 const (
 	// Demote closes topics to producers, and creates the paused link in the other direction. It returns where they end.
 	Demote Action = "demote"
-	// Promote opens the copies once they have reached these ends.
+	// Promote opens the copies once they have reached these ends. In a failback they are open, and it recovers the source's schemas.
 	Promote Action = "promote"
 	// Abort makes sure that no Promote succeeds which was sent before. It fails if one has.
 	Abort Action = "abort"
@@ -97,7 +97,7 @@ type Outcome struct {
 	Pending string `json:"pending,omitempty"`
 	// Topics are those that Create selects, or those of a Failover as they were before.
 	Topics []TopicStatus `json:"topics,omitempty"`
-	// Warnings are what went wrong with the link before a Failover.
+	// Warnings are what the copies of a Create will lack, or what went wrong with the link before a Failover.
 	Warnings []string `json:"warnings,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`
@@ -136,6 +136,19 @@ type Status struct {
 	Forks   []msg.LinkFork `json:"forks,omitempty"`
 	// Warnings name what the copies lack.
 	Warnings []string `json:"warnings,omitempty"`
+	// Consumers are left out of a list of links.
+	Consumers []Consumer `json:"consumers,omitempty"`
+}
+
+// Consumer is a group whose members read topics of a link in the cluster that does not take their producers. What it commits there does
+// not reach the other cluster.
+type Consumer struct {
+	Group string `json:"group"`
+	// InSource is set if it reads the originals of topics that have failed over. Otherwise it reads the copies here.
+	InSource bool     `json:"in_source,omitempty"`
+	Topics   []string `json:"topics"`
+	// Clients are CLIENT-ID@HOST.
+	Clients []string `json:"clients"`
 }
 
 // Has reports whether one of the link's topics is in a state.

@@ -30,6 +30,9 @@ func (r *run) failBack(ctx context.Context) error {
 		return err
 	}
 	if !r.DryRun {
+		if err := r.step(ctx, &r.Target, linkapi.Promote, h); err != nil { // the topics are open, so it only recovers schemas
+			return fmt.Errorf("%w\nthe source is closed, and does not follow this cluster yet: run the command again", err)
+		}
 		return r.complete(ctx, h)
 	}
 	for _, t := range r.here.Topics {

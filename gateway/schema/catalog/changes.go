@@ -3,9 +3,9 @@ package catalog
 import "github.com/troupe/troupe/wal/record"
 
 // NextID returns the id for a new schema in a context. No id is given twice, also if its schema was deleted for good. Ids of imported
-// schemas are left out.
-func (c *Catalog) NextID(context string) int {
-	next := c.last + 1
+// schemas are left out, and so are those below lowest.
+func (c *Catalog) NextID(context string, lowest int) int {
+	next := max(c.last+1, lowest)
 	for len(c.byID[contextID{context, next}]) > 0 {
 		next++
 	}

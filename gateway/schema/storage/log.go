@@ -72,6 +72,9 @@ func (l *Log) Topic() (id msg.TopicID, ok bool) {
 	return id, true
 }
 
+// MinID returns the lowest id for a new schema.
+func (l *Log) MinID() int { return configs.MinSchemaIDOf(l.Node.Broker(l.Image())) }
+
 // Read returns the records at a position. It waits until the partition has a leader, or ctx ends.
 func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
 	b := l.Broker()
@@ -209,13 +212,16 @@ func (l *Log) Create() error {
 	return fmt.Errorf("creating the topic %s for the first schema: %w", msg.SchemasTopic, err)
 }
 
+// TopicConfigs returns the configs with which the topic is created.
+func TopicConfigs() map[string]*string {
+	return map[string]*string{"cleanup.policy": new("compact"), "max.message.bytes": new(strconv.Itoa(maxRecordBytes))}
+}
+
 // decideCreation asks the controller to create the topic, or only whether it could.
 func decideCreation(b *broker.Broker, timeout time.Duration, validateOnly bool) error {
-	set := func(v string) *string { return &v }
-	configs := map[string]*string{"cleanup.policy": set("compact"), "max.message.bytes": set(strconv.Itoa(maxRecordBytes))}
 	build := func() *msg.CreateTopics {
 		return &msg.CreateTopics{ValidateOnly: validateOnly, Topics: []*msg.NewTopic{
-			{Name: msg.SchemasTopic, Partitions: 1, ReplicationFactor: -1, Configs: configs},
+			{Name: msg.SchemasTopic, Partitions: 1, ReplicationFactor: -1, Configs: TopicConfigs()},
 		}}
 	}
 	done := make(chan error, 1)

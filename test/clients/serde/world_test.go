@@ -34,6 +34,8 @@ type memoryLog struct {
 	records []record.Record
 }
 
+func (*memoryLog) MinID() int { return 1 }
+
 func (*memoryLog) Create() error { return nil }
 
 func (*memoryLog) Topic() (msg.TopicID, bool) { return msg.TopicID{1}, true }

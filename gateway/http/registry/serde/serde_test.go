@@ -31,6 +31,8 @@ type topic struct {
 	reads   int
 }
 
+func (*topic) MinID() int { return 1 }
+
 func (*topic) Create() error { return nil }
 
 func (*topic) Topic() (msg.TopicID, bool) { return msg.TopicID{1}, true }

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/clientconfig"
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/mirror/cloudauth"
+	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/gateway/mirror/schemas"
+)
+
+// sourceConnector returns what connects to the cluster to copy. Its login comes from --from-config only: that of this cluster is not sent
+// there.
+func (m *importing) sourceConnector() (_ func(context.Context, ...kgo.Opt) (*kgo.Client, error), err error) {
+	c := &clientconfig.Config{}
+	if m.fromConfig != "" {
+		if c, err = clientconfig.ReadSource(m.fromConfig); err != nil {
+			return nil, misuse{err}
+		}
+	}
+	for _, warning := range c.Warnings {
+		fmt.Fprintf(m.says, "warning: %s: %s\n", m.fromConfig, warning)
+	}
+	bootstrap := cmp.Or(m.from, c.Bootstrap)
+	if bootstrap == "" {
+		return nil, misusef("%s has no bootstrap.servers: give --from HOST:PORT", m.fromConfig)
+	}
+	opts, shared, err := m.sourceLogin(c)
+	if err != nil {
+		return nil, misusef("%s: %w", m.fromConfig, err)
+	}
+	opts = append(opts, client.WithName("troupe"), client.WithTimeout(m.timeout))
+	shared = append(shared, kgo.DialTimeout(m.timeout), findsLeadersSoon)
+	return func(ctx context.Context, franz ...kgo.Opt) (*kgo.Client, error) {
+		cl, err := client.ConnectKafka(ctx, "kafka://"+bootstrap, opts, slices.Concat(franz, shared)...)
+		switch err := cloudauth.Explain(c.Mechanism, err); {
+		case errors.Is(err, client.ErrOption):
+			return nil, misusef("--from %s: %w", bootstrap, err)
+		case errors.Is(err, client.ErrLogin):
+			return nil, fmt.Errorf("the cluster to copy: %w; --from-config FILE has the credentials for that cluster", err)
+		case err != nil:
+			return nil, fmt.Errorf("the cluster to copy: %w", err)
+		}
+		return cl, nil
+	}, nil
+}
+
+func (m *importing) sourceLogin(c *clientconfig.Config) ([]client.Option, []kgo.Opt, error) {
+	who := &access{}
+	if err := who.apply(c); err != nil {
+		return nil, nil, err
+	}
+	if !cloudauth.Handles(c.Mechanism) {
+		prompt := credentials{shell: m.shell}
+		prompt.shell.lookup = func(string) (string, bool) { return "", false }
+		err := prompt.applyLogin(who)
+		return who.options(), nil, err
+	}
+	secrets, err := c.Credentials()
+	if err != nil {
+		return nil, nil, err
+	}
+	mechanism, err := cloudauth.New(&secrets, clock.System(), m.shell.lookup)
+	return (&access{tls: who.tls}).options(), []kgo.Opt{kgo.SASL(mechanism)}, err
+}
+
+// schemaWarnings says if the records come without their schemas.
+func (m *importing) schemaWarnings(ctx context.Context, o importer.Options) (warnings []string) {
+	cl, err := o.Source(ctx)
+	if err != nil {
+		return []string{schemas.Unchecked(err)}
+	}
+	defer cl.Close()
+	source, here := &schemas.Registry{Client: cl, Clock: clock.System()}, &schemas.Registry{Client: o.Target, Clock: clock.System()}
+	if o.Selected(msg.SchemasTopic) && !schemas.IsDenied(source.Read(ctx)) {
+		return nil // it is copied, or the import fails as for any other topic
+	}
+	if warnings, err = schemas.Uncopied(ctx, source, here); err != nil {
+		return []string{schemas.Unchecked(err)}
+	}
+	return warnings
+}

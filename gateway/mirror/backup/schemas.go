@@ -1,0 +1,124 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/mirror/schemas"
+	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// Schemas are those that the records of a backup name.
+type Schemas struct {
+	// IDs and GUIDs are what the records name, and Missing the ids of which the backup has no schema.
+	IDs     []int    `json:"ids,omitempty"`
+	GUIDs   []string `json:"guids,omitempty"`
+	Missing []string `json:"missing,omitempty"`
+	// Versions are all versions of their subjects, and of the subjects that these refer to.
+	Versions []*catalog.Version `json:"versions,omitempty"`
+}
+
+// readSchemas adds the schemas. It follows the records, as each schema is registered before its first record is written.
+func (b *backingUp) readSchemas(ctx context.Context) (err error) {
+	registry := schemas.Registry{Client: b.Client, Clock: clock.System()}
+	why := "this cluster's registry has none for them"
+	if err := registry.Read(ctx); ctx.Err() != nil {
+		return ctx.Err()
+	} else if err != nil {
+		registry.Catalog, why = catalog.New(), err.Error()
+	}
+	if b.backup.Schemas, err = b.backup.findSchemas(b.Dir, registry.Catalog); err != nil {
+		return err
+	}
+	if missing := b.backup.Schemas.Missing; len(missing) > 0 {
+		fmt.Fprintf(b.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(missing), why)
+	}
+	return nil
+}
+
+// findSchemas looks up the schemas that the records name.
+func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, error) {
+	keys, values := newNamedIDs(registry, b.Topic+"-key"), newNamedIDs(registry, b.Topic+"-value")
+	err := b.eachRecord(dir, func(r *record.Record) {
+		keys.add(schemaid.Key(r))
+		values.add(schemaid.Value(r))
+	})
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(keys.ids)), maps.Keys(values.ids))
+	slices.SortFunc(ids, func(a, b schemaid.ID) int {
+		return cmp.Or(cmp.Compare(a.Number, b.Number), slices.Compare(a.GUID[:], b.GUID[:]))
+	})
+	s := &Schemas{}
+	for _, id := range slices.Compact(ids) {
+		var named []*catalog.Version
+		if keys.ids[id] && !keys.numbers || values.ids[id] && !values.numbers {
+			named = registry.Named(id)
+		}
+		s.Versions = append(s.Versions, named...)
+		switch {
+		case len(named) == 0:
+			s.Missing = append(s.Missing, id.String())
+		case id.Number == 0:
+			s.GUIDs = append(s.GUIDs, id.String())
+		default:
+			s.IDs = append(s.IDs, id.Number)
+		}
+	}
+	s.Versions = registry.WholeSubjects(s.Versions)
+	return s, err
+}
+
+// eachRecord leaves out what can't be decoded: a topic that does not validate its records may have such batches, and is still backed up.
+func (b *Backup) eachRecord(dir string, visit func(*record.Record)) error {
+	var current record.Record // one for all, as it escapes
+	decode := func(batch record.Batch) error {
+		for r, err := range batch.Records() {
+			if err == nil {
+				current = r
+				visit(&current)
+			}
+		}
+		return nil
+	}
+	for _, p := range b.Partitions {
+		for _, f := range p.Files {
+			if err := eachBatchOfFile(filepath.Join(dir, filepath.Base(f.Name)), decode); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// namedIDs collects the ids in the keys, or in the values. Any binary data may look as if it had one.
+type namedIDs struct {
+	registry *catalog.Catalog
+	ids      map[schemaid.ID]bool
+	// numbers is set while all may be 64-bit integers, most of which begin with a zero. Their ids count as missing, so that a
+	// coincidence causes a warning, and fails no restore.
+	numbers bool
+}
+
+// idsListed is the number of ids from which on those without a schema are not collected.
+const idsListed = 1000
+
+func newNamedIDs(registry *catalog.Catalog, subject string) *namedIDs {
+	return &namedIDs{registry: registry, ids: map[schemaid.ID]bool{}, numbers: registry.CountOf(subject) == 0}
+}
+
+func (n *namedIDs) add(p schemaid.Part) {
+	id, _, named := p.Schema()
+	if !named || id == (schemaid.ID{}) {
+		return
+	}
+	n.numbers = n.numbers && len(p.Data) == 8 && p.Header == nil
+	if !n.ids[id] && (len(n.ids) < idsListed || len(n.registry.Named(id)) > 0) {
+		n.ids[id] = true
+	}
+}

@@ -1,0 +1,40 @@
+package links
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func (s *site) awaitConsumers(link string, inSource bool, groups ...string) {
+	s.t.Helper()
+	await(s.t, func() error {
+		var got []string
+		for _, c := range s.status(link).Consumers {
+			if c.InSource == inSource {
+				got = append(got, c.Group)
+			}
+		}
+		return equal(fmt.Sprint("the consumers of link ", link), got, groups)
+	})
+}
+
+func testConsumersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
+	name := linkTopic("unmoved", east, west)
+	east.connect(kgo.ConsumeTopics(name), kgo.ConsumerGroup("stays-classic"), kgo.ClientID("forgotten"))
+	east.connect(kgo.ConsumeTopics(name), kgo.ConsumerGroup("stays-new"), kgo.ServerSideBalancer())
+	east.connect(kgo.ConsumeTopics(name), kgo.ShareGroup("stays-share"))
+	west.awaitFollowing(name, name)
+	west.link(reversing("switchover", name, east)...)
+	east.awaitConsumers(name, false, "stays-classic", "stays-new", "stays-share")
+	contains(t, east.link("status", name), "group stays-classic reads the copy of unmoved here", "forgotten@127.0.0.1")
+
+	moved := west.connect(kgo.ConsumeTopics(name), kgo.ConsumerGroup("moved"))
+	east.link("failover", name, "--yes")
+	east.awaitConsumers(name, false)
+	east.awaitConsumers(name, true, "moved")
+	contains(t, east.link("status", name), "group moved still reads unmoved in the source")
+	moved.Close()
+	east.awaitConsumers(name, true)
+}
