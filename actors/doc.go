@@ -18,6 +18,8 @@
 //	                   ▲
 //	Dispatcher ────────┘ one goroutine per step, or Deterministic: one message per step, in an order drawn from a seed
 //
+// What steps that run together send to another node leaves in one write (rounds.go).
+//
 // # When an actor fails
 //
 // A panic, Context.Fail or an error from Started ends the actor's incarnation (supervision.go). The failure is logged

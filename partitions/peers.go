@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 )
@@ -31,6 +32,8 @@ type Peers struct {
 	host  func() *Host
 	// runLater runs a function soon, but not within the call.
 	runLater func(func())
+	// busy reports whether other steps run, whose messages can share a frame.
+	busy func() bool
 
 	mu sync.RWMutex
 	// outboxes gather urgent messages, by node. There is one for each node that was ever sent to.
@@ -42,13 +45,20 @@ var _ Transport = (*Peers)(nil)
 // NewPeers connects a node's links with the partitions of a host. host is called for each payload, and may return nil
 // while there is no host yet.
 func NewPeers(links PeerLinks, host func() *Host) *Peers {
-	return NewPeersWithRunner(links, host, func(f func()) { go f() })
+	p := NewPeersWithRunner(links, host, func(f func()) {
+		go func() {
+			actors.AwaitRound()
+			f()
+		}()
+	})
+	p.busy = actors.Busy
+	return p
 }
 
 // NewPeersWithRunner is NewPeers with another way to run a function in the background than a goroutine, for
 // simulations. runLater must return before the function runs.
 func NewPeersWithRunner(links PeerLinks, host func() *Host, runLater func(func())) *Peers {
-	p := &Peers{links: links, host: host, runLater: runLater, outboxes: map[msg.NodeID]*outbox{}}
+	p := &Peers{links: links, host: host, runLater: runLater, busy: func() bool { return false }, outboxes: map[msg.NodeID]*outbox{}}
 	links.Handle(peerlink.Raft, p.receiveUrgent)
 	links.Handle(peerlink.RaftEntries, p.receiveBulk)
 	links.Handle(peerlink.Files, p.receiveFiles)
@@ -91,7 +101,7 @@ func (p *Peers) outbox(to msg.NodeID) *outbox {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.outboxes[to] == nil {
-		p.outboxes[to] = &outbox{links: p.links, to: to, runLater: p.runLater}
+		p.outboxes[to] = &outbox{links: p.links, to: to, runLater: p.runLater, busy: p.busy}
 	}
 	return p.outboxes[to]
 }

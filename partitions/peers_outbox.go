@@ -19,11 +19,12 @@ const (
 // outbox gathers the urgent messages of all groups to one node. The first message starts a goroutine (Peers.runLater)
 // that passes them to the link. Messages that come before it runs, or while it does, go with the first one: a single
 // heartbeat leaves at once, and those of a thousand groups leave in a few frames. An answer to entries, for which
-// producers wait, is passed to the link by the goroutine that adds it, unless others are being sent.
+// producers wait, is passed to the link by the goroutine that adds it, unless others are being sent or other steps may add theirs.
 type outbox struct {
 	links    PeerLinks
 	to       msg.NodeID
 	runLater func(func())
+	busy     func() bool
 
 	mu sync.Mutex
 	// full are payloads that take no more messages, oldest first; filling is the next one.
@@ -65,7 +66,7 @@ func (o *outbox) put(id msg.TopicPartition, m *raftpb.Message) (now bool) {
 		return false
 	}
 	o.sending = true
-	if m.GetType() == raftpb.MsgAppResp {
+	if m.GetType() == raftpb.MsgAppResp && !o.busy() {
 		return true
 	}
 	o.runLater(o.sendAll)

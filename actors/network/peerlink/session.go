@@ -53,12 +53,12 @@ type stream struct {
 }
 
 // send queues a frame, or returns false if the queue is full. If the lane is not being written to, a small frame is
-// written before send returns. Otherwise the writer's goroutine is woken.
+// written before send returns, unless others may join it. Otherwise the writer's goroutine is woken.
 func (st *stream) send(f frame) bool {
 	if !st.queue.put(f) {
 		return false
 	}
-	if f.length > maxDirectWrite || !st.writer.tryWrite() {
+	if f.length > maxDirectWrite || st.writer.awaitsRound() || !st.writer.tryWrite() {
 		st.queue.signal()
 	}
 	return true
@@ -105,6 +105,7 @@ func (s *session) silent() bool { return s.age()-time.Duration(s.lastRead.Load()
 func (s *session) attach(lane Lane, c connection) {
 	st := &stream{lane: lane, raw: c.raw, conn: c.Conn, queue: newQueue(s.o.QueueBytes)}
 	st.writer = newWriter(c.Conn, st.queue)
+	st.writer.joinsRounds = lane == Bulk
 	st.reader.Conn, st.reader.session = c.Conn, s
 	s.lanes[lane] = st
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"net"
 	"sync"
+
+	"github.com/troupe/troupe/actors"
 )
 
 const (
@@ -25,6 +27,8 @@ type writer struct {
 	conn   net.Conn
 	queue  *queue
 	direct nonblockingWriter
+	// joinsRounds has the frames of a round of steps (actors/rounds.go) share a write. Pings must not wait for that.
+	joinsRounds bool
 
 	// writeMu is held while writing, and guards all fields below.
 	writeMu sync.Mutex
@@ -50,6 +54,9 @@ func newWriter(conn net.Conn, q *queue) *writer {
 	return w
 }
 
+// awaitsRound reports whether a sender has to leave its frame to the writer's goroutine, because more are likely to follow.
+func (w *writer) awaitsRound() bool { return w.joinsRounds && actors.Busy() }
+
 // run writes queued frames until the connection fails or done is closed.
 func (w *writer) run(done <-chan struct{}) error {
 	for {
@@ -62,6 +69,9 @@ func (w *writer) run(done <-chan struct{}) error {
 		}
 		select {
 		case <-w.queue.wake:
+			if w.joinsRounds {
+				actors.AwaitRound()
+			}
 		case <-done:
 			return nil
 		}
