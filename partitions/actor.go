@@ -410,6 +410,7 @@ func (r *replicaActor) appendFrames(rd replica.Ready) error {
 		}
 	}
 	r.countAppended(rd.Frames)
+	r.allowBuffering()
 	written := 0
 	appendUpTo := func(n int) error {
 		first := rd.First + uint64(written)

@@ -75,3 +75,10 @@ type diskLog struct{ *wal.Log }
 var _ Log = diskLog{}
 
 func (l diskLog) Reader() Reader { return l.Log.Reader() }
+
+// allowBuffering lets the log keep the next frames in memory, if the core allows it.
+func (r *replicaActor) allowBuffering() {
+	if l, buffers := r.log.(interface{ AllowBuffering(bool) }); buffers {
+		l.AllowBuffering(r.core.MayBuffer())
+	}
+}

@@ -13,7 +13,7 @@ import (
 const maxReopenBytes = 1 << 20
 
 // Append writes frames at the indexes first, first+1 and so on, where first must be LastIndex+1. Small frames share one
-// write, large ones get one each. It doesn't sync. After an error, the log is unchanged.
+// write, large ones get one each; see also AllowBuffering. It doesn't sync. After an error, the log is unchanged.
 //
 // It checks the frames' headers, and that terms and offsets continue from the last entry. It doesn't verify checksums:
 // a leader has just computed them, and a follower verifies received frames with Frame.Check before it appends them.
@@ -28,6 +28,9 @@ func (l *Log) Append(first uint64, frames []Frame) error {
 		if err := l.Roll(); err != nil {
 			return err
 		}
+	}
+	if l.appendBuffered(first, frames) {
+		return nil
 	}
 	h, err := l.writer.write(l.tail.seg, l.tail.end, first, frames)
 	if outOfSpace(err) {
@@ -142,6 +145,9 @@ func (l *Log) recordAppend(h *handle, frames []Frame) {
 // write opens it again, so nothing is ever written after the remains of a failed write.
 func (l *Log) undoWrite(cause error) error {
 	if l.failed != nil {
+		return l.failed
+	}
+	if l.failed = l.writer.flush(); l.failed != nil { // cutting would put zeros in place of the buffered entries
 		return l.failed
 	}
 	l.dropCopy()

@@ -57,10 +57,11 @@ func (l *Log) commitAppended(done func(error)) bool {
 	if l.copied == nil || l.needsFileSync || l.ownerChanged || l.dirChanged || l.sealedSome || len(l.unsyncedFiles) > 0 {
 		return false
 	}
-	if !l.store.syncer.commit(l.syncs, l.unsyncedTail, l.position(), *l.copied, done) {
+	if !l.store.syncer.commit(l.syncs, &l.writer, l.unsyncedTail, l.position(), *l.copied, done) {
 		return false
 	}
 	l.unsyncedTail, l.unrequested = nil, 0
+	l.commitsInARow++
 	l.dropCopy()
 	return true
 }
@@ -73,7 +74,7 @@ type commitCycle struct {
 }
 
 // commit adds entries, which end at end in the file h, to the next write of the commit log. It takes over h, unless it returns false.
-func (y *syncer) commit(g *logSyncs, h *handle, end position, entries []byte, done func(error)) bool {
+func (y *syncer) commit(g *logSyncs, tail *tailWriter, h *handle, end position, entries []byte, done func(error)) bool {
 	y.mu.Lock()
 	c := &y.nextCommit
 	if !g.admitted || g.hasBacklog || g.waitingBytes+len(entries) > maxCommittedAppend || y.refusal() != nil ||
@@ -87,6 +88,7 @@ func (y *syncer) commit(g *logSyncs, h *handle, end position, entries []byte, do
 		g.dirty = h.acquire()
 		y.dirtyLogs++
 	}
+	g.dirtyTail = tail
 	g.dirtyEnd = end
 	if !g.isCommitted {
 		g.isCommitted = true

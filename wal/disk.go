@@ -23,6 +23,8 @@ type Disk interface {
 	// Uncache drops f from the page cache, from byte from on, so that the next reads come from the device. It returns
 	// ErrCached if that isn't possible.
 	Uncache(f *os.File, from int64) error
+	// Reserve allocates n bytes from off on without changing the file's length. It fails unless writes there can't run out of space.
+	Reserve(f *os.File, off, n int64) error
 	Truncate(f *os.File, size int64) error
 	Rename(from, to string) error
 	// Space returns the available bytes and the size of the file system of dir.

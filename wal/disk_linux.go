@@ -137,6 +137,15 @@ func allocate(f *os.File, size int64) error {
 	return unix.Fallocate(int(f.Fd()), 0, 0, size)
 }
 
+// Reserve trusts only file systems that write in place: others need new space for every write.
+func (realDisk) Reserve(f *os.File, off, n int64) error {
+	switch fileSystemType(f) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.TMPFS_MAGIC:
+		return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, off, n)
+	}
+	return errors.ErrUnsupported
+}
+
 // endOfData returns the end of the last data of f, which has size bytes, from byte from on. What follows is allocated space
 // or a hole.
 func endOfData(f *os.File, from, size int64) int64 {

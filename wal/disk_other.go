@@ -53,6 +53,8 @@ func allocate(f *os.File, size int64) error {
 	return nil
 }
 
+func (realDisk) Reserve(*os.File, int64, int64) error { return errors.ErrUnsupported }
+
 func endOfData(_ *os.File, _, size int64) int64 { return size }
 
 // exchangeDirs makes two directories change places. A crash in between leaves a at b with the suffix of temporary files.

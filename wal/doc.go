@@ -10,7 +10,7 @@
 //
 // The package must not interpret records beyond the frame's header, except to look up timestamps and to rebuild
 // the index of aborted transactions (with the record package). It must not decide what is committed, and readers must
-// never wait for a writer.
+// never wait for a writer's I/O.
 //
 // Once raft has accepted a proposal, the partition's actor appends its frame here with one write (append.go) and asks
 // the syncer to make it durable (syncer.go). Readers fetch it with pread (read.go), or get its position in the file
@@ -21,7 +21,8 @@
 // Syncing a file costs several writes of the disk, however few bytes it got. So small appends become durable in the commit log, one
 // file for all logs of the directory: a single direct write holds all that arrived during the previous one (commit.go). Its blocks
 // were written before, so the write changes no metadata of the file system. The segments get the same bytes through the page cache,
-// and are all that readers ever see. A paced checkpoint syncs them later, and frees that part of the commit log (checkpoint.go). After
+// and readers never use the commit log.
+// A paced checkpoint syncs them later, and frees that part of the commit log (checkpoint.go). After
 // a crash, the next start writes the appends to their segments again (replay.go).
 //
 //   - The commit log holds appended bytes only. Hard states, owners and closed logs stay in the journal, so replay can't roll a vote
@@ -40,6 +41,18 @@
 //   - Records that their logs have deleted don't stay in freed blocks: they are overwritten or erased within minutes (commitlog_erase.go).
 //   - One write is in flight at a time, and the journal records the last acknowledged one about once a second. A commit log that ends
 //     before that one, or has a gap, is corrupt and not torn. OpenStore then fails, since any log may lack acknowledged entries.
+//
+// # Write-behind
+//
+// A log whose requests keep using the commit log collects its small appends in memory, at their final positions, and hands them to
+// tidwall/wal together (write_behind.go). Readers get these bytes from the segment's buffer (write_buffer.go).
+//
+//   - recovery point <= synced <= written. The buffer is flushed when it is full, about once a second, and before any other write, sync,
+//     sealing, truncation, offer, patch or closing of the file.
+//   - Entries that are acknowledged before their sync, as with acks=1 and write.caching, are never buffered (AllowBuffering).
+//     Nor are those of partitions with fewer than three replicas, whose files must survive a killed process by themselves.
+//   - Disk space is reserved first, beyond the file's length. Without a reservation or without memory, appends write through.
+//   - A failed flush is a failed sync: the store stops, and the next start replays the commit log.
 //
 // # When verification is skipped
 //

@@ -27,7 +27,8 @@ func (s *Store) Abandon() {
 	}
 	s.tails.mu.Unlock()
 	for _, t := range open {
-		if closing := t.detach(); closing != nil {
+		t.flushErr = ErrClosed // its buffer is lost
+		if closing := t.detachLocked(); closing != nil {
 			_ = closing()
 		}
 	}

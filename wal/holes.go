@@ -177,6 +177,7 @@ func (p *Patcher) holeAt(sp *span, d Damage) *Hole {
 func (p *Patcher) findHole(sp *span, d Damage) *Hole {
 	h := &Hole{damage: d, seg: sp.seg, to: sp.end, Offset: sp.seg.base, FileEnd: sp.next}
 	h.First, h.Last = sp.seg.first, sp.last
+	_ = p.log.writer.flush() // a failure stops the store
 	f, err := openWithRetry(sp.seg.path(), os.O_RDONLY)
 	if err != nil {
 		h.cause = err

@@ -45,6 +45,8 @@ type Log struct {
 	copied        *[]byte    // the entries appended since the last request to sync, for the commit log; or nil
 	unrequested   int        // bytes that were appended since the last request to sync
 	needsFileSync bool       // the commit log alone can't make everything durable that the next request covers
+	mayBuffer     bool       // see AllowBuffering
+	commitsInARow int        // requests that have used the commit log since the last one that synced the tail
 	syncs         *logSyncs
 	states        stateFiles
 	offers        offers
@@ -162,11 +164,12 @@ func (l *Log) requestSync(hs *HardState, later bool, done func(error)) {
 		more.owner, more.hasOwner = l.owner, true
 	}
 	if l.unsyncedTail != nil {
+		l.commitsInARow = 0
 		l.unsyncedFiles = append(l.unsyncedFiles, l.unsyncedTail)
 		l.unsyncedTail = nil
 	}
 	if len(l.unsyncedFiles) > 0 {
-		more.files = l.unsyncedFiles
+		more.files, more.tail = l.unsyncedFiles, &l.writer
 		more.pos, more.hasPos = l.position(), true
 	}
 	if l.dirChanged {

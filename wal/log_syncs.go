@@ -16,6 +16,7 @@ type logSyncs struct {
 
 	// dirty is the tail, if it has bytes that are durable only in the commit log. They end at dirtyEnd.
 	dirty      *handle
+	dirtyTail  *tailWriter
 	dirtyEnd   position
 	dirtyBytes int
 
@@ -31,8 +32,9 @@ type logSyncs struct {
 // syncRequest holds a log's requests since the last cycle of file syncs.
 type syncRequest struct {
 	files            []*handle
-	appended         int    // bytes since the previous request; not merged
-	dir              string // directory to sync, because names in it have changed
+	tail             *tailWriter // may have a part of the last file in its buffer
+	appended         int         // bytes since the previous request; not merged
+	dir              string      // directory to sync, because names in it have changed
 	state            HardState
 	pos              position
 	owner            Owner
@@ -48,6 +50,7 @@ type syncRequest struct {
 // merge adds later requests. They replace earlier values where there can be only one.
 func (u *syncRequest) merge(more syncRequest) {
 	u.files = append(u.files, more.files...)
+	u.tail = cmp.Or(more.tail, u.tail)
 	if more.dir != "" {
 		u.dir = more.dir
 	}
@@ -74,8 +77,8 @@ func (y *syncer) moveDirty(g *logSyncs) bool {
 	if g.dirty == nil {
 		return false
 	}
-	g.next.merge(syncRequest{files: []*handle{g.dirty}, pos: g.dirtyEnd, hasPos: true})
-	g.dirty, g.dirtyBytes = nil, 0
+	g.next.merge(syncRequest{files: []*handle{g.dirty}, tail: g.dirtyTail, pos: g.dirtyEnd, hasPos: true})
+	g.dirty, g.dirtyTail, g.dirtyBytes = nil, nil, 0
 	y.dirtyLogs--
 	return true
 }

@@ -41,6 +41,9 @@ func (l *Log) Offer(index uint64, state []byte) (*Offer, error) {
 	if damages := l.damage.list(); len(damages) > 0 {
 		return nil, &DamagedError{damages[0]}
 	}
+	if err := l.writer.flush(); err != nil {
+		return nil, err
+	}
 	term, err := l.Term(index)
 	if err != nil {
 		return nil, fmt.Errorf("offering %s up to entry %d: %w", l.name, index, err)

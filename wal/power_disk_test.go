@@ -293,6 +293,8 @@ func (d *modelDisk) Rename(from, to string) error {
 	return os.Rename(from, to)
 }
 
+func (d *modelDisk) Reserve(*os.File, int64, int64) error { return nil }
+
 func (d *modelDisk) Space(string) (free, total int64, err error) { return d.free, 1 << 40, nil }
 
 // diskImage is a directory tree after a power failure. Names of the same file share one diskImage.

@@ -70,6 +70,7 @@ func (w *powerWorkload) runSteps(steps int) {
 		if w.doing = fmt.Sprintf("in step %d (%s, %s)", step, a.name, l.name); l.Log == nil {
 			w.open(l)
 		}
+		l.AllowBuffering(step%16 != 0)
 		a.do(l)
 		w.must(w.fatal)
 		w.mayCrash("its end")

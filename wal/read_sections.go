@@ -104,7 +104,7 @@ func (q *query) collectSections(c *cursor) {
 		case header.Kind() != KindRecords:
 			c.pos += size
 			continue
-		case !q.isWorthSection(c.sp, size):
+		case !q.isWorthSection(c.sp, size) || !c.sp.seg.buffer.fileHas(c.pos+size):
 			return
 		}
 		if !q.addSection(c, header, size) {

@@ -109,7 +109,7 @@ func (c *cursor) load(pos, n int64) error {
 	n = min(n, c.end-pos)
 	c.win, c.at = c.buf.alloc(int(n)), pos
 	c.r.store.adjustReadAhead(c.h, n)
-	m, err := c.r.store.disk.ReadAt(c.h.File, c.win, pos)
+	m, err := bufferedDisk{c.r.store.disk, c.sp.seg}.ReadAt(c.h.File, c.win, pos)
 	c.r.store.stats.read.Add(int64(m))
 	if m < len(c.win) {
 		if err == nil || errors.Is(err, io.EOF) {

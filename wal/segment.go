@@ -30,6 +30,8 @@ type segment struct {
 	valid atomic.Int64
 	// verified holds the ranges that readers may send without verifying them again.
 	verified verified
+	// buffer holds the entries that the file lacks so far.
+	buffer writeBuffer
 }
 
 func newSegment(dir string, number, first uint64, base int64, created time.Time) *segment {

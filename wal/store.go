@@ -17,7 +17,7 @@ import (
 // Options configures a node's store. Every field except Dir has a default.
 type Options struct {
 	Dir string
-	// TailMemory limits the total size of the buffers that are lent to tails for writes, in bytes. Default 32 MiB.
+	// TailMemory limits the buffers of tails, in bytes: a third is for write-behind, the rest is lent for writes. Default 32 MiB.
 	TailMemory int64
 	// SegmentBytes is the size at which a new segment is started. Default 64 MiB.
 	SegmentBytes int64
@@ -117,13 +117,14 @@ func OpenStore(o Options) (*Store, error) {
 	s := &Store{
 		opts: o, log: o.Log, lock: lock,
 		tails:              &tailWriters{limit: max(1, tailLimit()/o.Stores), bytes: o.TailMemory, open: map[*tailWriter]struct{}{}},
-		loans:              newLoans(2*runtime.GOMAXPROCS(0), o.TailMemory),
+		loans:              newLoans(2*runtime.GOMAXPROCS(0), o.TailMemory*2/3),
 		opening:            make(chan struct{}, 2),
 		open:               map[string]*Log{},
 		unfinishedInstalls: map[string]bool{},
 		recentlyClosed:     map[string]uint64{},
 		background:         newBackgroundWorker(o.Driver != nil),
 	}
+	s.tails.bufferBudget.Store(o.TailMemory / 3)
 	s.disk = strictDisk{o.Disk, s}
 	s.files = newDescriptors(s)
 	s.indexes = newIndexCache(s, indexCacheBytes)

@@ -11,7 +11,7 @@ import (
 // syncCycle is a set of requests whose files are synced together:
 //
 //  1. Take all urgent requests.
-//  2. Write their hard states to the journal.
+//  2. Write their buffered entries to the files, and their hard states to the journal.
 //  3. Sync the written files, the changed directories and, if it has new hard states, the journal, all together.
 //  4. Write the new recovery points to the journal. They become durable with a later cycle.
 //  5. Respond to the requests.
@@ -115,7 +115,13 @@ func (y *syncer) runSyncs(c *syncCycle) {
 func (y *syncer) makeDurable(c *syncCycle) error {
 	j := y.store.journal
 	for i := range c.logs {
-		y.beforeSync(&c.logs[i])
+		u := &c.logs[i]
+		if u.tail != nil {
+			if err := u.tail.flush(); err != nil {
+				return err
+			}
+		}
+		y.beforeSync(u)
 	}
 	if c.withJournal {
 		j.setCommitMark(c.mark)

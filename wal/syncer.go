@@ -150,7 +150,7 @@ func (y *syncer) scheduleTick() {
 }
 
 // tick does what needs no request: it syncs delayed requests and the journal, and begins a checkpoint or empties the commit log
-// when that is due. After that, an idle store has no ticks.
+// when that is due. It also flushes write buffers. After that, an idle store has no ticks.
 func (y *syncer) tick() {
 	y.mu.Lock()
 	y.stopTick, y.journalDue = nil, true
@@ -165,6 +165,7 @@ func (y *syncer) tick() {
 	if due {
 		y.beginCheckpoint()
 	}
+	y.flushBuffers()
 }
 
 // after runs f after the duration d, unless stop is called before.

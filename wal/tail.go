@@ -23,6 +23,7 @@ type tailWriter struct {
 	log  *twal.Log    // nil if closed
 	file *handle      // of the same file, for the syncer
 	held atomic.Int64 // bytes that tidwall/wal holds in memory if lending is off
+	writeBehind
 }
 
 // handle is a reference-counted descriptor, which is closed with the last release. A tail's handle is opened before the
@@ -71,7 +72,9 @@ func (t *tailWriter) open(seg *segment, size int64) error {
 	if t.log != nil {
 		return nil
 	}
+	t.mu.Unlock() // limitOpen may wait for the syncer, which flushes tails. Only the owner opens this one.
 	t.store.tails.limitOpen(t.store)
+	t.mu.Lock()
 	f, err := os.OpenFile(seg.path(), os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -114,6 +117,9 @@ func (t *tailWriter) write(seg *segment, size int64, first uint64, frames []Fram
 	defer t.store.loans.put(b)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if err := t.flushLocked(); err != nil {
+		return nil, err
+	}
 	if err := t.open(seg, size); err != nil {
 		return nil, err
 	}
@@ -121,20 +127,28 @@ func (t *tailWriter) write(seg *segment, size int64, first uint64, frames []Fram
 	for rest := frames; len(rest) > 0; {
 		n := countJoined(rest)
 		b.fill(first, rest[:n])
-		b.lend(t.log)
-		err := t.log.WriteBatch(&b.batch)
-		b.reclaim(t.log)
-		if err != nil {
+		if err := t.writeBatch(b, framesSize(rest[:n])); err != nil {
 			return nil, err
 		}
-		t.store.stats.writes.Add(1)
 		first, rest = first+uint64(n), rest[n:]
 	}
 	t.used.Store(t.store.tails.clock.Add(1))
-	if !lending {
-		t.held.Add(framesSize(frames))
-	}
 	return t.file.acquire(), nil
+}
+
+// writeBatch writes the batch of a loan, which has size bytes in the file.
+func (t *tailWriter) writeBatch(b *loan, size int64) error {
+	b.lend(t.log)
+	err := t.log.WriteBatch(&b.batch)
+	b.reclaim(t.log)
+	if err != nil {
+		return err
+	}
+	t.store.stats.writes.Add(1)
+	if !lending {
+		t.held.Add(size)
+	}
+	return nil
 }
 
 func (t *tailWriter) isOpen() bool {
@@ -143,11 +157,17 @@ func (t *tailWriter) isOpen() bool {
 	return t.log != nil
 }
 
-// detach closes the tail and returns a function that closes its files. It returns nil if the tail wasn't open.
+// detach flushes and closes the tail, and returns a function that closes its files. It returns nil if the tail wasn't open.
 func (t *tailWriter) detach() func() error {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.detachLocked()
+	err := t.flushLocked()
+	t.endReservation()
+	closing := t.detachLocked()
+	t.mu.Unlock()
+	if err != nil {
+		t.store.syncer.fail(err)
+	}
+	return closing
 }
 
 func (t *tailWriter) detachLocked() func() error {
@@ -172,6 +192,8 @@ type tailWriters struct {
 	limit   int
 	bytes   int64
 	handles atomic.Int64 // open handles
+	// bufferBudget is the memory that is left for write buffers.
+	bufferBudget atomic.Int64
 
 	mu   sync.Mutex
 	open map[*tailWriter]struct{}
@@ -186,8 +208,7 @@ func (ts *tailWriters) handle(f *os.File) *handle {
 }
 
 // limitOpen closes tails until another one can be opened, and waits while the syncer has too many handles. There may be
-// several to close, as tails are opened concurrently. The caller holds the mutex of the tail that it is about to open.
-// That can't cause a deadlock, since only open tails are chosen to be closed.
+// several to close, as tails are opened concurrently.
 func (ts *tailWriters) limitOpen(s *Store) {
 	for began, promoted := time.Now(), false; ; {
 		if victim := ts.takeVictim(); victim != nil {

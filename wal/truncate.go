@@ -17,6 +17,9 @@ func (l *Log) TruncateBack(index uint64) error {
 	if index+1 < l.head.first {
 		return fmt.Errorf("truncating %s after index %d: %w", l.name, index, ErrCompacted)
 	}
+	if err := l.writer.flush(); err != nil {
+		return err
+	}
 	keep, err := l.spanUpTo(index)
 	if err != nil {
 		return err

@@ -164,6 +164,9 @@ func (l *ledger) Truncate(f *os.File, size int64) error {
 	return f.Truncate(size)
 }
 
+// Reserve implements wal.Disk. It always succeeds, so that a seed buffers the same appends on any file system.
+func (l *ledger) Reserve(*os.File, int64, int64) error { return nil }
+
 // Space implements wal.Disk.
 func (l *ledger) Space(string) (free, total int64, err error) {
 	if l.disk.full {

@@ -66,6 +66,7 @@ var mutants = []mutant{
 		"func cycleIsWhole(cycle []byte) bool {\nif GONE { return true }"}}, "power files=true"},
 	{"files are synced before freeing", []cut{{"wal/checkpoint.go", "y.moveDirty(g) || g.isDelayed",
 		"!GONE && (y.moveDirty(g) || g.isDelayed)"}}, "power files=true"},
+	{"flush before sync", []cut{{"wal/sync_files.go", "if u.tail != nil {", "if !GONE && u.tail != nil {"}}, "kill files=true"},
 	{"journal is synced before freeing", []cut{{"wal/checkpoint.go", "end := y.checkpoint.end\n",
 		"end := y.checkpoint.end\nif GONE { y.commitLog.ring.release(end) }\n"}}, "power files=true sync-lag=40ms"},
 	{"generation of a log", []cut{{"wal/sync_files.go", "g.generation = y.commitLog.newGeneration()",
