@@ -115,19 +115,9 @@ func freePort() (string, error) {
 	return port, err
 }
 
-// buildTroupe builds the binary from this checkout, with more arguments for go build.
-func buildTroupe(ctx context.Context, dir, name string, args ...string) (binary string, err error) {
-	binary = filepath.Join(dir, name)
-	args = append(append([]string{"build", "-o", binary}, args...), "github.com/troupe/troupe/cmd/troupe")
-	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build troupe: %w\n%s", err, out)
-	}
-	return binary, nil
-}
-
 // startTroupe starts one node of this checkout.
 func startTroupe(ctx context.Context, dir string) (*contender, error) {
-	binary, err := buildTroupe(ctx, dir, "troupe")
+	binary, err := trio.Build(ctx, dir)
 	if err != nil {
 		return nil, err
 	}

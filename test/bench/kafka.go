@@ -5,12 +5,13 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/troupe/troupe/test/bench/trio"
 	"github.com/troupe/troupe/test/internal/kafka"
 )
 
 // startKafka downloads the jars if necessary, formats a directory and starts one combined broker and controller.
 func startKafka(ctx context.Context, dir string) (*contender, error) {
-	jars, err := kafka.Jars(ctx)
+	jars, err := kafka.ReleaseJars(ctx, trio.KafkaVersion)
 	if err != nil {
 		return nil, err
 	}

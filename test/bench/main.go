@@ -16,7 +16,9 @@
 // With -nodes 3 it compares clusters of three nodes, with three replicas of everything (cluster.go).
 // With -security it measures what TLS, SASL and ACLs cost instead (security.go).
 // With -cold it measures starts with 10 GiB of data, and consumers that read data which is not in the page cache (cold.go).
-// With -partitions it measures latency and throughput with up to 1,000 partitions, also beside an earlier release (matrix.go).
+// With -partitions it measures latency and throughput with up to 1,000 partitions, with and without syncs, also beside an earlier
+// release (matrix.go). -only selects among stream, latency, three and ProducerPerformance.
+// With -write docs/benchmarks.md, -partitions and -security replace their tables there.
 //
 // Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
 package main
@@ -43,9 +45,7 @@ func main() {
 	byPartitions := flag.Bool("partitions", false, "measure latency and throughput with few and many partitions")
 	var m matrix
 	flag.StringVar(&m.release, "release", "", "with -partitions: the binary of an earlier release, as one more contender")
-	flag.StringVar(&m.troupe, "troupe", "", "with -partitions: the binary to measure (default: build this checkout)")
 	flag.DurationVar(&m.kafkaWarmUp, "warm-up", time.Minute, "with -partitions: for how long Kafka gets the loads before they count")
-	flag.IntVar(&trio.NextPort, "port", 0, "the first of up to 50 ports for Kafka's clients and between nodes (default: any free ones)")
 	o.Main("bench", func(ctx context.Context, dir string) error {
 		switch {
 		case *security:

@@ -29,12 +29,19 @@ type matrix struct {
 type row struct {
 	name       string
 	partitions int
-	table      *figures.Table
-	// run measures for about span, after a warm-up of a third of that. The topic exists, and is empty.
+	span       time.Duration // at scale 1
+	table      *comparedTable
+	// run measures for about span, after a warm-up. The topic exists, and is empty.
 	run func(ctx context.Context, l load, span time.Duration) (result, error)
 }
 
-func (r row) Title() string { return r.name }
+func (r row) Title() string { return r.table.section + " " + r.name }
+
+const (
+	// headline is long enough for Kafka's writes to reach the disk.
+	headline = 20 * time.Second
+	brief    = 3 * time.Second
+)
 
 // result is what one contender made of one row.
 type result struct {
@@ -43,39 +50,38 @@ type result struct {
 }
 
 type figure struct {
-	name  string
-	value float64
-	// compared is the figure's name in the columns with ratios; empty if it has none.
-	compared string
+	suffix string // of its row's name
+	value  float64
 }
 
 func (m *matrix) run(ctx context.Context, dir string) (err error) {
-	tables := []*figures.Table{{Rows: "100-byte records, one consumer"}, {Rows: "partitions x batch x producers"},
-		{Rows: "partitions x batch x producers on each leader"}, {Rows: "default settings, 100-byte records"}}
-	latency, stream, replicated, java := tables[0], tables[1], tables[2], tables[3]
-	one := m.selected(
-		latencyRow(latency, 1000, 4), latencyRow(latency, 20_000, 4), latencyRow(latency, 20_000, 100), latencyRow(latency, 20_000, 1000),
-		streamRow(stream, "stream", 1, 16, 1), streamRow(stream, "stream", 6, 16, 1), streamRow(stream, "stream", 6, 16, 4),
-		streamRow(stream, "stream", 96, 16, 1), streamRow(stream, "stream", 96, 1, 4), streamRow(stream, "stream", 6, 512, 1),
-		producerPerformanceRow(java))
-	three := m.selected(streamRow(replicated, "three nodes", 6, 512, 1), streamRow(replicated, "three nodes", 6, 16, 4),
-		streamRow(replicated, "three nodes", 96, 1, 4))
+	const rate, delay = "million records/s: partitions x batch x producers", "ms from send to receipt: records over partitions"
+	var tables []*comparedTable
+	table := func(section, rows string) *comparedTable {
+		tables = append(tables, &comparedTable{figures.Table{Rows: rows}, section, rows == delay})
+		return tables[len(tables)-1]
+	}
+	latency, stream := table("latency", delay), table("stream", rate)
+	latency3, stream3 := table("three nodes, paced", delay), table("three nodes, saturated", rate)
+	// Latencies come first, since the disk is busy for a while after large topics were deleted.
+	one := m.selected(latencyRow(latency, 1000, 4), latencyRow(latency, 20_000, 100), latencyRow(latency, 5000, 1000),
+		streamRow(stream, brief, 1, 16, 1), streamRow(stream, brief, 6, 16, 1), streamRow(stream, brief, 6, 16, 4),
+		streamRow(stream, headline, 96, 1, 4), streamRow(stream, headline, 96, 16, 1), streamRow(stream, headline, 6, 512, 1),
+		producerPerformanceRow(table("ProducerPerformance", "thousand records/s")))
+	three := m.selected(latencyRow(latency3, 1000, 4), latencyRow(latency3, 20_000, 100), latencyRow(latency3, 5000, 1000),
+		streamRow(stream3, brief, 96, 1, 4), streamRow(stream3, brief, 6, 16, 4), streamRow(stream3, brief, 6, 512, 1))
 	if len(one)+len(three) == 0 {
 		return fmt.Errorf("-only %q selects nothing: try latency, stream, three or ProducerPerformance", m.Only)
 	}
-	if m.troupe == "" {
-		fmt.Fprintln(os.Stderr, "building troupe")
-		if m.troupe, err = trio.Build(ctx, dir); err != nil {
-			return err
-		}
+	if m.troupe, err = trio.Build(ctx, dir); err != nil {
+		return err
 	}
 	if err = m.measure(ctx, dir, 1, one); err == nil {
 		err = m.measure(ctx, dir, trio.Nodes, three)
 	}
 	for _, t := range tables { // also what was measured before an error
 		if !t.Empty() {
-			fmt.Println()
-			t.Print(os.Stdout)
+			m.Report(t.section, t)
 		}
 	}
 	return errors.Join(append(m.failures, err)...)
@@ -102,18 +108,22 @@ func (m *matrix) measure(ctx context.Context, dir string, nodes int, rows []row)
 		}
 	}
 	return figures.Each(m.Options, rows, func(round int, r row) error {
-		results := map[string]result{}
-		for _, c := range inTurns(contenders, round) {
-			if res, err := m.turn(ctx, c, r, time.Duration(m.Scale*float64(3*time.Second))); err == nil {
-				results[c.name] = res
+		results, span := map[string]result{}, time.Duration(m.Scale*float64(r.span))
+		for _, v := range inTurns(variants, round) {
+			at := slices.IndexFunc(contenders, func(c *contender) bool { return c.name == v.contender })
+			if at < 0 || nodes > 1 && v.configs != nil {
+				continue
+			}
+			if res, err := m.turn(ctx, contenders[at], v, r, span); err == nil {
+				results[v.column] = res
 			} else {
-				m.failures = append(m.failures, fmt.Errorf("round %d, %s, %s: %w", round+1, r.name, c.name, err))
+				m.failures = append(m.failures, fmt.Errorf("round %d, %s, %s: %w", round+1, r.Title(), v.column, err))
 			}
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 		}
-		r.add(results)
+		r.table.add(fmt.Sprintf("%s, %.3g s", r.name, span.Seconds()), results)
 		return nil
 	})
 }
@@ -156,7 +166,7 @@ func (m *matrix) warmUp(ctx context.Context, kafka *contender, rows []row) error
 	span := min(3*time.Second, m.kafkaWarmUp/time.Duration(len(rows)))
 	fmt.Fprintln(os.Stderr, "warming Kafka up for", m.kafkaWarmUp)
 	for begun, i := time.Now(), 0; m.kafkaWarmUp > 0 && (i < len(rows) || time.Since(begun) < m.kafkaWarmUp); i++ {
-		if _, err := m.turn(ctx, kafka, rows[i%len(rows)], span); err != nil {
+		if _, err := m.turn(ctx, kafka, variant{column: "warm-up"}, rows[i%len(rows)], span); err != nil {
 			return fmt.Errorf("warming Kafka up: %w", err)
 		}
 	}
@@ -172,14 +182,14 @@ func pause(c *contender, signal syscall.Signal) error {
 }
 
 // turn is one contender's part of a row. It leaves no data, no dirty pages and no work behind.
-func (m *matrix) turn(ctx context.Context, c *contender, r row, span time.Duration) (res result, err error) {
+func (m *matrix) turn(ctx context.Context, c *contender, v variant, r row, span time.Duration) (res result, err error) {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+10*span)
 	defer cancel()
 	m.topics++
 	l := load{contender: c, topic: fmt.Sprint("matrix-", m.topics), size: 100}
 	if err = pause(c, syscall.SIGCONT); err == nil {
-		err = l.create(ctx, r.partitions, nil)
+		err = l.create(ctx, r.partitions, v.configs)
 	}
 	var ran time.Duration
 	if err == nil {
@@ -191,9 +201,11 @@ func (m *matrix) turn(ctx context.Context, c *contender, r row, span time.Durati
 	err = errors.Join(err, pause(c, syscall.SIGSTOP))
 	outcome := fmt.Sprint(err)
 	if err == nil {
-		outcome = fmt.Sprintf("%s %.2f, %s %.2f", res.figures[0].name, res.figures[0].value, res.figures[1].name, res.figures[1].value)
+		u := res.usage
+		outcome = fmt.Sprintf("%.2f with %.2f cores, %.0f disk writes/s and %.0f group commits/s", res.figures[0].value,
+			u.cpu/u.wall.Seconds(), u.diskWrites/u.wall.Seconds(), u.groupCommits/u.wall.Seconds())
 	}
-	fmt.Fprintf(os.Stderr, "  %s, %s: %s (%.1f s, and %.1f s to clean up)\n", r.name, c.name, outcome, ran.Seconds(),
+	fmt.Fprintf(os.Stderr, "  %s, %s: %s (%.1f s, and %.1f s to clean up)\n", r.Title(), v.column, outcome, ran.Seconds(),
 		(time.Since(begun) - ran).Seconds())
 	return res, err
 }
@@ -209,33 +221,4 @@ func (c *contender) settle(ctx context.Context) {
 		}
 	}
 	syncAll()
-}
-
-// add adds one round to the table: a line for each contender, with its ratios to those below it.
-func (r row) add(results map[string]result) {
-	names := []string{"troupe", "release", "kafka"}
-	for i, name := range names {
-		res, measured := results[name]
-		if !measured {
-			continue
-		}
-		add := func(column string, value float64) { r.table.Add(r.name+": "+name, column, value) }
-		for _, f := range res.figures {
-			add(f.name, f.value)
-		}
-		for _, other := range slices.Backward(names[i+1:]) {
-			for j, theirs := range results[other].figures {
-				if theirs.compared != "" && theirs.value != 0 {
-					add(theirs.compared+" / "+other+"'s", res.figures[j].value/theirs.value)
-				}
-			}
-		}
-		u := res.usage
-		add("thousand disk writes/s", u.diskWrites/u.wall.Seconds()/1000)
-		if u.groupCommits > 0 {
-			add("disk writes per group commit", u.diskWrites/u.groupCommits)
-		}
-		add("broker cores", u.cpu/u.wall.Seconds())
-		add("stolen s", u.stolen)
-	}
 }

@@ -8,16 +8,15 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/internal/kafka"
 )
 
 // producerSummary matches the last line of ProducerPerformance. Only that one has percentiles.
-var producerSummary = regexp.MustCompile(`(\d+) records sent, ([\d.]+) records/sec.* (\d+) ms 50th,.* (\d+) ms 99th`)
+var producerSummary = regexp.MustCompile(`(\d+) records sent, ([\d.]+) records/sec.* ms 99th`)
 
 // producerPerformanceRow runs Kafka's own load generator with the producer's default settings, in a JVM like that of
 // kafka-producer-perf-test.sh. As for anybody who tries it, the figures include the time in which that JVM warms up.
-func producerPerformanceRow(t *figures.Table) row {
+func producerPerformanceRow(t *comparedTable) row {
 	run := func(ctx context.Context, l load, span time.Duration) (result, error) {
 		jars, err := kafka.Jars(ctx)
 		if err != nil {
@@ -39,12 +38,8 @@ func producerPerformanceRow(t *figures.Table) row {
 		if summary == nil || summary[1] != records {
 			return result{}, fmt.Errorf("ProducerPerformance did not send %s records; it said:\n%s", records, out)
 		}
-		number := func(i int) float64 {
-			n, _ := strconv.ParseFloat(summary[i], 64)
-			return n
-		}
-		return result{[]figure{{"thousand records/s", number(2) / 1000, "records"}, {"ack p50, ms", number(3), ""},
-			{"ack p99, ms", number(4), ""}}, u}, nil
+		rate, err := strconv.ParseFloat(summary[2], 64)
+		return result{[]figure{{"", rate / 1000}}, u}, err
 	}
-	return row{fmt.Sprintf("ProducerPerformance, %d partitions", partitions), partitions, t, run}
+	return row{fmt.Sprintf("%d partitions", partitions), partitions, brief, t, run}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
 	"github.com/troupe/troupe/test/internal/kafka"
 )
 
@@ -44,7 +45,7 @@ func runSecurity(ctx context.Context, o figures.Options, kafka bool, dir string)
 	if err := figures.Each(o, all, func(round int, w work) error { return w.do(ctx, t, s.contenders, round, dir) }); err != nil {
 		return err
 	}
-	t.Print(os.Stdout)
+	o.Report("security", t)
 	return nil
 }
 
@@ -57,7 +58,7 @@ type security struct {
 
 // newSecurity builds the binary and makes certificates.
 func newSecurity(ctx context.Context, dir string) (*security, error) {
-	binary, err := buildTroupe(ctx, dir, "troupe")
+	binary, err := trio.Build(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +82,21 @@ func user(name string) kgo.Opt { return kgo.SASL(plain.Auth{User: name, Pass: "s
 const plainUsers = `org.apache.kafka.common.security.plain.PlainLoginModule required username="root" password="secret" ` +
 	`user_root="secret" user_ann="secret";`
 
+// buildWithoutSendfile returns no binary if -troupe names one, since that may be of other sources.
+func (s *security) buildWithoutSendfile(ctx context.Context) (string, error) {
+	if trio.Binary != "" {
+		return "", nil
+	}
+	binary := filepath.Join(s.dir, "troupe-nosendfile")
+	build := exec.CommandContext(ctx, "go", "build", "-o", binary, "-tags", "nosendfile", "github.com/troupe/troupe/cmd/troupe")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("building troupe without sendfile: %w\n%s", err, out)
+	}
+	return binary, nil
+}
+
 func (s *security) start(ctx context.Context, kafka bool) error {
-	slow, err := buildTroupe(ctx, s.dir, "troupe-nosendfile", "-tags", "nosendfile")
+	slow, err := s.buildWithoutSendfile(ctx)
 	if err != nil {
 		return err
 	}
@@ -99,14 +113,17 @@ func (s *security) start(ctx context.Context, kafka bool) error {
 		{allOfTroupe, s.binary, "SASL_SSL", []string{"--tls", s.dir, "--super-users", "root", "--set", jaas},
 			[]kgo.Opt{s.encrypted, user("ann")}},
 	} {
+		if c.binary == "" {
+			continue
+		}
 		if err := s.startNode(ctx, c.name, c.binary, c.listener, c.args, c.options); err != nil {
 			return err
 		}
 	}
-	if err := permit(ctx, s.contenders[2], "ANONYMOUS"); err != nil {
+	if err := permit(ctx, s.contenders[len(s.contenders)-3], "ANONYMOUS"); err != nil {
 		return err
 	}
-	if err := permit(ctx, s.contenders[4], "ann", s.encrypted, user("root")); err != nil || !kafka {
+	if err := permit(ctx, s.contenders[len(s.contenders)-1], "ann", s.encrypted, user("root")); err != nil || !kafka {
 		return err
 	}
 	return s.startKafka(ctx)
@@ -194,7 +211,7 @@ super.users=User:root;User:ANONYMOUS
 `
 
 func (s *security) startKafka(ctx context.Context) error {
-	jars, err := kafka.Jars(ctx)
+	jars, err := kafka.ReleaseJars(ctx, trio.KafkaVersion)
 	if err != nil {
 		return err
 	}

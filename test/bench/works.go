@@ -65,7 +65,7 @@ func eachAlone(measure func(ctx context.Context, t *figures.Table, c *contender,
 
 // inTurns returns the contenders in an order that changes with each round: on a virtual machine, the first one waits while the host
 // provides memory, and the second one uses the same memory again.
-func inTurns(cs []*contender, round int) []*contender {
+func inTurns[C any](cs []C, round int) []C {
 	if cs = slices.Clone(cs); round%2 == 1 {
 		slices.Reverse(cs)
 	}

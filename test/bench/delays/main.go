@@ -28,29 +28,26 @@ const (
 	target, staging = "orders", "orders.delayed"
 	// interval is the time between two due times.
 	interval = 100 * time.Microsecond
-	// steady is the time of the deliveries before the kill.
-	steady = 15 * time.Second
+	// steadyPercent of the records are delivered before the kill.
+	steadyPercent = 15
 )
 
 var (
 	nodes     = flag.Int("nodes", trio.Nodes, "how many nodes the cluster has")
 	scattered = flag.Bool("scattered", false, "publish the records in random order")
 	loading   = flag.Duration("load", 30*time.Second, "the time for publishing, after which the first record is due")
-	program   = flag.String("troupe", "", "the binary to measure (default: build it)")
 )
 
 func main() {
 	var o figures.Options
 	o.Flags(1, 10*time.Minute)
-	flag.IntVar(&trio.NextPort, "port", 0, "the first of the nodes' ports (default: any)")
 	o.Main("delays", func(ctx context.Context, dir string) (err error) {
-		if *program == "" {
-			if *program, err = trio.Build(ctx, dir); err != nil {
-				return err
-			}
+		binary, err := trio.Build(ctx, dir)
+		if err != nil {
+			return err
 		}
 		r := run{dir: dir, records: int(1_000_000 * o.Scale)}
-		r.cluster, err = trio.Launch(dir, *program, *nodes)
+		r.cluster, err = trio.Launch(dir, binary, *nodes)
 		defer r.cluster.Kill()
 		if err == nil {
 			err = r.prepare(ctx)
@@ -166,7 +163,7 @@ func (r *run) measure(ctx context.Context) error {
 			return fmt.Errorf("record %d is early or doubled: %v late, seen before: %t", n, by, seen[n])
 		}
 		switch seen[n] = true; {
-		case killed.IsZero() && now.Sub(r.first) < steady:
+		case killed.IsZero() && len(late) <= r.records*steadyPercent/100:
 			late = append(late, by)
 		case killed.IsZero():
 			slices.Sort(late)
@@ -180,6 +177,9 @@ func (r *run) measure(ctx context.Context) error {
 			}
 		case now.Sub(killed) > time.Second && by < 100*time.Millisecond:
 			fmt.Printf("after the kill: longest pause %v, less than 100 ms late again within %v\n", pause, now.Sub(killed))
+			return nil
+		case int(n) == r.records-1:
+			fmt.Printf("after the kill: the last record was %v late; raise -scale to see the node catch up\n", by)
 			return nil
 		default:
 			pause, last = max(pause, now.Sub(last)), now

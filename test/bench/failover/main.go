@@ -30,7 +30,7 @@ import (
 const (
 	partitions = 3000
 	busy       = 10
-	// settle is how long the idle partitions are left alone before the kill.
+	// settle is how long the idle partitions are left alone before the kill; fewer of them get less.
 	settle = 10 * time.Second
 )
 
@@ -55,7 +55,7 @@ func run(ctx context.Context, o figures.Options, kafka bool, dir string) error {
 		all = append(all, contender{"kafka", trio.StartKafka})
 	}
 	var t figures.Table
-	defer t.Print(os.Stdout) // also print what was measured before an error
+	defer o.Report("failover", &t) // also print what was measured before an error
 	idle := max(1, int(partitions*o.Scale)-busy)
 	return figures.Each(o, all, func(_ int, c contender) error {
 		waits, led, err := c.measure(ctx, dir, idle)
@@ -99,7 +99,7 @@ func (c contender) measure(ctx context.Context, dir string, idle int) (waits []t
 		return nil, 0, err
 	}
 	defer p.stop()
-	time.Sleep(settle)
+	time.Sleep(settle * time.Duration(min(busy+idle, partitions)) / partitions)
 	killed := time.Now()
 	if err := cluster.Processes[trio.Nodes-1].Process.Kill(); err != nil {
 		return nil, 0, fmt.Errorf("killing a node: %w", err)

@@ -1,5 +1,5 @@
 // Package figures holds what the commands below test/bench share: flags, rounds, the resources that a process has used,
-// and the printed table.
+// and the table that is printed or written to the manual.
 //
 // A command ends within its time limit and leaves no file behind. The package knows nothing of what is measured.
 package figures
@@ -23,6 +23,9 @@ type Options struct {
 	Scale float64
 	Only  string
 	Limit time.Duration
+
+	page     string
+	reported *[]section // shared by all copies
 }
 
 // Flags defines the flags. rounds and limit are their defaults.
@@ -31,6 +34,8 @@ func (o *Options) Flags(rounds int, limit time.Duration) {
 	flag.Float64Var(&o.Scale, "scale", 1, "multiplies how much is done: records, members, seconds")
 	flag.StringVar(&o.Only, "only", "", "only works whose name contains this, or one of several texts with | between them")
 	flag.DurationVar(&o.Limit, "limit", limit, "give up after this long")
+	flag.StringVar(&o.page, "write", "", "replace the measured tables in this page, such as docs/benchmarks.md")
+	o.reported = new([]section)
 }
 
 // Main runs a command: it parses the flags and calls f with a temporary directory, which it removes afterwards.
@@ -52,7 +57,10 @@ func (o *Options) within(name string, f func(ctx context.Context, dir string) er
 		return err
 	}
 	defer os.RemoveAll(dir)
-	return f(ctx, dir)
+	if err := f(ctx, dir); err != nil || o.page == "" {
+		return err
+	}
+	return o.writePage(commandLine(name))
 }
 
 // Work is one measurement of a round.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 )
@@ -42,7 +43,7 @@ func (t *Table) Print(w io.Writer) {
 	if t.Ratio[0] != "" {
 		columns = append(slices.Clone(columns), t.Ratio[0]+" / "+t.Ratio[1])
 	}
-	fmt.Fprintln(w, "| "+cmp.Or(t.Rows, "figure")+" (median) | "+strings.Join(columns, " | ")+" |")
+	fmt.Fprintln(w, "| "+cmp.Or(t.Rows, "figure (median)")+" | "+strings.Join(columns, " | ")+" |")
 	fmt.Fprintln(w, "|"+strings.Repeat(" --- |", len(columns)+1))
 	for _, row := range t.rows {
 		fmt.Fprintf(w, "| %s |", row)
@@ -71,5 +72,34 @@ func median(values []float64) string {
 	if len(values) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2f", slices.Sorted(slices.Values(values))[len(values)/2])
+	return Format(middle(values))
+}
+
+func middle(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+// Format leaves out the digits that no measurement here supports.
+func Format(v float64) string {
+	switch size := math.Abs(v); {
+	case size >= 10:
+		return fmt.Sprintf("%.0f", v)
+	case size > 0 && size < 0.1:
+		return fmt.Sprintf("%.3f", v)
+	}
+	return fmt.Sprintf("%.2f", v)
+}
+
+// Cell is a figure of one column.
+type Cell struct {
+	Row    string
+	Median float64
+}
+
+// Column returns the cells of a column that were measured.
+func (t *Table) Column(column string) (cells []Cell) {
+	for _, row := range t.rows {
+		if values := t.values[[2]string{row, column}]; len(values) > 0 {
+			cells = append(cells, Cell{row, middle(values)})
+		}
+	}
+	return cells
 }

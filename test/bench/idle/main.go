@@ -15,7 +15,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -39,7 +38,7 @@ func run(ctx context.Context, o figures.Options, partitions string, nodes int, k
 		return err
 	}
 	var t figures.Table
-	defer t.Print(os.Stdout) // also print what was measured before an error
+	defer o.Report("idle", &t) // also print what was measured before an error
 	var all []setup
 	for _, text := range strings.Split(partitions, ",") {
 		n, err := strconv.Atoi(text)

@@ -93,7 +93,7 @@ func (w *world) troupeNode(_ context.Context, r *region, dir, hidden string) (*e
 
 // kafkaNode has its controller at the region's address for HTTP.
 func kafkaNode(ctx context.Context, r *region, dir, hidden string) (*exec.Cmd, error) {
-	jars, err := kafka.Jars(ctx)
+	jars, err := kafka.ReleaseJars(ctx, trio.KafkaVersion)
 	if err != nil {
 		return nil, err
 	}

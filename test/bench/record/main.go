@@ -46,7 +46,7 @@ func run(ctx context.Context, o figures.Options, beside, dir string) error {
 		builds = append(builds, [2]string{beside, ", other build"})
 	}
 	var t figures.Table
-	defer t.Print(os.Stdout) // also what was measured before an error
+	defer o.Report("record", &t) // also what was measured before an error
 	return figures.Each(o, setups, func(_ int, s setup) error {
 		slices.Reverse(builds) // the first one is often slower
 		for _, b := range builds {

@@ -23,20 +23,18 @@ type build struct{ column, binary string }
 func main() {
 	var o figures.Options
 	o.Flags(3, 20*time.Minute)
-	binary := flag.String("troupe", "", "the binary of troupe to measure, instead of a build of this checkout")
 	beside := flag.String("beside", "", "also measure this binary of troupe")
 	o.Main("rest", func(ctx context.Context, dir string) (err error) {
-		if *binary == "" {
-			if *binary, err = trio.Build(ctx, dir); err != nil {
-				return err
-			}
+		binary, err := trio.Build(ctx, dir)
+		if err != nil {
+			return err
 		}
 		var t figures.Table
-		builds := []build{{"Troupe", *binary}}
+		builds := []build{{"Troupe", binary}}
 		if *beside != "" {
 			builds, t.Ratio = append(builds, build{"other build", *beside}), [2]string{"Troupe", "other build"}
 		}
-		defer t.Print(os.Stdout) // also what was measured before an error
+		defer o.Report("rest", &t) // also what was measured before an error
 		return figures.Each(o, works, func(_ int, w work) error {
 			defer slices.Reverse(builds) // the first one is often slower
 			for _, b := range builds {

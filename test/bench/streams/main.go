@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/bench/figures"
-	"github.com/troupe/troupe/test/bench/trio"
 )
 
 // work is one measurement.
@@ -38,7 +37,6 @@ func main() {
 	flag.StringVar(&w.python, "python", "python3", "the Python that has quixstreams")
 	flag.StringVar(&w.jvm, "jvm", "-Xmx256m -XX:+UseSerialGC", "the options of the JVM")
 	flag.StringVar(&w.profiles, "profiles", "", "a directory for profiles of the Go library's CPU time and allocations")
-	flag.IntVar(&trio.NextPort, "port", 0, "the first of 5 ports for the node (default: any free ones)")
 	o.Main("streams", func(ctx context.Context, dir string) error {
 		w.dir, w.scale = dir, o.Scale
 		defer w.end()

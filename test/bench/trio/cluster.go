@@ -89,18 +89,12 @@ func (c *Cluster) CPUSeconds() float64 { return figures.CPUSeconds(c.Processes..
 // ResidentMiB returns the sum of the processes' resident set sizes.
 func (c *Cluster) ResidentMiB() float64 { return figures.ResidentMiB(c.Processes...) }
 
-// NextPort is the next port that FreeAddresses uses. With 0, the kernel chooses them.
-var NextPort int
-
 // FreeAddresses returns n different addresses on which nothing listens.
 func FreeAddresses(n int) (all []string, err error) {
 	for range n {
-		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", NextPort))
+		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", takePort()))
 		if err != nil {
 			return nil, err
-		}
-		if NextPort != 0 {
-			NextPort++
 		}
 		defer l.Close() // only after all are open, so that the addresses differ
 		all = append(all, l.Addr().String())

@@ -14,6 +14,9 @@ import (
 	"github.com/troupe/troupe/test/internal/kafka"
 )
 
+// KafkaVersion is the release of the brokers that Troupe is compared with.
+const KafkaVersion = "4.4.0"
+
 // StartKafka starts a cluster of Nodes nodes with these settings, as LaunchKafka does.
 func StartKafka(ctx context.Context, dir string, sets ...string) (*Cluster, error) {
 	return LaunchKafka(ctx, dir, Nodes, sets...)
@@ -23,7 +26,7 @@ func StartKafka(ctx context.Context, dir string, sets ...string) (*Cluster, erro
 // form name=value.
 func LaunchKafka(ctx context.Context, dir string, n int, sets ...string) (*Cluster, error) {
 	c := &Cluster{Name: "kafka"}
-	jars, err := kafka.Jars(ctx)
+	jars, err := kafka.ReleaseJars(ctx, KafkaVersion)
 	if err != nil {
 		return c, err
 	}

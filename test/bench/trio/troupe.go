@@ -18,8 +18,11 @@ func StartTroupe(ctx context.Context, dir string, sets ...string) (*Cluster, err
 	return Launch(dir, binary, Nodes, sets...)
 }
 
-// Build builds the binary from this checkout.
+// Build builds the binary from this checkout, unless -troupe names one.
 func Build(ctx context.Context, dir string) (binary string, err error) {
+	if Binary != "" {
+		return Binary, nil
+	}
 	binary = filepath.Join(dir, "troupe")
 	if out, err := exec.CommandContext(ctx, "go", "build", "-o", binary, "github.com/troupe/troupe/cmd/troupe").
 		CombinedOutput(); err != nil {

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/parallel"
+	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/program"
+)
+
+func TestMain(m *testing.M) { parallel.Main(m, 3) }
+
+// tinyRuns has a run of each benchmark, without the other brokers. want matches the page if the run writes it, and else its output.
+var tinyRuns = []struct {
+	name, command, flags, only string
+	writes                     bool
+	want                       string
+}{
+	{"throughput", "", "-kafka=false -scale 0.002", "produce 100 B", false, `consume 100 B, thousand records/s \|`},
+	{"matrix", "", "-kafka=false -partitions -scale 0.05", "stream 1 x|latency 1000/s", true, `1000/s over 4, 0.15 s: p99 \| \d`},
+	{"security", "", "-kafka=false -security -scale 0.002", "", true, `produce 1024 B, broker CPU s/GiB \|`},
+	{"cold", "", "-kafka=false -cold -scale 0.002", "", false, `resident at most, MiB \| \d`},
+	{"delays", "delays", "-nodes 1 -scale 0.002 -load 10s", "", false, `after the kill`},
+	{"failover", "failover", "-kafka=false -scale 0.004", "", true, `longest wait, ms \| \d`},
+	{"groups", "groups", "-kafka=false -scale 0.05", "one group", false, `\| \d`},
+	{"idle", "idle", "-kafka=false -partitions 5 -scale 0.002", "", true, `troupe, 5 partitions`},
+	{"links", "links", "-kafka=false -rtt 1ms -scale 0.002", "backlog", false, `backlog, MiB/s \|`},
+	{"nats", "nats", "-contenders sdk -scale 0.002", "consume 100 B", false, `\| \d`},
+	{"queues", "queues", "-contenders troupe -scale 0.02", "1 workers, single", false, `\| \d`},
+	{"record", "record", "-scale 0.01", "one partition", true, `\| one partition \|\n`},
+	{"rest", "rest", "-scale 0.02", "fetch 1 record", true, `fetch 1 record at the leader, requests/s \| \d`},
+	{"streams", "streams", "-contenders Go,.Kafka,.memory -scale 0.002", "count", false, `\| \d`},
+}
+
+func TestBenchmarksRunAtATinyScale(t *testing.T) {
+	long.Test(t)
+	manual, err := os.ReadFile("../../docs/benchmarks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	withoutTables := regexp.MustCompile(`(?m)^\|.*\n`).ReplaceAll(manual, nil)
+	for _, run := range tinyRuns {
+		t.Run(run.name, func(t *testing.T) {
+			t.Parallel()
+			args := append(strings.Fields(run.flags), "-only", run.only, "-rounds", "1", "-limit", "5m", "-troupe", program.Troupe(t),
+				"-port", freePorts(t))
+			page := filepath.Join(t.TempDir(), "benchmarks.md")
+			if run.writes {
+				args = append(args, "-write", page)
+				if err := os.WriteFile(page, withoutTables, 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			binary := program.Build(t, path.Join("github.com/troupe/troupe/test/bench", run.command))
+			got, err := exec.Command(binary, args...).CombinedOutput()
+			if err == nil && run.writes {
+				got, err = os.ReadFile(page)
+			}
+			if err != nil || !regexp.MustCompile(run.want).Match(got) {
+				t.Errorf("got error %v and\n%s\nwant a match of %s", err, got, run.want)
+			}
+		})
+	}
+}
+
+func freePorts(t *testing.T) string {
+	var list []string
+	for _, address := range ports.Free(t, 30) {
+		_, port, _ := net.SplitHostPort(address)
+		list = append(list, port)
+	}
+	return strings.Join(list, ",")
+}
+
+func TestEveryBenchmarkHasATinyRun(t *testing.T) {
+	has := map[string]bool{}
+	for _, run := range tinyRuns {
+		has[run.command] = true
+	}
+	mains, _ := filepath.Glob("*/main.go")
+	for _, file := range mains {
+		if !has[filepath.Dir(file)] {
+			t.Errorf("got no run of %s, want one in tinyRuns", file)
+		}
+	}
+}
+
+func TestComparisonsShowTheWorstRowBesideTheBest(t *testing.T) {
+	of := func(value float64) result { return result{figures: []figure{{"", value}}} }
+	for lowerIsBetter, want := range map[bool]string{
+		false: "| both sync | **2.00** (a) | **8.00** (b) |\n| neither syncs | **0.75** (a) | **1.50** (b) |\n" +
+			"| defaults | **0.50** (a) | **1.00** (b) |",
+		true: "| both sync | **8.00** (b) | **2.00** (a) |",
+	} {
+		table := comparedTable{lowerIsBetter: lowerIsBetter}
+		table.add("a", map[string]result{troupeSyncing: of(2), kafkaSyncing: of(1), troupeCaching: of(3), kafkaCaching: of(4)})
+		table.add("b", map[string]result{troupeSyncing: of(8), kafkaSyncing: of(1), troupeCaching: of(12), kafkaCaching: of(8)})
+		var got strings.Builder
+		table.Print(&got)
+		if !strings.Contains(got.String(), want) {
+			t.Errorf("got\n%s\nwant it to contain\n%s", &got, want)
+		}
+	}
+}
