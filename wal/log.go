@@ -137,7 +137,7 @@ func (l *Log) OnDamage(f func(Damage)) {
 
 // Sync requests that everything appended so far, and hs unless it is nil, becomes durable. It doesn't block. done is
 // called on one of the syncer's goroutines, in the order of the log's requests, and must not block or call the log's methods. A failed
-// sync is permanent: all later ones fail, too.
+// sync is permanent: all later ones fail, too, within the call and possibly before earlier requests have their error.
 func (l *Log) Sync(hs *HardState, done func(error)) {
 	if hs != nil || done == nil || !l.commitAppended(done) {
 		l.requestSync(hs, false, done)

@@ -270,6 +270,7 @@ func (r *recovery) recoverSegment(number, first, next uint64) (cut bool, err err
 	if err == nil && !cut && next == 0 && !r.hasDamage && info.Size() > r.tail.end { // space that was allocated in advance
 		err = r.store.disk.Truncate(f, r.tail.end)
 	}
+	r.freeLeftReservation(f)
 	return cut, err
 }
 

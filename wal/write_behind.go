@@ -3,9 +3,12 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
+	"time"
 )
 
 const (
@@ -102,11 +105,27 @@ func (t *tailWriter) reserve(size, n int64) bool {
 // endReservation frees the reserved space of a tail that is being closed. After a failed flush, replay needs it.
 func (t *tailWriter) endReservation() {
 	if t.reserved > 0 && t.buffered.Load() == nil {
-		if info, err := t.file.Stat(); err == nil && info.Size() < t.reserved {
-			_ = t.file.Truncate(info.Size()) // if it fails, the space is freed with the file
-		}
+		freeReserved(t.file.File)
 	}
 	t.reserved, t.reservation, t.retryAt = 0, 0, 0
+}
+
+// freeLeftReservation frees what a crash has left reserved in a segment.
+func (r *recovery) freeLeftReservation(f *os.File) {
+	if !r.store.clean && !r.hasDamage {
+		freeReserved(f)
+	}
+}
+
+// freeReserved frees the disk space after the end of a file that nobody writes to. If that fails, it is freed with the file.
+func freeReserved(f *os.File) {
+	info, err := f.Stat()
+	if err != nil || isShared(info) {
+		return
+	}
+	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Blocks*512-info.Size() >= int64(st.Blksize) && f.Truncate(info.Size()) == nil {
+		_ = os.Chtimes(f.Name(), time.Time{}, info.ModTime()) // retention may go by it
+	}
 }
 
 // flush writes the buffered entries to the file. Any goroutine may call it. They may have been acknowledged, so a failure stops the

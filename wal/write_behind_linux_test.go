@@ -40,25 +40,39 @@ func TestFullDiskFailsAnAppendAndNoFlush(t *testing.T) {
 	w.checkLog(t, openLog(t, s, "a-0"))
 }
 
-func TestClosedTailKeepsNoReservation(t *testing.T) {
-	s, d := openDrivenStore(t, smallDisk(t), 1<<20)
-	l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 95))
-	l.AllowBuffering(true)
-	for range 80 {
-		if err := writeDriven(t, d, l, w.add(rng, 2000)); err != nil {
-			t.Fatal(err)
+func TestReservationEndsWithTheTailOrAfterACrash(t *testing.T) {
+	for _, crash := range []bool{false, true} {
+		dir := smallDisk(t)
+		s, d := openDrivenStore(t, dir, 1<<20)
+		l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 95))
+		l.AllowBuffering(true)
+		for range 80 {
+			if err := writeDriven(t, d, l, w.add(rng, 2000)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	spare := func() int64 {
-		var st syscall.Stat_t
-		if err := syscall.Stat(l.tail.seg.path(), &st); err != nil {
-			t.Fatal(err)
+		stat := func() (spare int64, modified syscall.Timespec) {
+			var st syscall.Stat_t
+			if err := syscall.Stat(l.tail.seg.path(), &st); err != nil {
+				t.Fatal(err)
+			}
+			return st.Blocks*512 - l.tail.end, st.Mtim
 		}
-		return st.Blocks*512 - l.tail.end
-	}
-	open := spare()
-	l.CloseFiles()
-	if page := int64(syscall.Getpagesize()); open < page || spare() >= page {
-		t.Errorf("got %d spare bytes while the tail is open and %d after that, want a reservation and less than a page", open, spare())
+		d.run(tickEvent)
+		before, written := stat()
+		if crash {
+			s.Abandon()
+			s, _ = openDrivenStore(t, dir, 1<<20)
+			w.checkLog(t, openLog(t, s, "a-0"))
+		} else {
+			l.CloseFiles()
+		}
+		after, modified := stat()
+		if page := int64(syscall.Getpagesize()); before < page || after >= page {
+			t.Errorf("crash %v: got %d spare bytes and then %d, want a reservation and then less than a page", crash, before, after)
+		}
+		if !crash && modified != written {
+			t.Errorf("got the modification time %v, want that of the last write, %v", modified, written)
+		}
 	}
 }
