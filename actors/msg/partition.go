@@ -221,6 +221,8 @@ type TopicConfig struct {
 	KeySchema, ValueSchema SchemaRule
 	// Delay is set for a staging topic.
 	Delay DelayConfig
+	// Placement is misplaced.keys.
+	Placement KeyPlacement
 }
 
 // LimitsCompactionLag reports whether the topic is compacted, and has a max.compaction.lag.ms.

@@ -24,6 +24,8 @@ var delayMetrics = metrics[delay.Stats]{
 		func(s *delay.Stats) float64 { return float64(s.Delivered) }},
 	{newDesc("delay", "failing_partitions", "Partitions led here whose last attempt to deliver has failed. The log has the cause.",
 		"topic"), gauge, func(s *delay.Stats) float64 { return float64(s.Failing) }},
+	{newDesc("delay", "held_keys", "Keys that wait behind a record that the target rejects, in the partitions led here.", "topic"),
+		gauge, func(s *delay.Stats) float64 { return float64(s.HeldKeys) }},
 	{newDesc("delay", "skipped_records", "Records without a due time in the partitions led here. They are never delivered.", "topic"),
 		gauge, func(s *delay.Stats) float64 { return float64(s.Skipped) }},
 }

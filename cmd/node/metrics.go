@@ -106,6 +106,7 @@ func (n *Node) registerMetrics() {
 		directoryCollector{n},
 		clusterLinkCollector{n},
 		delayCollector{n},
+		misplacedCollector{n},
 	)
 	if n.o.TLS != nil {
 		n.registry.MustRegister(n.newExpiryGauge())

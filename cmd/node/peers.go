@@ -177,6 +177,7 @@ func (n *Node) notifyPeerDown(peer msg.NodeID) {
 	}
 	n.network.messenger.PeerDown(peer)
 	n.network.calls.PeerDown(peer)
+	n.actors.schedulers.PeerDown()
 	n.actors.host.PeerDown(peer)
 }
 

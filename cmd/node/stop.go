@@ -79,6 +79,9 @@ func (n *Node) transferLeaderships(ctx context.Context) {
 	if n.actors.host == nil {
 		return
 	}
+	if n.stage() >= actorsStarted {
+		n.actors.schedulers.Drain(ctx)
+	}
 	handed := make(chan struct{})
 	n.actors.host.TransferLeaderships(func() { close(handed) })
 	select {

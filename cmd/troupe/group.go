@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 func (s shell) group() *cobra.Command {
@@ -62,6 +65,8 @@ func (s shell) groupDelete() *cobra.Command {
 			switch {
 			case a.Err == nil:
 				gone = append(gone, a.Group)
+			case errors.Is(a.Err, kerr.NonEmptyGroup) && strings.HasPrefix(a.Group, msg.DelayGroupPrefix):
+				failed[a.Group] = fmt.Errorf("group %s says which delayed records were delivered; delete its staging topic first", a.Group)
 			case errors.Is(a.Err, kerr.NonEmptyGroup):
 				failed[a.Group] = fmt.Errorf("group %s has members; stop them first: `troupe group describe %s` shows them", a.Group,
 					shellWord(a.Group))

@@ -33,6 +33,8 @@ func (s shell) groupRedrive() *cobra.Command {
 			"the command has begun.\n\n" +
 			"The committed offsets of the group " + redrive.GroupPrefix + "GROUP remember what was sent, so the command can be\n" +
 			"interrupted and repeated. It exits with 1 if records can't be sent because their topic no longer has them.\n" +
+			"With --republish, the copies in the letters of such records are published to the topic, for all its readers. That needs\n" +
+			"Write on the topic, and includes the records that earlier runs have reported as gone.\n\n" +
 			"It needs Read on the group, on its topics and on its dead-letter topic, and uses the HTTP listener of any node (--operator).",
 		Example: "  troupe group redrive mailer",
 		Args:    arguments(cobra.ExactArgs(1)),
@@ -50,7 +52,7 @@ func (s shell) groupRedrive() *cobra.Command {
 		if err != nil && ctx.Err() != nil {
 			err = errors.New("interrupted; repeat the command to send the rest")
 		}
-		if err != nil && r.examined+r.total.Sent+r.total.Gone == 0 {
+		if err != nil && r.examined+r.total.Sent+r.total.Republished+r.total.Gone == 0 {
 			return err
 		}
 		if r.asJSON {
@@ -65,6 +67,7 @@ func (s shell) groupRedrive() *cobra.Command {
 		return err
 	}
 	s.operatorFlags(c, &r.operator)
+	c.Flags().BoolVar(&r.next.Republish, "republish", false, "publish the copy in a letter if its topic no longer has the record")
 	return c
 }
 
@@ -86,6 +89,9 @@ func (r *redriving) advance(ctx context.Context) (step, error) {
 
 func (r *redriving) print(out io.Writer) {
 	fmt.Fprintf(out, "sent %s back to group %s\n", counted(r.total.Sent, "record"), printable(r.group, ""))
+	if r.total.Republished > 0 {
+		fmt.Fprintf(out, "published %s again\n", counted(r.total.Republished, "record"))
+	}
 	if r.total.Skipped > 0 {
 		fmt.Fprintf(out, "skipped %s that this group did not write\n", counted(r.total.Skipped, "record"))
 	}
@@ -94,5 +100,10 @@ func (r *redriving) print(out io.Writer) {
 	}
 	if more := r.total.Gone - int64(len(r.total.GoneRecords)); more > 0 {
 		fmt.Fprintf(out, "gone: %d more\n", more)
+	}
+	if r.total.Rejection != "" {
+		fmt.Fprintf(out, "not published: %s\n", printable(r.total.Rejection, ""))
+	} else if r.total.Copies > 0 {
+		fmt.Fprintf(out, "the letters have a copy of %s; --republish publishes those\n", counted(r.total.Copies, "gone record"))
 	}
 }

@@ -10,6 +10,7 @@ import (
 var commandAliases = map[string]string{
 	"topic": "topics", "topic list": "ls", "topic delete": "rm remove", "topic alter": "alter-config", "topic describe": "info",
 	"group": "groups", "group list": "ls", "group delete": "rm remove",
+	"queue": "queues", "queue list": "ls", "queue delete": "rm remove",
 	"cluster status": "info metadata describe",
 	"partition":      "partitions",
 	"txn":            "transaction transactions", "txn list": "ls",

@@ -4,12 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/queues"
 )
 
 // alteredTopic is the output of topic alter.
@@ -42,7 +47,8 @@ func (s shell) topicAlter() *cobra.Command {
 		if err := convertUnits(c.ErrOrStderr(), set); err != nil {
 			return err
 		}
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
@@ -55,6 +61,9 @@ func (s shell) topicAlter() *cobra.Command {
 		}
 		if err := widen(c.Context(), admin, args[0], partitions); err != nil {
 			return err
+		}
+		if partitions > 0 {
+			warnOfMovedKeys(c.Context(), cl, args[0], c.ErrOrStderr())
 		}
 		if r.asJSON {
 			return printJSON(c.OutOrStdout(), alteredTopic{args[0], pairs(set), unset, partitions})
@@ -111,4 +120,26 @@ func widen(ctx context.Context, admin *kadm.Client, topic string, partitions int
 		}
 	}
 	return nil
+}
+
+// warnOfMovedKeys names what relies on the partitions of a topic's keys, as far as the user may see that.
+func warnOfMovedKeys(ctx context.Context, cl *kgo.Client, topic string, warnings io.Writer) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the change is made, and must not wait for a coordinator that is down
+	defer cancel()
+	admin := kadm.NewClient(cl)
+	groups, _ := admin.ListGroupsByType(ctx, []string{overview.ShareType})
+	read := overview.ShareOffsets(ctx, admin, groups.Groups()...)
+	for _, group := range groups.Groups() {
+		if len(read[group].Offsets[topic]) == 0 {
+			continue
+		}
+		if own, _ := kafkaclient.OwnConfigsOfGroup(ctx, cl, group); own["share.ordering"] == "key" {
+			fmt.Fprintf(warnings, "warning: group %s keeps the order of keys only within a partition, and keys move now: new records "+
+				"can overtake unfinished ones; pause the producers until its lag is 0\n", printable(group, ""))
+		}
+	}
+	if staging, _ := queues.StagingTopic(ctx, admin, topic); staging != "" {
+		fmt.Fprintf(warnings, "warning: delayed records keep their partition only while %s has as many partitions as %s; add some there "+
+			"only when none is pending, or keys lose their order\n", staging, topic)
+	}
 }

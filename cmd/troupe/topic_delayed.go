@@ -62,5 +62,14 @@ func printDelayed(out io.Writer, d *rest.Delayed) error {
 		rows = append(rows, []string{r.DeliverAt.Format("2006-01-02T15:04:05.000Z"), strconv.Itoa(int(r.Partition)),
 			strconv.FormatInt(r.Offset, 10), key, strconv.Itoa(r.ValueBytes)})
 	}
-	return table(out, rows)
+	err = table(out, rows)
+	for _, r := range d.Records {
+		if r.Rejection != "" {
+			fmt.Fprintf(out, "rejected: partition %d, offset %d: %s\n", r.Partition, r.Offset, printable(r.Rejection, ""))
+		}
+	}
+	if d.Held > 0 {
+		fmt.Fprintf(out, "%s held back until the target accepts the first of each key\n", counted(d.Held, "record"))
+	}
+	return err
 }

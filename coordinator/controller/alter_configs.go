@@ -73,7 +73,7 @@ func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bo
 // keepUnnamed keeps what is a broker config here and not in Kafka, where replacing the configs does not affect it either. Otherwise
 // a tool that sets one default would turn off the ACLs.
 func keepUnnamed(a *msg.AlteredResource, before, after map[string]string) {
-	for _, key := range []string{authorizerMode, configs.TransactionVersion, metadata.LastUserDeleted} {
+	for _, key := range []string{authorizerMode, configs.TransactionVersion, configs.ShareVersion, metadata.LastUserDeleted} {
 		named := slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool { return op.Name == key })
 		if value, set := before[key]; set && !named {
 			after[key] = value

@@ -5,11 +5,16 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
-// checkConditions checks a topic that turns on conditional writes. A leader of an earlier release would ignore the conditions.
+// checkConditions checks a topic that turns on conditional writes or misplaced.keys, which a leader of an earlier release would ignore.
 func (r *round) checkConditions(t msg.ResourceType, name string, changed map[string]string) error {
+	_, placesKeys := changed[msg.MisplacedKeysConfig]
 	switch level := r.image().Level(); {
+	case placesKeys && level < metadata.JobsLevel:
+		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes",
+			msg.MisplacedKeysConfig, metadata.JobsLevel, level)
 	case t != msg.TopicResource || msg.ParseConditionMode(changed[msg.ConditionsConfig]) == msg.NoConditions:
 	case msg.InternalTopic(name) || name == msg.SchemasTopic:
 		return msg.Errorf(kerr.InvalidConfig, "%s can't be set for topic %s, which the nodes write themselves", msg.ConditionsConfig, name)
@@ -26,6 +31,10 @@ func (r *round) checkKeysStay(t *msg.ExpandedTopic) error {
 	if !t.ByLink && msg.ParseConditionMode(r.image().Overrides(msg.TopicResource, t.Name)[msg.ConditionsConfig]) == msg.KeyConditions {
 		return msg.Errorf(kerr.PolicyViolation, "topic %s has %s=key, and its keys would move to other partitions: copy its records to "+
 			"a topic with more partitions", t.Name, msg.ConditionsConfig)
+	}
+	if _, rejects := configs.MisplacedKeys(r.image().Overrides(msg.TopicResource, t.Name)); rejects && !t.ByLink {
+		return msg.Errorf(kerr.PolicyViolation, "topic %s has %s=reject, and its keys would move to other partitions, out of order: let "+
+			"its readers catch up, and set that to warn while you add partitions", t.Name, msg.MisplacedKeysConfig)
 	}
 	return nil
 }

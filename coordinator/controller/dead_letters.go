@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
@@ -15,7 +16,9 @@ func (r *round) checkDeadLetters(t msg.ResourceType, key, value string) error {
 	if t != msg.GroupResource || key != configs.DeadLetterTopic || strings.TrimSpace(value) == "" {
 		return nil
 	}
-	if err := r.node.CheckDeadLetterTopic(r.image(), strings.TrimSpace(value)); err != nil {
+	image, topic := r.image(), strings.TrimSpace(value)
+	_, exists := image.Topic(topic)
+	if err := r.node.CheckDeadLetterTopic(image, topic, !exists && image.Level() >= metadata.JobsLevel); err != nil {
 		return msg.Errorf(kerr.InvalidConfig, "invalid %s: %v", key, err)
 	}
 	return nil

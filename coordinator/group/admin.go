@@ -54,6 +54,9 @@ func (c *core) deleteGroup(q *msg.DeleteGroup) error {
 			return err
 		}
 	}
+	if err := c.checkNoCursors(q.Group); err != nil {
+		return err
+	}
 	c.forget(g)
 	return nil
 }

@@ -109,6 +109,10 @@ func (c *core) acceptOffset(q *msg.CommitOffsets, o *msg.CommittedOffset) (v off
 		o.Err = kerr.OffsetMetadataTooLarge
 		return offset{}, false
 	}
+	if c.hasCursor(q.Group, namedPartition{o.Topic, o.Partition}) && !strings.HasPrefix(metadata, cursorMetadata) {
+		o.Err = errCursor(kerr.PolicyViolation, o.Topic)
+		return offset{}, false
+	}
 	v = offset{offset: o.Offset, epoch: o.LeaderEpoch, metadata: metadata, committed: c.now.UnixMilli(), expires: -1}
 	if q.Retention >= 0 {
 		v.expires = c.now.Add(q.Retention).UnixMilli()
@@ -225,7 +229,7 @@ func (c *core) deleteOffsets(q *msg.DeleteOffsets) error {
 		if _, known := reads[o.Topic]; !known {
 			reads[o.Topic] = g.kind.reads(c, o.Topic)
 		}
-		if reads[o.Topic] {
+		if reads[o.Topic] || c.hasCursor(q.Group, at) {
 			o.Err = kerr.GroupSubscribedToTopic
 			continue
 		}

@@ -1,8 +1,6 @@
 package metadata
 
-import (
-	"github.com/troupe/troupe/actors/msg"
-)
+import "github.com/troupe/troupe/actors/msg"
 
 // FeatureLevel is the highest feature level that this program supports. It is raised with every new kind or version of
 // a record, since older programs can't read it.
@@ -27,6 +25,10 @@ const LogStartLevel = 7
 
 // QueuesLevel is the feature level from which on every node knows share groups, delayed delivery and conditional writes.
 const QueuesLevel = 8
+
+// JobsLevel is the feature level from which on every node knows holds on delayed keys, misplaced.keys, share.version=2, and the letters
+// that a redrive has left.
+const JobsLevel = 9
 
 // HealthLevel is the feature level from which on nodes compare their clocks, report their health and load, and repair parts of logs.
 const HealthLevel = 9

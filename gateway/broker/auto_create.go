@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -104,5 +105,19 @@ func (b *Broker) EnsureTopic(client *auth.Client, topic string, done func(error)
 			return
 		}
 		done(nil)
+	})
+}
+
+// createDeadLetterTopic creates a topic with the cluster's defaults. It authorizes nothing.
+func (b *Broker) createDeadLetterTopic(name string, done func(error)) {
+	build := func() *msg.CreateTopics {
+		return &msg.CreateTopics{Topics: []*msg.NewTopic{{Name: name, Partitions: -1, ReplicationFactor: -1,
+			Configs: map[string]*string{configs.AcceptsDeadLetters: new("true")}}}}
+	}
+	b.DecideNewTopics(internalTopicTimeout, build, func(q *msg.CreateTopics, err error) {
+		if _, exists := b.o.Image().Topic(name); err == nil && !exists { // several partitions may ask at the same time
+			err = q.Topics[0].Err
+		}
+		done(err)
 	})
 }

@@ -1,9 +1,11 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/validate"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // StagingTopic returns the topic to which delayed records for a topic are appended. choosesPartition says that the client has named
@@ -77,4 +80,23 @@ func (b *Broker) FetchCursors(topic string, id msg.TopicID, partitions []int32, 
 		}
 		done(cursors, err)
 	})
+}
+
+// CheckDelayed returns why a target would reject the copy of a staged record now, or nil. It never blocks.
+func (b *Broker) CheckDelayed(r record.Record, target string, config *msg.TopicConfig, now time.Time) error {
+	if size := record.HeaderSize + validate.CopySize(&r); size > config.MaxMessageBytes {
+		return fmt.Errorf("the record takes %d bytes, and max.message.bytes of %s is %d", size, target, config.MaxMessageBytes)
+	}
+	r.Timestamp = now.UnixMilli()
+	if bad := cmp.Or(validate.CheckRecord(&r, config, now), validate.CheckSchema(&r, target, config, b.o.Schemas)); bad != nil {
+		return errors.New(bad.Message)
+	}
+	return nil
+}
+
+// RefreshSchemas brings the schemas of CheckDelayed up to date, which can take seconds.
+func (b *Broker) RefreshSchemas() {
+	if b.o.Schemas != nil {
+		_ = b.o.Schemas.Refresh() // while the registry can't be read, what is known has to do
+	}
 }

@@ -27,6 +27,8 @@ type Delayed struct {
 	// Pending counts all of them, and Next has those that are due first.
 	Pending int64
 	Next    []DelayedRecord
+	// Held counts those that are overdue because the target rejects them, or an earlier one with their key.
+	Held int64
 }
 
 // DelayedRecord is a pending record. Its partition and offset are those in the staging topic.
@@ -35,6 +37,9 @@ type DelayedRecord struct {
 	Partition  int32
 	Key        []byte
 	ValueBytes int
+	Held       bool
+	// Rejection is why the target does not accept it, or "".
+	Rejection string
 }
 
 // keepNext keeps the first limit records.
@@ -64,13 +69,20 @@ func (b *Broker) AwaitDelayed(ctx context.Context, c *auth.Client, topic string,
 	}
 	cursors, err := b.awaitCursors(ctx, staging)
 	d := &Delayed{Staging: staging.Name, Target: configs.DelayTarget(image.Overrides(msg.TopicResource, staging.Name))}
+	rejection := b.explainRejections(image, staging.Name)
 	for p := 0; p < len(cursors) && err == nil; p++ {
 		err = b.visitStaged(ctx, c, staging, int32(p), cursors[p].Start, func(r *fetch.Record) bool {
 			at, invalid := due.Time(r.Headers, r.Timestamp)
-			if position := (due.Position{Due: at, Offset: r.Offset}); invalid == nil && !cursors[p].Delivered(position) {
-				key := bytes.Clone(r.Key[:min(len(r.Key), maxListedKey)])
-				d.Pending, d.Next = d.Pending+1, append(d.Next, DelayedRecord{position, r.Partition, key, len(r.Value)})
+			position := due.Position{Due: at, Offset: r.Offset}
+			held := cursors[p].Held(r.Key, position)
+			if invalid != nil || !held && cursors[p].Delivered(position) {
+				return true
 			}
+			if held {
+				d.Held++
+			}
+			key := bytes.Clone(r.Key[:min(len(r.Key), maxListedKey)])
+			d.Pending, d.Next = d.Pending+1, append(d.Next, DelayedRecord{position, r.Partition, key, len(r.Value), held, rejection(r)})
 			if len(d.Next) > 2*limit {
 				d.keepNext(limit)
 			}
@@ -79,6 +91,24 @@ func (b *Broker) AwaitDelayed(ctx context.Context, c *auth.Client, topic string,
 	}
 	d.keepNext(limit)
 	return d, err
+}
+
+// explainRejections returns the function for DelayedRecord.Rejection.
+func (b *Broker) explainRejections(image *metadata.Image, staging string) func(*fetch.Record) string {
+	t, err := validate.DelayTarget(image, staging)
+	if err != nil {
+		return func(*fetch.Record) string { return err.Error() }
+	}
+	config, now := b.o.Configs.Topic(image, t), b.o.Clock.Now()
+	if validate.NeedsSchemas(config) {
+		b.RefreshSchemas()
+	}
+	return func(r *fetch.Record) string {
+		if err := b.CheckDelayed(r.Record, t.Name, config, now); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
 }
 
 func (b *Broker) awaitCursors(ctx context.Context, staging *metadata.Topic) ([]due.Cursor, error) {

@@ -83,7 +83,7 @@ func (c *client) stage(ctx context.Context, s sender, m *Message) error {
 		return err
 	}
 	if p, ok := s.(partitioning); ok && m.Topic == to.target && to.partitions != to.targetPartitions {
-		if chosen := p.partitioner()(m, to.targetPartitions); chosen >= 0 && (m.Key == nil || chosen != to.partitionOf(0, m.Key)) {
+		if chosen := p.partitioner()(m, to.targetPartitions); chosen >= 0 && (m.Key == nil || chosen != to.partitionOf(0, 0, m.Key)) {
 			return errorf(kerr.PolicyViolation, "publishing a delayed message to partition %d of %s: the topic has %d partitions, and its "+
 				"staging topic %s has %d; give both the same number, or use ByKey", chosen, m.Topic, to.targetPartitions, to.name,
 				to.partitions)
@@ -124,11 +124,11 @@ func (s staging) check(m *Message, now time.Time) (int64, error) {
 }
 
 // partitionOf returns the partition of the target that gets a message from a staging partition.
-func (s staging) partitionOf(staged int32, key []byte) int32 {
-	if s.partitions == s.targetPartitions || key == nil {
-		return staged % int32(s.targetPartitions)
+func (s staging) partitionOf(staged int32, offset int64, key []byte) int32 {
+	if s.partitions == s.targetPartitions {
+		return staged
 	}
-	return model.PartitionOf(key, s.targetPartitions)
+	return model.SpreadPartition(key, offset+int64(staged), s.targetPartitions)
 }
 
 // findStaging looks up the staging topic for a topic. While the cluster does not respond, the last result stays in use.

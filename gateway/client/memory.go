@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -193,6 +194,9 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	}
 	if int(p) >= n {
 		return Ack{}, errorf(kerr.UnknownTopicOrPartition, "%s: it has %d partitions, and no %d", operation, n, p)
+	}
+	if t.configs[misplacedKeys] == "reject" && model.Misplaced(m.Key, p, n) {
+		return Ack{}, errorf(kerr.InvalidRecord, "%s: the key does not belong in partition %d (%s): use ByKey", operation, p, misplacedKeys)
 	}
 	if limit, err := strconv.Atoi(t.configs["max.message.bytes"]); err == nil && m.size() > limit {
 		return Ack{}, errorf(kerr.MessageTooLarge, "%s: the message takes %d bytes, where max.message.bytes is %d", operation, m.size(),

@@ -87,7 +87,7 @@ func (m *Memory) deliver(d memoryDelayed) bool {
 		return false
 	}
 	if r.transaction.visible() {
-		target, p := m.topics[to.target], to.partitionOf(d.partition, r.Key)
+		target, p := m.topics[to.target], to.partitionOf(d.partition, d.offset, r.Key)
 		delivered := Message{Topic: to.target, Partition: p, Offset: int64(len(target.partitions[p])), Time: millis(d.clock.Now()),
 			Key: r.Key, Value: r.Value}
 		for _, h := range r.Headers {

@@ -1,6 +1,7 @@
 package due
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +48,7 @@ func TestDueTimesAreParsedOrRejectedWithTheirCause(t *testing.T) {
 // Later releases must read what is stored.
 func TestCursorKeepsItsFormat(t *testing.T) {
 	want, stored := Cursor{Start: 3, End: 9, Last: Position{Due: 1_800_000_000_000, Offset: 7}}, "delay/1 end=9 due=1800000000000 offset=7"
-	if got, err := ParseCursor(3, stored); got != want || err != nil || want.Metadata() != stored {
+	if got, err := ParseCursor(3, stored); !got.Equal(want) || err != nil || want.Metadata() != stored {
 		t.Errorf("got %+v, %v and %q, want %+v and %q", got, err, want.Metadata(), want, stored)
 	}
 	for _, foreign := range []string{"", "delay/2 end=9 due=1 offset=7", stored + " more"} {
@@ -63,5 +64,17 @@ func TestDueTimesAndConditionsInAnySpellingStayInTheStagingTopic(t *testing.T) {
 		if got := StagingOnly(key); got != want {
 			t.Errorf("%s: got %v, want %v", key, got, want)
 		}
+	}
+}
+
+func TestHoldsKeepTheirFormatAndFitIntoTheMetadata(t *testing.T) {
+	want := Cursor{End: 9, Holds: []Hold{{KeyOf([]byte("a"), 1), 1, 2, 3, Position{4, 5}}}}
+	if got, err := ParseCursor(0, "delay/2 end=9 due=0 offset=0;ypeBEsobvcoCBAYICg"); !got.Equal(want) {
+		t.Errorf("got %+v (%v), want %+v", got, err, want)
+	}
+	const n = 1<<48 - 1
+	full := Cursor{n, n, Position{n, n}, slices.Repeat([]Hold{{Key{}, n, n, n, Position{n, n}}}, HoldsWithin(4096))}
+	if got := len(full.Metadata()); got > 4096 {
+		t.Errorf("got %d bytes, want at most 4096", got)
 	}
 }

@@ -51,7 +51,10 @@ func (a *administration) serveRedrive(w http.ResponseWriter, q *http.Request) {
 			}
 		}
 		progress, err := a.redrive.Send(q.Context(), clientOf(q), q.PathValue("group"), plan)
-		if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		if errors.Is(err, kerr.TopicAuthorizationFailed) && plan.Republish {
+			return nil, &missingRight{"READ and WRITE on the group's topics, and READ on its dead-letter topic",
+				kerr.TopicAuthorizationFailed}
+		} else if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return nil, &missingRight{"READ on the group's topics and on its dead-letter topic", kerr.TopicAuthorizationFailed}
 		}
 		return progress, asNotFound(err)

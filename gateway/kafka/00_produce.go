@@ -205,6 +205,9 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	}
 	at, records := validate.RegistryPosition(topic.Name, requested.Records)
 	batch, refusal := p.validateBatch(records, image, config, now)
+	if refusal == nil && config.Placement.Partitions > 0 {
+		refusal = p.server.Broker.Queues().Of(topic, requested.Partition).CheckPlacement(&p.checks, batch, config)
+	}
 	var conditions *msg.Conditions
 	if refusal == nil {
 		batch, refusal = p.checks.ReadConditions(batch, config, p.conditional, &conditions)

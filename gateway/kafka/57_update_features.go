@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -19,7 +20,8 @@ import (
 //
 // v1: the upgrade type, and validation only; v2: no results for single features.
 //
-// Only transaction.version can be changed. It tells clients which protocol to use; as in Kafka, nodes serve both at any level,
+// share.version can be 1 or 2, and dead letters work at both.
+// transaction.version tells clients which protocol to use; as in Kafka, nodes serve both at any level,
 // by the version of each request. The level is stored as the broker config of that name, which nodes of earlier releases
 // ignore: they keep advertising 2, with a lower epoch. An invalid update fails the whole request with INVALID_UPDATE_VERSION.
 func init() { register(0, 2, (*Server).updateFeatures) }
@@ -35,11 +37,14 @@ type feature struct {
 func (s *Server) features(image *metadata.Image) []feature {
 	all := []feature{{name: "group.version", lowest: 1, level: 1, highest: 1}} // consumer groups (KIP-848)
 	if hasTransactions(image) {
-		all = append(all, feature{name: configs.TransactionVersion, lowest: 0, level: s.configs.Node().TransactionVersion(image),
-			highest: int16(msg.TransactionV2)}) // KIP-890
+		all = append(all, feature{name: configs.TransactionVersion, lowest: 0, highest: int16(msg.TransactionV2),
+			level: s.configs.Node().FeatureVersion(image, configs.TransactionVersion)}) // KIP-890
 	}
-	if image.Level() >= metadata.QueuesLevel {
-		all = append(all, feature{name: "share.version", lowest: 1, level: 1, highest: 1}) // share groups (KIP-932)
+	if image.Level() >= metadata.JobsLevel {
+		all = append(all, feature{name: configs.ShareVersion, lowest: 1, highest: 2,
+			level: s.configs.Node().FeatureVersion(image, configs.ShareVersion)}) // dead letters (KIP-1191)
+	} else if image.Level() >= metadata.QueuesLevel {
+		all = append(all, feature{name: configs.ShareVersion, lowest: 1, level: 1, highest: 1}) // share groups (KIP-932)
 	}
 	return all
 }
@@ -72,37 +77,39 @@ func (s *Server) updateFeatures(c *conn.Call, req *kmsg.UpdateFeaturesRequest) {
 	}
 	image := s.Image()
 	features := s.features(image)
-	var change *kmsg.UpdateFeaturesRequestFeatureUpdate
+	levels := map[string]int16{}
 	for i := range req.FeatureUpdates {
 		u := &req.FeatureUpdates[i]
 		if err := checkFeature(features, req.Version, u); err != nil {
 			reply(err)
 			return
 		}
-		if u.Feature == configs.TransactionVersion {
-			change = u
+		if u.Feature == configs.TransactionVersion || u.Feature == configs.ShareVersion && image.Level() >= metadata.JobsLevel {
+			levels[u.Feature] = u.MaxVersionLevel
 		}
 	}
-	if change == nil {
+	if len(levels) == 0 {
 		reply(nil)
 		return
 	}
-	s.setTransactionVersion(req, change.MaxVersionLevel, reply)
+	s.storeFeatures(req, levels, reply)
 }
 
-// setTransactionVersion stores a level. It also stores the one that this node knows, since its image may lag.
-func (s *Server) setTransactionVersion(req *kmsg.UpdateFeaturesRequest, level int16, done func(error)) {
-	value := strconv.Itoa(int(level))
+// storeFeatures stores levels. It also stores those that this node knows, since its image may lag.
+func (s *Server) storeFeatures(req *kmsg.UpdateFeaturesRequest, levels map[string]int16, done func(error)) {
 	build := func() *msg.AlterConfigs {
-		return &msg.AlterConfigs{ValidateOnly: req.ValidateOnly, Resources: []*msg.AlteredResource{{
-			Type: msg.BrokerResource, Ops: []msg.ConfigOp{{Kind: msg.ConfigSet, Name: configs.TransactionVersion, Value: &value}},
-		}}}
+		defaults := &msg.AlteredResource{Type: msg.BrokerResource}
+		for _, name := range slices.Sorted(maps.Keys(levels)) {
+			defaults.Ops = append(defaults.Ops, msg.ConfigOp{Kind: msg.ConfigSet, Name: name, Value: new(strconv.Itoa(int(levels[name])))})
+		}
+		return &msg.AlterConfigs{ValidateOnly: req.ValidateOnly, Resources: []*msg.AlteredResource{defaults}}
 	}
+	level := levels[configs.TransactionVersion] // the only one that is sent to a controller of an earlier release
 	askController(s, requestTimeout(req.TimeoutMillis), build, func(q *msg.AlterConfigs, requestErr error) {
 		switch err := itemError(requestErr, func() error { return q.Resources[0].Err }); {
 		case !errors.Is(err, kerr.InvalidConfig): // which means that the controller does not know the config
 			done(err)
-		case level == s.configs.Node().TransactionVersion(s.Image()):
+		case level == s.configs.Node().FeatureVersion(s.Image(), configs.TransactionVersion):
 			done(nil)
 		default:
 			done(invalidUpdate(configs.TransactionVersion, level, "the controller runs an earlier release: upgrade all nodes first"))

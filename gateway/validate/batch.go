@@ -77,7 +77,8 @@ func (q *Request) admit(b record.Batch, config *msg.TopicConfig, now time.Time) 
 	}
 	earliest, latest := timeBounds(config, now)
 	timed := earliest > math.MinInt64 || b.MaxTimestamp() > latest || b.BaseTimestamp() > latest
-	if b.Compression() != record.None && (config.Compact || timed || recompresses(b, config) || NeedsSchemas(config)) {
+	keyed := config.Compact || config.Placement.Partitions > 0
+	if b.Compression() != record.None && (keyed || timed || recompresses(b, config) || NeedsSchemas(config)) {
 		defer q.check(b) // only to count what the checks below decompress: the topic trusts the rest
 	}
 	if config.Compact {

@@ -57,6 +57,7 @@ func (c *Configs) Topic(image *metadata.Image, t *metadata.Topic) *msg.TopicConf
 		return config
 	}
 	parsed := configs.Topic(c.node.Topic(image, t.Name))
+	parsed.Placement = placementOf(image, t, parsed.Delay.Target != "")
 	if parsed.Delay.Target != "" {
 		c.adoptTarget(image, t.Name, &parsed)
 	}

@@ -33,10 +33,10 @@ var mutants = []mutation.Mutant{
 		"c.Start, c.End = min(", "if GONE { c.End = c.Start }; c.Start, c.End = min(")},
 	{Name: "copies-outside-the-transaction", Finding: "doubled: ", Cuts: mutation.Replace(delay+"transaction.go",
 		"b.StampTransaction()", "if GONE { b, p := record.Build(r.batches[partition], now), msg.Producer{}\n"+
-			"t.append(p, r.target, partition, b, written); continue }\nb.StampTransaction()")},
+			"writes[partition] = func(done func(error)) { t.append(p, r.target, partition, b, done) }; continue }\nb.StampTransaction()")},
 	{Name: "unknown-outcome-is-failure", Finding: "doubled: ", Cuts: mutation.Replace(delay+"scheduler.go",
-		"if s.round != nil && cursor == s.round.cursor {",
-		"if GONE && s.round != nil {\n} else if s.round != nil && cursor == s.round.cursor {")},
+		"if s.round != nil && cursor.Equal(s.round.cursor) {",
+		"if GONE && s.round != nil {\n} else if s.round != nil && cursor.Equal(s.round.cursor) {")},
 
 	{Name: "aborted-records-count", Finding: "aborted: ", Cuts: mutation.Replace(delay+"log.go",
 		"var current record.Record", "if GONE { walk.Isolation = msg.ReadUncommitted }; var current record.Record")},

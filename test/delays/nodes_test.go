@@ -209,3 +209,24 @@ func TestALinkedCopyContinuesAtTheCursorOnceItGetsTheConfigs(t *testing.T) {
 	await(t, holds(t, west, target, "east", "west"))
 	await(t, holds(t, east, target, "east", "west"))
 }
+
+func TestARollingRestartAbortsNoDelivery(t *testing.T) {
+	if *restarts == 0 {
+		t.Skip("needs -delays.restarts, since a stall of the machine can outlast a handover")
+	}
+	nodes := cluster.Start(t, small()...)
+	c, l := connect(t, kafkaOf(nodes)), newLedger()
+	createTopics(t, c, target, 7, 3)
+	p := c.Publisher()
+	for round := range int32(*restarts) {
+		for n := range 6000 {
+			l.publish(t.Context(), p, time.Duration(n)*500*time.Microsecond)
+		}
+		check(t, p.Flush(t.Context()))
+		time.Sleep(time.Second)
+		check(t, nodes.Node(1+round%3).Stop())
+		nodes.Node(1 + round%3).Start()
+		await(t, func() error { return l.settled(t, c) })
+	}
+	check(t, l.verify(t, uncommitted(t, c)))
+}

@@ -17,6 +17,7 @@ import (
 var (
 	seeds     = flag.Int("delays.seeds", long.Size(2, 4), "how many seeds of faults to simulate")
 	firstSeed = flag.Uint64("delays.seed", 1, "the first of them")
+	restarts  = flag.Int("delays.restarts", 0, "how many real nodes to restart during deliveries")
 )
 
 // simulatedNodes is the size of the cluster whose nodes fail.
@@ -218,13 +219,13 @@ func TestLargeRecordsKeepTheirOrderAndWaitWhileTheTargetRejectsThem(t *testing.T
 		createTopics(t, c, "other", 1, 127) // which leaves each scheduler 512 KiB to read ahead
 		createTopics(t, c, target, 1, 1)
 		large := strings.Repeat("x", 600_000)
-		s.Publish(delayed("last", 8*time.Second), delayed("2"+large, 7*time.Second), delayed("1"+large, 6*time.Second),
+		s.Publish(keyed("last", 8*time.Second), keyed("l2"+large, 7*time.Second), keyed("l1"+large, 6*time.Second),
 			delayed("first", 5*time.Second))
 		limit("1000")
 		time.Sleep(10 * time.Second)
 		check(t, holds(t, c, target, "first")())
 		limit("1000000")
 		s.Await(time.Minute, func() error { return emptied(t.Context(), c, staging) })
-		check(t, holds(t, c, target, "first", "1"+large, "2"+large, "last")())
+		check(t, holds(t, c, target, "first", "l1"+large, "l2"+large, "last")())
 	}, sim.Nodes(1))
 }

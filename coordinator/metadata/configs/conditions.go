@@ -20,6 +20,12 @@ var conditionTopicKeys = []*Key{
 		Doc: "Not in Kafka: how many keys a partition may have if conditional.writes is key. A batch with a further key is rejected " +
 			"with POLICY_VIOLATION. Existing keys can still be written and deleted.",
 	},
+	{
+		Name: msg.MisplacedKeysConfig, Type: String, Default: is("auto"), allowed: oneOf("auto", "ignore", "warn", "reject"), whenSet: true,
+		Doc: "Not in Kafka: what happens to a record that is not in the partition that Kafka's Java producer chooses for its key. warn " +
+			"logs and counts it; with reject its batch fails with INVALID_RECORD, and the topic takes no further partitions. auto is " +
+			"warn with conditional.writes=key or delayed delivery, and otherwise ignore. A staging topic follows its target.",
+	},
 }
 
 var conditionBrokerKeys = []*Key{
@@ -40,4 +46,13 @@ func (r topicReader) readConditions(c *msg.TopicConfig) {
 		c.MaxKeys = r.read(MaxKeys).whole
 		c.TrustCompressed = false // all records are read anyway, and their offsets must be right
 	}
+}
+
+// MisplacedKeys returns what a topic with these overrides does about misplaced keys.
+func MisplacedKeys(overrides map[string]string) (checks, rejects bool) {
+	mode := trim(overrides[msg.MisplacedKeysConfig])
+	if mode == "" || mode == "auto" {
+		return msg.ParseConditionMode(overrides[msg.ConditionsConfig]) == msg.KeyConditions || DelaySource(overrides) != "", false
+	}
+	return mode != "ignore", mode == "reject"
 }

@@ -52,7 +52,7 @@ func (r topicReader) applyDelay(c *msg.TopicConfig) {
 // fixedWhileStaging are the configs that applyDelay overrules, with the values that it gives them.
 var fixedWhileStaging = [][2]string{
 	{"cleanup.policy", "delete"}, {"message.timestamp.type", "LogAppendTime"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"},
-	{"validate.compressed.records", "true"},
+	{"validate.compressed.records", "true"}, {msg.MisplacedKeysConfig, "auto"},
 }
 
 // UsesDelays reports whether a topic's overrides have a config of delayed delivery.

@@ -31,10 +31,10 @@ func (n Node) Broker(d Dynamic) Layers {
 	}
 }
 
-// TransactionVersion returns the level of the feature transaction.version. Every ApiVersions request needs it.
-func (n Node) TransactionVersion(d Dynamic) int16 {
+// FeatureVersion returns the level of TransactionVersion or ShareVersion. Every ApiVersions request needs it.
+func (n Node) FeatureVersion(d Dynamic, feature string) int16 {
 	layers := Layers{Cluster: d.Overrides(msg.BrokerResource, ""), Static: n.Static}
-	return int16(brokerNumber(TransactionVersion, layers.brokerLayers(msg.BrokerResource)))
+	return int16(brokerNumber(feature, layers.brokerLayers(msg.BrokerResource)))
 }
 
 // Topic returns the layers of a topic's configs on the node. A topic that does not exist, such as "", has no overrides.

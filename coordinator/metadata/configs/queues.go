@@ -15,7 +15,11 @@ const (
 	DeadLetterCopies   = "errors.deadletterqueue.copy.record.enable"
 	AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
 	deadLetterPrefix   = "errors.deadletterqueue.topic.name.prefix"
+	deadLetterCreation = "errors.deadletterqueue.auto.create.topics.enable"
 )
+
+// ShareVersion is the name of a Kafka feature, and of the config that stores its level.
+const ShareVersion = "share.version"
 
 // DeadLetterPrincipal is the config of a group that says with whose permissions its dead letters are written.
 const DeadLetterPrincipal = "troupe.deadletterqueue.principal"
@@ -69,6 +73,13 @@ var (
 	queueBrokerKeys = []*Key{{
 		Name: deadLetterPrefix, Type: String, Default: is("dlq."), whenSet: true, ClusterWide: true,
 		Doc: "With what the names of dead-letter topics have to begin. If it is empty, any name is allowed.",
+	}, {
+		Name: deadLetterCreation, Type: Boolean, Default: is("false"), whenSet: true, ClusterWide: true,
+		Doc: "Whether a share group may name a dead-letter topic that does not exist. It is created for the first dead letter.",
+	}, {
+		Name: ShareVersion, Type: Short, Default: is("1"), allowed: between(1, 2), whenSet: true, ClusterWide: true,
+		Doc: "The level of Kafka's feature of this name, which kafka-features.sh changes. Kafka needs 2 for dead letters; here they " +
+			"work at both levels.",
 	}}
 )
 
@@ -130,10 +141,15 @@ func parseISODuration(text string) time.Duration {
 	return time.Duration(min(seconds, 100*365*86400) * float64(time.Second))
 }
 
-// CheckDeadLetterTopic returns why share groups may not write to a topic, or nil.
-func (n Node) CheckDeadLetterTopic(d Dynamic, topic string) error {
+// CheckDeadLetterTopic returns why share groups may not write to a topic, or nil. creatable means that it is missing, and that all nodes
+// know how to create it.
+func (n Node) CheckDeadLetterTopic(d Dynamic, topic string, creatable bool) error {
 	if prefix := trim(*Resolve(msg.BrokerResource, deadLetterPrefix, n.Broker(d)).Value); !strings.HasPrefix(topic, prefix) {
 		return fmt.Errorf("got the topic %.255q, want one that begins with %q (%s)", topic, prefix, deadLetterPrefix)
+	}
+	if creatable && !msg.InternalTopic(topic) &&
+		strings.EqualFold(trim(*Resolve(msg.BrokerResource, deadLetterCreation, n.Broker(d)).Value), "true") {
+		return msg.CheckTopicName(topic)
 	}
 	if !strings.EqualFold(trim(d.Overrides(msg.TopicResource, topic)[AcceptsDeadLetters]), "true") || msg.InternalTopic(topic) {
 		return fmt.Errorf("topic %.255q does not exist or takes no dead letters: create it with %s=true", topic, AcceptsDeadLetters)

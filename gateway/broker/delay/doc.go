@@ -15,8 +15,8 @@
 //   - Copies of the topic get no msg.DelayConfigs, and no scheduler runs while an import or a link writes to a topic.
 //
 // Reading order: schedulers.go starts and stops the schedulers of a node, and scheduler.go is their actor. It reads the log in log.go,
-// keeps the records that are due soon in copies.go, builds rounds in round.go and large.go, and commits them in transaction.go. stats.go
-// has the metrics.
+// keeps the records that are due soon in copies.go, builds rounds in round.go and large.go, and commits them in transaction.go. holds.go
+// holds back the keys of rejected records, handover.go lets a round finish when the leader changes, and stats.go has the metrics.
 //
 // # The path of a delayed record
 //

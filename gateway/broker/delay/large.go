@@ -3,35 +3,44 @@ package delay
 import (
 	"time"
 
+	"github.com/troupe/troupe/gateway/broker/delay/schedule"
 	"github.com/troupe/troupe/wal/record"
 )
 
 // A record that exceeds its scheduler's part of maxCopyBytes is not read ahead. It gets a round of its own, and is read for each attempt
 // of that round, within maxLargeBytes. So a partition whose target rejects records holds nothing that others wait for.
 
-// readLarge gives a large round its record. If it returns false without an error, it has arranged for another step.
-func (s *scheduler) readLarge(log stagedLog, now time.Time) (found bool, _ error) {
-	r := s.round
-	if s.sending.Reserve(2*r.large.Size) != nil { // the batch, and the copy that an append gets
-		return false, nil
+// readLarge returns the copy of a large record. If it returns neither that nor an error, it has arranged for another step.
+func (s *scheduler) readLarge(log stagedLog, e schedule.Entry, now time.Time) (found *record.Record, _ error) {
+	if s.sending.Reserve(2*e.Size) != nil { // the batch, and the copy that an append gets
+		return nil, nil
 	}
-	var tooLarge error
-	next, _, err := log.visit(r.large.Offset, leastRead, func(one *record.Record) int64 {
-		found, tooLarge = one.Offset == r.large.Offset, r.target.checkSize(one)
-		if found && tooLarge == nil {
-			r.batches = map[int32][]record.Record{r.target.partitionOf(s.id.Partition, one.Key): {copyOf(one)}}
+	next, _, err := log.visit(e.Offset, leastRead, func(one *record.Record) int64 {
+		if one.Offset == e.Offset {
+			found = new(copyOf(one))
 		}
 		return enough
 	})
 	switch {
-	case found:
-		return true, tooLarge
-	case err == nil && next == r.large.Offset:
+	case found != nil:
+		return found, nil
+	case err == nil && next == e.Offset:
 		s.await(log, next, now)
-		return false, nil
+		return nil, nil
 	case err == nil:
-		err = errGone(r.large.Offset)
+		err = errGone(e.Offset)
 	}
 	s.forget()
-	return false, err
+	return nil, err
+}
+
+// nextLarge returns the record of the next attempt if it is large, or else nil.
+func (s *scheduler) nextLarge() *schedule.Entry {
+	if s.round != nil {
+		return s.round.large
+	}
+	if e, found := s.schedule.Next(); found && s.copies.isLarge(e) {
+		return &e
+	}
+	return nil
 }

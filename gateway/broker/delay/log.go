@@ -136,6 +136,9 @@ func (s *scheduler) scan(log stagedLog, scan schedule.Scan, now time.Time) error
 			return r.Offset + 1
 		}
 		e := schedule.Entry{Position: due.Position{Due: at, Offset: r.Offset}, Size: memoryOf(r)}
+		if !s.schedule.Covers(r.Key, e.Position) {
+			return r.Offset + 1
+		}
 		pending, more := s.schedule.Add(scan, e)
 		if pending && at < soon && s.copies.hasRoom(e) {
 			s.copies.add(r)

@@ -26,10 +26,10 @@ const (
 type target struct {
 	id   msg.TopicID
 	name string
-	// partitions are the target's. parallel means that the staging topic has as many.
-	partitions int
-	parallel   bool
-	batchBytes int
+	// partitions are the target's. parallel means that the staging topic has as many, and byKey that misplaced keys are rejected.
+	partitions      int
+	parallel, byKey bool
+	batchBytes      int
 }
 
 // round is what one transaction delivers: a batch for each of some partitions of the target, and the cursor after them.
@@ -42,6 +42,8 @@ type round struct {
 	firstDue int64
 	// large is the only record, if it was not read ahead. Then batches is only set while an attempt begins.
 	large *schedule.Entry
+	// failed is the write that has failed in the last attempt, if any: a partition, or cursorWrite.
+	failed *int32
 }
 
 // findTarget returns the target and its config, as the metadata has them now.
@@ -54,61 +56,95 @@ func (s *scheduler) findTarget() (target, *msg.TopicConfig, error) {
 	config := s.all.o.Configs.Topic(image, t)
 	staging, exists := image.TopicByID(s.id.Topic)
 	n := len(t.Partitions)
-	return target{t.ID, t.Name, n, exists && len(staging.Partitions) == n, config.MaxMessageBytes}, config, nil
+	return target{t.ID, t.Name, n, exists && len(staging.Partitions) == n, config.Placement.Rejects, config.MaxMessageBytes}, config, nil
 }
 
-// partitionOf returns the partition for the copy of a record from a staging partition. Between topics of the same size it keeps the
-// producer's choice.
-func (r target) partitionOf(staged int32, key []byte) int32 {
-	if r.parallel || key == nil {
-		return staged % int32(r.partitions)
+// partitionOf returns the partition for the copy of a record from a staging partition.
+func (r target) partitionOf(staged int32, offset int64, key []byte) int32 {
+	if r.parallel && (key == nil || !r.byKey) { // the producer's choice
+		return staged
 	}
-	return model.PartitionOf(key, r.partitions)
+	return model.SpreadPartition(key, offset+int64(staged), r.partitions)
 }
 
 // deliver begins the transaction of the next round, or of one that has failed, or else asks for a step when there may be one.
 func (s *scheduler) deliver(log stagedLog, now time.Time) {
-	if s.round == nil && !s.isDue(now) {
+	if lifts := s.schedule.Releases() && s.schedule.Empty(); s.round == nil && !lifts && !s.isDue(now) {
 		return
 	}
 	if trusts := s.all.o.TrustsClock; trusts != nil && !trusts() {
 		s.wake(now.Add(pollInterval))
 		return
 	}
-	to, config, err := s.findTarget()
-	if err == nil && s.round != nil && s.round.target != to {
-		s.forget()
-		s.wake(now)
-		return
-	}
-	if err == nil && s.round == nil {
-		s.take(to, now)
-	}
-	r := s.round
-	if err == nil && r.large != nil {
-		defer func() { r.batches = nil }()
-		var found bool
-		if found, err = s.readLarge(log, now); !found && err == nil {
-			return
-		}
-	}
-	if err == nil {
-		err = s.checkRound(config, now)
-	}
+	ready, err := s.prepare(log, now)
 	if err != nil {
 		s.fail(err, now)
 		s.wake(s.notBefore)
-		return
+	} else if ready && s.all.rounds.begin() {
+		s.commit(now)
 	}
+	if r := s.round; r != nil && r.large != nil {
+		r.batches = nil
+	}
+}
+
+// prepare makes sure that there is a round which the target should accept, since each failed transaction leaves duplicates for
+// read_uncommitted consumers. If it returns false without an error, it has arranged for another step.
+func (s *scheduler) prepare(log stagedLog, now time.Time) (ready bool, _ error) {
+	to, config, err := s.findTarget()
+	if err != nil || !s.knowsSchemas(config, now) {
+		return false, err
+	}
+	var large *record.Record
+	if e := s.nextLarge(); e != nil {
+		if large, err = s.readLarge(log, *e, now); large == nil {
+			return false, err
+		}
+	}
+	check := func(r record.Record) error { return s.broker.CheckDelayed(r, to.name, config, now) }
+	if s.round == nil {
+		if err := s.take(to, large, check, now); err != nil {
+			return false, err
+		}
+	} else if !s.canRepeat(to, large, check) {
+		s.forget()
+		s.wake(now)
+		return false, nil
+	}
+	for _, p := range s.round.partitions() {
+		if s.broker.Leadership(msg.TopicPartition{Topic: to.id, Partition: p}).Leader == msg.NoNode {
+			return false, fmt.Errorf("partition %d of %s has no leader", p, to.name)
+		}
+	}
+	return true, nil
+}
+
+// canRepeat gives a round that has failed its large record again, and reports whether it still suits the target.
+func (s *scheduler) canRepeat(to target, large *record.Record, check func(record.Record) error) bool {
+	r := s.round
+	if large != nil {
+		r.batches = map[int32][]record.Record{to.partitionOf(s.id.Partition, r.large.Offset, large.Key): {*large}}
+	}
+	for _, batch := range r.batches {
+		if slices.ContainsFunc(batch, func(one record.Record) bool { return check(one) != nil }) {
+			return false
+		}
+	}
+	return r.target == to
+}
+
+func (s *scheduler) commit(now time.Time) {
+	r := s.round
 	s.busy = true
 	s.txn.commit(*s.producer, r, now, func(next msg.Producer, err error) {
+		s.all.rounds.end()
 		s.post(func(now time.Time) {
 			s.busy = false
 			s.sending.Release()
 			switch {
 			case s.round != r: // it was forgotten meanwhile
 			case err != nil:
-				s.producer = nil
+				s.producer, s.schemasAt = nil, time.Time{}
 				s.fail(err, now)
 			default:
 				s.producer = &next
@@ -138,53 +174,45 @@ func (s *scheduler) isDue(now time.Time) bool {
 	return found && ready && wait <= 0
 }
 
-// take makes a round of the records that are due. The first one must be ready.
-func (s *scheduler) take(to target, now time.Time) {
+// take makes a round of the records that are due. The first one must be ready, or be given as large. It fails if that one can be neither
+// delivered nor held back.
+func (s *scheduler) take(to target, large *record.Record, check func(record.Record) error, now time.Time) (stuck error) {
 	r := &round{target: to, batches: map[int32][]record.Record{}}
+	first, _ := s.schedule.Next()
 	sizes, total, full := map[int32]int{}, 0, false
 	taken, cursor := s.schedule.Take(now.UnixMilli(), func(e schedule.Entry) bool {
-		if total == 0 && s.copies.isLarge(e) {
-			r.large, total = new(e), roundBytes
-			return true
-		}
 		one, ready := s.copies.byOffset[e.Offset]
-		p, size := to.partitionOf(s.id.Partition, one.Key), validate.CopySize(&one)
-		if full = !ready || total > 0 && (total+size > roundBytes || record.HeaderSize+sizes[p]+size > to.batchBytes); full {
+		if large != nil {
+			one, ready = *large, e == first
+		}
+		p, size := to.partitionOf(s.id.Partition, e.Offset, one.Key), validate.CopySize(&one)
+		full = !ready || total > 0 && (total+size > roundBytes || record.HeaderSize+sizes[p]+size > to.batchBytes)
+		if full {
 			return false
 		}
-		s.copies.remove(e)
-		r.batches[p], sizes[p], total = append(r.batches[p], one), sizes[p]+size, total+size
+		var held bool
+		if held, stuck = s.holdBack(one, e, check); stuck != nil {
+			return false
+		}
+		if large == nil {
+			s.copies.remove(e)
+		}
+		if !held {
+			r.batches[p], sizes[p], total, r.count = append(r.batches[p], one), sizes[p]+size, total+size, r.count+1
+		}
 		return true
 	})
-	r.cursor, r.count, r.firstDue = cursor, len(taken), taken[0].Due
-	if s.round = r; !full {
+	if s.schedule.Ended() {
+		s.schedule, s.copies = s.schedule.Whole(), copies{}
+	} else if len(taken) == 0 {
+		return stuck
+	}
+	if large != nil && r.count > 0 {
+		r.large = &first
+	}
+	s.round, r.cursor, r.firstDue = r, cursor, first.Due
+	if !full {
 		s.notBefore = now.Add(roundInterval)
-	}
-}
-
-// checkRound returns why the round would fail. Each failed transaction leaves duplicates for read_uncommitted consumers.
-func (s *scheduler) checkRound(config *msg.TopicConfig, now time.Time) error {
-	to := s.round.target
-	for _, p := range s.round.partitions() {
-		if s.broker.Leadership(msg.TopicPartition{Topic: to.id, Partition: p}).Leader == msg.NoNode {
-			return fmt.Errorf("partition %d of %s has no leader", p, to.name)
-		}
-		for _, r := range s.round.batches[p] {
-			r.Timestamp = now.UnixMilli()
-			if bad := validate.CheckRecord(&r, config, now); bad != nil {
-				return fmt.Errorf("%s rejects a record: %s; change its configs back, or delete the record", to.name, bad.Message)
-			}
-			if err := to.checkSize(&r); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (r target) checkSize(one *record.Record) error {
-	if size := record.HeaderSize + validate.CopySize(one); size > r.batchBytes {
-		return fmt.Errorf("a record takes %d bytes, and max.message.bytes of %s is %d: raise that", size, r.name, r.batchBytes)
 	}
 	return nil
 }

@@ -51,6 +51,13 @@ type scheduler struct {
 	notBefore time.Time
 	failures  int
 
+	// The first unreviewed holds have yet to be reviewed, and all again at nextReview. The schemas were refreshed at schemasAt.
+	unreviewed            int
+	nextReview, schemasAt time.Time
+	refreshing            bool
+	// handoverUntil is set until the previous leader's round was waited for.
+	handoverUntil time.Time
+
 	// logStart is the highest log start that the schedule expects. A higher one means that somebody else has deleted records.
 	logStart int64
 	// untidy means that the log start may be able to advance, which is tried at nextClean.
@@ -85,7 +92,7 @@ func newScheduler(all *Schedulers, l *lead) *scheduler {
 }
 
 func (s *scheduler) Started(c *actors.Context) error {
-	s.self = c.Self()
+	s.self, s.handoverUntil = c.Self(), s.all.handoverDeadline(c.Now())
 	s.post(nil)
 	return nil
 }
@@ -125,7 +132,7 @@ func (s *scheduler) Idle(c *actors.Context) {
 }
 
 func (s *scheduler) Stopped(*actors.Context) {
-	s.txn.stopped.Store(true)
+	s.txn.stoppedAt.Store(new(s.all.o.System.Clock().Now()))
 	s.decoding.Close()
 	s.sending.Close()
 	if s.alarm != nil {
@@ -168,12 +175,18 @@ func (s *scheduler) step(log stagedLog, now time.Time) error {
 		if err := s.read(log, now); err != nil {
 			return err
 		}
+		if err := s.review(log, now); err != nil {
+			return err
+		}
 		s.clean(log, now)
 	}
 	switch {
 	case s.busy:
 	case now.Before(s.notBefore):
 		s.wake(s.notBefore)
+	case now.Before(s.handoverUntil):
+		s.busy = true
+		s.txn.awaitPredecessor(s.handoverUntil, false, func() { s.post(func(time.Time) { s.busy, s.handoverUntil = false, time.Time{} }) })
 	case s.producer == nil:
 		s.open()
 	default:
@@ -208,9 +221,9 @@ func (s *scheduler) open() {
 				s.fail(err, now)
 				return
 			}
-			if s.round != nil && cursor == s.round.cursor {
+			if s.round != nil && cursor.Equal(s.round.cursor) {
 				s.committed()
-			} else if cursor != s.stored { // another leader has delivered, or this is the start
+			} else if !cursor.Equal(s.stored) { // another leader has delivered, or this is the start
 				s.forget()
 			}
 			s.producer, s.stored = &p, cursor

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -56,6 +57,9 @@ type Schedulers struct {
 	count atomic.Int64
 	// large is the budget for maxLargeBytes.
 	large *budget.Budget
+	// rounds and peerDownAt are for handover.go.
+	rounds     rounds
+	peerDownAt atomic.Pointer[time.Time]
 
 	mu      sync.Mutex
 	running map[msg.TopicPartition]*lead

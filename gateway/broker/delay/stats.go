@@ -12,6 +12,8 @@ type Stats struct {
 	Topic string
 	// Pending counts the records that wait, and Skipped those without a due time.
 	Pending, Skipped int64
+	// HeldKeys counts the keys that wait behind a record that the target rejects. Their overdue records are not in Pending.
+	HeldKeys int64
 	// Overdue is how long ago the next record was due, or 0.
 	Overdue time.Duration
 	// Failing counts the partitions whose last attempt to deliver has failed.
@@ -28,8 +30,8 @@ type totals struct {
 
 // gauges are what a scheduler publishes after each step. nextDue is 0 if no record waits.
 type gauges struct {
-	pending, skipped, nextDue atomic.Int64
-	failing                   atomic.Bool
+	pending, skipped, nextDue, heldKeys atomic.Int64
+	failing                             atomic.Bool
 }
 
 // Stats returns the metrics of the staging topics of which this node has led a partition.
@@ -44,6 +46,7 @@ func (all *Schedulers) Stats() map[msg.TopicID]*Stats {
 	for id, l := range all.running {
 		s, g := topics[id.Topic], &l.gauges
 		s.Pending, s.Skipped = s.Pending+g.pending.Load(), s.Skipped+g.skipped.Load()
+		s.HeldKeys += g.heldKeys.Load()
 		if next := g.nextDue.Load(); next != 0 {
 			s.Overdue = max(s.Overdue, now.Sub(time.UnixMilli(next)))
 		}
@@ -55,10 +58,11 @@ func (all *Schedulers) Stats() map[msg.TopicID]*Stats {
 }
 
 func (s *scheduler) publishGauges() {
-	var pending, skipped, nextDue int64
+	var pending, skipped, nextDue, heldKeys int64
 	if s.schedule != nil {
 		next, _ := s.schedule.Next()
-		pending, skipped, nextDue = s.schedule.Pending(), s.schedule.Skipped(), next.Due
+		pending, skipped, nextDue = s.schedule.Whole().Pending(), s.schedule.Whole().Skipped(), next.Due
+		heldKeys = int64(len(s.schedule.Holds()))
 	}
 	if s.round != nil {
 		pending, nextDue = pending+int64(s.round.count), s.round.firstDue
@@ -66,5 +70,6 @@ func (s *scheduler) publishGauges() {
 	s.gauges.pending.Store(pending)
 	s.gauges.skipped.Store(skipped)
 	s.gauges.nextDue.Store(nextDue)
+	s.gauges.heldKeys.Store(heldKeys)
 	s.gauges.failing.Store(s.failures > 0)
 }

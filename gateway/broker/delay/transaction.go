@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,8 +36,8 @@ type transactions struct {
 	broker  *broker.Broker
 	staging msg.TopicPartition
 	topic   string
-	// stopped ends all retries. A round that needs none is completed, so that it leaves no open transaction.
-	stopped atomic.Bool
+	// stoppedAt is when the scheduler has stopped, or nil.
+	stoppedAt atomic.Pointer[time.Time]
 }
 
 // id returns the transactional id. A topic that is created again has other ones.
@@ -43,8 +45,8 @@ func (t *transactions) id() string {
 	return fmt.Sprintf("%s%s.%d", msg.DelayGroupPrefix, t.staging.Topic, t.staging.Partition)
 }
 
-// retry repeats an idempotent request while its errors are retriable.
-func (t *transactions) retry(attempt func(done func(error)), done func(error)) {
+// retry repeats an idempotent request while its errors are retriable, and for at most grace after the scheduler has stopped.
+func (t *transactions) retry(grace time.Duration, attempt func(done func(error)), done func(error)) {
 	clock := t.o.System.Clock()
 	deadline := clock.Now().Add(retryFor)
 	var try func()
@@ -55,7 +57,7 @@ func (t *transactions) retry(attempt func(done func(error)), done func(error)) {
 				return
 			}
 			clock.AfterFunc(retryInterval, func() {
-				if t.stopped.Load() {
+				if at := t.stoppedAt.Load(); at != nil && clock.Now().Sub(*at) >= grace {
 					done(err)
 				} else {
 					try()
@@ -70,12 +72,12 @@ func (t *transactions) retry(attempt func(done func(error)), done func(error)) {
 func (t *transactions) open(done func(msg.Producer, due.Cursor, error)) {
 	var p msg.Producer
 	var cursor due.Cursor
-	t.retry(func(done func(error)) { t.initialize(&p, done) }, func(err error) {
+	t.retry(0, func(done func(error)) { t.initialize(&p, done) }, func(err error) {
 		if err != nil {
 			done(p, cursor, fmt.Errorf("initializing transactional id %s: %w", t.id(), err))
 			return
 		}
-		t.retry(func(done func(error)) {
+		t.retry(0, func(done func(error)) {
 			t.broker.FetchCursors(t.topic, t.staging.Topic, []int32{t.staging.Partition}, true, func(all []due.Cursor, err error) {
 				if err == nil {
 					cursor = all[0]
@@ -104,30 +106,59 @@ func (t *transactions) initialize(p *msg.Producer, done func(error)) {
 	})
 }
 
+// cursorWrite stands for the cursor among the partitions that a round writes to.
+const cursorWrite = -1
+
 // commit delivers a round in one transaction, and returns the producer for the next one. After an error the outcome is unknown, and the
-// transaction may be open.
+// transaction may be open. A write that has failed before goes first and alone, so that the others are not aborted again and again.
 func (t *transactions) commit(p msg.Producer, r *round, now time.Time, done func(next msg.Producer, err error)) {
-	var mu sync.Mutex
-	var failure error
-	waiting := 1 + len(r.batches)
-	written := func(err error) {
-		mu.Lock()
-		failure, waiting = cmp.Or(failure, err), waiting-1
-		last := waiting == 0
-		mu.Unlock()
-		if last && failure != nil {
-			t.abort(p, func() { done(p, failure) })
-		} else if last {
+	writes := map[int32]func(done func(error)){cursorWrite: func(done func(error)) { t.commitCursor(p, r.cursor, done) }}
+	for partition, records := range r.batches {
+		b := record.Build(records, now)
+		b.StampProducer(p.ID, p.Epoch, 0) // each transaction has an epoch of its own
+		b.StampTransaction()
+		writes[partition] = func(done func(error)) { t.append(p, r.target, partition, b, done) }
+	}
+	finish := func(err error) {
+		if err != nil {
+			t.abort(p, func() { done(p, err) })
+		} else {
 			t.end(p, done)
 		}
 	}
-	for _, partition := range r.partitions() {
-		b := record.Build(r.batches[partition], now)
-		b.StampProducer(p.ID, p.Epoch, 0) // each transaction has an epoch of its own
-		b.StampTransaction()
-		t.retry(func(done func(error)) { t.append(p, r.target, partition, b, done) }, written)
+	if r.failed == nil || len(writes) == 1 {
+		t.writeAll(r, writes, finish)
+		return
 	}
-	t.retry(func(done func(error)) { t.commitCursor(p, r.cursor, done) }, written)
+	t.retry(handoverTime, writes[*r.failed], func(err error) {
+		if err != nil {
+			finish(err)
+			return
+		}
+		delete(writes, *r.failed)
+		t.writeAll(r, writes, finish)
+	})
+}
+
+// writeAll makes writes at the same time, and notes the first that fails in their round.
+func (t *transactions) writeAll(r *round, writes map[int32]func(done func(error)), done func(error)) {
+	var mu sync.Mutex
+	var failure error
+	waiting := len(writes)
+	for _, to := range slices.Sorted(maps.Keys(writes)) {
+		t.retry(handoverTime, writes[to], func(err error) {
+			mu.Lock()
+			if err != nil && failure == nil {
+				failure, r.failed = err, &to
+			}
+			waiting--
+			last := waiting == 0
+			mu.Unlock()
+			if last {
+				done(failure)
+			}
+		})
+	}
 }
 
 func (t *transactions) append(p msg.Producer, to target, partition int32, b record.Batch, done func(error)) {
@@ -153,7 +184,7 @@ func (t *transactions) commitCursor(p msg.Producer, cursor due.Cursor, done func
 
 func (t *transactions) end(p msg.Producer, done func(next msg.Producer, err error)) {
 	next := p
-	t.retry(func(done func(error)) {
+	t.retry(handoverTime, func(done func(error)) {
 		q := &msg.EndTransaction{Producer: p, Version: msg.TransactionV2, Commit: true}
 		t.broker.Router().Send(route.Transactions, p.TransactionalID, q, func(err error) {
 			next.ID, next.Epoch = q.NewID, q.NewEpoch

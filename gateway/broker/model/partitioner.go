@@ -20,6 +20,20 @@ func PartitionFor(key, id []byte, partitions int) (partition int32, decided bool
 	return 0, false
 }
 
+// Misplaced reports whether a record with a key is in another partition than PartitionOf chooses.
+func Misplaced(key []byte, partition int32, partitions int) bool {
+	return key != nil && partitions > 1 && PartitionOf(key, partitions) != partition
+}
+
+// SpreadPartition is PartitionOf for a record that is copied from an offset. Without a key, that offset is hashed: offsets may have a
+// stride, as between transaction markers.
+func SpreadPartition(key []byte, offset int64, partitions int) int32 {
+	if key == nil {
+		key = binary.LittleEndian.AppendUint64(make([]byte, 0, 8), uint64(offset))
+	}
+	return PartitionOf(key, partitions)
+}
+
 // murmur2 is Austin Appleby's 32-bit MurmurHash2 with Kafka's seed (org.apache.kafka.common.utils.Utils).
 func murmur2(data []byte) uint32 {
 	const seed, m, r = 0x9747b28c, 0x5bd1e995, 24

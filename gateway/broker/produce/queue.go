@@ -43,6 +43,7 @@ type Queues struct {
 	windowReads chan struct{}
 	background  sync.WaitGroup
 	closed      atomic.Bool // set under mu
+	misplaced   atomic.Int64
 
 	mu     sync.Mutex
 	queues map[msg.TopicPartition]*Queue
@@ -102,6 +103,9 @@ func (all *Queues) Of(topic *metadata.Topic, partition int32) *Queue {
 // Queue posts appends to one partition of this node, in the order in which they were added, except that others may pass those of a
 // Publisher. Its users bound what they add. It is safe for concurrent use.
 type Queue struct {
+	// warnsAt is when a misplaced key may be logged again, in seconds since 1970.
+	warnsAt atomic.Int64
+
 	all   *Queues
 	id    msg.TopicPartition
 	topic string

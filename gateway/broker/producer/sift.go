@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -41,7 +42,7 @@ func (l *lane) siftBy(rejected []int, config *msg.TopicConfig, known validate.Sc
 	if !l.whileRunning(func() {
 		for _, index := range rejected {
 			r := l.record(index)
-			bad := validate.CheckRecord(&r, config, now)
+			bad := cmp.Or(validate.CheckRecord(&r, config, now), validate.CheckKey(r.Key, l.at.Partition, config.Placement))
 			if bad == nil {
 				bad = validate.CheckSchema(&r, l.topic, config, known)
 			}

@@ -8,11 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/broker/rights"
-	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -35,6 +36,8 @@ type letters struct {
 	inFlight bool
 	failure  error
 	resume   time.Time
+	// suspects has, by offset, the records whose letters were in a rejected batch. They are sent alone, and omit more after each rejection.
+	suspects map[int64]omission
 }
 
 // sendDeadLetters appends the next dead letters of a partition, unless some are in flight. It never gives up.
@@ -43,14 +46,22 @@ func (a *actor) sendDeadLetters(p *partition, view msg.View) {
 	if l.inFlight || p.queue.Counts().Dying == 0 || a.now.Before(l.resume) {
 		return
 	}
+	post := a.poster()
+	target, err := a.deadLetterTopic(p)
+	if err == nil && target == nil {
+		l.inFlight = true
+		a.o.CreateDeadLetterTopic(a.config.DeadLetters, func(err error) { post(func(a *actor) { a.lettersWritten(p, nil, err) }) })
+		return
+	}
 	memory := a.newDecoding(p)
 	defer memory.Release()
-	target, err := a.deadLetterTopic(p)
 	var dying []queue.Dying
 	var records []record.Record
+	var form letterForm
 	if err == nil {
-		dying = p.queue.Dying(lettersAtOnce)
-		records, err = a.buildLetters(p, view, dying, a.o.Configs.Topic(a.image, target).MaxMessageBytes-record.HeaderSize, memory)
+		form = letterForm{group: a.group, from: p, to: target, config: a.o.Configs.Topic(a.image, target)}
+		dying = l.choose(p.queue.Dying(lettersAtOnce))
+		records, err = a.buildLetters(form, view, dying, memory)
 		p.settleMemory()
 	}
 	if errors.Is(err, errLater) {
@@ -61,22 +72,60 @@ func (a *actor) sendDeadLetters(p *partition, view msg.View) {
 		return
 	}
 	l.inFlight, dying = true, dying[:len(records)] // the callback must not keep the records, which can be far larger than their batch
-	to, post := msg.TopicPartition{Topic: target.ID, Partition: p.id.Partition % int32(len(target.Partitions))}, a.poster()
+	to := msg.TopicPartition{Topic: target.ID, Partition: form.partitionOf(&records[0])}
 	a.o.Append(target.Name, msg.AppendRecords{Partition: to, Batches: record.Build(records, a.now), LeaderEpoch: -1}, letterTimeout,
 		func(_ msg.AppendedRecords, err error) {
 			post(func(a *actor) { a.lettersWritten(p, dying, err) })
 		})
 }
 
+// choose returns the records whose letters are sent next: those before the first suspect, or that alone. One whose letter was rejected
+// in every form waits until only such are left.
+func (l *letters) choose(dying []queue.Dying) (chosen []queue.Dying) {
+	for _, d := range dying {
+		switch omit, suspect := l.suspects[d.Offset]; {
+		case !suspect:
+			chosen = append(chosen, d)
+		case omit == unwritable:
+		case len(chosen) == 0:
+			return []queue.Dying{d}
+		default:
+			return chosen
+		}
+	}
+	if len(chosen) == 0 {
+		l.suspects = nil
+		return dying
+	}
+	return chosen
+}
+
+// narrow notes that the topic has rejected letters for their contents, and reports whether there is another way to send them.
+func (l *letters) narrow(rejected []queue.Dying) bool {
+	if l.suspects == nil {
+		l.suspects = map[int64]omission{}
+	}
+	if len(rejected) == 1 {
+		l.suspects[rejected[0].Offset]++
+		return l.suspects[rejected[0].Offset] < unwritable
+	}
+	for _, d := range rejected {
+		l.suspects[d.Offset] = omitNothing
+	}
+	return true
+}
+
+// deadLetterTopic returns neither a topic nor an error if the topic is to be created.
 func (a *actor) deadLetterTopic(p *partition) (*metadata.Topic, error) {
 	name := a.config.DeadLetters
-	if err := a.o.Configs.Node().CheckDeadLetterTopic(a.image, name); err != nil {
+	t, exists := a.image.Topic(name)
+	if err := a.o.Configs.Node().CheckDeadLetterTopic(a.image, name, !exists && a.image.Level() >= metadata.JobsLevel); err != nil {
 		return nil, err
 	}
 	if err := rights.CheckDeadLetters(a.o.Authority, &a.config, p.topic); err != nil {
 		return nil, err
 	}
-	if t, exists := a.image.Topic(name); exists && name != p.topic {
+	if name != p.topic {
 		return t, nil
 	}
 	return nil, fmt.Errorf("the group reads its own dead-letter topic %s: choose another one", name)
@@ -84,6 +133,11 @@ func (a *actor) deadLetterTopic(p *partition) (*metadata.Topic, error) {
 
 func (a *actor) lettersWritten(p *partition, written []queue.Dying, err error) {
 	l := &p.letters
+	if (errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.MessageTooLarge)) && l.narrow(written) {
+		l.inFlight = false
+		a.stir(p)
+		return
+	}
 	if err != nil && l.failure == nil {
 		a.ctx.Log().Warn().Err(err).Str("group", a.group).Str("topic", p.topic).Int32("partition", p.id.Partition).
 			Msg("dead letters can't be written; their records stay unfinished, and this is retried")
@@ -93,13 +147,16 @@ func (a *actor) lettersWritten(p *partition, written []queue.Dying, err error) {
 		l.resume = a.now.Add(letterRetry)
 		return
 	}
+	for _, d := range written {
+		delete(l.suspects, d.Offset)
+	}
 	p.queue.Archive(written)
 	a.stir(p)
 }
 
-// buildLetters returns the dead letters of the first dying records, as many as fit into limit bytes, and at least one.
-func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, limit int,
-	memory *decoding) (all []record.Record, _ error) {
+// buildLetters returns the dead letters of the first dying records, as many as fit into one batch, and at least one.
+func (a *actor) buildLetters(form letterForm, view msg.View, dying []queue.Dying, memory *decoding) (all []record.Record, _ error) {
+	p, limit := form.from, form.limit()
 	originals := map[int64]record.Record{}
 	size, decodedUntil := 0, int64(-1)
 	for i, d := range dying {
@@ -112,18 +169,15 @@ func (a *actor) buildLetters(p *partition, view msg.View, dying []queue.Dying, l
 				return nil, err
 			}
 		}
-		original, found := originals[d.Offset]
-		letter, missing := a.letterOf(p, d, original), ""
-		if a.config.CopiesRecords && !found {
-			missing = "deleted or corrupt"
-		} else if a.config.CopiesRecords && (original.Offset == tooLarge || sizeOf(&letter) > limit) {
-			missing = "too large for this topic"
+		var original *record.Record
+		if r, found := originals[d.Offset]; found {
+			original = &r
+		} else if a.config.CopiesRecords {
+			d.Reason += notCopied("deleted or corrupt")
 		}
-		if missing != "" {
-			d.Reason += " (the record is not copied: it is " + missing + ")"
-			letter = a.letterOf(p, d, record.Record{})
-		}
-		if size += sizeOf(&letter); size > limit && i > 0 {
+		letter := form.fit(d, original, p.letters.suspects[d.Offset])
+		size += sizeOf(&letter)
+		if i > 0 && (size > limit || form.partitionOf(&letter) != form.partitionOf(&all[0])) {
 			break
 		}
 		all = append(all, letter)
@@ -155,7 +209,7 @@ func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, 
 			break
 		}
 		if n := sizeOf(&r); r.Offset == dying[0].Offset && n > limit {
-			into[r.Offset] = record.Record{Offset: tooLarge}
+			into[r.Offset] = record.Record{Offset: tooLarge, Key: bytes.Clone(shortKey(r.Key))}
 		} else if r.Offset == dying[0].Offset {
 			if err := memory.keep(letterCopies * (n + len(r.Headers)*headerMemory)); err != nil {
 				return 0, err
@@ -167,17 +221,6 @@ func (a *actor) readOriginals(p *partition, view msg.View, dying []queue.Dying, 
 		}
 	}
 	return b.LastOffset(), nil
-}
-
-// letterOf returns a dead letter with the headers of KIP-1191. Headers that tell the broker what to do with a record are not copied.
-func (a *actor) letterOf(p *partition, d queue.Dying, original record.Record) record.Record {
-	headers := slices.DeleteFunc(slices.Clone(original.Headers), func(h record.Header) bool {
-		return strings.HasPrefix(h.Key, queue.LetterHeaders) || due.StagingOnly(h.Key) || h.Key == msg.MessageIDHeader
-	})
-	for _, h := range d.Headers(a.group, p.topic, p.id.Partition) {
-		headers = append(headers, record.Header{Key: h[0], Value: []byte(h[1])})
-	}
-	return record.Record{Key: original.Key, Value: original.Value, Headers: headers}
 }
 
 func sizeOf(r *record.Record) int {

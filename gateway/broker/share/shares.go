@@ -39,6 +39,8 @@ type Options struct {
 	Quotas     *quota.Quotas
 	Memory     *budget.Budget
 	Clock      clock.Clock
+	// CreateDeadLetterTopic calls done once, on any goroutine.
+	CreateDeadLetterTopic func(name string, done func(error))
 }
 
 // These limit what one principal uses on a node. All principals together have twice as much.

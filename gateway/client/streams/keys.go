@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client/serde"
 )
 
@@ -23,11 +23,11 @@ const misplacedRemedy = "have all producers use murmur2 (in librdkafka, partitio
 var ErrMisplaced = errors.New("the step has keys that are not in the partition that murmur2 chooses: " + misplacedRemedy)
 
 func (t *task) isMisplaced(key []byte) bool {
-	return t.partitions > 1 && client.ByKey(&client.Message{Key: key}, int(t.partitions)) != t.partition
+	return model.Misplaced(key, t.partition, int(t.partitions))
 }
 
 func (t *task) checkPlace(step string, key []byte) {
-	if key != nil && t.isMisplaced(key) {
+	if t.isMisplaced(key) {
 		t.drop(EventMisplaced, step, "a record is not in the partition that murmur2 chooses for its key, so Locate misses it, and so "+
 			"does a join unless all sides have its partitioner and key schema: "+misplacedRemedy)
 	}

@@ -22,6 +22,8 @@ type Delayed struct {
 	TargetTopic  string          `json:"target_topic"`
 	Pending      int64           `json:"pending"`
 	Records      []DelayedRecord `json:"records"`
+	// Held counts the records that are overdue because the target rejects them, or an earlier one with their key.
+	Held int64 `json:"held,omitempty"`
 }
 
 // DelayedRecord is a pending record, with its place in the staging topic. Key is the beginning of its key, as text unless KeyEncoding says
@@ -33,6 +35,9 @@ type DelayedRecord struct {
 	Key         *string   `json:"key"`
 	KeyEncoding string    `json:"key_encoding,omitempty"`
 	ValueBytes  int       `json:"value_bytes"`
+	Held        bool      `json:"held,omitempty"`
+	// Rejection is why the target does not accept the record.
+	Rejection string `json:"rejection,omitempty"`
 }
 
 func listDelayed(q *request) (any, error) {
@@ -44,9 +49,10 @@ func listDelayed(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := Delayed{StagingTopic: d.Staging, TargetTopic: d.Target, Pending: d.Pending, Records: []DelayedRecord{}}
+	out := Delayed{StagingTopic: d.Staging, TargetTopic: d.Target, Pending: d.Pending, Held: d.Held, Records: []DelayedRecord{}}
 	for _, r := range d.Next {
-		one := DelayedRecord{Partition: r.Partition, Offset: r.Offset, DeliverAt: timeOf(r.Due), ValueBytes: r.ValueBytes}
+		one := DelayedRecord{Partition: r.Partition, Offset: r.Offset, DeliverAt: timeOf(r.Due), ValueBytes: r.ValueBytes,
+			Held: r.Held, Rejection: r.Rejection}
 		if !utf8.Valid(r.Key) {
 			one.Key, one.KeyEncoding = new(base64.StdEncoding.EncodeToString(r.Key)), asBase64
 		} else if r.Key != nil {

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -55,7 +56,8 @@ func (a *appender) accept(p *parsedMessage) {
 	case p.batch:
 		err = a.acceptBatches(p)
 	default:
-		if bad := validate.CheckRecord(&p.record, a.config, a.api.now); bad != nil {
+		misplaced := validate.CheckKey(p.record.Key, a.id.Partition, a.config.Placement)
+		if bad := cmp.Or(validate.CheckRecord(&p.record, a.config, a.api.now), misplaced); bad != nil {
 			err = produce.Rejection(a.topic, a.id.Partition, bad)
 		} else {
 			err = a.collect(p)

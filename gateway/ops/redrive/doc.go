@@ -1,6 +1,6 @@
 // Package redrive sends the dead letters of a share group back, for the administrative requests of gateway/http and for the console.
 //
-// It writes no records. It reads the group's dead-letter topic, and has the records that its letters point to delivered again to this
+// It reads the group's dead-letter topic, and has the records that its letters point to delivered again to this
 // one group (share.Settlement.Reopen), so other consumers see no duplicates. A run takes as many requests as it needs, each of which
 // returns the Plan for the next. It ends where the topic ended when it began, so a record that fails again is not sent in circles.
 //
@@ -8,6 +8,6 @@
 // records are reopened. So a letter is sent twice only if a node fails in between, or if two nodes run for one group at the same time.
 //
 // Both logs may change. Letters that retention or compaction have removed, and those of aborted transactions, are passed over. An open
-// transaction in the dead-letter topic is waited for. A record that its topic no longer has is reported as gone. A letter names its
-// topic without an id, so one that was written before the topic was deleted and created again points to a record of the new topic.
+// transaction in the dead-letter topic is waited for. A record that its topic no longer has is reported as gone. So is one whose
+// topic has another id than the letter says. On request the copies in such letters are published (republish.go), also by a later run.
 package redrive

@@ -33,11 +33,13 @@ const (
 	coordinatorTimeout = 10 * time.Second
 )
 
-// Plan is the body of a request. It is empty in the first one of a run, and then the Next of the previous response.
+// Plan is the body of a request. It has at most Republish in the first one of a run, and is then the Next of the previous response.
 type Plan struct {
 	// Topic is the dead-letter topic, and Ranges are its offsets that have yet to be looked at.
 	Topic  string  `json:"topic,omitempty"`
 	Ranges []Range `json:"ranges,omitempty"`
+	// Republish has the copy in a letter published to its topic if the record is gone. That needs Write on the topic.
+	Republish bool `json:"republish,omitempty"`
 }
 
 // Range has the offsets of a partition from From up to but not including Until.
@@ -56,11 +58,17 @@ type Result struct {
 	GoneRecords []Origin `json:"gone_records"`
 	// Skipped counts the records of the dead-letter topic that are no letters of this group.
 	Skipped int64 `json:"skipped"`
+	// Republished counts the copies that were published, and Copies the gone records whose letter has one that was not.
+	Republished int64 `json:"republished,omitempty"`
+	Copies      int64 `json:"copies,omitempty"`
+	// Rejection is why the first copy that was to be published was not.
+	Rejection string `json:"rejection,omitempty"`
 }
 
 // Add adds the result of a later request.
 func (r *Result) Add(o Result) {
 	r.Sent, r.Gone, r.Skipped = r.Sent+o.Sent, r.Gone+o.Gone, r.Skipped+o.Skipped
+	r.Republished, r.Copies, r.Rejection = r.Republished+o.Republished, r.Copies+o.Copies, cmp.Or(r.Rejection, o.Rejection)
 	r.GoneRecords = append(r.GoneRecords, o.GoneRecords[:max(0, min(len(o.GoneRecords), maxNamedGone-len(r.GoneRecords)))]...)
 }
 
@@ -101,6 +109,8 @@ type step struct {
 	// read has the partitions in which the group has offsets, as origins with offset 0.
 	read      map[Origin]bool
 	bookmarks map[int32]bookmark
+	// copyMemory is what is reserved for the copies of a round.
+	copyMemory int
 	Progress
 }
 
@@ -187,7 +197,7 @@ func (t *step) loadBookmarks(ctx context.Context) error {
 
 // newPlan returns the plan for all that the dead-letter topic has now.
 func (t *step) newPlan(ctx context.Context) (Plan, error) {
-	plan := Plan{Topic: t.topic.Name}
+	plan := Plan{Topic: t.topic.Name, Republish: t.Next.Republish}
 	for p := range int32(len(t.topic.Partitions)) {
 		log, err := t.broker.Reader().Status(ctx, t.client, t.topic.Name, p, model.Start{From: model.FromEarliest}, "")
 		if err != nil {
@@ -212,7 +222,7 @@ func (t *step) run(ctx context.Context) (err error) {
 		return err
 	case passes(err):
 		t.Waiting = err.Error()
-	case t.Sent+t.Gone+t.Skipped == 0:
+	case t.Sent+t.Republished+t.Gone+t.Skipped == 0:
 		return err
 	}
 	return nil
@@ -229,7 +239,8 @@ func passes(err error) bool {
 func (t *step) dropFinished() (remaining int64) {
 	for i := range t.Next.Ranges {
 		r := &t.Next.Ranges[i]
-		r.From = max(r.From, t.bookmarks[r.Partition].offset)
+		mark := t.bookmarks[r.Partition]
+		r.From = mark.next(r.From, t.Next.Republish)
 		remaining += max(r.Until-r.From, 0)
 	}
 	t.Next.Ranges = slices.DeleteFunc(t.Next.Ranges, func(r Range) bool { return r.From >= r.Until })

@@ -13,10 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/broker/share"
+	"github.com/troupe/troupe/wal/record"
 )
 
 const (
@@ -32,6 +34,13 @@ const (
 type letter struct {
 	at int64
 	Origin
+	// stale means that its topic was deleted since, so that the offset may be another record's.
+	stale bool
+	// hasCopy means that it has all of its record. That is kept in copied if the run republishes.
+	hasCopy bool
+	copied  record.Record
+	// gone means that the group does not get the record again, and failed that the letter has to be tried again.
+	gone, failed bool
 }
 
 // batch is what a round has read before the offset next: the letters that are not dealt with, and the offsets of other records.
@@ -39,6 +48,8 @@ type batch struct {
 	letters []letter
 	others  []int64
 	next    int64
+	// copyBytes is the memory of their copies.
+	copyBytes int
 }
 
 // round sends back the first letters of a range, and saves that.
@@ -49,6 +60,9 @@ func (t *step) round(ctx context.Context, r *Range) error {
 	}
 	mark.advance(r.From)
 	b, err := t.readLetters(ctx, r, &mark)
+	if err == nil {
+		err = t.reserveCopies(ctx, b.copyBytes)
+	}
 	if err == nil && !known && len(b.letters) > 0 { // nothing is sent if bookmarks can't be stored at all
 		err = t.save(r.Partition, mark)
 	}
@@ -56,14 +70,32 @@ func (t *step) round(ctx context.Context, r *Range) error {
 		return err
 	}
 	// From here on the end of ctx is ignored: what is reopened has to be saved.
-	failed, err := t.reopen(b.letters)
+	err = t.reopen(b.letters)
+	if t.Next.Republish {
+		err = cmp.Or(err, t.republish(context.WithoutCancel(ctx), b.letters))
+	}
+	var left []int64
 	for _, l := range b.letters {
-		if failed[l.partition()] {
+		if l.failed {
 			b.next = min(b.next, l.at)
-		} else {
-			mark.add(l.at)
+			continue
+		}
+		mark.add(l.at)
+		mark.left = mark.left.without(l.at, l.at+1)
+		if l.gone {
+			t.Add(Result{Gone: 1, GoneRecords: []Origin{l.Origin}})
+		}
+		if l.gone && l.hasCopy {
+			t.Copies, left = t.Copies+1, append(left, l.at)
 		}
 	}
+	if t.Next.Republish { // also letters that have been deleted
+		mark.left = mark.left.without(r.From, b.next)
+	}
+	if t.broker.Admin().Image().Level() >= metadata.JobsLevel {
+		mark.left = mark.left.with(left)
+	}
+	r.From = b.next
 	passed, _ := slices.BinarySearch(b.others, b.next)
 	t.Skipped += int64(passed)
 	mark.advance(b.next)
@@ -84,14 +116,20 @@ func (t *step) readLetters(ctx context.Context, r *Range, mark *bookmark) (b bat
 	}
 	b.next = r.Until
 	err = f.Visit(ctx, r.From, t.mayRead, func(one *fetch.Record) bool {
-		if one.Offset >= r.Until || one.Offset-r.From >= window || len(b.letters) == share.MaxRecords {
+		if one.Offset >= r.Until || one.Offset-r.From >= window || len(b.letters) == share.MaxRecords || b.copyBytes >= roundBytes {
 			b.next = min(b.next, one.Offset)
 			return false
 		}
-		if origin, ours := originOf(one, t.group); !ours {
+		origin, ours := originOf(one, t.group)
+		switch {
+		case !ours && one.Offset >= mark.offset:
 			b.others = append(b.others, one.Offset)
-		} else if !mark.has(one.Offset) {
-			b.letters = append(b.letters, letter{one.Offset, origin})
+		case ours && (!mark.has(one.Offset) || t.Next.Republish && mark.left.next(one.Offset) == one.Offset):
+			l := t.readLetter(one, origin)
+			b.letters = append(b.letters, l)
+			if l.hasCopy && t.Next.Republish {
+				b.copyBytes += one.Size() + len(one.Headers)*headerMemory
+			}
 		}
 		return true
 	})
@@ -122,40 +160,40 @@ func originOf(r *fetch.Record, group string) (_ Origin, ours bool) {
 	return Origin{strings.ToValidUTF8(topic, "?"), int32(p), int64(o)}, ours && topic != "" && errPartition == nil && errOffset == nil
 }
 
-// reopen has the records of letters delivered again, and counts them. It returns the partitions in which that has failed, and why.
-func (t *step) reopen(letters []letter) (failed map[Origin]bool, err error) {
+// reopen has the records of letters delivered again, and counts them. It marks the letters that are gone or have failed.
+func (t *step) reopen(letters []letter) (err error) {
 	var all []share.Settlement
-	var unread []Origin
-	index, seen := map[Origin]int{}, map[Origin]bool{}
-	for _, l := range letters {
-		p := l.partition()
+	index, first := map[Origin]int{}, map[Origin]*letter{}
+	for i := range letters {
+		l, p := &letters[i], letters[i].partition()
 		switch _, listed := index[p]; {
-		case seen[l.Origin]: // letters are written at least once
+		case l.stale:
+			l.gone = true
+			continue
+		case first[l.Origin] != nil: // letters are written at least once
+			continue
 		case !t.read[p]: // anybody who may write to the topic could otherwise make the group begin to read there
-			unread = append(unread, l.Origin)
+			l.gone = true
 		case !listed:
 			index[p], all = len(all), append(all, share.Settlement{Topic: p.Topic, Partition: p.Partition})
 			fallthrough
 		default:
 			all[index[p]].Reopen = append(all[index[p]].Reopen, l.Offset)
 		}
-		seen[l.Origin] = true
+		first[l.Origin] = l
 	}
-	t.Add(Result{Gone: int64(len(unread)), GoneRecords: unread})
-	failed = map[Origin]bool{}
 	for i, outcome := range t.acknowledge(all) {
 		s := all[i]
-		if outcome.Err != nil {
-			failed[Origin{Topic: s.Topic, Partition: s.Partition}], err = true, cmp.Or(err, outcome.Err)
-			continue
+		err = cmp.Or(err, outcome.Err)
+		for _, offset := range s.Reopen {
+			l := first[Origin{s.Topic, s.Partition, offset}]
+			l.failed, l.gone = outcome.Err != nil, outcome.Err == nil && slices.Contains(outcome.Gone, offset)
+			if !l.failed && !l.gone {
+				t.Sent++
+			}
 		}
-		r := Result{Sent: int64(len(s.Reopen) - len(outcome.Gone)), Gone: int64(len(outcome.Gone))}
-		for _, offset := range outcome.Gone {
-			r.GoneRecords = append(r.GoneRecords, Origin{s.Topic, s.Partition, offset})
-		}
-		t.Add(r)
 	}
-	return failed, err
+	return err
 }
 
 // acknowledge returns the outcome of each settlement.

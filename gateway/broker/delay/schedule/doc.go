@@ -14,4 +14,7 @@
 //
 // Only the nearest records are kept in memory, up to the capacity. The others are left out, and the log is read again for them before
 // they are needed (refill).
+//
+// A record that the target rejects puts a hold on its key (hold.go). The records of that key are then taken without being delivered, and
+// need no memory: the hold remembers where the cursor was. Release returns a schedule that goes on from there, until it has caught up.
 package schedule

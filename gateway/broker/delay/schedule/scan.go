@@ -21,6 +21,9 @@ type Scan struct {
 // Tail returns the records up to end that were not read yet. They wait while there are late ones, which bounds those and lets the others
 // have their turn.
 func (s *Schedule) Tail(end int64) (_ Scan, wanted bool) {
+	if s.release != nil {
+		end = s.caughtUp
+	}
 	return Scan{From: s.scanned, To: end}, s.scanned < end && len(s.late) == 0
 }
 
@@ -58,7 +61,7 @@ func (s *Schedule) Add(scan Scan, e Entry) (pending, more bool) {
 // Skip notes a record without a due time, such as one from before the topic became a staging topic. It is never delivered, and Checkpoint
 // stays before it, so that a wrong config destroys no records.
 func (s *Schedule) Skip(scan Scan, offset int64) {
-	if !scan.again {
+	if !scan.again && s.release == nil {
 		s.skipped, s.skippedFrom = s.skipped+1, min(s.skippedFrom, offset)
 	}
 }

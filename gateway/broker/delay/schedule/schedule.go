@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"math"
+	"slices"
 
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/invariants"
@@ -37,12 +38,20 @@ type Schedule struct {
 	pending int64
 	// skipped counts the records without a due time, of which the first is at skippedFrom.
 	skipped, skippedFrom int64
+
+	// release is set if the schedule has only the held records of one key (hold.go).
+	release *release
 }
 
 // New returns the schedule of a partition whose committed records reach from logStart to end. It keeps at most capacity of them, at
 // least 4, apart from a few late ones.
 func New(c due.Cursor, logStart, end int64, capacity int) *Schedule {
 	c.Start, c.End = min(c.Start, end), min(c.End, end) // a log that was rewound gives those offsets to new records
+	c.Holds = slices.Clone(c.Holds)
+	for i := range c.Holds {
+		h := &c.Holds[i]
+		h.Start, h.End = min(h.Start, end), min(h.End, end)
+	}
 	return &Schedule{cursor: c, capacity: capacity, scanned: max(c.Start, logStart), caughtUp: end, horizon: never, leftOutFrom: none,
 		skippedFrom: none}
 }
@@ -87,7 +96,10 @@ func (s *Schedule) Take(now int64, accept func(Entry) bool) (taken []Entry, _ du
 	if len(s.late) == 0 {
 		s.late = nil
 	}
-	if len(taken) > 0 && s.Empty() && s.skipped == 0 {
+	if s.release != nil {
+		return taken, s.advanceHold()
+	}
+	if len(taken) > 0 && s.Empty() && s.skipped == 0 && len(s.cursor.Holds) == 0 {
 		// Without Last no record is late, so a clock that was ahead does not disturb the order any longer.
 		s.cursor = due.Cursor{Start: s.scanned, End: s.scanned}
 		s.horizon, s.leftOutFrom, s.refill = never, none, nil
@@ -109,7 +121,13 @@ func (s *Schedule) Upcoming(before int64, accept func(Entry) bool) {
 // Checkpoint returns the offset before which the log is no longer needed once all that was taken is committed, and makes it the Start of
 // later cursors. It visits all records in memory.
 func (s *Schedule) Checkpoint() int64 {
+	if s.release != nil {
+		return s.Whole().Checkpoint()
+	}
 	lowest := min(s.scanned, s.leftOutFrom, s.skippedFrom)
+	for _, h := range s.cursor.Holds {
+		lowest = min(lowest, h.Start)
+	}
 	if s.refill != nil {
 		lowest = min(lowest, s.refill.From)
 	}

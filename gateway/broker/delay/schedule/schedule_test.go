@@ -18,7 +18,11 @@ type world struct {
 	delivered []bool
 	logStart  int64
 	stored    due.Cursor
+	// The target rejects the offsets that are multiples of rejects, unless that is 0.
+	rejects int64
 }
+
+func keyAt(offset int64) []byte { return [][]byte{nil, {1}, {2}, {3}, {4}}[offset%5] }
 
 func (w *world) restart() {
 	w.Schedule = New(w.stored, w.logStart, int64(len(w.log)), 4+w.random.IntN(30))
@@ -33,7 +37,7 @@ func (w *world) scan(scan Scan, wanted bool) {
 	}
 	next := min(scan.To, scan.From+1+w.random.Int64N(20))
 	for offset := scan.From; offset < next; offset++ {
-		if w.log[offset] != 0 {
+		if w.log[offset] != 0 && w.Covers(keyAt(offset), due.Position{Due: w.log[offset], Offset: offset}) {
 			w.Add(scan, Entry{Position: due.Position{Due: w.log[offset], Offset: offset}})
 		}
 	}
@@ -43,22 +47,45 @@ func (w *world) scan(scan Scan, wanted bool) {
 // deliver takes a round, which is lost with the scheduler unless it is committed.
 func (w *world) deliver(committed bool) {
 	room := 1 + w.random.IntN(8)
-	taken, cursor := w.Take(w.now, func(Entry) bool { room--; return room >= 0 })
+	var taken []Entry
+	passed, cursor := w.Take(w.now, func(e Entry) bool {
+		room--
+		switch {
+		case room < 0:
+			return false
+		case w.Pass(keyAt(e.Offset), e):
+		case w.rejects > 0 && e.Offset%w.rejects == 0:
+			return w.Hold(keyAt(e.Offset), e, 4)
+		default:
+			taken = append(taken, e)
+		}
+		return true
+	})
+	ended := w.Ended()
+	if ended {
+		w.Schedule = w.Whole()
+	}
 	if !committed {
 		w.restart()
 	}
-	if !committed || len(taken) == 0 {
+	if !committed || len(passed) == 0 && !ended {
 		return
 	}
 	for _, e := range taken {
 		if e.Due >= w.now || w.delivered[e.Offset] {
 			w.Fatalf("at %d: got %+v, delivered before: %t; want a record that is due, once", w.now, e, w.delivered[e.Offset])
 		}
+		for earlier := e.Offset - 5; earlier >= 0 && keyAt(earlier) != nil; earlier -= 5 {
+			if at := w.log[earlier]; at != 0 && at <= e.Due && !w.delivered[earlier] {
+				w.Fatalf("got %+v, want offset %d of its key first, which was due at %d", e, earlier, at)
+			}
+		}
 		w.delivered[e.Offset] = true
 	}
 	w.stored = cursor
 	for offset := w.logStart; offset < int64(len(w.log)); offset++ {
-		if got := cursor.Delivered(due.Position{Due: w.log[offset], Offset: offset}); w.log[offset] != 0 && got != w.delivered[offset] {
+		p := due.Position{Due: w.log[offset], Offset: offset}
+		if got := cursor.Delivered(p) && !cursor.Held(keyAt(offset), p); w.log[offset] != 0 && got != w.delivered[offset] {
 			w.Fatalf("offset %d in cursor %+v: got delivered %t, want %t", offset, cursor, got, w.delivered[offset])
 		}
 	}
@@ -82,6 +109,8 @@ func (w *world) step(appends bool) {
 	case n < 88:
 		w.SetCapacity(4 + w.random.IntN(30))
 		w.Upcoming(w.now+100, func(Entry) bool { return true })
+	case n < 90 && len(w.Holds()) > 0 && !w.Releases():
+		w.Schedule = w.Release(w.random.IntN(len(w.Holds())), w.logStart)
 	default:
 		w.now += w.random.Int64N(15) - 3 // clocks of leaders differ
 	}
@@ -90,14 +119,16 @@ func (w *world) step(appends bool) {
 	}
 }
 
-func TestEveryRecordIsTakenOnceAndNotEarlyThroughRestarts(t *testing.T) {
+func TestEveryRecordIsTakenOnceAndNotEarlyThroughRestartsAndHolds(t *testing.T) {
 	for seed := range uint64(100) {
 		w := &world{T: t, random: rand.New(rand.NewPCG(seed, 0)), now: 1000}
 		w.restart()
-		for range 1000 {
+		for n := range int64(1000) {
+			w.rejects = int64(seed%2) * (7 + n/100)
 			w.step(true)
 		}
-		for n := 0; n < 1_000_000 && (!w.Empty() || w.scanned < int64(len(w.log))); n++ {
+		w.rejects = 0
+		for n := 0; n < 1_000_000 && (!w.Empty() || len(w.Holds()) > 0 || w.scanned < int64(len(w.log))); n++ {
 			w.step(false)
 		}
 		for offset, at := range w.log {

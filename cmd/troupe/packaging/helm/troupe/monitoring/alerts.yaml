@@ -203,6 +203,7 @@ groups:
         expr: >-
           max by (job, namespace, topic) (troupe_delay_overdue_seconds) > 60
           or max by (job, namespace, topic) (troupe_delay_failing_partitions) > 0
+          or max by (job, namespace, topic) (troupe_delay_held_keys) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/queues"
+)
+
+// deletedQueue is the output of queue delete.
+type deletedQueue struct {
+	Queue         string   `json:"queue"`
+	DeletedTopics []string `json:"deleted_topics,omitempty"`
+	KeptTopics    []string `json:"kept_topics,omitempty"`
+}
+
+const forceHelp = "delete them although other groups use them"
+
+func (s shell) queueDelete() *cobra.Command {
+	var r remote
+	var topics, force bool
+	c := &cobra.Command{
+		Use:   "delete QUEUE",
+		Short: "Delete a queue's group and configs",
+		Long: "The queue must have no workers. Its topics stay for other readers, unless --delete-topics is given. A queue that is\n" +
+			"created on them again gets all jobs that they still have, also finished ones.",
+		Args: arguments(cobra.ExactArgs(1)),
+	}
+	c.ValidArgsFunction = completeGroups(&r)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if force && !topics {
+			return misusef("--force has no effect without --delete-topics")
+		}
+		return r.withQueue(c.Context(), args[0], func(cl *kgo.Client, q *queues.Queue) error {
+			done, fate := deletedQueue{Queue: q.Name, KeptTopics: q.AllTopics()}, "kept"
+			if topics {
+				done, fate = deletedQueue{Queue: q.Name, DeletedTopics: q.AllTopics()}, "deleted"
+				if err := checkOtherReaders(c, cl, q, q.AllTopics(), force); err != nil {
+					return err
+				}
+			}
+			if err := q.Delete(c.Context(), cl, topics); errors.Is(err, kerr.NonEmptyGroup) {
+				return hasWorkers(q.Name)
+			} else if err != nil {
+				return err
+			}
+			if r.asJSON {
+				return printJSON(c.OutOrStdout(), done)
+			}
+			_, err := fmt.Fprintln(c.OutOrStdout(), "deleted queue", printable(q.Name, ""))
+			for _, topic := range q.AllTopics() {
+				fmt.Fprintln(c.OutOrStdout(), fate, "topic", topic)
+			}
+			return err
+		})
+	}
+	s.remoteFlags(c, &r)
+	c.Flags().BoolVar(&topics, "delete-topics", false, "also delete the topics of its jobs, delays and dead letters")
+	c.Flags().BoolVar(&force, "force", false, "with --delete-topics: "+forceHelp)
+	return c
+}
+
+// checkOtherReaders names the other groups that use topics of a queue. Without force it fails if there are any, or if that is not known.
+func checkOtherReaders(c *cobra.Command, cl *kgo.Client, q *queues.Queue, topics []string, force bool) error {
+	listed, err := kadm.NewClient(cl).ListGroups(c.Context())
+	others := 0
+	for _, g := range listed.Sorted() {
+		if g.Group == q.Name || slices.Contains(q.OwnGroups(), g.Group) {
+			continue
+		}
+		used, unknown := topicsUsedBy(c.Context(), cl, g.Group)
+		err = cmp.Or(err, unknown)
+		for _, topic := range topics {
+			if slices.Contains(used, topic) {
+				fmt.Fprintf(c.ErrOrStderr(), "warning: group %s uses topic %s, too\n", printable(g.Group, ""), topic)
+				others++
+			}
+		}
+	}
+	switch {
+	case force:
+	case others > 0:
+		return errors.New("nothing was changed, since other groups would lose records; to go ahead, add --force")
+	case err != nil:
+		return fmt.Errorf("nothing was changed, since the other readers are not known: %w; to go ahead, add --force", err)
+	}
+	return nil
+}
+
+// topicsUsedBy returns the topics in which a group has offsets, to which it subscribes, or to which it writes dead letters.
+func topicsUsedBy(ctx context.Context, cl *kgo.Client, group string) ([]string, error) {
+	v, err := viewGroup(ctx, kadm.NewClient(cl), group)
+	if v == nil {
+		return nil, err
+	}
+	all := v.topics()
+	for _, m := range v.Members {
+		all = append(all, m.Topics...)
+	}
+	if v.Type != overview.ShareType {
+		return all, nil
+	}
+	own, err := kafkaclient.OwnConfigsOfGroup(ctx, cl, group)
+	return append(all, configs.TopicNamedBy(own[configs.DeadLetterTopic])), err
+}
