@@ -106,3 +106,13 @@ func (l *linkNews) heard(group int) {
 		l.tellGroup()
 	}
 }
+
+// DelayLinkNews keeps news from idle partitions for a while, as many others before them would. It is for simulations.
+func (h *Host) DelayLinkNews(by time.Duration) {
+	l := h.linkNews
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.group++
+	group := l.group
+	l.timeout = l.system.Clock().AfterFunc(by, func() { l.heard(group) })
+}

@@ -59,7 +59,7 @@ func (c *Cluster) Pause(id int, d time.Duration) {
 func (c *Cluster) resume(n *node, l *life) {
 	if l.paused && !l.dead {
 		c.logFault("node %d: goes on", n.id)
-		c.wakes(n)
+		c.checkLeases(n)
 		l.resume()
 	}
 }
@@ -204,6 +204,7 @@ func (c *Cluster) Weather(loss int, tail time.Duration) {
 // Heal ends all faults: cuts, stalls, slow disks, pauses, wrong clocks. It starts the nodes that are down.
 func (c *Cluster) Heal() {
 	clear(c.network.cut)
+	clear(c.network.dropsUntil)
 	c.synchronizeClocks()
 	c.Weather(0, 300*time.Microsecond)
 	c.network.heavy = false

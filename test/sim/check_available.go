@@ -38,13 +38,13 @@ func (k *available) look() {
 	for _, n := range c.nodes {
 		d := n.disk
 		if k.nodes[n].life != n.life || !n.running() || d.slow > 0 || d.full || d.failing || d.treacherous || d.broken || d.hangs ||
-			d.frozen() {
+			d.frozen() || c.Now() < d.opensFrom {
 			k.nodes[n] = undisturbed{since: c.Now(), life: n.life}
 		}
 	}
 	for _, p := range c.network.pairs {
 		up := p.ends[0].up && p.ends[1].up && c.network.open(p) && p.stalled <= c.Now() && c.network.loss == 0 && !c.network.heavy
-		if k.links[p].session != p.session || !up {
+		if k.links[p].session != p.session || !up || c.network.drops(p) {
 			k.links[p] = undisturbed{since: c.Now(), session: p.session}
 		}
 	}

@@ -38,7 +38,7 @@ func (n *node) sickness() (s msg.Sickness) {
 	if n.disk.full {
 		s |= msg.FullDisk
 	}
-	if n.disk.hangs || n.disk.frozen() || n.disk.slow >= 2*time.Second {
+	if n.disk.hangs || n.disk.frozen() && !n.disk.onlyOne || n.disk.slow >= 2*time.Second {
 		s |= msg.SlowDisk
 	}
 	return s

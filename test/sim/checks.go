@@ -104,9 +104,9 @@ func (c *Cluster) lookAt(n *node, id msg.TopicPartition) {
 	}
 }
 
-// wakes checks the views of a process that continues after a pause, before it learns what has happened meanwhile. A
-// client may read them first.
-func (c *Cluster) wakes(n *node) {
+// checkLeases checks the views of a process that may serve again without publishing one: a pong has renewed its leases, or it
+// continues after a pause, and a client reads them before it learns what has happened meanwhile.
+func (c *Cluster) checkLeases(n *node) {
 	for _, t := range c.topics {
 		for _, id := range t.partitions {
 			if p, here := n.partition(id); here {

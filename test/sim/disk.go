@@ -43,6 +43,8 @@ type disk struct {
 	treacherous, broken bool
 	// free is when the disk has finished all pending work.
 	free time.Duration
+	// opensFrom is the time before which no log can be opened.
+	opensFrom time.Duration
 	freezer
 }
 
@@ -62,6 +64,9 @@ func newDisk(c *Cluster, of msg.NodeID) *disk {
 
 // Open implements partitions.Store.
 func (d *disk) Open(name string) (partitions.Log, error) {
+	if d.cluster.Now() < d.opensFrom {
+		return nil, errIO
+	}
 	l := d.logs[name]
 	if l == nil {
 		l = newMemLog(d, name)

@@ -108,6 +108,9 @@ func (d *disk) unmount() {
 
 // Open implements partitions.Store.
 func (s *realStore) Open(name string) (partitions.Log, error) {
+	if s.disk.cluster.Now() < s.disk.opensFrom {
+		return nil, errIO
+	}
 	l, err := s.Store.Open(name)
 	if err != nil {
 		return nil, err

@@ -27,6 +27,8 @@ type network struct {
 	pairs   []*pair
 	// cut are the directions in which everything is lost.
 	cut map[way]bool
+	// dropsUntil is until when single kinds of frames are lost.
+	dropsUntil map[dropped]time.Duration
 	// loss is how many frames in a thousand are lost, as with full queues.
 	loss int
 	// tail is the mean of the random part of delays.
@@ -80,6 +82,7 @@ func (p *pair) enqueue(side, bytes int, now time.Duration) bool {
 
 func newNetwork(c *Cluster) *network {
 	n := &network{cluster: c, random: c.stream(streamNetwork), cut: map[way]bool{}, tail: 300 * time.Microsecond}
+	n.dropsUntil = map[dropped]time.Duration{}
 	for i, a := range c.nodes {
 		for _, b := range c.nodes[i+1:] {
 			p := &pair{roundTrip: c.knobs.roundTrip, bandwidth: c.knobs.bandwidth}
@@ -216,7 +219,10 @@ func (n *network) ping(p *pair, side int, session uint64) {
 		sent := e.node.now()
 		n.carry(p, side, peerlink.Urgent, func(other *end) {
 			other.heard = n.cluster.Now()
-			n.carry(p, 1-side, peerlink.Urgent, func(*end) { e.heard, e.echo = n.cluster.Now(), sent })
+			n.carry(p, 1-side, peerlink.Urgent, func(*end) {
+				e.heard, e.echo = n.cluster.Now(), sent
+				n.cluster.checkLeases(e.node)
+			})
 		})
 	}
 	n.after(pingEvery, func() { n.ping(p, side, session) })
@@ -277,7 +283,7 @@ func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload 
 		return true
 	}
 	self.cluster.trace.event(self.cluster.Now(), 's', int64(self.id), int64(to), int64(k), int64(len(frame)))
-	if n.loss > 0 && n.random.IntN(1000) < n.loss {
+	if n.cluster.Now() < n.dropsUntil[dropped{way{self.id, to}, k}] || n.loss > 0 && n.random.IntN(1000) < n.loss {
 		self.cluster.sometimes(frameLost)
 		return false
 	}

@@ -55,6 +55,8 @@ func (c *Cluster) synchronizeClocks() {
 // freezer is the state of a frozen disk. Its syncs end only when it thaws, and an actor that writes to it is stuck until then.
 type freezer struct {
 	thawsAt time.Duration
+	// onlyOne lets all writes pass but the first.
+	onlyOne bool
 	// suspend suspends the step that runs, if it is a coroutine. stuck resume those that are suspended.
 	suspend func(struct{}) bool
 	stuck   []func() (struct{}, bool)
@@ -63,8 +65,13 @@ type freezer struct {
 func (c *Cluster) freezeDisk(id int, during time.Duration) {
 	c.logFault("node %d: the disk freezes for %v", id, during)
 	d := c.node(id).disk
+	d.blockWrites(during)
+	d.free, d.onlyOne = max(d.free, d.thawsAt), false
+}
+
+func (d *disk) blockWrites(during time.Duration) {
+	c := d.cluster
 	d.thawsAt = max(d.thawsAt, c.Now()+during)
-	d.free = max(d.free, d.thawsAt)
 	c.clock.AfterFunc(during, func() {
 		if !d.frozen() {
 			d.life.do(func() { d.life.step(d.thaw) })
@@ -91,7 +98,7 @@ func (d *disk) run(step func()) {
 }
 
 func (d *disk) awaitThaw() {
-	if d.suspend != nil {
+	if d.suspend != nil && (!d.onlyOne || len(d.stuck) == 0) {
 		d.suspend(struct{}{})
 	}
 }

@@ -13,6 +13,9 @@ type work struct {
 // TransactionSeeds is the first seed that has transactions. Earlier seeds run as they did before there were any.
 const TransactionSeeds = 1_000_000_000
 
+// trickleTopic has a replica on every node, and a hundredth of the usual records.
+const trickleTopic = "trickle"
+
 // works are all works, in the order in which they begin.
 var works = []work{
 	{"orders", 100, false, func(c *Cluster) {
@@ -25,6 +28,11 @@ var works = []work{
 	{"churn", 20, true, (*Cluster).Churn},
 	{"table", 20, true, func(c *Cluster) { c.Table("table") }},
 	{"lone-store", 0, true, (*Cluster).runLoneStore},
+	{"idle", 0, true, func(c *Cluster) { c.CreateTopic("idle", 2*len(c.nodes), len(c.nodes)) }},
+	{trickleTopic, 0, true, func(c *Cluster) {
+		c.CreateTopic(trickleTopic, 2*len(c.nodes), len(c.nodes))
+		c.ProduceEvery(trickleTopic, 2*len(c.nodes), 100*c.knobs.pause)
+	}},
 }
 
 // txnWorks are the works of seeds with transactions.
