@@ -121,6 +121,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Throttle:       r.throttle(),
 		Tolerates:      r.toleratesDamage,
 		Links:          r.host.links(),
+		Promises:       &r.ensureWatch().promises,
 		TickInterval:   r.host.o.TickInterval,
 		ProducerExpiry: r.host.o.ProducerExpiry,
 		Census:         &r.host.census,
@@ -151,6 +152,7 @@ func (r *replicaActor) scheduleTick(c *actors.Context) {
 
 func (r *replicaActor) tick(now time.Time) {
 	r.tickScheduled = false
+	r.host.ticked.Add(1)
 	r.core.Tick(now)
 	if r.core.AskedToQuiesce(now) {
 		// That heartbeat has the commit index, and the response to a held message would cancel the request.
@@ -166,7 +168,14 @@ func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
 		return
 	}
 	r.handling = true
+	r.beginStep()
+	defer r.endStep()
 	r.noteUse(c, m)
+	r.dispatch(c, m)
+	r.handling = false
+}
+
+func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *msg.Append:
 		r.append(m)
@@ -210,7 +219,7 @@ func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
 		r.core.Transfer(m, c.Now())
 	case *msg.DescribePartition:
 		r.describe(m)
-	case peerDown, peerGone, peerUp, newsHeard, sickLeader:
+	case peerDown, peerGone, peerUp, newsHeard, sickLeader, promiseNews, membersDue:
 		r.handleLinkChange(c, m)
 	case campaignDue, electionTurn:
 		r.handleCampaign(c, m)
@@ -230,7 +239,6 @@ func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
 	default:
 		r.receiveFork(c, m)
 	}
-	r.handling = false
 }
 
 func (r *replicaActor) configure(m *msg.Configure) {
@@ -280,6 +288,8 @@ func (r *replicaActor) Idle(c *actors.Context) {
 		return
 	}
 	r.handling = true
+	r.beginStep()
+	defer r.endStep()
 	r.noteReaders(c.Now())
 	r.drain(c)
 	r.handleEarly(c)
@@ -298,6 +308,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 	}
 	c.Hold(r.core.Queued() + r.idleness.earlyBytes)
 	r.scheduleTick(c)
+	r.updateWatch(c.Now())
 	r.scheduleCommits(c)
 	r.handling = false
 }

@@ -10,6 +10,9 @@ import (
 // Stopped fails what is pending, saves the state if it can be trusted, and closes the log.
 func (r *replicaActor) Stopped(c *actors.Context) {
 	r.ticking.Store(false)
+	if r.core != nil {
+		r.core.EndLease() // first, as the rest may wait for the disk
+	}
 	r.setInUse(false)
 	if f := r.finishing; f != nil {
 		defer func() { f.done() }() // also after a failure, as the next replica actor does not know of it

@@ -12,7 +12,7 @@ import (
 
 const (
 	// commitPause is how long news of a commit is held back from a member with readers at most, if no entries follow. Other
-	// members get it with the next tick.
+	// members get it with the next tick or sweep.
 	commitPause = 5 * time.Millisecond
 	// readersStay is for how long a follower counts as having readers after one has waited there. They don't wait while they
 	// handle what they have read.
@@ -46,9 +46,10 @@ func (r *replicaActor) noteReaders(now time.Time) {
 	}
 }
 
-// markUnread has an answer to entries tell the leader that nobody waits for their commit here. Every node reads the cluster's metadata.
+// markUnread has an answer to entries tell the leader that nobody waits for their commit here. Every node reads the cluster's metadata,
+// and a new leader is named to clients only after its first commit.
 func (r *replicaActor) markUnread(m *raftpb.Message, now time.Time) {
-	if r.spec.ID.Topic != msg.MetadataTopicID && now.Sub(r.awaitedAt) >= readersStay {
+	if r.spec.ID.Topic != msg.MetadataTopicID && r.core.Settled() && now.Sub(r.awaitedAt) >= readersStay {
 		replica.MarkUnread(m)
 	}
 }

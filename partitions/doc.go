@@ -35,6 +35,8 @@
 //	retention.go   has partitions apply retention
 //	removals.go    removes the logs of deleted partitions
 //	host_peers.go  notifies them of broken and restored links to other nodes
+//	sweep.go       watches leaders without ticks; sweep_notices.go sends their commit indexes and releases, and fortify.go is
+//	               the actor's part
 //	link_news.go   passes the same news to idle partitions, some at a time
 //	elections.go   lets idle partitions elect their leaders after those in use, a few at a time
 //	distance.go    says what the round trip to other nodes changes
@@ -85,14 +87,14 @@
 //     it. Unless consumers read there, it keeps only the end of its log in the page cache (wal/evict.go).
 //  5. Once a majority has it, the commit index advances (partitions/replica/apply.go). The actor publishes a new view, wakes waiting
 //     fetches and completes the requests. The connection sends the answers in the order of the requests. Followers learn the commit index
-//     with the next entries, or else after 5 ms if consumers wait there, and with the next heartbeat if none do (commits.go).
+//     with the next entries, or else after 5 ms if consumers wait there, and with the next sweep if none do (commits.go).
 //  6. gateway/kafka/01_fetch.go reads from the view (view.go, wal/read.go) with pread or sendfile, on the leader or on a follower in the
 //     consumer's rack (gateway/kafka/01_fetch_follower.go). If there is nothing to read, it waits for the next view.
 //  7. For NATS clients, gateway/nats/consume/reader.go serves fetches and tails on the leader. gateway/broker/groups/session.go serves
 //     group members of NATS and HTTP on any node, and gateway/broker/member decides what to deliver and what to repeat. Batches that expand
 //     to more than 24 MiB are decoded in the background (gateway/broker/expand).
 //
-// A leader answers as long as its lease lasts (partitions/replica/lease.go). Answers from a majority renew it. A leader that was paused or
+// A leader answers as long as its lease lasts (partitions/replica/lease.go). Pongs from a majority renew it. A leader that was paused or
 // cut off answers NOT_LEADER_OR_FOLLOWER before another one can lead. A follower that needs entries which the log no longer has receives
 // the log's files (snapshot_fetch.go). An interrupted transfer resumes.
 //

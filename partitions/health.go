@@ -52,7 +52,7 @@ func (h *Host) LeaveSickNodes(handOver bool) (stuck bool) {
 			stuck = h.handovers.deposed[v] && p.withdraw(v) || stuck
 		} else if leads && h.isBusy(p) {
 			_ = p.postRunning(sickLeader{here: true}) // a stopped partition does not lead
-		} else if leads || fit && !p.ticking.Load() && h.isSlow(v.state.Leader) {
+		} else if leads || fit && !h.fortifies.Load() && !p.ticking.Load() && h.isSlow(v.state.Leader) {
 			idle = append(idle, p)
 		}
 	}

@@ -105,6 +105,9 @@ type Host struct {
 	breaks     sync.Map // msg.NodeID to *atomic.Uint64: how often the links to that node have broken
 	linkNews   *linkNews
 	elections  *elections
+	sweeper    sweeper
+	ticked     atomic.Uint64
+	fortifies  atomic.Bool
 	handovers  handovers
 	occupancy  occupancy
 	forkers    atomic.Uint64 // numbers them
@@ -150,6 +153,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	h := &Host{o: o, store: store, alone: []msg.NodeID{o.Node}, deleting: map[msg.TopicPartition]bool{}}
 	h.linkNews, h.elections = newLinkNews(o.System), newElections(o.System, o.Farthest)
 	h.occupancy.open, h.occupancy.inUse = map[msg.TopicPartition]*hosted{}, map[msg.TopicPartition]bool{}
+	if links, ok := o.Transport.(SessionTransport); ok {
+		h.sweeper = sweeper{host: h, links: links, base: o.System.Clock().Now()}
+	}
 	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
 	if o.Files != nil {
 		h.files = newFiles(h)

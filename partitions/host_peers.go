@@ -31,7 +31,11 @@ func (h *Host) links() replica.Links {
 	if h.o.Transport == nil {
 		return replica.Links{}
 	}
-	return replica.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest, Breaks: h.linkBreaks}
+	l := replica.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest, Breaks: h.linkBreaks}
+	if h.sweeper.links != nil {
+		l.Fortifies, l.Session, l.Announce = h.fortifies.Load, h.sweeper.links.Session, h.sweeper.announce
+	}
+	return l
 }
 
 func (h *Host) linkBreaks(node msg.NodeID) uint64 {
@@ -50,7 +54,7 @@ func (h *Host) notifyAll(m msg.Message) {
 		switch {
 		case h.isBusy(p):
 			inUse = append(inUse, p)
-		case p.quietFrom.Load() > lately:
+		case p.quietFrom.Load() > lately, p.writtenWithin(replica.RecentUse):
 			quiet = append(quiet, p)
 		default:
 			others = append(others, p)
@@ -62,21 +66,21 @@ func (h *Host) notifyAll(m msg.Message) {
 // isBusy reports whether a partition's group is awake, or clients write to it. The cluster itself and consumer groups depend on the
 // internal topics, also when nothing is written to them.
 func (h *Host) isBusy(p *hosted) bool {
-	return p.ticking.Load() || othersNeedIt(p.spec) || h.occupancy.isInUse(p)
+	return p.active() || othersNeedIt(p.spec) || h.occupancy.isInUse(p)
 }
 
 func othersNeedIt(s *replica.Spec) bool {
 	return s.ID.Topic == msg.MetadataTopicID || msg.InternalTopic(s.Topic)
 }
 
-// Quiesced reports whether this node has a replica of the partition whose group has quiesced. When it loses its leader, it
-// elects another one after the groups that have not.
+// Quiesced reports whether this node has a replica of the partition whose group is idle. When it loses its leader, it
+// elects another one after the groups that are not.
 func (h *Host) Quiesced(id msg.TopicPartition) bool {
 	p, here := h.partitions.Load(id)
-	return here && !p.(*hosted).ticking.Load()
+	return here && !p.(*hosted).active()
 }
 
-// handleLinkChange handles a change of the link to a node, or of a node's health.
+// handleLinkChange handles a change of the link to a node, of a node's health, or one that the sweeper has found.
 func (r *replicaActor) handleLinkChange(c *actors.Context, m msg.Message) {
 	var after time.Duration
 	switch m := m.(type) {
@@ -86,6 +90,10 @@ func (r *replicaActor) handleLinkChange(c *actors.Context, m msg.Message) {
 		after = r.core.PeerGone(m.node)
 	case peerUp:
 		after = r.core.PeerUp(m.node, c.Now())
+	case promiseNews:
+		after = r.core.CheckPromises(c.Now())
+	case membersDue:
+		r.core.CheckMembers(c.Now())
 	case sickLeader:
 		r.leaveSickLeader(m, c.Now())
 	case newsHeard:

@@ -21,8 +21,12 @@ type hosted struct {
 	view atomic.Pointer[view]
 	// running is the actor's address in the phase running, else nil.
 	running atomic.Pointer[actors.Ref]
-	// ticking is true while the replica needs ticks: its group has not quiesced.
+	// ticking is true while the replica needs ticks.
 	ticking atomic.Bool
+	// lacksNews is true while linkNews owes the partition some.
+	lacksNews atomic.Bool
+	// watch is nil until ensureWatch.
+	watch atomic.Pointer[watch]
 	// quietFrom is when the group has last quiesced, in nanoseconds since 1970.
 	quietFrom atomic.Int64
 	// waiters wait for the next view, also while there is no actor.

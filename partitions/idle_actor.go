@@ -60,7 +60,7 @@ func (r *replicaActor) noteUse(c *actors.Context, m msg.Message) {
 	case *msg.DeleteRecords, *msg.DescribePartition, *msg.Assign, *msg.RecoverUnsafe, *msg.Transfer, *msg.ForkPartition, *planCleaning,
 		*msg.SurveyPartition, *msg.AdvanceLogStart, *changeLog, *msg.FindKey, keyStepDone:
 		r.idleness.usedAt = c.Now()
-	case tick: // the group is awake, and may write
+	case tick, *Step: // the group is awake, and may write
 	default:
 		return
 	}
@@ -148,10 +148,10 @@ func (r *replicaActor) checkIdle(c *actors.Context) {
 	r.scheduleIdleCheck(c, r.idleness.after)
 }
 
-// closeFiles closes the log's files if the group is quiesced, and reports whether it did.
+// closeFiles closes the log's files if the group is idle, and reports whether it did.
 func (r *replicaActor) closeFiles() bool {
 	l, ok := r.log.(fileCloser)
-	if !ok || r.core.Ticking() || r.core.OnlyMember() {
+	if !ok || r.core.Ticking() || r.active() || r.core.OnlyMember() {
 		return false
 	}
 	l.CloseFiles()

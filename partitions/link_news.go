@@ -56,6 +56,7 @@ func (l *linkNews) tell(m msg.Message, inUse, others []*hosted) {
 		if _, owes := l.owed[p]; !owes {
 			l.owed[p] = len(l.news) - 1
 			l.queue = append(l.queue, p)
+			p.lacksNews.Store(true)
 		}
 	}
 	if l.timeout == nil {
@@ -63,10 +64,24 @@ func (l *linkNews) tell(m msg.Message, inUse, others []*hosted) {
 	}
 }
 
+// catchUp passes to a partition the news that it lacks, before it gets a raft message. If it responded to a leader over a new link
+// first, it would take the end of the old link for the end of the new lease.
+func (l *linkNews) catchUp(p *hosted) {
+	if !p.lacksNews.Load() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, owes := l.owed[p]; owes {
+		l.pass(p)
+	}
+}
+
 // pass passes to a partition all news that it lacks, in their order, and reports whether it is there to hear them.
 func (l *linkNews) pass(p *hosted) bool {
 	from, owes := l.owed[p]
 	delete(l.owed, p)
+	defer p.lacksNews.Store(false)
 	for _, m := range l.news[from:] {
 		if p.postRunning(m) != nil { // a stopped partition does not need them
 			return false

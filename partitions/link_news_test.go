@@ -122,7 +122,7 @@ func TestInternalTopicsAreAlwaysInUse(t *testing.T) {
 		topic string
 		want  bool
 	}{{msg.OffsetsTopic, true}, {msg.TransactionsTopic, true}, {"orders", false}} {
-		if got := h.isBusy(&hosted{spec: &replica.Spec{Topic: c.topic}}); got != c.want {
+		if got := h.isBusy(&hosted{host: &h, spec: &replica.Spec{Topic: c.topic}}); got != c.want {
 			t.Errorf("an idle partition of %s counts as in use: %v, want %v", c.topic, got, c.want)
 		}
 	}

@@ -2,6 +2,7 @@ package partitions
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,12 +10,13 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// listing is the group as it was last listed for its views. It is never modified.
+// listing is the group as it was last listed for its views. Only the progress of its members is modified, under mu.
 type listing struct {
+	mu      sync.Mutex
 	places  []msg.Placed
 	members []msg.Member // at a leader, which alone knows their progress
 	self    uint64       // this replica's raft id
-	// quiesced: the group was quiesced. Nothing has happened since, so a member that was caught up still is.
+	// quiesced: the leader has no ticks, so a member that lacks nothing is caught up without saying so.
 	quiesced bool
 }
 
@@ -39,10 +41,22 @@ func (r *replicaActor) updateListing(now time.Time) {
 	r.listing.Store(l)
 }
 
+// updateProgress keeps the listing of a leader without ticks up to date.
+func (r *replicaActor) updateProgress() {
+	l := r.listing.Load()
+	members := append(make([]msg.Member, 0, 5), l.members...)
+	r.core.UpdateProgress(members) // without the lock, as it may read the log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	copy(l.members, members)
+}
+
 // members returns the group as last listed, with this replica's current state. It may be called from any goroutine.
 func (r *replicaActor) members() []msg.Member {
 	l, s, now := r.listing.Load(), r.View().State(), r.host.o.System.Clock().Now()
+	l.mu.Lock()
 	out := slices.Clone(l.members)
+	l.mu.Unlock()
 	for _, at := range l.places {
 		out = append(out, msg.Member{Placed: at, LogEnd: -1})
 	}
@@ -55,7 +69,7 @@ func (r *replicaActor) members() []msg.Member {
 		if self || m.Doing == "snapshot" {
 			m.Doing += r.host.transferProgress(r.spec.ID, m.Node, self)
 		}
-		if !m.LastCaughtUp.IsZero() && (l.quiesced || self) {
+		if !m.LastCaughtUp.IsZero() && (l.quiesced && m.LogEnd >= s.HighWatermark || self) {
 			m.LastFetch, m.LastCaughtUp = now, now
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
 // PeerLinks is what Peers needs of a node's links; *peerlink.Links implements it.
@@ -18,6 +19,7 @@ type PeerLinks interface {
 	Release(payload []byte)
 	Echo(node msg.NodeID) time.Time
 	RoundTrip(node msg.NodeID) time.Duration
+	Session(node msg.NodeID) *peerlink.Session
 }
 
 // Peers is the Transport over a node's links: it takes raft messages from this node's partitions to those of other
@@ -40,7 +42,7 @@ type Peers struct {
 	outboxes map[msg.NodeID]*outbox
 }
 
-var _ Transport = (*Peers)(nil)
+var _ SessionTransport = (*Peers)(nil)
 
 // NewPeers connects a node's links with the partitions of a host. host is called for each payload, and may return nil
 // while there is no host yet.
@@ -62,6 +64,7 @@ func NewPeersWithRunner(links PeerLinks, host func() *Host, runLater func(func()
 	links.Handle(peerlink.Raft, p.receiveUrgent)
 	links.Handle(peerlink.RaftEntries, p.receiveBulk)
 	links.Handle(peerlink.Files, p.receiveFiles)
+	links.Handle(peerlink.Notices, p.receiveNotices)
 	return p
 }
 
@@ -119,6 +122,25 @@ func (p *Peers) receiveBulk(from msg.NodeID, payload []byte) {
 	}
 }
 
+// Session returns the links' Session.
+func (p *Peers) Session(node msg.NodeID) replica.Session {
+	if s := p.links.Session(node); s != nil {
+		return s
+	}
+	return nil
+}
+
+// SendNotices sends a frame of notices on the urgent lane.
+func (p *Peers) SendNotices(to msg.NodeID, frame []byte) {
+	p.links.Send(to, peerlink.Urgent, peerlink.Notices, frame)
+}
+
+func (p *Peers) receiveNotices(from msg.NodeID, payload []byte) {
+	if host := p.host(); host != nil {
+		host.sweeper.receive(from, payload)
+	}
+}
+
 // receiveFiles passes on a message about log files (snapshot.go).
 func (p *Peers) receiveFiles(from msg.NodeID, payload []byte) {
 	if host := p.host(); host != nil {
@@ -135,6 +157,7 @@ func (p *Peers) deliver(from msg.NodeID, r *received) {
 	if to, here := host.Partition(r.id); here {
 		r.step.From = from
 		holdQuiesced(to)
+		host.linkNews.catchUp(to.(*hosted))
 		_ = to.Post(&r.step)
 	}
 }

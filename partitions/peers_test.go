@@ -55,6 +55,8 @@ func (l *recordedLinks) Release([]byte) {}
 
 func (l *recordedLinks) Echo(node msg.NodeID) time.Time { return time.Unix(int64(node), 0) }
 
+func (*recordedLinks) Session(msg.NodeID) *peerlink.Session { return nil }
+
 func (*recordedLinks) RoundTrip(msg.NodeID) time.Duration { return 0 }
 
 // frames waits until n messages were sent, and takes the frames that hold them.

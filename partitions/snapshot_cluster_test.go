@@ -251,6 +251,8 @@ func (h *clusterNode) Release(payload []byte) {
 
 func (h *clusterNode) Echo(msg.NodeID) time.Time { return time.Now() }
 
+func (*clusterNode) Session(msg.NodeID) *peerlink.Session { return nil }
+
 func (*clusterNode) RoundTrip(msg.NodeID) time.Duration { return 0 }
 
 // tamperWith sets what is done to frames, and returns what was counted of pieces until then.

@@ -379,3 +379,9 @@ func (r *received) linkFields() {
 	}
 	r.step.Message = m
 }
+
+// CountMessages returns the number of valid raft messages in a payload of the urgent lane. It is for simulations.
+func CountMessages(payload []byte) (n int) {
+	_ = decodeUrgent(payload, func(*received) { n++ })
+	return n
+}

@@ -154,6 +154,9 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	if i.Level() >= metadata.HealthLevel {
 		n.actors.host.EnablePatches()
 	}
+	if i.Level() >= metadata.FortificationLevel {
+		n.actors.host.EnableFortification()
+	}
 	n.monitorNodes(i)
 	if n.startup.isUpToDate() {
 		n.actors.replicas.ApplyChanges(i, c)

@@ -33,6 +33,9 @@ const JobsLevel = 9
 // HealthLevel is the feature level from which on nodes compare their clocks, report their health and load, and repair parts of logs.
 const HealthLevel = 9
 
+// FortificationLevel is the feature level from which on followers give promises to their leaders, and healthy groups have no ticks.
+const FortificationLevel = 9
+
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1
 

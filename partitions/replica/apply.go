@@ -24,7 +24,7 @@ func (c *Core) commitTo(index uint64, now time.Time) error {
 	if invariants.Enabled {
 		c.assertMajority(index)
 	}
-	c.commit = index
+	c.commit, c.noticesDue = index, true
 	c.highWater = max(c.highWater, next)
 	c.completeProposals(c.countInSync(now) >= c.TopicConfig.MinInsyncReplicas)
 	return nil

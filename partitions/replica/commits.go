@@ -76,6 +76,11 @@ func (h *HeldCommits) Hold(m *raftpb.Message) bool {
 	return held
 }
 
+// DropUnread drops the messages for members without readers.
+func (h *HeldCommits) DropUnread() {
+	h.list = slices.DeleteFunc(h.list, func(m *raftpb.Message) bool { return slices.Contains(h.unread, m.GetTo()) })
+}
+
 // Release passes the held messages to send, and holds them no longer.
 func (h *HeldCommits) Release(send func(*raftpb.Message)) {
 	for i, m := range h.list {

@@ -40,6 +40,7 @@ func (c *Core) announceShared(now time.Time) {
 		return
 	}
 	before := c.shared
+	c.noticesDue = true
 	if c.updateShared(now); c.quiesced && c.shared > before {
 		c.wake(now)
 	}
@@ -51,7 +52,7 @@ func (c *Core) updateShared(now time.Time) {
 	for i := range c.peers {
 		p := &c.peers[i]
 		switch silent := now.Sub(later(later(p.heard, p.lostAt), c.lease.base)); {
-		case c.quiesced && !p.down:
+		case c.quiesced && !p.down, p.complete():
 			index = min(index, p.match)
 		case silent > wait: // it no longer counts
 		case p.heard.IsZero() && silent > electionTicks*c.TickInterval && c.TopicConfig.Compact:

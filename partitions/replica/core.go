@@ -38,6 +38,8 @@ type Config struct {
 	// Tolerates reports whether all damage of the log is in the content of entries up to an index. nil means never.
 	Tolerates func(applied uint64) bool
 	Links
+	// Promises must be the same for all cores of a replica in one process. nil means that there is only this one.
+	Promises *Promises
 	// TickInterval is how often Tick is called; 0 means msg.Tick.
 	TickInterval time.Duration
 	// ProducerExpiry is producer.id.expiration.ms; 0 means Kafka's default of a day.
@@ -110,6 +112,7 @@ type Core struct {
 	transfer       transfer
 	leases
 	quiescing
+	fortification
 
 	queue             queue
 	proposals         proposals
@@ -190,6 +193,9 @@ func New(cfg Config, now time.Time) (*Core, error) {
 	if cfg.Census == nil {
 		cfg.Census = &Census{}
 	}
+	if cfg.Promises == nil {
+		cfg.Promises = &Promises{}
+	}
 	if cfg.Expired == nil {
 		cfg.Expired = func(Expiry) {}
 	}
@@ -268,6 +274,7 @@ func (c *Core) recover(now time.Time) error {
 	if err := c.startRaft(); err != nil {
 		return err
 	}
+	c.inheritPromise(now)
 	c.wakeUnknownLeader()
 	return nil
 }
@@ -378,11 +385,15 @@ func (c *Core) Tick(now time.Time) {
 		return
 	}
 	c.tickRegistrations(now)
+	if c.promised() {
+		c.tickPromised()
+		return
+	}
 	if c.quiesced {
 		c.tickQuiesced()
 		return
 	}
-	if c.tickIdle(now) {
+	if c.stopTicks(now) || c.tickIdle(now) {
 		return
 	}
 	if c.rn != nil && !c.tickBallot() {
@@ -396,6 +407,9 @@ func (c *Core) Tick(now time.Time) {
 
 // Leads reports whether the replica leads, and has committed and applied everything of earlier terms.
 func (c *Core) Leads() bool { return c.role == msg.Leader && c.settled }
+
+// Settled reports whether an entry of the current term is committed and applied here.
+func (c *Core) Settled() bool { return c.settled }
 
 // Elected reports whether the replica is the leader of its term, settled or not.
 func (c *Core) Elected() bool { return c.role == msg.Leader }

@@ -16,8 +16,5 @@ func WindowScale(roundTrip time.Duration) int { return min(1+int(roundTrip/nearT
 // inflightMessages returns how many messages with entries a member may have unacknowledged. Raft fixes that when it starts. Their
 // bytes are limited alike at any distance.
 func (c *Core) inflightMessages() int {
-	if c.Farthest == nil {
-		return maxInflight
-	}
-	return maxInflight * WindowScale(c.Farthest())
+	return maxInflight * WindowScale(c.farthest())
 }

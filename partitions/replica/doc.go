@@ -10,8 +10,8 @@
 //   - nothing below the last stable offset belongs to an open transaction, and the log knows all aborted ones up to there.
 //
 // The package must never look into records beyond their batch headers, except for transaction markers, and never start a
-// goroutine, read a clock, or write a file. It reads the log through History. Other goroutines may use a Census and the
-// lease in a State; everything else belongs to the goroutine that drives the Core.
+// goroutine, read a clock, or write a file. It reads the log through History. Other goroutines may use a Census, Promises,
+// and the lease in a State; everything else belongs to the goroutine that drives the Core.
 //
 // # How a Core is driven
 //
@@ -50,6 +50,8 @@
 //			core.Propose(now)
 //			drain()
 //		}
+//		core.AnnounceCommits(now)
+//		watch(core.Outstanding()) // calls core.CheckMembers when that is due
 //	}
 //
 //	func drain() {
@@ -112,7 +114,9 @@
 //	ballot.go      how long an election may take before the next one
 //	yield.go       which of two voters goes on if their campaigns cross
 //	heartbeat.go   how long a leader may answer as one
-//	quiesce.go     idle groups quiesce, and need no ticks
+//	fortify.go     a leader asks for promises; promise.go is the follower's part, and support.go the lease that they give
+//	tickless.go    when a fortified leader does without ticks; notices.go is what it sends instead of heartbeats
+//	quiesce.go     idle groups quiesce, until all nodes know fortification
 //	links.go       what a replica knows of its node's links
 //	compact.go     how far a replica may compact its log
 //	idle.go        closes an idle replica without other members, and has it lead in the same term again
@@ -121,6 +125,23 @@
 //	pair.go        lets the healthy one of two voters continue without the other
 //	fork.go        partitions that begin with the records of others
 //	unsafe.go      an operator's last resort when the majority is lost
+//
+// # Fortification
+//
+// A leader asks each caught-up, directly linked follower for a promise, in a heartbeat that names its term, the number of its round,
+// and the link's session. A follower that consents replicates as before, but neither ticks, campaigns nor votes. So the pongs of that
+// session can renew the lease, and a lost message can only delay an election.
+//
+//	a promise ends with                  the leader before that                 the follower then
+//	its session                          gets no pong to a later ping           waits for a lease's length, or PeerGone
+//	a release, as the leader is stuck    has stopped counting pings             waits for a lease's length
+//	a release, as it no longer leads     has ended its lease                    campaigns
+//	a heartbeat with a higher number     has stopped counting pings             ticks, with a whole election timeout left
+//	a leader of a higher term            has lost its majority                  follows that one
+//
+// Every electing majority includes the leader, which ends its lease before it votes, or a supporter of the lease. The number rises
+// with each release, change of members, and beginning or end of a transfer, and outdated heartbeats and consents are ignored. Nothing is
+// stored, since a new process has new sessions. promise_model_test.go explores all states of a small model of this.
 //
 // # What a lease assumes
 //

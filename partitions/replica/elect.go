@@ -30,9 +30,17 @@ func (c *Core) PeerDown(node msg.NodeID, now time.Time) time.Duration {
 		c.markPeerDown(node, now)
 		return 0
 	}
+	if c.promised() { // the news may be of another session
+		return c.CheckPromises(now)
+	}
 	if c.leaderless() || c.NodeOf(c.lead) != node {
 		return 0
 	}
+	return c.forgetLeader(node, now)
+}
+
+// forgetLeader begins the wait for the end of the lease of the leader on a node, and returns the delay before TryCampaign, or 0.
+func (c *Core) forgetLeader(node msg.NodeID, now time.Time) time.Duration {
 	if c.inUse(now) || c.members.voterIndex(c.Self) < 0 {
 		c.wake(now)
 	}
@@ -89,7 +97,7 @@ func (c *Core) PeerGone(node msg.NodeID) time.Duration {
 // for a majority.
 func (c *Core) PeerUp(node msg.NodeID, now time.Time) time.Duration {
 	if c.role == msg.Leader && slices.Contains(c.members.nodes, node) {
-		c.wake(now)
+		c.seekMember(node, now)
 	}
 	if c.damage != nil || c.role == msg.Leader || !c.leaderless() {
 		return 0
@@ -100,7 +108,7 @@ func (c *Core) PeerUp(node msg.NodeID, now time.Time) time.Duration {
 // campaignDelay returns the delay before it is this voter's turn to campaign, or 0 if it has no vote.
 func (c *Core) campaignDelay() time.Duration {
 	place := c.place()
-	if place < 0 {
+	if place < 0 || c.promised() {
 		return 0
 	}
 	if c.isSick(c.Self) { // it comes last, but may be the only one with all entries
@@ -122,7 +130,7 @@ func (c *Core) place() int {
 // TryCampaign starts an election if no leader is known. It reports whether the caller should call it again later: the
 // replica has campaigned, or may not campaign yet.
 func (c *Core) TryCampaign(now time.Time) bool {
-	if c.damage != nil || !c.leaderless() || c.members.voterIndex(c.Self) < 0 {
+	if c.damage != nil || c.promised() || !c.leaderless() || c.members.voterIndex(c.Self) < 0 {
 		return false
 	}
 	c.wake(now)
@@ -180,6 +188,12 @@ func (c *Core) markPeerDown(node msg.NodeID, now time.Time) {
 			}
 			if !c.quiesced || !c.quiescesWithout(p) {
 				c.wake(now)
+			}
+			p.unfortify(c.commit, now)
+			if c.tickless && c.hasSupport() {
+				p.caughtUp = time.Time{} // no ticks will measure how long it has been away
+			} else if c.tickless {
+				c.resumeTicks(now)
 			}
 			p.down, p.acked = true, time.Time{}
 			c.rn.ReportUnreachable(p.id)

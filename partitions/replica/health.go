@@ -48,7 +48,7 @@ func (c *Core) StepAside(now time.Time) {
 }
 
 // SuspectLeader wakes a follower whose leader may be stuck in a write. Its node still answers pings, so a quiesced group would never
-// notice. Unless the leader responds, the election timeout passes as usual.
+// notice. Unless the leader responds, the election timeout passes as usual. A fortified follower waits for its release instead.
 func (c *Core) SuspectLeader(now time.Time) {
 	if c.damage == nil && c.role != msg.Leader {
 		c.wake(now)

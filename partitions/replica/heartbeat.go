@@ -23,7 +23,15 @@ const withholdTicks = leaseTicks + 1
 //
 //	0  1  the heartbeatKind
 //	1  8  when the heartbeat was sent: nanoseconds since the leader's term began there, big-endian
-const heartbeatContextSize = 9
+//
+// With fortification there follow:
+//
+//	 9  8  the number of the leader's round
+//	17  8  the session's id in a request for a promise and in the consent, else 0
+const (
+	heartbeatContextSize = 9
+	numberedContextSize  = 25
+)
 
 type heartbeatKind uint8
 
@@ -32,6 +40,9 @@ const (
 	heartbeatQuiesce                           // asks a member to quiesce; returned if it does
 	heartbeatAwake                             // returned if the member does not; also sent by a member to wake its leader
 	heartbeatWithLease                         // the usual heartbeat: the leader has a lease by the answer
+	heartbeatFortify                           // a heartbeatWithLease that asks for a promise
+	heartbeatPromised                          // returned if the member gives it
+	heartbeatCommit                            // made of a Notice
 )
 
 // transferContext is the context of a vote request from a member to which its leader transfers leadership. Raft then
@@ -48,12 +59,12 @@ func (c *Core) respectLease(m *raftpb.Message) {
 	}
 }
 
-// announceTransfer notifies the other members that leadership is being transferred to a member, so that they may vote
-// for it.
-func (c *Core) announceTransfer(to uint64, now time.Time) {
+// announceTransfer notifies the members that leadership is being transferred, so that one may campaign and the others vote for it.
+func (c *Core) announceTransfer(now time.Time) {
 	for i := range c.peers {
-		if p := &c.peers[i]; p.id != to && !p.down {
+		if p := &c.peers[i]; !p.down {
 			m := c.newHeartbeat(raftpb.MsgHeartbeat, p.id, heartbeatWithoutLease, now.Sub(c.lease.base))
+			m.Context = c.heartbeatContext(heartbeatWithoutLease, now)
 			m.Commit = new(min(p.match, c.commit))
 			m.LogTerm = new(c.termAt(m.GetCommit()))
 			c.outbox = append(c.outbox, m)
@@ -65,11 +76,36 @@ func (k heartbeatKind) context(since time.Duration) []byte {
 	return binary.BigEndian.AppendUint64([]byte{byte(k)}, uint64(since))
 }
 
+func (k heartbeatKind) numbered(since time.Duration, number, session uint64) []byte {
+	ctx := append(make([]byte, 0, numberedContextSize), byte(k))
+	for _, v := range [...]uint64{uint64(since), number, session} {
+		ctx = binary.BigEndian.AppendUint64(ctx, v)
+	}
+	return ctx
+}
+
+// heartbeatContext returns the context of a leader's heartbeat.
+func (c *Core) heartbeatContext(k heartbeatKind, now time.Time) []byte {
+	if c.fortifies() {
+		return k.numbered(now.Sub(c.lease.base), c.number, 0)
+	}
+	return k.context(now.Sub(c.lease.base))
+}
+
+// decodeRound returns the round and the session's id of a heartbeat or its response. What it lacks is 0.
+func decodeRound(m *raftpb.Message) (r round, session uint64) {
+	ctx := m.GetContext()
+	if len(ctx) != numberedContextSize {
+		return round{term: m.GetTerm()}, 0
+	}
+	return round{m.GetTerm(), binary.BigEndian.Uint64(ctx[9:])}, binary.BigEndian.Uint64(ctx[17:])
+}
+
 // decodeHeartbeat decodes the context of a heartbeat or of its answer. Without a context, it is a heartbeatWithoutLease
 // that was sent at an unknown time.
 func decodeHeartbeat(m *raftpb.Message) (k heartbeatKind, since time.Duration, stamped bool) {
 	ctx := m.GetContext()
-	if len(ctx) != heartbeatContextSize {
+	if len(ctx) != heartbeatContextSize && len(ctx) != numberedContextSize {
 		return heartbeatWithoutLease, 0, false
 	}
 	return heartbeatKind(ctx[0]), time.Duration(binary.BigEndian.Uint64(ctx[1:])), true
@@ -91,16 +127,22 @@ func (c *Core) stampHeartbeats(messages []*raftpb.Message, now time.Time) {
 			if c.transfer.to != 0 {
 				what = heartbeatWithoutLease
 			}
-			ctx = what.context(now.Sub(c.lease.base))
+			ctx = c.heartbeatContext(what, now)
 			c.updateShared(now)
 		}
 		m.Context, m.LogTerm, m.Index = ctx, new(c.termAt(m.GetCommit())), new(c.shared)
+		c.askForPromise(m, now)
 	}
 }
 
 // beginLease begins a leader's term. There is no lease yet, as no member has answered the leader.
 func (c *Core) beginLease(now time.Time) {
-	c.lease = &lease{base: now}
+	c.EndLease()
+	c.lease = &lease{base: now, support: support{announce: c.Announce}}
+	c.fortification = fortification{}
+	if slices.ContainsFunc(c.peers, func(p peer) bool { return p.down }) {
+		c.ticksOwed = awayTicks
+	}
 	c.publishLeadershipMoves()
 	c.leaseFrom = now
 }

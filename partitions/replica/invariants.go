@@ -194,7 +194,8 @@ func (c *Core) assertLease(now time.Time) {
 		return
 	}
 	until, heard := c.lease.Until(), now
-	for i := 0; i < len(c.peers) && c.lease.quiescedUntil.Load() != nil; i++ { // pings go on while this runs
+	byPings := c.lease.quiescedUntil.Load() != nil || c.lease.backers.Load() != nil
+	for i := 0; i < len(c.peers) && byPings; i++ { // pings go on while this runs
 		echo := c.Echo(c.peers[i].node)
 		if echo.IsZero() {
 			return // the link may have broken a moment after a ping
@@ -249,12 +250,9 @@ func (c *Core) LogState(e *zerolog.Event) {
 		Int("producers", len(c.producers.settled)).Int("pending_producers", len(c.producers.pending))
 }
 
-// Halt is Abort after a failed assertion, which may have interrupted any step. It ends the lease, and also fails the
+// Halt is Abort after a failed assertion, which may have interrupted any step. It also fails the
 // requests that were decided and not answered yet, as those decisions can't be trusted.
 func (c *Core) Halt(err error) {
-	if c.lease != nil {
-		c.lease.end()
-	}
 	c.Abort(err)
 	decided := c.answers
 	c.answers = nil

@@ -24,6 +24,7 @@ type lease struct {
 	// moves is set from before a leadership transfer until the new leader is known or the transfer has failed, and at
 	// the new leader until it can serve.
 	moves atomic.Bool
+	support
 }
 
 var _ msg.Lease = (*lease)(nil)
@@ -37,7 +38,8 @@ func (l *lease) Until() time.Time {
 		}
 		return until
 	}
-	return l.base.Add(time.Duration(l.until.Load()))
+	supported := l.supportedUntil() // first, as until is renewed before the support ends
+	return later(supported, l.base.Add(time.Duration(l.until.Load())))
 }
 
 // Moves implements msg.Lease.
@@ -78,4 +80,5 @@ func (l *lease) renew(until time.Time) { l.until.Store(int64(until.Sub(l.base)))
 func (l *lease) end() {
 	l.until.Store(0)
 	l.quiescedUntil.Store(nil)
+	l.releaseForGood()
 }

@@ -17,6 +17,36 @@ type Links struct {
 	// Breaks returns how often the links to a node have broken. It counts a broken link before there is another one, and
 	// before Core.PeerDown is called. Without it links never break.
 	Breaks func(node msg.NodeID) uint64
+	// Fortifies reports whether all nodes know fortification. Once true, it stays so. If it is nil, groups quiesce instead, and the
+	// following may be nil, too.
+	Fortifies func() bool
+	// Session returns the session of the direct link to a node, or nil.
+	Session func(node msg.NodeID) Session
+	// Announce queues a Notice. It must not block, and may be called on any goroutine.
+	Announce func(Notice)
+}
+
+// Session is one life of a link, as peerlink.Session describes it.
+type Session interface {
+	ID() uint64
+	Echo() time.Time
+	Ended() time.Time
+}
+
+func (l *Links) fortifies() bool { return l.Fortifies != nil && l.Fortifies() }
+
+func (l *Links) session(node msg.NodeID) Session {
+	if l.Session == nil {
+		return nil
+	}
+	return l.Session(node)
+}
+
+func (l *Links) farthest() time.Duration {
+	if l.Farthest == nil {
+		return 0
+	}
+	return l.Farthest()
 }
 
 func (l Links) breaks(node msg.NodeID) uint64 {

@@ -149,6 +149,7 @@ func (c *Core) applyMembers(e *raftpb.Entry, now time.Time) error {
 // handleMemberChange updates what depends on the configuration after it has changed.
 func (c *Core) handleMemberChange(now time.Time) {
 	c.move.done = false
+	c.beginRound(now)
 	if c.transfer.to != 0 && !c.members.votes(c.transfer.to) {
 		c.endTransfer(now) // raft ends the transfer, too, but not while a vote of the outgoing configuration counts
 	}

@@ -54,7 +54,7 @@ func (c *Core) Assign(a *msg.Assign, now time.Time) {
 	}
 	c.move.wanted, c.move.number, c.move.done = a.Members, a.Move, false
 	if c.advanceMove(now); !c.move.done && c.role == msg.Leader {
-		c.wake(now) // the remaining steps need ticks
+		c.resumeTicks(now) // the remaining steps need ticks
 	}
 }
 
@@ -179,7 +179,7 @@ func (c *Core) caughtUpRecently(id uint64, now time.Time) bool {
 		return true
 	}
 	p := c.peers.find(id)
-	return p != nil && !p.down && !p.caughtUp.IsZero() && (c.quiesced || now.Sub(p.caughtUp) <= freshInterval)
+	return p != nil && !p.down && !p.caughtUp.IsZero() && (c.quiesced || p.complete() || now.Sub(p.caughtUp) <= freshInterval)
 }
 
 // answeredCheck reports whether a member has answered a message that was sent since the check began. Until it has, it

@@ -14,7 +14,7 @@ const nextFounderDelay = 150 * time.Millisecond
 // group elects its first founder, and the members of a group that was stopped as a whole need not wait for an election
 // timeout. If there is a leader, the replica hears it before that.
 func (c *Core) Opened() time.Duration {
-	if c.damage != nil || c.onlyMember {
+	if c.damage != nil || c.onlyMember || c.promised() {
 		return 0
 	}
 	place := c.members.voterIndex(c.Self)

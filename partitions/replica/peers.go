@@ -39,6 +39,12 @@ type peer struct {
 	// quiesced: the member has quiesced as the leader last asked. Its node's links had broken that often by then.
 	quiesced bool
 	breaks   uint64
+	// session is the one in which the member has promised, or nil. The following fields count only with it.
+	session Session
+	// waitsSince is since when the member has acknowledged nothing of what it lacks, or zero if it lacks nothing.
+	waitsSince time.Time
+	// notifiedCommit and notifiedShared are those of its last Notice.
+	notifiedCommit, notifiedShared uint64
 }
 
 // peers are the other members of the group. Only a leader keeps them.
@@ -106,7 +112,7 @@ func (p *peer) recordMatch(match, commit uint64, now time.Time) {
 }
 
 // recordAnswer updates what the leader knows of a member from the member's answer.
-func (c *Core) recordAnswer(m *raftpb.Message, since time.Duration, stamped bool, now time.Time) {
+func (c *Core) recordAnswer(m *raftpb.Message, now time.Time) {
 	if c.role != msg.Leader || m.GetTerm() != c.term {
 		return
 	}
@@ -122,7 +128,12 @@ func (c *Core) recordAnswer(m *raftpb.Message, since time.Duration, stamped bool
 			p.noteAnswer(c.commit, now)
 			return
 		}
+		advanced := m.GetIndex() > p.match
 		p.recordMatch(m.GetIndex(), c.commit, now)
+		if advanced {
+			p.noteProgress(c.last, now)
+			c.noticesDue = true
+		}
 		if e, here := c.store.ring.at(p.match); here {
 			p.end, p.endAt = e.next, p.match
 		}
@@ -130,6 +141,10 @@ func (c *Core) recordAnswer(m *raftpb.Message, since time.Duration, stamped bool
 	case raftpb.MsgHeartbeatResp:
 		p.full = m.GetRejectHint() != 0
 		p.recordMatch(0, c.commit, now)
+		what, since, stamped := decodeHeartbeat(m)
+		if what == heartbeatPromised {
+			c.acceptPromise(p, m, now)
+		}
 		if stamped {
 			c.recordAck(p, c.lease.base.Add(since), now)
 		}
@@ -150,7 +165,7 @@ func (c *Core) inSync(id uint64, now time.Time) bool {
 	if p == nil || p.caughtUp.IsZero() || (p.down || p.returning) && p.match < c.last {
 		return false
 	}
-	return c.quiesced || now.Sub(p.caughtUp) <= inSyncLag
+	return c.quiesced || p.complete() || now.Sub(p.caughtUp) <= inSyncLag
 }
 
 func (c *Core) countInSync(now time.Time) int {
@@ -194,7 +209,7 @@ func (c *Core) MemberList(now time.Time) []msg.Member {
 	for _, at := range c.members.places {
 		m := msg.Member{Placed: at, LogEnd: -1}
 		if p := c.peers.find(at.RaftID); p != nil {
-			m.LogEnd, m.LastFetch, m.LastCaughtUp = c.endOffsetOf(p), p.heard, p.caughtUp
+			p.noteComplete(c.commit, now)
 		} else if at.RaftID == c.Self {
 			m.LogEnd = c.next
 			if c.role == msg.Leader {
@@ -203,6 +218,7 @@ func (c *Core) MemberList(now time.Time) []msg.Member {
 		}
 		out = append(out, m)
 	}
+	c.UpdateProgress(out)
 	if c.rn != nil && c.role == msg.Leader {
 		c.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 			if i := slices.IndexFunc(out, func(m msg.Member) bool { return m.RaftID == id }); i >= 0 && id != c.Self {
@@ -211,6 +227,16 @@ func (c *Core) MemberList(now time.Time) []msg.Member {
 		})
 	}
 	return out
+}
+
+// UpdateProgress updates the offsets and times of the other members in a leader's MemberList.
+func (c *Core) UpdateProgress(members []msg.Member) {
+	for i := range members {
+		m := &members[i]
+		if p := c.peers.find(m.RaftID); p != nil {
+			m.LogEnd, m.LastFetch, m.LastCaughtUp = c.endOffsetOf(p), p.heard, p.caughtUp
+		}
+	}
 }
 
 // replicationState describes in a word what holds up replication to a member, or "".

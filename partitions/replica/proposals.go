@@ -171,8 +171,9 @@ func (c *Core) replacedError() error {
 		c.ID, c.Topic)
 }
 
-// Abort fails all pending requests with err, before the replica is closed.
+// Abort ends the lease and fails all pending requests with err, before the replica is closed.
 func (c *Core) Abort(err error) {
+	c.EndLease()
 	c.failProposals(err)
 	c.failRegistrations(err)
 	c.failLookups(err)

@@ -11,6 +11,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
+// Quiescing is for clusters with nodes that don't know fortification (fortify.go), and for replicas that await their turn to campaign.
+//
 // An idle group quiesces: its members have no ticks, send nothing, and cost nothing. The leader asks for this with a last
 // heartbeat, once all members with reachable nodes have everything that it has, and quiesces when all of them have
 // answered that they do. Then the pings between nodes take the place of heartbeats:
@@ -55,7 +57,10 @@ func (c *Core) Ticking() bool {
 	if c.onlyMember && c.role == msg.Leader && (c.move.wanted == nil || c.move.done) {
 		return false
 	}
-	return c.damage == nil && (!c.quiesced || c.settling > 0)
+	if c.promised() {
+		return c.awaitsHeartbeat
+	}
+	return c.damage == nil && !c.tickless && (!c.quiesced || c.settling > 0)
 }
 
 // tickIdle asks the members of a group to quiesce when its leader is idle. That costs no more than the heartbeats of one tick. It
@@ -92,7 +97,7 @@ func (c *Core) tickUnheard() {
 
 // canQuiesce reports whether a leader has nothing to do, and all members with reachable nodes have everything.
 func (c *Core) canQuiesce(now time.Time) bool {
-	if c.Echo == nil || !c.Leads() || c.Busy() || c.transfer.to != 0 || c.members.joint() ||
+	if c.Echo == nil || c.fortifies() || !c.Leads() || c.Busy() || c.transfer.to != 0 || c.members.joint() ||
 		c.move.wanted != nil && !c.move.done || c.applied != c.last {
 		return false
 	}

@@ -107,6 +107,9 @@ func (c *Core) Ready(now time.Time) (Ready, error) {
 		}
 	}
 	c.endLoans()
+	if c.transfer.to != 0 || len(out.Messages) == 0 { // the announcement of a transfer has to precede raft's MsgTimeoutNow
+		out.Messages, c.outbox = c.outbox, out.Messages
+	}
 	out.Messages = c.addSpaceNews(append(out.Messages, c.outbox...))
 	c.outbox = nil
 	out.Aborted, c.aborted = c.aborted, nil
@@ -138,8 +141,8 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 			apply = m
 		case m.GetType() == raftpb.MsgVote:
 			voteRequests = append(voteRequests, m)
-		default:
-			out.Messages = append(out.Messages, c.completeMessage(m))
+		case c.completeMessage(m):
+			out.Messages = append(out.Messages, m)
 		}
 	}
 	c.loans.pending = nil
@@ -174,16 +177,19 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 	return nil
 }
 
-// completeMessage completes a message to another member. The answer to a heartbeat that asks to quiesce tells whether
-// this replica did.
-func (c *Core) completeMessage(m *raftpb.Message) *raftpb.Message {
-	if m.GetType() != raftpb.MsgHeartbeatResp || c.quiesced {
-		return m
+// completeMessage completes a message to another member, and reports whether it is to be sent. The response to a heartbeat that asks
+// to quiesce or to promise tells whether this replica did.
+func (c *Core) completeMessage(m *raftpb.Message) bool {
+	if m.GetType() != raftpb.MsgHeartbeatResp {
+		return true
 	}
-	if what, since, _ := decodeHeartbeat(m); what == heartbeatQuiesce {
+	what, since, _ := decodeHeartbeat(m)
+	if what == heartbeatQuiesce && !c.quiesced {
 		m.Context = heartbeatAwake.context(since)
+	} else if what == heartbeatFortify {
+		c.consent(m, since)
 	}
-	return m
+	return what != heartbeatCommit
 }
 
 // startAppend makes frames of the entries to append, and holds the answers back until the frames are durable.
@@ -192,6 +198,7 @@ func (c *Core) startAppend(m *raftpb.Message, out *Ready, now time.Time) error {
 	if len(entries) > 0 {
 		c.wake(now)
 		c.unheardTicks = 0 // the leader can't quiesce before this member has responded
+		c.expectAcks(now)
 		if err := c.makeFrames(entries, out); err != nil {
 			return err
 		}
@@ -351,19 +358,26 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 			c.Topic, c.last, m.GetFrom(), m.GetCommit(), m.GetLogTerm(), ErrForgotAcknowledged)
 	}
 	c.rememberSender(m.GetFrom(), from)
-	if t := m.GetType(); (t == raftpb.MsgVote || t == raftpb.MsgPreVote) && c.mustWithholdVote(now) || c.yields(m, now) {
+	asksForVote := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
+	if asksForVote && c.mustWithholdVote(now) || c.ignores(m, now) || c.yields(m, now) {
 		return nil
 	}
 	if err := c.checkSpace(m, now); err != nil {
 		return err
 	}
-	what, since, stamped := decodeHeartbeat(m)
+	return c.stepRaft(m, from, now)
+}
+
+// stepRaft passes a message to raft, and takes from it what concerns leases.
+func (c *Core) stepRaft(m *raftpb.Message, from msg.NodeID, now time.Time) error {
+	what, since, _ := decodeHeartbeat(m)
+	context := m.GetContext()
 	switch m.GetType() {
 	case raftpb.MsgHeartbeatResp:
 		m.Context = nil // raft would take it for a context of its own
 	case raftpb.MsgHeartbeat:
-		if m.GetTerm() >= c.term && (what == heartbeatWithoutLease || what == heartbeatWithLease) {
-			c.leaderHasLease = what == heartbeatWithLease
+		if m.GetTerm() >= c.term && (what == heartbeatWithoutLease || what == heartbeatWithLease || what == heartbeatFortify) {
+			c.leaderHasLease = what != heartbeatWithoutLease
 		}
 		c.shared = max(c.shared, m.GetIndex())
 	case raftpb.MsgVote:
@@ -378,6 +392,8 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 	if err := c.rn.Step(m); err != nil {
 		return fmt.Errorf("partition %s of %s: %s from member %d: %w", c.ID, c.Topic, m.GetType(), m.GetFrom(), err)
 	}
+	m.Context = context
+	c.updatePromise(m, what, from)
 	switch {
 	case m.GetType() == raftpb.MsgHeartbeat && what == heartbeatQuiesce:
 		c.quiesceWithLeader(m, now)
@@ -385,7 +401,10 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 		c.wake(now)
 	}
 	c.noteRefusal(m)
-	c.recordAnswer(m, since, stamped, now)
+	c.recordAnswer(m, now)
+	if c.needsTicks(m, what) {
+		c.resumeTicks(now)
+	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && what == heartbeatQuiesce && c.role == msg.Leader {
 		c.memberQuiesced(m.GetFrom(), c.lease.base.Add(since), now)
 	}
@@ -450,7 +469,7 @@ func (c *Core) followLeadership(s *raft.SoftState, now time.Time) {
 // stepDown ends this replica's leadership. Another leader may still commit the in-flight proposals, or replace them.
 func (c *Core) stepDown() {
 	c.role, c.peers, c.inSyncNodes, c.askedAt = msg.Follower, nil, nil, time.Time{}
-	c.loans = loans{}
+	c.loans, c.tickless = loans{}, false
 	c.lease.end()
 	decided := len(c.answers)
 	c.failRegistrations(msg.Errorf(kerr.NotLeaderForPartition,

@@ -115,7 +115,7 @@ func (c *Core) addSpaceNews(messages []*raftpb.Message) []*raftpb.Message {
 func (c *Core) checkRoomInGroup(n int, now time.Time) error {
 	if slices.ContainsFunc(c.peers, func(p peer) bool { return p.full }) &&
 		!c.isMajority(func(p *peer) bool { return !p.full && c.inSync(p.id, now) }) {
-		c.wake(now) // only heartbeats find out that there is room again
+		c.resumeTicks(now) // only heartbeats find out that there is room again
 		return errFollowersFull
 	}
 	return c.Room(n)

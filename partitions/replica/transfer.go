@@ -67,11 +67,12 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 }
 
 func (c *Core) transferLeadership(to uint64, now time.Time) {
-	c.wake(now)
+	c.resumeTicks(now)
+	c.beginRound(now)
 	c.transfer = transfer{to: to}
 	c.lease.moves.Store(true)
 	c.revokeLease(now)
-	c.announceTransfer(to, now)
+	c.announceTransfer(now)
 	c.rn.TransferLeader(to)
 }
 
@@ -109,6 +110,7 @@ func (c *Core) endTransfer(now time.Time) {
 	}
 	c.transfer = transfer{}
 	c.publishLeadershipMoves()
+	c.beginRound(now)        // members ignore an announcement that comes late
 	c.leaseFrom = now.Add(1) // heartbeats of this very moment may have announced the transfer
 }
 

@@ -20,6 +20,8 @@ var cores = []string{
 	"partitions/replica/*.go",
 	// The actors of a node share a Census, and readers look at a lease that the core renews.
 	"!partitions/replica/census.go", "!partitions/replica/lease.go",
+	// Promises are released while a core is stuck or closed.
+	"!partitions/replica/support.go", "!partitions/replica/promise_record.go",
 	// It collects the answers of several nodes for a core.
 	"!coordinator/group/lag_logs.go",
 	// The coordinators of a node share a Meter.

@@ -24,7 +24,8 @@ func (l *realLog) checkKept() {
 
 // checkResponse checks that the responses to Sync come in the order of the requests, and records what a successful one promises.
 func (l *realLog) checkResponse(request int, index uint64, err error) {
-	if l.responses++; request != l.responses {
+	l.responses++
+	if request != l.responses && !l.disk.broken || request > l.responses && err == nil { // a failed store rejects requests at once
 		l.disk.cluster.violated("durable", "%s: log %s: sync %d is answered before sync %d", l.disk.directory, l.name, request, l.responses)
 	}
 	if _, open := l.disk.promised[l.name]; open && err == nil && !l.closed {

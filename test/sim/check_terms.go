@@ -20,6 +20,9 @@ func (k terms) saw(n *node, id msg.TopicPartition, before, now msg.View) {
 		k.cluster.network.silence(n) < aloneFor {
 		return
 	}
+	if n.disk.blockedUntil+aloneFor > k.cluster.Now() { // an actor that was stuck handles old messages
+		return
+	}
 	others := func(m msg.Member) bool { return !m.Learner && m.Node != n.id }
 	if slices.ContainsFunc(now.Members(), others) {
 		k.cluster.violated("terms", "node %d has heard nobody for %v, and has begun term %d of partition %s", n.id,

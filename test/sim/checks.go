@@ -24,6 +24,7 @@ type checks struct {
 	terms        terms
 	votes        votes
 	available    available
+	inSync       inSync
 	named        named
 	names        names
 	producerIDs  producerIDs
@@ -49,6 +50,7 @@ func newChecks(c *Cluster) checks {
 	k.votes = votes{c, map[msg.TopicPartition][]shownAt{}, map[replicaOf]endAt{}}
 	k.available = available{c, map[*node]undisturbed{}, map[*pair]undisturbed{}, map[msg.TopicPartition]time.Duration{}}
 	k.named = named{c, map[replicaOf]time.Duration{}}
+	k.inSync = inSync{c, map[replicaOf]lag{}}
 	k.names.cluster = c
 	k.producerIDs = producerIDs{c, map[int64]bool{}}
 	for _, n := range c.nodes {
@@ -96,6 +98,7 @@ func (c *Cluster) lookAt(n *node, id msg.TopicPartition) {
 	if v, before := p.View(), c.checks.seen[n.id][id]; v != before {
 		c.markView(n, before, v.State())
 		c.checks.terms.saw(n, id, before, v)
+		c.checks.inSync.saw(n, id, before, v.State())
 		c.checks.seen[n.id][id] = v
 		if err := v.State().Err; err != nil && (before == nil || before.State().Err == nil || before.State().Err.Error() != err.Error()) {
 			c.trace.line(c.Now(), "node %d: %v", n.id, err)
@@ -133,6 +136,7 @@ func (c *Cluster) published(n *node, id msg.TopicPartition, v msg.View) {
 	at := replicaOf{n.id, id}
 	if s.Err != nil {
 		c.sometimes(reopened)
+		c.checkQuarantine(n, s.Err)
 		c.checks.reopened(at)
 		return
 	}

@@ -45,6 +45,8 @@ type disk struct {
 	free time.Duration
 	// opensFrom is the time before which no log can be opened.
 	opensFrom time.Duration
+	// blockedUntil is when the last blocked write continues, or has continued.
+	blockedUntil time.Duration
 	freezer
 }
 

@@ -60,7 +60,8 @@
 //	wipe.go          a node that returns with an empty disk, old_disk.go with an older copy of its disk
 //	rot.go           flipped bits in files
 //	atlas.go         which disks may be damaged, and when; reach.go how far their logs go
-//	faults.go        the kinds of faults; sickness.go has wrong clocks, and disks in whose writes actors are stuck
+//	faults.go        the kinds of faults; sickness.go has wrong clocks, and disks in whose writes actors are stuck;
+//	                 faults_replication.go has those of single replicas and kinds of messages
 //	plan.go          a run as text: a seed, knobs (knobs.go), works and faults; play.go runs it
 //	check_*.go       the checkers, one per file; porcupine checks that the creation of topics is linearizable
 //

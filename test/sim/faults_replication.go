@@ -12,6 +12,7 @@ import (
 var replicationFaults = []faultKind{
 	dropFault("drop-raft", peerlink.Raft),
 	dropFault("drop-entries", peerlink.RaftEntries),
+	dropFault("drop-notices", peerlink.Notices),
 	{"late-news", 1, (*Cluster).delayLinkNews, nil},
 	{"reopen", 1, (*Cluster).restartReplicas, nil},
 	{"stick", 1, (*Cluster).stickOneActor, nil},

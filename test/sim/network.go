@@ -35,6 +35,8 @@ type network struct {
 	tail time.Duration
 	// heavy delays one frame in a hundred far longer, by up to several seconds, as with repeated retransmissions.
 	heavy bool
+	// tap, if not nil, sees the frames that nodes send.
+	tap func(k peerlink.Kind, frame []byte)
 }
 
 // way is the direction from one node to another.
@@ -60,10 +62,15 @@ type end struct {
 	up      bool
 	session uint64
 	heard   time.Duration // when anything last arrived
-	echo    time.Time     // the node's time at which it sent the last ping that was answered
+	state   *peerlink.Session
 	last    [2]time.Duration
 	// drained is when the last frame of the bulk lane will have left, at the link's bandwidth.
 	drained time.Duration
+}
+
+func (e *end) close() {
+	e.up = false
+	e.state.End(e.node.now())
 }
 
 // enqueue takes the bandwidth for a frame of the bulk lane. It reports false if the lane's queue is full.
@@ -146,9 +153,13 @@ func (n *network) dial(p *pair) {
 		n.down(p, side, false)
 	}
 	p.session++
+	dialer, acceptor := p.ends[0].node, p.ends[1].node
+	dialer.dialed++
 	for side := range p.ends {
 		e, other := &p.ends[side], p.ends[1-side].node.id
-		*e = end{node: e.node, up: true, session: p.session, heard: n.cluster.Now(), echo: e.node.now()}
+		*e = end{node: e.node, up: true, session: p.session, heard: n.cluster.Now()}
+		e.state = peerlink.NewSession(dialer.incarnation(), acceptor.incarnation(), dialer.dialed)
+		e.state.SetEcho(e.node.now())
 		n.ping(p, side, e.session)
 		e.node.life.do(func() {
 			e.node.relay.LinkUp(other)
@@ -164,7 +175,7 @@ func (n *network) down(p *pair, side int, gone bool) {
 	if !e.up {
 		return
 	}
-	e.up, e.echo = false, time.Time{}
+	e.close()
 	self, other := e.node, p.ends[1-side].node
 	n.cluster.sometimes(linkBroken)
 	n.cluster.trace.line(n.cluster.Now(), "node %d: the link to node %d is down", self.id, other.id)
@@ -196,7 +207,7 @@ func (n *network) lost(of *node, power bool) {
 	for _, p := range n.pairs {
 		for side := range p.ends {
 			if e := &p.ends[side]; e.node == of && e.up {
-				e.up, e.echo = false, time.Time{}
+				e.close()
 				if !power {
 					n.reset(p, side, true)
 				}
@@ -216,11 +227,12 @@ func (n *network) ping(p *pair, side int, session uint64) {
 			n.down(p, side, true)
 			return
 		}
-		sent := e.node.now()
+		sent, state := e.node.now(), e.state
 		n.carry(p, side, peerlink.Urgent, func(other *end) {
 			other.heard = n.cluster.Now()
 			n.carry(p, 1-side, peerlink.Urgent, func(*end) {
-				e.heard, e.echo = n.cluster.Now(), sent
+				e.heard = n.cluster.Now()
+				state.SetEcho(sent)
 				n.cluster.checkLeases(e.node)
 			})
 		})
@@ -278,6 +290,9 @@ func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload 
 		return false
 	}
 	frame := slices.Concat(payload...)
+	if n.tap != nil {
+		n.tap(k, frame)
+	}
 	if k == peerlink.Health {
 		n.carryReport(p, side, frame)
 		return true
@@ -308,10 +323,18 @@ func (t *port) Release(payload []byte) { clear(payload) }
 
 // Echo implements partitions.PeerLinks.
 func (t *port) Echo(to msg.NodeID) time.Time {
-	if p, side := t.life.node.cluster.network.pairOf(t.life.node.id, to); p != nil {
-		return p.ends[side].echo
+	if s := t.Session(to); s != nil {
+		return s.Echo()
 	}
 	return time.Time{}
+}
+
+// Session implements partitions.PeerLinks.
+func (t *port) Session(to msg.NodeID) *peerlink.Session {
+	if p, side := t.life.node.cluster.network.pairOf(t.life.node.id, to); p != nil && p.ends[side].up {
+		return p.ends[side].state
+	}
+	return nil
 }
 
 // RoundTrip implements partitions.PeerLinks.

@@ -38,6 +38,8 @@ type process struct {
 	port   *port
 	relay  *relay.Relay
 	inside *inside.Simulated
+	// dialed counts the links that the process has dialed.
+	dialed uint64
 	// shown are the partitions that have published a view since they were last checked.
 	shown []msg.TopicPartition
 	// wires are the connections of Kafka clients, including closed ones.
@@ -48,6 +50,8 @@ type process struct {
 
 func (n *node) running() bool  { return !n.life.dead && !n.life.paused }
 func (n *node) now() time.Time { return n.clock.Now() }
+
+func (n *node) incarnation() string { return fmt.Sprint("start ", n.starts, " of node ", n.id) }
 
 func (n *node) rack() string {
 	if racks := n.cluster.knobs.racks; racks > 0 {
@@ -80,11 +84,15 @@ func (n *node) start() {
 		ID: n.id, Clock: p.clock, Dispatcher: life, Log: c.log, Random: n.disk.bytes, Static: c.static, NATS: "simulated",
 		Rack: n.rack(),
 	}, inside.Environment{
-		Cluster: "simulated", Secret: "secret", Directory: n.disk.directory, Incarnation: fmt.Sprint("start ", n.starts, " of node ", n.id),
+		Cluster: "simulated", Secret: "secret", Directory: n.disk.directory, Incarnation: n.incarnation(),
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},
 		Calls: p.relay, Frames: replicatest.PoisonedFrames{},
 		Transport: func(host func() *partitions.Host) partitions.Transport {
-			return partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
+			peers := partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
+			if c.knobs.quiesce {
+				return struct{ partitions.Transport }{peers} // hides the sessions
+			}
+			return peers
 		},
 		Shown: n.shows, AssertionFailed: n.assertionFailed,
 		Announce: func(to msg.NodeID, frame []byte) bool {

@@ -72,6 +72,7 @@ func (c *Cluster) freezeDisk(id int, during time.Duration) {
 func (d *disk) blockWrites(during time.Duration) {
 	c := d.cluster
 	d.thawsAt = max(d.thawsAt, c.Now()+during)
+	d.blockedUntil = d.thawsAt
 	c.clock.AfterFunc(during, func() {
 		if !d.frozen() {
 			d.life.do(func() { d.life.step(d.thaw) })

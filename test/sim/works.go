@@ -32,6 +32,7 @@ var works = []work{
 	{trickleTopic, 0, true, func(c *Cluster) {
 		c.CreateTopic(trickleTopic, 2*len(c.nodes), len(c.nodes))
 		c.ProduceEvery(trickleTopic, 2*len(c.nodes), 100*c.knobs.pause)
+		c.checks.inSync.look()
 	}},
 }
 

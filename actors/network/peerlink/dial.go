@@ -97,6 +97,7 @@ func (p *peer) establish(ctx context.Context, at msg.Endpoint, attempt uint64) (
 		}
 		if s == nil {
 			s = newSession(p.links, g.Identity, number)
+			s.dialed = true
 			if canSign() && g.Path == pathOf(c.raw, true) {
 				s.watchAt = address(at)
 			}

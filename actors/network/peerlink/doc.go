@@ -41,6 +41,7 @@
 // # Other parts
 //
 //   - keepalive.go detects dead links.
+//   - session_state.go shows leases which life of a link has answered which ping.
 //   - watch.go finds out, when a link breaks, whether the remote process has ended.
 //   - ask.go sends single requests without a link, when a cluster is founded or joined.
 //   - tunnel.go relays a TCP connection through a third node, for protocols that can't use frames.

@@ -63,6 +63,8 @@ const (
 	Call Kind = 23
 	// Health carries a node's health and time of day (actors/nodehealth).
 	Health Kind = 24
+	// Notices carries commit indexes and releases of many fortified groups, or their acknowledgement.
+	Notices Kind = 25
 )
 
 // hasChecksum reports whether payloads of this kind have checksums of their own, so that the frame does not add a

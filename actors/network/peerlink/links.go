@@ -122,16 +122,10 @@ func (l *Links) Send(to msg.NodeID, lane Lane, k Kind, payload ...[]byte) bool {
 // Echo returns the time at which the last answered ping to a node was sent, with a monotonic clock reading. It is zero
 // while there is no link.
 func (l *Links) Echo(node msg.NodeID) time.Time {
-	p := l.find(node)
-	if p == nil {
-		return time.Time{}
+	if s := l.Session(node); s != nil {
+		return s.Echo()
 	}
-	s := p.live.Load()
-	if s == nil {
-		return time.Time{}
-	}
-	echo, _ := s.keepalive.latest()
-	return echo
+	return time.Time{}
 }
 
 // RoundTrip returns the shortest round trip of the recent pings to a node, which reflects its distance and not its load. It is 0 while

@@ -238,6 +238,7 @@ func (p *peer) runSession(s *session) {
 func (p *peer) sessionUp(s *session) {
 	o := &p.links.o
 	p.recordChange(false)
+	s.state = s.newState()
 	p.live.Store(s)
 	o.Log.Debug().Int32("peer", p.node).Str("incarnation", s.peer.Incarnation).Msg("link up")
 	p.links.logged.forget(p.node)
@@ -252,6 +253,7 @@ func (p *peer) sessionUp(s *session) {
 
 func (p *peer) sessionDown(s *session) {
 	o := &p.links.o
+	s.state.End(o.Clock.Now())
 	p.live.Store(nil)
 	p.recordChange(true)
 	if p.links.ctx.Err() != nil {

@@ -22,6 +22,8 @@ type session struct {
 	number    uint64
 	lanes     [lanes]*stream
 	keepalive keepalive
+	dialed    bool     // by this side
+	state     *Session // set before Up
 
 	// watchAt is the address at which this side dials the watch, "" if it does not.
 	watchAt string
@@ -206,6 +208,8 @@ func (s *session) handleControl(st *stream, k Kind, payload []byte) error {
 	}
 	if k == pong {
 		s.keepalive.pongReceived(number, s.o.Clock.Now())
+		echo, _ := s.keepalive.latest()
+		s.state.SetEcho(echo)
 	} else if st.lane == Urgent {
 		st.queue.setControl(pong, number)
 	}

@@ -18,6 +18,7 @@ type Links interface {
 	Release(payload []byte)
 	Echo(node msg.NodeID) time.Time
 	RoundTrip(node msg.NodeID) time.Duration
+	Session(node msg.NodeID) *peerlink.Session
 }
 
 // Options configure a Relay.
@@ -110,6 +111,9 @@ func (r *Relay) Echo(node msg.NodeID) time.Time { return r.o.Links.Echo(node) }
 
 // RoundTrip implements Links. It is 0 for a node without a link.
 func (r *Relay) RoundTrip(node msg.NodeID) time.Duration { return r.o.Links.RoundTrip(node) }
+
+// Session implements Links. It is nil for a node without a link.
+func (r *Relay) Session(node msg.NodeID) *peerlink.Session { return r.o.Links.Session(node) }
 
 // handleRelayed handles a relayed frame from a neighbour. The frame is for this node, or for a node that this one has a
 // link to.

@@ -30,6 +30,7 @@ type testLinks struct {
 
 func (p *testLinks) Handle(k peerlink.Kind, f func(msg.NodeID, []byte)) { p.handlers[k] = f }
 func (p *testLinks) Release([]byte)                                     {}
+func (p *testLinks) Session(msg.NodeID) *peerlink.Session               { return nil }
 func (p *testLinks) Echo(msg.NodeID) time.Time                          { return time.Time{} }
 func (*testLinks) RoundTrip(msg.NodeID) time.Duration                   { return 0 }
 

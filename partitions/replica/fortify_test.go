@@ -1,0 +1,152 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// steadySession is a link on which every ping is answered at once.
+type steadySession struct {
+	group *group
+	id    uint64
+}
+
+func (s steadySession) ID() uint64      { return s.id }
+func (s steadySession) Echo() time.Time { return s.group.now }
+func (steadySession) Ended() time.Time  { return time.Time{} }
+
+// newFortifyingGroup returns a group that 1 leads, before it asks for promises. Notices are lost.
+func newFortifyingGroup(t *testing.T) *group {
+	g := newGroup(t, 1, 2, 3)
+	g.answerPings(nil)
+	for _, d := range g.members {
+		d.core.Fortifies, d.core.Announce = func() bool { return true }, func(Notice) {}
+		d.core.Session = func(msg.NodeID) Session { return steadySession{g, 1} }
+	}
+	g.elect(1)
+	return g
+}
+
+func (g *group) wantWithoutTicks(want ...uint64) {
+	g.t.Helper()
+	if got := g.quiesced(); !slices.Equal(got, want) {
+		g.t.Fatalf("members without ticks: got %v, want %v", got, want)
+	}
+}
+
+func TestFortifiedFollowerIgnoresCandidatesAndNewsOfOtherSessions(t *testing.T) {
+	g := newFortifyingGroup(t)
+	g.run(2)
+	g.wantWithoutTicks(1, 2, 3)
+	g.now = g.now.Add(time.Hour)
+	c := g.members[2].core
+	c.PeerDown(1, g.now)
+	c.PeerGone(1)
+	c.TryCampaign(g.now)
+	g.wire = append(g.wire, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), From: new(uint64(3)), To: new(c.Self), Term: new(c.term + 1)})
+	g.run(3 * electionTicks)
+	if s := c.State(g.now); s.Leader != 1 || g.leaseLeft(1) != leaseTime {
+		t.Errorf("got leader %d and a lease of %v, want 1 and %v", s.Leader, g.leaseLeft(1), leaseTime)
+	}
+}
+
+func TestOutdatedRequestGetsNoPromise(t *testing.T) {
+	for name, outdate := range map[string]func(*group, *Core){
+		"another session": func(g *group, c *Core) { c.Session = func(msg.NodeID) Session { return steadySession{g, 2} } },
+		"released":        func(g *group, c *Core) { c.Promises.Release(1, c.term, 0, g.now) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newFortifyingGroup(t)
+			outdate(g, g.members[2].core)
+			g.run(3)
+			g.wantWithoutTicks(3)
+		})
+	}
+}
+
+func TestConsentFromBeforeAReleaseDoesNotSupportTheLease(t *testing.T) {
+	for _, noticed := range []bool{false, true} {
+		g := newFortifyingGroup(t)
+		c := g.members[1].core
+		g.tick(1, 1)
+		c.Promises.ReleaseFollowers(g.now)
+		if noticed {
+			c.CheckPromises(g.now)
+		}
+		g.deliverAll()
+		g.now = g.now.Add(leaseTime)
+		if got := g.leaseLeft(1); got > 0 {
+			t.Errorf("the leader has noticed the release: %v; got a lease of %v, want none", noticed, got)
+		}
+	}
+}
+
+func TestLateMessagesOfAnAbortedTransferElectNobody(t *testing.T) {
+	for _, promisesAgain := range []bool{true, false} {
+		g := newFortifyingGroup(t)
+		g.run(2)
+		c := g.members[1].core
+		term := c.term
+		c.transferLeadership(2, g.now)
+		g.drive(1)
+		late := g.wire
+		g.wire = nil
+		if !promisesAgain {
+			c.Session = func(msg.NodeID) Session { return nil }
+		}
+		g.run(transferTicks + 4)
+		g.wire = late
+		g.deliverAll()
+		if got := g.members[2].core.term; got != term || g.leaseLeft(1) <= 0 {
+			t.Errorf("new promises: %v; got term %d and a lease of %v, want term %d and a lease", promisesAgain, got, g.leaseLeft(1), term)
+		}
+	}
+}
+
+func TestIdleLeaderProbesASilentMemberWithoutTicking(t *testing.T) {
+	g := newFortifyingGroup(t)
+	g.run(2)
+	c := g.members[1].core
+	g.cut[3] = true
+	c.PeerDown(3, g.now)
+	c.PeerUp(3, g.now)
+	g.wantWithoutTicks(1, 2, 3)
+	sweep := func(ticks int) {
+		for range ticks {
+			c.CheckMembers(g.now)
+			g.run(1)
+		}
+	}
+	g.lost = nil
+	sweep(3 * (probeTicks + 1))
+	if got := len(g.lost); got != 3 {
+		t.Errorf("got %d heartbeats to the silent member, want 3", got)
+	}
+	g.cut[3] = false
+	sweep(2 * probeTicks)
+	g.wantWithoutTicks(1, 2, 3)
+	if got := c.State(g.now).InSync; len(got) != 3 {
+		t.Errorf("got the ISR %v, want all members", got)
+	}
+}
+
+func TestQuiescedGroupIsFortifiedAfterAnUpgrade(t *testing.T) {
+	g, _ := newQuiescedGroup(t)
+	for _, d := range g.members {
+		d.core.Fortifies = func() bool { return true }
+		d.core.Session = func(msg.NodeID) Session { return steadySession{g, 1} }
+		d.core.CheckPromises(g.now)
+	}
+	g.run(2)
+	r := g.append(1, 5, 1, 1)
+	g.deliverAll()
+	g.wantWithoutTicks(1, 2, 3)
+	if !r.answered || r.Err != nil {
+		t.Errorf("got answered %v and %v, want success", r.answered, r.Err)
+	}
+}
