@@ -31,6 +31,7 @@ type replicaActor struct {
 	commitsScheduled bool      // a commitsDue is scheduled
 	awaitedAt        time.Time // when readers last waited at this replica while it did not lead
 	payloads         payloads
+	sending          [1]*raftpb.Message // saves an allocation for each message
 	synced           *synced
 	published        msg.State
 	emptyView        view // what all views have in common
@@ -394,21 +395,6 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 		}
 	}
 	return nil
-}
-
-// send sends a message to another member, unless it is held back.
-func (r *replicaActor) send(c *actors.Context, m *raftpb.Message) {
-	if r.commits.Hold(m) {
-		return
-	}
-	if len(m.GetEntries()) > 0 {
-		r.payloads.abandon()
-	}
-	r.markUnread(m, c.Now())
-	r.host.o.Transport.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, []*raftpb.Message{m})
-	if m.GetType() == raftpb.MsgSnap {
-		r.recordSentSnapshot(c, m)
-	}
 }
 
 func (r *replicaActor) appendFrames(rd replica.Ready) error {

@@ -33,11 +33,7 @@ func (r *replicaActor) scheduleCommits(c *actors.Context) {
 }
 
 // sendCommits sends the held messages.
-func (r *replicaActor) sendCommits() {
-	r.commits.Release(func(m *raftpb.Message) {
-		r.host.o.Transport.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, []*raftpb.Message{m})
-	})
-}
+func (r *replicaActor) sendCommits() { r.commits.Release(r.transmit) }
 
 // noteReaders remembers that readers wait at a follower. It has to be called before they are woken.
 func (r *replicaActor) noteReaders(now time.Time) {
@@ -52,4 +48,25 @@ func (r *replicaActor) markUnread(m *raftpb.Message, now time.Time) {
 	if r.spec.ID.Topic != msg.MetadataTopicID && r.core.Settled() && now.Sub(r.awaitedAt) >= readersStay {
 		replica.MarkUnread(m)
 	}
+}
+
+// send sends a message to another member, unless it is held back.
+func (r *replicaActor) send(c *actors.Context, m *raftpb.Message) {
+	if r.commits.Hold(m) {
+		return
+	}
+	if len(m.GetEntries()) > 0 {
+		r.payloads.abandon()
+	}
+	r.markUnread(m, c.Now())
+	r.transmit(m)
+	if m.GetType() == raftpb.MsgSnap {
+		r.recordSentSnapshot(c, m)
+	}
+}
+
+func (r *replicaActor) transmit(m *raftpb.Message) {
+	r.sending[0] = m
+	r.host.o.Transport.Send(r.core.NodeOf(m.GetTo()), r.spec.ID, r.sending[:])
+	r.sending[0] = nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -126,11 +127,15 @@ func appendEntries(b []byte, entries []*raftpb.Entry) []byte {
 // bulkPieces returns a message for the bulk lane: its head and row, then its frames, without copying them.
 func bulkPieces(id msg.TopicPartition, m *raftpb.Message) [][]byte {
 	entries := m.GetEntries()
-	row := appendMessage(make([]byte, bulkHead, bulkHead+64+24*len(entries)), id, m)
+	memory := new(struct { // one allocation is enough for one entry
+		pieces [2][]byte
+		row    [bulkHead + 64 + 24]byte
+	})
+	row := appendMessage(slices.Grow(memory.row[:bulkHead], 64+24*len(entries)), id, m)
 	binary.BigEndian.PutUint32(row, uint32(len(row)-bulkHead))
 	sum := crc32.Update(crc32.Checksum(row[:4], castagnoli), castagnoli, row[bulkHead:])
 	binary.BigEndian.PutUint32(row[4:], sum)
-	pieces := append(make([][]byte, 0, 1+len(entries)), row)
+	pieces := append(slices.Grow(memory.pieces[:0], 1+len(entries)), row)
 	for _, e := range entries {
 		if isFrame(e) && len(e.GetData()) > 0 {
 			pieces = append(pieces, e.GetData())

@@ -122,6 +122,7 @@ type Core struct {
 	syncs             syncs
 	answers           []answer
 	outbox            []*raftpb.Message
+	loneFrame         [1]wal.Frame // the memory of Ready.Frames, if there is only one
 
 	maintenance maintenance
 	shortage    shortage

@@ -18,6 +18,9 @@ import (
 // own limit is lower by this much.
 const lendLimit = inflightLimit / 2
 
+// keptLoans is the capacity up to which the list of loans is used again.
+const keptLoans = 4
+
 // placeholder is no valid frame, so a member would refuse it.
 var placeholder = []byte{0}
 
@@ -25,8 +28,9 @@ var placeholder = []byte{0}
 type loans struct {
 	// pending is the frame whose placeholder the next Ready has, or nil.
 	pending wal.Frame
-	list    []loan // by ascending index
-	bytes   int    // total size of the frames in list
+	list    []loan   // by ascending index
+	bytes   int      // total size of the frames in list
+	spare   []uint64 // the empty sentTo of a loan that has ended
 }
 
 type loan struct {
@@ -56,7 +60,8 @@ func (l *loans) lendTo(e *raftpb.Entry) bool {
 		return false
 	}
 	e.Data = l.pending
-	l.list = append(l.list, loan{index: e.GetIndex(), frame: l.pending})
+	l.list = append(l.list, loan{index: e.GetIndex(), frame: l.pending, sentTo: l.spare})
+	l.spare = nil
 	l.bytes += len(l.pending)
 	return true
 }
@@ -108,9 +113,14 @@ func (c *Core) endLoans() {
 			c.Frames.Give(l.list[0].frame)
 		}
 		l.bytes -= len(l.list[0].frame)
-		l.list[0] = loan{}
-		if l.list = l.list[1:]; len(l.list) == 0 {
+		l.spare, l.list[0] = l.list[0].sentTo[:0], loan{}
+		switch {
+		case cap(l.list) <= keptLoans:
+			l.list = slices.Delete(l.list, 0, 1)
+		case len(l.list) == 1:
 			l.list = nil
+		default:
+			l.list = l.list[1:]
 		}
 	}
 }

@@ -19,7 +19,7 @@ type Ready struct {
 	// Messages go to other members at once. They depend on nothing that has yet to become durable.
 	Messages []*raftpb.Message
 	// First is the index of the first of Frames. If the log reaches that far, it has to be truncated after First-1
-	// before they are appended.
+	// before they are appended. The slice is valid until Written.
 	First  uint64
 	Frames []wal.Frame
 	// RollBefore lists those of Frames, by number, before which the last segment of the log has to be sealed.
@@ -131,6 +131,7 @@ func (c *Core) Ready(now time.Time) (Ready, error) {
 func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 	var apply *raftpb.Message
 	var voteRequests []*raftpb.Message
+	out.Messages = rd.Messages[:0] // raft has given up the slice
 	for _, m := range rd.Messages {
 		switch to := m.GetTo(); {
 		case to == raft.LocalAppendThread:
@@ -253,7 +254,7 @@ func (c *Core) makeFrames(entries []*raftpb.Entry, out *Ready) error {
 	if err != nil {
 		return err
 	}
-	out.Frames = make([]wal.Frame, len(entries))
+	out.Frames = slices.Grow(c.loneFrame[:0], len(entries))[:len(entries)]
 	for i, e := range entries {
 		c.shareFrame(e)
 		out.Frames[i] = frameOf(e, next)
@@ -280,6 +281,7 @@ func (c *Core) shareFrame(e *raftpb.Entry) {
 
 // Written reports that a Ready's frames are in the log, durable or not.
 func (c *Core) Written() {
+	c.loneFrame[0] = nil
 	if !c.countsAsClosed() {
 		for i, a := range c.unwritten {
 			c.unwritten[i] = nil
