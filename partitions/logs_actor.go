@@ -11,22 +11,33 @@ import (
 type logReporter struct {
 	node      msg.NodeID
 	directory msg.Directory
+	// opening has the requests that wait for idle logs to open, the oldest first.
+	opening []*msg.ReadHorizons
 }
 
-// LogReporter returns the actor that answers msg.ReadLogs for a node.
+// LogReporter returns the actor that answers msg.ReadLogs and msg.ReadHorizons for a node.
 func LogReporter(node msg.NodeID, directory msg.Directory) actors.Spec {
-	return actors.Spec{Name: msg.LogsName, New: func() actors.Actor { return logReporter{node, directory} }}
+	return actors.Spec{Name: msg.LogsName, New: func() actors.Actor { return &logReporter{node: node, directory: directory} }}
 }
 
-func (logReporter) Started(*actors.Context) error { return nil }
+func (*logReporter) Started(*actors.Context) error { return nil }
 
 // Receive implements actors.Actor.
-func (r logReporter) Receive(c *actors.Context, m msg.Message) {
-	q, ok := m.(*msg.ReadLogs)
-	if !ok {
+func (r *logReporter) Receive(c *actors.Context, m msg.Message) {
+	switch m := m.(type) {
+	case *msg.ReadLogs:
+		r.readLogs(c, m)
+	case *msg.ReadHorizons:
+		r.openForHorizons(c, m)
+	case logsOpened:
+		r.readHorizons(r.opening[0], c.Now())
+		r.opening = r.opening[1:]
+	default:
 		c.Log().Error().Type("message", m).Msg("unexpected message to the logs actor")
-		return
 	}
+}
+
+func (r *logReporter) readLogs(c *actors.Context, q *msg.ReadLogs) {
 	for _, t := range q.Logs {
 		for _, n := range t.Partitions {
 			start, end := r.offsets(msg.TopicPartition{Topic: t.Topic, Partition: n}, c.Now())
@@ -36,10 +47,15 @@ func (r logReporter) Receive(c *actors.Context, m msg.Message) {
 	q.Answer(nil)
 }
 
-func (logReporter) Idle(*actors.Context)    {}
-func (logReporter) Stopped(*actors.Context) {}
+func (*logReporter) Idle(*actors.Context) {}
 
-func (r logReporter) offsets(id msg.TopicPartition, now time.Time) (start, end int64) {
+func (r *logReporter) Stopped(*actors.Context) {
+	for _, q := range r.opening {
+		q.Refuse(msg.ErrStopped)
+	}
+}
+
+func (r *logReporter) offsets(id msg.TopicPartition, now time.Time) (start, end int64) {
 	p, hosted := r.directory.Partition(id)
 	if !hosted {
 		return -1, -1

@@ -35,6 +35,8 @@ type ShareState struct {
 	// DeadLettered and Dropped count the records that were given up, with and without a dead letter.
 	DeadLettered int64 `json:"deadLettered,omitempty"`
 	Dropped      int64 `json:"dropped,omitempty"`
+	// Lost counts the offsets that were deleted from the log before they were finished.
+	Lost int64 `json:"lost,omitempty"`
 }
 
 // ShareActivity is what the owner of a state last reported. It is not durable.
@@ -46,7 +48,18 @@ type ShareActivity struct {
 	Blocked  int `json:"blocked,omitempty"`
 	Dying    int `json:"dying,omitempty"`
 	// Problem says what keeps records from being delivered or dead-lettered, or is "".
-	Problem string `json:"problem,omitempty"`
+	Problem string       `json:"problem,omitempty"`
+	Blocker ShareBlocker `json:"blocker,omitzero"`
+}
+
+// ShareBlocker is the record behind which most others with its key wait.
+type ShareBlocker struct {
+	// Key is quoted and shortened, or "" if it could not be read. It is only for clients that may read the topic.
+	Key    string `json:"key,omitempty"`
+	Offset int64  `json:"offset"`
+	// Failures counts its failed deliveries, and Behind the records that are known to wait.
+	Failures int `json:"failures"`
+	Behind   int `json:"behind"`
 }
 
 // ShareWorkers is the number of a group's workers that one node serves and that send no heartbeats: those of NATS and HTTP. A report
@@ -75,14 +88,21 @@ type LoadedShare struct {
 	// LogStart instead.
 	Start    int64 `json:"Start"`
 	LogStart int64 `json:"LogStart"`
+	// Existing has the load fail with INVALID_RECORD_STATE if there is no state.
+	Existing bool `json:"Existing,omitempty"`
+	// Yielded, unless it is nil, is the node that has been asked to hand the state over, or NoNode. If a third node owns the state, nothing
+	// is loaded, and OwnedBy names that node.
+	Yielded *NodeID `json:"Yielded,omitempty"`
 
 	// The answer. Owner is the token for SaveShares.
-	Owner uint64     `json:"-"`
-	State ShareState `json:"-"`
-	Err   error      `json:"-"`
+	Owner   uint64     `json:"-"`
+	State   ShareState `json:"-"`
+	OwnedBy *NodeID    `json:"-"`
+	Err     error      `json:"-"`
 }
 
-// SaveShares replaces states, or checks that the sender still owns them. It may be repeated with a higher Sequence.
+// SaveShares replaces states, or checks that the sender still owns them. After a failure it may be repeated with a higher Sequence
+// and whole states.
 type SaveShares struct {
 	Completion
 	Group   string       `json:"Group"`
@@ -96,8 +116,9 @@ type SaveShares struct {
 type SavedShare struct {
 	ID    TopicPartition `json:"ID"`
 	Owner uint64         `json:"Owner"`
-	// State is nil if it has not changed.
+	// State is nil if it has not changed. With Appends, its Ranges are added to the stored ones.
 	State    *ShareState   `json:"State,omitempty"`
+	Appends  bool          `json:"Appends,omitempty"`
 	Activity ShareActivity `json:"Activity,omitzero"`
 	// Err is FENCED_STATE_EPOCH if the state has another owner, or was reset or deleted.
 	Err error `json:"-"`
@@ -134,6 +155,9 @@ type DescribedShare struct {
 	Lag          int64 `json:"lag"`
 	DeadLettered int64 `json:"deadLettered"`
 	Dropped      int64 `json:"dropped"`
+	Lost         int64 `json:"lost,omitempty"`
+	// Expiring estimates the unfinished offsets that have used up most of their retention.
+	Expiring int64 `json:"expiring,omitempty"`
 	ShareActivity
 }
 

@@ -2,33 +2,39 @@ package remote
 
 import "github.com/troupe/troupe/actors/msg"
 
-// shareRequests describes the requests of actors/msg/share.go that the leaders of partitions and operators send from any node.
+// shareRequests describes the requests about share groups that are sent between nodes.
 func shareRequests() []codec {
 	return []codec{
 		newCodec("LoadShares", 1, toCoordinator, loadedShares, setLoadedShares),
 		newCodec("SaveShares", 1, toCoordinator, savedShares, setSavedShares),
 		newCodec("DescribeShares", 1, toCoordinator, describedShares, setDescribedShares),
+		newCodec("ReadHorizons", 1, toActor(msg.LogsName), func(q *msg.ReadHorizons) []msg.Horizon { return q.Horizons },
+			func(q *msg.ReadHorizons, all []msg.Horizon) error {
+				q.Horizons = all
+				return nil
+			}),
 	}
 }
 
 // loadedShare is the answer for one partition.
 type loadedShare struct {
-	Owner uint64         `json:"owner"`
-	State msg.ShareState `json:"state"`
-	Fault *wireError     `json:"fault,omitempty"`
+	Owner   uint64         `json:"owner"`
+	State   msg.ShareState `json:"state"`
+	Fault   *wireError     `json:"fault,omitempty"`
+	OwnedBy *msg.NodeID    `json:"ownedBy,omitempty"`
 }
 
 func loadedShares(q *msg.LoadShares) []loadedShare {
 	all := make([]loadedShare, len(q.Partitions))
 	for i, p := range q.Partitions {
-		all[i] = loadedShare{p.Owner, p.State, toWireError(p.Err)}
+		all[i] = loadedShare{p.Owner, p.State, toWireError(p.Err), p.OwnedBy}
 	}
 	return all
 }
 
 func setLoadedShares(q *msg.LoadShares, all []loadedShare) error {
 	return setEach(pointersTo(q.Partitions), all, func(p *msg.LoadedShare, a loadedShare) {
-		p.Owner, p.State, p.Err = a.Owner, a.State, a.Fault.err()
+		p.Owner, p.State, p.Err, p.OwnedBy = a.Owner, a.State, a.Fault.err(), a.OwnedBy
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/budget"
@@ -100,6 +101,7 @@ func (n *Node) registerMetrics() {
 		collector[access.Stats]{n, loginMetrics, func(n *Node) access.Stats { return n.loginStats() }},
 		collector[groups.Stats]{n, consumerMetrics, func(n *Node) groups.Stats { return n.consumerStats() }},
 		collector[share.Stats]{n, shareMetrics, (*Node).shareStats},
+		collector[*group.Losses]{n, shareLossMetrics, func(n *Node) *group.Losses { return n.actors.coordinators.Losses }},
 		collector[*budget.Budget]{n, expansionMetrics, func(n *Node) *budget.Budget { return n.expansion }},
 		linkCollector{n},
 		sicknessCollector{n},

@@ -1,6 +1,9 @@
 package node
 
-import "github.com/troupe/troupe/gateway/broker/share"
+import (
+	"github.com/troupe/troupe/coordinator/group"
+	"github.com/troupe/troupe/gateway/broker/share"
+)
 
 // shareMetrics are about the partitions that this node leads.
 var shareMetrics = metrics[share.Stats]{
@@ -24,6 +27,14 @@ var shareMetrics = metrics[share.Stats]{
 		func(s *share.Stats) float64 { return float64(s.Dropped) }},
 	{newDesc("share", "dead_letter_failures_total", "Failed attempts to write dead letters. Each is repeated after a second."), counter,
 		func(s *share.Stats) float64 { return float64(s.LetterFailures) }},
+}
+
+// shareLossMetrics are about the groups that this node coordinates.
+var shareLossMetrics = metrics[*group.Losses]{
+	{newDesc("share", "lost_total", "Offsets that retention or DeleteRecords removed before a share group coordinated here finished them."),
+		counter, func(l **group.Losses) float64 { return float64((*l).Lost.Load()) }},
+	{newDesc("share", "expiring_records", "Unfinished records of share groups coordinated here that have used 75 % of their retention."),
+		gauge, func(l **group.Losses) float64 { return float64((*l).Expiring.Load()) }},
 }
 
 // shareStats returns the metrics of share groups, zero while the node is starting.

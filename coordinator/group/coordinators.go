@@ -1,6 +1,7 @@
 package group
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -34,14 +35,23 @@ type Options struct {
 	// Describable returns a function that reports whether a member may describe a topic, and so whether its pattern may match it.
 	// If it is nil, all may. Call AccessChanged when its results change.
 	Describable func(principal, host string) func(topic string) bool
+
+	losses *Losses
 }
 
+// Losses are the metrics of the share groups that a node coordinates: the unfinished offsets that were deleted, and those that soon are.
+type Losses struct{ Lost, Expiring atomic.Int64 }
+
 // Coordinators runs one coordinator for each replica of the offsets topic on this node.
-type Coordinators struct{ statelog.Coordinators }
+type Coordinators struct {
+	statelog.Coordinators
+	Losses *Losses
+}
 
 // NewCoordinators returns the coordinators of a node. Follow starts them.
 func NewCoordinators(o Options, system *actors.System, logger zerolog.Logger) *Coordinators {
-	return &Coordinators{statelog.Coordinators{Options: o.statelog(), System: system, Logger: logger}}
+	o.losses = &Losses{}
+	return &Coordinators{statelog.Coordinators{Options: o.statelog(), System: system, Logger: logger}, o.losses}
 }
 
 // Forget notifies the coordinators of deleted topics. It must be called before this node sees another topic under one
@@ -94,6 +104,8 @@ func (o Options) send(m msg.Message, results msg.Target) {
 			_ = results.Post(registered{q, err}) // a coordinator that has stopped has refused the commits that wait
 		}
 		o.Transactions(q)
+	case *msg.ReadHorizons:
+		o.readHorizons(q, results)
 	case *msg.ReadLogs:
 		o.readLogs(q, results)
 	}
@@ -137,6 +149,29 @@ func (s *cores) Notify(m msg.Message, serving statelog.Core) (known bool) {
 type logCore struct {
 	*core
 	cores *cores
+	// lost and expiring are its parts of the node's Losses.
+	lost, expiring int64
+}
+
+// TakeEffects implements statelog.Core.
+func (c *logCore) TakeEffects() statelog.Effects {
+	c.publishLosses(c.retention.lost, c.retention.expiring)
+	return c.core.TakeEffects()
+}
+
+// Stop implements statelog.Core.
+func (c *logCore) Stop(err error) {
+	c.retention.expiring = 0
+	c.publishLosses(c.lost, 0)
+	c.core.Stop(err)
+}
+
+func (c *logCore) publishLosses(lost, expiring int64) {
+	if lost != c.lost || expiring != c.expiring {
+		c.cores.losses.Lost.Add(lost - c.lost)
+		c.cores.losses.Expiring.Add(expiring - c.expiring)
+		c.lost, c.expiring = lost, expiring
+	}
 }
 
 // Tick implements statelog.Core.

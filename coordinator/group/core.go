@@ -42,6 +42,7 @@ type core struct {
 	nextExpiry time.Time
 	patterns   patterns
 	lags       lags
+	retention  retention
 	// describing has the requests that wait for the ends of logs.
 	describing []shareQuestion
 	usage      usage
@@ -49,7 +50,8 @@ type core struct {
 }
 
 func newCore(random randomness) *core {
-	return &core{random: random, image: metadata.Empty(), groups: map[string]*group{}, producers: map[int64]*producer{}}
+	return &core{random: random, image: metadata.Empty(), groups: map[string]*group{}, producers: map[int64]*producer{},
+		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}}
 }
 
 // TakeEffects returns the effects since the previous call.

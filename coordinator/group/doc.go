@@ -34,7 +34,7 @@
 //     consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go. patterns.go has the
 //     subscriptions by pattern.
 //   - Mixed groups and conversion: consumer_classic.go, migrate.go.
-//   - Share groups: share.go, share_heartbeat.go, share_states.go, share_admin.go.
+//   - Share groups: share.go, share_heartbeat.go, share_states.go, share_parts.go, share_retention.go, share_admin.go.
 //   - Committed offsets: offsets.go, offsets_expire.go, deleted.go, with each kind's rules in classic_offsets.go and
 //     consumer_offsets.go. Offsets in transactions: transactions.go, registrations.go, pending.go.
 //   - Administration: admin.go, classic_admin.go, consumer_admin.go. lags.go measures periodically how far each group is behind,

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -74,5 +76,26 @@ func (r *logsReader) answered(part *nodeLogs, err error) {
 	r.mu.Unlock()
 	if complete {
 		_ = r.results.Post(logsRead{r.question}) // a coordinator that has stopped measures nothing
+	}
+}
+
+// readHorizons asks the leaders of logs, and posts a horizonsRead to results for each that answers. The next round repeats the rest.
+func (o Options) readHorizons(q *msg.ReadHorizons, results msg.Target) {
+	byLeader := map[msg.NodeID][]msg.LogLimits{}
+	for _, l := range q.Logs {
+		if led, _ := o.Directory.Leadership(l.ID); led.Leader != msg.NoNode {
+			byLeader[led.Leader] = append(byLeader[led.Leader], l)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(byLeader)) {
+		part := &msg.ReadHorizons{Logs: byLeader[node]}
+		part.Done = func(err error) {
+			if err == nil {
+				_ = results.Post(horizonsRead{part}) // a coordinator that has stopped measures nothing
+			}
+		}
+		if err := o.At(node, msg.LogsName).Post(part); err != nil {
+			part.Refuse(err)
+		}
 	}
 }

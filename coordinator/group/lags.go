@@ -64,6 +64,7 @@ func (c *core) tickLags() {
 	}
 	l.groups = slices.DeleteFunc(l.groups, func(g *group) bool { return c.groups[g.id] != g })
 	l.next, l.end, l.began = 0, 0, c.now
+	c.retention.counted = 0
 	c.measureLags()
 }
 
@@ -84,6 +85,7 @@ func (c *core) measureLags() {
 		seen += 1 + g.kind.size() + assigned
 	}
 	if l.next == l.end { // the round is complete
+		c.retention.endRound(l.began)
 		l.due = latest(l.began.Add(lagInterval), c.now.Add(lagInterval/2))
 		return
 	}
@@ -158,6 +160,7 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 			g.lags.add(c.now, lag)
 		}
 	}
+	c.watchRetention(l.groups[l.next:l.end], topics)
 	c.measureLags()
 }
 

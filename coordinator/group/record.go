@@ -24,6 +24,7 @@ const (
 	regexKey        = 16 // topics that a pattern matched: ignored, and computed again
 	// shareStateKey is not in Kafka, which has a topic for that. Its tools skip keys that they don't know.
 	shareStateKey = 1000
+	sharePartKey  = 1001
 )
 
 // keyOf starts a key with its version and the group's id.

@@ -1,8 +1,8 @@
 package group
 
 import (
-	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
@@ -16,7 +16,10 @@ import (
 //	        value  nullable string rack, string client id, string client host, array of string topics
 //	state   key    int16 1000, string group, string topic, int32 partition
 //	        value  uuid topic; int64 owner, sequence, time in ms, start, finished, dead-lettered, dropped; int32 partitions;
-//	               bytes ranges (gateway/broker/queue)
+//	               bytes ranges (gateway/broker/queue), or their first part (share_parts.go)
+//	        tag 0  int64 lost, presumed lost; int32 the owner's node or -1, the highest part that was ever written
+//	part    key    int16 1001, string group, string topic, int32 partition, int32 part from 1 on
+//	        value  that of a state, with this part of the ranges. It replaces the parts from its number on
 
 func shareGroupRecord(group string, epoch int32) record.Record {
 	var w writer
@@ -47,24 +50,45 @@ func shareMemberRecord(group string, m *shareMember) record.Record {
 	return record.Record{Key: shareMemberKeyOf(group, m.id), Value: w}
 }
 
-func shareStateKeyOf(group string, at namedPartition) writer {
+func shareStateKeyOf(group string, at namedPartition, part int) writer {
 	w := keyOf(shareStateKey, group)
+	if part > 0 {
+		w = keyOf(sharePartKey, group)
+	}
 	w.string(at.topic)
 	w.int32(at.partition)
+	if part > 0 {
+		w.int32(int32(part))
+	}
 	return w
 }
 
-func shareStateRecord(group string, at namedPartition, v offset, s *shareState) record.Record {
-	w := make(writer, 0, 96+len(s.Ranges))
+// shareStateRecord returns the record of the last part of a state.
+func shareStateRecord(group string, at namedPartition, v offset, s *shareState, highestPart int) record.Record {
+	part := len(s.partEnds) - 1
+	ranges := s.Ranges[s.partStart(part):s.partEnds[part]]
+	w := make(writer, 0, 128+len(ranges))
 	w.int16(0)
 	w.raw(v.topic[:])
 	for _, n := range [...]int64{int64(s.owner), s.sequence, v.committed, s.Start, s.Finished, s.DeadLettered, s.Dropped} {
 		w.int64(n)
 	}
 	w.int32(s.partitions)
-	w.compactBytes(s.Ranges)
-	w.noTags()
-	return record.Record{Key: shareStateKeyOf(group, at), Value: w}
+	w.compactBytes(ranges)
+	if s.Lost == 0 && s.presumedLost == 0 && s.node == nil && highestPart == 0 {
+		w.noTags()
+	} else {
+		tag, node := make(writer, 0, 24), msg.NoNode
+		if s.node != nil {
+			node = *s.node
+		}
+		tag.int64(s.Lost)
+		tag.int64(s.presumedLost)
+		tag.int32(node)
+		tag.int32(int32(highestPart))
+		w.oneTag(0, tag)
+	}
+	return record.Record{Key: shareStateKeyOf(group, at, part), Value: w}
 }
 
 // replayShare applies a record of a share group. After compaction the group's own record may come after the others.
@@ -80,8 +104,10 @@ func (c *core) replayShare(version int16, id string, key *reader, value []byte) 
 		apply = func(k *shared) { k.epoch = epoch }
 	case shareMemberKey:
 		apply = readShareMember(key.string(), &r, value == nil)
+	case sharePartKey:
+		apply = readShareState(namedPartition{key.string(), key.Int32()}, int(key.Int32()), &r, value == nil)
 	default:
-		apply = readShareState(namedPartition{key.string(), key.Int32()}, &r, value == nil)
+		apply = readShareState(namedPartition{key.string(), key.Int32()}, 0, &r, value == nil)
 	}
 	g, exists := c.find(id)
 	k, is := kindAs[*shared](g)
@@ -117,8 +143,8 @@ func readShareMember(id string, r *reader, deleted bool) func(*shared) {
 	}
 }
 
-func readShareState(at namedPartition, r *reader, deleted bool) func(*shared) {
-	if deleted {
+func readShareState(at namedPartition, part int, r *reader, deleted bool) func(*shared) {
+	if deleted { // all parts are deleted together
 		return func(k *shared) { k.removeState(at) }
 	}
 	var topic msg.TopicID
@@ -126,6 +152,21 @@ func readShareState(at namedPartition, r *reader, deleted bool) func(*shared) {
 	s := &shareState{owner: uint64(r.Int64()), sequence: r.Int64()}
 	changed := r.Int64()
 	s.Start, s.Finished, s.DeadLettered, s.Dropped = r.Int64(), r.Int64(), r.Int64(), r.Int64()
-	s.partitions, s.Ranges = r.Int32(), bytes.Clone(r.compactBytes())
-	return func(k *shared) { k.setState(at, topic, s, changed) }
+	s.partitions = r.Int32()
+	ranges, highestPart := r.compactBytes(), 0
+	r.tags(func(tag int, value []byte) {
+		if t := newReader(value); tag == 0 {
+			s.Lost, s.presumedLost = t.Int64(), t.Int64()
+			if node := t.Int32(); node != msg.NoNode {
+				s.node = &node
+			}
+			highestPart = int(min(t.Int32(), math.MaxInt16))
+		}
+	})
+	return func(k *shared) {
+		if s.replayPart(k.states[at], part, ranges) {
+			k.setState(at, topic, s, changed)
+			k.notePart(at, highestPart)
+		}
+	}
 }

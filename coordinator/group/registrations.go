@@ -94,6 +94,8 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 	switch m := m.(type) {
 	case registered:
 		c.receiveRegistration(m)
+	case horizonsRead:
+		c.receiveHorizons(m.question)
 	case logsRead:
 		c.receiveLogs(m.question)
 		c.receiveShareLogs(m.question)

@@ -42,7 +42,7 @@ func (c *core) replay(r record.Record) error {
 		err = c.replayEpoch(version, id, r.Value)
 	case memberKey, targetMemberKey, currentKey:
 		err = c.replayMember(version, id, &k, r.Value)
-	case shareGroupKey, shareMemberKey, shareStateKey:
+	case shareGroupKey, shareMemberKey, shareStateKey, sharePartKey:
 		err = c.replayShare(version, id, &k, r.Value)
 	default: // the topics that a pattern matched, and records from later versions
 	}

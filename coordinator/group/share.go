@@ -23,6 +23,8 @@ type shared struct {
 	// times of their last change, and the offsets at which a consumer group would have the same lag.
 	states   map[namedPartition]*shareState
 	progress offsets
+	// highestParts says which keys need tombstones when a state is deleted.
+	highestParts map[namedPartition]int
 	// workers has the reports of the nodes that serve workers.
 	workers map[msg.NodeID]workersReport
 	// allReported is when a new coordinator has heard from all those nodes.
@@ -52,7 +54,7 @@ type workersReport struct {
 
 func newShare() *shared {
 	return &shared{epoch: firstEpoch, states: map[namedPartition]*shareState{}, progress: offsets{},
-		workers: map[msg.NodeID]workersReport{}}
+		workers: map[msg.NodeID]workersReport{}, highestParts: map[namedPartition]int{}}
 }
 
 // shareGroup returns a share group. With create, a missing one is created.

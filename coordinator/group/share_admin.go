@@ -30,7 +30,7 @@ func (c *core) describeShares(q *msg.DescribeShares) {
 	for _, at := range k.progress.partitions(nil) {
 		s, topic, logs := k.states[at], k.progress[at.topic][at.partition].topic, &question.logs.Logs
 		d := msg.DescribedShare{Topic: at.topic, TopicID: topic, Partition: at.partition, Start: s.Start, Lag: -1,
-			DeadLettered: s.DeadLettered, Dropped: s.Dropped}
+			DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost()}
 		if c.now.Sub(s.reported) < msg.ShareReportLife {
 			d.ShareActivity = s.activity
 		}
@@ -58,6 +58,7 @@ func (c *core) receiveShareLogs(logs *msg.ReadLogs) {
 	for i, end := range logs.Ends {
 		if p := &question.request.Partitions[i]; end >= 0 {
 			p.Lag = msg.Lag(p.Start+question.finished[i], logs.Starts[i], end)
+			c.describeRetention(question.request.Group, p, logs.Starts[i])
 		}
 	}
 	c.answer(question.request, nil)
@@ -122,7 +123,7 @@ func (c *core) resetShares(q *msg.ResetShares) error {
 				continue
 			}
 		}
-		*s = shareState{ShareState: msg.ShareState{Start: o.Offset, DeadLettered: s.DeadLettered, Dropped: s.Dropped},
+		*s = shareState{ShareState: msg.ShareState{Start: o.Offset, DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost()},
 			partitions: s.partitions}
 		c.storeShareState(g, k, at, t.ID, s)
 	}

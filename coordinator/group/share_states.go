@@ -2,6 +2,7 @@ package group
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +20,12 @@ type shareState struct {
 	sequence int64
 	// partitions is how many the topic had when the group began to read this one.
 	partitions int32
+	// node is the owner's, if that can hand the state over.
+	node *msg.NodeID
+	// partEnds has where each stored part of Ranges ends.
+	partEnds []int
+	// presumedLost counts the lost offsets that no owner has added to Lost yet.
+	presumedLost int64
 
 	activity msg.ShareActivity
 	reported time.Time
@@ -26,9 +33,13 @@ type shareState struct {
 
 func (s *shareState) size() int { return partitionOverhead + len(s.Ranges) + len(s.activity.Problem) }
 
+// loadBytes is the size from which on a response gets no further state.
+const loadBytes = 1 << 20
+
 // loadShares hands the states of partitions to a new owner.
 func (c *core) loadShares(q *msg.LoadShares) error {
-	g, k, err := c.shareGroup(q.Group, q.Workers.Count > 0)
+	creates := q.Workers.Count > 0 && slices.ContainsFunc(q.Partitions, func(p msg.LoadedShare) bool { return !p.Existing })
+	g, k, err := c.shareGroup(q.Group, creates)
 	if err != nil {
 		return err
 	}
@@ -37,7 +48,7 @@ func (c *core) loadShares(q *msg.LoadShares) error {
 		return msg.Errorf(kerr.UnknownServerError, "making an owner's token: got %d random bytes, error %v", n, err)
 	}
 	c.hearWorkers(g, k, q.Workers)
-	fewest := map[string]int32{}
+	fewest, size := map[string]int32{}, 0
 	for i := range q.Partitions {
 		p := &q.Partitions[i]
 		t, known := c.image.TopicByID(p.ID.Topic)
@@ -47,7 +58,17 @@ func (c *core) loadShares(q *msg.LoadShares) error {
 		}
 		at := namedPartition{t.Name, p.ID.Partition}
 		s := k.stateOf(at, t.ID)
-		if s == nil {
+		switch {
+		case size >= loadBytes:
+			p.Err = msg.Errorf(kerr.CoordinatorLoadInProgress, "the response has no room for another state: try again")
+			continue
+		case s == nil && p.Existing:
+			p.Err = msg.Errorf(kerr.InvalidRecordState, "group %.255s has not read the partition", g.id)
+			continue
+		case s != nil && s.node != nil && p.Yielded != nil && *s.node != q.Workers.Node && *s.node != *p.Yielded:
+			p.OwnedBy = s.node
+			continue
+		case s == nil:
 			if _, counted := fewest[t.Name]; !counted {
 				fewest[t.Name] = k.fewestPartitions(t)
 			}
@@ -59,6 +80,11 @@ func (c *core) loadShares(q *msg.LoadShares) error {
 			}
 		}
 		s.owner, s.sequence = binary.BigEndian.Uint64(random[:])|1, 0
+		s.node, s.activity, s.reported = nil, msg.ShareActivity{}, c.now
+		if p.Yielded != nil {
+			s.node = new(q.Workers.Node)
+		}
+		size += len(s.Ranges)
 		c.storeShareState(g, k, at, t.ID, s)
 		p.Owner, p.State = s.owner, s.ShareState
 	}
@@ -92,12 +118,6 @@ func (c *core) newShareState(g *group, t *metadata.Topic) (*shareState, error) {
 	return &shareState{partitions: int32(len(t.Partitions))}, nil
 }
 
-func (c *core) storeShareState(g *group, k *shared, at namedPartition, topic msg.TopicID, s *shareState) {
-	v := k.setState(at, topic, s, c.now.UnixMilli())
-	g.measureCommit(at, v)
-	c.write(shareStateRecord(g.id, at, v, s))
-}
-
 func (k *shared) setState(at namedPartition, topic msg.TopicID, s *shareState, changed int64) offset {
 	v := offset{offset: s.Start + s.Finished, topic: topic, committed: changed}
 	k.states[at] = s
@@ -123,14 +143,30 @@ func (c *core) saveShares(q *msg.SaveShares) {
 			p.Err = msg.Errorf(kerr.FencedStateEpoch, "the state of group %.255s has another owner, or was reset or deleted", q.Group)
 			continue
 		}
-		if s.activity, s.reported = p.Activity, c.now; p.State != nil {
-			if p.Err = c.checkRecordSize("the state of a share group", len(p.State.Ranges)); p.Err == nil {
-				c.charge(g, max(0, len(p.State.Ranges)-len(s.Ranges)))
-				s.ShareState, s.sequence = *p.State, q.Sequence
-				c.storeShareState(g, k, at, p.ID.Topic, s)
-			}
+		s.activity, s.reported = p.Activity, c.now
+		if p.State == nil {
+			continue
+		}
+		if s.node == nil && c.image.Level() < metadata.ShareChangesLevel {
+			p.Err = c.checkRecordSize("the state of a share group", len(p.State.Ranges))
+		}
+		if p.Err == nil {
+			s.sequence = q.Sequence
+			c.saveShare(g, k, at, s, p)
 		}
 	}
+}
+
+func (c *core) saveShare(g *group, k *shared, at namedPartition, s *shareState, p *msg.SavedShare) {
+	next, store := *p.State, c.storeShareState
+	if p.Appends {
+		next.Ranges, store = append(s.Ranges, next.Ranges...), c.storeShareChanges
+	}
+	c.charge(g, max(0, len(next.Ranges)-len(s.Ranges)))
+	next.Lost = max(next.Lost, s.Lost)
+	c.retention.lost += max(next.Lost-s.lost(), 0)
+	s.ShareState, s.presumedLost = next, max(s.lost()-next.Lost, 0)
+	store(g, k, at, p.ID.Topic, s)
 }
 
 func (c *core) hearWorkers(g *group, k *shared, w msg.ShareWorkers) {
@@ -142,13 +178,16 @@ func (c *core) hearWorkers(g *group, k *shared, w msg.ShareWorkers) {
 
 func (k *shared) forgetTopics(c *core, g *group, gone func(namedPartition, offset) bool) {
 	for _, at := range k.progress.partitions(gone) {
+		for part := range k.highestParts[at] + 1 {
+			c.write(tombstone(shareStateKeyOf(g.id, at, part)))
+		}
 		k.removeState(at)
 		delete(g.commitRates, at)
-		c.write(tombstone(shareStateKeyOf(g.id, at)))
 	}
 }
 
 func (k *shared) removeState(at namedPartition) {
 	delete(k.states, at)
+	delete(k.highestParts, at)
 	k.progress.remove(at)
 }

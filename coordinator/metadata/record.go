@@ -36,6 +36,10 @@ const HealthLevel = 9
 // FortificationLevel is the feature level from which on followers give promises to their leaders, and healthy groups have no ticks.
 const FortificationLevel = 9
 
+// ShareChangesLevel is the feature level from which on share groups save changes in place of whole states, hand their locks over, can be
+// purged, and count lost records.
+const ShareChangesLevel = 9
+
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1
 

@@ -38,10 +38,11 @@ func (b *Broker) CheckMember(c *auth.Client, group string) error {
 	return rights.JoinGroup.Check(b.o.Authority, c, group)
 }
 
-// CloseGroups stops the sessions of members, like groups.Groups.Close, ends the waits of share groups, and cancels all decoding.
+// CloseGroups stops the sessions of members, like groups.Groups.Close, hands share groups over, and cancels all decoding.
 // Decoder().Wait returns when that has ended, for which connections may have to be closed first.
 func (b *Broker) CloseGroups(ctx context.Context) {
 	b.decoder.Close(fetch.ErrLeaderMoves)
 	b.shares.Close()
 	b.groups.Close(ctx)
+	b.shares.AwaitHandovers(ctx)
 }

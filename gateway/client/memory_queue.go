@@ -70,6 +70,14 @@ func (g *memoryShareGroup) open(tp TopicPartition, t *memoryTopic, now time.Time
 			break
 		}
 	}
+	for at, needed := q.NextAgain(); needed; at, needed = q.NextAgain() {
+		if r := &log[at]; committed && r.transaction.open() {
+			break
+		} else if !r.deleted && (!committed || r.transaction.visible()) {
+			q.AddAgain(at, queue.KeyOf(r.Key), false)
+		}
+		q.SkipAgain(at + 1)
+	}
 	return q
 }
 
@@ -87,7 +95,7 @@ func (m *Memory) commit(g *memoryShareGroup, q *memoryQueue, now time.Time) {
 		q.Archive(dying)
 	}
 	if q.Changed() {
-		q.Save()
+		q.SaveChanges()
 		q.Saved()
 		m.notifyChange()
 	}
@@ -174,6 +182,7 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 			}
 			return queue.Fits
 		}
+		q.CheckRetries(check)
 		for _, r := range q.Acquire(queue.Demand{Member: s.name, Max: n - len(jobs), Waiting: g.waiting}, now, check) {
 			for _, record := range log[r.First : r.Last+1] {
 				jobs = append(jobs, &heldJob{Job: Job{record.Message, r.Deliveries}, lock: lock})

@@ -25,9 +25,9 @@ type shareConfigs map[string]string
 // shareNumbers has the numeric configs of groups, with the default of a cluster and the range that one can be configured to allow. Those
 // without a default have no effect in a Memory.
 var shareNumbers = map[string]struct{ otherwise, least, limit int }{
-	"share.record.lock.duration.ms":    {30_000, 1000, 3_600_000},
+	"share.record.lock.duration.ms":    {30_000, 1000, 43_200_000},
 	"share.partition.max.record.locks": {2000, 100, 10_000},
-	"share.delivery.count.limit":       {5, 2, 25},
+	"share.delivery.count.limit":       {5, 2, 250},
 	"share.retry.backoff.ms":           {0, 0, 86_400_000},
 	"share.retry.backoff.max.ms":       {300_000, 0, 86_400_000},
 	"share.heartbeat.interval.ms":      {least: 1, limit: math.MaxInt32},

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,11 +43,14 @@ type factory struct {
 	jobs      int
 	publisher client.Publisher
 	published []*client.Future
+	// resting keeps workers from fetching.
+	resting atomic.Bool
 }
 
 func newFactory(t *testing.T, c client.Client, dial dialer, brokers []string, p promises) *factory {
 	f := &factory{promises: p, t: t, client: c, dial: dial, brokers: brokers, publisher: c.Publisher(client.DeliveryTimeout(patience))}
 	f.deliveries, f.keys = map[place][]*delivery{}, map[place]string{}
+	f.deleted = map[place]time.Time{}
 	ordering := map[bool]string{false: "none", true: "key"}[p.ordered]
 	for _, q := range []kmsg.Request{
 		setConfigs(kmsg.ConfigResourceTypeTopic, "dlq.jobs", "errors.deadletterqueue.group.enable", "true"),
@@ -54,16 +58,12 @@ func newFactory(t *testing.T, c client.Client, dial dialer, brokers []string, p 
 			"share.delivery.count.limit", fmt.Sprint(p.limit), "share.record.lock.duration.ms", fmt.Sprint(p.lock.Milliseconds()),
 			"errors.deadletterqueue.topic.name", "dlq.jobs"),
 	} {
-		f.atEachNode(func(c connection) error {
-			resp, err := call[*kmsg.IncrementalAlterConfigsResponse](c, 1, q)
-			if err != nil {
-				return err
-			}
-			return kerr.ErrorForCode(resp.Resources[0].ErrorCode)
-		})
+		f.configure(q)
 	}
-	f.atCoordinator(func(c connection) (int16, error) {
-		resp, err := call[*kmsg.AlterShareGroupOffsetsResponse](c, 0, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g"})
+	f.atAnyNode(func(c connection) (int16, error) {
+		resp, err := call[*kmsg.AlterShareGroupOffsetsResponse](c, 0, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g",
+			Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs",
+				Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: 0}, {Partition: 1}, {Partition: 2}}}}})
 		if err != nil {
 			return 0, err
 		}
@@ -81,27 +81,25 @@ func (f *factory) at(address string, do func(connection) error) error {
 	return do(connection{c, 20 * time.Second})
 }
 
-func (f *factory) await(check func() error) {
-	f.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		if err := check(); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			f.t.Fatal(err)
-		}
-	}
-}
-
-func (f *factory) atEachNode(do func(connection) error) {
+// configure sends a change to each node, which then knows it.
+func (f *factory) configure(q kmsg.Request) {
 	for _, address := range f.brokers {
-		f.await(func() error { return f.at(address, do) })
+		eventually(f.t, func() error { return f.at(address, func(c connection) error { return alter(c, q) }) })
 	}
 }
 
-// atCoordinator repeats a request at all nodes until one responds without an error.
-func (f *factory) atCoordinator(do func(connection) (int16, error)) {
+func alter(c connection, q kmsg.Request) error {
+	resp, err := call[*kmsg.IncrementalAlterConfigsResponse](c, 1, q)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+}
+
+// atAnyNode repeats a request at all nodes until one responds without an error.
+func (f *factory) atAnyNode(do func(connection) (int16, error)) {
 	f.t.Helper()
-	f.await(func() (all error) {
+	eventually(f.t, func() (all error) {
 		for _, address := range f.brokers {
 			err := f.at(address, func(c connection) error {
 				_, err := call[*kmsg.FindCoordinatorResponse](c, 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
@@ -118,10 +116,14 @@ func (f *factory) atCoordinator(do func(connection) (int16, error)) {
 
 func (f *factory) publish(r *rand.Rand, n int) {
 	for range n {
-		f.jobs++
-		m := client.Message{Topic: "jobs", Key: []byte(fmt.Sprint(r.IntN(30))), Value: []byte(fmt.Sprint(f.jobs))}
-		f.published = append(f.published, f.publisher.PublishAsync(f.t.Context(), m))
+		f.publishKey(fmt.Sprint(r.IntN(30)))
 	}
+}
+
+func (f *factory) publishKey(key string) {
+	f.jobs++
+	m := client.Message{Topic: "jobs", Key: []byte(key), Value: []byte(fmt.Sprint(f.jobs))}
+	f.published = append(f.published, f.publisher.PublishAsync(f.t.Context(), m))
 }
 
 // work is a worker that connects again after each failure.
@@ -148,6 +150,9 @@ var errCrash = errors.New("the worker crashes")
 
 // round fetches and acknowledges once. Now and then the worker crashes between these, or takes longer than its locks last.
 func (f *factory) round(ctx context.Context, m *member, r *rand.Rand) error {
+	for f.resting.Load() && ctx.Err() == nil {
+		time.Sleep(200 * time.Millisecond)
+	}
 	asked := time.Now()
 	jobs, _, err := m.fetch(1+r.Int32N(8), 200*time.Millisecond)
 	if len(jobs) == 0 {
@@ -205,7 +210,7 @@ func (f *factory) verify() {
 		places, ends[ack.Partition] = append(places, place{ack.Partition, ack.Offset}), ack.Offset+1
 	}
 	slices.SortFunc(places, func(a, b place) int { return int(a.offset - b.offset) })
-	f.atCoordinator(func(c connection) (int16, error) {
+	f.atAnyNode(func(c connection) (int16, error) {
 		resp, err := call[*kmsg.DescribeShareGroupOffsetsResponse](c, 1,
 			&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}})
 		if err != nil {
@@ -220,6 +225,7 @@ func (f *factory) verify() {
 		}
 		return got.ErrorCode, err
 	})
+	f.findStarts()
 	f.dead = map[place]int{}
 	for _, letter := range readAll(f.t, f.client, "dlq.jobs") {
 		number := func(header string) int {
@@ -236,7 +242,8 @@ func (f *factory) verify() {
 func TestEachJobIsAcceptedOrDeadLetteredWhileNodesAreKilledAndPaused(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Set("offsets.topic.num.partitions", "1"), cluster.Set("group.share.min.record.lock.duration.ms", "1000"))
+	c := cluster.Start(t, cluster.Set("offsets.topic.num.partitions", "1"), cluster.Set("group.share.min.record.lock.duration.ms", "1000"),
+		cluster.Set("log.retention.check.interval.ms", "200"))
 	cl := connectClient(t, c)
 	createTopic(t, c, "jobs", partitions, 3)
 	createTopic(t, c, "dlq.jobs", 1, 3)
@@ -255,6 +262,11 @@ func TestEachJobIsAcceptedOrDeadLetteredWhileNodesAreKilledAndPaused(t *testing.
 			time.Sleep(100 * time.Millisecond)
 		}
 	}
+	load()
+	f.expireRecords(r)
+	f.rejectLetters(true)
+	load()
+	f.deleteRecords(r)
 	for round := range int(*faultTime / (2 * time.Second)) {
 		load()
 		n := c.All()[round%3]
@@ -265,6 +277,13 @@ func TestEachJobIsAcceptedOrDeadLetteredWhileNodesAreKilledAndPaused(t *testing.
 		fail()
 		load()
 		repair()
+		if round == 0 {
+			f.rejectLetters(false)
+		}
 	}
 	f.verify()
+	eventually(t, func() error {
+		q, err := describeQueue(c, "g")
+		return errors.Join(err, f.checkLost(q.Total.Lost, f.promises))
+	})
 }

@@ -49,6 +49,9 @@ type promises struct {
 	steady bool
 	// dead has the delivery count of each record with a dead letter.
 	dead map[place]int
+	// starts has where each log begins in the end, and deleted when a record was first known to be gone.
+	starts  [partitions]int64
+	deleted map[place]time.Time
 }
 
 // check returns the first promise that was broken for the records that were published, given in their order in each partition.
@@ -73,12 +76,36 @@ func (h *history) check(published []place, p promises) error {
 	return h.failure
 }
 
+func (p *promises) isDeleted(at place) bool { return at.offset < p.starts[at.partition] }
+
+// checkLost compares a group's count with the deleted records. Those with an unconfirmed end may or may not be among the lost ones.
+func (h *history) checkLost(got int64, p promises) error {
+	h.Lock()
+	defer h.Unlock()
+	var least, most int64
+	for partition, start := range p.starts {
+		for offset := range start {
+			at := place{int32(partition), offset}
+			if _, dead := p.dead[at]; !dead && !slices.ContainsFunc(h.deliveries[at], (*delivery).finishes) {
+				least++
+			}
+			if !slices.ContainsFunc(h.deliveries[at], func(d *delivery) bool { return d.finishes() && !d.confirmed.IsZero() }) {
+				most++
+			}
+		}
+	}
+	if got < least || got > most {
+		return fmt.Errorf("miscounted: got %d lost records, want %d to %d", got, least, most)
+	}
+	return nil
+}
+
 func (p *promises) checkRecord(at place, all []*delivery) error {
 	has := func(outcome int8) bool {
 		return slices.ContainsFunc(all, func(d *delivery) bool { return d.outcome == outcome })
 	}
 	switch count, dead := p.dead[at]; {
-	case !dead && !has(accept):
+	case !dead && !has(accept) && !p.isDeleted(at):
 		return fmt.Errorf("lost: got %v and no dead letter, want it accepted or dead-lettered", all)
 	case dead && !has(reject) && count < p.limit:
 		return fmt.Errorf("given up early: got a dead letter after %d deliveries, and %v", count, all)
@@ -87,6 +114,8 @@ func (p *promises) checkRecord(at place, all []*delivery) error {
 	for _, d := range all {
 		for _, later := range all {
 			switch {
+			case !p.deleted[at].IsZero() && later.asked.After(p.deleted[at]):
+				return fmt.Errorf("delivered after its deletion: got %v", later)
 			case later.count > p.limit:
 				return fmt.Errorf("too many attempts: got %v", later)
 			case d.finishes() && !d.confirmed.IsZero() && later.asked.After(d.confirmed):
@@ -105,7 +134,7 @@ func (p *promises) checkOrder(at place, before, after []*delivery) error {
 	for _, d := range after {
 		finished := slices.ContainsFunc(before, func(b *delivery) bool { return b.finishes() && !b.ended.After(d.got) })
 		again := slices.ContainsFunc(before, func(b *delivery) bool { return b.asked.After(d.got) })
-		if again || !finished && p.dead[at] < p.limit {
+		if again || !finished && p.dead[at] < p.limit && !p.isDeleted(at) {
 			return fmt.Errorf("out of order: got %v, while offset %d with its key has %v", d, at.offset, before)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
@@ -118,8 +119,8 @@ func (m *member) fetch(n int32, wait time.Duration) (jobs []job, size int, _ err
 	}
 	for _, acquired := range p.AcquiredRecords {
 		for offset := acquired.FirstOffset; offset <= acquired.LastOffset; offset++ {
-			at := slices.IndexFunc(records, func(r record.Record) bool { return r.Offset == offset })
-			if at < 0 {
+			at := sort.Search(len(records), func(i int) bool { return records[i].Offset >= offset })
+			if at == len(records) || records[at].Offset != offset {
 				return nil, 0, fmt.Errorf("%w: offset %d is acquired, but not in the response", errWrong, offset)
 			}
 			jobs = append(jobs, job{records[at], int(acquired.DeliveryCount)})

@@ -1,10 +1,8 @@
 package queues
 
 import (
-	"io"
+	"fmt"
 	"net"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,11 +12,11 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-// All records of a partition have the same key, so the group reads ahead until its principal has no memory left.
+// All keys of a partition are locked, so the group reads ahead until its principal has no memory left.
 func TestQueuesContinueWhenBlockedRecordsHaveUsedUpTheMemory(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	const partitions, each = 16, 60_000
+	const partitions, keys, each = 28, 128, 30_000
 	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "1"),
 		cluster.Set("group.share.max.record.lock.duration.ms", "3600000"))
 	hot := shop{t, c, connectKafka(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner())), "hot"}
@@ -30,20 +28,25 @@ func TestQueuesContinueWhenBlockedRecordsHaveUsedUpTheMemory(t *testing.T) {
 	for p := range int32(partitions) {
 		records := make([]*kgo.Record, each)
 		for i := range records {
-			records[i] = &kgo.Record{Partition: p, Key: []byte("k")}
+			records[i] = &kgo.Record{Partition: p, Key: fmt.Append(nil, i%keys)}
 		}
 		hot.publish(records...)
 		m, err := connect(t.Context(), new(net.Dialer).DialContext, c.Bootstrap()[0], patience, hot.name,
 			member{group: hot.name, id: string('a' + p), partition: p})
 		must(t, err)
 		defer m.Close()
-		last, held = m, hot.take(m, 10, "0:1")
+		last, held = m, nil
+		for len(held) < keys {
+			jobs, _, err := m.fetch(keys, time.Second)
+			must(t, err)
+			held = append(held, jobs...)
+		}
 		hot.take(m, 10, "")
 	}
 	awaitExplanation(t, c, hot.name, "the node has no memory for further unfinished records")
 
-	must(t, last.acknowledge(held, all(accept)))
-	hot.take(last, 10, "1:1")
+	must(t, last.acknowledge(held[:1], all(accept)))
+	hot.take(last, 10, "128:1")
 	other := shop{t, c, connectKafka(t, c), "other"}
 	other.open(nil)
 	other.publish(numbered(2000)...)
@@ -56,19 +59,4 @@ func TestQueuesContinueWhenBlockedRecordsHaveUsedUpTheMemory(t *testing.T) {
 		next += int64(len(jobs))
 	}
 	other.awaitLag(0)
-}
-
-func awaitExplanation(t *testing.T, c *cluster.Cluster, group, want string) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		resp, err := http.Get("http://" + c.Node(1).HTTP + "/admin/groups/" + group + "/queue")
-		must(t, err)
-		got, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if must(t, err); strings.Contains(string(got), want) {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("got %s, want %q in it", got, want)
-		}
-	}
 }

@@ -18,11 +18,15 @@ var mutants = []mutation.Mutant{
 	{Name: "no-key-order", Finding: ": out of order: ", Cuts: mutation.Replace("gateway/broker/queue/order.go",
 		"case to < rejected:", "case to < rejected && !GONE:")},
 	{Name: "key-freed-before-its-save", Finding: ": out of order: ", Cuts: mutation.Replace("gateway/broker/share/sync.go",
-		"s := p.queue.Save()", "s := p.queue.Save(); if GONE { p.queue.Saved() }")},
+		"s = p.queue.SaveChanges()", "s = p.queue.SaveChanges(); if GONE { p.queue.Saved() }")},
 	{Name: "unwritten-letters", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/share/dead_letters.go",
 		"a.lettersWritten(p, dying, err)", "if GONE { err = nil }; a.lettersWritten(p, dying, err)")},
-	{Name: "forgotten-ranges", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/queue/state.go",
-		"s.first < s.end {", "s.first < s.end && !GONE {")},
+	{Name: "forgotten-ranges", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/queue/format.go",
+		"if e.phase == finished {", "if e.phase == finished || GONE {")},
+	{Name: "forgotten-changes", Finding: ": delivered after its acknowledgement: ", Cuts: mutation.Replace("gateway/broker/queue/state.go",
+		"if j.appendable && e.offset < j.end {", "if j.appendable && e.offset < j.end && !GONE {")},
+	{Name: "forgotten-backlogs", Finding: ": lost: ", Cuts: mutation.Replace("gateway/broker/queue/format.go",
+		"if b.first <= b.last {", "if b.first <= b.last && !GONE {")},
 }
 
 func TestCheckerFindsEachMutant(t *testing.T) {

@@ -177,6 +177,9 @@ func TestQueuesOnOneNode(t *testing.T) {
 		"group-begins-a-duration-ago":             groupBeginsADurationAgo,
 		"dead-letters-wait-for-their-topic":       deadLettersWaitForTheirTopic,
 		"dead-letter-topic-has-to-consent":        deadLetterTopicHasToConsent,
+		"failing-key-is-named-and-stops-no-other": failingKeyIsNamedAndStopsNoOther,
+		"compacted-retry-frees-its-key":           compactedRetryFreesItsKey,
+		"limits-are-raised-without-a-restart":     limitsAreRaisedWithoutARestart,
 		"key-order-can-be-turned-on-while-in-use": keyOrderCanBeTurnedOn,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,20 +26,22 @@ var shareKeys = []*Key{
 		Effect: assignedAtOnce,
 	},
 	{
-		Name: "group.share.max.delivery.count.limit", Type: Int, Default: is("10"), allowed: between(5, 25), ReadOnly: true,
-		Doc: "The largest share.delivery.count.limit that a group may set.",
+		Name: "group.share.max.delivery.count.limit", Type: Int, Default: is("10"), allowed: between(5, 250), ClusterWide: true,
+		Doc: "The largest share.delivery.count.limit that a group may set. It can be 250, where Kafka allows 25.",
 	},
 	{
 		Name: "group.share.max.heartbeat.interval.ms", Type: Int, Default: is("15000"), allowed: atLeast(1), ReadOnly: true,
 		Doc: "The largest share.heartbeat.interval.ms that a group may set.",
 	},
 	{
-		Name: "group.share.max.partition.max.record.locks", Type: Int, Default: is("4000"), allowed: between(2000, 10000), ReadOnly: true,
-		Doc: "The largest share.partition.max.record.locks that a group may set.",
+		Name: "group.share.max.partition.max.record.locks", Type: Int, Default: is("4000"), allowed: between(2000, 10000),
+		ClusterWide: true,
+		Doc:         "The largest share.partition.max.record.locks that a group may set.",
 	},
 	{
-		Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: is("60000"), allowed: between(30000, 3600000), ReadOnly: true,
-		Doc: "The largest share.record.lock.duration.ms that a group may set.",
+		Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: is("60000"), allowed: between(30000, 43_200_000),
+		ClusterWide: true,
+		Doc:         "The largest share.record.lock.duration.ms that a group may set. It can be 12 hours, where Kafka allows one.",
 	},
 	{
 		Name: "group.share.max.session.timeout.ms", Type: Int, Default: is("60000"), allowed: atLeast(1), ReadOnly: true,

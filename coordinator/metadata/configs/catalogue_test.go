@@ -32,6 +32,13 @@ type kafkaKey struct {
 	synonyms, allowed                    string
 }
 
+// raisedLimits differ from Kafka's: they can be changed without a restart, within these ranges.
+var raisedLimits = map[string]string{
+	"group.share.max.delivery.count.limit":       "[5,...,250]",
+	"group.share.max.partition.max.record.locks": "[2000,...,10000]",
+	"group.share.max.record.lock.duration.ms":    "[30000,...,43200000]",
+}
+
 func kafkaKeys(t *testing.T) []kafkaKey {
 	t.Helper()
 	text, err := os.ReadFile("testdata/kafka-4.3.1.tsv")
@@ -44,6 +51,9 @@ func kafkaKeys(t *testing.T) []kafkaKey {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if strings.HasPrefix(line, "#") {
 			continue
+		}
+		if allowed, raised := raisedLimits[f[1]]; raised {
+			f[4], f[7] = "cluster-wide", allowed
 		}
 		keys = append(keys, kafkaKey{types[f[0]], f[1], f[2], f[3], f[4], f[5], f[6], f[7]})
 	}

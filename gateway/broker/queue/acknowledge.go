@@ -63,8 +63,8 @@ func (q *Queue) Acknowledge(member string, acks []Ack, lenient bool, now time.Ti
 		}
 	}
 	for _, a := range acks {
-		for at := q.search(a.First); at < len(q.entries) && q.entries[at].offset <= a.Last; at++ {
-			q.apply(&q.entries[at], &a, now)
+		for e := range q.between(a.First, a.Last+1, 1<<locked) {
+			q.apply(e, &a, now)
 		}
 	}
 	q.tidy()
@@ -92,24 +92,25 @@ func (q *Queue) checkHeld(member string, first int64, a Ack) error {
 	if a.Outcome == Renew && !q.settings.Renews {
 		return fmt.Errorf("%w any longer: the group has share.renew.acknowledge.enable=false", ErrNotHeld)
 	}
-	h, at := q.holders.byMember[member], q.search(first)
-	for offset := first; offset <= a.Last; offset, at = offset+1, at+1 {
-		why := ""
-		switch known := at < len(q.entries) && q.entries[at].offset == offset; {
-		case offset >= q.next:
-			why = "it was not delivered, or its lock was lost with a failover"
-		case !known || q.entries[at].phase == finished:
-			why = "it is finished already"
-		case q.entries[at].phase != locked:
-			why = "its lock has ended"
-		case h == nil || q.entries[at].holder != h.number:
-			why = "another member has it now"
-		default:
-			continue
+	h, offset := q.holders.byMember[member], first
+	for e := range q.between(first, min(a.Last, q.next)+1, 1<<locked) {
+		if e.offset != offset || h == nil || e.holder != h.number {
+			break
 		}
-		return fmt.Errorf("%w at offset %d: %s", ErrNotHeld, offset, why)
+		offset++
 	}
-	return nil
+	why := "another member has it now"
+	switch e := q.find(offset); {
+	case offset > a.Last:
+		return nil
+	case offset >= q.next:
+		why = "it was not delivered, or its lock was lost with a failover"
+	case e == nil:
+		why = "it is finished already"
+	case e.phase != locked:
+		why = "its lock has ended"
+	}
+	return fmt.Errorf("%w at offset %d: %s", ErrNotHeld, offset, why)
 }
 
 func (q *Queue) apply(e *entry, a *Ack, now time.Time) {
@@ -141,8 +142,8 @@ func (q *Queue) apply(e *entry, a *Ack, now time.Time) {
 // Leave releases the records of a member that has gone, without a backoff.
 func (q *Queue) Leave(member string, now time.Time) {
 	h := q.holders.byMember[member]
-	for at := 0; h != nil && h.locks > 0; at++ {
-		if e := &q.entries[at]; e.phase == locked && e.holder == h.number {
+	for e := range q.all(1 << locked) {
+		if h != nil && e.holder == h.number {
 			q.tally.Released++
 			q.retry(e, now, 0)
 		}
@@ -152,7 +153,7 @@ func (q *Queue) Leave(member string, now time.Time) {
 
 // retry ends a delivery that has failed.
 func (q *Queue) retry(e *entry, now time.Time, delay time.Duration) {
-	q.changed = true
+	q.noteChange(e)
 	switch {
 	case int(e.deliveries) >= q.settings.DeliveryLimit:
 		q.giveUp(e, exhausted)

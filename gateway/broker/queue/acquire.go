@@ -75,14 +75,10 @@ func (q *Queue) Acquire(d Demand, now time.Time, check func(offset int64) Verdic
 		backlog += d.Unread
 	}
 	limit, n := int(min(int64(q.share(d)), (backlog+waiting-1)/waiting)), 0
-	until, inBatch := after(now, q.settings.Lock), false
-	for at := q.search(q.firstReady); at < len(q.entries) && q.counts[ready] > 0; at++ {
-		e := &q.entries[at]
-		if q.firstReady = e.offset; n >= limit || n >= d.Max && !(d.WholeBatches && inBatch) {
+	until, batch := after(now, q.settings.Lock), uint32(0)
+	for e := range q.all(1 << ready) {
+		if n >= d.Max && !(d.WholeBatches && n > 0 && e.batch == batch) {
 			break
-		}
-		if inBatch = inBatch && !e.endsBatch; e.phase != ready {
-			continue
 		}
 		if limit = min(limit, q.company(e, d.Max)); n >= limit {
 			break
@@ -91,12 +87,12 @@ func (q *Queue) Acquire(d Demand, now time.Time, check func(offset int64) Verdic
 		if verdict == Stop {
 			break
 		} else if verdict == Gone {
-			q.set(e, finished, 0)
+			q.discard(e)
 			continue
 		}
-		e.holder, e.deliveries, inBatch = q.holders.take(d.Member), e.deliveries+1, !e.endsBatch
+		e.holder, e.deliveries, batch = q.holders.take(d.Member), e.deliveries+1, e.batch
 		q.set(e, locked, until)
-		taken, n, q.delivered = extend(taken, e), n+1, max(q.delivered, e.offset+1)
+		taken, n, q.touched = extend(taken, e), n+1, max(q.touched, e.offset+1)
 	}
 	invariants.Check(n == 0 || q.counts[locked] <= q.settings.MaxLocks, "a queue keeps its limit of locks")
 	q.tally.Delivered += int64(n)
@@ -128,6 +124,16 @@ func extend(all []Range, e *entry) []Range {
 
 // Holds reports whether a member has a lock.
 func (q *Queue) Holds(member string) bool { return q.holders.held(member) > 0 }
+
+// HoldsAny reports whether a member for which is returns true has a lock.
+func (q *Queue) HoldsAny(is func(member string) bool) bool {
+	for member := range q.holders.byMember {
+		if is(member) {
+			return true
+		}
+	}
+	return false
+}
 
 // holders numbers the members that have locks.
 type holders struct {

@@ -2,7 +2,6 @@ package queue
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -41,7 +40,8 @@ func (d Dying) Headers(group, topic string, partition int32) [][2]string {
 }
 
 func (q *Queue) giveUp(e *entry, why phase) {
-	if q.changed = true; q.settings.DeadLetters {
+	q.noteChange(e)
+	if q.settings.DeadLetters {
 		q.set(e, why, 0)
 		return
 	}
@@ -61,10 +61,8 @@ func (q *Queue) dropDying() {
 	if q.settings.DeadLetters || q.Counts().Dying == 0 {
 		return
 	}
-	for i := range q.entries {
-		if e := &q.entries[i]; e.phase >= rejected {
-			q.giveUp(e, e.phase)
-		}
+	for e := range q.all(dyingPhases) {
+		q.giveUp(e, e.phase)
 	}
 	clear(q.reasons)
 	q.tidy()
@@ -72,9 +70,11 @@ func (q *Queue) dropDying() {
 
 // Dying returns the first n dying records.
 func (q *Queue) Dying(n int) (all []Dying) {
-	n = min(n, q.Counts().Dying)
-	for at := 0; len(all) < n; at++ {
-		switch e := &q.entries[at]; e.phase {
+	for e := range q.all(dyingPhases) {
+		if len(all) == n {
+			break
+		}
+		switch e.phase {
 		case rejected:
 			all = append(all, Dying{e.offset, int(e.deliveries), cmp.Or(q.reasons[e.offset], "rejected by a member of the group")})
 		case exhausted:
@@ -107,22 +107,23 @@ func (q *Queue) CanReopen(offsets []int64) bool {
 			more++
 		}
 	}
-	return more == 0 || q.Unfinished()+more <= maxUnfinished+leastRoom && q.ranges < 2*maxRanges
+	return more == 0 || q.unfinished+more <= q.capacity()+leastRoom && (!q.settings.Legacy || q.journal.ranges < 2*legacyRanges)
 }
 
 // Reopen has a finished record delivered again, with all its attempts, after CanReopen. It does nothing for one that is still to be
-// delivered. With key order the record comes after those with its key that have been read.
+// delivered. With key order the record comes before the later ones of its key, except for one that has been delivered.
 func (q *Queue) Reopen(offset int64, key Key) {
-	at := q.search(offset)
-	switch {
-	case offset >= q.next || q.find(offset) != nil:
+	if b := q.backlogs.byKey[key]; offset >= q.next || q.find(offset) != nil || b != nil && offset >= b.first {
 		return
-	case at < len(q.entries) && q.entries[at].offset == offset:
-		q.counts[finished]--
-	default:
-		q.entries = slices.Insert(q.entries, at, entry{})
 	}
-	q.entries[at] = entry{offset: offset, endsBatch: true}
-	q.admit(&q.entries[at], key, ready)
-	q.changed, q.delivered = true, max(q.delivered, offset+1)
+	if c, busy := q.order.chains[key]; busy && c.head > offset {
+		if head := q.find(c.head); head.phase == ready && head.deliveries == 0 {
+			q.takeTurnFrom(head) // whether it has been read yet must make no difference
+		} else {
+			head.ahead = true
+			q.noteChange(head)
+		}
+	}
+	q.noteChange(q.admit(entry{offset: offset, key: key, phase: ready}))
+	q.touched = max(q.touched, offset+1)
 }

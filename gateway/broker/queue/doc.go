@@ -9,10 +9,13 @@
 //	              ╰─ delayed ◀╯                            released, or its lock has expired
 //
 // Only unfinished records take memory, so a slow one holds nothing up. In a group with key order, a record is blocked until the
-// previous one with its key is finished, and that is saved.
+// previous one with its key is finished, and that is saved. Of a key with many blocked records, the queue remembers only the first few
+// and a backlog: where the others begin and end. It has the caller read that part of the log again when their turn comes (NextAgain).
 //
-// Save returns all that must survive a failover. Locks are not part of it: a restored queue delivers their records again, with the same
-// delivery count. An acknowledgement may be confirmed only after a state that was taken later is durable.
+// SaveChanges returns all that must survive a failover. Locks are not part of it: a restored queue delivers their records again, with the
+// same delivery count. HandOver includes them, and a queue that is restored from it behaves like the original. An acknowledgement may be
+// confirmed only after a state that was taken later is durable.
 //
-// Reading order: queue.go, acquire.go, acknowledge.go, order.go, dead.go, state.go.
+// Reading order: queue.go, table.go, acquire.go, acknowledge.go, order.go, backlog.go, dead.go, removed.go, state.go, restore.go, and the
+// formats.
 package queue

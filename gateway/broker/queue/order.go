@@ -1,6 +1,9 @@
 package queue
 
-import "hash/fnv"
+import (
+	"hash/fnv"
+	"slices"
+)
 
 // Key is the hash of a record's key, or 0 for a record without one, which is unordered. Two keys with the same hash wait for each other.
 type Key uint64
@@ -17,43 +20,99 @@ func KeyOf(key []byte) Key {
 
 // order lets one record of each key through. Keys are not bound to members.
 type order struct {
-	// behind has an entry for each key that has a record under way, with the offsets of those that are blocked.
-	behind map[Key][]int64
+	// chains has an entry for each key that has a record under way.
+	chains map[Key]chain
 	// freed has the keys whose record is finished, but could come again after a failover. The first saving are in the last Save.
 	freed  []Key
 	saving int
 }
 
-func (o *order) finish(key Key) {
-	if key != 0 {
-		o.freed = append(o.freed, key)
-	}
+// chain is the records of a key that are in the table.
+type chain struct {
+	// head is the offset of the one whose turn it is, or a constant below. waiting has those that are blocked, in ascending order.
+	head    int64
+	waiting []int64
 }
 
-// admit gives a new entry its key and its first phase, unless an earlier record with that key is under way.
-func (q *Queue) admit(e *entry, key Key, to phase) {
-	q.counts[e.phase]++
-	if key != 0 && q.settings.Ordered {
-		switch waiting, busy := q.order.behind[key]; {
-		case !busy:
-			e.key, q.order.behind[key] = key, nil
-		case to < rejected: // a dying record is not delivered any more, and needs no turn
-			e.key, q.order.behind[key], to = key, append(waiting, e.offset), blocked
+// headUnsaved means that the key is freed, and headVacant that the next record to be admitted gets the turn.
+const headUnsaved, headVacant = -1, -2
+
+func (c *chain) wait(offset int64) {
+	at, _ := slices.BinarySearch(c.waiting, offset)
+	c.waiting = slices.Insert(c.waiting, at, offset)
+}
+
+// admit adds a record to the table. It gets its phase unless another record with its key is under way.
+func (q *Queue) admit(e entry) *entry {
+	to := e.phase
+	if !q.settings.Ordered {
+		e.key = 0
+	}
+	if e.key != 0 {
+		switch c, busy := q.order.chains[e.key]; {
+		case !busy || c.head == headVacant:
+			q.order.chains[e.key] = chain{e.offset, c.waiting}
+		case to < rejected:
+			c.wait(e.offset)
+			q.order.chains[e.key], e, to = c, e.unlocked(), blocked
+		default: // a dying record is not delivered any more, and needs no turn
+			e.key = 0
 		}
 	}
-	q.set(e, to, e.until)
+	e.batch = q.batches
+	added := q.insert(e)
+	q.set(added, to, e.until)
+	return added
 }
 
-// Saved tells the queue that the result of the last Save is durable.
+// takeTurnFrom blocks the ready or delayed head of a chain. The caller admits another record in its place.
+func (q *Queue) takeTurnFrom(head *entry) {
+	c := q.order.chains[head.key]
+	c.wait(head.offset)
+	q.order.chains[head.key] = chain{headVacant, c.waiting}
+	q.set(head, blocked, head.until)
+	if head.ahead {
+		head.ahead = false
+		q.noteChange(head)
+	}
+}
+
+// leaveChain is for a record that is finished.
+func (q *Queue) leaveChain(e *entry) {
+	if e.key == 0 {
+		return
+	}
+	c := q.order.chains[e.key]
+	switch at, _ := slices.BinarySearch(c.waiting, e.offset); {
+	case c.head == e.offset:
+		c.head, q.order.freed = headUnsaved, append(q.order.freed, e.key)
+	case at == 0:
+		c.waiting = c.waiting[1:]
+	default:
+		c.waiting = slices.Delete(c.waiting, at, at+1)
+	}
+	q.order.chains[e.key] = c
+	if b := q.backlogs.byKey[e.key]; b != nil && q.isDry(e.key) {
+		q.backlogs.wanted[e.key] = b
+	}
+}
+
+// isDry reports whether the table has no record of a key's chain.
+func (q *Queue) isDry(key Key) bool {
+	c, busy := q.order.chains[key]
+	return !busy || c.head < 0 && len(c.waiting) == 0
+}
+
+// Saved tells the queue that the last state that was taken is durable.
 func (q *Queue) Saved() {
 	o := &q.order
 	for _, key := range o.freed[:o.saving] {
-		waiting := o.behind[key]
+		waiting := o.chains[key].waiting
 		if len(waiting) == 0 {
-			delete(o.behind, key)
+			delete(o.chains, key)
 			continue
 		}
-		o.behind[key] = waiting[1:]
+		o.chains[key] = chain{waiting[0], waiting[1:]}
 		if e := q.find(waiting[0]); e.until > 0 {
 			q.set(e, delayed, e.until)
 		} else {
@@ -61,4 +120,33 @@ func (q *Queue) Saved() {
 		}
 	}
 	o.freed, o.saving = o.freed[:copy(o.freed, o.freed[o.saving:])], 0
+	q.journal.unconfirmed = false
+}
+
+// Blocker is a record behind which others with its key wait.
+type Blocker struct {
+	Key    Key
+	Offset int64
+	// Failures is the number of its deliveries that have failed, and Behind that of the records that are known to wait.
+	Failures, Behind int
+}
+
+// WorstBlocker returns the record with the most others behind it, or the zero value. It looks at all keys.
+func (q *Queue) WorstBlocker() (worst Blocker) {
+	if q.Counts().Blocked == 0 {
+		return worst
+	}
+	for key, c := range q.order.chains {
+		if c.head < 0 && len(c.waiting) > 0 {
+			c = chain{c.waiting[0], c.waiting[1:]}
+		}
+		behind := len(c.waiting)
+		if b := q.backlogs.byKey[key]; b != nil {
+			behind += b.records
+		}
+		if c.head >= 0 && (behind > worst.Behind || behind == worst.Behind && c.head < worst.Offset) {
+			worst = Blocker{key, c.head, int(q.find(c.head).unlocked().deliveries), behind}
+		}
+	}
+	return worst
 }

@@ -1,9 +1,7 @@
 package queue
 
 import (
-	"cmp"
 	"math"
-	"slices"
 	"time"
 )
 
@@ -22,17 +20,18 @@ type Settings struct {
 	DeadLetters bool
 	// Renews allows members to renew their locks.
 	Renews bool
+	// Legacy keeps the state readable for release 0.3.0: it is saved whole, without backlogs, locks and losses. It can only be turned off.
+	Legacy bool
 }
 
 const (
 	// maxUnfinished limits the records that a queue knows and that are not finished.
-	maxUnfinished = 65_536
-	// maxRanges is the size of the saved state, in ranges of offsets, from which on no further records are added.
-	maxRanges = 4096
+	maxUnfinished = 131_072
 	// leastRoom keeps a full queue from having a batch decoded again for each record that is finished.
 	leastRoom = 1024
 )
 
+// phase is stored as its number.
 type phase uint8
 
 const (
@@ -50,37 +49,47 @@ const (
 type entry struct {
 	offset int64
 	// until is when the lock or the delay ends, in milliseconds since 1970. A blocked record keeps the delay that it was saved with.
-	until      int64
-	key        Key
-	holder     uint32
+	until  int64
+	key    Key
+	holder uint32
+	// batch is the same for neighbours from one batch.
+	batch      uint32
 	deliveries uint8
 	phase      phase
-	endsBatch  bool
+	// ahead is set if it keeps its key's turn although an earlier record was reopened.
+	ahead bool
 }
 
 // Queue is the state of a share-partition. It is not safe for concurrent use.
 type Queue struct {
 	settings Settings
-	// entries has the unfinished records before next in the order of their offsets, and some finished ones between them.
-	entries []entry
-	counts  [phases]int
-	// next is the first offset that has not been read, and delivered the offset after the highest that was ever delivered.
-	next, delivered int64
-	// firstReady is at most the offset of the first ready record, and due at most the earliest until of locked and delayed ones.
-	firstReady, due int64
+	// table has the unfinished records before next, except for those in backlogs.
+	table
+	// next is the first offset that has not been read. Nothing that has to be saved has happened to the records from touched on.
+	next, touched int64
+	logStart      int64
+	// due is at most the earliest until of locked and delayed records.
+	due     int64
+	batches uint32
+	// checked is where CheckRetries continues.
+	checked int64
 
-	holders holders
-	order   order
+	holders  holders
+	order    order
+	backlogs backlogs
+	// depth is keyDepth, except in tests.
+	depth int
 	// reasons has what members said about the dying records that they rejected.
 	reasons map[int64]string
-	// restoring has the saved ranges that have not been read yet.
-	restoring []span
+	// restoring has the saved records that have not been read yet. Their holders are indexes of savedHolders.
+	restoring    []entry
+	savedHolders []string
+	// handedOver is when the locks were saved, by the clock of their node.
+	handedOver int64
 
-	changed bool
-	// ranges is the size of the last saved state.
-	ranges int
-	totals Totals
-	tally  Tally
+	journal journal
+	totals  Totals
+	tally   Tally
 }
 
 // Tally counts what has happened to records.
@@ -109,12 +118,12 @@ type Counts struct{ Blocked, Ready, Locked, Delayed, Dying int }
 // Counts returns the current numbers.
 func (q *Queue) Counts() Counts {
 	c := &q.counts
-	return Counts{c[blocked], c[ready], c[locked], c[delayed], c[rejected] + c[exhausted]}
+	return Counts{c[blocked] + q.backlogs.records, c[ready], c[locked], c[delayed], c[rejected] + c[exhausted]}
 }
 
 // Configure changes the settings, except for Ordered. Locks and delays keep their ends.
 func (q *Queue) Configure(s Settings) {
-	s.Ordered = q.settings.Ordered
+	s.Ordered, s.Legacy = q.settings.Ordered, s.Legacy && q.settings.Legacy
 	q.settings = s
 	q.dropDying()
 }
@@ -122,31 +131,43 @@ func (q *Queue) Configure(s Settings) {
 // Next returns the offset at which to read the log.
 func (q *Queue) Next() int64 { return q.next }
 
-// Unfinished returns the number of unfinished records that have been read.
-func (q *Queue) Unfinished() int { return len(q.entries) - q.counts[finished] }
+// Size returns how many unfinished records take memory. A backlog counts as two.
+func (q *Queue) Size() int { return q.unfinished + 2*len(q.backlogs.byKey) }
 
 // Full reports whether no more of the log should be read.
-func (q *Queue) Full() bool { return q.Unfinished() > maxUnfinished-leastRoom || q.ranges >= maxRanges }
+func (q *Queue) Full() bool {
+	if q.settings.Legacy {
+		return q.unfinished > q.capacity()-leastRoom || q.journal.ranges >= legacyRanges
+	}
+	return q.unfinished > q.capacity()-leastRoom || q.hasEnoughBlocked()
+}
+
+func (q *Queue) capacity() int {
+	if q.settings.Legacy {
+		return legacyUnfinished
+	}
+	return maxUnfinished
+}
+
+// NeedsKeys reports whether Add has to be told the keys. Backlogs outlast the key order that they were made for.
+func (q *Queue) NeedsKeys() bool { return q.settings.Ordered || len(q.backlogs.byKey) > 0 }
 
 // Add takes note of a record of the log, and of the fact that there is none between Next and it. An offset before Next is ignored.
-// key matters only with key order. endsBatch is set for the last record of a batch. Add returns false if the queue has no room.
+// endsBatch is set for the last record of a batch. Add returns false if the queue has no room.
 func (q *Queue) Add(offset int64, key Key, endsBatch bool) bool {
-	if q.advance(offset); offset != q.next {
-		return true
-	}
-	e, to := entry{offset: offset, endsBatch: endsBatch}, ready
-	if q.Restoring() {
-		saved := &q.restoring[0]
-		e.deliveries, e.until, to = saved.deliveries, saved.until, saved.phase
-	} else if q.Unfinished() >= maxUnfinished {
+	q.advance(offset)
+	switch {
+	case offset != q.next:
+	case q.Restoring():
+		q.restoreFirst(key)
+	case q.unfinished >= q.capacity():
 		return false
+	case !q.addToBacklog(offset, key):
+		q.admit(entry{offset: offset, key: key, phase: ready})
 	}
-	q.entries = append(q.entries, e)
-	added := &q.entries[len(q.entries)-1]
-	q.admit(added, key, to)
-	if q.advance(offset + 1); to >= rejected && !q.settings.DeadLetters {
-		q.giveUp(added, to)
-		q.tidy()
+	q.advance(offset + 1)
+	if endsBatch {
+		q.batches++
 	}
 	return true
 }
@@ -155,7 +176,9 @@ func (q *Queue) Add(offset int64, key Key, endsBatch bool) bool {
 func (q *Queue) Skip(to int64) {
 	if to > q.next {
 		q.advance(to)
-		q.changed = q.changed || q.counts[ready]+q.counts[blocked] == 0 // or the lag would never reach 0 behind a marker
+		if q.countFrom(q.touched) == 0 {
+			q.journal.changed = true // or the lag would never reach 0 behind a marker
+		}
 	}
 }
 
@@ -174,11 +197,23 @@ func (q *Queue) Tick(now time.Time) {
 		return
 	}
 	q.due = math.MaxInt64
-	for i := range q.entries {
-		switch e := &q.entries[i]; {
+	for _, b := range q.blocks {
+		if b.due <= ms {
+			q.tickBlock(b, now)
+		}
+		q.due = min(q.due, b.due)
+	}
+	q.tidy()
+}
+
+func (q *Queue) tickBlock(b *block, now time.Time) {
+	ms := now.UnixMilli()
+	b.due = math.MaxInt64
+	for i := range b.entries {
+		switch e := &b.entries[i]; {
 		case e.phase != locked && e.phase != delayed:
 		case e.until > ms:
-			q.due = min(q.due, e.until)
+			b.due = min(b.due, e.until)
 		case e.phase == delayed:
 			q.set(e, ready, 0)
 		default:
@@ -186,7 +221,6 @@ func (q *Queue) Tick(now time.Time) {
 			q.retry(e, now, q.backoff(e))
 		}
 	}
-	q.tidy()
 }
 
 // set moves a record to a phase.
@@ -194,17 +228,13 @@ func (q *Queue) set(e *entry, to phase, until int64) {
 	if e.phase == locked && to != locked {
 		q.holders.release(e.holder)
 	}
-	q.counts[e.phase]--
-	q.counts[to]++
-	e.phase, e.until = to, until
+	q.move(e, to, until)
 	switch to {
-	case ready:
-		q.firstReady = min(q.firstReady, e.offset)
 	case locked, delayed:
 		q.due = min(q.due, until)
 	case finished:
-		q.order.finish(e.key)
-		q.changed = true
+		q.leaveChain(e)
+		q.noteChange(e)
 	}
 }
 
@@ -213,38 +243,11 @@ func after(now time.Time, d time.Duration) int64 {
 	return now.Add(d + time.Millisecond - 1).UnixMilli()
 }
 
-// search returns the index of the first entry at or after an offset.
-func (q *Queue) search(offset int64) int {
-	at, _ := slices.BinarySearchFunc(q.entries, offset, func(e entry, offset int64) int { return cmp.Compare(e.offset, offset) })
-	return at
-}
-
-// find returns an unfinished record, or nil.
-func (q *Queue) find(offset int64) *entry {
-	if at := q.search(offset); at < len(q.entries) && q.entries[at].offset == offset && q.entries[at].phase != finished {
-		return &q.entries[at]
-	}
-	return nil
-}
-
 // start returns the offset before which all records are finished.
 func (q *Queue) start() int64 {
-	if len(q.entries) > 0 {
-		return q.entries[0].offset
+	start := q.firstBetween(0, q.next)
+	for _, b := range q.backlogs.wanted { // each of the others is behind a record of the table
+		start = min(start, b.first)
 	}
-	return q.next
-}
-
-// tidy removes finished entries: those at the front always, and the others once they are the majority.
-func (q *Queue) tidy() {
-	for len(q.entries) > 0 && q.entries[0].phase == finished {
-		q.entries = q.entries[1:]
-		q.counts[finished]--
-	}
-	if len(q.entries) == 0 {
-		q.entries = nil
-	} else if q.counts[finished] > len(q.entries)/2 {
-		q.entries = slices.DeleteFunc(q.entries, func(e entry) bool { return e.phase == finished })
-		q.counts[finished] = 0
-	}
+	return start
 }

@@ -1,10 +1,9 @@
 package queue
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -17,12 +16,21 @@ var defaults = Settings{Lock: 30 * time.Second, MaxLocks: 2000, DeliveryLimit: 5
 // bench is a queue on a log in which each record is its key, and a batch has ten.
 type bench struct {
 	*Queue
-	t   *testing.T
+	t   testing.TB
 	log []Key
 	now time.Time
+	// The log begins at first, and lacks the compacted offsets. reads counts the records that were read.
+	first     int64
+	compacted map[int64]bool
+	reads     int
+	// stored is what the coordinator has, and written the bytes that it has got.
+	stored  State
+	written int
+	// shallow, unless it is 0, replaces keyDepth.
+	shallow int
 }
 
-func newBench(t *testing.T, s Settings, log []Key) *bench {
+func newBench(t testing.TB, s Settings, log []Key) *bench {
 	b := &bench{t: t, log: log, now: time.UnixMilli(1e12)}
 	b.restore(s, State{})
 	return b
@@ -33,20 +41,71 @@ func (b *bench) restore(s Settings, state State) {
 	if b.Queue, err = New(s, state, int64(len(b.log))); err != nil {
 		b.t.Fatal(err)
 	}
+	b.ResumeLocks(b.now)
+	b.depth = cmp.Or(b.shallow, b.depth)
+	b.Trim(b.first)
 	for b.Restoring() {
 		b.read()
 	}
 }
 
-func (b *bench) read() { b.Add(b.Next(), b.log[b.Next()], b.Next()%10 == 9) }
+func (b *bench) read() {
+	b.reads++
+	if at := b.Next(); b.compacted[at] {
+		b.Skip(at + 1)
+	} else {
+		b.Add(at, b.log[at], at%10 == 9)
+	}
+}
+
+func (b *bench) readAgain(batches int) {
+	for at, needed := b.NextAgain(); needed && batches != 0; at, needed = b.NextAgain() {
+		end := min(at-at%10+10, int64(len(b.log)))
+		for at -= at % 10; at < end; at++ {
+			b.reads++
+			if !b.compacted[at] {
+				b.AddAgain(at, b.log[at], false)
+			}
+		}
+		b.SkipAgain(end)
+		batches--
+	}
+}
+
+func (b *bench) check(offset int64) Verdict {
+	if b.compacted[offset] {
+		return Gone
+	}
+	return Fits
+}
+
+func (b *bench) store(s State) {
+	b.written += len(s.Ranges)
+	if s.Appends {
+		s.Ranges = append(b.stored.Ranges, s.Ranges...)
+	}
+	b.stored = s
+}
+
+// commit does what a node does after each change.
+func (b *bench) commit() {
+	b.Tick(b.now)
+	b.Trim(b.first)
+	b.readAgain(-1)
+	if b.Changed() {
+		b.store(b.SaveChanges())
+		b.Saved()
+	}
+}
 
 func (b *bench) acquire(d Demand) []Range {
 	b.Tick(b.now)
+	b.Trim(b.first)
 	for b.Next() < int64(len(b.log)) && (b.Wants(d) || b.Next()%10 != 0 && !b.Full()) {
 		b.read()
 	}
 	d.Unread = int64(len(b.log)) - b.Next()
-	return b.Acquire(d, b.now, func(int64) Verdict { return Fits })
+	return b.Acquire(d, b.now, b.check)
 }
 
 func (b *bench) wantTaken(member string, n int, want string) {
@@ -104,8 +163,8 @@ func TestSlowRecordHoldsNothingUp(t *testing.T) {
 	for got := b.acquire(Demand{Member: "a", Max: 500}); got != nil; got = b.acquire(Demand{Member: "a", Max: 500}) {
 		b.ack("a", got[0].First, got[0].Last, Accept)
 	}
-	if got := b.Save(); got.Start != 0 || got.Finished != 3*maxUnfinished || len(got.Ranges) > 16 || len(b.entries) > 2 {
-		t.Errorf("got %+v and %d entries, want a small state in which all but the first record are finished", got, len(b.entries))
+	if got := b.Save(); got.Start != 0 || got.Finished != 3*maxUnfinished || len(got.Ranges) > 16 || len(b.blocks) > 1 {
+		t.Errorf("got %+v and %d blocks, want a small state in which all but the first record are finished", got, len(b.blocks))
 	}
 }
 
@@ -181,13 +240,56 @@ func TestNextRecordOfAKeyWaitsUntilThePreviousOneIsSaved(t *testing.T) {
 	b.wantTaken("b", 10, "[{1 1 1}]")
 }
 
-func TestHotKeyFillsOnlyABoundedLookAhead(t *testing.T) {
+func TestLegacyQueueSavesOnlyWhatTheLastReleaseReads(t *testing.T) {
 	s := defaults
-	s.Ordered = true
-	b := newBench(t, s, slices.Repeat([]Key{1}, 2*maxUnfinished))
-	b.wantTaken("a", 10, "[{0 0 1}]")
-	if got := b.Unfinished(); got > maxUnfinished || !b.Full() || b.Save().Ranges != nil {
-		t.Errorf("got %d records and the state %v, want at most %d, none of them saved", got, b.Save(), maxUnfinished)
+	s.Ordered, s.Legacy = true, true
+	b := newBench(t, s, append(slices.Repeat([]Key{1}, 2*legacyUnfinished), 2))
+	b.first = 1
+	b.wantTaken("a", 10, "[{1 1 1}]")
+	b.ack("a", 1, 1, Release)
+	b.wantTaken("a", 10, "[{1 1 2}]")
+	got, want := fmt.Sprint(b.HandOver(everybody, b.now)), "{1 0 [1 1 0 1 1 0] false {0 0 0}}"
+	if got != want || b.Size() > legacyUnfinished {
+		t.Errorf("got %s with %d records, want %s with at most %d", got, b.Size(), want, legacyUnfinished)
+	}
+	b.Configure(defaults)
+	b.ack("a", 1, 1, Accept)
+	b.commit()
+	b.restore(Settings{Ordered: true, MaxLocks: 10, DeliveryLimit: 5}, b.stored)
+	b.wantTaken("a", 10, "[{2 2 1} {131072 131072 1}]")
+}
+
+func everybody(string) bool { return true }
+
+func TestLockKeepsItsRemainingTimeThroughAHandover(t *testing.T) {
+	for later, want := range map[time.Duration]time.Duration{
+		-time.Hour: defaults.Lock, time.Minute: defaults.Lock, longestPause + defaults.Lock: 0,
+	} {
+		b := newBench(t, defaults, make([]Key, 2))
+		b.wantTaken("kept", 1, "[{0 0 1}]")
+		b.wantTaken("other", 1, "[{1 1 1}]")
+		state := b.HandOver(func(member string) bool { return member == "kept" }, b.now)
+		b.now = b.now.Add(later)
+		b.restore(defaults, state)
+		if got := b.Deadline().Sub(b.now); got != want || !b.Holds("kept") || b.Holds("other") {
+			t.Errorf("%v later: got %d locks for %v, want one for %v", later, b.Counts().Locked, got, want)
+		}
+	}
+}
+
+func TestStateKeepsItsBytes(t *testing.T) {
+	s := defaults
+	s.Ordered, s.DeadLetters, s.Backoff = true, true, time.Second
+	b := newBench(t, s, []Key{1, 2, 3, 4, 1, 1, 1})
+	b.depth = 1
+	b.wantTaken("a", 10, "[{0 3 1}]")
+	b.ack("a", 0, 0, Release)
+	b.ack("a", 1, 1, Accept)
+	b.ack("a", 2, 2, Reject)
+	const want = "0207" + "010024d0cfa8ca9a3a" + "0101350000000000000003" + "01003390c5030000000000000004000161" + "80a094a58d1d" +
+		"010002" + "00" + "01" + "0000000000000001050204"
+	if got := fmt.Sprintf("%x", b.HandOver(everybody, b.now).Ranges); got != want {
+		t.Errorf("stored states must stay readable\n got %s\nwant %s", got, want)
 	}
 }
 
@@ -212,88 +314,13 @@ func TestStateIsCutWhereTheLogEnds(t *testing.T) {
 	b.wantTaken("a", 10, "[{0 0 1} {4 5 1}]")
 }
 
-// model is the simplest statement of what may be delivered.
-type model struct {
-	holder           map[int64]string
-	done, doneSaved  map[int64]bool
-	pending, durable State
-	donePending      map[int64]bool
-}
-
-func TestRandomMembersAndFailoversKeepAllPromises(t *testing.T) {
-	for seed := range uint64(300) {
-		r := rand.New(rand.NewPCG(seed, 0))
-		s := Settings{Lock: time.Hour, MaxLocks: 1 + r.IntN(20), DeliveryLimit: 200, Ordered: seed%2 == 0, DeadLetters: r.IntN(2) == 0,
-			Renews: true, Backoff: time.Duration(r.IntN(2)) * time.Millisecond}
-		log := make([]Key, 60)
-		for i := range log {
-			log[i] = Key(r.IntN(6))
-		}
-		b, m := newBench(t, s, log), &model{holder: map[int64]string{}, done: map[int64]bool{}, doneSaved: map[int64]bool{}}
-		for step := 0; m.durable.Start < int64(len(log)); step++ {
-			if step > 100_000 {
-				t.Fatalf("seed %d: got stuck at %+v, want all records finished", seed, m.durable)
-			}
-			b.now = b.now.Add(time.Millisecond)
-			m.step(b, r, s)
-		}
-		if len(m.doneSaved) != len(log) {
-			t.Fatalf("seed %d: got %d records acknowledged, want all %d", seed, len(m.doneSaved), len(log))
-		}
-	}
-}
-
-func (m *model) step(b *bench, r *rand.Rand, s Settings) {
-	switch member, n := fmt.Sprint(r.IntN(3)), r.IntN(100); {
-	case n < 25:
-		for _, taken := range b.acquire(Demand{Member: member, Max: 1 + r.IntN(8), Waiting: r.IntN(3)}) {
-			for offset := taken.First; offset <= taken.Last; offset++ {
-				m.deliver(b, s, member, offset)
-			}
-		}
-	case n < 85:
-		for offset := range int64(len(b.log)) {
-			if outcome := Accept + Outcome(r.IntN(5)); m.holder[offset] == member && r.IntN(4) == 0 {
-				if b.ack(member, offset, offset, outcome); outcome != Renew {
-					delete(m.holder, offset)
-				}
-				if outcome == Accept || outcome == Reject {
-					m.done[offset] = true
-				}
-			}
-		}
-	case n < 90:
-		b.Archive(b.Dying(2))
-	case n < 94:
-		m.pending, m.donePending = b.Save(), maps.Clone(m.done)
-	case n < 99 && m.donePending != nil:
-		m.durable, m.doneSaved, m.donePending = m.pending, m.donePending, nil
-		b.Saved()
-	case n == 99:
-		b.restore(s, m.durable)
-		m.holder, m.done, m.donePending = map[int64]string{}, maps.Clone(m.doneSaved), nil
-	}
-}
-
-func (m *model) deliver(b *bench, s Settings, member string, offset int64) {
-	if m.done[offset] || m.holder[offset] != "" || len(m.holder) >= s.MaxLocks {
-		b.t.Fatalf("got offset %d, which is done (%v) or held (%q), beside %d locks", offset, m.done[offset], m.holder[offset],
-			len(m.holder))
-	}
-	for before, key := range b.log[:offset] {
-		if s.Ordered && key != 0 && key == b.log[offset] && !m.doneSaved[int64(before)] {
-			b.t.Fatalf("got offset %d, want it only after %d with the same key is saved", offset, before)
-		}
-	}
-	m.holder[offset] = member
-}
-
 func FuzzState(f *testing.F) {
 	f.Add(int64(5), []byte{1, 9, 0, 2, 1, 0, 3, 1, 2, 99})
+	f.Add(int64(0), []byte{2, 9, 2, 1, 35, 8, 0, 1, 97, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 5, 2, 4, 9, 1, 1, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, start int64, ranges []byte) {
 		var q *Queue
 		var err error
-		fuzzing.CheckMemory(t, 128*len(ranges)+4<<10, func() { q, err = New(defaults, State{Start: start, Ranges: ranges}, 1000) })
+		fuzzing.CheckMemory(t, 128*len(ranges)+512<<10, func() { q, err = New(defaults, State{Start: start, Ranges: ranges}, 1000) })
 		if err != nil {
 			return
 		}

@@ -1,177 +1,162 @@
 package queue
 
 import (
-	"encoding/binary"
-	"errors"
-	"math"
+	"slices"
+	"time"
 )
 
 // State is what survives a failover.
 type State struct {
 	// Start is the offset before which all records are finished. Finished is the number of finished offsets after it.
 	Start, Finished int64
-	// Ranges says which these are. It is empty if nothing has happened to any record from Start on. This is a stored format, of
-	// unsigned varints:
-	//
-	//	1, the version
-	//	end - Start; nothing has happened from end on
-	//	for each range of unfinished records before end:
-	//		the number of finished offsets before it, its length, its failed deliveries,
-	//		0 to deliver, 1 rejected, 2 out of attempts, or else the earliest time of delivery in milliseconds since 1970
+	// Ranges says which these are (format.go). If it is empty, nothing has happened to any record from Start on.
 	Ranges []byte
+	// Appends means that Ranges has only changes, which belong behind the Ranges that were saved so far.
+	Appends bool
 	Totals
 }
 
-// Totals count the records that were ever given up, with and without a dead letter.
-type Totals struct{ DeadLettered, Dropped int64 }
+// Totals count the records that were ever given up, with and without a dead letter, and the offsets that were deleted unfinished.
+type Totals struct{ DeadLettered, Dropped, Lost int64 }
 
-const stateVersion = 1
+const (
+	// updateWeight is what an update or a backlog costs to store, in records.
+	updateWeight = 4
+	// holderBytes limits the names in a state. The locks of further members end with a handover.
+	holderBytes = 512 << 10
+)
 
-// span is a range of unfinished records in the same state, from first to before end.
-type span struct {
-	first, end int64
-	deliveries uint8
-	phase      phase
-	until      int64
+// journal is what a queue knows about its stored state.
+type journal struct {
+	// changed is set if a save is due.
+	changed bool
+	// appendable is set if the next save may be an update, unless the previous one is still unconfirmed and so may be missing.
+	appendable, unconfirmed bool
+	// end is that of the last save. offsets has the records before it that have changed since, in any order and perhaps repeatedly.
+	end      int64
+	offsets  []int64
+	backlogs []*backlog
+	// weight is that of the updates since the state was saved whole.
+	weight int
+	// ranges is the size of the last legacy state.
+	ranges int
 }
 
-// Changed reports whether the state differs from that of the last Save.
-func (q *Queue) Changed() bool { return q.changed }
+// Changed reports whether the state differs from the one that was last taken.
+func (q *Queue) Changed() bool { return q.journal.changed }
 
-// Save returns the state. It must not be called while the queue is restoring.
-func (q *Queue) Save() State {
-	var spans []span
-	touched, end := q.search(q.delivered), q.next
-	if touched < len(q.entries) {
-		end = q.entries[touched].offset
+func (q *Queue) noteChange(e *entry) {
+	j := &q.journal
+	j.changed = true
+	if j.appendable && e.offset < j.end {
+		j.offsets = append(j.offsets, e.offset)
+		j.appendable = len(j.offsets) < maxUnfinished
 	}
-	for i := range q.entries[:touched] {
-		if q.entries[i].phase == finished {
-			continue
+}
+
+// Save returns the whole state, without locks. No state may be taken while the queue is restoring.
+func (q *Queue) Save() State { return q.saveWhole(nil) }
+
+// HandOver is Save with the locks of the members for which keeps returns true. The queue must not be used afterwards, except to repeat it.
+func (q *Queue) HandOver(keeps func(member string) bool, now time.Time) State {
+	q.handedOver = now.UnixMilli()
+	kept, room := map[uint32]bool{}, holderBytes
+	for e := range q.all(1 << locked) {
+		if member := q.holders.byNumber[e.holder].member; !kept[e.holder] && len(member) <= room && keeps(member) {
+			kept[e.holder], room = true, room-len(member)
 		}
-		s := q.entries[i].saved()
-		if last := len(spans) - 1; last >= 0 && s.continues(&spans[last]) {
-			spans[last].end++
+	}
+	return q.saveWhole(kept)
+}
+
+// SaveChanges returns what has changed since the last state was taken. It returns the whole state if that one is not Saved, or once the
+// changes outweigh it. So saving costs about twice the changes, whatever the size of the state.
+func (q *Queue) SaveChanges() State {
+	j, end := &q.journal, q.end()
+	j.weight += updateWeight*(1+len(j.backlogs)) + len(j.offsets) + q.countFrom(j.end) - q.countFrom(end)
+	if !j.appendable || j.unconfirmed || j.weight > q.Size()-q.countFrom(end) {
+		return q.Save()
+	}
+	var u update
+	u.put(end)
+	slices.Sort(j.offsets)
+	for _, offset := range slices.Compact(j.offsets) {
+		if e := q.find(offset); e != nil {
+			u.add(e.unlocked().saved())
 		} else {
-			spans = append(spans, s)
+			u.add(entry{offset: offset})
 		}
 	}
-	if last := len(spans) - 1; last >= 0 && (span{first: end, phase: ready}).continues(&spans[last]) {
-		end, spans = spans[last].first, spans[:last]
+	for e := range q.between(j.end, end, unfinishedPhases) {
+		u.add(e.unlocked().saved())
 	}
-	q.changed, q.ranges, q.order.saving = false, len(spans), len(q.order.freed)
-	if len(spans) == 0 {
-		return State{Start: end, Totals: q.totals}
-	}
-	state := State{Start: spans[0].first, Totals: q.totals}
-	state.Ranges, state.Finished = encode(spans, end)
+	state := q.summary(end)
+	state.Ranges, state.Appends = u.finish(j.backlogs), true
+	q.noteSave(end)
 	return state
 }
 
-// saved returns the record as a failover leaves it.
-func (e *entry) saved() span {
-	s := span{first: e.offset, end: e.offset + 1, deliveries: e.deliveries, phase: e.phase, until: e.until}
+func (q *Queue) saveWhole(keptHolders map[uint32]bool) State {
+	end := q.end()
+	q.noteSave(end)
+	if q.settings.Legacy {
+		return q.saveLegacy(end)
+	}
+	state := q.summary(end)
+	q.journal.appendable, q.journal.weight = state.Start < end, 0
+	if state.Start == end {
+		return state
+	}
+	u := update{holders: &q.holders, handedOver: q.handedOver, numbers: map[uint32]int64{}}
+	u.put(stateVersion, end)
+	for e := range q.between(0, end, unfinishedPhases) {
+		if e.phase == locked && keptHolders[e.holder] {
+			u.add(e.saved())
+		} else {
+			u.add(e.unlocked().saved())
+		}
+	}
+	state.Ranges = u.finish(inLogOrder(q.backlogs.byKey))
+	return state
+}
+
+// end returns the offset from which on the state has nothing to say.
+func (q *Queue) end() int64 { return q.firstBetween(q.touched, q.next) }
+
+func (q *Queue) summary(end int64) State {
+	start, unfinished := q.start(), q.unfinished-q.countFrom(end)+q.backlogs.records
+	return State{Start: start, Finished: max(end-start-int64(unfinished), 0), Totals: q.totals}
+}
+
+func (q *Queue) noteSave(end int64) {
+	j := &q.journal
+	for _, b := range j.backlogs {
+		b.changed = false
+	}
+	j.changed, j.unconfirmed, j.end, j.offsets, j.backlogs = false, true, end, nil, nil
+	q.touched, q.order.saving = end, len(q.order.freed)
+}
+
+// unlocked returns a record as the loss of its lock leaves it.
+func (e entry) unlocked() entry {
+	if e.phase == locked {
+		e.deliveries, e.phase, e.until = e.deliveries-1, ready, 0
+	}
+	return e
+}
+
+// saved returns what is stored of a record. One that holds its key even when the log no longer has it is stored with the key.
+func (e entry) saved() entry {
+	s := entry{offset: e.offset, deliveries: e.deliveries, phase: e.phase, until: e.until, ahead: e.ahead}
 	switch {
 	case e.phase == locked:
-		s.deliveries, s.phase, s.until = e.deliveries-1, ready, 0
-	case e.phase == blocked && e.until > 0:
+		s.key, s.holder = e.key, e.holder
+	case e.phase >= rejected:
+		s.key = e.key
+	case e.until > 0:
 		s.phase = delayed
-	case e.phase == blocked:
+	default:
 		s.phase = ready
 	}
 	return s
-}
-
-func (s span) continues(before *span) bool {
-	return s.first == before.end && s.deliveries == before.deliveries && s.phase == before.phase && s.until == before.until
-}
-
-var phaseCodes = [...]phase{ready, rejected, exhausted}
-
-func encode(spans []span, end int64) (data []byte, finished int64) {
-	at := spans[0].first
-	data = binary.AppendUvarint(append(make([]byte, 0, 8+4*len(spans)), stateVersion), uint64(end-at))
-	for _, s := range spans {
-		code := max(s.until, int64(len(phaseCodes)))
-		for n, p := range phaseCodes {
-			if p == s.phase {
-				code = int64(n)
-			}
-		}
-		for _, n := range [...]int64{s.first - at, s.end - s.first, int64(s.deliveries), code} {
-			data = binary.AppendUvarint(data, uint64(n))
-		}
-		finished, at = finished+s.first-at, s.end
-	}
-	return data, finished + end - at
-}
-
-var errCorrupt = errors.New("the saved state is corrupt, or from a later release: reset the group's offset for the partition")
-
-func decode(start int64, data []byte) (spans []span, end int64, _ error) {
-	if len(data) == 0 {
-		return nil, start, nil
-	}
-	valid := true
-	next := func(most int64) int64 {
-		n, size := binary.Uvarint(data)
-		if valid = valid && size > 0 && n <= uint64(most); !valid {
-			return 0
-		}
-		data = data[size:]
-		return int64(n)
-	}
-	version := next(stateVersion)
-	end = start + next(math.MaxInt64-start)
-	for at, records := start, int64(0); valid && len(data) > 0; {
-		s := span{first: at + next(end-at), phase: delayed}
-		s.end = s.first + next(min(end-s.first, 2*maxUnfinished-records))
-		s.deliveries, s.until = uint8(next(math.MaxUint8-1)), next(math.MaxInt64)
-		if s.until < int64(len(phaseCodes)) {
-			s.phase, s.until = phaseCodes[s.until], 0
-		}
-		spans, at, records = append(spans, s), s.end, records+s.end-s.first
-	}
-	if !valid || version != stateVersion {
-		return nil, 0, errCorrupt
-	}
-	return spans, end, nil
-}
-
-// New returns a queue with a saved state. The log ends at logEnd: what the state says about later offsets is ignored, since new records
-// will get them. While the queue is Restoring, the caller must only add records, from which it learns their keys again.
-func New(settings Settings, state State, logEnd int64) (*Queue, error) {
-	state.Start = max(state.Start, 0)
-	spans, end, err := decode(state.Start, state.Ranges)
-	if err != nil {
-		return nil, err
-	}
-	q := &Queue{
-		settings: settings, delivered: min(end, logEnd), firstReady: math.MaxInt64, due: math.MaxInt64, totals: state.Totals,
-		holders: holders{byMember: map[string]*holder{}, byNumber: map[uint32]*holder{}}, order: order{behind: map[Key][]int64{}},
-		reasons: map[int64]string{}, changed: end > logEnd, ranges: len(spans),
-	}
-	for _, s := range spans {
-		if s.end = min(s.end, logEnd); s.first < s.end {
-			q.restoring = append(q.restoring, s)
-		}
-	}
-	q.advance(min(state.Start, logEnd))
-	return q, nil
-}
-
-// Restoring reports whether records of the saved state have yet to be added.
-func (q *Queue) Restoring() bool { return len(q.restoring) > 0 }
-
-// advance moves next to an offset, and on past those that the saved state has as finished.
-func (q *Queue) advance(to int64) {
-	q.next = max(q.next, to)
-	for len(q.restoring) > 0 && q.restoring[0].end <= q.next {
-		q.restoring = q.restoring[1:]
-	}
-	if q.Restoring() {
-		q.next = max(q.next, q.restoring[0].first)
-	} else {
-		q.next = max(q.next, q.delivered)
-	}
 }

@@ -43,7 +43,7 @@ var (
 	ProducerDetails = Filter{DescribeProducers}
 	// ListedConfigs shows a topic's configs in a response that is about more.
 	ListedConfigs = Filter{DescribeTopicConfigs}
-	// ListedRecords shows the records of a topic that a wildcard or a pattern matches.
+	// ListedRecords shows the records of a topic that a wildcard or a pattern matches, and the key that blocks a queue.
 	ListedRecords = Filter{Consume}
 )
 

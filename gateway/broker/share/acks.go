@@ -17,20 +17,28 @@ type pendingAcks struct {
 	index int
 }
 
-// acknowledge applies one of a request's Acks.
+var errLockEnded = msg.Errorf(kerr.InvalidRecordState, "%v: its lock has ended, or was lost with a failover", queue.ErrNotHeld)
+
+// acknowledge applies one of a request's Acks, or defers it until the partition is loaded.
 func (a *actor) acknowledge(c *call, index int) {
-	acks := &c.Acks[index]
-	p, err := a.partitions[acks.Partition], error(nil)
-	if acks.Reopen != nil {
-		if p, err = a.openPartition(c, acks.Partition); err == nil {
-			p.reopening = append(p.reopening, c.await(index))
+	acks, pending := &c.Acks[index], c.await(index)
+	p, ordinary := a.partitions[acks.Partition], acks.Reopen == nil && !acks.Purge
+	err := a.checkOffsets(acks)
+	switch {
+	case err != nil:
+	case ordinary && p != nil && p.serves() && a.viewOf(p) != nil:
+		a.apply(p, pending)
+	case ordinary && (!c.Worker || a.isLegacy()):
+		err = errLockEnded
+	default: // the state may have the locks of workers
+		if p, err = a.openPartition(c, acks.Partition, ordinary); err == nil {
+			p.deferred = append(p.deferred, pending)
 			a.stir(p)
 		}
-	} else if err = a.apply(c, p, acks); err == nil && slices.ContainsFunc(acks.List, needsSaving) {
-		p.unsaved = append(p.unsaved, c.await(index))
-		a.markDirty(p)
 	}
-	c.response.Acked[index].Err = err
+	if err != nil {
+		a.refuse([]pendingAcks{pending}, err)
+	}
 }
 
 func needsSaving(a queue.Ack) bool { return a.Outcome != queue.Renew && a.Outcome != queue.Return }
@@ -43,8 +51,7 @@ func (c *call) await(index int) pendingAcks {
 	return pendingAcks{c, index}
 }
 
-// apply passes acknowledgements to the queue of a partition, which is nil if it is not open.
-func (a *actor) apply(c *call, p *partition, acks *Acks) error {
+func (a *actor) checkOffsets(acks *Acks) error {
 	_, view, err := a.leading(acks.Partition)
 	if err != nil {
 		return err
@@ -52,18 +59,41 @@ func (a *actor) apply(c *call, p *partition, acks *Acks) error {
 	if end := view.State().HighWatermark; slices.ContainsFunc(acks.List, func(a queue.Ack) bool { return a.Last >= end }) {
 		return msg.Errorf(kerr.InvalidRequest, "%v: the log ends at offset %d", queue.ErrInvalid, end)
 	}
-	if p == nil || !p.serves() || a.viewOf(p) == nil {
-		return msg.Errorf(kerr.InvalidRecordState, "%v: its lock has ended, or was lost with a failover", queue.ErrNotHeld)
-	}
+	return nil
+}
+
+// apply passes acknowledgements to the queue of a partition.
+func (a *actor) apply(p *partition, pending pendingAcks) {
+	c := pending.call
+	list := c.Acks[pending.index].List
 	p.used, c.member.acknowledges = a.now, true
 	a.stir(p)
-	switch err := p.queue.Acknowledge(c.Member, acks.List, !c.Worker, a.now); {
+	err := p.queue.Acknowledge(c.Member, list, !c.Worker, a.now)
+	switch {
 	case errors.Is(err, queue.ErrInvalid):
-		return msg.Errorf(kerr.InvalidRequest, "%v", err)
+		err = msg.Errorf(kerr.InvalidRequest, "%v", err)
 	case err != nil:
-		return msg.Errorf(kerr.InvalidRecordState, "%v", err)
+		err = msg.Errorf(kerr.InvalidRecordState, "%v", err)
+	case slices.ContainsFunc(list, needsSaving):
+		a.confirmWithNextSave(p, pending)
+		return
 	}
-	return nil
+	a.settle([]pendingAcks{pending}, err)
+}
+
+func (a *actor) confirmWithNextSave(p *partition, pending pendingAcks) {
+	p.unsaved = append(p.unsaved, pending)
+	a.markDirty(p)
+}
+
+// refuse fails acknowledgements that were not applied.
+func (a *actor) refuse(all []pendingAcks, err error) {
+	for _, p := range all {
+		if p.call.unsaved[p.index] {
+			p.call.response.Acked[p.index].misdirected = !a.isLegacy() && msg.Code(err) == kerr.NotLeaderForPartition.Code
+		}
+	}
+	a.settle(all, err)
 }
 
 // settle gives pending acknowledgements their outcome.
@@ -91,23 +121,36 @@ var errNoRoom = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 	"the group has too many unfinished records, or is still writing a dead letter for one of these: try again when its workers have "+
 		"caught up")
 
-// reopen carries out the requests to deliver records again, until one has to wait for the log.
-func (a *actor) reopen(p *partition, view msg.View) {
-	for ; len(p.reopening) > 0; p.reopening = p.reopening[1:] {
-		r := p.reopening[0]
-		if !r.call.unsaved[r.index] {
-			continue
-		}
-		gone, err := a.reopenOffsets(p, view, r.call.Acks[r.index].Reopen)
-		if errors.Is(err, errLater) {
+// applyDeferred carries out the acknowledgements that have waited for a partition, until one has to wait for the log.
+func (a *actor) applyDeferred(p *partition, view msg.View) {
+	for ; len(p.deferred) > 0; p.deferred = p.deferred[1:] {
+		r := p.deferred[0]
+		switch c := r.call; {
+		case !c.unsaved[r.index]:
+		case c.Acks[r.index].Purge:
+			c.response.Acked[r.index].Purged = p.queue.Purge(p.seen)
+			a.confirmWithNextSave(p, r)
+		case c.Acks[r.index].Reopen == nil:
+			a.apply(p, r)
+		case !a.reopen(p, view, r):
 			return
-		} else if r.call.response.Acked[r.index].Gone = gone; err != nil {
-			a.settle(p.reopening[:1], err)
-		} else {
-			p.unsaved = append(p.unsaved, r)
-			a.markDirty(p)
 		}
 	}
+}
+
+// reopen carries out a request to deliver records again. It returns false if that has to wait for the log.
+func (a *actor) reopen(p *partition, view msg.View, r pendingAcks) bool {
+	gone, err := a.reopenOffsets(p, view, r.call.Acks[r.index].Reopen)
+	r.call.response.Acked[r.index].Gone = gone
+	switch {
+	case errors.Is(err, errLater):
+		return false
+	case err != nil:
+		a.settle([]pendingAcks{r}, err)
+	default:
+		a.confirmWithNextSave(p, r)
+	}
+	return true
 }
 
 // reopenOffsets reopens all records or none. Otherwise some could be finished by the time that the request is repeated, and come twice.

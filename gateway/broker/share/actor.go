@@ -42,6 +42,8 @@ type actor struct {
 	list []*partition
 	// stirred has those that may have something for waiting requests.
 	stirred []*partition
+	// leaving has the closed partitions whose last save is not committed yet.
+	leaving map[msg.TopicPartition]*partition
 
 	members map[string]*member
 	workers int
@@ -73,7 +75,8 @@ type task func(*actor)
 func (task) Bytes() int { return 0 }
 
 func newActor(s *Shares, r *running, group string) *actor {
-	return &actor{Shares: s, running: r, group: group, partitions: map[msg.TopicPartition]*partition{}, members: map[string]*member{}}
+	return &actor{Shares: s, running: r, group: group, partitions: map[msg.TopicPartition]*partition{}, members: map[string]*member{},
+		leaving: map[msg.TopicPartition]*partition{}}
 }
 
 // Started implements actors.Actor.
@@ -106,6 +109,9 @@ func (a *actor) Idle(c *actors.Context) {
 	a.endLate()
 	a.sendLoads()
 	a.sendSaves()
+	if len(a.partitions)+len(a.leaving) == 0 && a.isClosed() {
+		a.running.endHandover()
+	}
 	if len(a.stirred) > 0 {
 		a.poster()(func(*actor) {})
 	}
@@ -119,6 +125,7 @@ func (a *actor) Stopped(c *actors.Context) {
 	for _, p := range a.list {
 		p.release()
 	}
+	a.running.endHandover()
 	if a.running.partitions.Store(0); c.FailedAssertion() != nil {
 		a.retire(a.group, a.running, true) // the next request gets a new actor, which has only the saved states
 	}
@@ -131,14 +138,15 @@ func (a *actor) enter(c *actors.Context) {
 	if image == a.image {
 		return
 	}
-	before := a.config
-	if a.image, a.config = image, a.o.Configs.Node().ShareGroup(image, a.group); a.config == before {
+	before, wasLegacy := a.config, a.image != nil && a.isLegacy()
+	a.image, a.config = image, a.o.Configs.Node().ShareGroup(image, a.group)
+	if a.config == before && a.isLegacy() == wasLegacy {
 		return
 	}
 	for _, p := range a.list {
 		if p.queue != nil && before.Ordered != a.config.Ordered {
 			a.close(p, nil) // keys are learned while the log is read
-		} else if p.queue != nil {
+		} else if p.queue != nil && !p.closed {
 			p.queue.Configure(a.settings())
 			p.cache = cache{} // it leaves out what the isolation level does
 			a.stir(p)
@@ -149,8 +157,11 @@ func (a *actor) enter(c *actors.Context) {
 func (a *actor) settings() queue.Settings {
 	c := &a.config
 	return queue.Settings{Lock: c.Lock, MaxLocks: c.MaxLocks, DeliveryLimit: c.DeliveryLimit, Backoff: c.Backoff, MaxBackoff: c.MaxBackoff,
-		Ordered: c.Ordered, DeadLetters: c.DeadLetters != "", Renews: c.Renews}
+		Ordered: c.Ordered, DeadLetters: c.DeadLetters != "", Renews: c.Renews, Legacy: a.isLegacy()}
 }
+
+// isLegacy reports whether the cluster may have nodes of release 0.3.0.
+func (a *actor) isLegacy() bool { return a.image.Level() < metadata.ShareChangesLevel }
 
 // poster returns a function that runs f on this incarnation of the actor, and that any goroutine may call.
 func (a *actor) poster() func(f task) {
@@ -180,9 +191,7 @@ func (a *actor) wake(at time.Time) {
 func (a *actor) tick() {
 	a.timer = nil
 	for _, p := range a.list {
-		if a.stir(p); p.serves() {
-			p.queue.Tick(a.now)
-		}
+		a.stir(p)
 	}
 	if a.now.Sub(a.tidied) >= tidyEvery {
 		a.tidy()
@@ -206,7 +215,7 @@ func (a *actor) tidy() {
 			locking = append(locking, p)
 		}
 	}
-	a.list = slices.DeleteFunc(a.list, func(p *partition) bool { return p.closed })
+	a.list = slices.DeleteFunc(a.list, func(p *partition) bool { return p.closed && !a.isLeaving(p) })
 	for _, id := range slices.Collect(maps.Keys(a.members)) {
 		if m := a.members[id]; len(m.fetches) == 0 && a.now.Sub(m.seen) >= memberLife &&
 			!slices.ContainsFunc(locking, func(p *partition) bool { return p.queue.Holds(id) }) {

@@ -51,6 +51,10 @@ func (c *call) isResponded() bool { return c.responded }
 
 // begin carries out a request as far as it can.
 func (a *actor) begin(c *call) {
+	if c.Yield != nil {
+		a.yield(c)
+		return
+	}
 	a.arrivals++
 	c.arrival, c.arrived, c.fetching = a.arrivals, a.now, true
 	c.response = Response{Acked: make([]Acked, len(c.Acks)), Lock: a.config.Lock}

@@ -16,12 +16,13 @@
 //     never comes again, and a reset takes effect at once.
 //   - A dead letter is committed before its record is finished, so it is written at least once.
 //
-// The log may change under a queue. Records that retention or compaction have removed are finished without a delivery, and their dead
-// letters have no copy. Markers are never delivered, nor are aborted records with read_committed. If the log has lost its end, the state
-// is cut there. A fork or a restored topic has another id, and so no state.
+// The log may change under a queue. Records that retention or compaction have removed are finished without a delivery, the former as lost,
+// and their dead letters have no copy. Markers are never delivered, nor are aborted records with read_committed. If the log has lost its
+// end, the state is cut there. A fork or a restored topic has another id, and so no state.
 //
-// Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, partition.go, log.go, decoding.go, trim.go, sync.go and
-// dead_letters.go. For workers without a Kafka client: workers.go, take.go, interrupt.go, receipts.go, remote.go.
+// Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, partition.go, log.go, decoding.go, trim.go, blocked.go,
+// sync.go, handover.go and dead_letters.go. For workers without a Kafka client: workers.go, take.go, interrupt.go, receipts.go,
+// remote.go.
 //
 // # The path of a job
 //
@@ -30,7 +31,8 @@
 //  2. There the group's actor loads the partition's state from the group coordinator (sync.go), which fences the previous owner
 //     (coordinator/group/share_states.go). It reads the log's view (log.go), and gateway/broker/queue/acquire.go locks the member's part of
 //     the records.
-//  3. An acknowledgement changes the queue at once. The actor saves the whole state of each changed partition in __consumer_offsets, with
-//     one request in flight, and responds when that is committed. Locks are not saved, so a failover delivers their records again.
+//  3. An acknowledgement changes the queue at once. The actor saves what has changed in each partition in __consumer_offsets, with
+//     one request in flight, and responds when that is committed. Locks are saved only when a partition is closed (handover.go), so a
+//     crash has their records delivered again.
 //  4. A record that is given up stays unfinished until its dead letter is committed (dead_letters.go).
 package share

@@ -17,7 +17,7 @@ func (a *actor) beginFetch(c *call) {
 	ids := a.partitionsOf(c)
 	for n := range ids {
 		id := ids[(n+int(c.arrival%int64(len(ids))))%len(ids)] // or a backlog in the first would starve the others
-		p, err := a.openPartition(c, id)
+		p, err := a.openPartition(c, id, false)
 		switch {
 		case err != nil:
 			c.response.Deliveries = append(c.response.Deliveries, Delivery{Partition: id, Err: err})
@@ -66,7 +66,7 @@ func (a *actor) partitionsOf(c *call) []msg.TopicPartition {
 // endLate ends the fetches whose wait is over, once they have had a look at each partition.
 func (a *actor) endLate() {
 	a.late = slices.DeleteFunc(a.late, func(c *call) bool {
-		if !slices.ContainsFunc(c.from, func(p *partition) bool { return !p.isReadyFor(c) || p.unread }) {
+		if !slices.ContainsFunc(c.from, func(p *partition) bool { return !p.isReadyFor(c) || p.unread || p.rereading }) {
 			a.endFetch(c)
 		}
 		return !c.fetching

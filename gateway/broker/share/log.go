@@ -157,7 +157,7 @@ func (a *actor) listOffsets(p *partition, b *batch, from int64) error {
 // readAhead adds records to the queue, until it has enough for a demand, or about that many bytes are read.
 func (a *actor) readAhead(p *partition, view msg.View, d queue.Demand, enough int) error {
 	state := view.State()
-	p.queue.Skip(state.LogStart)
+	p.queue.Trim(state.LogStart)
 	for read := 0; p.queue.Next() < state.Readable(a.config.Isolation) && p.queue.Wants(d) && !p.isCrowded(); {
 		if ready := p.queue.Counts().Ready; read >= stepBytes && ready == 0 {
 			p.unread = true
@@ -176,7 +176,7 @@ func (a *actor) readAhead(p *partition, view msg.View, d queue.Demand, enough in
 
 // restore reads the records of a loaded state, and reports whether it has all.
 func (a *actor) restore(p *partition, view msg.View) bool {
-	p.queue.Skip(view.State().LogStart)
+	p.queue.Trim(view.State().LogStart)
 	for read := 0; p.queue.Restoring(); {
 		size, err := a.addBatch(p, view)
 		switch read += size; {
@@ -185,7 +185,7 @@ func (a *actor) restore(p *partition, view msg.View) bool {
 		case err != nil:
 			a.close(p, err)
 			return false
-		case read >= stepBytes:
+		case read >= stepBytes && p.queue.Restoring():
 			a.stir(p)
 			return false
 		}
@@ -208,12 +208,12 @@ func (a *actor) addBatch(p *partition, view msg.View) (size int, _ error) {
 	b, room := &rest[0], true
 	last := b.LastOffset()
 	add := func(offset int64, key queue.Key) { room = room && !p.isCrowded() && q.Add(offset, key, offset == last) }
-	if a.config.Ordered || !b.isWhole() {
+	if q.NeedsKeys() || !b.isWhole() {
 		err = a.visit(p, b.Batch, func(e record.Entry) { add(e.Offset, queue.KeyOf(e.Key)) })
 	}
 	if errors.Is(err, errLater) || err != nil && !b.isWhole() {
 		return 0, err
-	} else if err != nil || !a.config.Ordered && b.isWhole() { // members fail to decode it, too, which leads to dead letters
+	} else if err != nil || !q.NeedsKeys() && b.isWhole() { // members fail to decode it, too, which leads to dead letters
 		for offset := max(b.BaseOffset(), q.Next()); room && offset <= last; offset++ {
 			add(offset, 0)
 		}

@@ -32,15 +32,21 @@ type partition struct {
 	// confirmed is the number of the last request that had arrived when the coordinator was last asked, and agreed, that this node owns it.
 	confirmed int64
 	closed    bool
-	used      time.Time
+	handover  handover
+	// acksOnly is set if only acknowledgements have asked for it. These create no state.
+	acksOnly bool
+	used     time.Time
 	// problem is why records could not be read.
 	problem string
+	blocker blocker
 
 	// waiters has the requests that wait for records, of which there are waiting, and some that no longer do.
 	waiters []*call
 	waiting int
 	// unread is set while the log has records that could not be looked at yet.
 	unread bool
+	// rereading is set while backlogs wait for their next step.
+	rereading bool
 	// alarm rings when the offset awaited can be read.
 	alarm   *msg.Alarm
 	awaited int64
@@ -48,11 +54,11 @@ type partition struct {
 	seen  int64
 	cache cache
 
-	// unsaved has the acknowledgements that the next save confirms, and reopening those that are not applied yet.
-	unsaved, reopening []pendingAcks
+	// unsaved has the acknowledgements that the next save confirms, and deferred those that are not applied yet.
+	unsaved, deferred []pendingAcks
 	// resave is set if the last save has failed.
-	stirred, dirty, resave bool
-	letters                letters
+	stirred, dirty, saving, resave bool
+	letters                        letters
 
 	// principal has opened it, and pays for slot and memory.
 	principal    auth.Principal
@@ -102,10 +108,13 @@ func (a *actor) viewOf(p *partition) msg.View {
 }
 
 // openPartition returns a partition, and begins to load its state if it is new.
-func (a *actor) openPartition(c *call, id msg.TopicPartition) (*partition, error) {
+func (a *actor) openPartition(c *call, id msg.TopicPartition, acksOnly bool) (*partition, error) {
 	if p := a.partitions[id]; p != nil && a.viewOf(p) != nil {
-		p.used = a.now
+		p.used, p.acksOnly = a.now, p.acksOnly && acksOnly
 		return p, nil
+	}
+	if a.isClosed() {
+		return nil, errStopping
 	}
 	hosted, view, err := a.leading(id)
 	if err != nil {
@@ -113,7 +122,7 @@ func (a *actor) openPartition(c *call, id msg.TopicPartition) (*partition, error
 	}
 	t, _ := a.image.TopicByID(id.Topic)
 	p := &partition{id: id, topic: t.Name, hosted: hosted, epoch: view.State().Epoch, used: a.now, principal: c.Principal,
-		slot: a.open.For(c.Principal), memory: a.queueBytes.For(c.Principal)}
+		slot: a.open.For(c.Principal), memory: a.queueBytes.For(c.Principal), acksOnly: acksOnly, handover: handover{yielded: msg.NoNode}}
 	if !p.slot.TryGrow(1) {
 		return nil, errTooMany
 	}
@@ -122,8 +131,8 @@ func (a *actor) openPartition(c *call, id msg.TopicPartition) (*partition, error
 	return p, nil
 }
 
-// close drops a partition with its locks. Its waiters get err, or nothing, and their next request loads it again. Acknowledgements that
-// it has accepted are still saved, unless the next owner comes first.
+// close drops a partition. Its waiters get err, or nothing, and their next request loads it again. Acknowledgements that it has accepted
+// and the locks of workers are still saved, unless the next owner comes first.
 func (a *actor) close(p *partition, err error) {
 	if p.closed {
 		return
@@ -140,7 +149,9 @@ func (a *actor) close(p *partition, err error) {
 	if err == nil {
 		err = errNotLed
 	}
-	if a.settle(p.reopening, err); p.queue != nil {
+	a.refuse(p.deferred, err)
+	if p.queue != nil {
+		a.beginHandover(p)
 		a.count(p.queue.TakeTally())
 	}
 	p.release()
@@ -150,7 +161,7 @@ func (p *partition) release() {
 	if p.alarm != nil {
 		p.alarm.PutOff()
 	}
-	p.waiters, p.reopening, p.cache = nil, nil, cache{}
+	p.waiters, p.deferred, p.cache = nil, nil, cache{}
 	p.slot.Release()
 	p.memory.Release()
 }
@@ -171,11 +182,17 @@ func (a *actor) retrySoon(p *partition) {
 // attend does all that a partition can do now.
 func (a *actor) attend(p *partition) {
 	view := a.viewOf(p)
+	if a.isLeaving(p) {
+		a.continueHandover(p)
+	}
 	if view == nil || p.queue == nil || p.queue.Restoring() && !a.restore(p, view) {
 		return
 	}
 	p.seen = view.State().Readable(a.config.Isolation)
-	a.reopen(p, view)
+	p.queue.Tick(a.now)
+	p.queue.Trim(view.State().LogStart)
+	a.applyDeferred(p, view)
+	a.readBacklogs(p, view)
 	a.serveWaiters(p)
 	if p.closed {
 		return
@@ -213,7 +230,7 @@ func (a *actor) awaitLog(p *partition, offset int64) {
 // settleMemory reserves what a partition keeps, and finds out whether it may keep more. If not, it drops the cache.
 func (p *partition) settleMemory() {
 	const unit = 32 << 10
-	records := max(0, p.queue.Unfinished()-fewRecords) * recordBytes
+	records := max(0, p.queue.Size()-fewRecords) * recordBytes
 	need, spare := records+p.cache.size(), 0
 	if need = (need + unit - 1) / unit * unit; need == p.memory.Held() && need > 0 && !p.tight {
 		return
@@ -230,21 +247,25 @@ func (p *partition) settleMemory() {
 
 // isCrowded reports whether a partition has as many records as the memory allows.
 func (p *partition) isCrowded() bool {
-	return p.tight && p.queue.Unfinished() >= fewRecords && !p.queue.Restoring()
+	return p.tight && p.queue.Size() >= fewRecords && !p.queue.Restoring()
 }
 
 // tidyPartition frees what a partition does not need, and closes one that is not used.
 func (a *actor) tidyPartition(p *partition) {
-	if a.viewOf(p) == nil {
+	view := a.viewOf(p)
+	if view == nil {
 		return
 	}
-	busy := p.waiting > 0 || len(p.unsaved)+len(p.reopening) > 0 || p.dirty && p.queue != nil && p.queue.Changed()
+	busy := p.waiting > 0 || len(p.unsaved)+len(p.deferred) > 0 || p.dirty && p.queue != nil && p.queue.Changed()
 	if p.queue != nil {
 		a.count(p.queue.TakeTally())
 		counts := p.queue.Counts()
 		busy = busy || counts.Locked+counts.Dying > 0
 		if counts.Ready == 0 || a.now.Sub(p.used) > tidyEvery {
 			p.cache = cache{}
+		}
+		if p.serves() {
+			a.checkBlockers(p, view)
 		}
 		p.settleMemory()
 		a.stir(p)

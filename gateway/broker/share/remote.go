@@ -19,11 +19,14 @@ type wireResponse struct {
 	Acked      []wireAcked    `json:"acked,omitempty"`
 	Deliveries []wireDelivery `json:"deliveries,omitempty"`
 	Lock       time.Duration  `json:"lock"`
+	Yielding   bool           `json:"yielding,omitempty"`
 }
 
 type wireAcked struct {
-	Error *model.Error `json:"error,omitempty"`
-	Gone  []int64      `json:"gone,omitempty"`
+	Error       *model.Error `json:"error,omitempty"`
+	Gone        []int64      `json:"gone,omitempty"`
+	Purged      int64        `json:"purged,omitempty"`
+	Misdirected bool         `json:"misdirected,omitempty"`
 }
 
 type wireDelivery struct {
@@ -45,18 +48,25 @@ func (s *Shares) send(to msg.NodeID, q *Request, done func(*Response)) {
 		s.Serve(q, done)
 		return
 	}
-	body, err := json.Marshal(q)
-	if err == nil && (to == msg.NoNode || s.o.Calls == nil) {
-		err = msg.Errorf(kerr.LeaderNotAvailable, "the partition has no leader at the moment: try again")
+	if to == msg.NoNode || s.o.Calls == nil {
+		done(misdirected(q, msg.Errorf(kerr.LeaderNotAvailable, "the partition has no leader at the moment: try again")))
+		return
 	}
+	timeout := q.Wait + callMargin
+	if q.Yield != nil {
+		timeout = yieldTimeout
+	}
+	body, err := json.Marshal(q)
 	if err == nil {
-		_, err = s.o.Calls.Send(remote.Request{To: to, Service: remote.Share, Body: [][]byte{body}, Timeout: q.Wait + callMargin,
+		_, err = s.o.Calls.Send(remote.Request{To: to, Service: remote.Share, Body: [][]byte{body}, Timeout: timeout,
 			Done: func(head, body []byte, err error) {
 				var r *Response
 				if err == nil {
 					r, err = decodeResponse(q, head, body)
 				}
-				if err != nil {
+				if msg.Code(err) == kerr.NotLeaderForPartition.Code {
+					r = misdirected(q, err)
+				} else if err != nil {
 					r = failed(q, err)
 				}
 				done(r)
@@ -90,7 +100,7 @@ func (s *Shares) serveCall(in *remote.Incoming) {
 }
 
 func encodeResponse(r *Response) (head []byte, batches [][]byte) {
-	w := wireResponse{Lock: r.Lock}
+	w := wireResponse{Lock: r.Lock, Yielding: r.Yielding}
 	room := failureBytes
 	for _, a := range r.Acked {
 		failure := model.ErrorOf(a.Err)
@@ -99,7 +109,7 @@ func encodeResponse(r *Response) (head []byte, batches [][]byte) {
 				failure = &model.Error{Code: failure.Code, Message: "the acknowledgement has failed, like many others of the request"}
 			}
 		}
-		w.Acked = append(w.Acked, wireAcked{failure, a.Gone})
+		w.Acked = append(w.Acked, wireAcked{failure, a.Gone, a.Purged, a.misdirected})
 	}
 	failures := 0
 	for _, d := range r.Deliveries {
@@ -124,9 +134,9 @@ func decodeResponse(q *Request, head, body []byte) (*Response, error) {
 	if err := json.Unmarshal(head, &w); err != nil || len(w.Acked) != len(q.Acks) {
 		return nil, invalid
 	}
-	r := &Response{Lock: w.Lock}
+	r := &Response{Lock: w.Lock, Yielding: w.Yielding}
 	for _, a := range w.Acked {
-		r.Acked = append(r.Acked, Acked{orNil(a.Error), a.Gone})
+		r.Acked = append(r.Acked, Acked{orNil(a.Error), a.Gone, a.Purged, a.Misdirected})
 	}
 	for _, d := range w.Deliveries {
 		if d.Bytes < 0 || d.Bytes > len(body) {

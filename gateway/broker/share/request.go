@@ -18,6 +18,9 @@ type Request struct {
 	// Principal selects the shares of budgets. It never grants access.
 	Principal auth.Principal `json:"principal"`
 
+	// Yield, instead of all that follows, has partitions that the sender leads now. The node saves their states for the last time.
+	Yield []msg.TopicPartition `json:"yield,omitempty"`
+
 	// Cancel, unless it is 0, ends the wait of the member's request with that ID.
 	Cancel uint64 `json:"cancel,omitempty"`
 	Acks   []Acks `json:"acks,omitempty"`
@@ -48,6 +51,8 @@ type Acks struct {
 	List      []queue.Ack        `json:"list,omitempty"`
 	// Reopen, instead of List, has the offsets of finished records that are to be delivered again.
 	Reopen []int64 `json:"reopen,omitempty"`
+	// Purge, instead of both, finishes all records.
+	Purge bool `json:"purge,omitempty"`
 }
 
 // Response is the result of a Request.
@@ -58,6 +63,8 @@ type Response struct {
 	Deliveries []Delivery
 	// Lock is how long the records are locked.
 	Lock time.Duration
+	// Yielding means that states of Yield are not saved yet.
+	Yielding bool
 }
 
 // Acked is the outcome of Acks.
@@ -66,6 +73,10 @@ type Acked struct {
 	Err error
 	// Gone has the offsets to reopen that the log no longer has.
 	Gone []int64
+	// Purged is the number of offsets that a purge has finished.
+	Purged int64
+	// misdirected means that nothing was applied, as another node leads the partition.
+	misdirected bool
 }
 
 // Delivery is what a member has acquired from a partition.
@@ -98,6 +109,15 @@ func failed(q *Request, err error) *Response {
 	}
 	for _, topic := range q.Topics {
 		r.Deliveries = append(r.Deliveries, Delivery{Partition: msg.TopicPartition{Topic: topic, Partition: -1}, Err: err})
+	}
+	return r
+}
+
+// misdirected is failed for a request that has not reached the leader.
+func misdirected(q *Request, err error) *Response {
+	r := failed(q, err)
+	for i := range r.Acked {
+		r.Acked[i].misdirected = true
 	}
 	return r
 }

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -79,6 +80,9 @@ type running struct {
 	// calls counts the requests that it has not responded to. It rises only under Shares.mu.
 	calls      atomic.Int64
 	partitions atomic.Int64
+	// handedOver is closed by endHandover, when the actor has nothing more to save after Close, or has stopped.
+	handedOver  chan struct{}
+	endHandover func()
 }
 
 // New returns Shares that serve other nodes at once.
@@ -94,7 +98,7 @@ func New(o Options) *Shares {
 
 var (
 	errStopping = msg.Errorf(kerr.NotLeaderForPartition, "the node is stopping: send the request to another one")
-	errNotLed   = msg.Errorf(kerr.NotLeaderForPartition, "the partition's leader has changed, and its locks have ended")
+	errNotLed   = msg.Errorf(kerr.NotLeaderForPartition, "the partition's leader has changed: try again")
 	errTooMany  = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 		"the client uses more than %d share groups and partitions on this node: try again when some are idle", maxOpen)
 )
@@ -104,6 +108,8 @@ var (
 func (s *Shares) Serve(q *Request, done func(*Response)) {
 	r, err := s.find(q)
 	switch {
+	case errors.Is(err, errStopping):
+		done(misdirected(q, err))
 	case err != nil:
 		done(failed(q, err))
 	case r == nil:
@@ -125,7 +131,7 @@ func (s *Shares) find(q *Request) (*running, error) {
 	defer s.mu.Unlock()
 	r := s.groups[q.Group]
 	switch {
-	case s.isClosed():
+	case s.isClosed() && q.Yield == nil:
 		return nil, errStopping
 	case r == nil && len(q.Acks)+len(q.Partitions)+len(q.Topics) == 0:
 		return nil, nil
@@ -133,6 +139,8 @@ func (s *Shares) find(q *Request) (*running, error) {
 		if r = (&running{slot: s.open.For(q.Principal)}); !r.slot.TryGrow(1 + len(q.Group)>>10) {
 			return nil, errTooMany
 		}
+		r.handedOver = make(chan struct{})
+		r.endHandover = sync.OnceFunc(func() { close(r.handedOver) })
 		s.spawned++
 		group := q.Group
 		var err error
@@ -162,15 +170,17 @@ func (s *Shares) retire(group string, r *running, force bool) {
 	}
 }
 
-func (s *Shares) endWaits() {
+func (s *Shares) endWaits() { s.tellAll((*actor).endWaits) }
+
+func (s *Shares) tellAll(f task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, group := range slices.Sorted(maps.Keys(s.groups)) {
-		_ = s.groups[group].ref.Post(task((*actor).endWaits)) // one that has stopped has no waits
+		_ = s.groups[group].ref.Post(f) // one that has stopped has no waits and no partitions
 	}
 }
 
-// Close ends all waits, and rejects further requests. Acknowledgements that are under way are still saved.
+// Close ends all waits, and rejects further requests. Acknowledgements that are under way are still saved, as are workers' locks.
 func (s *Shares) Close() {
 	s.mu.Lock()
 	if !s.isClosed() {
@@ -178,6 +188,7 @@ func (s *Shares) Close() {
 	}
 	s.mu.Unlock()
 	s.endWaits()
+	s.tellAll((*actor).closeAll)
 }
 
 func (s *Shares) isClosed() bool {

@@ -2,6 +2,7 @@ package share
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ const (
 	// A request to the coordinator has at most syncPartitions, and not much more than syncBytes. A response to a load has a state for each.
 	syncPartitions, loadPartitions = 1000, 64
 	syncBytes                      = 256 << 10
-	// saveRate limits the bytes per second of large states, which are written whole for each acknowledgement.
+	// saveRate limits the bytes per second of large legacy states, which are written whole for each acknowledgement.
 	saveRate = 4 << 20
 	// firstRetry and lastRetry bound the pause after a failure.
 	firstRetry, lastRetry = 20 * time.Millisecond, 500 * time.Millisecond
@@ -97,13 +98,16 @@ func (a *actor) sendLoads() {
 	var sent []*partition
 	s.unloaded = slices.DeleteFunc(s.unloaded, func(p *partition) bool {
 		view := a.viewOf(p)
-		if view == nil || len(sent) == loadPartitions {
+		if view == nil || len(sent) == loadPartitions || p.handover.awaited || a.leaving[p.id] != nil {
 			return view == nil
 		}
 		start, err := a.firstOffset(p, view)
 		if err == nil {
-			q.Partitions = append(q.Partitions, msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart})
-			sent = append(sent, p)
+			one := msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart, Existing: p.acksOnly}
+			if !a.isLegacy() {
+				one.Yielded = new(p.handover.yielded)
+			}
+			q.Partitions, sent = append(q.Partitions, one), append(sent, p)
 		} else if !errors.Is(err, errLater) {
 			a.close(p, err)
 		}
@@ -139,6 +143,7 @@ func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
 func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, failure error) {
 	a.sync.loading = false
 	var retried error
+	owned, progress := map[msg.NodeID][]*partition{}, false
 	for i, p := range sent {
 		got, err := &q.Partitions[i], failure
 		if err == nil {
@@ -148,23 +153,35 @@ func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, fai
 		switch {
 		case view == nil:
 			continue
-		case err != nil && passes(err):
+		case err == nil && got.OwnedBy != nil:
+			a.sync.unloaded, owned[*got.OwnedBy] = append(a.sync.unloaded, p), append(owned[*got.OwnedBy], p)
+			continue
+		case err != nil && (passes(err) || got.Existing && !p.acksOnly):
 			a.sync.unloaded, retried = append(a.sync.unloaded, p), err
 			continue
+		case err != nil && got.Existing:
+			err = errLockEnded
 		case err == nil:
 			s := &got.State
 			p.queue, err = queue.New(a.settings(), queue.State{Start: s.Start, Finished: s.Finished, Ranges: s.Ranges,
-				Totals: queue.Totals{DeadLettered: s.DeadLettered, Dropped: s.Dropped}}, view.State().HighWatermark)
+				Totals: queue.Totals{DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.Lost}}, view.State().HighWatermark)
 		}
 		if err != nil {
 			a.close(p, err)
 			continue
 		}
-		p.owner, p.confirmed = got.Owner, arrivals
+		p.owner, p.confirmed, progress = got.Owner, arrivals, true
+		p.queue.ResumeLocks(a.now)
 		p.settleMemory()
 		if a.stir(p); arrivals < a.arrivals {
 			a.markDirty(p) // for members that have come meanwhile
 		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(owned)) {
+		a.askToYield(node, owned[node])
+	}
+	if progress {
+		retried = nil // the response had no room for the others
 	}
 	a.noteOutcome(retried)
 }
@@ -173,6 +190,8 @@ func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, fai
 type saving struct {
 	*partition
 	acks []pendingAcks
+	// last is set if it ends a handover.
+	last bool
 }
 
 func (a *actor) sendSaves() {
@@ -186,19 +205,20 @@ func (a *actor) sendSaves() {
 	size := 0
 	for len(s.dirty) > 0 && len(sent) < syncPartitions && size < syncBytes {
 		p := s.dirty[0]
-		if p.dirty, s.dirty = false, s.dirty[1:]; p.closed && len(p.unsaved) == 0 {
+		if p.dirty, s.dirty = false, s.dirty[1:]; p.closed && !a.isLeaving(p) {
 			continue
 		}
-		saved := p.describe()
+		saved := p.describe(a.now)
 		if saved.State != nil {
 			size += len(saved.State.Ranges)
 		}
-		q.Partitions, sent, p.unsaved = append(q.Partitions, saved), append(sent, saving{p, p.unsaved}), nil
+		q.Partitions, sent = append(q.Partitions, saved), append(sent, saving{p, p.unsaved, p.closed && !p.letters.inFlight})
+		p.unsaved, p.saving = nil, true
 	}
 	if len(sent) == 0 && !s.reports {
 		return
 	}
-	if s.saving, s.reports = true, false; size > saveRate/200 {
+	if s.saving, s.reports = true, false; size > saveRate/200 && a.isLegacy() {
 		s.resume = a.now.Add(time.Duration(size) * time.Second / saveRate)
 	}
 	post, arrivals := a.poster(), a.arrivals
@@ -206,16 +226,24 @@ func (a *actor) sendSaves() {
 }
 
 // describe returns what the coordinator is told of a partition.
-func (p *partition) describe() msg.SavedShare {
+func (p *partition) describe(now time.Time) msg.SavedShare {
 	counts := p.queue.Counts()
 	saved := msg.SavedShare{ID: p.id, Owner: p.owner, Activity: msg.ShareActivity{Locked: counts.Locked, Retrying: counts.Delayed,
-		Blocked: counts.Blocked, Dying: counts.Dying, Problem: p.explain()}}
-	if !p.queue.Restoring() && (p.queue.Changed() || p.resave) {
-		s := p.queue.Save()
-		p.resave = false
-		saved.State = &msg.ShareState{Start: s.Start, Finished: s.Finished, Ranges: s.Ranges, DeadLettered: s.DeadLettered,
-			Dropped: s.Dropped}
+		Blocked: counts.Blocked, Dying: counts.Dying, Problem: p.explain(), Blocker: p.blocker.ShareBlocker}}
+	var s queue.State
+	switch {
+	case p.queue.Restoring():
+		return saved
+	case p.closed:
+		s = p.queue.HandOver(isWorker, now)
+	case p.queue.Changed() || p.resave:
+		s = p.queue.SaveChanges()
+	default:
+		return saved
 	}
+	p.resave, saved.Appends = false, s.Appends
+	saved.State = &msg.ShareState{Start: s.Start, Finished: s.Finished, Ranges: s.Ranges, DeadLettered: s.DeadLettered, Dropped: s.Dropped,
+		Lost: s.Lost}
 	return saved
 }
 
@@ -245,23 +273,26 @@ func (a *actor) saved(q *msg.SaveShares, sent []saving, arrivals int64, failure 
 	a.noteOutcome(failure)
 	for i, s := range sent {
 		p, got := s.partition, &q.Partitions[i]
+		p.saving = false
 		switch {
-		case failure != nil && !p.closed:
+		case failure != nil && (!p.closed || a.isLeaving(p)):
 			p.unsaved, p.resave = append(s.acks, p.unsaved...), p.resave || got.State != nil
 			p.unsaved = slices.DeleteFunc(p.unsaved, func(w pendingAcks) bool { return !w.call.unsaved[w.index] })
 			a.markDirty(p)
 		case failure != nil:
-			p.resave = true
 			a.settle(s.acks, errNotLed)
 		case got.Err != nil:
 			a.close(p, nil)
 			a.settle(append(s.acks, p.unsaved...), msg.Errorf(kerr.InvalidRecordState, "the locks have ended: %v", got.Err))
-			p.unsaved = nil
+			a.endHandover(p)
 		default:
 			if p.confirmed = arrivals; got.State != nil {
 				p.queue.Saved()
 			}
 			a.settle(s.acks, nil)
+			if s.last {
+				a.endHandover(p)
+			}
 			a.stir(p)
 		}
 	}

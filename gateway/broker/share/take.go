@@ -245,7 +245,7 @@ func (t *taking) receive(node msg.NodeID, q *Request, names map[msg.TopicID]stri
 	taken.undo = func() {
 		undo := t.q.request()
 		if undo.Acks = (&Response{Deliveries: taken.Deliveries}).Returns(); undo.Acks != nil {
-			t.send(node, undo, func(*Response) {}) // if that fails, the locks expire
+			t.sendAcks(undo, func([]Acked) {}) // if that fails, the locks expire
 		}
 	}
 	switch {

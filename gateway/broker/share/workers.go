@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,9 +34,14 @@ type Worker struct {
 	Group, Name string
 }
 
+// workerSeparator is between the principal and the name in the member id of a worker.
+const workerSeparator = "\x00"
+
+func isWorker(member string) bool { return strings.Contains(member, workerSeparator) }
+
 func (w Worker) request() *Request {
 	principal := auth.PrincipalOf(w.Client)
-	return &Request{Group: w.Group, Member: principal.String() + "\x00" + w.Name, Worker: true, Principal: principal}
+	return &Request{Group: w.Group, Member: principal.String() + workerSeparator + w.Name, Worker: true, Principal: principal}
 }
 
 // check returns an error unless a worker may read topics.
@@ -76,6 +83,8 @@ type Settlement struct {
 	Acks      []queue.Ack
 	// Reopen, instead of Acks, has the offsets of finished records that the group is to get again.
 	Reopen []int64
+	// Purge, instead of both, finishes all records that the log has, except for those that wait for their dead letter.
+	Purge bool
 }
 
 // Acknowledge carries out settlements. done gets the outcome of each, or an error if none was tried.
@@ -95,19 +104,40 @@ func (s *Shares) Acknowledge(w Worker, all []Settlement, done func([]Acked, erro
 		done(nil, err)
 		return
 	}
-	// One that only reopens records is not counted as a worker: the group would seem to be served, and could not be reset.
-	works := slices.ContainsFunc(all, func(one Settlement) bool { return len(one.Reopen) == 0 })
+	// One that only reopens or purges is not counted as a worker: the group would seem to be served, and could not be reset.
+	q := w.request()
+	q.Worker = slices.ContainsFunc(all, func(one Settlement) bool { return len(one.Reopen) == 0 && !one.Purge })
 	outcomes := make([]Acked, len(all))
-	requests, places := map[msg.NodeID]*Request{}, map[msg.NodeID][]int{}
+	var places []int
 	for i, one := range all {
 		acks, err := s.resolve(one)
-		if outcomes[i].Err = err; err != nil {
+		if outcomes[i].Err = err; err == nil {
+			q.Acks, places = append(q.Acks, acks), append(places, i)
+		}
+	}
+	s.sendAcks(q, func(got []Acked) {
+		for i, place := range places {
+			outcomes[place] = got[i]
+		}
+		slot.Release()
+		done(outcomes, nil)
+	})
+}
+
+// sendAcks sends each of a request's Acks to its partition's leader, and follows a leadership that moves.
+func (s *Shares) sendAcks(q *Request, done func([]Acked)) {
+	s.sendMisdirected(q, misdirected(q, nil).Acked, s.o.Clock.Now().Add(handoverTime), done)
+}
+
+func (s *Shares) sendMisdirected(q *Request, outcomes []Acked, deadline time.Time, done func([]Acked)) {
+	requests, places := map[msg.NodeID]*Request{}, map[msg.NodeID][]int{}
+	for i, acks := range q.Acks {
+		if !outcomes[i].misdirected {
 			continue
 		}
 		leader := s.o.Leadership(acks.Partition).Leader
 		if requests[leader] == nil {
-			requests[leader] = w.request()
-			requests[leader].Worker = works
+			requests[leader] = &Request{Group: q.Group, Member: q.Member, Worker: q.Worker, Principal: q.Principal}
 		}
 		requests[leader].Acks, places[leader] = append(requests[leader].Acks, acks), append(places[leader], i)
 	}
@@ -116,8 +146,11 @@ func (s *Shares) Acknowledge(w Worker, all []Settlement, done func([]Acked, erro
 			outcomes[place] = r.Acked[i]
 		}
 	}, func() {
-		slot.Release()
-		done(outcomes, nil)
+		if slices.ContainsFunc(outcomes, func(a Acked) bool { return a.misdirected }) && s.o.Clock.Now().Before(deadline) && !s.isClosed() {
+			s.o.Clock.AfterFunc(hedgeDelay, func() { s.sendMisdirected(q, outcomes, deadline, done) })
+		} else {
+			done(outcomes)
+		}
 	})
 }
 
@@ -126,7 +159,11 @@ func (s *Shares) resolve(one Settlement) (Acks, error) {
 	if !exists || !t.Has(one.Partition) {
 		return Acks{}, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %d of %.255s", one.Partition, one.Topic)
 	}
-	acks := Acks{Partition: msg.TopicPartition{Topic: t.ID, Partition: one.Partition}}
+	acks := Acks{Partition: msg.TopicPartition{Topic: t.ID, Partition: one.Partition}, Purge: one.Purge}
+	if level := s.o.Image().Level(); one.Purge && level < metadata.ShareChangesLevel {
+		return Acks{}, msg.Errorf(kerr.UnsupportedVersion, "the cluster has feature level %d, and a purge needs %d: upgrade all nodes",
+			level, metadata.ShareChangesLevel)
+	}
 	if len(one.Reopen) > 0 {
 		acks.Reopen = slices.Compact(slices.Sorted(slices.Values(one.Reopen)))
 		return acks, nil
@@ -200,6 +237,9 @@ func (s *Shares) Describe(c *auth.Client, group string, done func(*msg.DescribeS
 		q.Partitions = slices.DeleteFunc(q.Partitions, func(p msg.DescribedShare) bool {
 			return !rights.ListedTopic.Shows(s.o.Authority, c, p.Topic)
 		})
+		for i := range q.Partitions {
+			q.Partitions[i].Blocker.Key = "" // it needs the permission to read
+		}
 		done(q, nil)
 	})
 }

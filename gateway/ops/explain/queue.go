@@ -49,6 +49,9 @@ type QueueCounts struct {
 	// DeadLettered and Dropped count the records that were ever given up, with and without a dead letter.
 	DeadLettered int64 `json:"dead_lettered"`
 	Dropped      int64 `json:"dropped"`
+	// Lost counts the offsets that were deleted unfinished. Expiring estimates the unfinished ones that retention deletes soon.
+	Lost     int64 `json:"lost"`
+	Expiring int64 `json:"expiring"`
 }
 
 // QueuePartition is how far a share group has come in a partition.
@@ -62,6 +65,8 @@ type QueuePartition struct {
 	// Reason is a keyword for the cause of the lag, or "" if there is none. Why explains it in a sentence.
 	Reason string `json:"reason,omitempty"`
 	Why    string `json:"why,omitempty"`
+	// BlockedKey is the key behind which most records wait.
+	BlockedKey *msg.ShareBlocker `json:"blocked_key,omitempty"`
 
 	// problem is what the partition's leader has reported. blocker is the transaction that the waiting records are behind.
 	problem string
@@ -70,12 +75,14 @@ type QueuePartition struct {
 
 func (c *QueueCounts) add(o QueueCounts) {
 	*c = QueueCounts{c.Lag + max(o.Lag, 0), c.Waiting + max(o.Waiting, 0), c.Locked + o.Locked, c.Retrying + o.Retrying,
-		c.Blocked + o.Blocked, c.Dying + o.Dying, c.DeadLettered + o.DeadLettered, c.Dropped + o.Dropped}
+		c.Blocked + o.Blocked, c.Dying + o.Dying, c.DeadLettered + o.DeadLettered, c.Dropped + o.Dropped, c.Lost + o.Lost,
+		c.Expiring + o.Expiring}
 }
 
 // countsOf fits the reported activity into the lag, which is more recent.
 func countsOf(d *msg.DescribedShare) QueueCounts {
-	c := QueueCounts{d.Lag, d.Lag, int64(d.Locked), int64(d.Retrying), int64(d.Blocked), int64(d.Dying), d.DeadLettered, d.Dropped}
+	c := QueueCounts{d.Lag, d.Lag, int64(d.Locked), int64(d.Retrying), int64(d.Blocked), int64(d.Dying), d.DeadLettered, d.Dropped,
+		d.Lost, min(d.Expiring, max(d.Lag, 0))}
 	if d.Lag >= 0 {
 		for _, n := range []*int64{&c.Dying, &c.Retrying, &c.Locked, &c.Blocked} {
 			*n = min(*n, c.Waiting)
@@ -170,6 +177,12 @@ func (in inquiry) newQueue(g *msg.ExplainGroup, shares *msg.DescribeShares) *Que
 		p := QueuePartition{Topic: d.Topic, Partition: d.Partition, Start: d.Start, QueueCounts: countsOf(d), problem: d.Problem}
 		if p.problem != "" && p.Dying > 0 && q.DeadLetterTopic == "" { // the text names the topic
 			p.problem = "dead letters can't be written; the cause is shown with permission to describe their topic"
+		}
+		if p.Blocked > 0 && d.Blocker.Behind > 0 {
+			p.BlockedKey = &d.Blocker
+			if !rights.ListedRecords.Shows(in.authority, in.client, d.Topic) {
+				p.BlockedKey.Key = ""
+			}
 		}
 		q.Partitions = append(q.Partitions, p)
 		q.Total.add(p.QueueCounts)

@@ -1,6 +1,9 @@
 package explain
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Values of Reason that only share groups have.
 const (
@@ -39,11 +42,51 @@ func (q *Queue) judge(t trend, read float64) {
 	default:
 		v.Reason, v.Why, v.Problem = q.Total.judge(t, read)
 	}
+	q.nameBlockedKeys()
+	q.warnOfRetention()
 	if v.Unknown > 0 {
 		v.Why += fmt.Sprintf("; no leader responded for %s", counted(v.Unknown, "partition"))
 	}
 	if q.Partial {
 		v.Why += "; the figures leave out topics that you have no permission to describe"
+	}
+}
+
+// nameBlockedKeys adds each partition's to its sentence, and the worst to the verdict, if key order is the trouble or the key has failed.
+func (q *Queue) nameBlockedKeys() {
+	most, worst := 0, ""
+	for i := range q.Partitions {
+		p := &q.Partitions[i]
+		b := p.BlockedKey
+		if b == nil || p.Why == "" || b.Failures == 0 && p.Reason != lagKeyOrder && p.Reason != lagStalled {
+			continue
+		}
+		key := "one key"
+		if b.Key != "" {
+			key = "the key " + b.Key
+		}
+		text := fmt.Sprintf("; %s has %s behind offset %d of %s:%d", key, counted(b.Behind, "record"),
+			b.Offset, p.Topic, p.Partition)
+		if b.Failures > 0 {
+			text += ", which has failed " + counted(b.Failures, "time")
+		}
+		p.Why += text
+		if b.Behind > most {
+			most, worst = b.Behind, text
+		}
+	}
+	q.Verdict.Why += worst
+}
+
+func (q *Queue) warnOfRetention() {
+	v := q.Verdict
+	if at := slices.IndexFunc(q.Partitions, func(p QueuePartition) bool { return p.Expiring > 0 }); at >= 0 {
+		v.Problem = true
+		v.Why += fmt.Sprintf("; retention will soon delete about %s: raise that of %s", counted(int(q.Total.Expiring), "unfinished record"),
+			q.Partitions[at].Topic)
+	}
+	if q.Total.Lost > 0 {
+		v.Why += fmt.Sprintf("; it has lost %s to retention or DeleteRecords", counted(int(q.Total.Lost), "record"))
 	}
 }
 

@@ -18,6 +18,8 @@ export function queueFigures(page, q) {
       ${t.dying ? figure(count(t.dying), 'waiting for their dead letter', { kind: 'warn' }) : nothing}
       ${figure(count(t.dead_lettered), 'dead-lettered in all', { path: q.dead_letter_topic && `/topics/${part(q.dead_letter_topic)}` })}
       ${t.dropped ? figure(count(t.dropped), 'dropped in all', { kind: 'warn' }) : nothing}
+      ${t.expiring ? figure(count(t.expiring), 'close to their retention', { kind: 'warn' }) : nothing}
+      ${t.lost ? figure(count(t.lost), 'deleted unfinished', { kind: 'warn' }) : nothing}
       ${figure(count(workers), `${workers === 1 ? 'worker' : 'workers'}${q.workers ? `, ${count(q.workers)} over NATS or HTTP` : ''}`)}
     </div>
     ${q.drops
@@ -44,6 +46,7 @@ const columns = [
   rare('Dying', 'dying'),
   number('Dead-lettered', 'dead_lettered'),
   rare('Dropped', 'dropped'),
+  rare('Lost', 'lost'),
   { title: 'Why it lags', value: (p) => p.why ?? '', cell: (p) => html`<div class="sentence">${reason(p)}</div>` },
 ];
 

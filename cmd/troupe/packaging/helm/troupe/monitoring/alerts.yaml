@@ -143,6 +143,18 @@ groups:
         annotations:
           summary: "Share groups on {{ $labels.instance }} have dropped {{ $value | humanize }} records"
           description: They were rejected or failed too often, without a dead-letter topic. `troupe group describe` shows the count of a group.
+      - alert: TroupeQueueRecordsExpireSoon
+        expr: troupe_share_expiring_records > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention is about to delete {{ $value | humanize }} records that share groups have not finished"
+          description: Raise the retention of their topics, or add workers. `troupe group why` shows the records of a group.
+      - alert: TroupeQueueLosesRecords
+        expr: increase(troupe_share_lost_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanize }} records were deleted before share groups had finished them"
+          description: Retention or DeleteRecords has removed them. `troupe group describe` shows the count of a group.
       - alert: TroupeDeadLettersNotWritten
         expr: rate(troupe_share_dead_letter_failures_total[2m]) > 0
         for: 5m

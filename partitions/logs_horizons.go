@@ -1,0 +1,70 @@
+package partitions
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// openingTime is how long a msg.ReadHorizons waits for idle logs. The actor must not block on them.
+const openingTime = time.Second
+
+// logsOpened ends that wait. It is also the msg.Waiter that opens a log.
+type logsOpened struct{}
+
+func (logsOpened) Bytes() int    { return 0 }
+func (logsOpened) Wake()         {}
+func (logsOpened) Expired() bool { return false }
+
+func (r *logReporter) openForHorizons(c *actors.Context, q *msg.ReadHorizons) {
+	opens := false
+	for _, l := range q.Logs {
+		p, hosted := r.directory.Partition(l.ID)
+		if !hosted || l.Time < 0 {
+			continue
+		}
+		if s := p.View().State(); s.Idle && s.LogStart < s.HighWatermark {
+			opens = p.Post(&msg.Wait{Offset: s.LogStart, Epoch: s.Epoch, Waiter: logsOpened{}}) == nil || opens
+		}
+	}
+	if opens {
+		r.opening = append(r.opening, q)
+		c.After(openingTime, logsOpened{})
+	} else {
+		r.readHorizons(q, c.Now())
+	}
+}
+
+func (r *logReporter) readHorizons(q *msg.ReadHorizons, now time.Time) {
+	for _, l := range q.Logs {
+		q.Horizons = append(q.Horizons, r.horizon(l, now))
+	}
+	q.Answer(nil)
+}
+
+func (r *logReporter) horizon(l msg.LogLimits, now time.Time) msg.Horizon {
+	h := msg.Horizon{ByTime: -1, BySize: -1}
+	p, hosted := r.directory.Partition(l.ID)
+	if !hosted {
+		return h
+	}
+	view := p.View()
+	s := view.State()
+	if !s.ServesAsLeader(r.node, now) {
+		return h
+	}
+	if l.Bytes >= 0 {
+		beyond := float64(max(s.Size-l.Bytes, 0)) / float64(max(s.Size, 1))
+		h.BySize = s.LogStart + int64(beyond*float64(s.HighWatermark-s.LogStart))
+	}
+	if l.Time < 0 || s.Idle {
+		return h
+	}
+	if found, err := view.OffsetForTime(l.Time, msg.ReadUncommitted); err == nil && found.Offset >= 0 {
+		h.ByTime = found.Offset
+	} else if err == nil {
+		h.ByTime = s.HighWatermark
+	}
+	return h
+}
