@@ -249,6 +249,7 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 		p.setError(out, refusal)
 		return
 	}
+	p.server.Broker.Queues().ForgetIDs(partition)
 	p.appends = append(p.appends, producedBatch{partition: partition, target: target, out: out})
 	p.appends[len(p.appends)-1].Append = msg.Append{Batches: batches, Acks: p.acks, LeaderEpoch: -1, Expected: at, Stored: true, Sink: p,
 		Slot: len(p.appends) - 1}

@@ -24,6 +24,7 @@ import (
 //
 //   - Compaction leaves the records of the window alone (package compaction), on every replica.
 //   - Retention and DeleteRecords don't wait. The id of a deleted record is known until the window is read again.
+//   - A link or an import appends records that don't pass through the queue, so the window is read again afterwards.
 //   - The id of a record in a transaction counts once that has committed. While it is open, a message with the same id is rejected
 //     with a retriable error: it is neither known to be a duplicate, nor known not to be one.
 //
@@ -104,10 +105,24 @@ type window struct {
 	// epoch is the leader epoch in which the window was read. valid means that it was read and is still complete.
 	epoch int32
 	valid bool
+	// ofCopy means that the topic has taken stored batches since it was read, or did then.
+	ofCopy bool
 
 	places   map[messageID]place
 	order    []seenID
 	inFlight map[messageID]recordRef
+}
+
+// ForgetIDs has the window of a partition read again when its topic takes producers. It is called for each append of stored batches.
+func (all *Queues) ForgetIDs(id msg.TopicPartition) {
+	all.mu.Lock()
+	q := all.queues[id]
+	all.mu.Unlock()
+	if q != nil {
+		q.window.mu.Lock()
+		defer q.window.mu.Unlock()
+		q.window.ofCopy = true
+	}
 }
 
 // errRead means that the window has to be read first.
@@ -175,7 +190,7 @@ func (q *Queue) checkWindow(e *Entry, state *msg.State, now time.Time) error {
 	if e.unreadable != nil {
 		return e.unreadable
 	}
-	if w.valid && w.epoch == state.Epoch {
+	if w.valid && w.epoch == state.Epoch && (!w.ofCopy || e.config.StoredBatches) {
 		w.forget(e.config, state.HighWatermark, now)
 		for i := range e.ids {
 			if at := w.places[e.ids[i].id]; at.undecided && at.offset < state.LastStable { // the log has the outcome by now

@@ -39,7 +39,7 @@ func (q *Queue) installWindow(read *window, epoch int32, err error) {
 	if w := &q.window; err == nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.valid, w.epoch = true, epoch
+		w.valid, w.epoch, w.ofCopy = true, epoch, read.ofCopy
 		w.places, w.order, w.inFlight = read.places, read.order, map[messageID]recordRef{}
 		return
 	}
@@ -63,6 +63,7 @@ func (q *Queue) installWindow(read *window, epoch int32, err error) {
 // are needed, too, and all must come from the one view whose epoch the window gets.
 func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory) (*window, error) {
 	r := newWindowReader(now, m)
+	r.window.ofCopy = config.StoredBatches
 	s := view.State()
 	for at := max(s.LogStart, s.HighWatermark-config.MessageIDCount); at < s.HighWatermark; {
 		next, err := r.readPart(view, at)
