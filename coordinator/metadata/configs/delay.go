@@ -15,16 +15,19 @@ var topicNameOrEmpty = rule{"String must be the name of a topic that clients wri
 var delayKeys = []*Key{
 	{
 		Name: msg.DelayMaxConfig, Type: Long, Default: is("604800000"), allowed: between(0, 3650*24*3600*1000), whenSet: true,
+		Copy: Delivers,
 		Doc: "Not in Kafka: how far in the future a record of this staging topic may be due. A pending record keeps all later records " +
 			"of its partition on disk.",
 	},
 	{
 		Name: msg.DelaySourceConfig, Type: String, Default: is(""), allowed: topicNameOrEmpty, whenSet: true,
+		Copy: Delivers,
 		Doc: "Not in Kafka: the staging topic whose records are delivered to this topic when they are due. Every principal that may " +
 			"write to that topic can then write to this one.",
 	},
 	{
 		Name: msg.DelayTargetConfig, Type: String, Default: is(""), allowed: topicNameOrEmpty, whenSet: true,
+		Copy: Delivers,
 		Doc: "Not in Kafka: makes this a staging topic, whose records are delivered to the named topic when they are due. That topic " +
 			"must name this one in troupe.delay.source. A staging topic has LogAppendTime, and keeps each record until it is " +
 			"delivered, whatever the defaults for retention and compaction are.",
@@ -49,8 +52,8 @@ func (r topicReader) applyDelay(c *msg.TopicConfig) {
 	c.LogAppendTime, c.TrustCompressed = true, false
 }
 
-// fixedWhileStaging are the configs that applyDelay overrules, with the values that it gives them.
-var fixedWhileStaging = [][2]string{
+// FixedWhileStaging are the configs that applyDelay overrules, with the values that it gives them.
+var FixedWhileStaging = [][2]string{
 	{"cleanup.policy", "delete"}, {"message.timestamp.type", "LogAppendTime"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"},
 	{"validate.compressed.records", "true"}, {msg.MisplacedKeysConfig, "auto"},
 }
@@ -81,7 +84,7 @@ func CheckDelays(topic string, overrides map[string]string) error {
 		return fmt.Errorf("%s and %s exclude each other: set the first on the staging topic, and the second on its target",
 			msg.DelayTargetConfig, msg.DelaySourceConfig)
 	}
-	for _, fixed := range fixedWhileStaging {
+	for _, fixed := range FixedWhileStaging {
 		if value, set := overrides[fixed[0]]; set && trim(value) != fixed[1] {
 			return fmt.Errorf("invalid %s for a staging topic (%s): got %q, want %s or no value", fixed[0], msg.DelayTargetConfig, value,
 				fixed[1])

@@ -58,6 +58,8 @@ type Key struct {
 	ClusterWide bool
 	// Synonym is the broker config that supplies the default of a topic or group config, or "".
 	Synonym string
+	// Copy is what a topic config means for a copy of its topic.
+	Copy Copy
 
 	// allowed restricts the values beyond their type.
 	allowed rule

@@ -3,7 +3,7 @@ package configs
 // topicKeys are the configs of a single topic.
 var topicKeys = []*Key{
 	{
-		Name: "accept.stored.batches", Type: Boolean, Default: is("false"),
+		Name: "accept.stored.batches", Type: Boolean, Default: is("false"), Copy: MarksCopy,
 		Doc: "Not in Kafka: whether producers send record batches as a log has stored them, with gaps between offsets and with the " +
 			"timestamps of that time, instead of new ones. `troupe topic restore` and `troupe import` set it on the topics that they " +
 			"write. While it is true, ordinary producers are rejected, and no record is deleted for its age or the partition's size.",
@@ -86,13 +86,13 @@ var topicKeys = []*Key{
 		Effect:  alwaysSynced,
 	},
 	{
-		Name: "follower.replication.throttled.replicas", Type: List, Default: is(""), allowed: throttledReplicas,
+		Name: "follower.replication.throttled.replicas", Type: List, Default: is(""), allowed: throttledReplicas, Copy: NamesNodes,
 		Doc: "The follower replicas whose copying is slowed down while partitions move, as partition:node pairs, or * for all " +
 			"of them.",
 		Effect: noThrottle,
 	},
 	{
-		Name: "import.source", Type: String, Default: is(""), whenSet: true,
+		Name: "import.source", Type: String, Default: is(""), whenSet: true, Copy: MarksCopy,
 		Doc: "Not in Kafka: the ids of the Kafka cluster and of the topic there that `troupe import` copies into this one. Once " +
 			"accept.stored.batches is false, the import of the topic is finished. The staging topic of a restore has the value backup.",
 	},
@@ -104,24 +104,24 @@ var topicKeys = []*Key{
 		Effect: ownIndexes,
 	},
 	{
-		Name: LeaderRacks, Type: List, Default: is(""), allowed: anyElements, whenSet: true,
+		Name: LeaderRacks, Type: List, Default: is(""), allowed: anyElements, whenSet: true, Copy: NamesNodes,
 		Synonym: DefaultLeaderRacks,
 		Doc: "Not in Kafka: the racks in which the topic's leaders should be, the best first. Each partition is led in the best rack " +
 			"that has a replica in the ISR. If none of them has, or the list is empty, any replica may lead.",
 	},
 	{
-		Name: "leader.replication.throttled.replicas", Type: List, Default: is(""), allowed: throttledReplicas,
+		Name: "leader.replication.throttled.replicas", Type: List, Default: is(""), allowed: throttledReplicas, Copy: NamesNodes,
 		Doc: "The leader replicas that send to moving partitions at a limited rate, as partition:node pairs, or * for all of " +
 			"them.",
 		Effect: noThrottle,
 	},
 	{
-		Name: "link.name", Type: String, Default: is(""), whenSet: true,
+		Name: "link.name", Type: String, Default: is(""), whenSet: true, Copy: MarksCopy,
 		Doc: "Not in Kafka: the cluster link that copies another cluster's topic into this one. While accept.stored.batches is true, " +
 			"only that link writes to the topic. `troupe link` sets and removes it.",
 	},
 	{
-		Name: "link.path", Type: List, Default: is(""), allowed: anyElements, whenSet: true,
+		Name: "link.path", Type: List, Default: is(""), allowed: anyElements, whenSet: true, Copy: MarksCopy,
 		Doc: "Not in Kafka: the ids of the clusters through which links have copied the topic. No link copies it back to one of them.",
 	},
 	{

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
 // ForkTopic describes a new topic that begins with the records of another one.
@@ -86,7 +87,7 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		return nil, err
 	}
 	topic := describeFork(image, source, &q)
-	warnings := c.warnOfCopiedSource(image, source, &q)
+	warnings := append(c.warnOfCopiedSource(image, source, &q), warnOfDelays(image, &q)...)
 	if err := c.create(topic, true); err != nil || q.ValidateOnly && q.atPresent() {
 		return &ForkedTopic{Warnings: warnings}, err
 	}
@@ -140,9 +141,7 @@ func remainingRacks(image *metadata.Image, list string) string {
 func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *msg.NewTopic {
 	topic := &msg.NewTopic{Name: q.Name, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	configs := maps.Clone(image.Overrides(msg.TopicResource, q.Source))
-	for _, key := range slices.Concat(msg.CopyConfigs, msg.DelayConfigs) { // the fork of an imported, linked or staging topic is ordinary
-		delete(configs, key)
-	}
+	maps.DeleteFunc(configs, func(key, _ string) bool { return !kinds.OfConfig(key).CarriedBy(kinds.Fork) })
 	if racks, pinned := configs["leader.racks"]; pinned {
 		configs["leader.racks"] = remainingRacks(image, racks)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
 // warnOfCopiedSource returns what a fork may lack because its source is a restored or imported topic. Such a topic has the gaps that
@@ -35,4 +36,12 @@ func (c *Client) warnOfCopiedSource(image *metadata.Image, source *metadata.Topi
 		}
 	}
 	return nil
+}
+
+// warnOfDelays names the delayed delivery that a fork does not take part in.
+func warnOfDelays(image *metadata.Image, q *ForkTopic) []string {
+	if !configs.UsesDelays(image.Overrides(msg.TopicResource, q.Source)) || configs.UsesDelays(q.Configs) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the fork is without the %s of %s: %s", kinds.Delays.Name, q.Source, kinds.Delays.In(kinds.Fork).Note)}
 }

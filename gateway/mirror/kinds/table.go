@@ -1,0 +1,104 @@
+package kinds
+
+// All are the kinds, in the order of the manual.
+var All = []*Kind{Records, Topics, DeletedTopics, LogStarts, TopicConfigs, Indexes, Delays, Schemas, Offsets, DeletedOffsets, GroupConfigs,
+	Queues, Jobs, ACLs, Quotas, Users, Tokens, Producers, Members, BrokerConfigs, Placement, Cluster}
+
+var yes, lags, shared = Cell{Extent: Whole}, Cell{Extent: Lagging}, Cell{Extent: Common}
+
+func with(note string) Cell   { return Cell{Whole, note} }
+func partly(note string) Cell { return Cell{Partly, note} }
+func no(note string) Cell     { return Cell{None, note} }
+
+// local is the row of a kind that never leaves its cluster.
+func local(note string, fork Cell) row {
+	c := no(note)
+	return row{Link: c, Switchover: c, Failover: c, Failback: c, Import: c, Backup: c, Fork: fork}
+}
+
+var (
+	ownLife     = no("a copy outlives its original")
+	noGroups    = no("groups begin anew in a topic with another name")
+	ofCluster   = no("they belong to the cluster, and a backup holds one topic")
+	withGroups  = with("with `restore --groups`")
+	keepsCopy   = no("the copy stays and fails, which blocks a switchover: delete it, or fail it over")
+	twice       = no("the copy would deliver the original's records again; set the delay configs to have it deliver")
+	onlyStarts  = no("jobs that were finished after the start offset are delivered again, and delivery counts begin anew")
+	mayBeInUse  = no("the copied ones stay, since the group may have moved here")
+	noPrefix    = with("unless the link has a prefix")
+	keepRevoked = with("what the former source has revoked or changed since it was last copied stays so there, and is named")
+)
+
+// The kinds that belong to a topic.
+var (
+	Records = &Kind{"records", row{
+		Link:       with("committed ones, at their offsets; those that the source deletes before they are copied are reported"),
+		Switchover: yes, Failover: lags, Failback: with("those that were never copied move to a fork"),
+		Import: yes, Backup: yes, Fork: yes}}
+	Topics = &Kind{"topics and partitions", row{
+		Link: with("the fork of a failback only if `--topic` names it"), Switchover: yes, Failover: lags,
+		Failback: with("topics that were never copied stay in the former source, and are named"),
+		Import:   yes, Backup: yes, Fork: yes}}
+	DeletedTopics = &Kind{"deletions of topics", row{
+		Link: keepsCopy, Switchover: keepsCopy, Failover: ownLife,
+		Failback: no("a topic that only one cluster has deleted is named"), Import: ownLife, Backup: ownLife, Fork: ownLife}}
+	LogStarts = &Kind{"log start offsets", row{
+		Link: yes, Switchover: yes, Failover: lags, Failback: yes, Import: yes, Backup: yes, Fork: yes}}
+	TopicConfigs = &Kind{"topic configs", row{
+		Link: with("also those that are defaults in the source; a reverse link keeps a higher `min.insync.replicas` that the other " +
+			"cluster has not set or can't have"),
+		Switchover: yes, Failover: lags, Failback: with("those that change in the former source are named"),
+		Import: partly("as they were when the topic was created; later changes are named"),
+		Backup: partly("those that were set for the topic, and no defaults"), Fork: yes}}
+	Indexes = &Kind{"message ids and key indexes", row{
+		Link: with("leaders read them from the records"), Switchover: yes, Failover: lags, Failback: yes,
+		Import: yes, Backup: yes, Fork: yes}}
+	Delays = &Kind{"delayed delivery", row{
+		Link:       with("unless the link has a prefix, or leaves out one of the two topics or the scheduler's group"),
+		Switchover: yes, Failover: lags, Failback: yes,
+		Import: no("the source keeps delivering; set the delay configs here when the producers have moved"),
+		Backup: twice, Fork: twice}}
+	Schemas = &Kind{"schemas", row{
+		Link: with("with the topic `_schemas`"), Switchover: yes, Failover: lags, Failback: yes,
+		Import: with("with the topic `_schemas`"), Backup: ofCluster, Fork: shared}}
+)
+
+// The kinds that belong to a group.
+var (
+	Offsets = &Kind{"group offsets", row{
+		Link: with("with their metadata, unless the group has members here"), Switchover: yes, Failover: lags, Failback: yes,
+		Import: yes, Backup: withGroups, Fork: noGroups}}
+	DeletedOffsets = &Kind{"deletions of groups and offsets", row{
+		Link: mayBeInUse, Switchover: with("of offsets that the link has copied, unless the group has advanced here"),
+		Failover: mayBeInUse, Failback: mayBeInUse, Import: mayBeInUse, Backup: ownLife, Fork: ownLife}}
+	GroupConfigs = &Kind{"group configs", row{
+		Link:       with("of groups that read the link's topics, or none yet; a link with a prefix changes none that was set here"),
+		Switchover: yes, Failover: lags, Failback: keepRevoked, Import: yes,
+		Backup: partly("those of share groups that have read the topic, with `restore --groups`"), Fork: shared}}
+	Queues = &Kind{"start offsets of share groups", row{
+		Link: with("also in added partitions that no worker has fetched"), Switchover: yes, Failover: lags, Failback: yes,
+		Import: yes, Backup: withGroups, Fork: noGroups}}
+	Jobs = &Kind{"finished jobs and delivery counts", row{
+		Link: with("if both clusters run Troupe 0.4 or later"), Switchover: yes, Failover: lags, Failback: yes,
+		Import: onlyStarts, Backup: onlyStarts, Fork: noGroups}}
+	Members = &Kind{"group members", local("clients join again", shared)}
+)
+
+// The kinds that belong to the cluster.
+var (
+	ACLs = &Kind{"ACLs", row{
+		Link: noPrefix, Switchover: yes, Failover: lags, Failback: keepRevoked, Import: yes, Backup: ofCluster,
+		Fork: no("those that match the fork's name apply")}}
+	Quotas = &Kind{"quotas", row{
+		Link: noPrefix, Switchover: yes, Failover: lags, Failback: keepRevoked, Import: yes, Backup: ofCluster, Fork: shared}}
+	Users = &Kind{"users", row{
+		Link: with("from Troupe over TLS, unless the link has a prefix"), Switchover: yes, Failover: lags, Failback: keepRevoked,
+		Import: no("Kafka's protocol does not reveal passwords; create the users here"), Backup: ofCluster, Fork: shared}}
+	Tokens    = &Kind{"delegation tokens", local("each cluster signs its own; issue new ones here", shared)}
+	Producers = &Kind{"producer ids and transactional ids",
+		local("producers get new ids here, so a record that is sent again may be stored twice", shared)}
+	BrokerConfigs = &Kind{"broker configs", local("each cluster has its own; set those that you need here", shared)}
+	Placement     = &Kind{"replicas, leader racks and throttles", local("they name nodes and racks of one cluster", yes)}
+	Cluster       = &Kind{"nodes, links and the marks of copies",
+		local("they describe one cluster", no("the fork of a read-only copy takes producers"))}
+)
