@@ -9,7 +9,7 @@ const (
 	DelayMaxConfig    = "troupe.delay.max.ms"
 )
 
-// DelayConfigs are the configs that a fork, backup, import or link leaves out: the copy would deliver the original's records again.
+// DelayConfigs are the configs of delayed delivery. Only a link copies them: other copies would deliver the original's records again.
 var DelayConfigs = []string{DelayTargetConfig, DelaySourceConfig, DelayMaxConfig}
 
 // DelayGroupPrefix and the name of a staging topic make the id of the group whose offsets say which records were delivered. They never

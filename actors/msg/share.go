@@ -159,6 +159,9 @@ type DescribedShare struct {
 	// Expiring estimates the unfinished offsets that have used up most of their retention.
 	Expiring int64 `json:"expiring,omitempty"`
 	ShareActivity
+	// State and Partitions are for ShareDetails. They don't reach other nodes.
+	State      *ShareState `json:"-"`
+	Partitions int32       `json:"-"`
 }
 
 // ResetShares sets the start offsets of a share group without members, which it creates if necessary. Items whose Err is set are
@@ -167,6 +170,8 @@ type ResetShares struct {
 	Completion
 	Group   string
 	Offsets []CommittedOffset
+	// States has the whole states that a link has copied, by their index in Offsets.
+	States map[int]*ShareState
 }
 
 // DeleteShares deletes the states that a share group without members has for topics. Only Topic and Err of the items count.

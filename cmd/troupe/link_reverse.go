@@ -98,6 +98,7 @@ func (r *reversing) run(c *cobra.Command, name string, steps func(reversal.Rever
 		credentials: credentials{config: r.sourceConfig, shell: own, flags: pflag.NewFlagSet("", pflag.ContinueOnError)}}}
 	result, err := steps(reversal.Reversal{Link: name, Source: source.api(), Target: r.api(), Reverse: r.reverse, MaxPause: r.maxPause,
 		DryRun: r.dryRun, Clock: clock.System(), Waiting: sayWaiting(c.ErrOrStderr())}, ctx)
+	printWarnings(c.ErrOrStderr(), result.Warnings)
 	if err != nil {
 		return err
 	}

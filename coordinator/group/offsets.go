@@ -192,6 +192,7 @@ func (c *core) fetch(q *msg.FetchOffsets) error {
 			q.Offsets = append(q.Offsets, msg.CommittedOffset{Topic: at.topic, Partition: at.partition})
 		}
 	}
+	reads := map[string]bool{}
 	for i := range q.Offsets {
 		o := &q.Offsets[i]
 		at := namedPartition{o.Topic, o.Partition}
@@ -200,7 +201,7 @@ func (c *core) fetch(q *msg.FetchOffsets) error {
 			o.Err, committed = kerr.UnstableOffsetCommit, false
 		}
 		if !committed || o.TopicID != (msg.TopicID{}) && v.topic != (msg.TopicID{}) && v.topic != o.TopicID {
-			v = offset{offset: -1, epoch: -1}
+			v = offset{offset: c.startInFork(g, at, reads), epoch: -1}
 		}
 		o.Offset, o.LeaderEpoch, o.Metadata = v.offset, v.epoch, v.metadata
 	}

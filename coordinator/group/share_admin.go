@@ -30,7 +30,7 @@ func (c *core) describeShares(q *msg.DescribeShares) {
 	for _, at := range k.progress.partitions(nil) {
 		s, topic, logs := k.states[at], k.progress[at.topic][at.partition].topic, &question.logs.Logs
 		d := msg.DescribedShare{Topic: at.topic, TopicID: topic, Partition: at.partition, Start: s.Start, Lag: -1,
-			DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost()}
+			DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost(), State: new(s.ShareState), Partitions: s.partitions}
 		if c.now.Sub(s.reported) < msg.ShareReportLife {
 			d.ShareActivity = s.activity
 		}
@@ -125,6 +125,10 @@ func (c *core) resetShares(q *msg.ResetShares) error {
 		}
 		*s = shareState{ShareState: msg.ShareState{Start: o.Offset, DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost()},
 			partitions: s.partitions}
+		if copied := q.States[i]; copied != nil {
+			c.charge(g, len(copied.Ranges))
+			s.ShareState = *copied
+		}
 		c.storeShareState(g, k, at, t.ID, s)
 	}
 	return nil

@@ -13,23 +13,20 @@ import (
 //
 // A fork is known by its name alone, which outlasts its link and is the same in every cluster that copies it.
 
-const (
-	forkInfix = "-unreplicated-"
-	// forkTagLength is that of the random end of a fork's name, and forkStemLength the most that it has of the original's name.
-	forkTagLength, forkStemLength = 6, 200
-)
+// forkStemLength is the most that a fork's name has of the original's.
+const forkStemLength = 200
 
 // FailbackForkName returns a new name for the fork in which a failback keeps the records of a topic.
 func FailbackForkName(topic string) string {
-	return topic[:min(len(topic), forkStemLength)] + forkInfix + strings.ToLower(rand.Text()[:forkTagLength])
+	return topic[:min(len(topic), forkStemLength)] + msg.ForkInfix + strings.ToLower(rand.Text()[:msg.ForkTagLength])
 }
 
 // originalOfFork reverses FailbackForkName. The original is "" if its name may have been cut off.
 func originalOfFork(t msg.ACLResource, name string) (original string, isFork bool) {
-	if t != msg.TopicACLResource || len(name) <= len(forkInfix)+forkTagLength {
+	if t != msg.TopicACLResource {
 		return "", false
 	}
-	original, isFork = strings.CutSuffix(name[:len(name)-forkTagLength], forkInfix)
+	original, isFork = msg.StemOfFork(name)
 	if len(original) >= forkStemLength {
 		original = ""
 	}

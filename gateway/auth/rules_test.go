@@ -137,7 +137,7 @@ func TestIndexDecidesLikeTheListOfRules(t *testing.T) {
 		}
 		rules := NewRules(acls, random.IntN(2) == 0)
 		for range 20 {
-			topic, who := name()+pick("", "", forkInfix+"abcdef"), new(*ann)
+			topic, who := name()+pick("", "", msg.ForkInfix+"abcdef"), new(*ann)
 			who.Mechanism = pick("", "", guestMechanism)
 			got := rules.operations(who, msg.TopicACLResource, topic)
 			for op := msg.ReadOperation; op <= msg.TwoPhaseCommitOperation; op++ {

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,6 +23,9 @@ func init() {
 	a := register(0, 1, (*Server).describeShareGroupOffsets)
 	a.level = metadata.QueuesLevel
 	setAnswerSize(a, func(_ *Server, req *kmsg.DescribeShareGroupOffsetsRequest) int {
+		if slices.ContainsFunc(req.Groups, wantsShareStates) {
+			return len(req.Groups)*groupAnswerSize + maxShareStateBytes
+		}
 		return len(req.Groups) * groupAnswerSize
 	})
 }
@@ -31,6 +35,7 @@ func (s *Server) describeShareGroupOffsets(c *conn.Call, req *kmsg.DescribeShare
 	req.Groups = dedupe(req.Groups, func(g kmsg.DescribeShareGroupOffsetsRequestGroup) string { return g.GroupID })
 	resp.Groups = make([]kmsg.DescribeShareGroupOffsetsResponseGroup, len(req.Groups))
 	g, a := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) }), &asker{s, c, c.Client()}
+	room := maxShareStateBytes
 	for i, wanted := range req.Groups {
 		out := &resp.Groups[i]
 		out.GroupID, out.ErrorCode = wanted.GroupID, kerr.CoordinatorNotAvailable.Code
@@ -45,7 +50,7 @@ func (s *Server) describeShareGroupOffsets(c *conn.Call, req *kmsg.DescribeShare
 			}
 			deliver(func() {
 				if out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err); err == nil && wanted.Topics == nil {
-					out.Topics = a.allShareOffsets(q)
+					out.Topics = a.allShareOffsets(q, wantsShareStates(wanted), &room)
 				} else if err == nil {
 					out.Topics = a.namedShareOffsets(q, wanted.Topics)
 				}
@@ -60,7 +65,7 @@ func shareOffsetOf(p *msg.DescribedShare) kmsg.DescribeShareGroupOffsetsResponse
 	return kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: p.Partition, StartOffset: p.Start, Lag: p.Lag}
 }
 
-func (a *asker) allShareOffsets(q *msg.DescribeShares) (all []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
+func (a *asker) allShareOffsets(q *msg.DescribeShares, detailed bool, room *int) (all []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
 	for i := range q.Partitions {
 		p := &q.Partitions[i]
 		if len(all) == 0 || all[len(all)-1].Topic != p.Topic {
@@ -69,8 +74,11 @@ func (a *asker) allShareOffsets(q *msg.DescribeShares) (all []kmsg.DescribeShare
 			}
 			all = append(all, kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: p.Topic, TopicID: p.TopicID})
 		}
-		t := &all[len(all)-1]
-		t.Partitions = append(t.Partitions, shareOffsetOf(p))
+		t, out := &all[len(all)-1], shareOffsetOf(p)
+		if detailed {
+			out.UnknownTags.Set(msg.ShareStateTag, shareDetails(p, room))
+		}
+		t.Partitions = append(t.Partitions, out)
 	}
 	return all
 }

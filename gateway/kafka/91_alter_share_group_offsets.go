@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -15,11 +17,16 @@ import (
 func init() { register(0, 0, (*Server).alterShareGroupOffsets).level = metadata.QueuesLevel }
 
 func (s *Server) alterShareGroupOffsets(c *conn.Call, req *kmsg.AlterShareGroupOffsetsRequest) {
-	q := &msg.ResetShares{Group: req.GroupID}
+	q := &msg.ResetShares{Group: req.GroupID, States: map[int]*msg.ShareState{}}
 	for _, t := range req.Topics {
 		denial := rights.CommitTopic.Check(s.Authority, c.Client(), t.Topic)
 		for _, p := range t.Partitions {
-			q.Offsets = append(q.Offsets, msg.CommittedOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.StartOffset, Err: denial})
+			state, invalid := readShareState(c, &p)
+			if state != nil {
+				q.States[len(q.Offsets)] = state
+			}
+			q.Offsets = append(q.Offsets,
+				msg.CommittedOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.StartOffset, Err: cmp.Or(denial, invalid)})
 		}
 	}
 	s.askGroup(c, req.GroupID, q, func(err error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -98,9 +97,12 @@ func (b *backingUp) readConfigs(ctx context.Context) error {
 	}
 	b.backup.Configs = map[string]string{}
 	for _, c := range all {
-		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !slices.Contains(msg.CopyConfigs, c.Key) &&
-			!slices.Contains(msg.DelayConfigs, c.Key) {
+		switch kind := kinds.OfConfig(c.Key); {
+		case c.Source != kmsg.ConfigSourceDynamicTopicConfig || c.Value == nil:
+		case kind.CarriedBy(kinds.Backup), kind == kinds.Placement: // the restore leaves those out
 			b.backup.Configs[c.Key] = *c.Value
+		case kind != kinds.Cluster:
+			fmt.Fprintf(b.Says, "the backup is without %s=%q: %s\n", c.Key, *c.Value, kind.In(kinds.Backup).Note)
 		}
 	}
 	retention := all["delete.retention.ms"]

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -65,10 +67,12 @@ func created(responses kadm.CreateTopicResponses, err error) error {
 
 func (r *restoring) create(ctx context.Context) (err error) {
 	configs := map[string]string{}
-	maps.Copy(configs, r.backup.Configs)
-	delete(configs, "leader.racks")        // this cluster may not have those racks
-	for _, key := range msg.DelayConfigs { // the troupe command of an earlier release keeps them in a backup
-		delete(configs, key)
+	for _, key := range slices.Sorted(maps.Keys(r.backup.Configs)) {
+		if kind := kinds.OfConfig(key); kind.CarriedBy(kinds.Backup) {
+			configs[key] = r.backup.Configs[key]
+		} else if _, replaced := r.Configs[key]; !replaced {
+			fmt.Fprintf(r.Says, "the topic is restored without %s=%q: %s\n", key, r.backup.Configs[key], kind.In(kinds.Backup).Note)
+		}
 	}
 	maps.Copy(configs, r.Configs)
 	partitions := int32(len(r.backup.Partitions))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
@@ -24,23 +25,27 @@ type ShareGroup struct {
 // readShareGroups adds those of the listed groups that are share groups and have read the topic.
 func (b *backingUp) readShareGroups(ctx context.Context, listed kadm.ListedGroups) error {
 	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return listed[name].ProtocolType != overview.ShareType })
-	for _, d := range overview.ShareOffsets(ctx, b.admin, names...).Sorted() {
-		if errors.Is(d.Err, overview.ErrNoShareAPI) {
-			fmt.Fprintf(b.Says, "the backup lacks the offsets of share group %q: %v\n", d.Group, d.Err)
+	states := kafkaclient.ReadShareStates(ctx, b.Client, names)
+	if err := kafkaclient.AddUnfetched(ctx, b.admin, states, func(topic string) bool { return topic == b.backup.Topic }); err != nil {
+		return fmt.Errorf("looking up where share groups begin in new partitions: %w", err)
+	}
+	for _, name := range names {
+		err := overview.ExplainAge(ctx, b.admin, kmsg.DescribeShareGroupOffsets, states[name].Err)
+		if errors.Is(err, overview.ErrNoShareAPI) {
+			fmt.Fprintf(b.Says, "the backup lacks the offsets of share group %q: %v\n", name, err)
 			continue
-		} else if d.Err != nil {
-			return fmt.Errorf("requesting the start offsets of group %s: %w", d.Group, d.Err)
+		} else if err != nil {
+			return fmt.Errorf("requesting the start offsets of group %s: %w", name, err)
 		}
-		g := ShareGroup{Group: d.Group}
-		for _, o := range d.Offsets.Sorted() {
-			if o.Topic == b.backup.Topic && o.StartOffset >= 0 {
-				g.Offsets = append(g.Offsets, Offset{Partition: o.Partition, At: o.StartOffset})
+		g := ShareGroup{Group: name}
+		for _, o := range states[name].Starts.Sorted() {
+			if o.Topic == b.backup.Topic {
+				g.Offsets = append(g.Offsets, Offset{Partition: o.Partition, At: o.At})
 			}
 		}
 		if len(g.Offsets) == 0 {
 			continue
 		}
-		var err error
 		if g.Configs, err = kafkaclient.OwnConfigsOfGroup(ctx, b.Client, g.Group); errors.Is(err, kerr.GroupAuthorizationFailed) {
 			fmt.Fprintf(b.Says, "the backup has no configs of share group %q: to see them, you need describe-configs on it\n", g.Group)
 		} else if err != nil {

@@ -77,8 +77,12 @@ func describeACLs(ctx context.Context, cl *kgo.Client) (map[string]acl, error) {
 	return all, nil
 }
 
+func (i *Importer) acls() ruleKind[acl] {
+	return ruleKind[acl]{name: aclKind, list: i.listACLs, add: i.addACLs, remove: i.removeACLs, denies: acl.denies}
+}
+
 func (i *Importer) copyACLs(ctx context.Context) error {
-	err := ruleKind[acl]{name: aclKind, list: i.listACLs, add: i.addACLs, remove: i.removeACLs, denies: acl.denies}.follow(ctx, i)
+	err := i.acls().follow(ctx, i)
 	if errors.Is(err, errACLsOff) && i.Link == nil {
 		i.sayOnce("%v", err)
 		return nil

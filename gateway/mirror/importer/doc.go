@@ -10,7 +10,8 @@
 //	refresh   looks for new topics and partitions, leaders and configs, every few seconds
 //	lanes     wait for records at one node of the source each, in a fetch session, and write them to the target
 //	audit     compares the keys of compacted partitions, where the source had removed records before they were copied
-//	sync      copies committed offsets, ACLs and quotas
+//	sync      copies the other kinds of state (gateway/mirror/kinds), each by its carrier (carriers.go)
+//	Settle    compares all kinds for the last time, before the topics open; what stays different is named (warnings.go)
 //
 // A cluster link (gateway/mirror/link) runs an Importer in each node, for the partitions that the node leads (link.go).
 //
@@ -22,7 +23,7 @@
 // of a transaction. Committed offsets wait for all partitions (offsets.go).
 //
 // Retention: the copy has none until it is finished. Its log start follows the source's, and records that the source has deleted
-// before they were fetched leave a gap.
+// before they were fetched leave a gap, which is reported (log_starts.go).
 //
 // Compaction: both clusters compact on their own. If the source removes a tombstone before it is fetched, the copy keeps a deleted
 // key. That can only happen where a lane finds a hole in the offsets, so the keys of both logs are compared after a hole (audit.go).

@@ -116,6 +116,10 @@ func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseT
 		l.importer.RefreshSoon()
 		return piece{}, l.importer.from.explain(err, "Read on topic "+p.topic.name)
 	}
+	if err := l.importer.noteGap(ctx, p, r.LogStartOffset); err != nil {
+		p.fetchFailed()
+		return piece{}, err
+	}
 	p.start.Store(r.LogStartOffset)
 	p.stable.Store(r.LastStableOffset)
 	p.end.Store(r.HighWatermark)

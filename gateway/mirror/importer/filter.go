@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // Filter says what to copy. Its patterns are those of path.Match.
@@ -49,6 +51,16 @@ func (f Filter) Selects(topic string) bool {
 		return false
 	}
 	return (len(f.Topics) == 0 || slices.ContainsFunc(f.Topics, matches)) && !slices.ContainsFunc(f.Excluded, matches)
+}
+
+// SkipsFork reports whether a topic is the fork of a failback that the filter does not ask for. A link begins no copy of it: it has the
+// whole history of a topic that both clusters have, and is deleted soon.
+func (f Filter) SkipsFork(topic string) bool {
+	_, isFork := msg.StemOfFork(topic)
+	return isFork && !slices.ContainsFunc(f.Topics, func(pattern string) bool {
+		matches, _ := path.Match(pattern, topic)
+		return matches && strings.Contains(pattern, msg.ForkInfix)
+	})
 }
 
 // excludesGroup reports whether to leave out a group. Unlike in a path, * also matches the slashes in its name.

@@ -77,26 +77,14 @@ func (e *ending) copyRest(ctx context.Context) (ready bool, err error) {
 	if err := i.refresh(ctx, false); err != nil {
 		return false, err
 	}
-	ready = true
-	if i.Offsets {
-		i.pending.Store(nil)
-		unread := i.takeSnapshot(ctx)
-		ready, err = i.commitSnapshot(ctx)
-		if err = errors.Join(unread, err); err != nil {
-			err = fmt.Errorf("%w; run the command again when that is corrected, or leave groups out with --exclude-group", err)
+	ends := map[string][]int64{}
+	for _, t := range i.copied() {
+		for _, p := range t.partitions {
+			ends[t.name] = append(ends[t.name], e.ends[p.place()])
 		}
 	}
-	if i.ACLs {
-		if failed := i.copyACLs(ctx); failed != nil {
-			err = errors.Join(err, fmt.Errorf("%w; run the command again when that is corrected, or add --skip acls", failed))
-		}
-	}
-	if i.Quotas {
-		if failed := i.copyQuotas(ctx); failed != nil {
-			i.Say(failed.Error())
-		}
-	}
-	return ready, err
+	err = i.Settle(ctx, ends)
+	return i.pending.Load() == nil, err
 }
 
 // open ends the import of topics. From then on they are ordinary ones.

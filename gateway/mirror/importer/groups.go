@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -21,7 +22,8 @@ type Committed struct {
 	Source    int64  `json:"source"`
 	Here      int64  `json:"here"`
 
-	metadata string
+	// For a share group, the metadata is its whole state. Both are "" if that is not copied.
+	metadata, metadataHere string
 	// used is set if the group has had members here.
 	used bool
 }
@@ -32,8 +34,16 @@ type groupOffsets struct {
 	groups map[string][]Committed
 	// active are groups that have members in the source, share those whose start offsets it has no API for.
 	active, share []string
+	// bare are the share groups whose finished jobs are not copied.
+	bare []string
 	// isShare has all share groups.
 	isShare map[string]bool
+	// listed has all groups, and elsewhere those that have, or may have, offsets in other topics. It is nil if listing has failed.
+	listed, elsewhere map[string]bool
+}
+
+func (i *Importer) copiesGroup(group string) bool {
+	return i.Offsets && (i.ExcludesGroup == nil || !i.ExcludesGroup(group))
 }
 
 // groupBatch is how many groups one request asks for.
@@ -41,15 +51,16 @@ const groupBatch = 200
 
 // sourceOffsets returns the offsets that groups have committed for topics in the source. The error names what is missing from them.
 func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) bool) (*groupOffsets, error) {
-	found := &groupOffsets{groups: map[string][]Committed{}, isShare: map[string]bool{}}
+	found := &groupOffsets{groups: map[string][]Committed{}, isShare: map[string]bool{}, listed: map[string]bool{}}
 	groups, listErr := i.source.ListGroups(ctx)
 	if listErr != nil {
 		listErr = fmt.Errorf("listing the groups of the source: %w", i.from.explain(listErr, "Describe on the cluster"))
 	}
 	var names []string
 	for _, g := range groups.Sorted() {
+		found.listed[g.Group] = true
 		switch {
-		case i.ExcludesGroup != nil && i.ExcludesGroup(g.Group):
+		case !i.copiesGroup(g.Group):
 		case g.ProtocolType == overview.ShareType:
 			found.isShare[g.Group] = true
 		default:
@@ -58,18 +69,26 @@ func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) 
 	}
 	fetched, err := fetchOffsets(ctx, i.from, i.source, names)
 	var errShares error
-	found.share, errShares = fetchStarts(ctx, i.from, i.source, sortedKeys(found.isShare), fetched)
+	found.share, found.bare, errShares = i.fetchStarts(ctx, i.from, sortedKeys(found.isShare), wanted, fetched)
 	if unconfirmed := i.confirm(ctx); unconfirmed != nil {
 		return found, unconfirmed
 	}
-	for _, name := range found.share {
-		i.sayOnce("share group %s is left out, as the source does not tell its offsets: %v", name, overview.ErrNoShareAPI)
+	if found.share != nil {
+		i.warn(kinds.Queues.Name, fmt.Sprintf("share group %s is left out, as the source does not tell its offsets: %v",
+			someOf(found.share), overview.ErrNoShareAPI))
+	}
+	elsewhere := maps.Clone(found.listed)
+	if listErr == nil {
+		found.elsewhere = elsewhere
 	}
 	for _, name := range sortedKeys(fetched) {
+		delete(elsewhere, name)
 		for _, o := range fetched[name].Sorted() {
 			if wanted(o.Topic) && o.At >= 0 {
 				found.groups[name] = append(found.groups[name],
 					Committed{Group: name, Topic: o.Topic, Partition: o.Partition, Source: o.At, Here: -1, metadata: o.Metadata})
+			} else if o.At >= 0 {
+				elsewhere[name] = true
 			}
 		}
 		if state := groups[name].State; found.groups[name] != nil && state != "Empty" && state != "" {
@@ -90,10 +109,7 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 		return nil, fmt.Errorf("listing the groups of this cluster: %w", err)
 	}
 	names := sortedKeys(found.groups)
-	shares := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !found.isShare[name] })
-	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return found.isShare[name] })
-	fetched, err := fetchOffsets(ctx, i.to, i.target, others)
-	_, errShares := fetchStarts(ctx, i.to, i.target, shares, fetched)
+	fetched, err := i.offsetsHere(ctx, names, func(group string) bool { return found.isShare[group] })
 	for _, name := range names {
 		here, ok := fetched[name]
 		if !ok {
@@ -101,7 +117,10 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 		}
 		for _, c := range found.groups[name] {
 			if o, ok := here.Lookup(i.here(c.Topic), c.Partition); ok {
-				c.Here = o.At
+				c.Here, c.metadataHere = o.At, o.Metadata
+			}
+			if found.isShare[name] && c.metadata == "" {
+				c.metadataHere = ""
 			}
 			if c.used = groups[name].ProtocolType != ""; found.isShare[name] {
 				c.used = i.starts.usedHere(&c, i.here(c.Topic))
@@ -109,7 +128,15 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 			all = append(all, c)
 		}
 	}
-	return all, errors.Join(err, errShares)
+	return all, errors.Join(err, i.claimMetadata(ctx, all))
+}
+
+// offsetsHere returns the offsets that groups have in this cluster. It leaves out those that the error names.
+func (i *Importer) offsetsHere(ctx context.Context, groups []string, isShare func(string) bool) (map[string]kadm.OffsetResponses, error) {
+	shares := slices.DeleteFunc(slices.Clone(groups), func(name string) bool { return !isShare(name) })
+	fetched, err := fetchOffsets(ctx, i.to, i.target, slices.DeleteFunc(slices.Clone(groups), isShare))
+	_, _, errShares := i.fetchStarts(ctx, i.to, shares, func(string) bool { return false }, fetched)
+	return fetched, errors.Join(err, errShares)
 }
 
 // fetchOffsets returns the offsets of the groups that can be read, and an error that names the others.
@@ -148,17 +175,9 @@ func (g groupErrors) add(group string, err error) {
 	g[err.Error()] = groupError{err, append(g[err.Error()].groups, group)}
 }
 
-// namedGroups is how many groups an error names.
-const namedGroups = 10
-
 func (g groupErrors) join(doing string) (all error) {
 	for _, cause := range sortedKeys(g) {
-		groups := slices.Sorted(slices.Values(g[cause].groups))
-		names := strings.Join(groups[:min(len(groups), namedGroups)], ", ")
-		if more := len(groups) - namedGroups; more > 0 {
-			names += fmt.Sprintf(" and %d more", more)
-		}
-		all = errors.Join(all, fmt.Errorf("group %s: %s: %w", names, doing, g[cause].cause))
+		all = errors.Join(all, fmt.Errorf("group %s: %s: %w", someOf(g[cause].groups), doing, g[cause].cause))
 	}
 	return all
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -84,17 +85,22 @@ type Importer struct {
 	slots, fetchSize atomic.Int32
 
 	pending    atomic.Pointer[snapshot] // offsets that wait for records
-	committing sync.Mutex
+	committing kafkaclient.Mutex
 	committed  time.Time // when the offsets were read that were committed last
 	starts     shareStarts
 
-	copyingRules sync.Mutex
+	// groups is what the source has last said of its groups. deniedConfigs has the times for wasDenied.
+	groups        atomic.Pointer[groupOffsets]
+	deniedConfigs sync.Map
+
+	copyingRules kafkaclient.Mutex
 
 	mu       sync.Mutex
 	topics   map[string]*topic
 	serial   int32              // of the next partition
 	problems map[string]problem // what goes wrong now, by what it concerns
 	said     map[string]bool
+	warnings map[string][]string // by subject
 }
 
 // topic is a topic that is being copied.
@@ -113,8 +119,15 @@ type shared struct {
 // New connects to the source.
 func New(ctx context.Context, o Options) (*Importer, error) {
 	o.Clock = cmp.Or(o.Clock, clock.System())
+	var saying sync.Mutex
+	say := o.Say
+	o.Say = func(text string) {
+		saying.Lock()
+		defer saying.Unlock()
+		say(text)
+	}
 	i := &Importer{Options: o, target: kadm.NewClient(o.Target), stale: make(chan struct{}, 1), topics: map[string]*topic{},
-		problems: map[string]problem{}, said: map[string]bool{}, lanes: map[laneKey]bool{}}
+		problems: map[string]problem{}, said: map[string]bool{}, warnings: map[string][]string{}, lanes: map[laneKey]bool{}}
 	i.from = &cluster{name: "the source", timeout: o.Timeout, clock: o.Clock}
 	i.to = &cluster{name: "this cluster", isOwn: true, timeout: o.Timeout, clock: o.Clock}
 	i.ledger = &ledger{topic: importLedger, cluster: i.to, client: o.Target, replicas: o.ReplicationFactor}
@@ -204,6 +217,7 @@ func (i *Importer) Copy(ctx context.Context, finish bool) error {
 		return err
 	}
 	work.Go(func() { (&auditor{i, auditing}).run(ctx) })
+	work.Go(func() { i.warnOfUncarried(ctx) })
 	return i.follow(ctx, finish)
 }
 
@@ -240,11 +254,9 @@ func (i *Importer) follow(ctx context.Context, finish bool) error {
 		if !i.coordinates() {
 			i.pending.Store(nil)
 			i.problem("committing offsets", nil)
-			i.problem(shareConfigsProblem, nil)
 		}
 		if i.pending.Load() != nil {
-			_, err := i.commitSnapshot(ctx)
-			i.problem("committing offsets", err)
+			i.problem("committing offsets", i.commitSnapshot(ctx))
 		}
 		if finish {
 			if done, err := end.advance(ctx); done || err != nil {

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"slices"
-	"sync"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +25,7 @@ const (
 	linkLedger   = msg.LinkLedgerTopic
 )
 
-// ledger is what an import has to remember for the next process: the ACLs and quotas that it has created, and checkpoints. A key begins
+// ledger is what an import has to remember for the next process: what it has copied, gaps and checkpoints. A key begins
 // with the kind of entry and the version of its format. Losing the ledger is safe: revoked ACLs are then reported instead of deleted,
 // and keys are compared again.
 type ledger struct {
@@ -37,20 +35,29 @@ type ledger struct {
 	// replicas is the replication factor with which the topic is created.
 	replicas int16
 
-	mu      sync.Mutex
+	mu      kafkaclient.Mutex
 	id      kadm.TopicID // of the topic that was read
 	next    int64
 	entries map[string]string
 }
 
 // load returns all entries, including those of other processes.
-func (l *ledger) load(ctx context.Context) (map[string]string, error) {
+func (l *ledger) load(ctx context.Context) (map[string]string, error) { return l.below(ctx, "") }
+
+// below returns the entries whose keys have a prefix, by the rest of their keys. With an error it returns an empty map.
+func (l *ledger) below(ctx context.Context, prefix string) (map[string]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	found := map[string]string{}
 	if err := l.retry(ctx, l.read); err != nil {
-		return nil, fmt.Errorf("reading topic %s: %w", l.topic, err)
+		return found, fmt.Errorf("reading topic %s: %w", l.topic, err)
 	}
-	return maps.Clone(l.entries), nil
+	for key, value := range l.entries {
+		if name, is := strings.CutPrefix(key, prefix); is {
+			found[name] = value
+		}
+	}
+	return found, nil
 }
 
 func (l *ledger) read(ctx context.Context) error {
@@ -111,21 +118,21 @@ func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
 	return &remoteLog{cluster: l.cluster, client: l.client, topic: t}, nil
 }
 
-// entriesPerBatch keeps a batch far below max.message.bytes.
-const entriesPerBatch = 200
+// ledgerBatchBytes keeps a batch far below max.message.bytes.
+const ledgerBatchBytes = 128 << 10
 
 // store sets entries, and deletes those whose value is "".
 func (l *ledger) store(ctx context.Context, changes map[string]string) error {
-	var records []record.Record
-	for key, value := range changes {
-		r := record.Record{Key: []byte(key)}
-		if value != "" {
-			r.Value = []byte(value)
+	for keys := sortedKeys(changes); len(keys) > 0; {
+		var records []record.Record
+		for size := 0; len(keys) > 0 && size < ledgerBatchBytes; keys = keys[1:] {
+			r := record.Record{Key: []byte(keys[0])}
+			if value := changes[keys[0]]; value != "" {
+				r.Value = []byte(value)
+			}
+			records, size = append(records, r), size+len(r.Key)+len(r.Value)
 		}
-		records = append(records, r)
-	}
-	for some := range slices.Chunk(records, entriesPerBatch) {
-		if err := l.retry(ctx, func(ctx context.Context) error { return l.append(ctx, some) }); err != nil {
+		if err := l.retry(ctx, func(ctx context.Context) error { return l.append(ctx, records) }); err != nil {
 			return fmt.Errorf("writing to topic %s: %w", l.topic, err)
 		}
 	}

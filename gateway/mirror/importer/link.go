@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -30,6 +28,10 @@ type Link struct {
 	// Encrypted is set if the connections to the source use TLS.
 	Encrypted bool
 	Users     UserStore
+	// Filter is what the link selects, whatever the state of its topics.
+	Filter Filter
+	// Level returns the feature level of this cluster.
+	Level func() int
 }
 
 // returning is the state of a topic that the source has copied from this cluster. Copying it would close a cycle.
@@ -68,44 +70,6 @@ func (i *Importer) planLink(p *plan, from, to *clusterView) {
 		p.conflict = fmt.Errorf("topic %s exists here, and is no read-only copy of that of the source; exclude it, give the link a "+
 			"prefix, or fork it if you need its records and delete it here", i.here(p.name))
 	}
-}
-
-// followConfigs gives a copy the configs of its original, and makes it the link's if an import or a deleted link has left it.
-func (i *Importer) followConfigs(ctx context.Context, p *plan) error {
-	var changes []kadm.AlterConfig
-	for _, d := range p.differ {
-		changes = append(changes, kadm.AlterConfig{Name: d.Config, Value: &d.Source})
-	}
-	if p.owner != i.Link.Name {
-		changes = append(changes, kadm.AlterConfig{Name: msg.LinkNameConfig, Value: &i.Link.Name},
-			kadm.AlterConfig{Name: msg.LinkPathConfig, Value: new(strings.Join(p.path, ","))})
-	}
-	if len(changes) == 0 {
-		return nil
-	}
-	altered, err := i.target.AlterTopicConfigs(ctx, changes, i.here(p.name))
-	for _, a := range altered {
-		err = errors.Join(err, why(a.Err, a.ErrMessage))
-	}
-	if err != nil {
-		return fmt.Errorf("changing its configs: %w", err)
-	}
-	return nil
-}
-
-// CopyConfigs gives the copies of some topics the configs of their originals now. It is safe to call during Copy.
-func (i *Importer) CopyConfigs(ctx context.Context, wanted func(topic string) bool) error {
-	plans, err := i.plans(ctx)
-	for n := range plans {
-		if p := &plans[n]; wanted(p.name) && p.err != nil {
-			err = errors.Join(err, p.err)
-		} else if wanted(p.name) && p.state == Importing {
-			if failed := i.followConfigs(ctx, p); failed != nil {
-				err = errors.Join(err, fmt.Errorf("topic %s: %w", p.name, failed))
-			}
-		}
-	}
-	return err
 }
 
 // verdicts are what a refresh has found out about the topics of a link.
@@ -158,7 +122,7 @@ func (i *Importer) judgeTopics(ctx context.Context, plans []plan) (failed error)
 func (i *Importer) Report() msg.LinkReport {
 	r := msg.LinkReport{Partitions: i.progress(), Problems: i.lastingProblems()}
 	if v := i.verdicts.Load(); v != nil && i.coordinates() {
-		r.Failures, r.Skipped = maps.Clone(v.failures), v.skipped
+		r.Failures, r.Skipped, r.Warnings = maps.Clone(v.failures), v.skipped, i.allWarnings()
 	}
 	if waiting := i.pending.Load(); waiting != nil && i.Clock.Now().Sub(waiting.taken) >= problemAge {
 		if at := waiting.waitsFor.Load(); at != nil {

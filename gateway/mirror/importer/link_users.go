@@ -81,11 +81,11 @@ func (i *Importer) listUsers(ctx context.Context) (r rules[user], err error) {
 			err = errors.New("requesting the users of the source: its response is malformed") // the cause would quote it
 		}
 	})
-	return rules[user]{usersOf(credentials), usersOf(i.Link.Users.Credentials())}, err
+	return rules[user]{source: usersOf(credentials), here: usersOf(i.Link.Users.Credentials())}, err
 }
 
-// copyUsers follows the users of the source. A user of this cluster with another password, such as its administrator, stays as it is.
-func (i *Importer) copyUsers(ctx context.Context) error {
+// users follows the users of the source. A user of this cluster with another password, such as its administrator, stays as it is.
+func (i *Importer) users() ruleKind[user] {
 	remove := func(ctx context.Context, users []user) (int, error) {
 		bare := make([]user, len(users))
 		for n, u := range users {
@@ -93,10 +93,16 @@ func (i *Importer) copyUsers(ctx context.Context) error {
 		}
 		return i.setUsers(ctx, bare)
 	}
-	err := ruleKind[user]{name: userKind, list: i.listUsers, add: i.setUsers, remove: remove, keepsOwn: true}.follow(ctx, i)
+	// Each password gets a new salt, which is no secret.
+	return ruleKind[user]{name: userKind, list: i.listUsers, add: i.setUsers, remove: remove, keepsOwn: true,
+		version: func(u user) string { return u.hashes[0].salt + u.hashes[1].salt }}
+}
+
+func (i *Importer) copyUsers(ctx context.Context) error {
+	err := i.users().follow(ctx, i)
 	switch {
 	case errors.Is(err, errHiddenPasswords):
-		i.sayOnce("users are not copied: %v", err)
+		i.warn(userKind, fmt.Sprintf("users are not copied: %v", err))
 		return nil
 	case isDenial(err) || errors.Is(err, kerr.SecurityDisabled):
 		return fmt.Errorf("%w; --skip users leaves them out", err)
@@ -132,7 +138,7 @@ func (i *Importer) uncopiedUsers(ctx context.Context) (notes []string) {
 	if !i.copiesUsers() {
 		return nil
 	}
-	r, theirs, err := ruleKind[user]{name: userKind, list: i.listUsers}.listWithOrigins(ctx, i)
+	r, theirs, err := i.users().listWithOrigins(ctx, i)
 	if err != nil {
 		return []string{fmt.Sprintf("the users: %v", err)}
 	}

@@ -11,7 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
 // snapshot holds committed offsets of the source, and where its partitions ended after these were read. A job commits its input offsets
@@ -37,12 +38,13 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	s, topics := &snapshot{taken: i.Clock.Now()}, byName(i.copied())
 	var unread error
 	s.offsets, unread = i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
-	i.copyShareConfigs(ctx, s.offsets)
+	i.noteGroups(s.offsets)
 	if all, err := i.compareOffsets(ctx, s.offsets); err == nil && !slices.ContainsFunc(all, func(c Committed) bool {
 		return c.moves(c.Source)
 	}) {
 		i.problem("committing offsets", nil)
-		return unread
+		i.warn(busyGroups)
+		return errors.Join(unread, i.recordOffsets(ctx, s.offsets, slices.DeleteFunc(all, func(c Committed) bool { return !c.isEqual() })))
 	}
 	if err := i.refresh(ctx, false); err != nil { // the output may be in a new topic
 		return errors.Join(unread, err)
@@ -55,7 +57,13 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 }
 
 // moves reports whether to commit an offset here. The offsets of a group that has been used here never go back.
-func (c *Committed) moves(to int64) bool { return to > c.Here || to < c.Here && !c.used }
+func (c *Committed) moves(to int64) bool {
+	return to > c.Here || !c.used && (to < c.Here || to == c.Source && c.metadata != c.metadataHere)
+}
+
+func (c *Committed) isEqual() bool { return c.Here == c.Source && c.metadata == c.metadataHere }
+
+const busyGroups = "groups with members"
 
 func byName(topics []topic) map[string][]*partition {
 	all := map[string][]*partition{}
@@ -86,35 +94,54 @@ func (i *Importer) awaited(s *snapshot) (first string) {
 	return first
 }
 
-// commitSnapshot commits the offsets of the snapshot if the records before them are there, and reports whether none wait any more.
-func (i *Importer) commitSnapshot(ctx context.Context) (done bool, err error) {
+// commitSnapshot commits the offsets of the snapshot if the records before them are there.
+func (i *Importer) commitSnapshot(ctx context.Context) error {
 	s := i.pending.Load()
 	if s == nil {
-		return true, nil
+		return nil
 	}
 	if at := i.awaited(s); at != "" {
 		s.waitsFor.Store(&at)
-		return false, nil
+		return nil
 	}
 	i.pending.Store(nil)
-	return true, i.commitOffsets(ctx, s)
+	return i.commitOffsets(ctx, s)
 }
 
-// CopyOffsets copies the offsets of groups now, and ACLs, quotas and users. The source must have no open transaction in these topics, and
-// the copies must have reached its ends, which must not change any more.
-func (i *Importer) CopyOffsets(ctx context.Context, ends map[string][]int64) error {
-	var both errgroup.Group
-	if both.Go(func() error { return i.copyRules(ctx) }); i.Offsets {
-		both.Go(func() error { return i.copyFinalOffsets(ctx, ends) })
+// settleOffsets copies the offsets of groups for the last time. Those of an import stay pending if the source has got records.
+func (i *Importer) settleOffsets(ctx context.Context, ends map[string][]int64) error {
+	if i.Link != nil {
+		return i.copyFinalOffsets(ctx, ends)
 	}
-	return both.Wait()
+	i.pending.Store(nil)
+	return errors.Join(i.takeSnapshot(ctx), i.commitSnapshot(ctx))
+}
+
+// errNotLookedAt is the error right after a start.
+func errNotLookedAt(topic string) error {
+	return fmt.Errorf("the link's coordinator has not looked at topic %s yet", topic)
+}
+
+// noteGroups takes over what the source has said of its groups.
+func (i *Importer) noteGroups(found *groupOffsets) {
+	if found.elsewhere == nil {
+		return
+	}
+	i.groups.Store(found)
+	var lines []string
+	for _, group := range found.bare {
+		if found.groups[group] != nil {
+			lines = append(lines, describeRepeats(group))
+		}
+	}
+	i.warn(kinds.Jobs.Name, lines...)
 }
 
 func (i *Importer) copyFinalOffsets(ctx context.Context, ends map[string][]int64) error {
 	s, copied := &snapshot{taken: i.Clock.Now(), ends: map[place]int64{}, final: true}, byName(i.copied())
 	for topic, partitions := range ends {
-		if copied[topic] == nil { // as right after a start
-			return fmt.Errorf("the link's coordinator has not looked at topic %s yet", topic)
+		if copied[topic] == nil {
+			return errNotLookedAt(topic)
 		}
 		for n, end := range partitions {
 			s.ends[place{topic, int32(n)}] = end
@@ -125,7 +152,7 @@ func (i *Importer) copyFinalOffsets(ctx context.Context, ends map[string][]int64
 	if s.offsets, err = i.sourceOffsets(kadm.RequireStable(ctx), func(topic string) bool { return ends[topic] != nil }); err != nil {
 		return err
 	}
-	i.copyShareConfigs(ctx, s.offsets)
+	i.noteGroups(s.offsets)
 	return i.commitOffsets(ctx, s)
 }
 
@@ -137,30 +164,53 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 		return nil
 	}
 	i.committed = s.taken
+	if s.final {
+		if err := i.deleteOffsets(ctx, s); err != nil {
+			return err
+		}
+	}
 	all, unread := i.compareOffsets(ctx, s.offsets)
+	var equal []Committed
 	commits, starts, topics := map[string]kadm.Offsets{}, map[string]kadm.Offsets{}, byName(i.copied())
 	for _, c := range all {
 		end, exists := s.ends[place{c.Topic, c.Partition}]
 		at := min(c.Source, end)
 		c.used = c.used && !s.final
+		if c.isEqual() {
+			equal = append(equal, c)
+		}
 		if !exists || topics[c.Topic] == nil || !c.moves(at) {
 			continue
 		}
 		due := commits
 		if s.offsets.isShare[c.Group] {
 			due = starts
+			if at != c.Source { // the state belongs to its start offset
+				c.metadata = ""
+			}
 		}
+		c.Source = at
+		equal = append(equal, c)
 		if due[c.Group] == nil {
 			due[c.Group] = kadm.Offsets{}
 		}
 		offsets := due[c.Group]
 		offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: c.metadata})
 	}
-	return errors.Join(unread, i.commit(ctx, commits), i.setStarts(ctx, starts))
+	busy, err := i.commit(ctx, commits)
+	working, errShares := i.setStarts(ctx, starts)
+	busy = append(busy, working...)
+	var lines []string
+	if busy != nil {
+		lines = append(lines, fmt.Sprintf("group %s has members here, so its offsets stay as they are", someOf(busy)))
+	}
+	i.warn(busyGroups, lines...)
+	equal = slices.DeleteFunc(equal, func(c Committed) bool { return slices.Contains(busy, c.Group) })
+	return errors.Join(unread, err, errShares, i.recordOffsets(ctx, s.offsets, equal))
 }
 
-// commit commits the offsets of several groups.
-func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) error {
+// commit commits the offsets of several groups. busy are those with members.
+func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) (busy []string, _ error) {
 	var mu sync.Mutex
 	failed := groupErrors{}
 	var commits sync.WaitGroup
@@ -176,12 +226,12 @@ func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) erro
 				err = answers.Error()
 			}
 			if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch) {
-				i.sayOnce("group %s has members here, so its offsets stay as they are", group)
+				busy = append(busy, group)
 			} else if err != nil {
 				failed.add(group, i.to.explain(err, "Read on the group or its topics"))
 			}
 		})
 	}
 	commits.Wait()
-	return failed.join("committing offsets in " + i.to.name)
+	return busy, failed.join("committing offsets in " + i.to.name)
 }

@@ -20,9 +20,10 @@ type partition struct {
 	ahead int64
 	// start, stable and end are the log start, the last stable offset and the high watermark of the source.
 	start, stable, end atomic.Int64
-	seen               atomic.Bool // the three are known
-	caughtUp           atomic.Bool // the last fetch has reached the last stable offset
-	trimmed            int64       // the log start that the target was given; refresh changes it
+	seen               atomic.Bool  // the three are known
+	caughtUp           atomic.Bool  // the last fetch has reached the last stable offset
+	trimmed            atomic.Int64 // the log start that the target was given; deleteBefore changes it
+	skipped            int64        // the end of the last gap
 
 	epoch     int32     // the leader epoch of the last batch fetched
 	fetchedAt time.Time // of the last fetch; zero if it has failed

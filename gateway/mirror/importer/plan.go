@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // State is how far a topic is.
@@ -42,7 +38,9 @@ type plan struct {
 	configs  map[string]*string // with which to create it
 	lost     []string           // configs that can't be copied, with the reason
 	differ   []ConfigDifference
+	changes  []kadm.AlterConfig // with which the copy follows
 	policy   policy
+	staging  bool  // the original stages delayed records
 	err      error // why a cluster does not describe it; only name is set then
 	// Only links use the others: link.path, the link that has copied the topic, and why what is here keeps it from being copied.
 	path     []string
@@ -50,13 +48,6 @@ type plan struct {
 	conflict error
 	// closed is set if a switchover has closed the original.
 	closed bool
-}
-
-// ConfigDifference is a config that a topic has in both clusters, with different values.
-type ConfigDifference struct {
-	Config string `json:"config"`
-	Source string `json:"source"`
-	Here   string `json:"here"`
 }
 
 // plans compares all selected topics, sorted by name.
@@ -84,6 +75,9 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	all := make([]plan, 0, len(names))
 	for _, name := range names {
 		here := i.here(name)
+		if _, exists := to.topics[here]; !exists && i.Link != nil && i.Link.Filter.SkipsFork(name) {
+			continue
+		}
 		if err := cmp.Or(from.failed[name], to.failed[here]); err != nil {
 			all = append(all, plan{name: name, err: fmt.Errorf("topic %s: %w", name, err)})
 			continue
@@ -100,7 +94,8 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 			own = int16(t.Partitions.NumReplicas())
 		}
 		p.policy = policyOf(from.configs[name], to.configs[here])
-		p.compareConfigs(from.configs[name], to.configs[here], defaults, own)
+		p.compareConfigs(topicConfigs{from: from.configs[name], to: to.configs[here], defaults: defaults, replicas: own,
+			noDelays: i.whyNoDelays(name, from), reversed: strings.HasPrefix(from.own(name, sourceConfig), i.targetCluster+"/")})
 		if i.Link != nil {
 			i.planLink(&p, from, to)
 		} else if owner := to.own(here, msg.LinkNameConfig); owner != "" && p.state == Importing {
@@ -133,7 +128,7 @@ func policyOf(clusters ...map[string]kadm.Config) (p policy) {
 	return p
 }
 
-func (p *plan) places() *places { return &places{p.from, p.to, p.policy} }
+func (p *plan) places() *places { return &places{p.from, p.to, p.policy, p.staging} }
 
 // obstacle returns why the topic can't be copied, or nil.
 func (p *plan) obstacle() error {
@@ -165,51 +160,4 @@ func (i *Importer) defaults(ctx context.Context) (map[string]kadm.Config, int16,
 		return nil, 0, fmt.Errorf("the import's user needs DescribeConfigs on topic %s", name)
 	}
 	return a.Configs, a.ReplicationFactor, nil
-}
-
-// foreignConfigs name nodes or racks of the source.
-var foreignConfigs = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas", "leader.racks"}
-
-// compareConfigs determines the configs with which the topic behaves as it does in the source, where they may have been set for
-// all topics. If the topic exists, they are compared with its own.
-func (p *plan) compareConfigs(from, to, defaults map[string]kadm.Config, replicas int16) {
-	p.configs = map[string]*string{}
-	from, to, defaults = withConsent(from), withConsent(to), withConsent(defaults)
-	for _, key := range slices.Sorted(maps.Keys(from)) {
-		c := from[key]
-		def, known := defaults[key]
-		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
-		local := slices.Contains(foreignConfigs, key) || slices.Contains(msg.CopyConfigs, key) || slices.Contains(msg.DelayConfigs, key)
-		if own && slices.Contains(msg.DelayConfigs, key) {
-			p.lost = append(p.lost, fmt.Sprintf("%s=%s (set it when the producers have moved here)", key, c.MaybeValue()))
-		}
-		if c.Sensitive || c.Value == nil || local || !known && !own {
-			continue
-		}
-		if own || *c.Value != def.MaybeValue() {
-			if reason := unusable(key, *c.Value, known, replicas); reason != "" {
-				p.lost = append(p.lost, fmt.Sprintf("%s=%s (%s)", key, *c.Value, strings.TrimSuffix(reason, ".")))
-				continue
-			}
-			p.configs[key] = c.Value
-		}
-		if have, exists := to[key]; exists && have.MaybeValue() != *c.Value {
-			p.differ = append(p.differ, ConfigDifference{key, *c.Value, have.MaybeValue()})
-		}
-	}
-}
-
-// unusable returns why a config can't be copied, or "".
-func unusable(key, value string, known bool, replicas int16) string {
-	described, here := configs.Lookup(msg.TopicResource, key)
-	if !known || !here {
-		return "there is no such config here"
-	}
-	if err := described.Parse(value); err != nil {
-		return cmp.Or(described.Effect, err.Error())
-	}
-	if n, err := strconv.Atoi(value); key == "min.insync.replicas" && err == nil && n > int(replicas) {
-		return fmt.Sprintf("more than the topic has replicas here, %d", replicas)
-	}
-	return ""
 }

@@ -48,7 +48,7 @@ func (i *Importer) listQuotas(ctx context.Context) (r rules[quota], err error) {
 		}
 		return all
 	}
-	return rules[quota]{byName(from), byName(to)}, nil
+	return rules[quota]{source: byName(from), here: byName(to)}, nil
 }
 
 // entityName names what a quota is for, whatever the order of its parts. It is part of the quota's key in the ledger.
@@ -63,12 +63,17 @@ func entityName(e kadm.ClientQuotaEntity) string {
 	return strings.Join(parts, " and ")
 }
 
-func (i *Importer) copyQuotas(ctx context.Context) error {
+func (i *Importer) quotas() ruleKind[quota] {
 	set := func(ctx context.Context, quotas []quota) (int, error) { return i.alterQuotas(ctx, quotas, false) }
 	remove := func(ctx context.Context, quotas []quota) (int, error) { return i.alterQuotas(ctx, quotas, true) }
-	err := ruleKind[quota]{name: quotaKind, list: i.listQuotas, add: set, remove: remove}.follow(ctx, i)
+	return ruleKind[quota]{name: quotaKind, list: i.listQuotas, add: set, remove: remove,
+		version: func(q quota) string { return fmt.Sprint(q.value) }}
+}
+
+func (i *Importer) copyQuotas(ctx context.Context) error {
+	err := i.quotas().follow(ctx, i)
 	if errors.Is(err, errOldSource) {
-		i.sayOnce("not copied: %v", err)
+		i.warn(quotaKind, fmt.Sprintf("not copied: %v", err))
 		return nil
 	}
 	return err

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // refresh creates topics and partitions that the target lacks, and has the lanes copy them. A topic that can't be copied is an error. At
@@ -45,6 +44,9 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 		}
 	}
 	i.dealLanes()
+	if i.coordinates() {
+		i.warnOfConfigs(plans)
+	}
 	return errors.Join(failed, i.trim(ctx))
 }
 
@@ -182,9 +184,6 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 	}
 	i.RefreshSoon()
 	i.sayOnce("created %s with %d partitions", t.Topic, len(p.from.Partitions))
-	for _, lost := range p.lost {
-		i.sayOnce("%s is without %s", p.name, lost)
-	}
 	return nil
 }
 
@@ -192,37 +191,5 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 type places struct {
 	from, to kadm.TopicDetail
 	policy   policy
-}
-
-// trim deletes the records that the source has deleted.
-func (i *Importer) trim(ctx context.Context) error {
-	offsets := kadm.Offsets{}
-	trimmed := map[*partition]int64{}
-	for _, t := range i.copied() {
-		for _, p := range t.partitions {
-			start, next := p.start.Load(), p.next.Load()
-			if start > p.trimmed && next >= start && p.verified.Load() > 0 && p.stopped() == nil {
-				offsets.Add(kadm.Offset{Topic: i.here(t.name), Partition: p.number, At: start})
-				trimmed[p] = start
-			}
-		}
-	}
-	deleted, err := i.target.DeleteRecords(ctx, offsets)
-	if err != nil {
-		return fmt.Errorf("deleting records that the source has deleted: %w", err)
-	}
-	for p, start := range trimmed {
-		d, ok := deleted.Lookup(i.here(p.topic.name), p.number)
-		if !ok {
-			d.Err = kafkaclient.ErrNoPartition
-		}
-		// A topic that is only compacted can't be trimmed. The auditor compares its keys instead.
-		if d.Err == nil || errors.Is(d.Err, kerr.OffsetOutOfRange) || errors.Is(d.Err, kerr.PolicyViolation) {
-			p.trimmed = start
-		} else if err == nil {
-			err = fmt.Errorf("deleting records of %s that the source has deleted: %w", p,
-				i.to.explain(d.Err, "Delete on topic "+p.topic.name))
-		}
-	}
-	return err
+	staging  bool
 }

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,8 +16,14 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 )
 
-// rules are the ACLs, the quotas or the users of both clusters, by their description.
-type rules[R comparable] struct{ source, here map[string]R }
+// rules are the ACLs, the quotas, the users or the group configs of both clusters, by their description.
+type rules[R comparable] struct {
+	source, here map[string]R
+	// covers reports whether a rule would be listed if it existed. It is nil if all would.
+	covers func(name string) bool
+	// leads reports whether the source's value counts even if one of its links has copied the rule from here. It may be nil.
+	leads func(name string) bool
+}
 
 // missing describes the rules that this cluster lacks, or has with another value.
 func (r rules[R]) missing() []string {
@@ -40,6 +47,17 @@ type ruleKind[R comparable] struct {
 	keepsOwn bool
 	// denies reports whether a rule takes away what others give. It is nil if none does.
 	denies func(R) bool
+	// version returns what changes with the value of a rule, and reveals no secret. It is nil if rules have no value.
+	version func(R) string
+	// modest is set if a link does not own the rules that both clusters had before, and so can do without the source's ledger.
+	modest bool
+}
+
+func (k ruleKind[R]) versionOf(rule R) string {
+	if k.version == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(k.version(rule))))
 }
 
 // rulePrefix begins the keys of the ledger for the rules of a kind that come from a cluster.
@@ -51,60 +69,93 @@ const (
 	// handedOver marks a rule that came from a cluster which now follows this one. That cluster's link owns it there, so it takes over what
 	// was revoked or changed here since a failover.
 	handedOver = "handed over"
+	// outdated, followed by a version, marks a rule that this cluster has revoked or changed since the source got it (failback.go).
+	outdated = "outdated "
 )
+
+// versionSuffix follows the name of a kind in the keys whose values are the versions that a link has last copied.
+const versionSuffix = " copied"
 
 // follow adds the rules of the source, and deletes those that an import has added and the source no longer has. The ledger has a rule
 // before the cluster does, so no interruption leaves one without an owner. A link also owns the rules that both clusters had before,
 // since after a switchover it must revoke them. It leaves alone those that the source has copied from here: a rule that is revoked here
 // would come back.
 func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
+	i.copyingRules.Lock()
+	defer i.copyingRules.Unlock()
 	entries, ledgerErr := i.ledger.load(ctx) // first, so that the listing is newer than what another process has entered
 	r, theirs, err := k.listWithOrigins(ctx, i)
-	if err != nil || len(r.source)+len(r.here)+len(entries) == 0 {
+	if err != nil {
 		return err
 	}
-	prefix := rulePrefix(k.name, i.sourceCluster)
-	follows := func(name string) bool {
-		have, exists := r.here[name]
-		return theirs[name] != copiedHere &&
-			(!k.keepsOwn || !exists || have == r.source[name] || entries[prefix+name] != "" || theirs[name] == handedOver)
-	}
-	var missing, revoked []R
-	owned, released := map[string]string{}, map[string]string{}
-	for _, name := range r.missing() {
-		if follows(name) {
-			missing, owned[prefix+name] = append(missing, r.source[name]), copiedHere
-		}
-	}
-	for name := range r.source {
-		if i.Link != nil && entries[prefix+name] != copiedHere && follows(name) {
-			owned[prefix+name] = copiedHere
-		}
-	}
-	for key := range entries {
-		name, ours := strings.CutPrefix(key, prefix)
-		if _, stays := r.source[name]; ours && !stays {
-			released[key] = ""
-		}
-	}
-	for _, name := range r.extra() {
-		if entries[prefix+name] != "" || theirs[name] == handedOver {
-			revoked = append(revoked, r.here[name])
-		}
+	d := k.compare(i, r, entries, theirs)
+	i.warn(k.name, d.warnings...)
+	if len(r.source)+len(r.here)+len(entries) == 0 {
+		return nil
 	}
 	if ledgerErr == nil {
-		ledgerErr = i.ledger.store(ctx, owned)
+		ledgerErr = i.ledger.store(ctx, d.before)
 	}
 	if isDenial(ledgerErr) {
 		i.sayOnce("%v, so %s that the source revokes stay here; --dry-run lists them", ledgerErr, k.name)
 	} else if ledgerErr != nil {
 		return ledgerErr
 	}
-	gone, err := k.replace(ctx, i, missing, revoked)
+	gone, err := k.replace(ctx, i, d.missing, d.revoked)
 	if !gone {
 		return err
 	}
-	return errors.Join(err, i.ledger.store(ctx, released))
+	if err != nil { // it is unknown which versions were copied
+		maps.DeleteFunc(d.after, func(_, version string) bool { return version != "" })
+	}
+	return errors.Join(err, i.ledger.store(ctx, d.after))
+}
+
+// ruleChanges are what makes the rules here follow those of the source, with the changes of the ledger before and after that.
+type ruleChanges[R comparable] struct {
+	missing, revoked []R
+	before, after    map[string]string
+	warnings         []string
+}
+
+func (k ruleKind[R]) compare(i *Importer, r rules[R], entries, theirs map[string]string) ruleChanges[R] {
+	d := ruleChanges[R]{before: map[string]string{}, after: map[string]string{}}
+	prefix, versions := rulePrefix(k.name, i.sourceCluster), rulePrefix(k.name+versionSuffix, i.sourceCluster)
+	isCopy := func(name string) bool { return entries[prefix+name] != "" || theirs[name] == handedOver }
+	for _, name := range sortedKeys(r.source) {
+		have, exists := r.here[name]
+		equal, version := exists && have == r.source[name], k.versionOf(r.source[name])
+		switch {
+		case theirs[name] == copiedHere && (equal || r.leads == nil || !r.leads(name)):
+		case !equal && entries[prefix+name] == outdated+version:
+			d.warnings = append(d.warnings, fmt.Sprintf("%s: %s is not copied, as it was deleted or changed here before the failback; do "+
+				"the same in the source", k.name, name))
+		case !equal && exists && k.keepsOwn && !isCopy(name):
+			d.warnings = append(d.warnings, fmt.Sprintf("%s: %s is not copied, as this cluster has its own", k.name, name))
+		case !equal || i.Link != nil && (!k.modest || isCopy(name)):
+			if !equal {
+				d.missing = append(d.missing, r.source[name])
+			}
+			if entries[prefix+name] != copiedHere {
+				d.before[prefix+name] = copiedHere
+			}
+			if i.Link != nil && entries[versions+name] != version {
+				d.after[versions+name] = version
+			}
+		}
+	}
+	for key := range entries {
+		name, ours := strings.CutPrefix(key, prefix)
+		if _, stays := r.source[name]; ours && !stays && (r.covers == nil || r.covers(name)) {
+			d.after[key], d.after[versions+name] = "", ""
+		}
+	}
+	for _, name := range r.extra() {
+		if isCopy(name) {
+			d.revoked = append(d.revoked, r.here[name])
+		}
+	}
+	return d
 }
 
 // replace adds and deletes rules, and reports whether the revoked ones are gone. Adding comes first: a DENY that is replaced by another
@@ -136,14 +187,14 @@ func (k ruleKind[R]) split(all []R) (denials, others []R) {
 func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[R], theirs map[string]string, err error) {
 	theirs = map[string]string{}
 	read := func() error {
-		if i.Link == nil || !i.sourceHasLinks.Load() {
-			return nil
-		}
-		entries, err := i.sourceLedger.load(ctx)
-		for key, value := range entries {
-			if name, ours := strings.CutPrefix(key, rulePrefix(k.name, i.targetCluster)); ours && theirs[name] != copiedHere {
+		entries, err := i.sourceEntries(ctx, k.name)
+		for name, value := range entries {
+			if theirs[name] != copiedHere {
 				theirs[name] = value
 			}
+		}
+		if k.modest && isDenial(err) {
+			return nil
 		}
 		return err
 	}
@@ -159,6 +210,23 @@ func (k ruleKind[R]) listWithOrigins(ctx context.Context, i *Importer) (r rules[
 	return r, theirs, err
 }
 
+// sourceEntries returns what the source's links have recorded of a kind from this cluster, by name.
+func (i *Importer) sourceEntries(ctx context.Context, kind string) (map[string]string, error) {
+	if i.Link == nil || !i.sourceHasLinks.Load() {
+		return map[string]string{}, nil
+	}
+	return i.sourceLedger.below(ctx, rulePrefix(kind, i.targetCluster))
+}
+
+// copiedRules returns what this cluster has recorded of a kind from the source, or else the source before the link was reversed. What
+// a ledger denies is left out, and so is not deleted.
+func (i *Importer) copiedRules(ctx context.Context, kind string) (map[string]string, error) {
+	all, theirErr := i.sourceEntries(ctx, kind)
+	own, err := i.ledger.below(ctx, rulePrefix(kind, i.sourceCluster))
+	maps.Copy(all, own)
+	return all, errors.Join(slices.DeleteFunc([]error{theirErr, err}, isDenial)...)
+}
+
 // ReleaseRules ends the ownership of this cluster's links for the ACLs, quotas and users that come from a cluster. They stay, whatever that
 // cluster revokes. reversed is set if it follows this one now.
 func ReleaseRules(ctx context.Context, c clock.Clock, target *kgo.Client, timeout time.Duration, sourceCluster string,
@@ -167,9 +235,11 @@ func ReleaseRules(ctx context.Context, c clock.Clock, target *kgo.Client, timeou
 	entries, err := l.load(ctx)
 	released := map[string]string{}
 	for key := range entries {
-		for _, kind := range []string{aclKind, quotaKind, userKind} {
+		for _, kind := range []string{aclKind, quotaKind, userKind, groupConfigKind} {
 			if strings.HasPrefix(key, rulePrefix(kind, sourceCluster)) {
 				released[key] = map[bool]string{true: handedOver}[reversed]
+			} else if strings.HasPrefix(key, rulePrefix(kind+versionSuffix, sourceCluster)) {
+				released[key] = ""
 			}
 		}
 	}
@@ -177,7 +247,7 @@ func ReleaseRules(ctx context.Context, c clock.Clock, target *kgo.Client, timeou
 }
 
 // The names of the kinds are part of the ledger's keys.
-const aclKind, quotaKind, userKind = "ACLs", "quotas", "users"
+const aclKind, quotaKind, userKind, groupConfigKind = "ACLs", "quotas", "users", "group configs"
 
 // rulesPerRequest keeps requests within the limits of the controller.
 const rulesPerRequest = 500

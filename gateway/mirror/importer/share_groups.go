@@ -4,20 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // The start offsets of share groups are copied like committed offsets. Kafka's protocol tells nothing of the records that a group has
-// finished after them, so these are delivered again here.
+// finished after them. Troupe adds the whole state (msg.ShareStateTag), which a link copies like the metadata of an offset.
 
 // shareStarts remembers the start offsets that this process has found equal in both clusters, or has made so. One that has changed here
 // since then shows that the group was used here. It is safe for concurrent use.
@@ -40,90 +41,81 @@ func (s *shareStarts) usedHere(c *Committed, topic string) bool {
 		s.remember(c.Group, at, c.Here)
 	}
 	last, known := s.Load(sharePlace{c.Group, at})
-	return !known || last != c.Here
+	return !known || last != c.Here || c.Here == c.Source && c.metadata != c.metadataHere
 }
 
-// fetchStarts is fetchOffsets for share groups. lacking has those for which the cluster has no API.
-func fetchStarts(ctx context.Context, c *cluster, admin *kadm.Client, groups []string, into map[string]kadm.OffsetResponses,
-) (lacking []string, _ error) {
-	failed := groupErrors{}
-	for name, g := range overview.ShareOffsets(ctx, admin, groups...) {
-		switch {
-		case g.Err == nil || errors.Is(g.Err, kerr.GroupIDNotFound):
-			into[name] = overview.AsCommitted(g.Offsets)
-		case errors.Is(g.Err, overview.ErrNoShareAPI) && !c.isOwn:
+func (i *Importer) copiesJobs() bool {
+	return kinds.Jobs.CarriedBy(i.operation()) && i.Link.Level() >= metadata.CopiedJobsLevel
+}
+
+// fetchStarts is fetchOffsets for share groups. In the topics for which unfetched is true, it adds where they will begin. lacking has the
+// groups for which the cluster has no API, and bare those of which a state is missing.
+func (i *Importer) fetchStarts(ctx context.Context, c *cluster, groups []string, unfetched func(topic string) bool,
+	into map[string]kadm.OffsetResponses) (lacking, bare []string, _ error) {
+	client, admin := i.sourceClient, i.source
+	if c.isOwn {
+		client, admin = i.Target, i.target
+	}
+	states, failed := kafkaclient.ReadShareStates(ctx, client, groups), groupErrors{}
+	if err := kafkaclient.AddUnfetched(ctx, admin, states, unfetched); err != nil {
+		return nil, nil, fmt.Errorf("looking up where share groups begin in new partitions: %w", err)
+	}
+	for _, name := range groups {
+		starts := states[name].Starts
+		switch err := overview.ExplainAge(ctx, admin, kmsg.DescribeShareGroupOffsets, states[name].Err); {
+		case err == nil || errors.Is(err, kerr.GroupIDNotFound):
+			into[name] = starts
+		case errors.Is(err, overview.ErrNoShareAPI) && !c.isOwn:
 			lacking = append(lacking, name)
 		default:
-			failed.add(name, c.explain(g.Err, "Describe on the group"))
+			failed.add(name, c.explain(err, "Describe on the group"))
+		}
+		if !i.copiesJobs() || states[name].Partial {
+			bare = append(bare, name)
+		}
+		if !i.copiesJobs() {
+			starts.Each(func(o kadm.OffsetResponse) {
+				o.Metadata = ""
+				starts[o.Topic][o.Partition] = o
+			})
 		}
 	}
-	slices.Sort(lacking)
-	return lacking, failed.join("reading the start offsets in " + c.name)
+	return lacking, bare, failed.join("reading the start offsets in " + c.name)
 }
 
-// setStarts sets the start offsets of share groups here.
-func (i *Importer) setStarts(ctx context.Context, due map[string]kadm.Offsets) error {
+// setStarts sets the start offsets and states of share groups here. busy are those with members.
+func (i *Importer) setStarts(ctx context.Context, due map[string]kadm.Offsets) (busy []string, _ error) {
 	failed := groupErrors{}
+	var rejected []string
 	for _, group := range sortedKeys(due) {
-		switch err := overview.SetShareStarts(ctx, i.target, group, due[group]); {
+		bare := kadm.Offsets{}
+		whole := slices.DeleteFunc(due[group].Sorted(), func(o kadm.Offset) bool {
+			if o.Metadata == "" {
+				bare.Add(o)
+			}
+			return o.Metadata == ""
+		})
+		err := kafkaclient.WriteShareStates(ctx, i.Target, group, whole)
+		if code, responded := errors.AsType[*kerr.Error](err); responded && !code.Retriable && code != kerr.NonEmptyGroup {
+			rejected = append(rejected, fmt.Sprintf("%s: %v", describeRepeats(group), err))
+			bare, err = due[group], nil
+		}
+		if err == nil && len(bare) > 0 {
+			err = overview.SetShareStarts(ctx, i.target, group, bare)
+		}
+		switch {
 		case errors.Is(err, kerr.NonEmptyGroup):
-			i.sayOnce("group %s has members here, so its offsets stay as they are", group)
+			busy = append(busy, group)
 		case err != nil:
 			failed.add(group, i.to.explain(err, "Read on the group or its topics"))
 		default:
 			due[group].Each(func(o kadm.Offset) { i.starts.remember(group, place{o.Topic, o.Partition}, o.At) })
-			i.sayOnce("share group %s continues here at its start offsets; records that it has finished after them come again", group)
 		}
 	}
-	return failed.join("setting start offsets in " + i.to.name)
+	i.warn("rejected states of share groups", rejected...)
+	return busy, failed.join("setting start offsets in " + i.to.name)
 }
 
-// withConsent adds the default of the config with which a topic takes dead letters. Troupe describes it only if it is set, so it would
-// count as unknown here.
-func withConsent(described map[string]kadm.Config) map[string]kadm.Config {
-	if _, has := described[configs.AcceptsDeadLetters]; has || len(described) == 0 {
-		return described
-	}
-	described = maps.Clone(described)
-	described[configs.AcceptsDeadLetters] = kadm.Config{Key: configs.AcceptsDeadLetters, Value: new("false")}
-	return described
-}
-
-const shareConfigsProblem = "the configs of share groups"
-
-// copyShareConfigs gives share groups the configs that they have in the source, without which they might lose their order or drop
-// records. A failure holds nothing up, as it may be a config that this cluster does not have.
-func (i *Importer) copyShareConfigs(ctx context.Context, found *groupOffsets) {
-	failed := groupErrors{}
-	for _, group := range sortedKeys(found.groups) {
-		if !found.isShare[group] {
-			continue
-		}
-		if err := i.copyConfigsOf(ctx, group, found.groups[group][0].Topic); err != nil && ctx.Err() == nil {
-			failed.add(group, err)
-		}
-	}
-	err := failed.join("copying its configs")
-	if i.problem(shareConfigsProblem, err); err != nil && i.Link == nil {
-		i.sayOnce("%v; set them with `troupe group alter`", err)
-	}
-}
-
-// copyConfigsOf removes no config. If topics are renamed, the group may be at home here, so it only gets those that it lacks.
-func (i *Importer) copyConfigsOf(ctx context.Context, group, topic string) error {
-	wanted, err := kafkaclient.OwnConfigsOfGroup(ctx, i.sourceClient, group)
-	if err != nil || len(wanted) == 0 {
-		return i.from.explain(err, "DescribeConfigs on the group")
-	}
-	if err := i.confirm(ctx); err != nil {
-		return err
-	}
-	here, err := kafkaclient.OwnConfigsOfGroup(ctx, i.Target, group)
-	if err != nil {
-		return i.to.explain(err, "DescribeConfigs on the group")
-	}
-	if err := kafkaclient.CopyGroupConfigs(ctx, i.Target, group, wanted, here, i.here(topic) != topic); err != nil {
-		return fmt.Errorf("in %s: %w", i.to.name, err)
-	}
-	return nil
+func describeRepeats(group string) string {
+	return fmt.Sprintf("share group %s continues here at its start offsets; records that it has finished after them come again", group)
 }

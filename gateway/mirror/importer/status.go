@@ -2,64 +2,10 @@ package importer
 
 import (
 	"cmp"
-	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
-
-// syncEvery is how often an import copies offsets, ACLs and quotas.
-const syncEvery = 15 * time.Second
-
-// sync copies what changes beside the records.
-func (i *Importer) sync(ctx context.Context) {
-	_, _ = i.copyPart(ctx, "offsets of groups", i.Offsets, i.takeSnapshot), i.copyRules(ctx) // they have noted their problems
-}
-
-// copyRules copies ACLs, quotas and users. For a link it also checks that the source shows all groups, which nobody would notice otherwise.
-func (i *Importer) copyRules(ctx context.Context) error {
-	i.copyingRules.Lock()
-	defer i.copyingRules.Unlock()
-	return errors.Join(i.copyPart(ctx, aclKind, i.ACLs, i.copyACLs), i.copyPart(ctx, quotaKind, i.Quotas, i.copyQuotas),
-		i.copyPart(ctx, userKind, i.copiesUsers(), i.copyUsers), i.copyPart(ctx, "groups", i.Offsets && i.Link != nil, i.checkGroupsShown))
-}
-
-func (i *Importer) copyPart(ctx context.Context, name string, wanted bool, copyIt func(context.Context) error) (err error) {
-	if wanted && i.coordinates() {
-		if err = ctx.Err(); err != nil {
-			return err
-		}
-		err = copyIt(ctx)
-	}
-	if i.problem(name, err); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
-}
-
-func (i *Importer) checkGroupsShown(ctx context.Context) error {
-	if i.hidesGroups(ctx) {
-		return &denial{i.from, "Describe on the cluster, and so hides groups", kerr.ClusterAuthorizationFailed}
-	}
-	return nil
-}
-
-// CheckPermissions returns an error if a link can't copy all that it is to copy beside records, and that won't heal by itself.
-func (i *Importer) CheckPermissions(ctx context.Context) error {
-	err := i.copyRules(ctx)
-	if i.Offsets {
-		_, unread := i.sourceOffsets(ctx, func(string) bool { return false })
-		err = errors.Join(err, unread)
-	}
-	if isDenial(err) || errors.Is(err, errACLsOff) || errors.Is(err, kerr.SecurityDisabled) {
-		return err
-	}
-	return nil
-}
 
 // Status is how far the copy is.
 type Status struct {

@@ -17,6 +17,7 @@ var firstReleases = map[kmsg.Key]string{
 	kmsg.DescribeConfigs:              "0.11",
 	kmsg.DescribeClientQuotas:         "2.6",
 	kmsg.DescribeUserSCRAMCredentials: "2.7",
+	kmsg.ListConfigResources:          "4.1",
 }
 
 // checkVersions finds out which requests the source lacks, and fails if the import can't do without one.
@@ -32,6 +33,12 @@ func (i *Importer) checkVersions(ctx context.Context) error {
 				i.unsupported[key] = fmt.Errorf("%w: node %d lacks %s, which Kafka has since %s", errOldSource, b.NodeID,
 					key.Name(), release)
 			}
+		}
+	}
+	// Groups have configs since Kafka 4.0, which has brought this version.
+	for _, b := range brokers {
+		if version, _ := b.KeyMaxVersion(int16(kmsg.ConsumerGroupHeartbeat)); b.Err == nil && version < 1 {
+			i.unsupported[kmsg.ConsumerGroupHeartbeat] = errOldSource
 		}
 	}
 	if err := i.unsupported[kmsg.DescribeConfigs]; err != nil {

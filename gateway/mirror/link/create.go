@@ -109,7 +109,11 @@ func (c *change) plan(ctx context.Context) ([]importer.Planned, []string, error)
 	}
 	defer closeAll()
 	c.link.SourceCluster = i.SourceCluster()
-	return i.Plan(ctx)
+	planned, notes, err := i.Plan(ctx)
+	if err == nil && c.Handover == nil {
+		notes = append(notes, i.Uncarried(ctx)...)
+	}
+	return planned, notes, err
 }
 
 // checkPlan rejects topics that can't be copied, and cycles. A pattern may match some topics that come from here: they are skipped.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
@@ -55,7 +57,14 @@ func (c *change) demote(ctx context.Context) error {
 			return rejected("%s; nothing was changed", waitsFor)
 		}
 		c.say("close to producers in the source: %s", someOf(namesOf(open)))
-		c.sayWhatStays(open)
+		if left := c.leftBehind(c.Settings); left != nil {
+			c.say("leave open to producers in the source, as the other cluster has no copy: %s", someOf(left))
+		}
+	}
+	if !c.Handover.Planned {
+		if err := c.prepareFailback(ctx); err != nil {
+			return err
+		}
 	}
 	if created || len(open) > 0 || c.Handover.Planned { // a new version keeps an earlier switchover from reopening the topics
 		if err := c.store(ctx, configs); err != nil || c.DryRun || c.out.Pending != "" {
@@ -68,18 +77,22 @@ func (c *change) demote(ctx context.Context) error {
 	return cmp.Or(err, c.checkSelection())
 }
 
-// sayWhatStays names what does not move with the producers.
-func (c *change) sayWhatStays(closing []*metadata.Topic) {
-	staging := slices.DeleteFunc(slices.Clone(closing), func(t *metadata.Topic) bool {
-		return c.image.Overrides(msg.TopicResource, t.Name)[msg.DelayTargetConfig] == ""
-	})
-	if len(staging) > 0 {
-		c.say("stop delayed delivery from %s, until %s and %s are set in the cluster that takes over", someOf(namesOf(staging)),
-			msg.DelayTargetConfig, msg.DelaySourceConfig)
+// prepareFailback keeps the reverse link from restoring what was revoked here, and names what differs between the clusters.
+func (c *change) prepareFailback(ctx context.Context) error {
+	following, listed := c.link, map[string]bool{}
+	following.Topics = nil
+	for _, p := range c.Handover.Topics {
+		listed[p.Topic] = true
 	}
-	if left := c.leftBehind(c.Settings); left != nil {
-		c.say("leave open to producers in the source, as the other cluster has no copy: %s", someOf(left))
+	i, closeAll, err := c.m.newImporter(ctx, &following, zerolog.Nop())
+	if err == nil {
+		defer closeAll()
+		c.out.Warnings, err = i.PrepareFailback(ctx, func(topic string) bool { return listed[topic] }, c.DryRun)
 	}
+	if err != nil {
+		return rejected("the clusters can't be compared, so the reverse link is not started; run the command again: %v", err)
+	}
+	return nil
 }
 
 // prepareReverse describes the paused link from the target, and checks that it will work.
@@ -136,7 +149,7 @@ func (c *change) leftBehind(settings *msg.LinkSettings) (left []string) {
 	for _, t := range c.image.Topics() {
 		path := strings.Split(c.image.Overrides(msg.TopicResource, t.Name)[msg.LinkPathConfig], ",")
 		returning := linkOf(c.image, t.Name) != "" && slices.Contains(path, c.Handover.Target)
-		if !t.Internal && filter.Selects(t.Name) && !listed[t.Name] && !returning {
+		if !t.Internal && filter.Selects(t.Name) && !filter.SkipsFork(t.Name) && !listed[t.Name] && !returning {
 			left = append(left, t.Name)
 		}
 	}

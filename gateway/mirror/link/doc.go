@@ -12,7 +12,7 @@
 // Package reversal sends these steps to the source A and the target B. Each is safe to repeat, and at no time do both take producers.
 //
 //	A  demote    closes the topics, creates the paused link from B, and waits until no write or transaction is in flight
-//	B  promote   waits until the copies end where the originals do, copies the offsets of groups, and opens the topics
+//	B  promote   waits until the copies end where the originals do, settles all other kinds of state, and opens the topics
 //	A  follow    resumes the link from B
 //	B  release   deletes the link from A
 //

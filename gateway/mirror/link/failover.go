@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
@@ -68,6 +70,10 @@ func warningsOf(s *linkapi.Status) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("topic %s has failed, and the offsets of all groups may be as old as that: %s", t.Topic,
 				t.Failure))
 		}
+	}
+	if s.State != linkapi.FailedOver {
+		warnings = append(warnings, "these lack what the source has changed since they were last copied: "+
+			strings.Join(kinds.With(kinds.Failover, kinds.Lagging), "; "))
 	}
 	return slices.Concat(warnings, s.Problems, s.Warnings)
 }

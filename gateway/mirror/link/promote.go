@@ -46,6 +46,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 		if errors.Is(err, kerr.PolicyViolation) {
 			return err
 		}
+		c.out.Warnings = c.linkWarnings()
 		return nil
 	}
 	// Once a topic is open, abort fails, so the source stays closed.
@@ -66,9 +67,10 @@ func (c *change) promote(ctx context.Context) (err error) {
 		return err
 	}
 	if _, err := c.m.o.Admin.AskLink(c.m.coordinator(), msg.AskLink{Name: c.link.Name, Ends: ends}); err != nil {
-		c.out.Pending = fmt.Sprintf("the last offsets of groups, configs, ACLs, quotas or users are not copied yet: %v", err)
+		c.out.Pending = fmt.Sprintf("the state beside the records is not equal yet: %v", err)
 		return nil
 	}
+	c.out.Warnings = c.linkWarnings()
 	if len(topics) > topicsPerChange {
 		topics, c.out.Pending = topics[:topicsPerChange], "more topics have to be opened"
 	}
@@ -78,6 +80,11 @@ func (c *change) promote(ctx context.Context) (err error) {
 	}
 	c.out.Changes = []string{"open to producers here: " + someOf(namesOf(topics))}
 	return c.store(ctx, configs)
+}
+
+// linkWarnings names what the link does not carry.
+func (c *change) linkWarnings() []string {
+	return statusOf(c.image, &c.link, c.m.gather(msg.AskLink{Name: c.link.Name})).Warnings
 }
 
 // lagging names a partition that has not reached its end, or has not been compared with the source since.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
@@ -114,6 +113,7 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	o.Say = func(text string) { log.Info().Msg(text) }
 	o.Link = &importer.Link{Name: link.Name, Prefix: s.Prefix, SourceCluster: link.SourceCluster, Node: int32(m.o.Node),
 		Coordinates: m.coordinates, Encrypted: link.Credentials.TLS, Users: userStore{m},
+		Filter: filterOf(&s), Level: func() int { return m.image().Level() },
 		Progress: func() []msg.CopyProgress {
 			return slices.Collect(maps.Values(m.gather(msg.AskLink{Name: link.Name}).progress()))
 		},
@@ -201,7 +201,7 @@ func (r *runner) report() msg.LinkReport {
 // finalOffsetsTimeout is less than the timeout of requests between nodes.
 const finalOffsetsTimeout = 8 * time.Second
 
-// copyOffsets copies the offsets of groups for the last time, and the configs, which the reverse link would revert. The runner may be nil.
+// copyOffsets copies all kinds of state beside records for the last time. The runner may be nil.
 func (r *runner) copyOffsets(ends map[string][]int64) error {
 	if r == nil {
 		return errNotRunning
@@ -212,10 +212,7 @@ func (r *runner) copyOffsets(ends map[string][]int64) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), finalOffsetsTimeout)
 	defer cancel()
-	var both errgroup.Group
-	both.Go(func() error { return i.CopyConfigs(ctx, func(topic string) bool { return ends[topic] != nil }) })
-	both.Go(func() error { return i.CopyOffsets(ctx, ends) })
-	return both.Wait()
+	return i.Settle(ctx, ends)
 }
 
 // checkPermissions leaves other obstacles to the switchover itself. The runner may be nil.

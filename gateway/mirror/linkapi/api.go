@@ -97,7 +97,7 @@ type Outcome struct {
 	Pending string `json:"pending,omitempty"`
 	// Topics are those that Create selects, or those of a Failover as they were before.
 	Topics []TopicStatus `json:"topics,omitempty"`
-	// Warnings are what the copies of a Create will lack, or what went wrong with the link before a Failover.
+	// Warnings name the state that is not carried, and what went wrong with the link before a Failover.
 	Warnings []string `json:"warnings,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`

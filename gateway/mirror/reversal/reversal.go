@@ -40,6 +40,8 @@ type Result struct {
 	Forks []msg.LinkFork `json:"forks,omitempty"`
 	// LeftBehind are topics of the former source that were never copied.
 	LeftBehind []string `json:"left_behind,omitempty"`
+	// Warnings name the state that differs between the clusters.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Switchover moves the producers to the target without losing a record. If it fails or ctx ends before the target is open, it cancels.

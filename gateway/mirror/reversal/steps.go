@@ -52,6 +52,7 @@ func (r *run) send(ctx context.Context, to *adminapi.Client, action linkapi.Acti
 	}
 	if err == nil {
 		r.result.Changes = append(r.result.Changes, outcome.Changes...)
+		r.result.Warnings = append(r.result.Warnings, outcome.Warnings...)
 	}
 	return outcome, err
 }

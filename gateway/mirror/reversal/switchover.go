@@ -3,13 +3,18 @@ package reversal
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
+
+// uncopiedFork matches the error of a source with release 0.3.0, which expects a copy of each fork that the settings don't exclude.
+var uncopiedFork = regexp.MustCompile(`has not copied topic \S+` + msg.ForkInfix)
 
 func (r *run) switchOver(ctx context.Context) error {
 	if err := r.awaitLag(ctx); err != nil {
@@ -29,7 +34,12 @@ func (r *run) switchOver(ctx context.Context) error {
 	}
 	trial := demotion
 	trial.DryRun = true
-	if _, err := r.send(ctx, &r.Source, linkapi.Demote, trial); err != nil {
+	_, err = r.send(ctx, &r.Source, linkapi.Demote, trial)
+	if err != nil && uncopiedFork.MatchString(err.Error()) {
+		trial.Settings.Excluded = append(slices.Clone(trial.Settings.Excluded), "*"+msg.ForkInfix+"*")
+		_, err = r.send(ctx, &r.Source, linkapi.Demote, trial)
+	}
+	if err != nil {
 		return err
 	}
 	if _, err := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, Handover: h}); err != nil {
@@ -39,7 +49,7 @@ func (r *run) switchOver(ctx context.Context) error {
 		r.result.Changes = append(r.result.Changes, "open the copies to producers once they have all records, and reverse the link")
 		return nil
 	}
-	r.result.Changes = []string{}
+	r.result.Changes, r.result.Warnings = []string{}, nil
 	if err := r.move(ctx, demotion); err != nil {
 		if failed := r.revert(context.WithoutCancel(ctx)); failed != nil {
 			return fmt.Errorf("%w\nTHE SOURCE MAY REJECT PRODUCERS, as the switchover could not be cancelled: %v\nrun the command again, "+

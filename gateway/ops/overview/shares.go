@@ -18,8 +18,8 @@ const ShareType = "share"
 // ErrNoShareAPI is the cause of errors for requests about share groups that a cluster does not have.
 var ErrNoShareAPI = errors.New("share groups need Kafka 4.1, or Troupe with all nodes upgraded")
 
-// explainAge replaces the error of a request if a node does not have its API.
-func explainAge(ctx context.Context, admin *kadm.Client, key kmsg.Key, err error) error {
+// ExplainAge replaces the error of a request if a node does not have its API.
+func ExplainAge(ctx context.Context, admin *kadm.Client, key kmsg.Key, err error) error {
 	if _, responded := errors.AsType[*kerr.Error](err); err == nil || responded {
 		return err
 	}
@@ -36,7 +36,7 @@ func explainAge(ctx context.Context, admin *kadm.Client, key kmsg.Key, err error
 // and TOPIC_AUTHORIZATION_FAILED if there is one whose members the client may not see.
 func DescribeShareGroup(ctx context.Context, admin *kadm.Client, group string) (kadm.DescribedShareGroup, error) {
 	described, err := admin.DescribeShareGroups(ctx, group)
-	err = cmp.Or(explainAge(ctx, admin, kmsg.ShareGroupDescribe, err), described[group].Err)
+	err = cmp.Or(ExplainAge(ctx, admin, kmsg.ShareGroupDescribe, err), described[group].Err)
 	if errors.Is(err, ErrNoShareAPI) || errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.InvalidGroupID) {
 		err = kerr.GroupIDNotFound
 	}
@@ -64,7 +64,7 @@ func ShareOffsets(ctx context.Context, admin *kadm.Client, groups ...string) kad
 	all := kadm.DescribedShareGroupsOffsets{}
 	for some := range slices.Chunk(groups, shareBatch) {
 		described, err := admin.DescribeShareGroupOffsets(ctx, some...)
-		err = explainAge(ctx, admin, kmsg.DescribeShareGroupOffsets, err)
+		err = ExplainAge(ctx, admin, kmsg.DescribeShareGroupOffsets, err)
 		for _, name := range some {
 			g, found := described[name]
 			switch {
@@ -115,7 +115,7 @@ func SetShareStarts(ctx context.Context, admin *kadm.Client, group string, start
 	altered.EachError(func(topic string, partition int32, failure error) {
 		err = cmp.Or(err, fmt.Errorf("partition %d of %s: %w", partition, topic, failure))
 	})
-	return explainAge(ctx, admin, kmsg.AlterShareGroupOffsets, err)
+	return ExplainAge(ctx, admin, kmsg.AlterShareGroupOffsets, err)
 }
 
 // ShareLag returns the sum of a share group's lags in a topic, or -1 if one of them is not known.

@@ -1,0 +1,87 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// After a failover, the cluster that has taken over may hold rules that the lost one had revoked or changed. The reverse link would
+// bring them back. So before it starts, the ledger of the former source marks each such rule with the version that must not be copied.
+// A later change in the other cluster is copied as usual, and a switchover back takes the revocation there.
+
+// PrepareFailback runs in the former source, before its link starts. It returns what differs between the clusters beside records and
+// offsets, and what becomes of that.
+func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool, dryRun bool) (notes []string, _ error) {
+	plans, err := i.plans(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range slices.DeleteFunc(plans, func(p plan) bool { return !topics(p.name) }) {
+		if p.state == Missing {
+			notes = append(notes, fmt.Sprintf("topic %s was deleted in the former source, and is copied there again", p.name))
+		}
+		for _, d := range p.differ {
+			notes = append(notes, fmt.Sprintf("%s of %s changes from %q to %q in the former source", d.Config, p.name, d.Here, d.Source))
+		}
+	}
+	if i.Offsets {
+		found, _ := i.sourceOffsets(ctx, topics) // the configs of groups that it lacks are not compared
+		i.groups.Store(found)
+	}
+	for _, c := range i.carriers() {
+		if !c.wanted || c.rules == nil {
+			continue
+		}
+		differences, err := c.rules.keepChanges(ctx, i, dryRun)
+		switch {
+		case errors.Is(err, errHiddenPasswords), errors.Is(err, errACLsOff), errors.Is(err, kerr.SecurityDisabled): // nor are they copied
+		case isDenial(err):
+			notes = append(notes, fmt.Sprintf("%s are not compared, so revoked ones may return to the former source: %v", c.name, err))
+		case err != nil:
+			return nil, fmt.Errorf("comparing the %s of both clusters: %w", c.name, err)
+		}
+		notes = append(notes, differences...)
+	}
+	return notes, nil
+}
+
+// keepChanges marks the rules that this cluster has revoked or changed after the other one had copied them.
+func (k ruleKind[R]) keepChanges(ctx context.Context, i *Importer, dryRun bool) (notes []string, _ error) {
+	r, theirs, err := k.listWithOrigins(ctx, i)
+	if err != nil {
+		return nil, err
+	}
+	versions, err := i.sourceEntries(ctx, k.name+versionSuffix)
+	if err != nil && !isDenial(err) {
+		return nil, err
+	}
+	kept := map[string]string{}
+	note := func(name, what string) { notes = append(notes, fmt.Sprintf("%s: %s %s", k.name, name, what)) }
+	for _, name := range r.missing() {
+		have, exists := r.here[name]
+		switch version := k.versionOf(r.source[name]); {
+		case theirs[name] != copiedHere, exists && versions[name] == k.versionOf(have): // it was added or changed after the failover
+		case !exists:
+			note(name, "was deleted in the former source, and stays deleted there; it STILL APPLIES in this cluster: delete it here, too")
+			kept[rulePrefix(k.name, i.sourceCluster)+name] = outdated + version
+		case versions[name] == version:
+			note(name, "was changed in the former source, and stays so there; the old value STILL APPLIES in this cluster: change it here")
+			kept[rulePrefix(k.name, i.sourceCluster)+name] = outdated + version
+		default:
+			note(name, "may have changed in both clusters; the former source gets the value of this cluster")
+		}
+	}
+	for _, name := range r.extra() {
+		if theirs[name] == "" {
+			note(name, "was never copied, and exists only in the former source")
+		}
+	}
+	if dryRun {
+		return notes, nil
+	}
+	return notes, i.ledger.store(ctx, kept)
+}
