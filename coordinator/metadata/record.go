@@ -30,8 +30,8 @@ const QueuesLevel = 8
 // that a redrive has left.
 const JobsLevel = 9
 
-// CopiedJobsLevel is the feature level from which on links store the whole states of share groups, whose format is that of their source.
-const CopiedJobsLevel = 9
+// CopiesLevel is the feature level from which on links copy delay configs, and the whole states of share groups.
+const CopiesLevel = 9
 
 // HealthLevel is the feature level from which on nodes compare their clocks, report their health and load, and repair parts of logs.
 const HealthLevel = 9

@@ -33,7 +33,10 @@ func TestLink(t *testing.T) {
 		"is continued by a new one after its delete": testNewLinkContinues,
 		"keeps a slow rate without a burst":          testSlowRate,
 		"counts all of an original that is new":      testRecreatedOriginalIsAllAhead,
-		"names the delayed delivery that stops":      testStagingTopicIsNamed,
+		"names the delayed delivery that stops":      testPendingRecordsAreKept,
+		"reports records that it has missed":         testGapIsReported,
+		"deletes only what it has copied":            testOnlyCopiesAreDeleted,
+		"keeps a failback's fork out of the way":     testForkStaysOutOfTheWay,
 		"lets a stream processor continue":           testStreamsContinue,
 	})
 }

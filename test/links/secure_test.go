@@ -77,17 +77,18 @@ func (s secureSite) revoke(rule *kadm.ACLBuilder) {
 // awaitReaders waits until exactly these users have an ACL for orders.
 func (s secureSite) awaitReaders(want ...string) {
 	s.t.Helper()
-	await(s.t, func() error {
-		found, err := s.admin.DescribeACLs(s.ctx(), kadm.NewACLs().Allow().AllowHosts().Topics(orders).
-			ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
-		check(s.t, err)
-		var got []string
-		for _, acl := range found[0].Described {
-			got = append(got, strings.TrimPrefix(acl.Principal, "User:"))
-		}
-		slices.Sort(got)
-		return equal("the readers of orders", got, want)
-	})
+	await(s.t, func() error { return equal("the readers of orders", s.readers(), want) })
+}
+
+func (s secureSite) readers() (got []string) {
+	found, err := s.admin.DescribeACLs(s.ctx(), kadm.NewACLs().Allow().AllowHosts().Topics(orders).
+		ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
+	check(s.t, err)
+	for _, acl := range found[0].Described {
+		got = append(got, strings.TrimPrefix(acl.Principal, "User:"))
+	}
+	slices.Sort(got)
+	return got
 }
 
 func TestSecuredLinkFollowsACLsAndHidesItsPassword(t *testing.T) {

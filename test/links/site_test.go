@@ -178,12 +178,15 @@ func (s *site) linkFails(args ...string) string {
 	return out
 }
 
-// request sends JSON to the HTTP listener.
-func (s *site) request(method, path, body string) (status int, response string) {
+// request sends JSON to the HTTP listener. headers are names and values in turn.
+func (s *site) request(method, path, body string, headers ...string) (status int, response string) {
 	s.t.Helper()
 	q, err := http.NewRequestWithContext(s.ctx(), method, "http://"+s.http+path, strings.NewReader(body))
 	check(s.t, err)
 	q.Header.Set("Content-Type", "application/json")
+	for header := range slices.Chunk(headers, 2) {
+		q.Header.Set(header[0], header[1])
+	}
 	if s.tls != nil {
 		q.URL.Scheme = "https"
 		q.SetBasicAuth(s.user, s.password)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -20,13 +21,19 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 	if err != nil {
 		return nil, err
 	}
+	var common []string
 	for _, p := range slices.DeleteFunc(plans, func(p plan) bool { return !topics(p.name) }) {
 		if p.state == Missing {
 			notes = append(notes, fmt.Sprintf("topic %s was deleted in the former source, and is copied there again", p.name))
+		} else if !p.staging {
+			common = append(common, p.name)
 		}
 		for _, d := range p.differ {
 			notes = append(notes, fmt.Sprintf("%s of %s changes from %q to %q in the former source", d.Config, p.name, d.Here, d.Source))
 		}
+	}
+	if trimmed := i.trimmedHere(ctx, common); trimmed != nil {
+		notes = append(notes, "this cluster still has records that the former source has deleted, in "+someOf(trimmed))
 	}
 	if i.Offsets {
 		found, _ := i.sourceOffsets(ctx, topics) // the configs of groups that it lacks are not compared
@@ -47,6 +54,21 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 		notes = append(notes, differences...)
 	}
 	return notes, nil
+}
+
+// trimmedHere returns the partitions whose logs are known to start later here than in the source.
+func (i *Importer) trimmedHere(ctx context.Context, topics []string) (trimmed []string) {
+	if len(topics) == 0 {
+		return nil
+	}
+	from, _ := i.source.ListStartOffsets(ctx, topics...)
+	to, _ := i.target.ListStartOffsets(ctx, topics...)
+	from.Each(func(o kadm.ListedOffset) {
+		if o.Err == nil && to[o.Topic][o.Partition].Offset > o.Offset {
+			trimmed = append(trimmed, place{o.Topic, o.Partition}.String())
+		}
+	})
+	return trimmed
 }
 
 // keepChanges marks the rules that this cluster has revoked or changed after the other one had copied them.

@@ -88,6 +88,7 @@ func (i *Importer) Compare(ctx context.Context) (*Report, error) {
 		r.Topics = append(r.Topics, t)
 	}
 	i.compareRest(ctx, r, func(topic string) bool { return wanted[topic] })
+	i.warnOfUncarried(ctx)
 	return r, nil
 }
 

@@ -45,7 +45,7 @@ func (s *shareStarts) usedHere(c *Committed, topic string) bool {
 }
 
 func (i *Importer) copiesJobs() bool {
-	return kinds.Jobs.CarriedBy(i.operation()) && i.Link.Level() >= metadata.CopiedJobsLevel
+	return kinds.Jobs.CarriedBy(i.operation()) && i.Link.Level() >= metadata.CopiesLevel
 }
 
 // fetchStarts is fetchOffsets for share groups. In the topics for which unfetched is true, it adds where they will begin. lacking has the

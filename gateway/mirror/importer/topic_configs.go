@@ -52,7 +52,7 @@ func (i *Importer) whyNoDelays(topic string, from *clusterView) string {
 		return kinds.Delays.In(i.operation()).Note
 	case i.Link.Prefix != "":
 		return "the topics have other names here" + remedy
-	case i.Link.Level() < metadata.QueuesLevel:
+	case i.Link.Level() < metadata.CopiesLevel:
 		return "not all nodes here are upgraded" + remedy
 	case !i.Link.Filter.Selects(staging) || !i.Link.Filter.Selects(target):
 		return "the link does not select both topics" + remedy

@@ -1,0 +1,120 @@
+package links
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func testPendingRecordsAreKept(t *testing.T, east, west *site) {
+	const name, staging = "reminders", "reminders.delayed"
+	east.create(name, 1, "troupe.delay.source="+staging)
+	east.create(staging, 1, "troupe.delay.target="+name)
+	contains(t, west.link("create", name, "--from", east.kafka, "--topic", name+"*", "--skip", "groups"), "troupe.delay.target="+name)
+	west.awaitFollowing(name, name, staging)
+	contains(t, west.link(reversing("switchover", name, east)...), staging+" is without troupe.delay.target", "group configs (skipped)")
+	west.awaitConfig(staging, "retention.ms", "-1")
+}
+
+func testGapIsReported(t *testing.T, east, west *site) {
+	name := linkTopic("overtaken", east, west)
+	west.awaitValues(name, "a")
+	west.link("pause", name)
+	east.produce(name, "b", "c", "d", "e")
+	east.deleteBefore(name, 4)
+	west.link("resume", name)
+	west.awaitFollowing(name, name)
+	east.deleteBefore(name, 5)
+	contains(t, west.link(reversing("switchover", name, east)...), name+":0: the source has deleted", "before they were copied")
+	starts, err := west.admin.ListStartOffsets(west.ctx(), name)
+	check(t, errors.Join(err, equal("the start of the copy", starts[name][0].Offset, 5)))
+}
+
+func testOnlyCopiesAreDeleted(t *testing.T, east, west *site) {
+	const timeout, ordering = "consumer.session.timeout.ms", "share.ordering"
+	name := linkTopic("tidied", east, west)
+	east.produce(name, "b")
+	east.configureGroup("tidied-kept", map[string]string{timeout: "50000"})
+	west.configureGroup("tidied-kept", map[string]string{ordering: "key"})
+	for _, group := range []string{"tidied-deleted", "tidied-moved", "tidied-kept"} {
+		east.commit(group, name, 1)
+	}
+	await(t, func() error { return west.hasCommitted("tidied-kept", name, 1) })
+	deleted, err := east.admin.DeleteGroups(east.ctx(), "tidied-deleted", "tidied-moved")
+	check(t, errors.Join(err, deleted.Error()))
+	east.commit("tidied-kept", name, 2)
+	await(t, func() error { return west.hasCommitted("tidied-kept", name, 2) }) // so no older offsets are on their way
+	check(t, west.hasCommitted("tidied-deleted", name, 1))
+	west.commit("tidied-moved", name, 2)
+	west.commit("tidied-own", name, 1)
+	east.configureGroup("tidied-kept", nil, timeout)
+
+	contains(t, west.link(reversing("switchover", name, east)...), "group tidied-moved was used here")
+	check(t, errors.Join(west.hasCommitted("tidied-deleted", name, 0), west.hasCommitted("tidied-moved", name, 2),
+		west.hasCommitted("tidied-own", name, 1), equal("the configs", west.groupConfigs("tidied-kept"), object{ordering: "key"})))
+}
+
+func testForkStaysOutOfTheWay(t *testing.T, east, west *site) {
+	const name = "matched"
+	east.create(name, 1)
+	east.produce(name, "a")
+	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	west.awaitValues(name, "a")
+	west.link("failover", name, "--yes")
+	east.produce(name, "lost")
+	west.link(reversing("failback", name, east)...)
+	fork := east.status(name).Forks[0].Fork
+	east.produce(fork, "later")
+	for pattern, want := range map[string]string{"^" + name + ".*": "later", fork: "a"} {
+		consumer := east.connect(kgo.ConsumerGroup(name+want), kgo.ConsumeRegex(), kgo.ConsumeTopics(pattern))
+		var got []*kgo.Record
+		for ctx := east.ctx(); len(got) == 0; check(t, ctx.Err()) {
+			got = slices.DeleteFunc(consumer.PollFetches(ctx).Records(), func(r *kgo.Record) bool { return r.Topic != fork })
+		}
+		consumer.Close()
+		check(t, equal("the fork's first record for "+pattern, string(got[0].Value), want))
+	}
+	east.awaitFollowing(name, name)
+	east.link(reversing("switchover", name, west)...)
+	west.awaitFollowing(name, name)
+	check(t, equal("the number of the link's topics", len(west.status(name).Topics), 1))
+	west.link(reversing("switchover", name, east, "--dry-run")...)
+	east.deleteTopic(fork)
+	west.link(reversing("switchover", name, east)...)
+}
+
+func TestFailbackRestoresNoAccess(t *testing.T) {
+	p := startPair(t, 1, withAdmin...)
+	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
+	east.create(orders, 1)
+	east.produce(orders, "a")
+	east.grant(reader("mallory"))
+	for _, user := range []string{"ann", "bob", "mallory"} {
+		east.setPassword(user, "old")
+	}
+	west.link("create", "dr", "--from", east.kafka, "--from-config", east.flags[1])
+	west.awaitFollowing("dr", orders)
+	west.reverse("switchover", east, "--dry-run") // which copies ACLs and users
+	west.link("failover", "dr", "--yes")
+	east.deleteBefore(orders, 1)
+	east.revoke(reader("mallory"))
+	east.deleteUser("mallory")
+	east.setPassword("ann", "new")
+	west.setPassword("bob", "new")
+	west.grant(reader("bob"))
+
+	for _, flags := range [][]string{{"--dry-run"}, nil} {
+		contains(t, west.reverse("failback", east, flags...), `ACLs: allow "User:mallory"`, `users: "mallory" was deleted`,
+			`users: "ann" was changed`, "has deleted, in orders:0")
+	}
+	east.awaitFollowing("dr", orders)
+	contains(t, east.reverse("switchover", west), `users: "mallory" is not copied`)
+	for _, s := range []secureSite{east, west} {
+		s.awaitReaders("bob")
+		s.awaitLogin("bob", "new", true)
+		s.awaitLogin("ann", "new", true)
+		s.awaitLogin("mallory", "old", false)
+	}
+}
