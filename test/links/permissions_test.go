@@ -220,6 +220,7 @@ func TestDenialsOutlastFailoverAndFailback(t *testing.T) {
 	})
 
 	west.link("failover", "dr", "--yes")
+	west.produce(payroll, "in west") // the first job may have arrived as rejected
 	west.rejectJob("jobs")
 	west.awaitLettersHeld("jobs", "READ on TOPIC payroll")
 	west.awaitValues("dlq.eve")

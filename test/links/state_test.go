@@ -89,12 +89,13 @@ func TestFailbackRestoresNoAccess(t *testing.T) {
 	p := startPair(t, 1, withAdmin...)
 	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
 	east.create(orders, 1)
-	east.produce(orders, "a")
+	east.produce(orders, slices.Repeat([]string{"a"}, 200)...)
 	east.grant(reader("mallory"))
 	for _, user := range []string{"ann", "bob", "mallory"} {
 		east.setPassword(user, "old")
 	}
 	west.link("create", "dr", "--from", east.kafka, "--from-config", east.flags[1])
+	west.awaitCopy(orders, east.site)
 	west.awaitFollowing("dr", orders)
 	west.reverse("switchover", east, "--dry-run") // which copies ACLs and users
 	west.link("failover", "dr", "--yes")
@@ -110,7 +111,7 @@ func TestFailbackRestoresNoAccess(t *testing.T) {
 			`users: "ann" was changed`, "has deleted, in orders:0")
 	}
 	east.awaitFollowing("dr", orders)
-	contains(t, east.reverse("switchover", west), `users: "mallory" is not copied`)
+	contains(t, east.reverse("switchover", west), `users: "mallory" is not copied`, "loses them after a switchover, in orders:0")
 	for _, s := range []secureSite{east, west} {
 		s.awaitReaders("bob")
 		s.awaitLogin("bob", "new", true)

@@ -131,6 +131,7 @@ func (i *Importer) CheckPermissions(ctx context.Context) (err error) {
 		err = errors.Join(err, unread)
 	}
 	i.warnOfUncarried(ctx)
+	i.warnOfTrimmed(ctx)
 	if isDenial(err) || errors.Is(err, errACLsOff) || errors.Is(err, kerr.SecurityDisabled) {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
 // After a failover, the cluster that has taken over may hold rules that the lost one had revoked or changed. The reverse link would
@@ -33,7 +35,8 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 		}
 	}
 	if trimmed := i.trimmedHere(ctx, common); trimmed != nil {
-		notes = append(notes, "this cluster still has records that the former source has deleted, in "+someOf(trimmed))
+		notes = append(notes, "this cluster still has records that the former source has deleted, in "+someOf(trimmed)+
+			"; delete them here, too, or delete the topic there after the failback, so that it is copied anew")
 	}
 	if i.Offsets {
 		found, _ := i.sourceOffsets(ctx, topics) // the configs of groups that it lacks are not compared
@@ -56,13 +59,23 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 	return notes, nil
 }
 
+// warnOfTrimmed names the copies that lack old records of their originals, as they may after a failback.
+func (i *Importer) warnOfTrimmed(ctx context.Context) {
+	var lines []string
+	if trimmed := i.trimmedHere(ctx, sortedKeys(byName(i.copied()))); trimmed != nil {
+		lines = append(lines, "the source has records that were deleted here, and loses them after a switchover, in "+someOf(trimmed)+
+			"; to keep them, delete the copy first")
+	}
+	i.warn(kinds.LogStarts.Name, lines...)
+}
+
 // trimmedHere returns the partitions whose logs are known to start later here than in the source.
 func (i *Importer) trimmedHere(ctx context.Context, topics []string) (trimmed []string) {
 	if len(topics) == 0 {
 		return nil
 	}
+	to, _ := i.target.ListStartOffsets(ctx, topics...) // first, since it follows the source
 	from, _ := i.source.ListStartOffsets(ctx, topics...)
-	to, _ := i.target.ListStartOffsets(ctx, topics...)
 	from.Each(func(o kadm.ListedOffset) {
 		if o.Err == nil && to[o.Topic][o.Partition].Offset > o.Offset {
 			trimmed = append(trimmed, place{o.Topic, o.Partition}.String())
