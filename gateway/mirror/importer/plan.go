@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // State is how far a topic is.
@@ -95,6 +96,7 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 		}
 		p.policy = policyOf(from.configs[name], to.configs[here])
 		p.compareConfigs(topicConfigs{from: from.configs[name], to: to.configs[here], defaults: defaults, replicas: own,
+			upgraded: i.Link == nil || i.Link.Level() >= metadata.CopiesLevel,
 			noDelays: i.whyNoDelays(name, from), reversed: strings.HasPrefix(from.own(name, sourceConfig), i.targetCluster+"/")})
 		if i.Link != nil {
 			i.planLink(&p, from, to)

@@ -34,6 +34,8 @@ type topicConfigs struct {
 	noDelays string
 	// reversed is set if the source's topic has been a copy of this one.
 	reversed bool
+	// upgraded is false while a node here may not know all configs.
+	upgraded bool
 }
 
 const minInsync, cleanupPolicy = "min.insync.replicas", "cleanup.policy"
@@ -71,7 +73,7 @@ func (p *plan) compareConfigs(t topicConfigs) {
 	for _, key := range sortedKeys(wanted) {
 		c, have := wanted[key], t.to[key]
 		def, known := t.defaults[key]
-		known = known || configs.HiddenUnlessSet(key)
+		known = known || configs.HiddenUnlessSet(key) && (t.upgraded || key == configs.AcceptsDeadLetters)
 		if c.Sensitive || c.Value == nil || !known && !isOwn(c) {
 			continue
 		}
@@ -140,7 +142,8 @@ func (p *plan) wantedConfigs(t *topicConfigs) map[string]kadm.Config {
 // values, or retention would delete pending records. With them, it must have no other ones.
 func (p *plan) keepPending(t *topicConfigs, wanted map[string]kadm.Config) {
 	for _, fixed := range configs.FixedWhileStaging {
-		if key := fixed[0]; t.noDelays != "" || isOwn(t.from[key]) || isOwn(t.to[key]) {
+		key := fixed[0]
+		if c, described := wanted[key]; described && (t.noDelays != "" || isOwn(c) || isOwn(t.to[key])) {
 			wanted[key] = kadm.Config{Key: key, Value: &fixed[1], Source: kmsg.ConfigSourceDynamicTopicConfig}
 		} else {
 			delete(wanted, key)

@@ -54,7 +54,7 @@ func TestConfigsOfACopy(t *testing.T) {
 		p := plan{policy: policyOf(from, to)}
 		p.from.Partitions = kadm.PartitionDetails{0: {Replicas: make([]int32, c.sourceReplicas)}}
 		p.compareConfigs(topicConfigs{from: from, to: to, defaults: describedConfigs(""), replicas: 3, noDelays: c.noDelays,
-			reversed: c.reversed})
+			reversed: c.reversed, upgraded: true})
 		var got []string
 		for _, change := range p.changes {
 			if change.Op == kadm.DeleteConfig {
