@@ -48,14 +48,20 @@ func kafkaReference(t *testing.T, page *markdown) {
 		}
 	}
 	page.block("# Kafka API")
-	page.block("Responses, error codes included, are those of Apache Kafka 4.3, except for the differences on this page.")
+	page.block("Responses, error codes included, are those of Apache Kafka 4.4, except for the differences on this page.")
 	page.block("## Supported APIs")
 	page.block("These are the versions that a node advertises. During a rolling upgrade, an API that the previous release lacks is\n" +
 		"advertised once all nodes are upgraded. The [permissions](#permissions) apply while ACLs are enforced.")
 	page.table("key | API | versions | permissions", rows)
 	page.block("## Unsupported APIs")
-	page.block("These are not advertised. Most serve Kafka's own nodes, streams groups or client telemetry.")
+	page.block("Each API above has all versions that Kafka 4.4 has. The following ones are not advertised:")
 	page.block("%s.", strings.Join(missing, ", "))
+	page.table("keys | why", [][]string{
+		{"71, 72", "Client telemetry needs a Java plug-in. Kafka without one does not advertise them either"},
+		{"80–82, 94", "There are no dedicated controllers, and the voters of the metadata quorum are managed automatically"},
+		{"88, 89, 93", "Streams groups are not implemented. Kafka Streams works with its default, `group.protocol=classic`"},
+		{"all others", "Kafka's nodes send them to each other. Troupe's nodes have their own protocol"},
+	})
 	addComment(page, "# "+sections)
 	page.block("## Each API")
 	page.blocks = append(page.blocks, notes.blocks...)

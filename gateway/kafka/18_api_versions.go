@@ -12,23 +12,30 @@ import (
 // v0-2: the list; v1 adds the throttle time.
 // v3 (KIP-511): the client sends its name and version; the request is flexible, but the reply's header never is.
 // v4 (KIP-896): features may have a lowest version of 0.
+// v5 (KIP-1242): the client may name the cluster and node that it expects, and gets REBOOTSTRAP_REQUIRED from another.
 //
 // An unsupported version gets the v0 response, UNSUPPORTED_VERSION and this API's own version range, so that
 // the client can retry (KIP-511). The features are those of UpdateFeatures (57_update_features.go).
 func init() {
-	a := register(0, 4, (*Server).apiVersions)
+	a := register(0, 5, (*Server).apiVersions)
 	a.otherVersions = unknownApiVersions(a)
 }
 
 func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 	resp := req.ResponseKind().(*kmsg.ApiVersionsResponse)
-	if c.Version >= 3 && !(validSoftwareName(req.ClientSoftwareName) && validSoftwareName(req.ClientSoftwareVersion)) {
+	image := s.Image()
+	switch {
+	case c.Version >= 3 && !(validSoftwareName(req.ClientSoftwareName) && validSoftwareName(req.ClientSoftwareVersion)),
+		c.Version >= 5 && (req.ClusterID == nil) != (req.NodeID == -1):
 		resp.ErrorCode = kerr.InvalidRequest.Code
+	case req.ClusterID != nil && (*req.ClusterID != image.ClusterID() || req.NodeID != s.Node):
+		resp.ErrorCode = kerr.RebootstrapRequired.Code
+	}
+	if resp.ErrorCode != 0 {
 		c.Failed(resp.ErrorCode)
 		c.Reply(resp)
 		return
 	}
-	image := s.Image()
 	resp.ApiKeys = advertisedAPIs(image.Level())
 	resp.FinalizedFeaturesEpoch = featuresEpoch(image)
 	for _, f := range s.features(image) {

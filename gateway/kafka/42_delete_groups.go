@@ -11,10 +11,10 @@ import (
 
 // DeleteGroups (42) deletes groups that have no members, together with their offsets.
 //
-// v2: flexible.
+// v2: flexible; v3: error messages.
 //
 // A group that is named twice gets one result.
-func init() { register(0, 2, (*Server).deleteGroups) }
+func init() { register(0, 3, (*Server).deleteGroups) }
 
 func (s *Server) deleteGroups(c *conn.Call, req *kmsg.DeleteGroupsRequest) {
 	resp := req.ResponseKind().(*kmsg.DeleteGroupsResponse)
