@@ -37,29 +37,31 @@ func (o *Options) LostProtections(other *Options) []Protection {
 		return lost // the rest only restricts clients where these are told apart
 	}
 	add("ACLs for anonymous clients", "set.super.users", o.hasAnonymousSuperUser() && !other.hasAnonymousSuperUser())
-	for _, key := range []string{"allow.everyone.if.no.acl.found", "sasl.oauthbearer.unsecured.tokens"} {
-		add(key+"=false", "set."+key, o.enables(key) && !other.enables(key))
+	for _, key := range []string{
+		"allow.everyone.if.no.acl.found", "sasl.oauthbearer.unsecured.tokens", "sasl.oauthbearer.allow.unverified.audience",
+	} {
+		add(key+"=false", "set."+key, o.turns(true, other, key))
 	}
 	for _, key := range []string{
 		"sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.scope",
 		"authorizer.max.staleness.ms", "connections.max.reauth.ms",
 	} {
-		add(key, "set."+key, o.disables(other, key))
+		add(key, "set."+key, o.turns(false, other, key))
 	}
 	return lost
 }
 
-// disables reports whether o turns off a config that other has on, for all listeners or for one.
-func (o *Options) disables(other *Options, key string) bool {
+// turns reports whether o turns a config on or off that other has the other way, for all listeners or for one.
+func (o *Options) turns(on bool, other *Options, key string) bool {
 	for name := range o.Static {
-		if strings.HasPrefix(name, "listener.name.") && strings.HasSuffix(name, "."+key) && !o.enables(name) {
+		if strings.HasPrefix(name, "listener.name.") && strings.HasSuffix(name, "."+key) && o.enables(name) == on {
 			listener, mechanism, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "listener.name."), "."+key), ".")
-			if isOn(auth.ListenerConfig(other.Static, listener, mechanism, key)) {
+			if isOn(auth.ListenerConfig(other.Static, listener, mechanism, key)) != on {
 				return true
 			}
 		}
 	}
-	return !o.enables(key) && other.enables(key)
+	return o.enables(key) == on && other.enables(key) != on
 }
 
 // hasWeakerListeners reports whether a Kafka listener of o has a lower level than all that it may stand for, or none has the highest level

@@ -42,6 +42,8 @@ var weakenings = []struct{ file, setting, value, lost string }{
 	{saslProperties + "authorizer.class.name=A", "set", "authorizer.class.name=", "ACLs"},
 	{"authorizer.mode=on", "set", "allow.everyone.if.no.acl.found=true", "allow.everyone"},
 	{saslProperties, "set", "sasl.oauthbearer.unsecured.tokens=TRUE", "unsecured"},
+	{saslProperties, "set", "listener.name.a.oauthbearer.sasl.oauthbearer.unsecured.tokens=true", "unsecured"},
+	{saslProperties, "set", "sasl.oauthbearer.allow.unverified.audience=true", "audience"},
 	{saslProperties + "sasl.oauthbearer.expected.issuer=a", "set", "sasl.oauthbearer.expected.issuer=", "issuer"},
 	{saslProperties + "authorizer.max.staleness.ms=60000", "set", "authorizer.max.staleness.ms=0", "staleness"},
 	{saslProperties + "connections.max.reauth.ms=60000", "set", "listener.name.sasl_ssl.plain.connections.max.reauth.ms=0", "reauth"},

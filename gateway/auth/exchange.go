@@ -55,7 +55,7 @@ func (a *Authority) Mechanisms(listener string) []string {
 		return enabled
 	}
 	enabled = []string{Plain, scramNames[msg.ScramSHA256], scramNames[msg.ScramSHA512]}
-	if a.logins.tokens.enabled() {
+	if a.logins.tokensOf(listener).enabled() {
 		enabled = append(enabled, OAuthBearer)
 	}
 	return enabled
@@ -82,10 +82,10 @@ func (a *Authority) start(listener, mechanism string, from netip.Addr) *Exchange
 	case scramNames[msg.ScramSHA512]:
 		e.steps = &scram{authority: a, mechanism: msg.ScramSHA512, from: from}
 	case OAuthBearer:
-		if !a.logins.tokens.enabled() {
+		if !a.logins.tokensOf(listener).enabled() {
 			return nil
 		}
-		e.steps = &oauth{authority: a}
+		e.steps = &oauth{authority: a, tokens: a.logins.tokensOf(listener)}
 	default:
 		return nil
 	}

@@ -19,6 +19,8 @@ type logins struct {
 	throttle throttle
 	// verified has right passwords (passwordDigest). Clients that send theirs with each request, as by HTTP, then cost little.
 	verified recent[[sha256.Size]byte]
+	// listenerTokens replaces tokens for the Kafka listeners with OAuth configs of their own. Names are in lower case.
+	listenerTokens map[string]*tokens
 	// secret is a random key of this process.
 	secret []byte
 }
@@ -32,14 +34,18 @@ func newLogins(o Options) (*logins, error) {
 	if err != nil {
 		return nil, fmt.Errorf("config ssl.principal.mapping.rules: %w", err)
 	}
-	tokens, err := newTokens(o)
+	tokens, err := newTokens(o, "", newCPUSlots())
+	if err != nil {
+		return nil, err
+	}
+	listenerTokens, err := newListenerTokens(o, tokens.parsing)
 	if err != nil {
 		return nil, err
 	}
 	secret := []byte(rand.Text())
 	return &logins{
 		static: static, mapping: mapping, tokens: tokens, hashing: newHasher(), secret: secret,
-		throttle: throttle{clock: o.Clock},
+		throttle: throttle{clock: o.Clock}, listenerTokens: listenerTokens,
 	}, nil
 }
 

@@ -47,21 +47,27 @@ type tokens struct {
 	skew       time.Duration
 	nameClaim  string
 	scopeClaim string
+	// anyAudience is set if tokens may have an audience although none is expected.
+	anyAudience bool
 }
 
-func newTokens(o Options) (*tokens, error) {
-	config := func(key string) string { return ListenerConfig(o.Static, "", "", "sasl.oauthbearer."+key) }
+// newTokens returns the verifier for a Kafka listener, or with "" the one for all others and for the other protocols.
+func newTokens(o Options, listener string, parsing slots) (*tokens, error) {
+	config := func(key string) string {
+		return ListenerConfig(o.Static, listener, OAuthBearer, "sasl.oauthbearer."+key)
+	}
 	seconds, err := strconv.Atoi(config("clock.skew.seconds"))
 	if err != nil {
 		return nil, fmt.Errorf("config sasl.oauthbearer.clock.skew.seconds: %w", err)
 	}
 	t := &tokens{
-		unsecured: strings.EqualFold(o.Static[unsecuredTokens], "true"),
+		unsecured: strings.EqualFold(config("unsecured.tokens"), "true"),
 		expected:  jwt.Expected{Issuer: config("expected.issuer")},
-		scope:     strings.Fields(strings.ReplaceAll(o.Static["sasl.oauthbearer.expected.scope"], ",", " ")),
-		parsing:   newCPUSlots(),
+		scope:     strings.Fields(strings.ReplaceAll(config("expected.scope"), ",", " ")),
+		parsing:   parsing,
 		skew:      time.Duration(seconds) * time.Second,
 		nameClaim: config("sub.claim.name"), scopeClaim: config("scope.claim.name"),
+		anyAudience: strings.EqualFold(config("allow.unverified.audience"), "true"),
 	}
 	for audience := range strings.SplitSeq(config("expected.audience"), ",") {
 		if audience = strings.TrimSpace(audience); audience != "" {
@@ -69,7 +75,14 @@ func newTokens(o Options) (*tokens, error) {
 		}
 	}
 	if url := config("jwks.endpoint.url"); url != "" {
-		t.keys, err = newKeySource(url, o)
+		t.keys, err = newKeySource(url, listener, o)
+	}
+	for _, claim := range []string{"issuer", "audience"} {
+		key := "sasl.oauthbearer.allow.unverified." + claim
+		allowed, _ := findListenerConfig(o.Static, listener, OAuthBearer, key)
+		if t.keys != nil && config("expected."+claim) == "" && strings.EqualFold(allowed, "false") {
+			return nil, fmt.Errorf("config %s is false: set sasl.oauthbearer.expected.%s", key, claim)
+		}
 	}
 	if t.keys != nil && t.expected.Issuer == "" {
 		o.Log.Warn().Msg("tokens of any issuer are accepted if the provider's keys have signed them, which may include its other " +
@@ -86,11 +99,16 @@ func newTokens(o Options) (*tokens, error) {
 func (t *tokens) enabled() bool { return t.keys != nil || t.unsecured }
 
 // UnsecuredTokens reports whether tokens are accepted without a signature, which is for tests only.
-func (a *Authority) UnsecuredTokens() bool { return a.logins.tokens.unsecured }
+func (a *Authority) UnsecuredTokens() bool {
+	return a.logins.anyTokens(func(t *tokens) bool { return t.unsecured })
+}
 
 // LoginWithToken logs in the principal of a JSON Web Token. Errors are as for LoginWithPassword.
 func (a *Authority) LoginWithToken(ctx context.Context, token string) (Session, error) {
-	t := a.logins.tokens
+	return a.loginWithToken(ctx, a.logins.tokens, token)
+}
+
+func (a *Authority) loginWithToken(ctx context.Context, t *tokens, token string) (Session, error) {
 	if !t.enabled() {
 		return Session{}, &LoginError{"tokens are not accepted here"}
 	}
@@ -181,7 +199,7 @@ func (t *tokens) session(payload []byte, now time.Time) (Session, error) {
 	if err := claims.ValidateWithLeeway(t.expected.WithTime(now), t.skew); err != nil {
 		return Session{}, &LoginError{explainClaims(err)}
 	}
-	if len(claims.Audience) > 0 && len(t.expected.AnyAudience) == 0 && !t.unsecured { // RFC 7519, section 4.1.3
+	if len(claims.Audience) > 0 && len(t.expected.AnyAudience) == 0 && !t.unsecured && !t.anyAudience { // RFC 7519, section 4.1.3
 		return Session{}, &LoginError{"the token has an audience, and the node expects none: set sasl.oauthbearer.expected.audience"}
 	}
 	granted := scopes(all[t.scopeClaim])
@@ -231,6 +249,7 @@ func scopes(claim any) []string {
 // acknowledged that (RFC 7628, section 3.2.2).
 type oauth struct {
 	authority *Authority
+	tokens    *tokens
 	session   Session
 	rejected  *LoginError // why the challenge was sent, or nil
 }
@@ -264,7 +283,7 @@ func (o *oauth) step(ctx context.Context, message []byte) (answer []byte, done b
 	if token == "" {
 		return nil, true, &LoginError{"the message has no bearer token"}
 	}
-	o.session, err = o.authority.LoginWithToken(ctx, token)
+	o.session, err = o.authority.loginWithToken(ctx, o.tokens, token)
 	if errors.As(err, &o.rejected) {
 		return []byte(errorChallenge), false, nil
 	}

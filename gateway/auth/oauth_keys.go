@@ -44,13 +44,13 @@ type keySource struct {
 	fetching chan struct{} // closed when the attempt in progress ends; nil if there is none
 }
 
-func newKeySource(location string, o Options) (*keySource, error) {
+func newKeySource(location, listener string, o Options) (*keySource, error) {
 	const key = "sasl.oauthbearer.jwks.endpoint."
 	u, err := url.Parse(location)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" && u.Scheme != "file" {
 		return nil, fmt.Errorf("config %surl: want a URL with https, http or file", key)
 	}
-	refresh, err := strconv.ParseInt(ListenerConfig(o.Static, "", "", key+"refresh.ms"), 10, 64)
+	refresh, err := strconv.ParseInt(ListenerConfig(o.Static, listener, OAuthBearer, key+"refresh.ms"), 10, 64)
 	if err != nil || refresh <= 0 {
 		return nil, fmt.Errorf("config %srefresh.ms: want a positive number", key)
 	}

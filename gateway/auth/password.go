@@ -32,7 +32,7 @@ func (a *Authority) LoginWithPassword(ctx context.Context, from netip.Addr, user
 
 // HasLogins reports whether passwords and tokens mean anything: rights are enforced, or somebody could log in.
 func (a *Authority) HasLogins() bool {
-	return a.Mode() == On || len(a.logins.static) > 0 || a.logins.tokens.enabled() || a.o.Image().Security().HasUsers()
+	return a.Mode() == On || len(a.logins.static) > 0 || a.logins.anyTokens((*tokens).enabled) || a.o.Image().Security().HasUsers()
 }
 
 // loginWithPassword logs a user in at a Kafka listener. "" stands for the other protocols, for which the static users of

@@ -194,4 +194,9 @@ var logKeys = []*Key{
 		Doc:    "How many threads move replicas from one of the node's directories to another.",
 		Effect: "Accepted; has no effect here: one replica moves at a time.",
 	},
+	{
+		Name: "max.decompressed.message.bytes", Type: Int, Default: is("2147483639"), allowed: between(1, 2147483639),
+		Doc:    "The largest decompressed record, in topics without a value of their own.",
+		Effect: ownDecompression,
+	},
 }

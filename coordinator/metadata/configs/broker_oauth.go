@@ -138,4 +138,14 @@ var oauthKeys = []*Key{
 		Doc: "Whether clients may authenticate with tokens without a signature, as any user. This is for tests only; the log and /readyz " +
 			"report it.",
 	},
+	{
+		Name: "sasl.oauthbearer.allow.unverified.audience", Type: Boolean, Default: is("false"), ReadOnly: true,
+		Doc:    "Whether tokens for any audience are accepted while sasl.oauthbearer.expected.audience is empty.",
+		Effect: "If neither is set, the node starts, and accepts only tokens without an audience.",
+	},
+	{
+		Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: is("false"), ReadOnly: true,
+		Doc:    "Whether tokens of any issuer are accepted while sasl.oauthbearer.expected.issuer is empty.",
+		Effect: "If neither is set, they are accepted, with a warning. Only an explicit false keeps the node from starting.",
+	},
 }

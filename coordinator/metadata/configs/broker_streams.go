@@ -68,4 +68,19 @@ var streamsKeys = []*Key{
 			"own.",
 		Effect: noStreams,
 	},
+	{
+		Name: "group.streams.assignors", Type: List, Default: is("sticky"), ReadOnly: true,
+		Doc:    "The assignors that streams groups can choose. The first is the default.",
+		Effect: noStreams,
+	},
+	{
+		Name: "group.streams.rack.aware.assignment.tags", Type: List, Default: is(""), ReadOnly: true,
+		Doc:    "The node's default for streams.rack.aware.assignment.tags.",
+		Effect: noStreams,
+	},
+	{
+		Name: "group.streams.topology.description.plugin.class", Type: Class, ReadOnly: true,
+		Doc:    "The class that stores the topologies of streams groups.",
+		Effect: noStreams,
+	},
 }

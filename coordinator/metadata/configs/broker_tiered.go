@@ -144,4 +144,14 @@ var tieredKeys = []*Key{
 		Doc:    "Whether tiered storage is enabled.",
 		Effect: noTiered,
 	},
+	{
+		Name: "log.remote.copy.lag.bytes", Type: Long, Default: is("-1"), allowed: atLeast(-1),
+		Doc:    "The node's default for remote.copy.lag.bytes.",
+		Effect: noTiered,
+	},
+	{
+		Name: "log.remote.copy.lag.ms", Type: Long, Default: is("0"), allowed: atLeast(-1),
+		Doc:    "The node's default for remote.copy.lag.ms.",
+		Effect: noTiered,
+	},
 }

@@ -25,7 +25,7 @@ var ownKeys = map[string]bool{
 	LeaderRacks: true, DefaultLeaderRacks: true, RackAwareReads: true, NATSHeaderEncoding: true,
 }
 
-// kafkaKey is a line of testdata/kafka-4.3.1.tsv.
+// kafkaKey is a line of testdata/kafka-4.4.0.tsv.
 type kafkaKey struct {
 	resource                             msg.ResourceType
 	name, kind, value, update, sensitive string
@@ -41,7 +41,7 @@ var raisedLimits = map[string]string{
 
 func kafkaKeys(t *testing.T) []kafkaKey {
 	t.Helper()
-	text, err := os.ReadFile("testdata/kafka-4.3.1.tsv")
+	text, err := os.ReadFile("testdata/kafka-4.4.0.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Package configs defines every topic, broker and group config of Kafka 4.3, and those that only this project has. It
+// Package configs defines every topic, broker and group config of Kafka 4.4, and those that only this project has. It
 // knows their types, defaults, allowed values and documentation, their effect here, and where a value in force comes
 // from.
 //

@@ -49,4 +49,6 @@ const (
 	anyCertificate = "Accepted; has no effect here: a certificate may be replaced by any other one."
 	plainKeys      = "Accepted; has no effect here: keys are read from PEM files that are not encrypted."
 	onlyPEM        = "Accepted; has no effect here: the files are PEM files."
+
+	ownDecompression = "Accepted; has no effect here: records are validated through a small window, and a batch may decompress to 256 MiB."
 )

@@ -95,4 +95,16 @@ var groupKeys = []*Key{
 		Doc:     "How long a member of this streams group may be silent before its tasks move.",
 		Effect:  noStreams,
 	},
+	{
+		Name: "streams.assignor.name", Type: String, Default: is("sticky"),
+		Synonym: "group.streams.assignors",
+		Doc:     "The assignor of this streams group.",
+		Effect:  noStreams,
+	},
+	{
+		Name: "streams.rack.aware.assignment.tags", Type: List, Default: is(""),
+		Synonym: "group.streams.rack.aware.assignment.tags",
+		Doc:     "The client tags over whose values standby tasks are spread.",
+		Effect:  noStreams,
+	},
 }

@@ -40,6 +40,9 @@ func listenerKey(name string) (*Key, bool) {
 	if k, ok := byName[msg.BrokerResource][base]; ok && ofListener(k) {
 		return k.forListener(name), true
 	}
+	if k, ok := byName[msg.BrokerResource][mechanismBase]; ok && strings.EqualFold(mechanism, "oauthbearer") && ofOAuth(k) {
+		return k.forListener(name), true
+	}
 	if mechanism != "" && slices.Contains(mechanismKeys, mechanismBase) {
 		return byName[msg.BrokerResource][mechanismBase].forListener(name), true
 	}
@@ -48,11 +51,15 @@ func listenerKey(name string) (*Key, bool) {
 
 // ofListener reports whether a config can be set for a single listener.
 func ofListener(k *Key) bool {
-	if slices.Contains(listenerKeys, k.Name) {
+	if slices.Contains(listenerKeys, k.Name) || ofOAuth(k) {
 		return true
 	}
 	about := strings.HasPrefix(k.Name, "ssl.") || strings.HasPrefix(k.Name, "sasl.") || strings.HasPrefix(k.Name, "principal.")
 	return k.PerNode && about
+}
+
+func ofOAuth(k *Key) bool {
+	return strings.HasPrefix(k.Name, "sasl.oauthbearer.") || strings.HasPrefix(k.Name, "sasl.login.")
 }
 
 // forListener returns the key with a listener's name. As in Kafka, all of them are read-only.

@@ -277,4 +277,22 @@ var topicKeys = []*Key{
 			"instead of on disk. This is faster, but acknowledged records are lost if the machines of a majority crash or " +
 			"lose power at the same time. The crash of a process loses nothing.",
 	},
+	{
+		Name: "remote.copy.lag.bytes", Type: Long, Default: is("-1"),
+		allowed: atLeast(-1), Synonym: "log.remote.copy.lag.bytes",
+		Doc:    "How many newer bytes a log must have before a segment is copied to remote storage.",
+		Effect: noTiered,
+	},
+	{
+		Name: "remote.copy.lag.ms", Type: Long, Default: is("0"),
+		allowed: atLeast(-1), Synonym: "log.remote.copy.lag.ms",
+		Doc:    "How old a segment must be before it is copied to remote storage.",
+		Effect: noTiered,
+	},
+	{
+		Name: "max.decompressed.message.bytes", Type: Int, Default: is("2147483639"),
+		allowed: between(1, 2147483639), Synonym: "max.decompressed.message.bytes",
+		Doc:    "The largest record of a compressed batch, when it is decompressed.",
+		Effect: ownDecompression,
+	},
 }
