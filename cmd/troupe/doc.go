@@ -10,6 +10,7 @@
 // local cluster (local.go).
 //
 // The commands and flags of rpk, kcat and Kafka's scripts are mapped to ours by the tables in spelling_*.go. help.go lays out the help.
+// Under the name of such a script, the program is that script (kafka_scripts.go, kafka_server.go).
 //
 // Files are parsed by the packages below this one, which know no commands: input, settingsfile, clientconfig and offsetsfile. The
 // parts of a node are put together by cmd/node. Imports and backups are done by gateway/mirror/importer and gateway/mirror/backup.

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/cmd/troupe/kafkascripts"
 )
 
 // Exit codes of the command.
@@ -34,13 +37,20 @@ type shell struct {
 }
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == "serve" {
+	program := strings.TrimSuffix(filepath.Base(os.Args[0]), ".sh")
+	if len(os.Args) > 1 && os.Args[1] == "serve" || program == kafkaServerName {
 		raiseTimerSlack()
 	}
 	s := shell{in: os.Stdin, out: os.Stdout, err: os.Stderr, lookup: os.LookupEnv}
 	for _, pair := range os.Environ() {
 		name, _, _ := strings.Cut(pair, "=")
 		s.variables = append(s.variables, name)
+	}
+	switch {
+	case program == kafkaServerName:
+		os.Exit(s.runKafkaServer(context.Background(), os.Args[1:]))
+	case kafkascripts.Has(program):
+		os.Exit(s.runKafkaScript(context.Background(), program, os.Args[1:]))
 	}
 	os.Exit(s.run(context.Background(), os.Args[1:]))
 }

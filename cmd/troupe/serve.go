@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
@@ -44,6 +46,7 @@ func (s shell) serve() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		set.ofKafka = slices.DeleteFunc(slices.Sorted(slices.Values(s.variables)), func(name string) bool { return !dropin.IsVariable(name) })
 		return serve(c.Context(), &set, strange, s.lookup, c.OutOrStdout(), c.ErrOrStderr())
 	}
 	return c
@@ -64,6 +67,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	}
 	if len(strange) > 0 {
 		o.Log.Warn().Strs("variables", strange).Msg("ignoring environment variables that are not settings")
+	}
+	if len(set.ofKafka) > 0 {
+		o.Log.Warn().Strs("variables", set.ofKafka).Msg("ignoring Kafka's variables: they apply in the drop-in image; see docs/drop-in.md")
 	}
 	makeRoomForSyncs(lookup)
 	if o.Memory, err = set.availableMemory(); err != nil {
@@ -95,6 +101,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	}
 	if _, err := fmt.Fprintln(out, readyLine(n, set)); err != nil {
 		o.Log.Warn().Err(err).Msg("can't write the ready line to standard output")
+	}
+	if set.container != nil {
+		fmt.Fprintln(out, dropin.ReadyLine(set.nodeID))
 	}
 	manager.notify(stateReady)
 	<-ctx.Done()
@@ -153,6 +162,10 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 	if s.tls != "" {
 		if o.TLS, err = certificates.Open(certificates.InDirectory(s.tls), clock.System(), log); err != nil {
 			return o, fmt.Errorf("tls %s: %w; `troupe cert` makes the files", s.tls, err)
+		}
+	} else if s.container != nil && s.container.Certificates != nil {
+		if o.TLS, err = certificates.Open(*s.container.Certificates, clock.System(), log); err != nil {
+			return o, err
 		}
 	}
 	return o, o.Check()

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/settingsfile"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
@@ -57,6 +58,9 @@ type settings struct {
 	origins map[string]origin
 	// fileNotes explain how the file was read.
 	fileNotes []string
+	// container is set if the settings are those of a Kafka container. Otherwise ofKafka are the variables that only it would use.
+	container *dropin.Plan
+	ofKafka   []string
 }
 
 // origin is the source of a setting's value.
@@ -174,6 +178,11 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 			return misuse{err}
 		}
 	}
+	return s.resolveWith(f, file, lookup)
+}
+
+// resolveWith is resolve for a file that has been read.
+func (s *settings) resolveWith(f *pflag.FlagSet, file settingsfile.File, lookup func(string) (string, bool)) error {
 	from := sources{parsed: *s, flags: f, file: file.Values, lookup: lookup}
 	if err := s.merge(f, file.Values, lookup); err != nil {
 		return err
@@ -183,6 +192,7 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)
 	}
 	s.fileNotes = file.Notes
+	s.yieldPeerPort()
 	return from.checkProtections(s)
 }
 

@@ -37,6 +37,21 @@ func (s *settings) useKafkaListeners() error {
 	return nil
 }
 
+// yieldPeerPort closes the default peer listener of a single node if its file has a Kafka listener there, as many of Kafka's have.
+func (s *settings) yieldPeerPort() {
+	if s.origins["peer"] != fromDefault || s.origins["kafka"] != fromFile(s.file) || len(s.seeds) > 0 {
+		return
+	}
+	for _, text := range s.kafka {
+		name, address := named(text)
+		host, ok := strings.CutSuffix(address, ":9093")
+		if ok && slices.Contains([]string{"", "0.0.0.0", "[::]", "localhost", "127.0.0.1"}, host) {
+			s.peer = "off"
+			s.fileNotes = append(s.fileNotes, "listener "+name+" has the port of --peer: give another --peer before you add nodes")
+		}
+	}
+}
+
 func sameListeners(a, b []string) bool {
 	full := func(listeners []string) []string {
 		var texts []string

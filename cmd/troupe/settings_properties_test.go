@@ -41,6 +41,14 @@ func TestServerPropertiesThatWouldMeanSomethingElseAreRejected(t *testing.T) {
 	}
 }
 
+func TestClientListenerOfAFileGetsTheDefaultPeerPort(t *testing.T) {
+	for host, want := range map[string]string{"": "off", "localhost": "off", "10.0.0.1": "127.0.0.1:9093"} {
+		if s, err := resolved(t, nil, nil, "listeners=PLAINTEXT://"+host+":9093"); err != nil || s.peer != want {
+			t.Errorf("host %q: got the peer listener %s and %v, want %s", host, s.peer, err, want)
+		}
+	}
+}
+
 func TestKeysOfZooKeeperAreIgnoredWithANote(t *testing.T) {
 	s, err := resolved(t, []string{"--seeds", "a:9093,b:9093"}, nil, "zookeeper.connect=a:2181\nzookeeper.connection.timeout.ms=18000\n")
 	if err != nil {

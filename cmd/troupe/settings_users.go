@@ -9,8 +9,16 @@ import (
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
-// firstUsers returns what reads the file of --users, or nil if there is none.
+// firstUsers returns what reads the file of --users or else returns a Kafka container's users, or nil if there are none.
 func (s *settings) firstUsers() func() ([]node.User, error) {
+	if s.users == "" && s.container != nil && len(s.container.Users) > 0 {
+		return func() (users []node.User, _ error) {
+			for _, name := range sortedKeys(s.container.Users) {
+				users = append(users, node.User{Name: name, Password: s.container.Users[name]})
+			}
+			return users, nil
+		}
+	}
 	if s.users == "" {
 		return nil
 	}

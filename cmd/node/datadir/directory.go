@@ -55,8 +55,8 @@ func isMountPoint(dir string) bool {
 		own.Dev != parent.Dev
 }
 
-// writeDurably writes a file atomically: after a crash the file is complete or unchanged.
-func writeDurably(path string, text []byte) error {
+// WriteDurably writes a file atomically: after a crash the file is complete or unchanged.
+func WriteDurably(path string, text []byte) error {
 	next := path + ".new"
 	f, err := os.OpenFile(next, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600) // it may hold the cluster's secret
 	if err != nil {

@@ -86,7 +86,7 @@ func writeWithCopy(path string, text []byte) error {
 		if old, _ := os.ReadFile(file); bytes.Equal(old, text) {
 			continue
 		}
-		if err := writeDurably(file, text); err != nil {
+		if err := WriteDurably(file, text); err != nil {
 			return err
 		}
 	}

@@ -111,7 +111,7 @@ func (b *PeerAddresses) save() {
 	}
 	text, err := json.Marshal(b.known)
 	if err == nil {
-		err = writeDurably(b.path, append(text, '\n'))
+		err = WriteDurably(b.path, append(text, '\n'))
 	}
 	if err != nil {
 		b.log.Warn().Err(err).Str("file", b.path).

@@ -1,0 +1,94 @@
+package dropin
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+var (
+	aboutSecurity = regexp.MustCompile(`(^|[._-])(acls?|m?tls|super|users?)($|[._-])|ssl|sasl|jaas|auth|secur|kerberos|ldap|rbac|password|` +
+		`keystore|truststore|principal|encrypt|fips`)
+	// protectsNothing matches keys that look like security, but don't restrict the clients of a Kafka broker either: those for its
+	// connections to other services, for clients in its container, for encrypted keys, and Bitnami's where no listener needs them.
+	protectsNothing = regexp.MustCompile(`^(zookeeper|jmx|rest|confluent\.(telemetry|metrics|license|support|balancer))\.|` +
+		`^(security\.protocol|(client\.)?sasl\.mechanisms?|ssl\.\w+\.credentials|certificate\.password|tls\.type|` +
+		`(client|controller|inter\.broker)\.(user|password)s?)(\.file)?$`)
+	securedListener = regexp.MustCompile(`(SSL|SASL_PLAINTEXT)://`)
+	// securityPlugIn matches the configs whose classes decide who a client is, or what it may do.
+	securityPlugIn = regexp.MustCompile(`(authorizer\.class\.name|policy\.class\.name|security\.providers|` +
+		`(principal\.builder|server\.callback\.handler|engine\.factory|jwt\.validator)\.class)$`)
+)
+
+func lookUp(key string) *configs.Key {
+	k, _ := configs.Lookup(msg.BrokerResource, key)
+	return k
+}
+
+// isBuiltIn reports whether a class comes with Kafka.
+func isBuiltIn(class string) bool {
+	return strings.HasPrefix(class, "org.apache.kafka.") || strings.HasPrefix(class, "kafka.security.") ||
+		strings.HasSuffix(class, ".Krb5LoginModule")
+}
+
+// takeConfigs makes the remaining properties broker configs.
+func (t *translation) takeConfigs() error {
+	var errs []error
+	for _, key := range slices.Sorted(maps.Keys(t.properties)) {
+		if err := t.takeConfig(key, t.properties[key]); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", t.name(key), err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (t *translation) takeConfig(key, value string) error {
+	k := lookUp(key)
+	ofListener := strings.HasPrefix(key, "listener.name.")
+	switch {
+	case strings.Contains(value, "${") && t.properties["config.providers"] != "":
+		return errors.New("config providers are not supported: write the value itself")
+	case k == nil:
+		t.Ignored = append(t.Ignored, t.name(key))
+		return checkUnknown(key, value)
+	case key == jaasKey, ofListener && !slices.ContainsFunc(t.clients, func(l listener) bool { return strings.HasPrefix(key, l.prefix()) }):
+		t.Ignored = append(t.Ignored, t.name(key)) // as in Kafka, their users can't authenticate as clients
+		return nil
+	case securityPlugIn.MatchString(key) && !isBuiltIn(value):
+		return fmt.Errorf("there are no Java plug-ins, so %s would not protect the node: use Kafka's own authentication and ACLs", value)
+	case ofListener && strings.HasSuffix(key, ".ssl.principal.mapping.rules"):
+		return fmt.Errorf("the rules are the same for all listeners here: use %s", t.name("ssl.principal.mapping.rules"))
+	case k.Type == configs.Boolean || strings.HasSuffix(key, "ssl.client.auth"):
+		value = strings.ToLower(value)
+	}
+	if strings.HasPrefix(k.Effect, "Accepted; has no effect") {
+		t.Ignored = append(t.Ignored, t.name(key))
+		if k.Parse(value) != nil { // it may be valid in another version of Kafka
+			return nil
+		}
+	}
+	if value == "" {
+		return nil
+	}
+	t.Settings["set"] = append(t.Settings["set"], key+"="+value)
+	return k.Parse(value)
+}
+
+// checkUnknown returns an error if it is not safe to ignore a property that is no config.
+func checkUnknown(key, value string) error {
+	if near := input.Nearest(key, []string{votersKey, zooKeeperKey, "controller.quorum.bootstrap.servers"}, 3); near != "" && near != key {
+		return fmt.Errorf("there is no such config, and without it the node would form a cluster of its own; did you mean %s?", near)
+	}
+	if (aboutSecurity.MatchString(key) || securedListener.MatchString(value)) && !protectsNothing.MatchString(key) {
+		return errors.New("it concerns security, and would have no effect: correct its name, or remove it; `troupe config --all` lists " +
+			"the configs")
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package dropin
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
+)
+
+// The images' default data directories. Apache's exist only if a volume is mounted there.
+const (
+	confluentData = "/var/lib/kafka/data"
+	bitnamiData   = "/bitnami/kafka/data"
+)
+
+var apacheData = []string{"/tmp/kafka-logs", "/tmp/kraft-combined-logs"}
+
+// takeDirectories chooses the data directories. It rejects Kafka's data wherever an image would have used it: a node that started
+// beside it would look as if it had lost all topics.
+func (t *translation) takeDirectories() error {
+	dirs := input.Split(cmp.Or(t.Env["TROUPE_DATA"], t.take("log.dirs"), t.take("log.dir")), ",")
+	used := slices.Concat(dirs, input.Split(t.properties["metadata.log.dir"], ","))
+	if len(dirs) == 0 {
+		for _, dir := range append([]string{confluentData, bitnamiData}, apacheData...) {
+			used = append(used, filepath.Join(t.Root, dir))
+		}
+		dirs = []string{cmp.Or(t.find(apacheData...), filepath.Join(t.Root, confluentData))}
+		if t.hasBitnamiVolume() {
+			dirs = []string{filepath.Join(t.Root, bitnamiData)}
+		}
+	}
+	for _, dir := range used {
+		if _, err := os.Stat(filepath.Join(dir, "meta.properties")); err == nil {
+			return fmt.Errorf("%s has Kafka's data (meta.properties), which Troupe neither reads nor changes: mount a new volume there, "+
+				"and copy the topics that you need with `troupe import`", dir)
+		}
+	}
+	t.set("data", dirs...)
+	return nil
+}
+
+// hasBitnamiVolume reports whether something is mounted at or below /bitnami.
+func (t *translation) hasBitnamiVolume() bool {
+	mounts, _ := os.ReadFile(filepath.Join(t.Root, "/proc/self/mounts")) // outside of Linux there is no container
+	return strings.Contains(string(mounts), " /bitnami ") || strings.Contains(string(mounts), " /bitnami/")
+}

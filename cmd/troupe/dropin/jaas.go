@@ -1,0 +1,80 @@
+package dropin
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
+)
+
+var (
+	jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?["']?(?:file:)?([^\s"']+)`)
+	// jaasPiece matches a text in quotes, a comment, or one character.
+	jaasPiece = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|//[^\n]*|/\*.*?\*/|.`)
+)
+
+// readJAASFile returns the sections of the file that a JVM option names, or else of Bitnami's. It returns nil if there is none.
+func (t *translation) readJAASFile() (map[string][]string, error) {
+	path := t.findBitnamiConfig("kafka_jaas.conf")
+	for _, name := range slices.Sorted(maps.Keys(t.Env)) {
+		found := jaasOption.FindStringSubmatch(t.Env[name])
+		if found == nil {
+			continue
+		}
+		path = found[1]
+		if copied, ok := strings.CutPrefix(path, "/opt/bitnami/kafka/config/"); ok && t.findBitnamiConfig(copied) != "" {
+			path = t.findBitnamiConfig(copied)
+		}
+		if name == "KAFKA_OPTS" && len(strings.Fields(t.take("opts"))) > 1 {
+			t.Ignored = append(t.Ignored, "KAFKA_OPTS (except for the JAAS file)")
+		}
+	}
+	if path == "" {
+		return nil, nil
+	}
+	text, err := input.ReadAnyTextFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("reading the JAAS file: %w", err)
+	}
+	sections, err := splitJAASFile(text)
+	if err != nil {
+		return nil, fmt.Errorf("invalid JAAS file %s: %w", path, err)
+	}
+	return sections, nil
+}
+
+// splitJAASFile returns the login modules of each section, in the format of sasl.jaas.config.
+func splitJAASFile(text string) (map[string][]string, error) {
+	sections, section := map[string][]string{}, ""
+	var pending strings.Builder
+	invalid := errors.New(`want KafkaServer { CLASS required NAME="VALUE" …; };`)
+	for _, piece := range jaasPiece.FindAllString(text, -1) {
+		switch before := strings.TrimSpace(pending.String()); {
+		case strings.HasPrefix(piece, "//") || strings.HasPrefix(piece, "/*"):
+			pending.WriteByte(' ')
+			continue
+		case strings.Contains(piece, "${"):
+			return nil, errors.New("${…} is not expanded here: write the value itself")
+		case !strings.Contains("{;}", piece):
+			pending.WriteString(piece)
+			continue
+		case piece == "{" && section == "":
+			section = strings.Trim(before, `"`)
+		case piece == ";" && section != "":
+			sections[section] = append(sections[section], before+";")
+		case before != "" || piece == "{":
+			return nil, invalid
+		default:
+			section = ""
+		}
+		pending.Reset()
+	}
+	if section != "" || strings.TrimSpace(pending.String()) != "" {
+		return nil, invalid
+	}
+	return sections, nil
+}

@@ -1,0 +1,149 @@
+package kafkascripts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const consumerFlags = "topic= include|whitelist= from-beginning group= partition= offset= max-messages= timeout-ms= isolation-level= " +
+	"command-config|consumer.config= command-property|consumer-property= formatter-config= formatter-property|property="
+
+var formatterDefaults = format{
+	"print.timestamp": "false", "print.partition": "false", "print.offset": "false", "print.headers": "false", "print.key": "false",
+	"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",", "null.literal": "null",
+}
+
+// commitTimeout is how long the last commit may take.
+const commitTimeout = 10 * time.Second
+
+func (c *call) consume(ctx context.Context) error {
+	f, err := c.readFormat("formatter", formatterDefaults)
+	opts, invalid := c.consumerOptions()
+	if err := cmp.Or(err, invalid); err != nil {
+		return err
+	}
+	limit := c.number("max-messages", 32, -1)
+	if c.patience = time.Duration(c.number("timeout-ms", 32, -1)) * time.Millisecond; c.patience < 0 {
+		c.patience = math.MaxInt64 / 2
+	}
+	c.printDeprecations("Option")
+	if err := c.connect(ctx, opts...); err != nil {
+		return err
+	}
+	n, err := c.printRecords(ctx, f, limit)
+	if err != nil && ctx.Err() == nil { // Kafka's exits with 0, also after its timeout
+		fmt.Fprintln(c.Err, "Error processing message, terminating consumer process:", asException(err))
+	}
+	fmt.Fprintf(c.Err, "Processed a total of %d messages\n", n)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
+	defer cancel()
+	return c.client.CommitMarkedOffsets(ctx)
+}
+
+func (c *call) consumerOptions() ([]kgo.Opt, error) {
+	p := c.properties
+	p["client.id"] = cmp.Or(p["client.id"], "console-consumer")
+	source, err := c.oneOf("topic", "include")
+	start, group := kgo.NewOffset().AtEnd(), cmp.Or(c.text("group"), p["group.id"])
+	switch from := cmp.Or(c.text("offset"), p["auto.offset.reset"]); {
+	case c.has("from-beginning") && cmp.Or(from, "earliest") != "earliest":
+		return nil, errors.New("--from-beginning contradicts --offset or auto.offset.reset: remove one of them")
+	case c.has("from-beginning") || from == "earliest":
+		start = start.AtStart()
+	case from == "" || from == "latest":
+	case c.number("offset", 64, -1) >= 0:
+		start = start.At(c.number("offset", 64, -1))
+	default:
+		return nil, fmt.Errorf("invalid start: got %q, want earliest, latest, or for --offset a number", from)
+	}
+	opts := []kgo.Opt{kgo.ConsumeResetOffset(start), kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(5 * time.Second)}
+	switch {
+	case c.has("partition") && group != "":
+		return nil, failf("Options group and partition cannot be specified together.")
+	case c.has("partition"):
+		partition := map[int32]kgo.Offset{int32(c.number("partition", 32, 0)): start}
+		opts = append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.text("topic"): partition}))
+	case source == "include":
+		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics(topicPattern(c.text("include"))))
+	default:
+		opts = append(opts, kgo.ConsumeTopics(c.text("topic")))
+	}
+	if group != "" {
+		opts = append(opts, kgo.ConsumerGroup(group), kgo.AutoCommitMarks(), kgo.Balancers(kgo.RangeBalancer()))
+	}
+	switch level := cmp.Or(c.text("isolation-level"), p["isolation.level"]); level {
+	case "", "read_uncommitted":
+	case "read_committed":
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	default:
+		return nil, fmt.Errorf("invalid isolation level: got %q, want read_committed or read_uncommitted", level)
+	}
+	return opts, cmp.Or(err, c.onlyWith("topic", "partition"), c.onlyWith("partition", "offset"),
+		c.checkClientProperties("group.id", "auto.offset.reset", "isolation.level", "enable.auto.commit"))
+}
+
+// printRecords prints up to limit records, or all if that is negative. A group commits only what was printed.
+func (c *call) printRecords(ctx context.Context, f format, limit int64) (n int64, _ error) {
+	for n != limit {
+		poll, cancel := context.WithTimeout(ctx, c.patience)
+		fetches := c.client.PollRecords(poll, int(limit-n))
+		cancel()
+		for r := range fetches.RecordsAll() {
+			if _, err := io.WriteString(c.Out, f.formatRecord(r)); err != nil {
+				return n, err
+			}
+			n++
+			if c.properties["enable.auto.commit"] != "false" {
+				c.client.MarkCommitRecords(r)
+			}
+		}
+		err := fetches.Err()
+		switch code, isCode := errors.AsType[*kerr.Error](err); {
+		case errors.Is(err, context.DeadlineExceeded):
+			return n, brokerError(kerr.RequestTimedOut, "no record within --timeout-ms")
+		case ctx.Err() != nil, isCode && strings.HasSuffix(code.Message, "_FAILED"):
+			return n, err
+		case err != nil: // the client tries again
+			fmt.Fprintln(c.Err, "WARN", err)
+		}
+	}
+	return n, nil
+}
+
+func (f format) formatRecord(r *kgo.Record) string {
+	text := func(b []byte) string {
+		if b == nil {
+			return f["null.literal"]
+		}
+		return string(b)
+	}
+	var fields, headers []string
+	add := func(name, text string) {
+		if f.isOn("print." + name) {
+			fields = append(fields, text)
+		}
+	}
+	for _, h := range r.Headers {
+		headers = append(headers, h.Key+":"+text(h.Value))
+	}
+	kind := "CreateTime:"
+	if r.Attrs.TimestampType() > 0 {
+		kind = "LogAppendTime:"
+	}
+	add("timestamp", fmt.Sprint(kind, r.Timestamp.UnixMilli()))
+	add("partition", fmt.Sprint("Partition:", r.Partition))
+	add("offset", fmt.Sprint("Offset:", r.Offset))
+	add("headers", cmp.Or(strings.Join(headers, f["headers.separator"]), "NO_HEADERS"))
+	add("key", text(r.Key))
+	add("value", text(r.Value))
+	return strings.Join(fields, f["key.separator"]) + f["line.separator"]
+}

@@ -1,0 +1,7 @@
+// Package kafkascripts stands in for the client scripts of Kafka 4.4, as far as health checks and init scripts use them. They have
+// Kafka's standard output and exit codes. On standard error there is one line in place of a stack trace. Any other flag or property is
+// rejected by name.
+//
+// script.go runs a script and flags.go parses its arguments. Each other file adapts one script to gateway/ops and the admin client.
+// test/dropin compares them with a transcript of Kafka's.
+package kafkascripts

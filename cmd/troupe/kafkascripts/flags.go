@@ -1,0 +1,188 @@
+package kafkascripts
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
+)
+
+const commonFlags = " bootstrap-server= command-config= help version"
+
+// arguments are those of a script.
+type arguments struct {
+	// values has each flag under its first name. renamed has the other names that were used, each with the first one.
+	values  map[string][]string
+	renamed [][2]string
+	// words are the arguments that are no flags.
+	words []string
+	// invalid is the first error of number.
+	invalid error
+}
+
+// parseArguments parses flags as Kafka's scripts do: with one or two dashes, and with any unambiguous abbreviation.
+func parseArguments(flags string, args []string) (arguments, error) {
+	a := arguments{values: map[string][]string{}}
+	for i := 0; i < len(args); i++ {
+		if !strings.HasPrefix(args[i], "-") {
+			a.words = append(a.words, args[i])
+			continue
+		}
+		typed, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
+		name, takesValue := findFlag(flags, typed)
+		switch {
+		case typed == "zookeeper":
+			return a, errors.New("zookeeper is not a recognized option: Troupe does not use ZooKeeper, so give --bootstrap-server")
+		case name == "":
+			return a, fmt.Errorf("%s is not a recognized option in Troupe", typed)
+		case !takesValue && hasValue:
+			return a, fmt.Errorf("option %s takes no argument", typed)
+		case !takesValue || hasValue:
+		case i+1 < len(args) && !strings.HasPrefix(args[i+1], "--"):
+			i++
+			value = args[i]
+		case name != "compression-codec": // its value is optional
+			return a, fmt.Errorf("option %s requires an argument", typed)
+		}
+		a.values[name] = append(a.values[name], value)
+		if pair := [2]string{typed, name}; !strings.HasPrefix(name, typed) && !slices.Contains(a.renamed, pair) {
+			a.renamed = append(a.renamed, pair)
+		}
+	}
+	return a, nil
+}
+
+// findFlag returns the first name of a flag, or "".
+func findFlag(flags, typed string) (name string, takesValue bool) {
+	begun := map[string]bool{}
+	for flag := range strings.FieldsSeq(flags + commonFlags) {
+		flag, takesValue := strings.CutSuffix(flag, "=")
+		names := strings.Split(flag, "|")
+		if slices.Contains(names, typed) {
+			return names[0], takesValue
+		}
+		if strings.HasPrefix(names[0], typed) {
+			name, begun[names[0]] = names[0], takesValue
+		}
+	}
+	if len(begun) != 1 || typed == "timeout" { // in Kafka it is a flag of its own
+		return "", false
+	}
+	return name, begun[name]
+}
+
+func listFlags(flags string) string {
+	return strings.NewReplacer(" ", "\n  --", "|", ", --", "=", " VALUE").Replace(" " + strings.TrimSpace(flags+commonFlags))
+}
+
+func (a *arguments) has(name string) bool { return a.values[name] != nil }
+
+// text returns the value of a flag that can be given once, or "".
+func (a *arguments) text(name string) string {
+	if len(a.values[name]) > 1 {
+		a.invalid = cmp.Or(a.invalid, failf("Found multiple arguments for option %s, but you asked for only one", name))
+	}
+	return cmp.Or(a.values[name]...)
+}
+
+func (a *arguments) number(name string, bits int, absent int64) int64 {
+	if !a.has(name) {
+		return absent
+	}
+	n, err := strconv.ParseInt(a.text(name), 10, bits)
+	if err != nil {
+		a.invalid = cmp.Or(a.invalid, failf("Cannot parse argument '%s' of option %s", a.text(name), name))
+	}
+	return n
+}
+
+func (a *arguments) require(name string) error {
+	if a.text(name) == "" {
+		return failf("Missing required argument \"[%s]\"", name)
+	}
+	return nil
+}
+
+// oneOf returns the only one of some flags that is given.
+func (a *arguments) oneOf(names ...string) (string, error) {
+	given := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !a.has(name) })
+	if len(given) != 1 {
+		return "", failf("Command must include exactly one of: --%s", strings.Join(names, ", --"))
+	}
+	return given[0], nil
+}
+
+// onlyWith returns an error if one of some flags is given without the action that it belongs to.
+func (a *arguments) onlyWith(action string, names ...string) error {
+	if i := slices.IndexFunc(names, a.has); i >= 0 && !a.has(action) {
+		return failf("Option \"[%s]\" can only be used with option \"[%s]\"", names[i], action)
+	}
+	return nil
+}
+
+// readProperties returns those of the file that one flag names, overridden by the values KEY=VALUE of another.
+func (a *arguments) readProperties(file, pairs string) (map[string]string, error) {
+	all := map[string]string{}
+	if a.has(file) {
+		text, err := input.ReadAnyTextFile(a.text(file))
+		if err != nil {
+			return nil, err
+		}
+		if all, err = input.ParseProperties(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", a.text(file), err)
+		}
+	}
+	for _, pair := range a.values[pairs] {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return nil, fmt.Errorf("invalid --%s: want KEY=VALUE", pairs)
+		}
+		all[strings.TrimSpace(key)] = value
+	}
+	return all, nil
+}
+
+// format has the properties of a reader or formatter.
+type format map[string]string
+
+func (f format) isOn(key string) bool { return strings.EqualFold(strings.TrimSpace(f[key]), "true") }
+
+// readFormat returns the properties of the reader or the formatter. Only those with a default exist.
+func (a *arguments) readFormat(of string, defaults format) (format, error) {
+	given, err := a.readProperties(of+"-config", of+"-property")
+	all := maps.Clone(defaults)
+	for key, value := range given {
+		if _, ok := defaults[key]; !ok && value != "org.apache.kafka.common.serialization.StringDeserializer" {
+			return nil, fmt.Errorf("%s is not a recognized %s property in Troupe: want one of %s", key, of,
+				strings.Join(slices.Sorted(maps.Keys(defaults)), ", "))
+		}
+		all[key] = value
+	}
+	return all, err
+}
+
+// checkClientProperties rejects the client properties on the command line that would have no effect. A file may be an application's.
+func (a *arguments) checkClientProperties(known ...string) error {
+	known = append(known, "bootstrap.servers", "client.id", "default.api.timeout.ms", "security.protocol")
+	for _, pair := range a.values["command-property"] {
+		key, _, _ := strings.Cut(pair, "=")
+		if !slices.Contains(known, key) && !strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(key, "ssl.") {
+			return fmt.Errorf("%s is not a recognized client property in Troupe: want sasl.*, ssl.*, %s", key, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+// printDeprecations prints Kafka's warnings of the flags for properties that have new names.
+func (c *call) printDeprecations(prefix string) {
+	for _, names := range c.renamed {
+		if strings.HasSuffix(names[0], "property") || strings.HasSuffix(names[0], ".config") {
+			c.printf("%s --%s is deprecated and will be removed in a future version. Use --%s instead.\n", prefix, names[0], names[1])
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package kafkascripts
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mattn/go-isatty"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const producerFlags = "topic= sync compression-codec= request-required-acks= bootstrap-server|broker-list= " +
+	"command-config|producer.config= command-property|producer-property= reader-config= reader-property|property="
+
+// noMarker is a null.marker that no part of a line equals.
+const noMarker = "\n"
+
+var readerDefaults = format{
+	"parse.key": "false", "key.separator": "\t", "parse.headers": "false", "headers.delimiter": "\t", "headers.separator": ",",
+	"headers.key.separator": ":", "ignore.error": "false", "null.marker": noMarker,
+}
+
+func (c *call) produce(ctx context.Context) error {
+	f, err := c.readFormat("reader", readerDefaults)
+	opts, invalid := c.producerOptions()
+	if err := cmp.Or(c.require("topic"), err, invalid); err != nil {
+		return err
+	}
+	c.printDeprecations("Warning:")
+	if err := c.connect(ctx, opts...); err != nil {
+		return err
+	}
+	var sent kgo.FirstErrPromise
+	err = c.eachLine(ctx, func(n int, line string) error {
+		r, err := f.parseRecord(line)
+		if err != nil {
+			return fmt.Errorf("%w on line number %d: '%s'", err, n, line)
+		}
+		if c.has("sync") {
+			return c.client.ProduceSync(ctx, r).FirstErr()
+		}
+		c.client.Produce(context.WithoutCancel(ctx), r, sent.Promise())
+		return nil
+	})
+	return cmp.Or(err, sent.Err())
+}
+
+func (c *call) producerOptions() ([]kgo.Opt, error) {
+	p := c.properties
+	p["client.id"] = cmp.Or(p["client.id"], "console-producer")
+	if c.has("compression-codec") {
+		p["compression.type"] = cmp.Or(c.text("compression-codec"), "gzip")
+	}
+	codec, ok := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(),
+		"zstd": kgo.ZstdCompression(),
+	}[cmp.Or(p["compression.type"], "none")]
+	if !ok {
+		return nil, fmt.Errorf("invalid compression: got %q, want none, gzip, snappy, lz4 or zstd", p["compression.type"])
+	}
+	size, err := strconv.ParseInt(cmp.Or(p["max.request.size"], "1048576"), 10, 32)
+	if err != nil {
+		return nil, fmt.Errorf("invalid max.request.size: %w", err)
+	}
+	opts := []kgo.Opt{
+		kgo.DefaultProduceTopic(c.text("topic")), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(codec),
+		kgo.ProducerBatchMaxBytes(int32(size)), kgo.RecordDeliveryTimeout(max(c.patience, time.Second)), kgo.UnknownTopicRetries(-1),
+	}
+	switch acks := cmp.Or(c.text("request-required-acks"), p["acks"], "all"); acks {
+	case "all", "-1":
+	case "1":
+		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+	case "0":
+		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+	default:
+		return nil, fmt.Errorf("invalid acks: got %q, want all, -1, 0 or 1", acks)
+	}
+	if p["enable.idempotence"] == "false" {
+		opts = append(opts, kgo.DisableIdempotentWrite())
+	}
+	return opts, c.checkClientProperties("acks", "compression.type", "max.request.size", "enable.idempotence")
+}
+
+// eachLine visits the lines of standard input until that or ctx ends.
+func (c *call) eachLine(ctx context.Context, visit func(n int, line string) error) error {
+	r, w := io.Pipe() // unlike standard input, it can be interrupted
+	defer r.Close()
+	defer context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })()
+	go func() {
+		_, err := io.Copy(w, c.In)
+		w.CloseWithError(err)
+	}()
+	file, ok := c.In.(*os.File)
+	prompt, lines := ok && isatty.IsTerminal(file.Fd()), bufio.NewReader(r)
+	for n := 1; ; n++ {
+		if prompt {
+			c.printf(">")
+		}
+		line, err := lines.ReadString('\n')
+		if ctx.Err() != nil || err == io.EOF && line == "" {
+			return nil
+		}
+		if err == nil || err == io.EOF {
+			err = visit(n, strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// parseRecord parses [HEADERS][KEY]VALUE.
+func (f format) parseRecord(line string) (*kgo.Record, error) {
+	var err error
+	cut := func(text, separator string) (before, after string, found bool) {
+		if before, after, found = strings.Cut(text, f[separator]); !found && !f.isOn("ignore.error") {
+			err = cmp.Or(err, failf("No %s found", strings.ReplaceAll(separator, ".", " ")))
+		}
+		return before, after, found
+	}
+	field := func(enabled, separator string) []byte {
+		if !f.isOn(enabled) {
+			return nil
+		}
+		before, after, found := cut(line, separator)
+		if found {
+			line = after
+		}
+		return f.nullable(before, found)
+	}
+	r := &kgo.Record{}
+	if headers := field("parse.headers", "headers.delimiter"); headers != nil {
+		for pair := range strings.SplitSeq(string(headers), f["headers.separator"]) {
+			key, value, found := cut(pair, "headers.key.separator")
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: key, Value: f.nullable(value, found)})
+		}
+	}
+	r.Key = field("parse.key", "key.separator")
+	r.Value = f.nullable(line, true)
+	return r, err
+}
+
+func (f format) nullable(text string, present bool) []byte {
+	if !present || text == f["null.marker"] {
+		return nil
+	}
+	return []byte(text)
+}

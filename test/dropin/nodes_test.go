@@ -1,0 +1,177 @@
+package dropin
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/test/scratch"
+)
+
+// command returns the binary under the first word of a line, without an environment.
+func command(t *testing.T, line string) *exec.Cmd {
+	c := exec.CommandContext(t.Context(), program.Troupe(t))
+	c.Args, c.Env = strings.Fields(line), []string{}
+	return c
+}
+
+// expect runs a line, and checks its exit code and a part of its output.
+func expect(t *testing.T, line string, code int, want string) {
+	t.Helper()
+	c := command(t, line)
+	if got, _ := c.CombinedOutput(); c.ProcessState.ExitCode() != code || !strings.Contains(string(got), want) {
+		t.Fatalf("%s: got %v and %q, want exit code %d and %q", line, c.ProcessState, got, code, want)
+	}
+}
+
+// background starts a process, and returns a function that waits for a text in its output.
+func background(t *testing.T, c *exec.Cmd) (await func(text string)) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	c.Stdout, c.Stderr = log, log
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Wait() }) // its context has killed it
+	return func(text string) {
+		t.Helper()
+		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+			got, _ := os.ReadFile(log.Name())
+			if strings.Contains(string(got), text) {
+				return
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("%s: got %s, want %q", c.Args[0], got, text)
+			}
+		}
+	}
+}
+
+const started = "Transitioning from RECOVERY to RUNNING"
+
+func startServer(t *testing.T, variables ...string) (await func(string)) {
+	c := command(t, "kafka-server-start.sh /dev/null")
+	c.Env = append([]string{
+		"KAFKA_LOG_DIRS=" + scratch.Dir(t), "TROUPE_HTTP=off", "TROUPE_NATS=off", "KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS=1",
+		"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS=0",
+	}, variables...)
+	return background(t, c)
+}
+
+func writeFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// startCluster starts a service for each of some roles, and checks that the brokers form one cluster. The last is a broker.
+func startCluster(t *testing.T, roles []string, variables ...string) {
+	clients, peers := ports.Free(t, len(roles)), ports.Free(t, len(roles))
+	var voters []string
+	for i, role := range roles {
+		if role != "broker" {
+			voters = append(voters, fmt.Sprint(i, "@", peers[i]))
+		}
+	}
+	var all []func(string)
+	for i, role := range roles {
+		all = append(all, startServer(t, append(variables, fmt.Sprint("KAFKA_NODE_ID=", i), "KAFKA_PROCESS_ROLES="+role,
+			"KAFKA_LISTENERS=PLAINTEXT://"+clients[i]+",CONTROLLER://"+peers[i],
+			"KAFKA_CONTROLLER_QUORUM_VOTERS="+strings.Join(voters, ","))...))
+	}
+	for _, await := range all {
+		await(started)
+	}
+	brokers, at := strings.Count(fmt.Sprint(roles), "broker"), clients[len(roles)-1]
+	expect(t, fmt.Sprintf("cub kafka-ready -b %s %d 60", at, brokers), 0, "")
+	create := "kafka-topics --create --topic t --bootstrap-server PLAINTEXT://" + at + " --replication-factor "
+	expect(t, fmt.Sprint(create, brokers+1), 1, "InvalidReplicationFactorException")
+	expect(t, fmt.Sprint(create, brokers), 0, "Created topic t.")
+}
+
+const both = "broker,controller"
+
+func TestServicesFormOneCluster(t *testing.T) {
+	t.Parallel()
+	for name, roles := range map[string][]string{
+		"combined": {both, both, both}, "mixed": {both, "broker"}, "dedicated": {"controller", "controller", "broker", "broker"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			startCluster(t, roles)
+		})
+	}
+}
+
+func TestPeersUseTheCertificatesOfTheControllerListener(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	expect(t, "troupe cert ca --dir "+dir, 0, "")
+	expect(t, "troupe cert node --dir "+dir, 0, "")
+	variables := []string{"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:SSL", "TROUPE_PEER_TLS=require"}
+	for name, file := range map[string]string{
+		"KEYSTORE_KEY": "node.key", "KEYSTORE_CERTIFICATE_CHAIN": "node.pem", "TRUSTSTORE_CERTIFICATES": "ca.pem",
+	} {
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		variables = append(variables, "KAFKA_LISTENER_NAME_CONTROLLER_SSL_"+name+"="+string(text))
+	}
+	startCluster(t, []string{both, both}, variables...)
+}
+
+func TestOnlyTheConfiguredUsersAuthenticate(t *testing.T) {
+	t.Parallel()
+	const module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+	jaas := "KAFKA_OPTS=-Djava.security.auth.login.config=" + writeFile(t, "KafkaServer {\n"+module+"\nuser_ann=\"right\";\n};")
+	for _, test := range []struct {
+		mechanism, topicError string
+		variables             []string
+	}{
+		{"PLAIN", "", []string{jaas}},
+		{"PLAIN", "TopicAuthorizationException", []string{jaas, "KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer"}},
+		{"PLAIN", "", []string{"KAFKA_CLIENT_USERS=ann", "KAFKA_CLIENT_PASSWORDS=right"}},
+		{"SCRAM-SHA-256", "", []string{"KAFKA_CLIENT_USERS=ann", "KAFKA_CLIENT_PASSWORDS=right"}},
+	} {
+		at := ports.Free(t, 2)
+		startServer(t, append(test.variables, "KAFKA_LISTENERS=SASL_PLAINTEXT://"+at[0], "TROUPE_HTTP="+at[1],
+			"KAFKA_SASL_ENABLED_MECHANISMS="+test.mechanism)...)(started)
+		create := func(password string) string {
+			return "kafka-topics --create --topic t --bootstrap-server " + at[0] + " --command-config " + writeFile(t, fmt.Sprintf(
+				"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=%s\nsasl.jaas.config=%s username=ann password=%s;",
+				test.mechanism, module, password))
+		}
+		expect(t, create("right"), min(1, len(test.topicError)), test.topicError)
+		expect(t, create("wrong"), 1, "Error while executing topic command")
+		response, err := http.Get("http://" + at[1] + "/topics")
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		if response.StatusCode != http.StatusUnauthorized {
+			t.Errorf("%v: got %s over HTTP without credentials, want 401", test.variables, response.Status)
+		}
+	}
+}
+
+func TestServeOnlyWarnsOfKafkasVariables(t *testing.T) {
+	t.Parallel()
+	c := command(t, "troupe serve --kafka 127.0.0.1:0 --http off --peer off --nats off --nats-routes off --data "+scratch.Dir(t))
+	c.Env = []string{"KAFKA_NODE_ID=7", "KAFKA_CFG_NODE_ID=7", "KAFKA_SERVICE_HOST=a"}
+	await := background(t, c)
+	await(`["KAFKA_CFG_NODE_ID","KAFKA_NODE_ID"]`)
+	await(" node=1 ")
+}

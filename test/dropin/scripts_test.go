@@ -1,0 +1,90 @@
+package dropin
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/ports"
+)
+
+func TestScriptsPrintWhatKafkasPrint(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	transcript, err := os.ReadFile("testdata/kafka-4.4.0.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := ports.Free(t, 1)[0]
+	startServer(t, "KAFKA_LISTENERS=PLAINTEXT://"+at)(started)
+	for _, step := range strings.Split(string(transcript), "\n$ ")[1:] {
+		lines := strings.Split(step, "\n")
+		line, input, _ := strings.Cut(lines[0], " <")
+		var complaints strings.Builder
+		c := command(t, line+" --bootstrap-server "+at)
+		c.Stdin, c.Stderr = strings.NewReader(strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace(input)), &complaints
+		got, _ := c.Output()
+		if code := c.ProcessState.ExitCode(); code != 0 {
+			got = fmt.Append(got, "exit ", code)
+		}
+		want := ""
+		for _, l := range lines[1:] {
+			switch {
+			case strings.HasPrefix(l, "|"):
+				want += l[1:len(l)-1] + "\n"
+			case strings.HasPrefix(l, "exit "):
+				want += l
+			case strings.HasPrefix(l, "! ") && !strings.Contains(complaints.String(), l[2:]):
+				t.Errorf("%s: got %q on standard error, want %q", line, &complaints, l[2:])
+			}
+		}
+		if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$").Match(got) {
+			t.Errorf("%s: got\n%s\n%s\nwant\n%s", line, got, &complaints, want)
+		}
+	}
+}
+
+func TestInitScriptsWaitForTheBrokerAndHealthChecksDoNot(t *testing.T) {
+	t.Parallel()
+	at := ports.Free(t, 1)[0]
+	to := " --bootstrap-server " + at
+	created := background(t, command(t, "kafka-topics.sh --create --topic t"+to))
+	expect(t, "kafka-broker-api-versions"+to, 1, "no broker is reachable")
+	startServer(t, "KAFKA_LISTENERS=PLAINTEXT://"+at)
+	created("Created topic t.")
+	expect(t, "kafka-broker-api-versions"+to, 0, at+" (id: 1 rack: null isFenced: false) -> (\n\tProduce(0): ")
+
+	consumed := background(t, command(t, "kafka-console-consumer --topic t --group g --from-beginning"+to))
+	producer := command(t, "kafka-console-producer --topic t --broker-list "+at)
+	producer.Stdin = strings.NewReader("one\r\n\ntwo")
+	background(t, producer)
+	consumed("one\n\ntwo\n")
+	expect(t, "kafka-consumer-groups --describe --group g"+to, 0, " console-consumer\n")
+	expect(t, "kafka-consumer-groups --reset-offsets --to-latest --all-topics --execute --group g"+to, 0, "the current state is Stable")
+	expect(t, "kafka-configs --describe --entity-type topics"+to, 0, "Dynamic configs for topic t are:")
+}
+
+func TestHealthCheckPassesWhereTheAdvertisedPortIsOnlyTheHosts(t *testing.T) {
+	t.Parallel()
+	at := ports.Free(t, 2)
+	startServer(t, "KAFKA_LISTENERS=PLAINTEXT://"+at[0], "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://"+at[1])(started)
+	expect(t, "kafka-broker-api-versions --bootstrap-server "+at[0], 0, at[1]+" (id: 1 rack: null isFenced: false) -> ERROR: ")
+}
+
+func TestScriptsRejectWhatTheyLackByName(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"kafka-topics --create --topic t --replica-assignment 1":    "replica-assignment is not a recognized",
+		"kafka-topics --create --topic t --partitions two":          "'two' of option partitions",
+		"kafka-topics --list --zookeeper z:2181":                    "does not use ZooKeeper",
+		"kafka-console-consumer --topic t --formatter Avro":         "formatter is not a recognized",
+		"kafka-console-consumer --topic t --property print.epoch=1": "print.epoch is not a recognized",
+		"kafka-console-producer --topic t --command-property a.b=1": "a.b is not a recognized",
+		"kafka-cluster unregister":                                  `"unregister" is not a recognized`,
+	} {
+		expect(t, line+" --bootstrap-server "+ports.Free(t, 1)[0], 1, want)
+	}
+}
