@@ -46,7 +46,7 @@ func (s shell) serve() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		set.ofKafka = slices.DeleteFunc(slices.Sorted(slices.Values(s.variables)), func(name string) bool { return !dropin.IsVariable(name) })
+		set.ofKafka = slices.DeleteFunc(slices.Sorted(slices.Values(s.variables)), func(v string) bool { return !dropin.IsVariable(v) })
 		return serve(c.Context(), &set, strange, s.lookup, c.OutOrStdout(), c.ErrOrStderr())
 	}
 	return c

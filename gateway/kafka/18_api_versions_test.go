@@ -41,15 +41,15 @@ func TestAPIVersionsListsRegisteredAPIs(t *testing.T) {
 func TestUnsupportedAPIVersionsRequestGetsVersion0Reply(t *testing.T) {
 	_, addr := startServer(t)
 	c := dial(t, addr)
-	id := c.send(newAPIVersionsRequest(5))
+	id := c.send(newAPIVersionsRequest(6))
 	got, body := c.receive()
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if err := resp.ReadFrom(body); err != nil || got != id {
 		t.Fatalf("reply %d to %d: %v", got, id, err)
 	}
 	if resp.ErrorCode != 35 || len(resp.ApiKeys) != 1 || resp.ApiKeys[0].ApiKey != 18 || resp.ApiKeys[0].MinVersion != 0 ||
-		resp.ApiKeys[0].MaxVersion != 4 {
-		t.Fatalf("got %+v; want error 35 and the one entry {18 0 4}", resp)
+		resp.ApiKeys[0].MaxVersion != 5 {
+		t.Fatalf("got %+v; want error 35 and the one entry {18 0 5}", resp)
 	}
 	if resp := roundTrip[*kmsg.ApiVersionsResponse](c, newAPIVersionsRequest(4)); resp.ErrorCode != 0 {
 		t.Fatalf("the next request on the connection failed with error %d", resp.ErrorCode)

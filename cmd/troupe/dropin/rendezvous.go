@@ -76,7 +76,8 @@ func (c *Controller) Serve(ctx context.Context, l net.Listener) error {
 	}
 	server := &http.Server{ReadTimeout: announceTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var a announcement
-		if json.NewDecoder(io.LimitReader(r.Body, announcementBytes)).Decode(&a) != nil || portOf(a.Peer) == "" || r.Method != http.MethodPut {
+		err := json.NewDecoder(io.LimitReader(r.Body, announcementBytes)).Decode(&a)
+		if err != nil || portOf(a.Peer) == "" || r.Method != http.MethodPut {
 			http.Error(w, "this port is only for brokers", http.StatusBadRequest)
 			return
 		}

@@ -58,7 +58,7 @@ func (t *translation) takeSASL() error {
 }
 
 func (t *translation) hasJAASConfig() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(t.properties)), func(key string) bool { return strings.HasSuffix(key, "."+jaasKey) })
+	return slices.ContainsFunc(slices.Collect(maps.Keys(t.properties)), func(k string) bool { return strings.HasSuffix(k, "."+jaasKey) })
 }
 
 // takeMechanisms sets up a listener. modules are those of the JAAS file, which the listener's configs override.
@@ -128,7 +128,8 @@ func (t *translation) takeBitnamiUsers(hasFile bool) error {
 		return nil
 	}
 	if len(users) != len(passwords) { // Bitnami's default is known to everybody
-		return fmt.Errorf("KAFKA_CLIENT_PASSWORDS has %d passwords: want %d, one for each of KAFKA_CLIENT_USERS", len(passwords), len(users))
+		return fmt.Errorf("KAFKA_CLIENT_PASSWORDS has %d passwords: want %d, one for each of KAFKA_CLIENT_USERS",
+			len(passwords), len(users))
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
 	option := func(user, password string) string {

@@ -155,7 +155,8 @@ func (c *call) alterConfigs(ctx context.Context, e entity, changes map[string]*s
 
 func (c *call) describeConfigs(ctx context.Context, e entity) error {
 	request := kmsg.DescribeConfigsRequest{
-		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: resources[e.kind].kind, ResourceName: e.name}}, IncludeSynonyms: true,
+		Resources:       []kmsg.DescribeConfigsRequestResource{{ResourceType: resources[e.kind].kind, ResourceName: e.name}},
+		IncludeSynonyms: true,
 	}
 	response, err := request.RequestWith(ctx, c.client)
 	if err != nil || len(response.Resources) == 0 {

@@ -45,7 +45,7 @@ var scripts = map[string]script{
 	"kafka-consumer-groups":     {groupsFlags, "group", (*call).groups},
 	"kafka-broker-api-versions": {"", "cluster", (*call).apiVersions},
 	"kafka-cluster":             {"bootstrap-server|b= command-config|config|c=", "cluster", (*call).clusterID},
-	"cub":                       {"bootstrap-server|bootstrap_broker_list|b= command-config|config|c=", "cluster check", (*call).awaitBrokers},
+	"cub":                       {"bootstrap-server|bootstrap_broker_list|b= command-config|config|c=", "cluster", (*call).awaitBrokers},
 }
 
 // Has reports whether there is a script with a name, which is without .sh.

@@ -178,7 +178,7 @@ func TestEverySynonymIsABrokerConfig(t *testing.T) {
 	for _, r := range []msg.ResourceType{msg.TopicResource, msg.GroupResource} {
 		for _, k := range Keys(r) {
 			broker, ok := Lookup(msg.BrokerResource, k.Synonym)
-			if k.Synonym != "" && (!ok || broker.Type != k.Type) {
+			if k.Synonym != "" && (!ok || broker.Type != k.Type && k.Name != "streams.assignor.name") { // as in Kafka
 				t.Errorf("%s: its synonym %q is no broker config of its type", k.Name, k.Synonym)
 			}
 		}
