@@ -36,6 +36,7 @@ const (
 
 func (s *Server) describeQuotas(c *conn.Call, req *kmsg.DescribeClientQuotasRequest) {
 	resp := req.ResponseKind().(*kmsg.DescribeClientQuotasResponse)
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // Java's client fails on null
 	if err := checkQuotaFilter(req); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = msg.Code(err), errorText(err)
 		c.Failed(resp.ErrorCode)

@@ -191,3 +191,10 @@ func page(resp *kmsg.DescribeTopicPartitionsResponse) string {
 	}
 	return strings.Join(all, ", ")
 }
+
+func TestNoQuotasAreAnEmptyListAndNotNull(t *testing.T) {
+	w := dial(t, process.Start(t).Bootstrap)
+	if got := ask[*kmsg.DescribeClientQuotasResponse](w, version(1, kmsg.NewPtrDescribeClientQuotasRequest())); got.Entries == nil {
+		t.Errorf("got null and %s, want an empty list", name(got.ErrorCode))
+	}
+}
