@@ -58,7 +58,7 @@ func TestCheckpointHurriesAsTheCommitLogFills(t *testing.T) {
 func TestFileSystemIsNotSyncedWhileMoreFilesAreDirty(t *testing.T) {
 	for dirty, want := range map[int]int{0: 1, 8: 0} {
 		r := startedRig(t, MinCommitLogBytes, minSyncAllFiles+dirty)
-		r.disk.syncsAll = true
+		r.disk.syncsAll, r.store.syncer.plan.syncAllUnsupported = true, false
 		r.sync(r.logs[0], nil) // the others share the next cycle
 		for i, l := range r.logs {
 			if r.append(l, 100); i < minSyncAllFiles {

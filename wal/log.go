@@ -38,6 +38,7 @@ type Log struct {
 	ownerChanged  bool       // the owner was set since the last request to sync
 	unsyncedTail  *handle    // the tail's file, if it was written since the last request to sync
 	dirChanged    bool       // files were created since the last request to sync
+	isNew         bool       // this opening has made its directory
 	sealedSome    bool       // segments were sealed, and the manifest doesn't list them yet
 	closedLog     *ClosedLog // set by CloseIdle
 	opening       uint32     // journalEntry.openings when the log was opened
@@ -193,7 +194,14 @@ func (l *Log) position() position {
 
 // makeDurable syncs what recovery has found beyond the recovery point, because raft treats what it finds at a start as
 // durable. It also syncs the hard state, which may be known to the journal but not written if the disk was full.
+//
+// Usually there is neither, and thousands of logs open without a wait. The directory of a new log is then synced with its first
+// request, so before a vote or an entry in it counts as durable.
 func (l *Log) makeDurable() error {
+	if len(l.unsyncedFiles) == 0 && (!l.dirChanged || l.isNew) && l.store.journalWritten.Load() {
+		l.needsFileSync = l.tail.end == 0
+		return nil
+	}
 	answer := make(chan error, 1)
 	l.Sync(nil, func(err error) { answer <- err })
 	l.store.syncer.finishDriven()
@@ -209,7 +217,7 @@ func (l *Log) Close() error {
 	l.closeOffers()
 	written := l.manifest.close()
 	l.store.runInBackground(func() { l.discardReplaced(written, nil) })
-	if l.failed == nil && l.tail.end > 0 {
+	if l.failed == nil && l.tail.needsIndex() {
 		sum := l.summary()
 		if err := l.sidecar.flush(l.tail.points, &sum); err != nil {
 			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not write the index of the tail; the next start scans more")

@@ -51,7 +51,7 @@ func (r *recovery) run() (err error) {
 		if err := os.Mkdir(r.dir, 0o750); err != nil {
 			return err
 		}
-		r.dirChanged = true
+		r.dirChanged, r.isNew = true, true
 	case err != nil:
 		return err
 	default:

@@ -14,7 +14,9 @@ func (r *recovery) recoverByScan(f *os.File, size, durable int64, next uint64) (
 	if torn, _ := r.judge.checkEntries(sc, points, durable, next, r.noteEntry); torn { // noteEntry never fails
 		return true, r.cutTornEnd(f, g.end, kept)
 	}
-	r.updateSidecar(kept, next)
+	if next != 0 || g.needsIndex() || len(r.files.indexes) > 0 {
+		r.updateSidecar(kept, next)
+	}
 	return false, nil
 }
 

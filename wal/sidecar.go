@@ -20,6 +20,12 @@ type sidecar struct {
 // tenths of a millisecond.
 const minFlushPoints = 16
 
+// needsIndex reports whether a tail is worth another file. One with only a few entries of elections is scanned as fast, and has no
+// records whose retention depends on the age that the summary keeps.
+func (g *spanBuilder) needsIndex() bool {
+	return g.next > g.seg.base || len(g.points) >= minFlushPoints
+}
+
 // flush writes the points that aren't in the file yet, and a summary if sum isn't nil. After a failure, the next flush
 // or recovery's scan makes up for it.
 func (s *sidecar) flush(points []point, sum *summary) error {

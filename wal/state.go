@@ -47,20 +47,7 @@ func (l *Log) SaveState(index uint64, state []byte, saved func()) {
 	s.mu.Lock()
 	s.queued = index
 	s.mu.Unlock()
-	aborted := l.unsavedAborted()
-	l.store.runInBackground(func() {
-		done, err := s.save(index, state, aborted)
-		if errors.Is(err, os.ErrNotExist) {
-			return // the log was removed in the meantime
-		}
-		if err != nil {
-			l.store.log.Warn().Err(err).Str("log", l.name).
-				Msg("could not save a snapshot of the state; the next start reads more of the log")
-		}
-		if done && saved != nil {
-			saved()
-		}
-	})
+	l.store.states.add(&pendingState{of: s, index: index, state: state, aborted: l.unsavedAborted(), saved: saved})
 }
 
 func (s *stateFiles) path(index uint64) string { return segmentPath(s.log.dir, index) + stateSuffix }
@@ -76,40 +63,20 @@ func (s *stateFiles) markNewest() {
 		return
 	}
 	path := s.markPath(s.kept[n-1])
-	if os.Rename(s.markPath(s.marked), path) == nil || os.WriteFile(path, nil, 0o640) == nil {
+	if s.marked != 0 && os.Rename(s.markPath(s.marked), path) == nil || os.WriteFile(path, nil, 0o640) == nil {
 		s.marked = s.kept[n-1]
 	}
 }
 
-// save writes a state, unless a newer one is waiting or the log has been cut below its index. It reports whether the
-// state is on disk.
-func (s *stateFiles) save(index uint64, state []byte, aborted unsavedAborted) (done bool, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.queued != index {
-		return false, nil
-	}
-	s.queued = 0
-	for _, f := range aborted.files {
-		if err := f.write(s.log.store.disk); err != nil {
-			return false, err
-		}
-	}
-	s.abortedTo.CompareAndSwap(aborted.from, aborted.to)
-	if err := replaceFile(s.log.store.disk, s.path(index), encodeState(index, state), s.log.dir); err != nil {
-		return false, err
-	}
+// keep notes a state that is durable, and removes old ones. If that fails, the next call tries again. The caller holds mu.
+func (s *stateFiles) keep(index uint64) {
 	if n := len(s.kept); n == 0 || s.kept[n-1] != index {
 		s.kept = append(s.kept, index)
 	}
 	s.markNewest()
-	for len(s.kept) > statesKept {
-		if err := os.Remove(s.path(s.kept[0])); err != nil {
-			return true, err
-		}
+	for len(s.kept) > statesKept && ignoreMissing(os.Remove(s.path(s.kept[0]))) == nil {
 		s.kept = s.kept[1:]
 	}
-	return true, nil
 }
 
 func encodeState(index uint64, state []byte) []byte {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -91,6 +92,9 @@ type Store struct {
 	opening    chan struct{} // limits the number of logs that are recovered concurrently
 	background *backgroundWorker
 	deleter    *deleter
+	states     stateWriter
+	// journalWritten is set while the last cycle of file syncs has succeeded. Otherwise the journal may know more than its file.
+	journalWritten atomic.Bool
 
 	mu     sync.Mutex
 	open   map[string]*Log
@@ -129,6 +133,7 @@ func OpenStore(o Options) (*Store, error) {
 	s.files = newDescriptors(s)
 	s.indexes = newIndexCache(s, indexCacheBytes)
 	s.deleter = newDeleter(s)
+	s.states.store = s
 	if err := s.start(); err != nil {
 		s.deleter.close()
 		s.background.stop()

@@ -109,6 +109,7 @@ func (y *syncer) runSyncs(c *syncCycle) {
 		}
 		y.mu.Unlock()
 	}
+	y.store.journalWritten.Store(err == nil)
 	y.settle(c.tickets, err)
 }
 
@@ -206,7 +207,11 @@ func (y *syncer) sync(c *syncCycle) error {
 		if u.dir == "" {
 			continue
 		}
-		for _, path := range []string{u.dir, filepath.Dir(u.dir)} {
+		paths := []string{u.dir}
+		if len(dirs) == 0 { // all logs have the same parent
+			paths = append(paths, filepath.Dir(u.dir))
+		}
+		for _, path := range paths {
 			d, err := openWithRetry(path, os.O_RDONLY)
 			if errors.Is(err, os.ErrNotExist) { // the log was removed in the meantime, which includes its own syncs
 				continue
