@@ -633,7 +633,7 @@ func TestControllersAgreeAfterFaults(t *testing.T) {
 func (cluster *simulatedCluster) checkImagesEqual(seed uint64) {
 	first := cluster.nodes[1].image()
 	for _, p := range cluster.nodes[1:] {
-		if !reflect.DeepEqual(p.image(), first) {
+		if !reflect.DeepEqual(p.image().Topics(), first.Topics()) || !reflect.DeepEqual(p.image(), first) { // Topics fills a cache
 			cluster.t.Errorf("seed %d: node %d has another image than node 1: %s, %s", seed, p.id, cluster.describeNodes(p.id),
 				cluster.describeNodes(1))
 		}

@@ -231,9 +231,12 @@ func (c *core) publish() {
 	if invariants.Enabled {
 		invariants.AtLeast(c.draft.Image().Offset(), c.image.Offset(), "the metadata image never goes back")
 	}
+	before := c.image
 	c.image = c.draft.Image()
 	c.out.applied, c.out.changes = c.image, c.draft.Changes()
 	c.draft = nil
+	c.moves.postpone(before, c.image, c.out.changes)
+	c.followPinned(before, c.out.changes)
 	c.completeProposal()
 }
 

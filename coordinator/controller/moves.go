@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -17,6 +18,8 @@ type moves struct {
 	checkedImage *metadata.Image
 	checkedAt    time.Time
 	rest         time.Duration
+	// postponed is set if checkedImage has changes that the last job did not see.
+	postponed bool
 	// job is the one in progress, or nil. Its results may be read once planned is set.
 	job     *job
 	planned bool
@@ -34,6 +37,10 @@ const (
 	// troubledInterval while a node is down or something waits.
 	maxCheckInterval = 30 * time.Second
 	troubledInterval = 5 * time.Second
+	// A plan looks at every partition. From manyPartitions on, routine changes wait for one by delayPerPartition for each, so that
+	// planning takes the same share of a processor in a cluster of any size.
+	manyPartitions    = 1000
+	delayPerPartition = time.Millisecond
 	// jobTimeout is when a job counts as lost, as after a panic of the planner.
 	jobTimeout = time.Minute
 	// maxLeaderChanges limits the partitions that get a new preferred leader in one round.
@@ -43,6 +50,15 @@ const (
 // due reports whether a job should begin soon.
 func (m *moves) due(image *metadata.Image) bool {
 	return m.job == nil && (m.checkedImage != image || len(m.asked) > 0)
+}
+
+// postpone keeps a routine change of a large cluster, such as a new topic or ACL, from making a job due.
+func (m *moves) postpone(before, after *metadata.Image, c metadata.Changes) {
+	routine := !c.Nodes && !c.Quorum && len(c.Moved) == 0 && before.Level() == after.Level() &&
+		maps.Equal(before.Overrides(msg.BrokerResource, ""), after.Overrides(msg.BrokerResource, ""))
+	if routine && m.checkedImage == before && after.Partitions() >= manyPartitions {
+		m.checkedImage, m.postponed = after, true
+	}
 }
 
 // finishJob takes a job back from the planner. The next round carries it out.
@@ -75,8 +91,11 @@ func (c *core) planMoves(r *round) {
 	case m.last.Waiting > 0 || slices.ContainsFunc(nodes, func(n *metadata.Node) bool { return n.Fenced }):
 		interval = troubledInterval
 	}
+	if m.postponed && m.job == nil {
+		interval = min(interval, max(m.rest, time.Duration(c.image.Partitions())*delayPerPartition))
+	}
 	if since >= interval && len(r.records) == 0 {
-		m.job = c.newJob(r)
+		m.job, m.postponed = c.newJob(r), false
 		m.checkedImage, m.checkedAt, m.served, c.out.job = c.image, c.now, len(m.asked), m.job
 	}
 }

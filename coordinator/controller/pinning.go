@@ -3,6 +3,7 @@ package controller
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -50,6 +51,27 @@ const (
 // leaderRacks returns the racks to which a topic's leaders are pinned.
 func (r *round) leaderRacks(t *metadata.Topic) configs.Racks {
 	return r.node.Topic(r.image(), t.Name).LeaderRacks()
+}
+
+// followPinned updates the pinned topics, if they are those of the previous image, without looking at the others.
+func (c *core) followPinned(before *metadata.Image, changes metadata.Changes) {
+	p, node := &c.leaders.pinning, configs.Node{ID: c.node.ID, Static: c.static}
+	if p.image != before || len(changes.Reconfigured) > 1 {
+		return
+	}
+	p.image = c.image
+	for _, changed := range slices.Concat(changes.Deleted, changes.Created, changes.Moved, changes.Reconfigured) {
+		at, found := slices.BinarySearchFunc(p.topics, changed.Name, func(t pinnedTopic, name string) int {
+			return strings.Compare(t.Name, name)
+		})
+		if found {
+			p.topics = slices.Delete(p.topics, at, at+1)
+		}
+		t, exists := c.image.Topic(changed.Name)
+		if racks := node.Topic(c.image, changed.Name).LeaderRacks(); exists && len(racks) > 0 {
+			p.topics = slices.Insert(p.topics, at, pinnedTopic{t, racks})
+		}
+	}
 }
 
 // pinLeaders requests transfers for partitions that a replica in a better rack could lead.

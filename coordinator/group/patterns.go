@@ -136,14 +136,11 @@ func (p *patterns) update(before, after *metadata.Image) {
 	}
 	var added []string
 	gone := false
-	for _, t := range after.Topics() {
-		if _, known := before.Topic(t.Name); !known {
+	for old, t := range after.ChangedTopics(before) {
+		if old == nil {
 			added = append(added, t.Name)
 		}
-	}
-	for _, t := range before.Topics() {
-		_, stays := after.Topic(t.Name)
-		gone = gone || !stays
+		gone = gone || t == nil
 	}
 	for _, one := range p.known {
 		if gone {

@@ -151,7 +151,7 @@ func TestImageIsIndependentOfBatches(t *testing.T) {
 			steps, rest = apply(steps, rest[:n]), rest[n:]
 			all = append(all, kept{steps, show(steps)})
 		}
-		if !reflect.DeepEqual(whole, steps) {
+		if !equalImages(whole, steps) {
 			t.Fatalf("seed %d: in one batch\n%s\nin several\n%s", seed, show(whole), show(steps))
 		}
 		for _, k := range all {
@@ -186,8 +186,8 @@ func checkIndexes(t *testing.T, i *Image) {
 		}
 		partitions, last = partitions+len(topic.Partitions), topic.Name
 	}
-	if len(i.byName) != len(i.topics) || len(i.byID) != len(i.topics) || i.Partitions() != partitions {
-		t.Errorf("%d topics, %d by name, %d by id, %d partitions of %d", len(i.topics), len(i.byName), len(i.byID), i.Partitions(),
+	if i.byName.Len() != len(i.Topics()) || i.byID.Len() != len(i.Topics()) || i.Partitions() != partitions {
+		t.Errorf("%d topics, %d by name, %d by id, %d partitions of %d", len(i.Topics()), i.byName.Len(), i.byID.Len(), i.Partitions(),
 			partitions)
 	}
 }
@@ -209,4 +209,9 @@ func TestManyTopicsAreCopiedOnce(t *testing.T) {
 	if got := draft.Image().Partitions(); got != 10_000 {
 		t.Errorf("%d partitions", got)
 	}
+}
+
+// equalImages compares the topics first, which sorts them in both images.
+func equalImages(a, b *Image) bool {
+	return reflect.DeepEqual(a.Topics(), b.Topics()) && reflect.DeepEqual(a, b)
 }

@@ -11,10 +11,10 @@ func (r TopicCreated) apply(d *Draft) error {
 	if r.ID == (msg.TopicID{}) || r.ID == msg.MetadataTopicID || r.Name == "" || r.Name == msg.MetadataTopic {
 		return fmt.Errorf("topic %q is created with id %s: both must be free for topics", r.Name, r.ID)
 	}
-	if t, ok := d.next.byName[r.Name]; ok {
+	if t, ok := d.next.byName.Get(r.Name); ok {
 		return fmt.Errorf("topic %q is created with id %s and is there already, with id %s", r.Name, r.ID, t.ID)
 	}
-	if t, ok := d.next.byID[r.ID]; ok {
+	if t, ok := d.next.byID.Get(r.ID); ok {
 		return fmt.Errorf("topic %q is created with id %s, which is that of topic %q", r.Name, r.ID, t.Name)
 	}
 	if other, ok := d.next.Colliding(r.Name); ok {
@@ -25,7 +25,7 @@ func (r TopicCreated) apply(d *Draft) error {
 }
 
 func (r TopicFactorFixed) apply(d *Draft) error {
-	t, ok := d.next.byID[r.ID]
+	t, ok := d.next.byID.Get(r.ID)
 	if !ok {
 		return fmt.Errorf("topic id %s has a fixed number of replicas and does not exist", r.ID)
 	}
@@ -34,7 +34,7 @@ func (r TopicFactorFixed) apply(d *Draft) error {
 }
 
 func (r PartitionCreated) apply(d *Draft) error {
-	t, ok := d.next.byID[r.Topic]
+	t, ok := d.next.byID.Get(r.Topic)
 	if !ok {
 		return fmt.Errorf("partition %d is created of topic id %s, which does not exist", r.Number, r.Topic)
 	}
@@ -126,7 +126,7 @@ func (r PartitionMoved) apply(d *Draft) error {
 
 // writePartition returns the partition to change, and records that its topic changes.
 func (d *Draft) writePartition(topic msg.TopicID, number int32) (*Partition, error) {
-	t, ok := d.next.byID[topic]
+	t, ok := d.next.byID.Get(topic)
 	if !ok || number < 0 || int(number) >= len(t.Partitions) {
 		return nil, errors.New("it does not exist")
 	}
@@ -135,7 +135,7 @@ func (d *Draft) writePartition(topic msg.TopicID, number int32) (*Partition, err
 }
 
 func (r TopicDeleted) apply(d *Draft) error {
-	t, ok := d.next.byID[r.ID]
+	t, ok := d.next.byID.Get(r.ID)
 	if !ok {
 		return fmt.Errorf("topic id %s is deleted and does not exist", r.ID)
 	}
@@ -148,7 +148,11 @@ func (r ConfigSet) apply(d *Draft) error {
 	if err != nil {
 		return err
 	}
-	d.writeOverride(of)[r.Key] = r.Value
+	own := d.writeOverride(of)
+	if _, ok := own[r.Key]; !ok {
+		d.next.overrideCount++
+	}
+	own[r.Key] = r.Value
 	return nil
 }
 
@@ -157,14 +161,14 @@ func (r ConfigRemoved) apply(d *Draft) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := d.next.overrides[of][r.Key]; !ok {
+	if _, ok := d.next.overrides.At(of)[r.Key]; !ok {
 		return nil
 	}
 	own := d.writeOverride(of)
 	delete(own, r.Key)
+	d.next.overrideCount--
 	if len(own) == 0 {
-		delete(d.next.overrides, of)
-		delete(d.copied.override, of)
+		d.removeOverrides(of)
 	}
 	return nil
 }
@@ -178,7 +182,7 @@ func (d *Draft) writableResource(typ, name, key string) (resource, error) {
 	}
 	switch t {
 	case msg.TopicResource:
-		topic, ok := d.next.byName[name]
+		topic, ok := d.next.byName.Get(name)
 		if !ok {
 			return resource{}, fmt.Errorf("config %q of topic %q, which does not exist", key, name)
 		}

@@ -34,7 +34,7 @@ func (r LevelRaised) apply(d *Draft) error {
 	if err := d.setLevel(r.Level); err != nil {
 		return err
 	}
-	for _, t := range d.next.topics {
+	for _, t := range d.next.Topics() {
 		if t.Internal && before < autoFactorLevel {
 			d.writeTopic(t).AutoFactor = true
 		}
@@ -169,7 +169,7 @@ func (i *Image) held(node msg.NodeID) string {
 // partitionOn names a partition that has a replica on a node, or is moving one there. It returns "" if there is none.
 func (i *Image) partitionOn(node msg.NodeID) string {
 	on := func(r Replica) bool { return r.Node == node }
-	for _, t := range i.topics {
+	for _, t := range i.Topics() {
 		for n, p := range t.Partitions {
 			if slices.ContainsFunc(p.Replicas, on) || slices.ContainsFunc(p.Target, on) || slices.ContainsFunc(p.Dropped, on) {
 				return fmt.Sprintf("partition %d of topic %q", n, t.Name)

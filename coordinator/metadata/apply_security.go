@@ -2,54 +2,26 @@ package metadata
 
 import (
 	"fmt"
-	"maps"
 
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// copiedSecurity records which parts of the next image's Security belong to the draft and may be changed.
-type copiedSecurity struct{ all, acls, credentials, quotas, tokens bool }
-
-// writeSecurity copies the next image's Security for the draft, except for its maps.
+// writeSecurity copies the next image's Security for the draft.
 func (d *Draft) writeSecurity() *Security {
-	if !d.copied.security.all {
+	if !d.copied.security {
 		own := *d.next.security
-		d.next.security, d.copied.security.all = &own, true
+		d.next.security, d.copied.security = &own, true
 	}
 	return d.next.security
 }
 
-// ownMap copies a map of Security for the draft, unless it was copied before.
-func ownMap[K comparable, V any](m *map[K]V, copied *bool) map[K]V {
-	if !*copied {
-		*m, *copied = maps.Clone(*m), true
-	}
-	return *m
-}
-
-func (d *Draft) writeACLs() map[msg.ACL]struct{} {
-	return ownMap(&d.writeSecurity().acls, &d.copied.security.acls)
-}
-
-func (d *Draft) writeCredentials() map[credentialKey]msg.ScramCredential {
-	return ownMap(&d.writeSecurity().credentials, &d.copied.security.credentials)
-}
-
-func (d *Draft) writeQuotas() map[quotaKey]Quota {
-	return ownMap(&d.writeSecurity().quotas, &d.copied.security.quotas)
-}
-
-func (d *Draft) writeTokens() map[string]msg.DelegationToken {
-	return ownMap(&d.writeSecurity().tokens, &d.copied.security.tokens)
-}
-
 func (r ACLCreated) apply(d *Draft) error {
-	d.writeACLs()[r.ACL] = struct{}{}
+	d.writeSecurity().acls.Set(r.ACL, struct{}{})
 	return nil
 }
 
 func (r ACLDeleted) apply(d *Draft) error {
-	delete(d.writeACLs(), r.ACL)
+	d.writeSecurity().acls.Delete(r.ACL)
 	return nil
 }
 
@@ -57,12 +29,12 @@ func (r UserCredentialSet) apply(d *Draft) error {
 	if r.User == "" {
 		return fmt.Errorf("a credential of mechanism %d is set for a user without a name", r.Mechanism)
 	}
-	d.writeCredentials()[credentialKey{r.User, r.Mechanism}] = r.ScramCredential
+	d.writeSecurity().credentials.Set(credentialKey{r.User, r.Mechanism}, r.ScramCredential)
 	return nil
 }
 
 func (r UserCredentialRemoved) apply(d *Draft) error {
-	delete(d.writeCredentials(), credentialKey{r.User, r.Mechanism})
+	d.writeSecurity().credentials.Delete(credentialKey{r.User, r.Mechanism})
 	return nil
 }
 
@@ -70,12 +42,12 @@ func (r QuotaSet) apply(d *Draft) error {
 	if r.Entity == (msg.QuotaEntity{}) {
 		return fmt.Errorf("quota %s is set for nobody", r.Key)
 	}
-	d.writeQuotas()[newQuotaKey(r.Entity, r.Key)] = Quota(r)
+	d.writeSecurity().quotas.Set(newQuotaKey(r.Entity, r.Key), Quota(r))
 	return nil
 }
 
 func (r QuotaRemoved) apply(d *Draft) error {
-	delete(d.writeQuotas(), newQuotaKey(r.Entity, r.Key))
+	d.writeSecurity().quotas.Delete(newQuotaKey(r.Entity, r.Key))
 	return nil
 }
 
@@ -83,22 +55,22 @@ func (r TokenIssued) apply(d *Draft) error {
 	if r.ID == "" {
 		return fmt.Errorf("a delegation token of %s is issued without an id", r.Owner)
 	}
-	d.writeTokens()[r.ID] = r.DelegationToken
+	d.writeSecurity().tokens.Set(r.ID, r.DelegationToken)
 	return nil
 }
 
 func (r TokenRenewed) apply(d *Draft) error {
-	t, ok := d.next.security.tokens[r.ID]
+	t, ok := d.next.security.tokens.Get(r.ID)
 	if !ok {
 		return fmt.Errorf("delegation token %s is renewed and does not exist", r.ID)
 	}
 	t.Expires = r.Expires
-	d.writeTokens()[r.ID] = t
+	d.writeSecurity().tokens.Set(r.ID, t)
 	return nil
 }
 
 func (r TokenRemoved) apply(d *Draft) error {
-	delete(d.writeTokens(), r.ID)
+	d.writeSecurity().tokens.Delete(r.ID)
 	return nil
 }
 
@@ -126,5 +98,5 @@ func (s *Security) snapshot() []Record {
 
 // Size is the number of rules, credentials, quotas and tokens.
 func (s *Security) Size() int {
-	return len(s.acls) + len(s.credentials) + len(s.quotas) + len(s.tokens)
+	return s.acls.Len() + s.credentials.Len() + s.quotas.Len() + s.tokens.Len()
 }

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -55,15 +54,15 @@ func (t *touched) changes(before, after *Image) Changes {
 	c.Deleted = selectTopics(before, t.deleted)
 	reconfigured := selectTopics(after, t.reconfigured)
 	if t.brokers {
-		reconfigured = after.topics
+		reconfigured = after.Topics()
 	}
 	for _, topic := range reconfigured {
-		if _, old := before.byID[topic.ID]; old {
+		if _, old := before.byID.Get(topic.ID); old {
 			c.Reconfigured = append(c.Reconfigured, topic)
 		}
 	}
 	for _, topic := range selectTopics(after, t.moved) {
-		if _, old := before.byID[topic.ID]; old {
+		if _, old := before.byID.Get(topic.ID); old {
 			c.Moved = append(c.Moved, topic)
 		}
 	}
@@ -74,10 +73,10 @@ func (t *touched) changes(before, after *Image) Changes {
 func selectTopics(i *Image, ids map[msg.TopicID]bool) []*Topic {
 	var topics []*Topic
 	for id := range ids {
-		if t, ok := i.byID[id]; ok {
+		if t, ok := i.byID.Get(id); ok {
 			topics = append(topics, t)
 		}
 	}
-	slices.SortFunc(topics, func(a, b *Topic) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(topics, compareTopics)
 	return topics
 }

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,10 +27,9 @@ type Draft struct {
 
 // copied records which parts of the next image belong to the draft and may be changed.
 type copied struct {
-	nodes, topics, overrides bool
-	topic                    map[msg.TopicID]bool
-	override                 map[resource]bool
-	security                 copiedSecurity
+	nodes, security bool
+	topic           map[msg.TopicID]bool
+	override        map[resource]bool
 }
 
 // Draft starts the next image.
@@ -96,62 +94,40 @@ func (d *Draft) ApplyBatch(b record.Batch) error {
 // skipped, or no node could start with this log.
 func (d *Draft) dependsOnGap(r Record) bool { return d.next.hasGap && d.next.Draft().Apply(r) != nil }
 
-// writeTopics copies the topic list for the draft.
-func (d *Draft) writeTopics() {
-	if d.copied.topics {
-		return
-	}
-	d.copied.topics = true
-	d.next.topics = slices.Clone(d.next.topics)
-	d.next.byName = maps.Clone(d.next.byName)
-	d.next.byID = maps.Clone(d.next.byID)
-	d.next.byMetricName = maps.Clone(d.next.byMetricName)
-}
-
 // writeTopic copies one topic for the draft, so that it can be changed.
 func (d *Draft) writeTopic(t *Topic) *Topic {
 	if d.copied.topic[t.ID] {
 		return t
 	}
-	d.writeTopics()
 	own := *t
 	own.Partitions = slices.Clone(t.Partitions)
-	d.copied.topic[t.ID] = true
-	at, _ := d.topicAt(t.Name)
-	d.next.topics[at] = &own
-	d.next.byName[t.Name] = &own
-	d.next.byID[t.ID] = &own
+	d.putTopic(&own)
 	return &own
 }
 
-func (d *Draft) topicAt(name string) (int, bool) {
-	return slices.BinarySearchFunc(d.next.topics, name, func(t *Topic, name string) int { return cmp.Compare(t.Name, name) })
+// putTopic adds or replaces a topic, which belongs to the draft.
+func (d *Draft) putTopic(t *Topic) {
+	d.next.byName.Set(t.Name, t)
+	d.next.byID.Set(t.ID, t)
+	d.next.sorted = &sortedTopics{}
+	d.copied.topic[t.ID] = true
 }
 
 func (d *Draft) addTopic(t *Topic) {
-	d.writeTopics()
-	at, _ := d.topicAt(t.Name)
-	d.next.topics = slices.Insert(d.next.topics, at, t)
-	d.next.byName[t.Name] = t
-	d.next.byID[t.ID] = t
+	d.putTopic(t)
 	if u := metricName(t.Name); u != "" {
-		d.next.byMetricName[u] = t.Name
+		d.next.byMetricName.Set(u, t.Name)
 	}
-	d.copied.topic[t.ID] = true
 	d.touched.created[t.ID] = true
 }
 
 func (d *Draft) removeTopic(t *Topic) {
-	d.writeTopics()
 	d.next.partitions -= len(t.Partitions)
-	at, _ := d.topicAt(t.Name)
-	d.next.topics = slices.Delete(d.next.topics, at, at+1)
-	delete(d.next.byName, t.Name)
-	delete(d.next.byID, t.ID)
-	delete(d.next.byMetricName, metricName(t.Name))
-	d.writeOverrides()
-	delete(d.next.overrides, resource{msg.TopicResource, t.Name})
-	delete(d.copied.override, resource{msg.TopicResource, t.Name})
+	d.next.byName.Delete(t.Name)
+	d.next.byID.Delete(t.ID)
+	d.next.byMetricName.Delete(metricName(t.Name))
+	d.next.sorted = &sortedTopics{}
+	d.removeOverrides(resource{msg.TopicResource, t.Name})
 	d.touched.deleted[t.ID] = true
 }
 
@@ -177,24 +153,22 @@ func (d *Draft) putNode(n *Node) {
 	}
 }
 
-func (d *Draft) writeOverrides() {
-	if !d.copied.overrides {
-		d.copied.overrides = true
-		d.next.overrides = maps.Clone(d.next.overrides)
-	}
+func (d *Draft) removeOverrides(of resource) {
+	d.next.overrideCount -= len(d.next.overrides.At(of))
+	d.next.overrides.Delete(of)
+	delete(d.copied.override, of)
 }
 
 // writeOverride copies the overrides of one resource for the draft.
 func (d *Draft) writeOverride(of resource) map[string]string {
-	d.writeOverrides()
-	own := d.next.overrides[of]
+	own := d.next.overrides.At(of)
 	if !d.copied.override[of] {
 		own = maps.Clone(own)
 		if own == nil {
 			own = map[string]string{}
 		}
 		d.copied.override[of] = true
-		d.next.overrides[of] = own
+		d.next.overrides.Set(of, own)
 	}
 	return own
 }

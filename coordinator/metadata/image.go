@@ -1,16 +1,19 @@
 package metadata
 
 import (
+	"iter"
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/immutable"
 	"github.com/troupe/troupe/wal/record"
 )
 
 // Image is the cluster as described by its metadata log up to an offset. It is immutable: Apply returns a new one.
 // Callers must not change what its methods return.
 //
-// The following always holds: topics, byName and byID list the same topics; a topic's partitions are numbered from 0
+// The following always holds: byName and byID list the same topics; a topic's partitions are numbered from 0
 // without gaps; each replica's raft id is below nextRaftID and its node is registered; no override map is empty.
 type Image struct {
 	offset    int64
@@ -22,19 +25,20 @@ type Image struct {
 	quorum   []Quorum
 	removed  []NodeRemoved // by directory
 
-	nodes  []*Node  // by id
-	topics []*Topic // by name
-	byName map[string]*Topic
-	byID   map[msg.TopicID]*Topic
+	nodes  []*Node // by id
+	sorted *sortedTopics
+	byName immutable.Map[string, *Topic]
+	byID   immutable.Map[msg.TopicID, *Topic]
 	// byMetricName maps names as they appear in metric names, where every '.' is a '_', to topics whose names contain
 	// either character. These names are unique.
-	byMetricName map[string]string
+	byMetricName immutable.Map[string, string]
 	// partitions is the number of partitions of all topics.
 	partitions int
 
-	overrides map[resource]map[string]string
-	security  *Security
-	links     []*msg.ClusterLink // by name
+	overrides     immutable.Map[resource, map[string]string]
+	overrideCount int // of all resources
+	security      *Security
+	links         []*msg.ClusterLink // by name
 
 	nextProducerID int64
 	nextRaftID     uint64
@@ -62,11 +66,8 @@ var noOverrides = map[string]string{}
 func Empty() *Image {
 	return &Image{
 		offset: -1, snapshotBegin: -1, snapshotEnd: -1, snapshotBegun: -1,
-		byName:       map[string]*Topic{},
-		byID:         map[msg.TopicID]*Topic{},
-		byMetricName: map[string]string{},
-		overrides:    map[resource]map[string]string{},
-		security:     noSecurity,
+		sorted:   &sortedTopics{},
+		security: noSecurity,
 		// 0 is not a valid raft id.
 		nextRaftID: 1,
 	}
@@ -148,19 +149,43 @@ func (i *Image) nodeAt(id msg.NodeID) (int, bool) {
 // Holds reports whether a node has a replica of a partition, or is to get one.
 func (i *Image) Holds(node msg.NodeID) bool { return i.partitionOn(node) != "" }
 
-// Topics lists the topics by name.
-func (i *Image) Topics() []*Topic { return i.topics }
+// sortedTopics is filled when it is first needed, so that a change doesn't pay for it. Images with the same topics share it.
+type sortedTopics = immutable.Lazy[[]*Topic]
+
+// Topics lists the topics by name. The first call after a change of a topic sorts them, so code that runs for every image uses
+// ChangedTopics.
+func (i *Image) Topics() []*Topic {
+	return i.sorted.Get(func() []*Topic { return slices.SortedFunc(i.byName.Values(), compareTopics) })
+}
+
+func compareTopics(a, b *Topic) int { return strings.Compare(a.Name, b.Name) }
+
+// TopicCount is the number of topics.
+func (i *Image) TopicCount() int { return i.byName.Len() }
+
+// ChangedTopics iterates, by name, over the topics that may differ from those of another image, at a cost that follows their number.
+// It yields the topic of each image that has the name, or nil. The other image may be nil. Configs are not compared.
+func (i *Image) ChangedTopics(since *Image) iter.Seq2[*Topic, *Topic] {
+	if since == nil {
+		since = Empty()
+	}
+	return func(yield func(before, after *Topic) bool) {
+		for _, name := range slices.Sorted(i.byName.ChangedSince(since.byName)) {
+			if !yield(since.byName.At(name), i.byName.At(name)) {
+				return
+			}
+		}
+	}
+}
 
 // Topic finds a topic by its name.
 func (i *Image) Topic(name string) (*Topic, bool) {
-	t, ok := i.byName[name]
-	return t, ok
+	return i.byName.Get(name)
 }
 
 // TopicByID finds a topic by its id.
 func (i *Image) TopicByID(id msg.TopicID) (*Topic, bool) {
-	t, ok := i.byID[id]
-	return t, ok
+	return i.byID.Get(id)
 }
 
 // Partitions is the number of partitions of all topics.
@@ -173,14 +198,13 @@ func (i *Image) Colliding(name string) (string, bool) {
 	if u == "" {
 		return "", false
 	}
-	other, ok := i.byMetricName[u]
-	return other, ok
+	return i.byMetricName.Get(u)
 }
 
 // Overrides returns the dynamic configs of a resource. The map is never nil. Name is the name of a topic or group, a
 // node's id in decimal, or "" for all brokers.
 func (i *Image) Overrides(t msg.ResourceType, name string) map[string]string {
-	if o, ok := i.overrides[resource{t, name}]; ok {
+	if o, ok := i.overrides.Get(resource{t, name}); ok {
 		return o
 	}
 	return noOverrides
@@ -189,7 +213,7 @@ func (i *Image) Overrides(t msg.ResourceType, name string) map[string]string {
 // Resources lists the names of the resources of a type that have overrides, sorted.
 func (i *Image) Resources(t msg.ResourceType) []string {
 	var names []string
-	for r := range i.overrides {
+	for r := range i.overrides.Keys() {
 		if r.Type == t {
 			names = append(names, r.Name)
 		}

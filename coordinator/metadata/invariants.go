@@ -1,15 +1,17 @@
 package metadata
 
-import "github.com/troupe/troupe/wal/invariants"
+import (
+	"github.com/troupe/troupe/wal/invariants"
+)
 
 // assertConsistent checks what the comment of Image states. A record that would break it is an error, so only a bug in
 // applying records can. Every node applies the same records, so it needs the build tag.
 func (i *Image) assertConsistent() {
-	invariants.Check(len(i.byName) == len(i.topics) && len(i.byID) == len(i.topics), "the indexes of an image list its topics")
+	invariants.Check(i.byName.Len() == len(i.Topics()) && i.byID.Len() == len(i.Topics()), "the indexes of an image list its topics")
 	partitions := 0
-	for at, t := range i.topics {
-		invariants.Check(i.byName[t.Name] == t && i.byID[t.ID] == t, "the indexes of an image list its topics")
-		invariants.Check(at == 0 || i.topics[at-1].Name < t.Name, "topics are sorted by name")
+	for at, t := range i.Topics() {
+		invariants.Check(i.byName.At(t.Name) == t && i.byID.At(t.ID) == t, "the indexes of an image list its topics")
+		invariants.Check(at == 0 || i.Topics()[at-1].Name < t.Name, "topics are sorted by name")
 		for n := range t.Partitions {
 			i.assertPlaced(t.Partitions[n].Replicas)
 			i.assertPlaced(t.Partitions[n].Target)

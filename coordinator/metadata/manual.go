@@ -16,7 +16,7 @@ type PartitionsPlaced struct {
 }
 
 func (r PartitionsPlaced) apply(d *Draft) error {
-	t, ok := d.next.byID[r.Topic]
+	t, ok := d.next.byID.Get(r.Topic)
 	if !ok || !t.Has(r.First) || r.Count < 1 || int(r.Count) > len(t.Partitions)-int(r.First) {
 		return fmt.Errorf("%d partitions of topic %s are placed, from %d on: they do not exist", r.Count, r.Topic, r.First)
 	}

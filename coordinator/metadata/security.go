@@ -6,21 +6,21 @@ import (
 	"crypto/sha512"
 	"encoding/base64"
 	"iter"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/immutable"
 )
 
 // Security is the part of an image that says who may do what. It is immutable. An image has the same one as its
 // predecessor if nothing of it has changed, so pointers can be compared.
 type Security struct {
-	acls        map[msg.ACL]struct{}
-	credentials map[credentialKey]msg.ScramCredential
-	quotas      map[quotaKey]Quota
-	tokens      map[string]msg.DelegationToken
+	acls        immutable.Map[msg.ACL, struct{}]
+	credentials immutable.Map[credentialKey, msg.ScramCredential]
+	quotas      immutable.Map[quotaKey, Quota]
+	tokens      immutable.Map[string, msg.DelegationToken]
 }
 
 // credentialKey identifies a SCRAM credential.
@@ -49,22 +49,19 @@ func newQuotaKey(e msg.QuotaEntity, key string) quotaKey {
 	return quotaKey{comparable(e.User), comparable(e.ClientID), comparable(e.IP), key}
 }
 
-// noSecurity is that of an empty log. Its maps are not nil, like those of an image from which everything was removed.
-var noSecurity = &Security{
-	acls: map[msg.ACL]struct{}{}, credentials: map[credentialKey]msg.ScramCredential{}, quotas: map[quotaKey]Quota{},
-	tokens: map[string]msg.DelegationToken{},
-}
+// noSecurity is that of an empty log.
+var noSecurity = &Security{}
 
 // Security returns who may do what in the cluster. It is never nil.
 func (i *Image) Security() *Security { return i.security }
 
 // ACLs lists all rules, sorted. It sorts them at each call.
-func (s *Security) ACLs() []msg.ACL { return slices.SortedFunc(maps.Keys(s.acls), compareACLs) }
+func (s *Security) ACLs() []msg.ACL { return slices.SortedFunc(s.acls.Keys(), compareACLs) }
 
 // MatchingACLs lists the rules that a filter selects, sorted.
 func (s *Security) MatchingACLs(f *msg.ACLFilter) []msg.ACL {
 	var matching []msg.ACL
-	for a := range s.acls {
+	for a := range s.acls.Keys() {
 		if f.Matches(a) {
 			matching = append(matching, a)
 		}
@@ -77,13 +74,27 @@ func (s *Security) MatchingACLs(f *msg.ACLFilter) []msg.ACL {
 func (s *Security) equal(o *Security) bool { return s == o || reflect.DeepEqual(s, o) }
 
 // SameACLs reports whether no rule has changed between two versions.
-func (s *Security) SameACLs(o *Security) bool {
-	return reflect.ValueOf(s.acls).Pointer() == reflect.ValueOf(o.acls).Pointer()
+func (s *Security) SameACLs(o *Security) bool { return s.acls.Same(o.acls) }
+
+// SameQuotas reports whether no quota has changed between two versions.
+func (s *Security) SameQuotas(o *Security) bool { return s.quotas.Same(o.quotas) }
+
+// ChangedACLs returns the ACLs that were added and removed since another version, in no order.
+func (s *Security) ChangedACLs(since *Security) (added, removed []msg.ACL) {
+	for a := range s.acls.ChangedSince(since.acls) {
+		switch {
+		case !since.HasACL(a):
+			added = append(added, a)
+		case !s.HasACL(a):
+			removed = append(removed, a)
+		}
+	}
+	return added, removed
 }
 
 // HasACL reports whether a rule exists.
 func (s *Security) HasACL(a msg.ACL) bool {
-	_, ok := s.acls[a]
+	_, ok := s.acls.Get(a)
 	return ok
 }
 
@@ -95,14 +106,13 @@ func compareACLs(a, b msg.ACL) int {
 
 // Credential finds the SCRAM credential of a user.
 func (s *Security) Credential(user string, m msg.ScramMechanism) (msg.ScramCredential, bool) {
-	c, ok := s.credentials[credentialKey{user, m}]
-	return c, ok
+	return s.credentials.Get(credentialKey{user, m})
 }
 
 // Users lists the users that have SCRAM credentials, sorted.
 func (s *Security) Users() []string {
-	users := make([]string, 0, len(s.credentials))
-	for of := range s.credentials {
+	users := make([]string, 0, s.credentials.Len())
+	for of := range s.credentials.Keys() {
 		users = append(users, of.user)
 	}
 	slices.Sort(users)
@@ -118,18 +128,18 @@ func (s *Security) HasPassword(user string) bool {
 
 // Credentials returns the credentials of all users, in no order.
 func (s *Security) Credentials() []msg.ScramCredential {
-	return slices.Collect(maps.Values(s.credentials))
+	return slices.Collect(s.credentials.Values())
 }
 
 // HasPasswords reports whether there are users with a password.
-func (s *Security) HasPasswords() bool { return len(s.credentials) > 0 }
+func (s *Security) HasPasswords() bool { return s.credentials.Len() > 0 }
 
 // HasUsers reports whether there are users with a password, or delegation tokens.
 func (s *Security) HasUsers() bool {
 	if s.HasPasswords() {
 		return true
 	}
-	for _, t := range s.tokens {
+	for t := range s.tokens.Values() {
 		if !t.OfBrowser() {
 			return true
 		}
@@ -148,15 +158,15 @@ func (i *Image) LastUserWasDeleted() bool {
 
 // Quota returns one quota of exactly this entity.
 func (s *Security) Quota(e msg.QuotaEntity, key string) (float64, bool) {
-	q, ok := s.quotas[newQuotaKey(e, key)]
+	q, ok := s.quotas.Get(newQuotaKey(e, key))
 	return q.Value, ok
 }
 
 // Quotas lists all client quotas, sorted by entity and key.
 func (s *Security) Quotas() []Quota {
-	quotas := make([]Quota, 0, len(s.quotas))
-	for _, of := range slices.SortedFunc(maps.Keys(s.quotas), compareQuotaKeys) {
-		quotas = append(quotas, s.quotas[of])
+	quotas := make([]Quota, 0, s.quotas.Len())
+	for _, of := range slices.SortedFunc(s.quotas.Keys(), compareQuotaKeys) {
+		quotas = append(quotas, s.quotas.At(of))
 	}
 	return quotas
 }
@@ -167,17 +177,16 @@ func compareQuotaKeys(a, b quotaKey) int {
 
 // Token finds a delegation token. It may have expired.
 func (s *Security) Token(id string) (msg.DelegationToken, bool) {
-	t, ok := s.tokens[id]
-	return t, ok
+	return s.tokens.Get(id)
 }
 
 // Tokens lists all delegation tokens, sorted by id.
 func (s *Security) Tokens() []msg.DelegationToken {
-	return slices.SortedFunc(maps.Values(s.tokens), func(a, b msg.DelegationToken) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(s.tokens.Values(), func(a, b msg.DelegationToken) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // UnsortedTokens is Tokens without the cost of sorting, for results that don't depend on the order.
-func (s *Security) UnsortedTokens() iter.Seq[msg.DelegationToken] { return maps.Values(s.tokens) }
+func (s *Security) UnsortedTokens() iter.Seq[msg.DelegationToken] { return s.tokens.Values() }
 
 // TokensByUser lists the delegation tokens that end with each user, sorted by id: those that it owns, and those that it has requested
 // for others, whose secrets it knows.

@@ -37,7 +37,7 @@ func (i *Image) Snapshot() []Record {
 	for _, r := range i.removed {
 		records = append(records, r)
 	}
-	for _, t := range i.topics {
+	for _, t := range i.Topics() {
 		records = append(records, i.topicSnapshot(t)...)
 	}
 	records = append(records, i.overridesSnapshot(msg.BrokerResource)...)
@@ -103,11 +103,7 @@ func overrides(t msg.ResourceType, name string, values map[string]string) []Reco
 
 // Live is the approximate number of records of a snapshot of the image.
 func (i *Image) Live() int64 {
-	n := len(i.nodes) + len(i.removed) + len(i.topics) + i.partitions + len(i.links)
-	for _, o := range i.overrides {
-		n += len(o)
-	}
-	return int64(n + i.security.Size())
+	return int64(len(i.nodes) + len(i.removed) + i.TopicCount() + i.partitions + len(i.links) + i.overrideCount + i.security.Size())
 }
 
 // SnapshotOpen reports whether the log ends inside a snapshot.
@@ -170,8 +166,8 @@ func (i *Image) describesSame(o *Image) bool {
 	return i.clusterID == o.clusterID && i.level == o.level && i.secret == o.secret &&
 		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID &&
 		slices.Equal(i.founders, o.founders) && slices.Equal(i.quorum, o.quorum) && slices.Equal(i.removed, o.removed) &&
-		slices.EqualFunc(i.nodes, o.nodes, (*Node).equal) && slices.EqualFunc(i.topics, o.topics, (*Topic).equal) &&
-		maps.EqualFunc(i.overrides, o.overrides, maps.Equal[map[string]string]) && i.security.equal(o.security) &&
+		slices.EqualFunc(i.nodes, o.nodes, (*Node).equal) && slices.EqualFunc(i.Topics(), o.Topics(), (*Topic).equal) &&
+		reflect.DeepEqual(i.overrides, o.overrides) && i.security.equal(o.security) &&
 		slices.EqualFunc(i.links, o.links, func(a, b *msg.ClusterLink) bool { return reflect.DeepEqual(a, b) })
 }
 
@@ -195,8 +191,8 @@ func (p Partition) Equal(o Partition) bool {
 func (t *touched) compare(before, after *Image) {
 	t.nodes = !slices.EqualFunc(before.nodes, after.nodes, (*Node).equal)
 	t.quorum = !slices.Equal(before.quorum, after.quorum)
-	for _, topic := range after.topics {
-		old, known := before.byID[topic.ID]
+	for _, topic := range after.Topics() {
+		old, known := before.byID.Get(topic.ID)
 		switch {
 		case !known:
 			t.created[topic.ID] = true
@@ -210,8 +206,8 @@ func (t *touched) compare(before, after *Image) {
 		// The node can find out more cheaply which configs have changed.
 		t.reconfigured[topic.ID] = true
 	}
-	for _, topic := range before.topics {
-		if _, stays := after.byID[topic.ID]; !stays {
+	for _, topic := range before.Topics() {
+		if _, stays := after.byID.Get(topic.ID); !stays {
 			t.deleted[topic.ID] = true
 		}
 	}

@@ -74,7 +74,7 @@ func TestSnapshotRecreatesImage(t *testing.T) {
 
 		byHistory, _ := log.read(t, rnd, Empty().Draft(), 0)
 		bySnapshot, _ := log.read(t, rnd, Empty().Rebuild(begin), begin)
-		if !reflect.DeepEqual(byHistory, bySnapshot) {
+		if !equalImages(byHistory, bySnapshot) {
 			t.Fatalf("seed %d: by history\n%s\nby snapshot\n%s", seed, show(byHistory), show(bySnapshot))
 		}
 		if b, e := bySnapshot.LastSnapshot(); b != begin || e != end || bySnapshot.SnapshotOpen() {
@@ -85,7 +85,7 @@ func TestSnapshotRecreatesImage(t *testing.T) {
 		}
 		checkIndexes(t, bySnapshot)
 		rebuilt, changes := log.read(t, nil, old.Rebuild(begin), begin)
-		if !reflect.DeepEqual(rebuilt, byHistory) {
+		if !equalImages(rebuilt, byHistory) {
 			t.Fatalf("seed %d: rebuilt\n%s\nwant\n%s", seed, show(rebuilt), show(byHistory))
 		}
 		checkChanges(t, seed, old, rebuilt, changes)

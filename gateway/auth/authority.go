@@ -70,10 +70,14 @@ func (a *Authority) Apply(image *metadata.Image) {
 	if old != nil && old.mode == next.mode && old.security == next.security {
 		return
 	}
-	if old != nil && old.security.SameACLs(next.security) {
-		next.rules = old.rules
-	} else {
+	switch {
+	case old == nil:
 		next.rules = NewRules(next.security.ACLs(), a.o.Static["allow.everyone.if.no.acl.found"] == "true")
+	case old.security.SameACLs(next.security):
+		next.rules = old.rules
+	default:
+		added, removed := next.security.ChangedACLs(old.security)
+		next.rules = old.rules.changed(added, removed, next.security.ACLs)
 	}
 	a.policy.Store(next)
 	if old != nil && old.mode != next.mode {
@@ -102,7 +106,7 @@ func (a *Authority) awaitExpiry() {
 		a.expiry.Stop()
 	}
 	now, next := a.o.Clock.Now(), time.Time{}
-	for _, t := range a.policy.Load().security.Tokens() {
+	for t := range a.policy.Load().security.UnsortedTokens() {
 		if t.Expires.After(now) && (next.IsZero() || t.Expires.Before(next)) {
 			next = t.Expires
 		}

@@ -37,7 +37,7 @@ func originalOfFork(t msg.ACLResource, name string) (original string, isFork boo
 // name, unless it is denied on the original.
 func (r *Rules) limitOfCopy(c *Client, name, original string) operations {
 	const topic = msg.TopicACLResource
-	own, all := r.subjects[subject{c.Principal, topic}], r.subjects[subject{everybody, topic}]
+	own, all := r.subjects.At(subject{c.Principal, topic}), r.subjects.At(subject{everybody, topic})
 	byName := own.named(c, name).with(asEverybody(c, all.named(c, name))).allowed
 	if original == "" {
 		return byName

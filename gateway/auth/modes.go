@@ -59,7 +59,7 @@ func (a *Authority) KnowsUsers() bool { return a == nil || isKnown(a.o.Image()) 
 // LocksOut reports whether no client can do anything: rules are enforced, and there are none and no super users.
 func (a *Authority) LocksOut() bool {
 	p := a.policy.Load()
-	return p.mode == On && len(a.super) == 0 && len(p.rules.acls) == 0 && !p.rules.everyone
+	return p.mode == On && len(a.super) == 0 && p.rules.count == 0 && !p.rules.everyone
 }
 
 // parseSuperUsers parses a list of principals that are separated by semicolons.

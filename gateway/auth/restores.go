@@ -66,7 +66,8 @@ func (r *Rules) restoring(c *Client, staging string) operations {
 		!r.operations(c, cluster, msg.ClusterACLName).has(msg.CreateOperation) {
 		return 0
 	}
-	return neededToRestore &^ grantOf(c, staging, r.subjects[subject{c.Principal, topic}], r.subjects[subject{everybody, topic}]).denied
+	own, all := r.subjects.At(subject{c.Principal, topic}), r.subjects.At(subject{everybody, topic})
+	return neededToRestore &^ grantOf(c, staging, own, all).denied
 }
 
 // ExplainStaging is Explain for a staging topic, or for a topic that could become one.

@@ -1,7 +1,12 @@
 package auth
 
 import (
+	"maps"
+	"slices"
+	"sync"
+
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/immutable"
 )
 
 // Rules are the cluster's ACLs, evaluated as Kafka's StandardAuthorizer does. They never change.
@@ -9,14 +14,16 @@ import (
 // They are indexed by principal and type of resource, then by name (patterns). So an evaluation looks at a handful of
 // entries, however many rules there are, and allocates nothing.
 type Rules struct {
-	acls []msg.ACL
+	// acls lists them for explanations, and count is their number.
+	acls  func() []msg.ACL
+	count int
 	// everyone allows everything to a resource that no ACL covers.
 	everyone bool
-	subjects map[subject]*patterns
-	// covered has the patterns of all principals, by type of resource. It is nil unless everyone is set.
-	covered map[msg.ACLResource]*patterns
+	subjects immutable.Map[subject, *patterns]
+	// covered has the patterns of all principals, by type of resource. It is empty unless everyone is set.
+	covered immutable.Map[msg.ACLResource, *patterns]
 	// anonymous has all ACLs that name Anonymous, whatever their resource.
-	anonymous grants
+	anonymous *grants
 }
 
 // subject is whom rules are about, and the type of resource.
@@ -31,43 +38,48 @@ var everybody = User("*")
 // NewRules prepares ACLs for evaluation. everyone allows everything to resources that no ACL covers
 // (allow.everyone.if.no.acl.found).
 func NewRules(acls []msg.ACL, everyone bool) *Rules {
-	r := &Rules{acls: acls, everyone: everyone, subjects: map[subject]*patterns{}}
-	if everyone {
-		r.covered = map[msg.ACLResource]*patterns{}
+	return (&Rules{everyone: everyone}).changed(acls, nil, func() []msg.ACL { return acls })
+}
+
+// changed returns the rules after a change, and shares the patterns that it doesn't touch. list returns all ACLs after the change.
+func (r *Rules) changed(added, removed []msg.ACL, list func() []msg.ACL) *Rules {
+	type place struct {
+		principal string
+		resource  msg.ACLResource
+		pattern   pattern
 	}
-	for i := range acls {
-		acl := &acls[i]
-		if everyone {
-			patternsOf(r.covered, acl.Resource).at(acl.Pattern, acl.Name)
+	places, anonymous := map[place]aclChanges{}, aclChanges{}
+	for i, acl := range slices.Concat(added, removed) {
+		at := place{acl.Principal, acl.Resource, pattern{acl.Name, acl.Pattern == msg.PrefixedACLPattern}}
+		if places[at] == nil {
+			places[at] = aclChanges{}
 		}
-		if p, err := ParsePrincipal(acl.Principal); err == nil {
-			patternsOf(r.subjects, subject{p, acl.Resource}).at(acl.Pattern, acl.Name).add(acl)
+		places[at][acl] = i < len(added)
+	}
+	next := *r
+	next.acls, next.count = sync.OnceValue(list), r.count+len(added)-len(removed)
+	for at, changes := range places {
+		if r.everyone {
+			change := func(g *grants) *grants { return g.changed(changes) }
+			setOrDelete(&next.covered, at.resource, next.covered.At(at.resource).changed(at.pattern, change))
+		}
+		if p, err := ParsePrincipal(at.principal); err == nil {
+			of, change := subject{p, at.resource}, func(g *grants) *grants { return g.changed(changes).compile() }
+			setOrDelete(&next.subjects, of, next.subjects.At(of).changed(at.pattern, change))
 			if p == Anonymous {
-				r.anonymous.add(acl)
+				maps.Copy(anonymous, changes)
 			}
 		}
 	}
-	for _, p := range r.subjects {
-		p.link()
+	if len(anonymous) > 0 {
+		next.anonymous = r.anonymous.changed(anonymous).compile()
 	}
-	for _, p := range r.covered {
-		p.link()
-	}
-	return r
-}
-
-func patternsOf[K comparable](index map[K]*patterns, key K) *patterns {
-	p := index[key]
-	if p == nil {
-		p = &patterns{literal: map[string]*grants{}}
-		index[key] = p
-	}
-	return p
+	return &next
 }
 
 // operations returns what a client may do to a resource.
 func (r *Rules) operations(c *Client, t msg.ACLResource, name string) operations {
-	allowed := r.decide(c, t, name, r.subjects[subject{c.Principal, t}], r.subjects[subject{everybody, t}])
+	allowed := r.decide(c, t, name, r.subjects.At(subject{c.Principal, t}), r.subjects.At(subject{everybody, t}))
 	if original, isFork := originalOfFork(t, name); isFork {
 		allowed &= r.limitOfCopy(c, name, original)
 	}
@@ -76,7 +88,7 @@ func (r *Rules) operations(c *Client, t msg.ACLResource, name string) operations
 
 func (r *Rules) decide(c *Client, t msg.ACLResource, name string, own, all *patterns) operations {
 	g := grantOf(c, name, own, all)
-	if r.everyone && !c.isGuest() && g == (grant{}) && !r.covered[t].cover(name) {
+	if r.everyone && !c.isGuest() && g == (grant{}) && !r.covered.At(t).cover(name) {
 		return everyOperation
 	}
 	return g.allowed &^ g.denied
@@ -97,7 +109,7 @@ func asEverybody(c *Client, g grant) grant {
 
 // allowsAny reports whether a client may do op to at least one resource of a type, existing or not.
 func (r *Rules) allowsAny(c *Client, op msg.ACLOperation, t msg.ACLResource) bool {
-	own, all := r.subjects[subject{c.Principal, t}], r.subjects[subject{everybody, t}]
+	own, all := r.subjects.At(subject{c.Principal, t}), r.subjects.At(subject{everybody, t})
 	if r.decide(c, t, "", own, all).has(op) { // by rules for all names, or without any
 		return true
 	}
@@ -105,15 +117,14 @@ func (r *Rules) allowsAny(c *Client, op msg.ACLOperation, t msg.ACLResource) boo
 		if p == nil || p == all && c.isGuest() {
 			continue
 		}
-		for name, g := range p.literal {
-			if g.of(c).allowed.has(op) && r.decide(c, t, name, own, all).has(op) {
+		for name := range p.literal.Keys() {
+			if p.named(c, name).allowed.has(op) && r.decide(c, t, name, own, all).has(op) {
 				return true
 			}
 		}
-		for i := range p.prefixes {
+		for name := range p.prefixes.Keys() {
 			// A rule for the name itself leaves the longer ones.
-			at := &p.prefixes[i]
-			if at.of(c).allowed.has(op) && !own.shared(c, at.name).with(all.shared(c, at.name)).denied.has(op) {
+			if p.prefixes.At(name).of(c).allowed.has(op) && !own.shared(c, name).with(all.shared(c, name)).denied.has(op) {
 				return true
 			}
 		}

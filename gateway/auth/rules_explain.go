@@ -20,8 +20,9 @@ type Decision struct {
 // Explain decides like the rest of this package, and says which rule makes the difference. It looks at all rules.
 func (r *Rules) Explain(c *Client, op msg.ACLOperation, t msg.ACLResource, name string) Decision {
 	var d Decision
-	for i := range r.acls {
-		acl := &r.acls[i]
+	acls := r.acls()
+	for i := range acls {
+		acl := &acls[i]
 		if !coversName(acl, t, name) {
 			continue
 		}

@@ -2,9 +2,9 @@ package auth
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/immutable"
 )
 
 // grant is what rules say about a client and a resource.
@@ -18,8 +18,41 @@ func (g grant) with(other grant) grant {
 
 // grants are the rules for one pattern and one principal.
 type grants struct {
+	acls       immutable.Map[msg.ACL, struct{}]
 	everywhere grant
 	hosts      hosts
+}
+
+// aclChanges maps ACLs to whether they are added or removed.
+type aclChanges map[msg.ACL]bool
+
+// changed returns g, which may be nil, after changes. The result is nil if no ACL is left, and grants nothing before compile.
+func (g *grants) changed(changes aclChanges) *grants {
+	next := &grants{}
+	if g != nil {
+		next.acls = g.acls
+	}
+	for acl, added := range changes {
+		if added {
+			next.acls.Set(acl, struct{}{})
+		} else {
+			next.acls.Delete(acl)
+		}
+	}
+	if next.acls.Len() == 0 {
+		return nil
+	}
+	return next
+}
+
+// compile prepares the result of changed for evaluation, and returns it.
+func (g *grants) compile() *grants {
+	if g != nil {
+		for acl := range g.acls.Keys() {
+			g.add(&acl)
+		}
+	}
+	return g
 }
 
 // add adds a rule.
@@ -38,92 +71,83 @@ func (g *grants) add(acl *msg.ACL) {
 }
 
 // of returns what the rules say about a client.
-func (g *grants) of(c *Client) grant { return g.everywhere.with(g.hosts.of(c.Address)) }
+func (g *grants) of(c *Client) grant {
+	if g == nil {
+		return grant{}
+	}
+	return g.everywhere.with(g.hosts.of(c.Address))
+}
 
-// patterns are the rules for one principal and one type of resource, by name. A nil one has no rules.
+// patterns are the rules for one principal and one type of resource, by name. They never change. A nil one has no rules.
 type patterns struct {
-	literal map[string]*grants // "*" is for all names
-	// prefixes is sorted by name once all rules are added (link).
-	prefixes []prefix
-	added    map[string]*grants // prefixes before link
+	literal  immutable.Map[string, *grants] // "*" is for all names
+	prefixes immutable.Map[string, *grants]
+	// lengths are those that prefixes have or had, in ascending order. A name is looked up once for each.
+	lengths []int
 }
 
-// prefix has the rules for names that begin with its name.
-type prefix struct {
-	name string
-	*grants
-	// shorter is the index of the longest other prefix that this one begins with, or -1.
-	shorter int
+// pattern identifies grants within patterns.
+type pattern struct {
+	name     string
+	prefixed bool
 }
 
-// at returns the rules for a pattern, to which rules can be added.
-func (p *patterns) at(pattern msg.ACLPattern, name string) *grants {
-	index := p.literal
-	if pattern == msg.PrefixedACLPattern {
-		if p.added == nil {
-			p.added = map[string]*grants{}
+// changed returns p with the grants of one pattern replaced, or nil if none are left.
+func (p *patterns) changed(at pattern, replace func(*grants) *grants) *patterns {
+	next := &patterns{}
+	if p != nil {
+		*next = *p
+	}
+	index := &next.literal
+	if at.prefixed {
+		index = &next.prefixes
+		if i, known := slices.BinarySearch(next.lengths, len(at.name)); !known {
+			next.lengths = slices.Insert(slices.Clone(next.lengths), i, len(at.name))
 		}
-		index = p.added
 	}
-	if index[name] == nil {
-		index[name] = &grants{}
+	setOrDelete(index, at.name, replace(index.At(at.name)))
+	if next.literal.Len()+next.prefixes.Len() == 0 {
+		return nil
 	}
-	return index[name]
+	return next
 }
 
-// link sorts the prefixes, and links each to the next shorter one.
-func (p *patterns) link() {
-	for name, g := range p.added {
-		p.prefixes = append(p.prefixes, prefix{name: name, grants: g, shorter: -1})
-	}
-	p.added = nil
-	slices.SortFunc(p.prefixes, func(a, b prefix) int { return strings.Compare(a.name, b.name) })
-	for i := range p.prefixes {
-		p.prefixes[i].shorter = p.longest(i-1, p.prefixes[i].name)
+func setOrDelete[K comparable, V any](m *immutable.Map[K, *V], key K, value *V) {
+	if value == nil {
+		m.Delete(key)
+	} else {
+		m.Set(key, value)
 	}
 }
 
-// longest returns the longest prefix that a name begins with, or -1. The search starts at the last prefix that is not
-// after the name: all that the name begins with are that one, or linked from it.
-func (p *patterns) longest(last int, name string) int {
-	for last >= 0 && !strings.HasPrefix(name, p.prefixes[last].name) {
-		last = p.prefixes[last].shorter
-	}
-	return last
-}
-
-// match returns the longest prefix that a name begins with, or -1.
-func (p *patterns) match(name string) int {
-	i, exact := slices.BinarySearchFunc(p.prefixes, name, func(at prefix, name string) int { return strings.Compare(at.name, name) })
-	if exact {
-		return i
-	}
-	return p.longest(i-1, name)
+// lengthsWithin returns the lengths of the prefixes that a name may begin with.
+func (p *patterns) lengthsWithin(name string) []int {
+	n, _ := slices.BinarySearch(p.lengths, len(name)+1)
+	return p.lengths[:n]
 }
 
 // named returns what the rules for one name say about a client.
 func (p *patterns) named(c *Client, name string) grant {
-	if p != nil {
-		if g := p.literal[name]; g != nil {
-			return g.of(c)
-		}
+	if p == nil {
+		return grant{}
 	}
-	return grant{}
+	return p.literal.At(name).of(c)
 }
 
 // shared returns what the rules for all names, and for all that begin like name, say about a client.
 func (p *patterns) shared(c *Client, name string) grant {
-	found := p.named(c, "*")
-	if p == nil || len(p.prefixes) == 0 {
-		return found
+	if p == nil {
+		return grant{}
 	}
-	for i := p.match(name); i >= 0; i = p.prefixes[i].shorter {
-		found = found.with(p.prefixes[i].of(c))
+	found := p.named(c, "*")
+	for _, n := range p.lengthsWithin(name) {
+		found = found.with(p.prefixes.At(name[:n]).of(c))
 	}
 	return found
 }
 
 // cover reports whether there is a rule for a name.
 func (p *patterns) cover(name string) bool {
-	return p != nil && (p.literal[name] != nil || p.literal["*"] != nil || p.match(name) >= 0)
+	return p != nil && (p.literal.Has(name) || p.literal.Has("*") ||
+		slices.ContainsFunc(p.lengthsWithin(name), func(n int) bool { return p.prefixes.Has(name[:n]) }))
 }

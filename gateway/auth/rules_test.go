@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -135,14 +136,17 @@ func TestIndexDecidesLikeTheListOfRules(t *testing.T) {
 				Permission: msg.DenyPermission + msg.ACLPermission(random.IntN(2)),
 			}
 		}
-		rules := NewRules(acls, random.IntN(2) == 0)
-		for range 20 {
+		third := len(acls) / 3
+		removed := slices.DeleteFunc(slices.Clone(acls[:third]), func(a msg.ACL) bool { return slices.Contains(acls[third:], a) })
+		before := NewRules(acls[:2*third], random.IntN(2) == 0)
+		after := before.changed(acls[2*third:], removed, func() []msg.ACL { return acls[third:] })
+		for _, rules := range slices.Repeat([]*Rules{before, after}, 20) {
 			topic, who := name()+pick("", "", msg.ForkInfix+"abcdef"), new(*ann)
 			who.Mechanism = pick("", "", guestMechanism)
 			got := rules.operations(who, msg.TopicACLResource, topic)
 			for op := msg.ReadOperation; op <= msg.TwoPhaseCommitOperation; op++ {
 				if want := rules.Explain(who, op, msg.TopicACLResource, topic); got.has(op) != want.Allowed {
-					t.Fatalf("operation %d on topic %q: allowed is %v, want %+v with the rules %+v", op, topic, got.has(op), want, acls)
+					t.Fatalf("operation %d on topic %q: got %v, want %+v with the rules %+v", op, topic, got.has(op), want, rules.acls())
 				}
 			}
 		}

@@ -43,7 +43,7 @@ func number(static map[string]string, key string, or int) int {
 
 // Apply brings the quotas of a new version of the cluster's metadata into force. It is called by one goroutine at a time.
 func (q *Quotas) Apply(image *metadata.Image) {
-	if old := q.limits.Load(); old == nil || old.security != image.Security() {
+	if old := q.limits.Load(); old == nil || !old.security.SameQuotas(image.Security()) {
 		q.limits.Store(newLimits(image.Security()))
 	}
 }

@@ -41,6 +41,9 @@ type Subjects struct {
 	mu     sync.Mutex
 	closed bool
 	topics map[msg.TopicID]*topic
+	// image is that of the last call of Changed. added are the topics that are new here since, which that image may lack.
+	image *metadata.Image
+	added map[msg.TopicID]bool
 }
 
 // topic is a topic of which this node leads partitions.
@@ -54,7 +57,9 @@ type topic struct {
 }
 
 // NewSubjects returns a Subjects without subscriptions.
-func NewSubjects(o Options) *Subjects { return &Subjects{o: o, topics: map[msg.TopicID]*topic{}} }
+func NewSubjects(o Options) *Subjects {
+	return &Subjects{o: o, topics: map[msg.TopicID]*topic{}, added: map[msg.TopicID]bool{}}
+}
 
 // Lead subscribes for partitions that this node leads. If the image does not have their topic yet, that is done by Changed.
 func (s *Subjects) Lead(all ...msg.TopicPartition) {
@@ -65,7 +70,7 @@ func (s *Subjects) Lead(all ...msg.TopicPartition) {
 		t := s.topics[id.Topic]
 		if t == nil {
 			t = &topic{led: map[int32]bool{}, each: map[int32]*wire.Subscription{}}
-			s.topics[id.Topic] = t
+			s.topics[id.Topic], s.added[id.Topic] = t, true
 		}
 		if _, subscribed := t.led[id.Partition]; !subscribed {
 			changed[id.Topic] = append(changed[id.Topic], id.Partition)
@@ -108,9 +113,19 @@ func (s *Subjects) Changed() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	image := s.o.Image()
-	for id, t := range s.topics {
+	changed := s.added
+	for before, after := range image.ChangedTopics(s.image) {
+		for _, t := range []*metadata.Topic{before, after} {
+			if t != nil {
+				changed[t.ID] = true
+			}
+		}
+	}
+	s.image, s.added = image, map[msg.TopicID]bool{}
+	for id := range changed {
 		now, exists := image.TopicByID(id)
-		switch {
+		switch t := s.topics[id]; {
+		case t == nil:
 		case exists && now != t.known:
 			s.conform(id, t, nil)
 		case !exists && t.known != nil:

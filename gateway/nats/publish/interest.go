@@ -24,6 +24,7 @@ type interest struct {
 	// topics are the subscriptions to all partitions of each existing topic, by name, for clients that don't address
 	// the leader.
 	topics map[string]*wire.Subscription
+	image  *metadata.Image // that has these topics
 	// missing are those to partitions of missing topics, by number.
 	missing [missingTopicPartitions]*wire.Subscription
 }
@@ -76,20 +77,16 @@ func (api *API) Changed() {
 func (api *API) subscribeTopics(image *metadata.Image) {
 	api.subscribeMissing(image)
 	subscriptions := api.interest.topics
-	for _, t := range image.Topics() {
-		if subscriptions[t.Name] == nil {
+	for old, t := range image.ChangedTopics(api.interest.image) {
+		switch {
+		case old == nil:
 			subscriptions[t.Name] = api.conn.Subscribe(protocol.PartitionsOf(t.Name), wire.QueueGroup, api.receive)
+		case t == nil:
+			subscriptions[old.Name].Close()
+			delete(subscriptions, old.Name)
 		}
 	}
-	if len(subscriptions) == len(image.Topics()) {
-		return // none was deleted
-	}
-	for name, sub := range subscriptions {
-		if _, ok := image.Topic(name); !ok {
-			sub.Close()
-			delete(subscriptions, name)
-		}
-	}
+	api.interest.image = image
 }
 
 // subscribeMissing subscribes to the partitions of missing topics, such as troupe.*.p3. That matches troupe.tail.p3, too: all

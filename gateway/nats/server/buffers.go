@@ -67,7 +67,12 @@ func (b *buffers) check(s *server.Server, log zerolog.Logger) {
 
 // measure returns the clients of a server, and the number of connections and subscriptions.
 func (b *buffers) measure(s *server.Server) (all []buffered, items int, err error) {
-	found, err := s.Connz(&server.ConnzOptions{Username: true, SubscriptionsDetail: true, Limit: math.MaxInt32})
+	// The node's own connections have a subscription for each topic and each partition that it leads, which are costly to list.
+	found, err := s.Connz(&server.ConnzOptions{Limit: math.MaxInt32})
+	if err != nil || !slices.ContainsFunc(found.Conns, func(c *server.ConnInfo) bool { return c.Port != 0 }) {
+		return nil, 0, err
+	}
+	found, err = s.Connz(&server.ConnzOptions{Username: true, SubscriptionsDetail: true, Limit: math.MaxInt32})
 	if err != nil {
 		return nil, 0, err
 	}
