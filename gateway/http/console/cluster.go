@@ -5,7 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -68,8 +71,10 @@ func showCluster(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	metrics := q.metrics()
-	seen, err := overview.Collect(q.Context(), cl, collectTimeout)
+	metrics, image := q.metrics(), q.console.o.Admin().Image()
+	seen, err := overview.CollectWith(q.Context(), cl, collectTimeout, overview.Known{
+		Topics: q.console.o.Kafka().Server.ListTopics(q.client, image.Topics()), Moving: movingTopics(image),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +85,12 @@ func showCluster(q *request) (any, error) {
 			answer.InternalPartitions += len(t.Partitions)
 		}
 	}
-	image, measured := q.console.o.Admin().Image(), metrics()
+	measured, alone := metrics(), countAlone(seen)
 	for _, n := range seen.Nodes {
-		one := Node{Node: n, Metrics: measured[n.ID], Alone: alone(seen, n.ID)}
+		one := Node{Node: n, Metrics: measured[n.ID], Alone: alone[n.ID]}
+		if bytes, ok := one.Metrics[logBytesMetric]; ok {
+			one.Bytes = int64(bytes)
+		}
 		if known, ok := image.Node(n.ID); ok {
 			one.Draining, one.Leaving, one.Listeners = known.Draining, known.Leaving, maps.Clone(known.Listeners)
 		}
@@ -91,12 +99,22 @@ func showCluster(q *request) (any, error) {
 	return answer, nil
 }
 
-func alone(seen *overview.Cluster, node int32) int {
-	n := 0
+func movingTopics(image *metadata.Image) (moving []kmsg.DescribeLogDirsRequestTopic) {
+	for _, t := range image.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p metadata.Partition) bool { return p.Moving() }) {
+			moving = append(moving, logDirsTopic(t.Name, len(t.Partitions)))
+		}
+	}
+	return moving
+}
+
+// countAlone returns Node.Alone by node.
+func countAlone(seen *overview.Cluster) map[int32]int {
+	n := map[int32]int{}
 	for _, t := range seen.Topics {
 		for _, p := range t.Partitions {
-			if p.Leader == node && len(p.Replicas) == 1 {
-				n++
+			if len(p.Replicas) == 1 {
+				n[p.Leader]++
 			}
 		}
 	}

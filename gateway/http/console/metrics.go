@@ -8,7 +8,10 @@ import (
 // nodeMetrics are the metrics that the pages show of each node.
 var nodeMetrics = []string{
 	"troupe_directory_free_bytes", "troupe_directory_total_bytes", "process_start_time_seconds", "process_resident_memory_bytes",
+	logBytesMetric,
 }
+
+const logBytesMetric = "troupe_partitions_log_bytes"
 
 // metrics requests nodeMetrics of all nodes, if the client may see them. The returned function waits for the values, by node and name.
 func (q *request) metrics() func() map[msg.NodeID]map[string]float64 {

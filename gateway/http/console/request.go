@@ -125,7 +125,7 @@ func (q *request) close() {
 // reserveForAllPartitions reserves the memory for responses that describe every partition of the cluster.
 func (q *request) reserveForAllPartitions() error {
 	image := q.console.o.Admin().Image()
-	return guard.Reserve(q.Context(), topicBytes*len(image.Topics())+partitionBytes*image.Partitions())
+	return guard.Reserve(q.Context(), topicBytes*image.TopicCount()+partitionBytes*image.Partitions())
 }
 
 // reserveForTopics is the same for some topics. Those that are hidden from the client are in no response.

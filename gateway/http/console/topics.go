@@ -1,20 +1,21 @@
 package console
 
 import (
-	"context"
 	"errors"
+	"math"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/http/guard"
 )
 
 var topicRoutes = []route{
@@ -70,12 +71,30 @@ type TopicDetails struct {
 	Link     string `json:"link"`
 }
 
-// listTopics answers with all topics that the client may describe.
+// listTopics responds with the topics that the client may describe, by name: the first limit of those whose names contain find, in any
+// case. Both parameters are optional.
 func listTopics(q *request) (any, error) {
-	if err := q.reserveForAllPartitions(); err != nil {
+	given, err := q.query("find", "limit")
+	if err != nil {
 		return nil, err
 	}
-	all, err := q.describeTopics()
+	find, limit := strings.ToLower(given.Get("find")), math.MaxInt
+	if given.Has("limit") {
+		if limit, err = strconv.Atoi(given.Get("limit")); err != nil || limit < 1 {
+			return nil, fail(http.StatusUnprocessableEntity, "invalid limit: got %.20q, want a positive integer", given.Get("limit"))
+		}
+	}
+	var listed []*metadata.Topic
+	size := 0
+	for _, t := range q.console.o.Admin().Image().Topics() {
+		if len(listed) < limit && strings.Contains(strings.ToLower(t.Name), find) && q.call.Shows(rights.ListedTopic, t.Name) {
+			listed, size = append(listed, t), size+topicBytes+partitionBytes*len(t.Partitions)
+		}
+	}
+	if err := guard.Reserve(q.Context(), size); err != nil {
+		return nil, err
+	}
+	all, err := q.describeTopics(listed)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +109,7 @@ func showTopic(q *request) (any, error) {
 	if err := q.reserveForTopics(q.PathValue("topic")); err != nil {
 		return nil, err
 	}
-	all, err := q.describeTopics(q.PathValue("topic"))
+	all, err := q.describeTopics(nil, q.PathValue("topic"))
 	if err != nil {
 		return nil, err
 	}
@@ -106,67 +125,54 @@ func noTopic(name string) error {
 	return fail(http.StatusNotFound, "There is no topic %s, or you lack the permission to describe it.", name)
 }
 
-// describeTopics returns topics, sorted by name: those with the given names, of which each must exist, or all. What is not answered in
+// describeTopics returns the topics with these names, of which each must exist, or else the listed ones. What the nodes don't report in
 // time is left out of them.
-func (q *request) describeTopics(names ...string) ([]TopicDetails, error) {
-	admin, err := q.admin()
+func (q *request) describeTopics(listed []*metadata.Topic, names ...string) ([]TopicDetails, error) {
+	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
-	found, err := admin.Metadata(q.Context(), names...)
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = make([]kmsg.MetadataRequestTopic, len(names))
+	for i := range names {
+		req.Topics[i].Topic = &names[i]
+	}
+	found, err := req.RequestWith(q.Context(), cl)
 	if err != nil {
 		return nil, err
 	}
-	topics := found.Topics.Sorted()
-	for _, t := range topics {
-		if len(names) > 0 && errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			return nil, noTopic(t.Topic)
-		} else if len(names) > 0 && t.Err != nil {
-			return nil, adminErr("topic "+t.Topic, t.Err, "")
+	server, topics := q.console.o.Kafka().Server, found.Topics
+	if len(names) == 0 {
+		topics = server.ListTopics(q.client, listed)
+	}
+	policy := server.TopicConfig(q.client, "cleanup.policy")
+	ms, bytes := server.TopicConfig(q.client, "retention.ms"), server.TopicConfig(q.client, "retention.bytes")
+	list := make([]TopicDetails, len(topics))
+	for i, t := range topics {
+		name := *t.Topic
+		if err := kerr.ErrorForCode(t.ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return nil, noTopic(name)
+		} else if err != nil {
+			return nil, adminErr("topic "+name, err, "")
+		}
+		list[i].Topic = Topic{Name: name, Internal: t.IsInternal, Partitions: len(t.Partitions),
+			Policy: policy(name), RetentionMs: ms(name), RetentionBytes: bytes(name)}
+		list[i].Parts = make([]Partition, len(t.Partitions))
+		for n, p := range t.Partitions {
+			list[i].Parts[n] = Partition{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR,
+				Start: -1, End: -1, Bytes: -1}
 		}
 	}
-	ctx, cancel := context.WithTimeout(q.Context(), collectTimeout)
-	defer cancel()
-	var starts, ends kadm.ListedOffsets
-	var sizes kadm.DescribedAllLogDirs
-	var retention map[string]map[string]string
-	var set kadm.TopicsSet
-	if len(names) > 0 {
-		set = found.Topics.TopicsSet()
-	}
-	var asked errgroup.Group
-	// With an error, there is what the others have answered.
-	asked.Go(func() error { starts, _ = admin.ListStartOffsets(ctx, names...); return nil })
-	asked.Go(func() error { ends, _ = admin.ListEndOffsets(ctx, names...); return nil })
-	asked.Go(func() error { sizes, _ = admin.DescribeAllLogDirs(ctx, set); return nil })
-	asked.Go(func() error { retention = retentionConfigs(ctx, q.connected, topics); return nil })
-	_ = asked.Wait() // none of them fails
-
-	bytes := largestReplicas(sizes)
-	list := make([]TopicDetails, 0, len(topics))
-	for _, t := range topics {
-		configs := retention[t.Topic]
-		one := TopicDetails{Topic: Topic{Name: t.Topic, Internal: t.IsInternal, Partitions: len(t.Partitions),
-			Policy: configs["cleanup.policy"], RetentionMs: configs["retention.ms"], RetentionBytes: configs["retention.bytes"]}}
-		for _, p := range t.Partitions.Sorted() {
-			part := Partition{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Start: -1, End: -1, Bytes: -1}
-			if from, ok := starts.Lookup(t.Topic, p.Partition); ok && from.Err == nil {
-				part.Start = from.Offset
-			}
-			if to, ok := ends.Lookup(t.Topic, p.Partition); ok && to.Err == nil {
-				part.End = to.Offset
-			}
-			if size, known := bytes[place{t.Topic, p.Partition}]; known {
-				part.Bytes = size
-			}
-			one.add(part)
+	measureLogs(q.Context(), cl, found.Brokers, list)
+	for i := range list {
+		for _, p := range list[i].Parts {
+			list[i].add(p)
 		}
-		list = append(list, one)
 	}
 	return list, nil
 }
 
-// add adds a partition, and what is known of it to the sums.
+// add adds what is known of a partition to the sums.
 func (t *TopicDetails) add(p Partition) {
 	sum := func(to *int64, n int64) {
 		if *to >= 0 && n >= 0 {
@@ -188,55 +194,6 @@ func (t *TopicDetails) add(p Partition) {
 	if p.Leader < 0 {
 		t.Leaderless++
 	}
-	t.Parts = append(t.Parts, p)
-}
-
-// place identifies a partition.
-type place struct {
-	topic     string
-	partition int32
-}
-
-// largestReplicas returns the size of the largest replica of each partition: the others may be catching up.
-func largestReplicas(nodes kadm.DescribedAllLogDirs) map[place]int64 {
-	all := map[place]int64{}
-	nodes.Each(func(dir kadm.DescribedLogDir) {
-		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			if at := (place{p.Topic, p.Partition}); !p.IsFuture {
-				all[at] = max(all[at], p.Size)
-			}
-		})
-	})
-	return all
-}
-
-// retentionConfigs returns the configs that decide how long records are kept, by topic and name. It leaves out the topics whose configs
-// the client may not see.
-func retentionConfigs(ctx context.Context, cl *kgo.Client, topics []kadm.TopicDetail) map[string]map[string]string {
-	names := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
-	ask := kmsg.NewPtrDescribeConfigsRequest()
-	for _, t := range topics {
-		one := kmsg.NewDescribeConfigsRequestResource()
-		one.ResourceType, one.ResourceName, one.ConfigNames = kmsg.ConfigResourceTypeTopic, t.Topic, names
-		ask.Resources = append(ask.Resources, one)
-	}
-	all := map[string]map[string]string{}
-	if len(topics) == 0 {
-		return all
-	}
-	answer, err := ask.RequestWith(ctx, cl)
-	if err != nil {
-		return all
-	}
-	for _, r := range answer.Resources {
-		all[r.ResourceName] = map[string]string{}
-		for _, c := range r.Configs {
-			if c.Value != nil {
-				all[r.ResourceName][c.Name] = *c.Value
-			}
-		}
-	}
-	return all
 }
 
 // newTopic is the body of POST topics. Partitions and Replicas are the cluster's default if they are 0.

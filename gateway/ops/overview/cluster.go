@@ -84,6 +84,19 @@ const LeaderTimeout = 2 * time.Second
 // Collect asks the nodes for their state, for at most the given time. It fails only if no node describes the cluster.
 // Calls that run at the same time need a client each: a request that times out ends the connection that the others use.
 func Collect(ctx context.Context, client *kgo.Client, timeout time.Duration) (*Cluster, error) {
+	return CollectWith(ctx, client, timeout, Known{})
+}
+
+// Known is what a caller inside a node has without a request.
+type Known struct {
+	// Topics are as in Cluster. If they are nil, everything is requested.
+	Topics []kmsg.MetadataResponseTopic
+	// Moving are the only partitions whose sizes are requested. The bytes of the nodes stay unknown.
+	Moving []kmsg.DescribeLogDirsRequestTopic
+}
+
+// CollectWith is Collect without the responses that list every partition.
+func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration, known Known) (*Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	v := &Cluster{Voters: []int32{}, Moves: []Move{}, Sizes: map[Replica]int64{}}
@@ -91,14 +104,22 @@ func Collect(ctx context.Context, client *kgo.Client, timeout time.Duration) (*C
 	if err != nil {
 		return nil, err
 	}
-	if err := v.lookAtPartitions(ctx, source); err != nil {
+	var sized []kmsg.DescribeLogDirsRequestTopic // nil means all
+	if known.Topics != nil {
+		v.Topics, sized = known.Topics, append([]kmsg.DescribeLogDirsRequestTopic{}, known.Moving...)
+	} else if err := v.lookAtPartitions(ctx, source); err != nil {
 		return nil, err
+	}
+	for _, t := range v.Topics {
+		for _, p := range t.Partitions {
+			v.count(p)
+		}
 	}
 	var asked sync.WaitGroup
 	reports := make([]report, len(v.Nodes))
 	for i, n := range v.Nodes {
 		if n.State == Alive {
-			asked.Go(func() { reports[i] = requestReport(ctx, client, n.ID) })
+			asked.Go(func() { reports[i] = requestReport(ctx, client, n.ID, sized) })
 		}
 	}
 	soon, enough := context.WithTimeout(ctx, min(LeaderTimeout, timeout/2))
@@ -114,6 +135,9 @@ func Collect(ctx context.Context, client *kgo.Client, timeout time.Duration) (*C
 	for i := range v.Nodes {
 		if v.Nodes[i].State == Alive {
 			v.addReport(&v.Nodes[i], reports[i])
+		}
+		if sized != nil {
+			v.Nodes[i].Bytes = -1
 		}
 	}
 	v.addMoves(moves)

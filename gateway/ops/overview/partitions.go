@@ -19,9 +19,6 @@ func (v *Cluster) lookAtPartitions(ctx context.Context, source kmsg.Requestor) e
 	sort.Slice(v.Topics, func(i, j int) bool { return *v.Topics[i].Topic < *v.Topics[j].Topic })
 	for _, t := range v.Topics {
 		sort.Slice(t.Partitions, func(i, j int) bool { return t.Partitions[i].Partition < t.Partitions[j].Partition })
-		for _, p := range t.Partitions {
-			v.count(p)
-		}
 	}
 	return nil
 }

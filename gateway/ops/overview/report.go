@@ -15,9 +15,9 @@ type report struct {
 	openListeners []string
 }
 
-func requestReport(ctx context.Context, client *kgo.Client, id int32) report {
+func requestReport(ctx context.Context, client *kgo.Client, id int32, topics []kmsg.DescribeLogDirsRequestTopic) report {
 	node := nodeRequestor{client.Broker(int(id))}
-	dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, node)
+	dirs, err := (&kmsg.DescribeLogDirsRequest{Topics: topics}).RequestWith(ctx, node)
 	if err != nil {
 		client.ForceMetadataRefresh() // the node may have another address by the next time
 		return report{}

@@ -78,6 +78,7 @@ const app = {
       if (!e.status && !(e instanceof Error && 'status' in e)) console.error(e);
     }
     app.update();
+    clearTimeout(timer); // that of a load which overlapped this one
     // A large cluster is asked less often, since each open page costs its nodes work.
     if (mine.every) timer = setTimeout(repeat, Math.max(mine.every, 10 * (Date.now() - begun)));
   },

@@ -131,3 +131,19 @@ async function read(group, topic) {
   await ask('POST', at + '/offsets');
   await ask('DELETE', at);
 }
+
+test('among many topics, the node searches for those that are not loaded', async (t) => {
+  const page = await open(t, '/topics');
+  await create(page, 'zebras');
+  await page.route('**/api/topics?limit=1000', async (route) => {
+    const [one] = await (await route.fetch()).json();
+    await route.fulfill({ json: Array.from({ length: 1000 }, (_, i) => ({ ...one, name: `t${i}` })) });
+  });
+  await page.goto('/console/topics');
+  await page.getByRole('button', { name: 'Load all' }).waitFor();
+  await page.getByPlaceholder('Search topics').fill('zebr');
+  await expectRow(page, ['zebras']);
+  await page.getByPlaceholder('Search topics').fill('');
+  await page.getByRole('button', { name: 'Load all' }).click();
+  await expectRow(page, ['zebras']);
+});

@@ -4,13 +4,35 @@ import { Page } from '../page.js';
 import { retention } from '../retention.js';
 import { badge, bytes, confirm, count, plural, table } from '../ui.js';
 
+/** How many topics are loaded, unless the user asks for all. Each costs the nodes a look at its partitions. */
+const limit = 1000;
+
 /** All topics that the user may see. */
 export default class Topics extends Page {
   title = 'Topics';
   every = 5000;
 
   async load(signal) {
-    this.topics = await api('topics', { signal });
+    const path = this.path();
+    const topics = await api(path, { signal });
+    if (path !== this.path()) return;
+    this.topics = topics;
+    this.cut = path !== 'topics' && topics.length === limit;
+    this.many ||= topics.length >= limit;
+    if (path !== this.path()) await this.load(signal);
+  }
+
+  /** The request for what the page shows. Among many topics the node searches, and any order but that by name needs all of them. */
+  path() {
+    if (this.query('all') || this.query('sort', 'Topic') !== 'Topic') return 'topics';
+    const find = this.many && this.query('find');
+    return `topics?limit=${limit}` + (find ? '&find=' + encodeURIComponent(find) : '');
+  }
+
+  show(parameters) {
+    const before = this.path();
+    super.show(parameters);
+    if (this.path() !== before) this.reload();
   }
 
   actions() {
@@ -21,7 +43,7 @@ export default class Topics extends Page {
     const internal = this.query('internal') !== '';
     const shown = this.topics.filter((t) => internal || !t.internal);
     const hidden = this.topics.filter((t) => t.internal).length;
-    return table(this, shown, columns, {
+    const list = table(this, shown, columns, {
       search: 'Search topics',
       sort: 'Topic',
       empty: html`There are no topics yet, or none that you have permission to describe. Create one, or <a href="/console/connect">connect a client</a>.`,
@@ -30,6 +52,10 @@ export default class Topics extends Page {
             Show ${plural(hidden, 'internal topic')}</label>`
         : nothing,
     });
+    return html`${this.cut
+      ? html`<div class="notice">These are the first ${count(limit)} topics. The search finds the others by name.
+          <button @click=${() => this.show({ all: 'yes' })}>Load all</button></div>`
+      : nothing}${list}`;
   }
 
   async create() {
