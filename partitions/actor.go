@@ -84,7 +84,7 @@ func (r *replicaActor) Started(c *actors.Context) error {
 	if r.core.GivenUpTo() != 0 {
 		r.requestRepair(c)
 	}
-	r.expectElection(c, r.core.Opened())
+	r.expectFirstElection(c)
 	r.scheduleTick(c)
 	r.scheduleIdleCheck(c, r.idleness.after)
 	r.handling = false

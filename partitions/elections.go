@@ -4,6 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
@@ -15,6 +17,8 @@ const (
 	maxElections = 64
 	// electionTimeout is how long others wait for the election of a partition. It goes on after that.
 	electionTimeout = 300 * time.Millisecond
+	// longestBackoff limits what is added to that while elections are slow.
+	longestBackoff = 5 * time.Second
 	// secondTurnDelay is how long this node waits for elections that another one should have won, after its own.
 	secondTurnDelay = 500 * time.Millisecond
 	turnInterval    = 5 * time.Millisecond
@@ -30,13 +34,16 @@ type elections struct {
 	farthest func() time.Duration // HostOptions.Farthest
 
 	mu sync.Mutex
-	// inUse are the partitions in use that elect a leader, with the time until which others wait for them. running are the idle
+	// inUse are the partitions in use that elect a leader, with the time at which they begin. running are the idle
 	// ones that do.
 	inUse, running map[*hosted]time.Time
 	urgent         []*hosted // partitions in use that wait for their turn, before those in first and second
 	first, second  []*hosted // wait for their turn
 	secondFrom     time.Time // when the turn of second begins; zero while there are others
 	scheduled      bool
+	// backoff extends the timeouts, as in TCP. With fixed ones, a node that is overloaded, or whose peers are still opening their logs,
+	// would begin elections faster than they end, until their ticks and retries take all of its time.
+	backoff time.Duration
 }
 
 // electionTurn tells a partition without a leader that it is its turn to campaign.
@@ -51,7 +58,7 @@ func newElections(s *actors.System, farthest func() time.Duration) *elections {
 // limits returns how many partitions campaign at the same time, and how long others wait for each.
 func (e *elections) limits() (atOnce int, timeout time.Duration) {
 	trip := e.farthest()
-	return maxElections * replica.WindowScale(trip), electionTimeout + electionTravel(trip)
+	return maxElections * replica.WindowScale(trip), electionTimeout + electionTravel(trip) + e.backoff
 }
 
 // expect has idle partitions wait for one in use, which begins its election at a given time. It reports false if enough of
@@ -59,11 +66,11 @@ func (e *elections) limits() (atOnce int, timeout time.Duration) {
 func (e *elections) expect(p *hosted, at time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	atOnce, timeout := e.limits()
+	atOnce, _ := e.limits()
 	if _, expected := e.inUse[p]; !expected && (len(e.inUse) >= atOnce || len(e.urgent) > 0) {
 		return false
 	}
-	e.inUse[p] = at.Add(timeout)
+	e.inUse[p] = at
 	e.schedule()
 	return true
 }
@@ -96,9 +103,12 @@ func (e *elections) takeTurns() {
 	defer e.mu.Unlock()
 	now := e.system.Clock().Now()
 	e.scheduled = false
-	removeEnded(e.inUse, now)
-	removeEnded(e.running, now)
+	e.removeEnded(e.inUse, now)
+	e.removeEnded(e.running, now)
 	e.urgent = e.start(e.urgent, e.inUse, now)
+	if len(e.urgent) > 0 {
+		e.secondFrom = time.Time{}
+	}
 	if len(e.inUse) == 0 {
 		e.first = e.start(e.first, e.running, now)
 		if e.secondTurn(now) {
@@ -107,6 +117,8 @@ func (e *elections) takeTurns() {
 	}
 	if len(e.inUse)+len(e.running)+len(e.urgent)+len(e.first)+len(e.second) > 0 {
 		e.schedule()
+	} else {
+		e.backoff = 0
 	}
 }
 
@@ -116,22 +128,58 @@ func (e *elections) secondTurn(now time.Time) bool {
 	case len(e.first) > 0 || len(e.second) == 0:
 		e.secondFrom = time.Time{}
 		return false
-	case e.secondFrom.IsZero():
-		e.secondFrom = now.Add(secondTurnDelay + electionTravel(e.farthest()))
+	case e.secondFrom.IsZero(), now.Before(e.secondFrom) && e.skipElected():
+		e.secondFrom = now.Add(secondTurnDelay + electionTravel(e.farthest()) + e.backoff)
 	}
 	return !now.Before(e.secondFrom)
 }
 
+// skipElected removes partitions with leaders from the head of second, if that is long, and reports whether there were any. The other
+// nodes then make progress, in about the same order, and campaigns would only compete with theirs.
+func (e *elections) skipElected() (some bool) {
+	for len(e.second) > maxElections && hasLeader(e.second[0]) {
+		_ = e.second[0].postRunning(electionTurn{}) // as in start
+		e.second, some = e.second[1:], true
+	}
+	return some
+}
+
+// crowded reports whether many partitions wait for their turn.
+func (e *elections) crowded() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.urgent)+len(e.second) >= maxElections
+}
+
+// expectFirstElection schedules the election of a replica that was just opened. Among many it waits for its turn even if there is room:
+// nodes open them at their own pace, so the short delays between voters would not keep these from competing.
+func (r *replicaActor) expectFirstElection(c *actors.Context) {
+	after := r.core.Opened()
+	if after > 0 && !othersNeedIt(r.spec) && r.host.elections.crowded() {
+		r.core.AwaitTurn()
+		r.urgent = true
+	}
+	r.expectElection(c, after)
+}
+
+// replaceCandidate has a replica that waits for its turn take that of a candidate whose log is behind, as is common after all nodes were
+// stopped. The turn would otherwise last until an election timeout.
+func (r *replicaActor) replaceCandidate(c *actors.Context, m *raftpb.Message) {
+	if m.GetType() == raftpb.MsgPreVote && r.core.AwaitsTurn() && m.GetIndex() < r.log.LastIndex() {
+		r.scheduleCampaign(c, r.core.Opened())
+	}
+}
+
 // start has the next partitions campaign, adds them to running, and returns those that still wait.
 func (e *elections) start(waiting []*hosted, running map[*hosted]time.Time, now time.Time) []*hosted {
-	atOnce, timeout := e.limits()
+	atOnce, _ := e.limits()
 	for len(waiting) > 0 && len(running) < atOnce {
 		p := waiting[0]
 		led := hasLeader(p)
 		// It gets its turn also if its view shows a leader, which may be lost by now. With a leader it does nothing. If its actor
 		// does not run, it campaigns when it is opened.
 		if p.postRunning(electionTurn{}) == nil && !led {
-			running[p] = now.Add(timeout)
+			running[p] = now
 		}
 		waiting = waiting[1:]
 	}
@@ -141,12 +189,25 @@ func (e *elections) start(waiting []*hosted, running map[*hosted]time.Time, now 
 	return waiting
 }
 
-func removeEnded(all map[*hosted]time.Time, now time.Time) {
-	for p, until := range all {
-		if !now.Before(until) || hasLeader(p) {
-			delete(all, p)
+// removeEnded also adjusts backoff. The timeout doubles when as many elections have timed out as run at a time, and approaches three
+// times the duration of those that this node wins. Wins count more, so that groups without a majority hardly delay the others.
+func (e *elections) removeEnded(all map[*hosted]time.Time, now time.Time) {
+	const smoothing = 16
+	atOnce, timeout := e.limits()
+	var won, late, took time.Duration
+	for p, began := range all {
+		switch s := &p.view.Load().state; {
+		case s.Leader == msg.NoNode && now.Sub(began) < timeout:
+			continue
+		case s.Leader == msg.NoNode:
+			late++
+		case s.Role == msg.Leader:
+			won, took = won+1, took+max(0, now.Sub(began))
 		}
+		delete(all, p)
 	}
+	change := late*timeout/time.Duration(atOnce) + (3*took-won*timeout)/max(won, smoothing)
+	e.backoff = min(max(e.backoff+change, 0), longestBackoff)
 }
 
 func hasLeader(p *hosted) bool { return p.view.Load().state.Leader != msg.NoNode }

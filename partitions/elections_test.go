@@ -186,3 +186,43 @@ func TestTurnDoesNotDependOnPublishedView(t *testing.T) {
 		t.Fatalf("%d have had their turn, want 1", got)
 	}
 }
+
+func (e *electorate) crowd(n int, comesFirst bool) (all []*hosted) {
+	for i := range n {
+		all = append(all, e.partition(msg.PartitionName(partitionNumber(i))))
+		e.wait(all[i], true, comesFirst)
+	}
+	return all
+}
+
+func TestElectionsBackOffUntilTheyAreWonAgain(t *testing.T) {
+	e := newElectorate(t)
+	all := e.crowd(20*maxElections, true)
+	if got := e.after(4 * time.Second); got != 4*maxElections {
+		t.Fatalf("got %d turns while no election ends, want %d", got, 4*maxElections)
+	}
+	for range 2 {
+		for _, p := range all[:e.turns] {
+			p.view.Store(&view{state: msg.State{Leader: 1, Role: msg.Leader}})
+		}
+		e.after(turnInterval)
+	}
+	if _, got := e.limits(); got != electionTimeout {
+		t.Errorf("got a timeout of %v after quick elections, want %v", got, electionTimeout)
+	}
+}
+
+func TestSecondCandidateWaitsWhileFirstMakesProgress(t *testing.T) {
+	e := newElectorate(t)
+	for _, p := range e.crowd(2*maxElections, false)[:10] {
+		p.elect(2)
+		e.after(secondTurnDelay / 2)
+	}
+	if got := len(e.running); got != 0 {
+		t.Fatalf("got %d campaigns beside those of the other node, want 0", got)
+	}
+	e.after(secondTurnDelay * 3 / 4)
+	if got := len(e.running); got != maxElections {
+		t.Errorf("got %d campaigns after the other node has stalled, want %d", got, maxElections)
+	}
+}

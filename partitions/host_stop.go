@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,9 @@ const transferTimeout = time.Second
 // idleTransfers is how many idle partitions are transferred at the same time. Each transfer is an election, and if thousands of
 // them were under way, closing the partitions would have to wait for them. It scales with the distance, as maxElections does.
 const idleTransfers = 64
+
+// busyTransfers is how many partitions in use are transferred at once, for the same reason. Further ones come before the idle ones.
+const busyTransfers = 512
 
 // TransferLeaderships transfers the leadership of each partition that is led here and has other members to one that is
 // caught up. It then calls done, after transferTimeout at the latest. If it is called before the node closes its listeners,
@@ -34,6 +38,9 @@ func (h *Host) TransferLeaderships(done func()) {
 		}
 	}
 	trip := h.o.Farthest()
+	if atOnce := busyTransfers * replica.WindowScale(trip); len(inUse) > atOnce {
+		inUse, t.idle = inUse[:atOnce], slices.Concat(inUse[atOnce:], t.idle)
+	}
 	timer := h.o.System.Clock().AfterFunc(transferTimeout+electionTravel(trip), t.end)
 	t.pending = len(inUse) + 1
 	for _, p := range inUse {

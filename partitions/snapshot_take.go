@@ -32,6 +32,7 @@ type incomingSnapshot struct {
 // first.
 func (r *replicaActor) step(c *actors.Context, m *Step) {
 	r.resumeVote(c, m.Message)
+	r.replaceCandidate(c, m.Message)
 	if m.Message.GetType() == raftpb.MsgSnap && r.host.files != nil && r.takeSnapshot(c, m) {
 		return
 	}

@@ -73,6 +73,11 @@ func (n *Node) Stop(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// ClosingTime returns how much longer Stop may take because of the number of open replicas.
+func (n *Node) ClosingTime() time.Duration {
+	return time.Duration(len(n.actors.host.Open())) * time.Millisecond
+}
+
 // transferLeaderships transfers the leadership of this node's partitions to other nodes. The listeners are still open
 // then, so that clients learn from this node who the new leaders are.
 func (n *Node) transferLeaderships(ctx context.Context) {

@@ -22,7 +22,7 @@ import (
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
-// stopWithin is how long a node may take to stop after a signal.
+// stopWithin is how long a node may take to stop after a signal, besides the time for closing its replicas.
 const stopWithin = 30 * time.Second
 
 func (s shell) serve() *cobra.Command {
@@ -110,7 +110,7 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	restoreSignals()
 	manager.notify(stateStopping)
 	o.Log.Info().Msg("stopping; a second signal kills the process")
-	stop, cancel := context.WithTimeout(context.Background(), stopWithin)
+	stop, cancel := context.WithTimeout(context.Background(), stopWithin+n.ClosingTime())
 	defer cancel()
 	return n.Stop(stop)
 }
