@@ -18,7 +18,7 @@ import (
 func (s shell) queue() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "queue",
-		Short: "Create, list, describe, redrive and delete queues",
+		Short: "Create, list, describe, purge, redrive and delete queues",
 		Long: "A queue is a share group with its topic, its dead-letter topic and its staging topic for delays. The commands of group\n" +
 			"and topic work on these parts, too.",
 		Args: holdsCommands,
@@ -26,7 +26,7 @@ func (s shell) queue() *cobra.Command {
 	}
 	again := s.groupRedrive()
 	again.Short, again.Example = "Send the dead letters of a queue back to it", "  troupe queue redrive emails"
-	c.AddCommand(s.queueCreate(), s.queueList(), s.queueDescribe(), again, s.queueDelete())
+	c.AddCommand(s.queueCreate(), s.queueList(), s.queueDescribe(), s.queuePurge(), again, s.queueDelete())
 	return c
 }
 

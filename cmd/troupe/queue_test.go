@@ -160,3 +160,25 @@ func TestARejectedDelayedRecordIsReportedAndItsCursorIsProtected(t *testing.T) {
 	test.want("", "topic delayed jobs", "1 record held back")
 	test.want("", "queue delete jobs --delete-topics", "deleted topic jobs.delayed")
 }
+
+func TestAPurgeAffectsOnlyItsGroupUnlessItIsForced(t *testing.T) {
+	test := newCreatedQueue(t, "--ordered", "a:1\na:2\na:3\n")
+	test.want("later\n", "produce jobs --delay 1h", "produced")
+	test.want("", "group reset audit --share --topic jobs --to start --execute", "jobs")
+	test.wantHTTP("POST /queues/jobs/take/jobs?wait=30", "", `"offset":0`)
+	test.want("", "queue purge jobs --delete-records", "group audit uses topic jobs", "nothing was changed", "exit 1")
+	test.want("", "queue purge jobs", "whose lag was 3", "delayed jobs still arrive")
+	test.eventually("queue list", "audit 3 none jobs jobs.delayed - jobs 0 key")
+	test.want("4\n", "produce jobs --key a", "produced")
+	test.wantHTTP("POST /queues/jobs/take/jobs?wait=30", "", `"offset":3`)
+	test.want("", "queue purge jobs --delete-records --force", "whose lag was 1", "deleted the records of jobs\n")
+	test.want("", "topic delayed jobs", "0 records pending")
+	test.want("", "acl mode record", "record")
+	test.want("", "acl add * alter --cluster", "PERMISSION")
+	test.want("", "acl mode on --force", "on")
+	for _, acl := range []string{"read --group jobs", "describe --topic jobs", "read --topic jobs"} {
+		test.wantHTTP("POST /admin/groups/jobs/purge", "", "401")
+		test.want("", "acl add * "+acl, "PERMISSION")
+	}
+	test.wantHTTP("POST /admin/groups/jobs/purge", "", `"offsets":0`)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/queues"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
@@ -22,12 +23,22 @@ func (a *administration) queueRoutes() []route {
 			note: "to see its topics, on them, too", answer: newBounded(maxAdminReads, a.started(a.describeQueue))},
 		{pattern: "POST /admin/groups/{group}/redrive", needs: []need{{rights.JoinGroup, "group"}},
 			note: "and on its topics and its dead-letter topic", answer: http.HandlerFunc(a.serveRedrive)},
+		{pattern: "POST /admin/groups/{group}/purge", needs: []need{{rights.JoinGroup, "group"}},
+			note: "and on its topics", answer: newBounded(maxAdminReads, a.started(a.purgeQueue))},
 	}
 }
 
 func (a *administration) describeQueue(c *admin.Client, q *http.Request) (any, error) {
 	queue, err := explain.DescribeQueue(c, a.access.authority, clientOf(q), q.PathValue("group"))
 	return queue, asNotFound(err)
+}
+
+func (a *administration) purgeQueue(_ *admin.Client, q *http.Request) (any, error) {
+	purged, err := queues.Purge(a.redrive.Broker(), a.access.authority, clientOf(q), q.PathValue("group"))
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, &missingRight{"READ on the group's topics", kerr.TopicAuthorizationFailed}
+	}
+	return purged, asNotFound(err)
 }
 
 // asNotFound gives a missing group the status 404, which the older routes for groups don't.

@@ -72,6 +72,7 @@ var httpBodies = map[string]bodies{
 	"POST /admin/nodes/{id}/drain":                           noBody,
 	"POST /admin/nodes/{id}/undrain":                         noBody,
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": noBody,
+	"POST /admin/groups/{group}/purge":                       noBody,
 	"POST /admin/transactions/{id}/abort":                    noBody,
 	"POST /admin/links/{link}/{action}": {
 		"points": `{"handover":{"topics":[<{},>{}]}}`, "ends": `{"handover":{"topics":[{"ends":[<0,>0]}]}}`, "topics": `{"topics":[<"",>""]}`,

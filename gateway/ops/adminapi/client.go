@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/queues"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
@@ -74,6 +75,11 @@ func (c Client) Queue(ctx context.Context, group string) (explain.Queue, error) 
 // Redrive sends the next dead letters of a share group back.
 func (c Client) Redrive(ctx context.Context, group string, next redrive.Plan) (redrive.Progress, error) {
 	return post[redrive.Progress](ctx, c, "groups/"+url.PathEscape(group)+"/redrive", next)
+}
+
+// Purge finishes all records of a share group.
+func (c Client) Purge(ctx context.Context, group string) (queues.Purged, error) {
+	return post[queues.Purged](ctx, c, "groups/"+url.PathEscape(group)+"/purge", nil)
 }
 
 // ExplainTransaction returns the recent events of a transactional id, and what it waits for.
