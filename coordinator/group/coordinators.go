@@ -1,7 +1,6 @@
 package group
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -38,9 +37,6 @@ type Options struct {
 
 	losses *Losses
 }
-
-// Losses are the metrics of the share groups that a node coordinates: the unfinished offsets that were deleted, and those that soon are.
-type Losses struct{ Lost, Expiring atomic.Int64 }
 
 // Coordinators runs one coordinator for each replica of the offsets topic on this node.
 type Coordinators struct {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -78,6 +79,9 @@ func (r *logsReader) answered(part *nodeLogs, err error) {
 		_ = r.results.Post(logsRead{r.question}) // a coordinator that has stopped measures nothing
 	}
 }
+
+// Losses are the metrics of the share groups that a node coordinates: the unfinished offsets that were deleted, and those that soon are.
+type Losses struct{ Lost, Expiring atomic.Int64 }
 
 // readHorizons asks the leaders of logs, and posts a horizonsRead to results for each that answers. The next round repeats the rest.
 func (o Options) readHorizons(q *msg.ReadHorizons, results msg.Target) {

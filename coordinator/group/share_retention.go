@@ -53,6 +53,9 @@ func (c *core) presumeLost(g *group, k *shared, at namedPartition, s *shareState
 		c.image.Level() < metadata.ShareChangesLevel {
 		return
 	}
+	if c.topicConfig(at.topic).StoredBatches {
+		return // a copy is trimmed before the states of its source arrive
+	}
 	s.presumedLost += more
 	c.retention.lost += more
 	c.writeShareParts(g, k, at, s)
@@ -113,9 +116,7 @@ func (c *core) askForHorizons(logs []msg.TopicPartition) {
 	for _, id := range logs {
 		config, known := limits[id.Topic]
 		if t, exists := c.image.TopicByID(id.Topic); exists && !known {
-			layers := c.settings.layers
-			layers.Own = c.image.Overrides(msg.TopicResource, t.Name)
-			config = configs.Topic(layers)
+			config = c.topicConfig(t.Name)
 			limits[id.Topic] = config
 		}
 		h := c.retention.horizons[id]
@@ -144,6 +145,12 @@ func (c *core) askForHorizons(logs []msg.TopicPartition) {
 	if q.Logs != nil {
 		c.out.Sends = append(c.out.Sends, q)
 	}
+}
+
+func (c *core) topicConfig(name string) msg.TopicConfig {
+	layers := c.settings.layers
+	layers.Own = c.image.Overrides(msg.TopicResource, name)
+	return configs.Topic(layers)
 }
 
 func (c *core) receiveHorizons(q *msg.ReadHorizons) {
