@@ -15,10 +15,12 @@ mount -t overlay image -o lowerdir=/,upperdir=upper,workdir=work root; mount --r
 ip link set lo up
 `
 
-// runImage installs the binary $2 as the Dockerfile does, and runs the script $4 as the user $3.
+// runImage installs the binary $2 as the Dockerfile does, and runs the script $4 as the user $3. The first process stays root's:
+// a change of its user would cancel the signal with which unshare ends the namespace.
 const runImage = mountImage + `cp -r "$OLDPWD/../../cmd/troupe/packaging/dropin" root/dropin; install "$2" root/usr/bin/troupe
 chroot root sh /dropin/install
-exec chroot --userspec="$3" root env -i -C /home/appuser PATH=/usr/bin:/bin sh -ec "$4"`
+chroot --userspec="$3" root env -i -C /home/appuser PATH=/usr/bin:/bin sh -ec "$4" &
+wait`
 
 func TestImageHasTheEntryPointsOfKafkasImages(t *testing.T) {
 	long.Test(t)
