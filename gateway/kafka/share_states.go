@@ -13,8 +13,8 @@ import (
 
 // Cluster links read and write the whole states of share groups in a tagged field, msg.ShareStateTag.
 
-// maxShareStateBytes bounds the encoded states in one response.
-const maxShareStateBytes = 16 << 20
+// maxShareStateBytes bounds the encoded states in one response. Each must fit into a request, too (maxPlainBytes).
+const maxShareStateBytes = 7 << 20
 
 func shareStateTag(tags *kmsg.Tags) (value []byte, found bool) {
 	tags.Each(func(tag uint32, v []byte) {
