@@ -30,7 +30,7 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 # Nor is it worth compiling Pebble a second time for the few lines around it.
 NO_GOROUTINES += ./gateway/client/streams/disk
 BLACK_BOX = ./test/clients/silent ./test/conformance ./test/crash/% ./test/interop% ./test/kubernetes ./test/migration ./test/stored \
-	./test/copies ./test/guards ./test/upgrade ./test/streams/differential ./test/links
+	./test/copies ./test/guards ./test/upgrade ./test/streams/differential ./test/links ./test/dropin ./test/bench
 # Tests of the default set in RACE_LONG that only type-check the source or run the simulator.
 ONE_GOROUTINE = ^Test(ReleasedJSONFieldsStay|Sim)$$
 # The simulator runs on one goroutine, except in the tests of files that import a real client.
