@@ -112,7 +112,7 @@ type Environment struct {
 }
 
 // Simulated is a node without its listeners: the actors, and the partitions that follow the metadata image. It uses the
-// dispatcher, the clock and the random source of its Options, and starts no goroutines, except for ServeNATS. It needs
+// dispatcher, the clock and the random source of its Options, and starts no goroutines, except for ServeNATS and RunLinks. It needs
 // no Close: a simulation simply drops it.
 type Simulated struct{ n *Node }
 

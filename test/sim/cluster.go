@@ -91,6 +91,9 @@ type options struct {
 	nodes int
 	knobs *knobs // drawn from the seed if nil
 	to    io.Writer
+	// id is that of the cluster. beside, if it is set, is another one whose clock and steps it shares.
+	id     string
+	beside *Cluster
 }
 
 // Option configures a Cluster.
@@ -134,7 +137,7 @@ func New(t TB, opts ...Option) *Cluster {
 }
 
 func configure(opts []Option) options {
-	o := options{seed: 1, nodes: 3}
+	o := options{seed: 1, nodes: 3, id: "simulated"}
 	for _, opt := range opts {
 		opt(&o)
 	}
@@ -146,7 +149,7 @@ func open(opts ...Option) (*Cluster, error) {
 	if o.nodes < 1 {
 		return nil, fmt.Errorf("simulating %d nodes: there is at least one", o.nodes)
 	}
-	if !running.CompareAndSwap(false, true) {
+	if o.beside == nil && !running.CompareAndSwap(false, true) {
 		return nil,
 			fmt.Errorf("simulating seed %d: another simulation runs in this process, and both would draw from crypto/rand.Reader; close "+
 				"that one first", o.seed)
@@ -159,6 +162,9 @@ func open(opts ...Option) (*Cluster, error) {
 	c.static["log.cleaner.backoff.ms"] = "1000"
 	c.static["clock.max.offset.ms"] = fmt.Sprint(clockTolerance.Milliseconds())
 	c.steps = actors.NewDeterministic(o.seed)
+	if o.beside != nil {
+		c.clock, c.steps = o.beside.clock, o.beside.steps
+	}
 	if c.knobs = drawKnobs(o.seed, c.random); o.knobs != nil {
 		c.knobs = *o.knobs
 	}

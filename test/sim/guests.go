@@ -38,6 +38,8 @@ import (
 // determines what happens to the cluster and when, but two runs may send requests in another order.
 type guests struct {
 	cluster *Cluster
+	// others are those of the other cluster of a pair, or nil. They have the same wake.
+	others *guests
 	// wake tells Run that asked is not empty, or that the function of During has returned.
 	wake chan struct{}
 	// kafkaAddresses and natsAddresses are those of the nodes.
@@ -169,7 +171,7 @@ func (g *guests) serve() bool {
 func (c *Cluster) host(end time.Duration, done func() bool) {
 	for c.settle(); c.broken == nil; c.settle() {
 		c.guests.awaitIdle()
-		if c.guests.serve() {
+		if c.guests.serve() || c.guests.others != nil && c.guests.others.serve() {
 			continue
 		}
 		if done() {
@@ -259,6 +261,9 @@ func (v *visit) dial(host string, dialed chan<- error) {
 		}
 		w, err := c.dial(c.nodes[at], v.machine.address, v.arrive, v.hangUp)
 		if err == nil {
+			if v.machine.session != nil {
+				w.with.SetSession(*v.machine.session)
+			}
 			v.line = &kafkaLine{wire: w}
 			go v.listen()
 			go v.speak()

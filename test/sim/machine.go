@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+
+	"github.com/troupe/troupe/gateway/auth"
 )
 
 // Machine runs guests, and can die. The cluster then receives nothing more from its guests, and no connection is closed
@@ -15,6 +17,8 @@ type Machine struct {
 	guests *guests
 	// address is what nodes see as the address of its clients.
 	address address
+	// session, if it is set, is that of its Kafka connections.
+	session *auth.Session
 	// held is the traffic of a paused machine, in order. Only the simulation's goroutine uses it.
 	held []heldTraffic
 

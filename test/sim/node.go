@@ -84,7 +84,7 @@ func (n *node) start() {
 		ID: n.id, Clock: p.clock, Dispatcher: life, Log: c.log, Random: n.disk.bytes, Static: c.static, NATS: "simulated",
 		Rack: n.rack(),
 	}, inside.Environment{
-		Cluster: "simulated", Secret: "secret", Directory: n.disk.directory, Incarnation: n.incarnation(),
+		Cluster: c.o.id, Secret: "secret", Directory: n.disk.directory, Incarnation: n.incarnation(),
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},
 		Calls: p.relay, Frames: replicatest.PoisonedFrames{},
 		Transport: func(host func() *partitions.Host) partitions.Transport {

@@ -3,6 +3,8 @@ package conn
 import (
 	"net"
 	"time"
+
+	"github.com/troupe/troupe/gateway/auth"
 )
 
 // Conversation is a client connection without a socket, for simulations. Requests are passed in as whole frames, and
@@ -44,6 +46,9 @@ func (s *Server) Converse(o ConversationOptions) *Conversation {
 	s.mu.Unlock()
 	return v
 }
+
+// SetSession says that the client has authenticated elsewhere, as for Server.Attach.
+func (v *Conversation) SetSession(client auth.Session) { v.conn.SetSession(client) }
 
 // Send passes in a request: a frame without its length. The caller must not use the bytes afterwards.
 func (v *Conversation) Send(request []byte) {
