@@ -51,6 +51,9 @@ type Link struct {
 	ProblemCount int            `json:"problem_count"`
 	Forks        []msg.LinkFork `json:"forks"`
 	ForkCount    int            `json:"fork_count"`
+	// Warnings and Consumers, the groups that were not moved, are only on the page of one link.
+	Warnings  []string `json:"warnings,omitempty"`
+	Consumers []string `json:"consumers,omitempty"`
 }
 
 // LinkedTopic is what the pages show of a linkapi.TopicStatus.
@@ -116,6 +119,12 @@ func describeLink(s *linkapi.Status) Link {
 	for _, problem := range atMost(s.Problems, maxLinkProblems) {
 		l.Problems = append(l.Problems, shortened(problem))
 	}
+	for _, warning := range atMost(s.Warnings, maxLinkProblems) {
+		l.Warnings = append(l.Warnings, shortened(warning))
+	}
+	for _, c := range atMost(s.Consumers, maxLinkProblems) {
+		l.Consumers = append(l.Consumers, shortened(c.Group))
+	}
 	for _, t := range s.Topics {
 		l.Topics = append(l.Topics, LinkedTopic{Topic: t.Topic, State: t.State, Partitions: t.Partitions, LagRecords: t.LagRecords,
 			LagSeconds: t.LagSeconds, OpenTransaction: t.OpenTransaction, Failure: shortened(t.Failure), Source: t.Source})
@@ -139,6 +148,7 @@ func describeLink(s *linkapi.Status) Link {
 func (l Link) brief() Link {
 	l.Topics = atMost(l.Topics, maxListedPerLink)
 	l.Problems = atMost(l.Problems, maxListedPerLink)
+	l.Warnings = nil
 	l.Forks = atMost(l.Forks, maxListedPerLink)
 	return l
 }

@@ -52,3 +52,10 @@ func TestTheLagOfALinkIsUnknownIfThatOfATopicIs(t *testing.T) {
 		}
 	}
 }
+
+func TestPageOfALinkHasItsWarningsAndConsumers(t *testing.T) {
+	l := describeLink(&linkapi.Status{Warnings: []string{"no schemas"}, Consumers: []linkapi.Consumer{{Group: "billing"}}})
+	if got, want := fmt.Sprint(l.Warnings, l.Consumers), "[no schemas] [billing]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

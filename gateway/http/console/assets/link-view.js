@@ -53,6 +53,11 @@ export function notices(link) {
           ${link.failed === 1 ? 'it' : 'them'} until you act.</div>`
       : nothing}
     ${link.state === 'paused' ? html`<div class="notice warn" role="status">Nothing is copied until ${command('resume')}.</div>` : nothing}
+    ${(link.warnings ?? []).map((w) => html`<div class="notice warn" role="status">${w}</div>`)}
+    ${link.consumers
+      ? html`<div class="notice" role="status">These groups read in the cluster that does not take the producers:
+          ${link.consumers.join(', ')}. ${command('status')} names their clients.</div>`
+      : nothing}
     ${link.problem_count
       ? html`<div class="notice warn" role="status">The link retries after ${link.problem_count === 1 ? 'this problem' : 'these problems'}:
           <ul>${link.problems.map((p) => html`<li>${p}</li>`)}${more ? html`<li class="quiet">and ${count(more)} more</li>` : nothing}</ul></div>`
