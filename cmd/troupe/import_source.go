@@ -81,8 +81,13 @@ func (m *importing) schemaWarnings(ctx context.Context, o importer.Options) (war
 	}
 	defer cl.Close()
 	source, here := &schemas.Registry{Client: cl, Clock: clock.System()}, &schemas.Registry{Client: o.Target, Clock: clock.System()}
-	if o.Selected(msg.SchemasTopic) && !schemas.IsDenied(source.Read(ctx)) {
-		return nil // it is copied, or the import fails as for any other topic
+	if o.Selected(msg.SchemasTopic) && source.Read(ctx) == nil && here.Read(ctx) == nil {
+		if !here.Exists() {
+			return nil
+		}
+		if copied, _ := here.IsCopy(ctx); copied { // after an earlier import has finished it, the registries diverge
+			return nil
+		}
 	}
 	if warnings, err = schemas.Uncopied(ctx, source, here); err != nil {
 		return []string{schemas.Unchecked(err)}

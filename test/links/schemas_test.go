@@ -75,6 +75,7 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 	east.register("late-value", "bytes")
 	warnings := []string{"other schemas than the source under the id 3", "lacks the id 4"}
 	contains(t, west.troupe("import", "--from", east.kafka, "--topic", "fees", "--dry-run"), warnings...)
+	contains(t, west.troupe("import", "--from", east.kafka, "--dry-run"), warnings...)
 	contains(t, west.linkFails("create", "whole", "--from", east.kafka, "--topic", "_schemas"), "exclude it")
 	contains(t, west.link("create", "in", "--from", east.kafka, "--topic", "fees", "--prefix", "east."), warnings...)
 	await(t, func() error {

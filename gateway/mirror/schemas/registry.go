@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/storage"
@@ -44,7 +46,7 @@ type Registry struct {
 	HasOwn bool
 
 	topic  kadm.TopicDetail // zero if there is none
-	leader int
+	leader int              // any node if there is no topic
 	next   int64
 	size   int
 }
@@ -98,7 +100,8 @@ func (r *Registry) find(ctx context.Context) error {
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: new(msg.SchemasTopic)}}
-	found, err := q.RequestWith(ctx, r.Client.Broker(int(cluster.Brokers[rand.IntN(len(cluster.Brokers))].NodeID)))
+	node := int(cluster.Brokers[rand.IntN(len(cluster.Brokers))].NodeID)
+	found, err := q.RequestWith(ctx, r.Client.Broker(node))
 	if err != nil {
 		return err
 	}
@@ -109,6 +112,7 @@ func (r *Registry) find(ctx context.Context) error {
 	switch err := kerr.ErrorForCode(t.ErrorCode); {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		r.forget()
+		r.leader = node
 		return nil
 	case err != nil:
 		return err
@@ -124,7 +128,7 @@ func (r *Registry) find(ctx context.Context) error {
 }
 
 func (r *Registry) read(ctx context.Context) error {
-	if err := r.find(ctx); err != nil || r.topic.Topic == "" {
+	if err := r.find(ctx); err != nil || !r.Exists() {
 		return err
 	}
 	for {
@@ -178,9 +182,30 @@ func (r *Registry) fits(bytes int) error {
 	return nil
 }
 
+// Exists reports whether Read has found the topic.
+func (r *Registry) Exists() bool { return r.topic.Topic != "" }
+
+// IsCopy reports whether an import or a link writes the topic, which must exist.
+func (r *Registry) IsCopy(ctx context.Context) (bool, error) {
+	all, err := kafkaclient.ConfigsOfTopic(ctx, kadm.NewClient(r.Client), msg.SchemasTopic)
+	stored := all[msg.StoredBatchesConfig]
+	return stored.MaybeValue() == "true", err
+}
+
+// isEarlierRelease reports whether a node is known to reject positions, which came with configs.MinSchemaID. Trying would leave an empty
+// topic behind, in the way of a link or of the topic's own backup.
+func (r *Registry) isEarlierRelease(ctx context.Context) bool {
+	described, err := kadm.NewClient(r.Client).DescribeBrokerConfigs(ctx, int32(r.leader))
+	return err == nil && len(described) == 1 && described[0].Err == nil &&
+		!slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == configs.MinSchemaID })
+}
+
 // append writes records at the offset that was read up to.
 func (r *Registry) append(ctx context.Context, records []record.Record) error {
-	if r.topic.Topic == "" {
+	if r.isEarlierRelease(ctx) {
+		return msg.Errorf(kerr.UnsupportedVersion, "adding schemas needs release 0.4.0 on the nodes")
+	}
+	if !r.Exists() {
 		created, err := kadm.NewClient(r.Client).CreateTopic(ctx, 1, -1, storage.TopicConfigs(), msg.SchemasTopic)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return kafkaclient.SayWhy(err, created.ErrMessage)
@@ -188,11 +213,9 @@ func (r *Registry) append(ctx context.Context, records []record.Record) error {
 		return kerr.LeaderNotAvailable // the next attempt finds it
 	}
 	// A topic that is being imported would take the position for that of the import, and then differ from its original.
-	configs, err := kafkaclient.ConfigsOfTopic(ctx, kadm.NewClient(r.Client), msg.SchemasTopic)
-	if err != nil {
+	if copied, err := r.IsCopy(ctx); err != nil {
 		return err
-	}
-	if stored := configs[msg.StoredBatchesConfig]; stored.MaybeValue() == "true" {
+	} else if copied {
 		return msg.Errorf(kerr.PolicyViolation, "%v", storage.ErrCopy)
 	}
 	for n, one := range records {
