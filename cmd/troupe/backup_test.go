@@ -140,8 +140,12 @@ func TestGroupsGoOnWithRestoredTopicWhereTheyWere(t *testing.T) {
 	runShell(t, env, "", "topic", "create", "orders", "--partitions", "1")
 	runShell(t, env, "one\ntwo\nthree\n", "produce", "orders")
 	runShell(t, env, "", "group", "reset", "billing", "--topic", "orders", "--to", "2", "--execute")
+	runShell(t, env, "", "group", "alter", "billing", "--set", "consumer.session.timeout.ms=51000")
 	runShell(t, env, "", "topic", "backup", "orders", "--to", dir)
 	runShell(t, other, "", "topic", "restore", dir, "--groups")
+	if got := runShell(t, other, "", "topic", "backup", "orders", "--to", t.TempDir(), "--json"); !strings.Contains(got, `"51000"`) {
+		t.Errorf("got %s, want the group's config in the other cluster", got)
+	}
 	if got := runShell(t, other, "", "consume", "orders", "--group", "billing", "--count", "1"); got != "three\n" {
 		t.Errorf("got %q, want only the record that the group had not read", got)
 	}

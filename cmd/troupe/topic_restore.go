@@ -63,7 +63,7 @@ func (s shell) topicRestore() *cobra.Command {
 	c.Flags().Int16Var(&r.replicas, "replication-factor", -1, "the replication factor; -1 for the cluster's default")
 	c.Flags().Var(assignments{&r.configs}, "set", "a topic config that replaces that of the backup, `KEY=VALUE`"+unitsHelp)
 	c.Flags().BoolVar(&r.groups, "groups", false,
-		"also set the offsets that groups had, and the configs of share groups; they must have no members")
+		"also set the offsets and configs that groups had; they must have no members")
 	c.Flags().BoolVar(&r.skipSchemas, "skip-schemas", false, "don't add the records' schemas to the schema registry")
 	c.Flags().StringVar(&r.schemaContext, "schema-context", "", "add the schemas to the registry's context `NAME`, which has ids of its own")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only check the backup; create nothing")

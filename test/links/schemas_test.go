@@ -54,7 +54,7 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 	east.createWithSchema("pay", east.register("pay-value", "long"))
 	east.register("other-value", "string")
 	pay, registry := east.backUp("pay"), east.backUp("_schemas")
-	contains(t, west.restore(pay), "restored pay")
+	contains(t, west.restore(pay), "restored pay", "not part of a backup: ACLs, quotas, users")
 	west.awaitSchema(1, "long")
 	check(t, equal("the subjects", west.get("/subjects"), `["pay-value"]`))
 	contains(t, west.restore(registry), "restored _schemas")

@@ -75,6 +75,7 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 		return fmt.Errorf("%w; the backup in %s is incomplete, delete it", err, b.Dir)
 	}
 	b.backup.limitGroups()
+	b.sayOmitted()
 	return b.backup.write(b.Dir)
 }
 

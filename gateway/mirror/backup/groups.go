@@ -16,6 +16,8 @@ import (
 type Group struct {
 	Group   string   `json:"group"`
 	Offsets []Offset `json:"offsets"`
+	// Configs is missing in backups of earlier releases.
+	Configs map[string]string `json:"configs,omitempty"`
 }
 
 // Offset is the offset of a group in one partition.
@@ -36,6 +38,13 @@ func (b *backingUp) readGroups(ctx context.Context) error {
 	}
 	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType == overview.ShareType })
 	b.backup.Groups, err = groupsOf(ctx, b.admin, listed, b.backup.Topic)
+	for n := range b.backup.Groups {
+		g := &b.backup.Groups[n]
+		if g.Configs, err = b.readGroupConfigs(ctx, "group", g.Group); err != nil { // Kafka has none before 4.0
+			fmt.Fprintf(b.Says, "the backup may lack configs of consumer groups: %v\n", err)
+			return nil
+		}
+	}
 	return err
 }
 
@@ -83,6 +92,12 @@ func (b *Backup) limitGroups() {
 
 // restoreGroups commits the offsets of the backup in the new topic. The groups must have no members.
 func (r *restoring) restoreGroups(ctx context.Context) error {
+	if !r.Groups {
+		if n := len(r.backup.Groups) + len(r.backup.ShareGroups); n > 0 && !r.Quiet {
+			fmt.Fprintf(r.Says, "groups whose offsets and configs are restored only with --groups: %d\n", n)
+		}
+		return nil
+	}
 	failed := r.restoreShareGroups(ctx)
 	for _, g := range r.backup.Groups {
 		offsets := kadm.Offsets{}
@@ -95,6 +110,8 @@ func (r *restoring) restoreGroups(ctx context.Context) error {
 		}
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("committing the offsets of group %s, which must have no members: %w", g.Group, err))
+		} else if err := r.restoreConfigs(ctx, g.Group, g.Configs); err != nil { // its offsets need no permission for that
+			fmt.Fprintf(r.Says, "warning: group %q has its offsets, but not all configs, which `troupe group alter` sets: %v\n", g.Group, err)
 		}
 	}
 	if failed != nil {

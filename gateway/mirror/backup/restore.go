@@ -124,9 +124,10 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if err := r.restoreSchemas(ctx, false); err != nil {
 		return err
 	}
-	if err := r.Fork(ctx, staging, configs, false); err != nil || !r.Groups {
+	if err := r.Fork(ctx, staging, configs, false); err != nil {
 		return err
 	}
+	r.sayOmitted()
 	return r.restoreGroups(ctx)
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -46,10 +45,8 @@ func (b *backingUp) readShareGroups(ctx context.Context, listed kadm.ListedGroup
 		if len(g.Offsets) == 0 {
 			continue
 		}
-		if g.Configs, err = kafkaclient.OwnConfigsOfGroup(ctx, b.Client, g.Group); errors.Is(err, kerr.GroupAuthorizationFailed) {
-			fmt.Fprintf(b.Says, "the backup has no configs of share group %q: to see them, you need describe-configs on it\n", g.Group)
-		} else if err != nil {
-			return fmt.Errorf("requesting the configs of group %s: %w", g.Group, err)
+		if g.Configs, err = b.readGroupConfigs(ctx, "share group", g.Group); err != nil {
+			return err
 		}
 		b.backup.ShareGroups = append(b.backup.ShareGroups, g)
 	}
@@ -69,22 +66,10 @@ func (r *restoring) restoreShareGroups(ctx context.Context) (failed error) {
 			continue
 		}
 		fmt.Fprintf(r.Says, "share group %q continues at its start offsets; records that it had finished after them come again\n", g.Group)
-		if err := r.restoreConfigs(ctx, g); err != nil {
+		if err := r.restoreConfigs(ctx, g.Group, g.Configs); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("share group %s has its offsets, but not all configs, which `troupe group alter` sets: %w",
 				g.Group, err))
 		}
 	}
 	return failed
-}
-
-// restoreConfigs changes no config that the group has, as it may read other topics here.
-func (r *restoring) restoreConfigs(ctx context.Context, g ShareGroup) error {
-	if len(g.Configs) == 0 {
-		return nil
-	}
-	here, err := kafkaclient.OwnConfigsOfGroup(ctx, r.Client, g.Group)
-	if err != nil {
-		return err
-	}
-	return kafkaclient.CopyGroupConfigs(ctx, r.Client, g.Group, g.Configs, here, true)
 }

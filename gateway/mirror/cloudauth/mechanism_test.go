@@ -93,7 +93,8 @@ func TestRoleComesFromTheEndpointThatTheEnvironmentNames(t *testing.T) {
 			fmt.Fprintf(w, `{"AccessKeyId": "KEY%d", "SecretAccessKey": "hunter2", "Token": "s", "Expiration": %q}`,
 				issued.Add(1), expires)
 		case "POST /sts proof":
-			fmt.Fprintf(w, "<R><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>KEY%d</AccessKeyId><SessionToken>s</SessionToken>"+
+			fmt.Fprintf(w, "<R><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>KEY%d</AccessKeyId>"+
+				"<SessionToken>s</SessionToken>"+
 				"<SecretAccessKey>hunter2</SecretAccessKey><Expiration>%s</Expiration></Credentials></AssumeRoleWithWebIdentityResult></R>",
 				issued.Add(1), expires)
 		default:

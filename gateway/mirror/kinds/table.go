@@ -17,16 +17,17 @@ func local(note string, fork Cell) row {
 }
 
 var (
-	ownLife     = no("a copy outlives its original")
-	noGroups    = no("groups begin anew in a topic with another name")
-	ofCluster   = no("they belong to the cluster, and a backup holds one topic")
-	withGroups  = with("with `restore --groups`")
-	keepsCopy   = no("the copy stays and fails, which blocks a switchover: delete it, or fail it over")
-	twice       = no("the copy would deliver the original's records again; set the delay configs to have it deliver")
-	onlyStarts  = no("jobs that were finished after the start offset are delivered again, and delivery counts begin anew")
-	mayBeInUse  = no("the copied ones stay, since the group may have moved here")
-	noPrefix    = with("unless the link has a prefix")
-	keepRevoked = with("what the former source has revoked or changed since it was last copied stays so there, and is named")
+	ownLife      = no("a copy outlives its original")
+	noGroups     = no("groups begin anew in a topic with another name")
+	ofCluster    = no("they belong to the cluster, and a backup holds one topic")
+	withRegistry = with("with the topic `_schemas`; otherwise missing and conflicting ids are named")
+	withGroups   = with("with `restore --groups`")
+	keepsCopy    = no("the copy stays and fails, which blocks a switchover: delete it, or fail it over")
+	twice        = no("the copy would deliver the original's records again; set the delay configs to have it deliver")
+	onlyStarts   = no("jobs that were finished after the start offset are delivered again, and delivery counts begin anew")
+	mayBeInUse   = no("the copied ones stay, since the group may have moved here")
+	noPrefix     = with("unless the link has a prefix")
+	keepRevoked  = with("what the former source has revoked or changed since it was last copied stays so there, and is named")
 )
 
 // The kinds that belong to a topic.
@@ -59,8 +60,9 @@ var (
 		Import: no("the source keeps delivering; set the delay configs here when the producers have moved"),
 		Backup: twice, Fork: twice}}
 	Schemas = &Kind{"schemas", row{
-		Link: with("with the topic `_schemas`"), Switchover: yes, Failover: lags, Failback: yes,
-		Import: with("with the topic `_schemas`"), Backup: ofCluster, Fork: shared}}
+		Link: withRegistry, Switchover: yes, Failover: Cell{Lagging, "new ids skip those that may not have been copied"},
+		Failback: with("those that were never copied become soft-deleted versions"), Import: withRegistry,
+		Backup: with("those that its records name; an id that stands for another schema fails the restore"), Fork: shared}}
 )
 
 // The kinds that belong to a group.
@@ -74,7 +76,7 @@ var (
 	GroupConfigs = &Kind{"group configs", row{
 		Link:       with("of groups that read the link's topics, or none yet; a link with a prefix changes none that was set here"),
 		Switchover: yes, Failover: lags, Failback: keepRevoked, Import: yes,
-		Backup: partly("those of share groups that have read the topic, with `restore --groups`"), Fork: shared}}
+		Backup: with("those of groups that have read the topic, with `restore --groups`"), Fork: shared}}
 	Queues = &Kind{"start offsets of share groups", row{
 		Link: with("also in added partitions that no worker has fetched"), Switchover: yes, Failover: lags, Failback: yes,
 		Import: yes, Backup: withGroups, Fork: noGroups}}
