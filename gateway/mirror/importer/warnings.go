@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
@@ -99,7 +100,7 @@ func clusterConfigs(ctx context.Context, admin *kadm.Client) map[string]string {
 	described, _ := admin.DescribeBrokerConfigs(ctx)
 	for _, r := range described {
 		for _, c := range r.Configs {
-			if c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig {
+			if c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig && c.Key != configs.MinSchemaID { // which has to differ
 				all[c.Key] = c.MaybeValue()
 			}
 		}
