@@ -31,7 +31,7 @@ func (v leasedView) State() *msg.State {
 // Another replica may lead by then, so the lag of groups would be computed from an end that is too low.
 func TestLeaderReportsNoOffsetsAfterItsLease(t *testing.T) {
 	until := time.Unix(100, 0)
-	r := logReporter{1, leasedLog{until: until}}
+	r := logReporter{node: 1, directory: leasedLog{until: until}}
 	if start, end := r.offsets(msg.TopicPartition{}, until.Add(-time.Second)); start != 3 || end != 7 {
 		t.Errorf("with a lease: got the offsets %d and %d, want 3 and 7", start, end)
 	}

@@ -232,6 +232,9 @@ func (f *filler) fillAll(v reflect.Value) {
 		if v.Type() == reflect.TypeFor[msg.TransactionPartitionID]() && v.Type().Field(i).Name == "Err" {
 			continue // only a verification has it
 		}
+		if v.Type() == reflect.TypeFor[msg.DescribedShare]() && v.Type().Field(i).Tag.Get("json") == "-" {
+			continue // only for Kafka's API, which the coordinator's own node serves
+		}
 		f.set(v.Field(i))
 	}
 }
