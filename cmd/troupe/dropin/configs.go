@@ -14,14 +14,16 @@ import (
 )
 
 var (
-	aboutSecurity = regexp.MustCompile(`(^|[._-])(acls?|m?tls|super|users?)($|[._-])|ssl|sasl|jaas|auth|secur|kerberos|ldap|rbac|password|` +
-		`keystore|truststore|principal|encrypt|fips`)
+	aboutSecurity = regexp.MustCompile(`(^|[._-])(acls?|m?tls|super|users?)($|[._-])|ssl|sasl|jaas|auth|secur|kerberos|ldap|rbac|` +
+		`password|keystore|truststore|principal|encrypt|fips`)
 	// protectsNothing matches keys that look like security, but don't restrict the clients of a Kafka broker either: those for its
 	// connections to other services, for clients in its container, for encrypted keys, and Bitnami's where no listener needs them.
 	protectsNothing = regexp.MustCompile(`^(zookeeper|jmx|rest|confluent\.(telemetry|metrics|license|support|balancer))\.|` +
 		`^(security\.protocol|(client\.)?sasl\.mechanisms?|ssl\.\w+\.credentials|certificate\.password|tls\.type|` +
 		`(client|controller|inter\.broker)\.(user|password)s?)(\.file)?$`)
 	securedListener = regexp.MustCompile(`(SSL|SASL_PLAINTEXT)://`)
+	// noConnections matches a limit of 0, also in a list of HOST:COUNT.
+	noConnections = regexp.MustCompile(`(^|:)\s*0\s*(,|$)`)
 	// securityPlugIn matches the configs whose classes decide who a client is, or what it may do.
 	securityPlugIn = regexp.MustCompile(`(authorizer\.class\.name|policy\.class\.name|security\.providers|` +
 		`(principal\.builder|server\.callback\.handler|engine\.factory|jwt\.validator)\.class)$`)
@@ -65,6 +67,8 @@ func (t *translation) takeConfig(key, value string) error {
 		return fmt.Errorf("there are no Java plug-ins, so %s would not protect the node: use Kafka's own authentication and ACLs", value)
 	case ofListener && strings.HasSuffix(key, ".ssl.principal.mapping.rules"):
 		return fmt.Errorf("the rules are the same for all listeners here: use %s", t.name("ssl.principal.mapping.rules"))
+	case strings.HasPrefix(key, "max.connections.per.ip") && noConnections.MatchString(value):
+		return errors.New("a limit of 0 would not block any address here: remove it, and use a firewall or ACLs with hosts")
 	case k.Type == configs.Boolean || strings.HasSuffix(key, "ssl.client.auth"):
 		value = strings.ToLower(value)
 	}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
@@ -19,6 +19,12 @@ const (
 
 var apacheData = []string{"/tmp/kafka-logs", "/tmp/kraft-combined-logs"}
 
+// bitnamiVolume matches the mounts that hold bitnamiData, and bitnamiMount also those of configs and certificates.
+var (
+	bitnamiVolume = regexp.MustCompile(` /bitnami(/kafka(/data)?)? `)
+	bitnamiMount  = regexp.MustCompile(` /bitnami[ /]`)
+)
+
 // takeDirectories chooses the data directories. It rejects Kafka's data wherever an image would have used it: a node that started
 // beside it would look as if it had lost all topics.
 func (t *translation) takeDirectories() error {
@@ -29,7 +35,7 @@ func (t *translation) takeDirectories() error {
 			used = append(used, filepath.Join(t.Root, dir))
 		}
 		dirs = []string{cmp.Or(t.find(apacheData...), filepath.Join(t.Root, confluentData))}
-		if t.hasBitnamiVolume() {
+		if t.hasMount(bitnamiVolume) {
 			dirs = []string{filepath.Join(t.Root, bitnamiData)}
 		}
 	}
@@ -43,8 +49,8 @@ func (t *translation) takeDirectories() error {
 	return nil
 }
 
-// hasBitnamiVolume reports whether something is mounted at or below /bitnami.
-func (t *translation) hasBitnamiVolume() bool {
+// hasMount reports whether the table of mounts matches a pattern.
+func (t *translation) hasMount(pattern *regexp.Regexp) bool {
 	mounts, _ := os.ReadFile(filepath.Join(t.Root, "/proc/self/mounts")) // outside of Linux there is no container
-	return strings.Contains(string(mounts), " /bitnami ") || strings.Contains(string(mounts), " /bitnami/")
+	return pattern.Match(mounts)
 }

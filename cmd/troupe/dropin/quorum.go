@@ -144,7 +144,7 @@ func (t *translation) checkAlone() error {
 				"broker, set %s=1", key, n, cause, remedy, t.name(key))
 		}
 	}
-	if zooKeeper && (t.id == 2 || t.id == 3) { // many small clusters have one replica of their offsets
+	if zooKeeper && (t.id%100 == 2 || t.id%100 == 3) { // many small clusters have one replica of their offsets
 		return fmt.Errorf("broker %d looks like one of several, but %s, so each would form a cluster of its own. %s. For a single broker, "+
 			"remove %s", t.id, cause, remedy, t.name(zooKeeperKey))
 	}

@@ -56,7 +56,8 @@ func Translate(c Container) (Plan, error) {
 		properties: map[string]string{}, origins: map[string]string{},
 	}
 	for _, step := range []func() error{
-		t.readProperties, t.takeIdentity, t.takeDirectories, t.takeListeners, t.takeTLS, t.takeSASL, t.takeQuorum, t.takeConfigs,
+		t.readProperties, t.takeIdentity, t.takeDirectories, t.takeListeners, t.takeTLS, t.takeSASL, t.restrictAnonymous,
+		t.takeQuorum, t.takeConfigs,
 	} {
 		if err := step(); err != nil {
 			return Plan{}, err

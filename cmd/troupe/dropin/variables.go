@@ -37,14 +37,14 @@ func (t *translation) readProperties() error {
 		return errors.New("TROUPE_CONFIG can't be combined with Kafka's settings: use other TROUPE_ variables, or run `troupe serve`")
 	}
 	t.bitnami = t.isBitnami()
-	if err := t.readFiles(t.find("/mnt/shared/config/server.properties")); err != nil {
+	if err := t.readFiles(t.findApacheConfig()); err != nil {
 		return err
 	}
 	if err := t.readVariables(); err != nil {
 		return err
 	}
 	args, files := t.Args, []string{t.find("/etc/kafka/kafka.properties"), t.findBitnamiConfig("server.properties")}
-	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+	if t.hasFileArgument() {
 		args, files = args[1:], args[:1]
 	}
 	if err := t.readFiles(files...); err != nil {
@@ -61,11 +61,24 @@ func (t *translation) readProperties() error {
 	return nil
 }
 
+func (t *translation) hasFileArgument() bool {
+	return len(t.Args) > 0 && !strings.HasPrefix(t.Args[0], "-")
+}
+
+// findApacheConfig returns the file that variables override, or "". The default files count only if nothing else describes the broker.
+func (t *translation) findApacheConfig() string {
+	const shared = "/mnt/shared/config/server.properties"
+	if t.hasFileArgument() || t.Env["KAFKA_PROCESS_ROLES"] != "" {
+		return t.find(shared)
+	}
+	return t.find(shared, "/etc/kafka/docker/server.properties", "/opt/kafka/config/server.properties")
+}
+
 // isBitnami reports whether the container was written for Bitnami's image, whose defaults differ. Files for other images often have
 // stray variables of Bitnami's, so only those count that a broker can't do without.
 func (t *translation) isBitnami() bool {
-	return t.hasBitnamiVolume() || slices.ContainsFunc([]string{"PROCESS_ROLES", "ZOOKEEPER_CONNECT", "LISTENERS", "ADVERTISED_LISTENERS"},
-		func(name string) bool { return t.Env[bitnamiPrefix+name] != "" })
+	needed := []string{"PROCESS_ROLES", "ZOOKEEPER_CONNECT", "LISTENERS", "ADVERTISED_LISTENERS"}
+	return t.hasMount(bitnamiMount) || slices.ContainsFunc(needed, func(name string) bool { return t.Env[bitnamiPrefix+name] != "" })
 }
 
 func (t *translation) readVariables() error {
