@@ -39,6 +39,7 @@ var commandLines = map[string]string{
 	"group alter": "billing --set share.ordering=key", "group configs": "billing", "group delete-offsets": "billing --topic orders",
 	"group redrive": "billing",
 	"txn abort":     "mover", "txn describe": "mover", "txn why": "mover", "user add": "bob", "user password": "bob", "user remove": "bob",
+	"queue create": "jobs", "queue delete": "jobs", "queue describe": "jobs", "queue purge": "jobs", "queue redrive": "jobs",
 }
 
 // commands returns all commands that do something, by their names without the program's.
