@@ -66,7 +66,7 @@ func (s shell) groupDelete() *cobra.Command {
 			case a.Err == nil:
 				gone = append(gone, a.Group)
 			case errors.Is(a.Err, kerr.NonEmptyGroup) && strings.HasPrefix(a.Group, msg.DelayGroupPrefix):
-				failed[a.Group] = fmt.Errorf("group %s says which delayed records were delivered; delete its staging topic first", a.Group)
+				failed[a.Group] = belongsToScheduler(a.Group)
 			case errors.Is(a.Err, kerr.NonEmptyGroup):
 				failed[a.Group] = fmt.Errorf("group %s has members; stop them first: `troupe group describe %s` shows them", a.Group,
 					shellWord(a.Group))
@@ -167,4 +167,8 @@ func consumerView(g kadm.DescribedConsumerGroup) *groupView {
 		v.Members = append(v.Members, member)
 	}
 	return v
+}
+
+func belongsToScheduler(group string) error {
+	return fmt.Errorf("group %s says which delayed records were delivered; delete its staging topic first", group)
 }

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -73,6 +75,9 @@ func deleteOffsets(ctx context.Context, admin *kadm.Client, group string, share 
 	all.Add(topic, partitions...)
 	deleted, err := admin.DeleteOffsets(ctx, group, all)
 	if err = cmp.Or(err, deleted.Error()); errors.Is(err, kerr.GroupSubscribedToTopic) || errors.Is(err, kerr.NonEmptyGroup) {
+		if strings.HasPrefix(group, msg.DelayGroupPrefix) {
+			return belongsToScheduler(group)
+		}
 		return fmt.Errorf("its members read the topic; stop them first: `troupe group describe %s` shows them", shellWord(group))
 	}
 	return err

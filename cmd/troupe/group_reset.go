@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/reset"
@@ -183,6 +184,9 @@ func (q *resetting) commitMoves(ctx context.Context, admin *kadm.Client, group s
 	err := reset.Commit(ctx, admin, group, q.share, moves)
 	if errors.Is(err, kerr.NonEmptyGroup) {
 		return hasWorkers(group)
+	}
+	if errors.Is(err, kerr.PolicyViolation) && strings.HasPrefix(group, msg.DelayGroupPrefix) {
+		return belongsToScheduler(group)
 	}
 	if errors.Is(err, kerr.UnknownMemberID) {
 		return fmt.Errorf("group %s has members, which would continue at their own positions; stop them first: `troupe group describe "+

@@ -155,7 +155,7 @@ func TestARejectedDelayedRecordIsReportedAndItsCursorIsProtected(t *testing.T) {
 	test.want("", "topic delayed jobs", "rejected: partition 0, offset 0: the value does not begin with the id of a schema")
 	test.wantHTTP("GET /metrics", "", `troupe_delay_held_keys{topic="jobs.delayed"} 1`)
 	for _, command := range []string{"delete", "delete-offsets --topic jobs.delayed", "reset --to end --execute"} {
-		test.want("", "group "+command+" __troupe_delay.jobs.delayed", "exit 1")
+		test.want("", "group "+command+" __troupe_delay.jobs.delayed", "exit 1", "says which delayed records were delivered")
 	}
 	test.want("", "topic delayed jobs", "1 record held back")
 	test.want("", "queue delete jobs --delete-topics", "deleted topic jobs.delayed")
