@@ -88,6 +88,7 @@ func (q *Queue) settleBacklog(b *backlog, records int) {
 		b.first = b.last + 1
 		delete(q.backlogs.byKey, b.key)
 		delete(q.backlogs.wanted, b.key)
+		q.fillVacancy(b.key)
 	}
 	if q.backlogs.target == b {
 		q.backlogs.target = nil
@@ -148,6 +149,7 @@ func (q *Queue) AddAgain(offset int64, key Key, frugal bool) {
 		q.noteChange(q.admit(entry{offset: offset, key: key, phase: ready}))
 		b.first = offset + 1
 		q.resize(b, max(b.records-1, 0))
+		q.fillVacancy(key)
 	default:
 		b.first, b.left = offset, 1
 		q.resize(b, b.records)
@@ -158,7 +160,7 @@ func (q *Queue) AddAgain(offset int64, key Key, frugal bool) {
 }
 
 func (q *Queue) hasRoomFor(key Key, frugal bool) bool {
-	switch waiting := len(q.order.chains[key].waiting); {
+	switch waiting := q.countBeforeBacklog(key); {
 	case !q.settings.Ordered:
 		return q.counts[ready] < leastRoom && q.unfinished < maxUnfinished
 	case q.isDry(key):

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 	"strings"
 )
@@ -111,19 +112,16 @@ func (q *Queue) CanReopen(offsets []int64) bool {
 }
 
 // Reopen has a finished record delivered again, with all its attempts, after CanReopen. It does nothing for one that is still to be
-// delivered. With key order the record comes before the later ones of its key, except for one that has been delivered.
+// delivered. With key order the record comes after those of its key that have been read.
 func (q *Queue) Reopen(offset int64, key Key) {
 	if b := q.backlogs.byKey[key]; offset >= q.next || q.find(offset) != nil || b != nil && offset >= b.first {
 		return
 	}
-	if c, busy := q.order.chains[key]; busy && c.head > offset {
-		if head := q.find(c.head); head.phase == ready && head.deliveries == 0 {
-			q.takeTurnFrom(head) // whether it has been read yet must make no difference
-		} else {
-			head.ahead = true
-			q.noteChange(head)
-		}
-	}
-	q.noteChange(q.admit(entry{offset: offset, key: key, phase: ready}))
+	e := q.admit(entry{offset: offset, key: key, phase: ready, postponed: uint32(min(q.next-offset, math.MaxUint32))})
+	q.noteChange(e)
+	q.fillVacancy(key)
 	q.touched = max(q.touched, offset+1)
+	if e.phase == blocked {
+		q.touched = q.next // so that the records before it are restored with it
+	}
 }

@@ -13,7 +13,8 @@ import (
 // the end that none mentions are finished, or in a backlog. Numbers are varints, and keys 8 bytes, big-endian.
 //
 //	update   the end, from which on nothing has happened; runs; 0; the number of backlogs; backlogs
-//	run      its length; its distance from the end of the previous run, or from 0; deliveries<<5 | has a key<<4 | ahead<<3 | phase;
+//	run      its length; its distance from the end of the previous run, or from 0; deliveries<<5 | has a key<<4 | postponed<<3 | phase;
+//	         if postponed, by how many offsets;
 //	         if delayed or locked, until when in milliseconds, signed, relative to the update's previous time or to 1970;
 //	         the key, if it has one; if locked, the number of its holder, which is followed by a length and a name the first time,
 //	         and for number 0 by the time of the handover
@@ -22,8 +23,8 @@ import (
 // The phases are 0 finished, 2 ready, 3 locked, 4 delayed, 5 rejected and 6 out of attempts.
 
 const (
-	stateVersion                     = 2
-	aheadBit, keyBit, deliveriesUnit = 1 << 3, 1 << 4, 1 << 5
+	stateVersion                         = 2
+	postponedBit, keyBit, deliveriesUnit = 1 << 3, 1 << 4, 1 << 5
 	// journalRecords is more than all updates of a state ever mention.
 	journalRecords = 4 * maxUnfinished
 )
@@ -61,9 +62,12 @@ func (u *update) flush() {
 		return
 	}
 	e := &u.run
-	flags := int64(e.deliveries)*deliveriesUnit | bit(e.key != 0)*keyBit | bit(e.ahead)*aheadBit | int64(e.phase)
+	flags := int64(e.deliveries)*deliveriesUnit | bit(e.key != 0)*keyBit | bit(e.postponed > 0)*postponedBit | int64(e.phase)
 	u.put(u.length, e.offset-u.at, flags)
 	u.at, u.length = e.offset+u.length, 0
+	if e.postponed > 0 {
+		u.put(int64(e.postponed))
+	}
 	if e.phase == delayed || e.phase == locked {
 		u.data, u.until = binary.AppendVarint(u.data, e.until-u.until), e.until
 	}
@@ -177,8 +181,11 @@ func (q *Queue) loadRuns(r *reader, into map[int64]entry, logEnd int64) {
 			return
 		}
 		first, flags := at+r.number(q.touched-at-length), r.number(math.MaxUint8*deliveriesUnit-1)
-		e := entry{deliveries: uint8(flags / deliveriesUnit), ahead: flags&aheadBit != 0, phase: phase(flags % aheadBit)}
+		e := entry{deliveries: uint8(flags / deliveriesUnit), phase: phase(flags % postponedBit)}
 		r.need(e.phase != blocked && e.phase < phases && (e.phase != locked || e.deliveries > 0))
+		if flags&postponedBit != 0 {
+			e.postponed = uint32(r.number(math.MaxUint32))
+		}
 		if e.phase == delayed || e.phase == locked {
 			zigzag := r.number(math.MaxInt64)
 			until += zigzag>>1 ^ -(zigzag & 1)

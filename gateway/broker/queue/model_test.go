@@ -167,6 +167,9 @@ func (b *bench) undergo(event uint64) string {
 		b.Leave(member, b.now)
 	case n < 492:
 		if offset := b.first + r.Int64N(30); offset < end && b.CanReopen([]int64{offset}) {
+			for b.settings.Ordered && b.Next() < end { // its place depends on what has been read
+				b.read()
+			}
 			b.Reopen(offset, b.log[offset])
 		}
 	case n < 499:

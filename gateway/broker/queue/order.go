@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"hash/fnv"
 	"slices"
 )
@@ -31,29 +32,49 @@ type order struct {
 type chain struct {
 	// head is the offset of the one whose turn it is, or a constant below. waiting has those that are blocked, in ascending order.
 	head    int64
-	waiting []int64
+	waiting []place
 }
 
-// headUnsaved means that the key is freed, and headVacant that the next record to be admitted gets the turn.
+// headUnsaved means that the key is freed, and headVacant that the record whose turn it is may not be in the table yet.
 const headUnsaved, headVacant = -1, -2
 
-func (c *chain) wait(offset int64) {
-	at, _ := slices.BinarySearch(c.waiting, offset)
-	c.waiting = slices.Insert(c.waiting, at, offset)
+// place orders the records of a key. turn is the offset, except for a postponed record.
+type place struct{ turn, offset int64 }
+
+func (e *entry) place() place { return place{e.offset + int64(e.postponed), e.offset} }
+
+// countBefore returns how many records wait before a place.
+func (c chain) countBefore(p place) int {
+	n, _ := slices.BinarySearchFunc(c.waiting, p, func(a, b place) int {
+		return cmp.Or(cmp.Compare(a.turn, b.turn), cmp.Compare(a.offset, b.offset))
+	})
+	return n
 }
 
-// admit adds a record to the table. It gets its phase unless another record with its key is under way.
+// countBeforeBacklog returns how many records of a key wait in the table, without those that are postponed behind its backlog's first.
+func (q *Queue) countBeforeBacklog(key Key) int {
+	c := q.order.chains[key]
+	if b := q.backlogs.byKey[key]; b != nil {
+		return c.countBefore(place{b.first, b.first})
+	}
+	return len(c.waiting)
+}
+
+// admit adds a record to the table. It gets its phase unless it is postponed, or another record with its key comes first.
 func (q *Queue) admit(e entry) *entry {
 	to := e.phase
-	if !q.settings.Ordered {
-		e.key = 0
-	}
-	if e.key != 0 {
-		switch c, busy := q.order.chains[e.key]; {
-		case !busy || c.head == headVacant:
+	if !q.settings.Ordered || e.key == 0 {
+		e.key, e.postponed = 0, 0
+	} else {
+		c, busy := q.order.chains[e.key]
+		if !busy {
+			c.head = headVacant
+		}
+		switch at := c.countBefore(e.place()); {
+		case c.head == headVacant && at == 0 && e.postponed == 0:
 			q.order.chains[e.key] = chain{e.offset, c.waiting}
 		case to < rejected:
-			c.wait(e.offset)
+			c.waiting = slices.Insert(c.waiting, at, e.place())
 			q.order.chains[e.key], e, to = c, e.unlocked(), blocked
 		default: // a dying record is not delivered any more, and needs no turn
 			e.key = 0
@@ -65,15 +86,24 @@ func (q *Queue) admit(e entry) *entry {
 	return added
 }
 
-// takeTurnFrom blocks the ready or delayed head of a chain. The caller admits another record in its place.
-func (q *Queue) takeTurnFrom(head *entry) {
-	c := q.order.chains[head.key]
-	c.wait(head.offset)
-	q.order.chains[head.key] = chain{headVacant, c.waiting}
-	q.set(head, blocked, head.until)
-	if head.ahead {
-		head.ahead = false
-		q.noteChange(head)
+// fillVacancy gives a vacant turn to the first record that waits, unless an earlier one may have yet to be read.
+func (q *Queue) fillVacancy(key Key) {
+	switch c := q.order.chains[key]; {
+	case c.head != headVacant || q.Restoring():
+	case len(c.waiting) == 0:
+		delete(q.order.chains, key)
+	case q.countBeforeBacklog(key) > 0:
+		e := q.find(c.waiting[0].offset)
+		q.order.chains[key] = chain{e.offset, c.waiting[1:]}
+		if e.postponed > 0 {
+			e.postponed = 0
+			q.noteChange(e)
+		}
+		if e.until > 0 {
+			q.set(e, delayed, e.until)
+		} else {
+			q.set(e, ready, 0)
+		}
 	}
 }
 
@@ -83,7 +113,7 @@ func (q *Queue) leaveChain(e *entry) {
 		return
 	}
 	c := q.order.chains[e.key]
-	switch at, _ := slices.BinarySearch(c.waiting, e.offset); {
+	switch at := c.countBefore(e.place()); {
 	case c.head == e.offset:
 		c.head, q.order.freed = headUnsaved, append(q.order.freed, e.key)
 	case at == 0:
@@ -97,27 +127,18 @@ func (q *Queue) leaveChain(e *entry) {
 	}
 }
 
-// isDry reports whether the table has no record of a key's chain.
+// isDry reports whether the table has no record of a key's chain that comes before its backlog.
 func (q *Queue) isDry(key Key) bool {
 	c, busy := q.order.chains[key]
-	return !busy || c.head < 0 && len(c.waiting) == 0
+	return !busy || c.head < 0 && q.countBeforeBacklog(key) == 0
 }
 
 // Saved tells the queue that the last state that was taken is durable.
 func (q *Queue) Saved() {
 	o := &q.order
 	for _, key := range o.freed[:o.saving] {
-		waiting := o.chains[key].waiting
-		if len(waiting) == 0 {
-			delete(o.chains, key)
-			continue
-		}
-		o.chains[key] = chain{waiting[0], waiting[1:]}
-		if e := q.find(waiting[0]); e.until > 0 {
-			q.set(e, delayed, e.until)
-		} else {
-			q.set(e, ready, 0)
-		}
+		o.chains[key] = chain{headVacant, o.chains[key].waiting}
+		q.fillVacancy(key)
 	}
 	o.freed, o.saving = o.freed[:copy(o.freed, o.freed[o.saving:])], 0
 	q.journal.unconfirmed = false
@@ -138,7 +159,7 @@ func (q *Queue) WorstBlocker() (worst Blocker) {
 	}
 	for key, c := range q.order.chains {
 		if c.head < 0 && len(c.waiting) > 0 {
-			c = chain{c.waiting[0], c.waiting[1:]}
+			c = chain{c.waiting[0].offset, c.waiting[1:]}
 		}
 		behind := len(c.waiting)
 		if b := q.backlogs.byKey[key]; b != nil {

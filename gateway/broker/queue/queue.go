@@ -56,8 +56,8 @@ type entry struct {
 	batch      uint32
 	deliveries uint8
 	phase      phase
-	// ahead is set if it keeps its key's turn although an earlier record was reopened.
-	ahead bool
+	// postponed is by how many offsets a reopened record's place among those of its key is moved back. It is 0 once it has the turn.
+	postponed uint32
 }
 
 // Queue is the state of a share-partition. It is not safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -302,6 +303,50 @@ func TestReopenedRecordComesOnceMoreAlsoAfterAFailover(t *testing.T) {
 	}
 	b.restore(defaults, b.Save())
 	b.wantTaken("a", 5, "[{1 1 1} {3 3 1}]")
+}
+
+func TestReopenedRecordComesAfterThoseOfItsKeyThatWait(t *testing.T) {
+	s := defaults
+	s.Ordered = true
+	for seed := range 10 * *seeds {
+		r := rand.New(rand.NewPCG(seed, 0))
+		b := newBench(t, s, nil)
+		b.shallow = 1 + r.IntN(6)
+		b.depth = b.shallow
+		var want, dead []int64
+		for step := 0; step < 80 || len(want) > 0; step++ {
+			switch n := r.IntN(10); {
+			case step < 80 && n < 4:
+				want, b.log = append(want, int64(len(b.log))), append(b.log, 1, Key(0))
+				for b.Next() < int64(len(b.log)) {
+					b.read()
+				}
+				if n < 2 && len(dead) > 0 {
+					b.Reopen(dead[0], 1)
+					want, dead = append(want, dead[0]), dead[1:]
+				}
+			case n == 4:
+				b.commit()
+				b.restore(s, b.stored)
+			case n == 5:
+				b.store(b.SaveChanges())
+				b.Saved()
+			case n > 6 && len(want) > 0:
+				b.commit()
+				var got []int64
+				for _, taken := range b.acquire(Demand{Member: "a", Max: 1000}) {
+					b.ack("a", taken.First, taken.Last, Reject)
+					for offset := taken.First + taken.First%2; offset <= taken.Last; offset += 2 {
+						got = append(got, offset)
+					}
+				}
+				if !slices.Equal(got, want[:1]) {
+					t.Fatalf("seed %d, step %d: got %v, want the first of %v", seed, step, got, want)
+				}
+				want, dead = want[1:], append(dead, want[0])
+			}
+		}
+	}
 }
 
 func TestStateIsCutWhereTheLogEnds(t *testing.T) {

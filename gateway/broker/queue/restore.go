@@ -52,9 +52,14 @@ func (q *Queue) advance(to int64) {
 	}
 	if q.Restoring() {
 		q.next = q.restoring[0].offset
-	} else {
-		q.next, q.restoring, q.savedHolders = max(q.next, to, q.touched), nil, nil
+		return
 	}
+	if q.restoring != nil {
+		for key := range q.order.chains {
+			q.fillVacancy(key)
+		}
+	}
+	q.next, q.restoring, q.savedHolders = max(q.next, to, q.touched), nil, nil
 }
 
 // restoreRemoved is restoreFirst for a record that the log no longer has.
@@ -69,11 +74,6 @@ func (q *Queue) restoreRemoved() {
 func (q *Queue) restoreFirst(key Key) *entry {
 	saved := q.restoring[0]
 	saved.key, q.restoring = key, q.restoring[1:]
-	if c, busy := q.order.chains[key]; busy && saved.ahead {
-		if head := q.find(c.head); head != nil && (head.phase == ready || head.phase == delayed) {
-			q.takeTurnFrom(head)
-		}
-	}
 	e := q.admit(saved)
 	if e.phase == locked {
 		e.holder = q.holders.take(q.savedHolders[saved.holder])

@@ -147,7 +147,7 @@ func (e entry) unlocked() entry {
 
 // saved returns what is stored of a record. One that holds its key even when the log no longer has it is stored with the key.
 func (e entry) saved() entry {
-	s := entry{offset: e.offset, deliveries: e.deliveries, phase: e.phase, until: e.until, ahead: e.ahead}
+	s := entry{offset: e.offset, deliveries: e.deliveries, phase: e.phase, until: e.until, postponed: e.postponed}
 	switch {
 	case e.phase == locked:
 		s.key, s.holder = e.key, e.holder
