@@ -2,9 +2,12 @@ package links
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 func (s *site) awaitConsumers(link string, inSource bool, groups ...string) {
@@ -37,4 +40,13 @@ func testConsumersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
 	contains(t, east.link("status", name), "group moved still reads unmoved in the source")
 	moved.Close()
 	east.awaitConsumers(name, true)
+}
+
+func testWorkersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
+	name := linkTopic("chores", east, west)
+	await(t, func() error {
+		west.request(http.MethodPost, "/queues/stays-http/take/"+name+"?worker=w&wait=1", "")
+		want := []linkapi.Consumer{{Group: "stays-http", Topics: []string{name}, Clients: []string{"workers over NATS or HTTP"}}}
+		return equal("the consumers of the copy", west.status(name).Consumers, want)
+	})
 }

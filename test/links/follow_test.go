@@ -22,6 +22,8 @@ func TestLink(t *testing.T) {
 		"follows schemas":                            testSchemas,
 		"works beside a slow address":                testSlowAddressIsNoObstacle,
 		"names consumers that were not moved":        testConsumersThatWereNotMovedAreNamed,
+		"names workers that were not moved":          testWorkersThatWereNotMovedAreNamed,
+		"warns of delays in an older target":         testDelaysNeedAnUpgradedTarget,
 		"keeps copies read-only":                     testReadOnly,
 		"takes no marker into a copy":                testMarkersStayOut,
 		"holds offsets back at an open transaction":  testOffsetsWaitForOutput,

@@ -4,6 +4,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -80,11 +85,26 @@ func testRecreatedOriginalIsAllAhead(t *testing.T, east, west *site) {
 	})
 }
 
-func testStagingTopicIsNamed(t *testing.T, east, west *site) {
-	const name = "reminders"
-	east.create(name, 1, "troupe.delay.source="+name+".delayed")
-	east.create(name+".delayed", 1, "troupe.delay.target="+name)
-	contains(t, west.link("create", name, "--from", east.kafka, "--topic", name+"*"), "troupe.delay.target="+name)
-	west.awaitFollowing(name, name, name+".delayed")
-	contains(t, west.link(reversing("switchover", name, east)...), "stop delayed delivery from "+name+".delayed")
+func testDelaysNeedAnUpgradedTarget(t *testing.T, east, west *site) {
+	const name, staging, warning = "alarms", "alarms.delayed", "MAY REPEAT DELAYED RECORDS"
+	east.create(name, 1, "troupe.delay.source="+staging)
+	east.create(staging, 1, "troupe.delay.target="+name)
+	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	west.awaitFollowing(name, name, staging)
+
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: west.http})
+	proxy.ModifyResponse = func(r *http.Response) error { // release 0.3.0 reports no level
+		body, err := io.ReadAll(r.Body)
+		defer r.Body.Close()
+		r.Body = io.NopCloser(strings.NewReader(strings.ReplaceAll(string(body), "feature_level", "unknown_field")))
+		return err
+	}
+	server := httptest.NewServer(proxy)
+	defer server.Close()
+	older := *west
+	older.http = server.Listener.Addr().String()
+	contains(t, older.link(reversing("switchover", name, east, "--dry-run")...), "delivers from "+staging, warning)
+	if out := west.link(reversing("switchover", name, east, "--dry-run")...); strings.Contains(out, warning) {
+		t.Errorf("between upgraded clusters: got %q, want no warning of delayed records", out)
+	}
 }

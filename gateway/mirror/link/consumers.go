@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -35,7 +36,7 @@ func (m *Manager) addConsumers(ctx context.Context, link *msg.ClusterLink, s *li
 		client, err := connect()
 		if err == nil {
 			defer client.Close()
-			err = r.find(ctx, kadm.NewClient(client))
+			err = r.find(ctx, client)
 		}
 		if err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("the list of consumers that were not moved may be incomplete: %v", err))
@@ -53,7 +54,8 @@ type readers struct {
 	groups   map[string]linkapi.Consumer
 }
 
-func (r *readers) find(ctx context.Context, admin *kadm.Client) error {
+func (r *readers) find(ctx context.Context, client *kgo.Client) error {
+	admin := kadm.NewClient(client)
 	r.groups = map[string]linkapi.Consumer{}
 	listed, failed := admin.ListGroups(ctx)
 	active := map[string][]string{}
@@ -94,14 +96,31 @@ func (r *readers) find(ctx context.Context, admin *kadm.Client) error {
 				r.add(name, m.ClientID, m.ClientHost, m.Assignment.Topics()...)
 			}
 		}
+		names = slices.DeleteFunc(names, func(name string) bool {
+			return described[name].GroupState != "Stable" || len(described[name].Members) > 0
+		})
+		failed = errors.Join(failed, r.findWorkers(ctx, client, names))
+	}
+	return failed
+}
+
+// findWorkers adds share groups that are stable without members. They have workers over NATS or HTTP, which have no assignment, so the
+// topics are those in which the group has start offsets.
+func (r *readers) findWorkers(ctx context.Context, client *kgo.Client, groups []string) (failed error) {
+	for name, states := range kafkaclient.ReadShareStates(ctx, client, groups) {
+		failed = errors.Join(failed, states.Err)
+		r.add(name, "workers over NATS or HTTP", "", slices.Collect(maps.Keys(states.Starts))...)
 	}
 	return failed
 }
 
 func (r *readers) add(group, client, host string, topics ...string) {
+	if host != "" {
+		client += "@" + strings.TrimPrefix(host, "/")
+	}
 	for _, topic := range topics {
 		if c := r.groups[group]; r.topics[topic] {
-			c.Topics, c.Clients = append(c.Topics, topic), append(c.Clients, client+"@"+strings.TrimPrefix(host, "/"))
+			c.Topics, c.Clients = append(c.Topics, topic), append(c.Clients, client)
 			r.groups[group] = c
 		}
 	}

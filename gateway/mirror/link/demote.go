@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
@@ -61,10 +62,10 @@ func (c *change) demote(ctx context.Context) error {
 			c.say("leave open to producers in the source, as the other cluster has no copy: %s", someOf(left))
 		}
 	}
-	if !c.Handover.Planned {
-		if err := c.prepareFailback(ctx); err != nil {
-			return err
-		}
+	if c.Handover.Planned {
+		c.out.Staging = c.stagingTopics()
+	} else if err := c.prepareFailback(ctx); err != nil {
+		return err
 	}
 	if created || len(open) > 0 || c.Handover.Planned { // a new version keeps an earlier switchover from reopening the topics
 		if err := c.store(ctx, configs); err != nil || c.DryRun || c.out.Pending != "" {
@@ -75,6 +76,15 @@ func (c *change) demote(ctx context.Context) error {
 		c.out.Pending, err = c.await(ctx, c.drain)
 	}
 	return cmp.Or(err, c.checkSelection())
+}
+
+func (c *change) stagingTopics() (staging []string) {
+	for _, p := range c.Handover.Topics {
+		if configs.TopicNamedBy(c.image.Overrides(msg.TopicResource, p.Topic)[msg.DelayTargetConfig]) != "" {
+			staging = append(staging, p.Topic)
+		}
+	}
+	return staging
 }
 
 // prepareFailback keeps the reverse link from restoring what was revoked here, and names what differs between the clusters.

@@ -69,7 +69,7 @@ func (m *Manager) Status(ctx context.Context, name string) (*linkapi.Status, err
 
 func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.Status {
 	s := &linkapi.Status{Name: link.Name, Version: link.Version, Cluster: image.ClusterID(), SourceCluster: link.SourceCluster,
-		Settings: link.Settings, Problems: []string{}}
+		Settings: link.Settings, Level: image.Level(), Problems: []string{}}
 	var coordinator msg.LinkReport
 	for _, report := range r.byNode {
 		if s.Problems = append(s.Problems, report.Problems...); report.Coordinates {

@@ -101,6 +101,8 @@ type Outcome struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`
+	// Staging is a result of Demote in a switchover: the topics that deliver delayed records.
+	Staging []string `json:"staging,omitempty"`
 	// LeftBehind is the result of Follow: topics that were created in the source too late to be copied.
 	LeftBehind []string `json:"left_behind,omitempty"`
 }
@@ -127,6 +129,8 @@ type Status struct {
 	Cluster       string           `json:"cluster"`
 	SourceCluster string           `json:"source_cluster"`
 	Settings      msg.LinkSettings `json:"settings"`
+	// Level is the feature level of this cluster. Release 0.3.0 does not report it.
+	Level int `json:"feature_level,omitempty"`
 	// Topics are sorted by name.
 	Topics []TopicStatus `json:"topics"`
 	// Problems keep the link from advancing.
@@ -147,7 +151,7 @@ type Consumer struct {
 	// InSource is set if it reads the originals of topics that have failed over. Otherwise it reads the copies here.
 	InSource bool     `json:"in_source,omitempty"`
 	Topics   []string `json:"topics"`
-	// Clients are CLIENT-ID@HOST.
+	// Clients are CLIENT-ID@HOST. Workers over NATS or HTTP have one entry together.
 	Clients []string `json:"clients"`
 }
 
