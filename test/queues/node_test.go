@@ -354,7 +354,12 @@ func deadLettersWaitForTheirTopic(s shop) {
 	s.awaitLag(0)
 	got := readAll(s.T, connectClient(s.T, s.cluster), letters)
 	want := map[string]string{"": "small", "own": "x", queue.TopicHeader: s.name, queue.PartitionHeader: "0", queue.OffsetHeader: "0",
-		queue.GroupHeader: s.name, queue.DeliveriesHeader: "1", queue.ReasonHeader: "rejected by a member of the group"}
+		queue.GroupHeader: s.name, queue.DeliveriesHeader: "1", queue.ReasonHeader: "rejected by a member of the group",
+		queue.CopyHeader: "keyless"}
+	for _, letter := range got { // the ids are random
+		delete(letter, queue.TopicIDHeader)
+		delete(letter, queue.HomeIDHeader)
+	}
 	if len(got) != 2 || fmt.Sprint(got[0]) != fmt.Sprint(want) || got[1][""] != "" || !strings.Contains(got[1][queue.ReasonHeader],
 		"too large") {
 		s.Errorf("got %v, want %v and one without its value, which says why", got, want)
