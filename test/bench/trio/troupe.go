@@ -15,7 +15,11 @@ func StartTroupe(ctx context.Context, dir string, sets ...string) (*Cluster, err
 	if err != nil {
 		return &Cluster{Name: "troupe"}, err
 	}
-	return Launch(dir, binary, Nodes, sets...)
+	c, err := Launch(dir, binary, Nodes, sets...)
+	if err == nil {
+		err = c.AwaitNodes(ctx)
+	}
+	return c, err
 }
 
 // Build builds the binary from this checkout, unless -troupe names one.
