@@ -186,7 +186,7 @@ func TestTheCommandLineDelaysAndListsRecordsAndCopiesDeliverNone(t *testing.T) {
 	}
 }
 
-func TestALinkedCopyContinuesAtTheCursorOnceItGetsTheConfigs(t *testing.T) {
+func TestALinkedCopyContinuesAtTheCursorAfterASwitchover(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	pair := cluster.StartPair(t, small(cluster.Nodes(1))...)
@@ -201,11 +201,10 @@ func TestALinkedCopyContinuesAtTheCursorOnceItGetsTheConfigs(t *testing.T) {
 	pair.AwaitCopied(target, staging)
 	pair.Switchover()
 	_, err := west.Publisher().Publish(t.Context(), delayed("west", time.Millisecond))
-	wantMatch(t, err, "has no delayed delivery")
+	check(t, err)
+	// Scripts for release 0.3.0 set the configs themselves.
 	check(t, west.Admin().SetTopicConfigs(t.Context(), target, map[string]string{due.SourceConfig: staging}))
 	check(t, west.Admin().SetTopicConfigs(t.Context(), staging, map[string]string{due.TargetConfig: target}))
-	_, err = west.Publisher().Publish(t.Context(), delayed("west", time.Millisecond))
-	check(t, err)
 	await(t, holds(t, west, target, "east", "west"))
 	await(t, holds(t, east, target, "east", "west"))
 }
