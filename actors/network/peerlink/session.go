@@ -79,6 +79,7 @@ func (e *readMonitor) Read(p []byte) (int, error) {
 	e.steps.Add(1)
 	n, err := e.Conn.Read(p)
 	if n > 0 {
+		gathered.Load()
 		e.session.lastRead.Store(int64(e.session.age()))
 	}
 	e.steps.Add(1)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe/troupe/actors"
 )
@@ -121,7 +122,12 @@ func (w *writer) gather() {
 		w.next++
 	}
 	w.unwritten, w.cost = w.pieces, cost
+	gathered.Add(1)
 }
+
+// gathered orders the copying of a payload before the response to it, after which its sender may reuse the memory. The network does that
+// too, but Go's memory model and race detector don't know it of writev.
+var gathered atomic.Uint64
 
 // refill takes all frames from the queue. It reuses the memory of the written ones unless a burst has made it large.
 func (w *writer) refill() {
