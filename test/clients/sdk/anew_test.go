@@ -150,7 +150,7 @@ func aDeletedTopicHoldsNobodyUp(t *testing.T, w *world) {
 func TestRecreatedTopicsAreReadFromTheirBeginning(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
+	c := cluster.Start(t, cluster.Nodes(3), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"))
 	w := &world{T: t, number: new(atomic.Int64), dial: func(ctx context.Context, opts ...client.Option) (client.Client, error) {
 		return client.Connect(ctx, c.NATS(), append(opts, client.WithTimeout(patience))...)
 	}}

@@ -37,7 +37,7 @@ func TestClientsLoseNothingWhenNodesDie(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
+			c := cluster.Start(t, cluster.Nodes(3), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"))
 			killNodesUnderClients(t, c, url(c))
 		})
 	}

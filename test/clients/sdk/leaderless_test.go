@@ -16,7 +16,7 @@ import (
 func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"))
+	c := cluster.Start(t, cluster.Nodes(3), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	cl, err := client.Connect(ctx, "kafka://"+strings.Join(c.Bootstrap(), ","), client.WithTimeout(patience))

@@ -31,7 +31,7 @@ func TestTransactionsCopyOnceWhenNodesDie(t *testing.T) {
 
 func killNodesUnderTransactions(t *testing.T, url func(*cluster.Cluster) string) {
 	t.Helper()
-	nodes := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"),
+	nodes := cluster.Start(t, cluster.Nodes(3), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"),
 		cluster.Set("group.initial.rebalance.delay.ms", "0"))
 	ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
 	defer cancel()
