@@ -6,14 +6,7 @@ import "time"
 // long, and with Go's default of 100 percent, garbage would double the heap. But the data that followers and
 // connections receive can become garbage so fast that leastPercent has the collector run many times a second. GOGC then
 // rises, so that collections are cycle apart, as long as that takes no more than maxGarbage.
-//
-// A collection takes time for the part of the heap that has pointers, which is large with many partitions. Such a heap gets longer cycles,
-// so that scanRate bytes are scanned per second, and room for garbagePerScanned times that part.
 const (
-	scanRate          = 10 << 20
-	garbagePerScanned = 4
-	longestCycle      = quiet - time.Second
-
 	leastPercent    = 50
 	greatestPercent = 400
 	percentStep     = 50 // setting GOGC stops the process for a moment, so small changes are left out
@@ -24,15 +17,14 @@ const (
 	quiet = 5 * time.Second
 )
 
-// percentFor returns GOGC for a heap with live bytes of live objects, of which scanned have pointers, after allocated bytes were
-// allocated in the time since the collection before. available is the machine's memory in bytes, 0 if not known.
-func percentFor(live, scanned, allocated, available int64, since time.Duration) int {
-	room := max(maxGarbage, garbagePerScanned*scanned)
+// percentFor returns GOGC for a heap with live bytes of live objects, after allocated bytes were allocated in the time
+// since the collection before. available is the machine's memory in bytes, 0 if not known.
+func percentFor(live, allocated, available int64, since time.Duration) int {
+	room := int64(maxGarbage)
 	if available > 0 {
 		room = min(room, available/32)
 	}
-	apart := min(max(cycle, time.Duration(scanned)*(time.Second/scanRate)), longestCycle)
-	garbage := min(room, int64(float64(allocated)*float64(apart)/float64(max(since, time.Millisecond))))
+	garbage := min(room, int64(float64(allocated)*float64(cycle)/float64(max(since, time.Millisecond))))
 	percent := int(garbage * 100 / max(live, 1))
 	return min(max(percent/percentStep*percentStep, leastPercent), greatestPercent)
 }

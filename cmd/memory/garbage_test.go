@@ -27,24 +27,8 @@ func TestGOGCFollowsHowFastGarbageIsMade(t *testing.T) {
 		{"a machine whose memory is not known", 40 * mib, 20 * mib, 0, 100 * time.Millisecond, 150},
 		{"two collections at once", 40 * mib, 20 * mib, 16384 * mib, 0, 150},
 	} {
-		if got := percentFor(tt.live, mib, tt.allocated, tt.available, tt.since); got != tt.want {
+		if got := percentFor(tt.live, tt.allocated, tt.available, tt.since); got != tt.want {
 			t.Errorf("%s: GOGC=%d, want %d", tt.name, got, tt.want)
-		}
-	}
-}
-
-func TestHeapWithManyPointersGetsMoreRoom(t *testing.T) {
-	for _, tt := range []struct {
-		name                 string
-		perSecond, available int64
-		want                 int
-	}{
-		{"under load", 50 * mib, 16384 * mib, 300},
-		{"with little to do", mib, 16384 * mib, 50},
-		{"in a container of 1 GiB", 50 * mib, 1024 * mib, 50},
-	} {
-		if got := percentFor(50*mib, 40*mib, tt.perSecond, tt.available, time.Second); got != tt.want {
-			t.Errorf("%s: got GOGC=%d, want %d", tt.name, got, tt.want)
 		}
 	}
 }

@@ -117,7 +117,7 @@ func (k *Keeper) look() {
 	available := k.o.Available()
 	if k.percent > 0 {
 		now := time.Now()
-		percent := percentFor(u.live, u.scanned, u.allocated-k.allocated, available, now.Sub(k.at))
+		percent := percentFor(u.live, u.allocated-k.allocated, available, now.Sub(k.at))
 		k.allocated, k.at = u.allocated, now
 		if percent != k.percent {
 			k.percent = percent
@@ -164,11 +164,10 @@ func inUse() use {
 		{Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/gc/heap/allocs:bytes"},
-		{Name: "/gc/scan/heap:bytes"},
 	}
 	metrics.Read(samples)
 	u := use{live: int64(samples[0].Value.Uint64()), other: int64(samples[1].Value.Uint64())}
-	u.allocated, u.scanned = int64(samples[6].Value.Uint64()), int64(samples[7].Value.Uint64())
+	u.allocated = int64(samples[6].Value.Uint64())
 	for _, heap := range samples[2:6] {
 		u.other -= int64(heap.Value.Uint64())
 	}
