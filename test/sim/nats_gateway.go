@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"bytes"
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 )
@@ -12,9 +14,10 @@ import (
 // gatewayConns. Each of them handles what it has read before it reads again, and the simulation waits meanwhile. So
 // only one goroutine uses the node's actors at a time.
 type natsGateway struct {
-	opened bool
-	ended  chan struct{} // closed when the process ends
-	over   chan struct{} // closed when the gateway's goroutines have ended
+	opened  bool
+	started atomic.Bool   // ServeNATS has returned
+	ended   chan struct{} // closed when the process ends
+	over    chan struct{} // closed when the gateway's goroutines have ended
 }
 
 // gatewayPoll is the interval at which a new process is checked until it accepts clients.
@@ -69,6 +72,7 @@ func (s *natsServer) live() {
 				err)
 		})
 	}
+	s.gateway.started.Store(true)
 	<-s.gateway.ended
 	behind.CloseNATS()
 }
@@ -153,11 +157,13 @@ func (g *gatewayConn) read() {
 		g.mu.Unlock()
 		return
 	}
-	g.turn = true
-	g.mu.Unlock()
-	g.rouse()
-	synctest.Wait()
-	g.mu.Lock()
+	for !g.turn { // see take
+		g.turn = true
+		g.mu.Unlock()
+		g.rouse()
+		synctest.Wait()
+		g.mu.Lock()
+	}
 	defer g.mu.Unlock()
 	if g.turn = false; len(g.in) > 0 && !g.closed {
 		g.soon()
@@ -192,6 +198,10 @@ func (g *gatewayConn) take(p []byte) (n int, err error) {
 		g.first = g.first[n:]
 	case g.turn:
 		n = copy(p, g.in)
+		// A response wakes the goroutine that starts the gateway, which must not run beside the next request. So each line is a turn.
+		if end := bytes.IndexByte(p[:n], '\n'); end >= 0 && !g.conn.server.gateway.started.Load() {
+			n, g.turn = end+1, false
+		}
 		g.in = g.in[n:]
 	}
 	return n, nil
