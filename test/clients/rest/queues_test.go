@@ -33,7 +33,8 @@ type queues struct {
 func TestWorkersOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Room(0), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"),
-		cluster.Set("offsets.topic.num.partitions", "1"), cluster.Set("group.share.record.lock.duration.ms", "60000"))
+		cluster.Set("offsets.topic.num.partitions", "1"), cluster.Set("group.share.record.lock.duration.ms", "60000"),
+		cluster.Set("balancer.enable", "false")) // after a move, a pending dead letter waits for the next take
 	for name, test := range map[string]func(queues){
 		"HTTP acknowledges at any node":            httpAcknowledgesAtAnyNode,
 		"NATS acknowledges at any node":            natsAcknowledgesAtAnyNode,
