@@ -182,12 +182,8 @@ var memberCauses = map[string]func(test *txnTest, name string){
 		if err != nil {
 			test.Fatal(err)
 		}
-		topics, err := test.admin.ListTopics(test.ctx, name)
-		if err != nil {
-			test.Fatal(err)
-		}
 		commit := &kmsg.TxnOffsetCommitRequest{TransactionalID: "copier", Group: name, ProducerID: id, ProducerEpoch: epoch,
-			MemberID: member, Generation: generation, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: name, TopicID: topics[name].ID,
+			MemberID: member, Generation: generation, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: name,
 				Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 3, LeaderEpoch: -1}}}}}
 		v := test.awaitVerdict(name, "commit pending", func() {
 			if _, err := commit.RequestWith(test.ctx, cl); err != nil {

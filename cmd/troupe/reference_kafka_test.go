@@ -54,7 +54,8 @@ func kafkaReference(t *testing.T, page *markdown) {
 		"advertised once all nodes are upgraded. The [permissions](#permissions) apply while ACLs are enforced.")
 	page.table("key | API | versions | permissions", rows)
 	page.block("## Unsupported APIs")
-	page.block("Each API above has all versions that Kafka 4.4 has. The following ones are not advertised:")
+	page.block("Each API above has all versions that Kafka 4.4 has, except for TxnOffsetCommit 6. That drops the names of topics, so\n" +
+		"programs that build the request themselves would fail after an upgrade. The following APIs are not advertised:")
 	page.block("%s.", strings.Join(missing, ", "))
 	page.table("keys | why", [][]string{
 		{"71, 72", "Client telemetry needs a Java plug-in. Kafka without one does not advertise them either"},

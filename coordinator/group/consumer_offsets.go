@@ -32,24 +32,19 @@ func (k *consumer) checkCommit(c *core, g *group, q *msg.CommitOffsets) error {
 	return nil
 }
 
-// checkTransactionalCommit returns the errors of the classic protocol to clients that know no others.
+// checkTransactionalCommit returns the errors of the classic protocol, since the clients of transactions know no others.
 func (k *consumer) checkTransactionalCommit(c *core, q *msg.CommitOffsets) error {
 	if needsNoMember(k, q) {
 		return nil
 	}
 	m := k.members.get(q.MemberID)
-	if m == nil {
-		return kerr.UnknownMemberID
-	}
-	wrong := kerr.IllegalGeneration
-	if q.KnowsEpochs {
-		wrong = m.wrongEpoch()
-	}
 	switch {
+	case m == nil:
+		return kerr.UnknownMemberID
 	case q.Epoch > m.epoch, q.Epoch < 0:
-		return wrong
+		return kerr.IllegalGeneration
 	case q.Epoch < m.epoch:
-		c.refuseStale(m, q, wrong)
+		c.refuseStale(m, q, kerr.IllegalGeneration)
 	}
 	return nil
 }

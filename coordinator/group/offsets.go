@@ -163,8 +163,6 @@ func (c *core) transactionalCommitter(q *msg.CommitOffsets) (*group, error) {
 	switch {
 	case !ok && q.Epoch < 0:
 		return c.createForClient(q.Group)
-	case !ok && q.KnowsEpochs:
-		return nil, kerr.GroupIDNotFound
 	case !ok:
 		return nil, kerr.IllegalGeneration
 	}

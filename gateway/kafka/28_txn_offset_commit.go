@@ -13,20 +13,19 @@ import (
 // (KIP-98). The group's coordinator receives it.
 //
 // v2: leader epochs; v3: flexible, and the group member that the offsets are from (KIP-447); v4: TRANSACTION_ABORTABLE;
-// v5: the offsets register themselves with the transaction, without AddOffsetsToTxn (KIP-890);
-// v6: topic ids instead of names, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
+// v5: the offsets register themselves with the transaction, without AddOffsetsToTxn (KIP-890).
 //
 // Offsets of missing topics and partitions fail as in OffsetCommit. Clients that use the first version of the protocol get
 // COORDINATOR_LOAD_IN_PROGRESS where later ones get CONCURRENT_TRANSACTIONS, because they would give up on that.
 func init() {
-	register(0, 6, (*Server).txnOffsetCommit).level = metadata.TransactionsLevel
+	register(0, 5, (*Server).txnOffsetCommit).level = metadata.TransactionsLevel
 }
 
 var offsetCommitErrors = transactionErrors{fenced: never, abortable: 4}
 
 func (s *Server) txnOffsetCommit(c *conn.Call, req *kmsg.TxnOffsetCommitRequest) {
 	q := &msg.CommitOffsets{
-		Group: req.Group, Epoch: msg.Unassigned, Retention: -1, KnowsEpochs: c.Version >= 6,
+		Group: req.Group, Epoch: msg.Unassigned, Retention: -1,
 		Transaction: &msg.OffsetsTransaction{Version: msg.TransactionV1,
 			Producer: msg.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}},
 	}
@@ -38,17 +37,17 @@ func (s *Server) txnOffsetCommit(c *conn.Call, req *kmsg.TxnOffsetCommitRequest)
 	}
 	topics := make([]kmsg.OffsetCommitRequestTopic, len(req.Topics))
 	for i, t := range req.Topics {
-		topics[i].Topic, topics[i].TopicID = t.Topic, t.TopicID
+		topics[i].Topic = t.Topic
 		for _, p := range t.Partitions {
 			topics[i].Partitions = append(topics[i].Partitions, kmsg.OffsetCommitRequestTopicPartition{
 				Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: p.Metadata})
 		}
 	}
-	s.commitOffsets(c, topics, c.Version >= 6, q, func(results []committedPartition) {
+	s.commitOffsets(c, topics, false, q, func(results []committedPartition) {
 		resp := req.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
 		for _, t := range req.Topics {
 			out := kmsg.NewTxnOffsetCommitResponseTopic()
-			out.Topic, out.TopicID = t.Topic, t.TopicID
+			out.Topic = t.Topic
 			for _, r := range results[:len(t.Partitions)] {
 				code := offsetCommitErrors.code(r.err, c.Version)
 				if code == kerr.ConcurrentTransactions.Code && c.Version < 5 {

@@ -115,7 +115,7 @@
 //	25  AddOffsetsToTxn                Write on transactional id, Read on group
 //	26  EndTxn                         Write on transactional id
 //	27  WriteTxnMarkers                ClusterAction on cluster (or Alter)
-//	28  TxnOffsetCommit                Write on transactional id, Read on group and topic; ids from v6
+//	28  TxnOffsetCommit                Write on transactional id, Read on group and topic
 //	29  DescribeACLs                   Describe on cluster
 //	30  CreateACLs                     Alter on cluster
 //	31  DeleteACLs                     Alter on cluster

@@ -39,7 +39,7 @@ func checkTxnOffsetCommit(a *asker, req *kmsg.TxnOffsetCommitRequest) bool {
 	answer := func(resp *kmsg.TxnOffsetCommitResponse, topics []kmsg.TxnOffsetCommitRequestTopic, code int16) {
 		for _, t := range topics {
 			out := kmsg.NewTxnOffsetCommitResponseTopic()
-			out.Topic, out.TopicID = t.Topic, t.TopicID
+			out.Topic = t.Topic
 			for _, p := range t.Partitions {
 				out.Partitions = append(out.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
 			}
@@ -57,12 +57,7 @@ func checkTxnOffsetCommit(a *asker, req *kmsg.TxnOffsetCommitRequest) bool {
 			return refuse(a, need.err, func(r *kmsg.TxnOffsetCommitResponse) { answer(r, req.Topics, need.err.Code) })
 		}
 	}
-	refused := withhold(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
-		if req.Version >= 6 {
-			return a.mayTopicByID(rights.CommitTopic, t.TopicID)
-		}
-		return a.may(rights.CommitTopic, t.Topic)
-	})
+	refused := withhold(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return a.may(rights.CommitTopic, t.Topic) })
 	if len(refused) == 0 {
 		return true
 	}

@@ -89,7 +89,7 @@ var needs = map[string]need{
 		check: checks(checkAddOffsetsToTxn)},
 	"TxnOffsetCommit": {
 		rules: of(rights.CommitInTransaction, rights.CommitOffsets, rights.CommitTopic),
-		check: checks(checkTxnOffsetCommit), byID: 6,
+		check: checks(checkTxnOffsetCommit),
 	},
 	"EndTxn": {rules: of(rights.Transact), check: checks(checkEndTxn)},
 	"WriteTxnMarkers": {

@@ -133,9 +133,7 @@ func rejected(err error) outcome {
 
 // smallRequest returns a request that names the existing resources, or lists all, and leaves them as other probes need them.
 func (a api) smallRequest() kmsg.Request {
-	lastByName := map[kmsg.Key]int16{
-		kmsg.Produce: 12, kmsg.Fetch: 12, kmsg.DeleteTopics: 5, kmsg.TxnOffsetCommit: 5,
-	}
+	lastByName := map[kmsg.Key]int16{kmsg.Produce: 12, kmsg.Fetch: 12, kmsg.DeleteTopics: 5}
 	request := a.newRequest(cmp.Or(lastByName[kmsg.Key(a.ApiKey)], a.MaxVersion), [16]byte{})
 	switch r := request.(type) {
 	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest, *kmsg.ListTransactionsRequest, *kmsg.ConsumerGroupHeartbeatRequest:

@@ -78,7 +78,6 @@ func (g *Groups) commitFor(q *model.CommitRequest, r *Request) error {
 		Group: group, Epoch: epoch, MemberID: q.Member, KnowsEpochs: true, Retention: -1, Offsets: member.Commits(q.Offsets),
 	}
 	if t := q.Transaction; t != nil {
-		commit.KnowsEpochs = false // released clients expect ILLEGAL_GENERATION in a transaction
 		commit.Transaction = &msg.OffsetsTransaction{Version: msg.TransactionV2,
 			Producer: msg.Producer{TransactionalID: t.TransactionalID, ID: t.ID, Epoch: t.Epoch}}
 	}
