@@ -13,6 +13,9 @@ const (
 // CopyConfigs are the configs that make a topic the copy of one in another cluster. A fork, backup or copy of it must not have them.
 var CopyConfigs = []string{ImportSourceConfig, StoredBatchesConfig, LinkNameConfig, LinkPathConfig}
 
+// BackupSource is the ImportSourceConfig of the topic in which a restore stages its records.
+const BackupSource = "backup"
+
 // LinkLedgerTopic records which ACLs and quotas the links have copied. A link deletes those that it lists and the source lacks.
 const LinkLedgerTopic = "__troupe_link"
 

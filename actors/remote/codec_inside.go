@@ -31,6 +31,11 @@ func insideRequests() []codec {
 				q.Starts, q.Ends = offsets[0], offsets[1]
 				return nil
 			}),
+		newCodec("ReadTimestamps", 1, toActor(msg.TimestampsName), func(q *msg.ReadTimestamps) []int64 { return q.Timestamps },
+			func(q *msg.ReadTimestamps, all []int64) error {
+				q.Timestamps = all
+				return nil
+			}),
 	}
 }
 

@@ -71,6 +71,9 @@ func (r *round) deleteTopic(t *msg.DeletedTopic, topic *metadata.Topic, twice bo
 		t.Name, t.ID = topic.Name, topic.ID
 		return msg.Errorf(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 	}
+	if err := r.checkUnprotected(topic); err != nil {
+		return err
+	}
 	if err := r.write([]metadata.Record{metadata.TopicDeleted{ID: topic.ID}}, false); err != nil {
 		return err
 	}

@@ -69,6 +69,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		if err := checkOverride(t, key, changed[key]); err != nil {
 			return err
 		}
+		if err := r.checkProtectionLevel(t, key); err != nil {
+			return err
+		}
 		if err := r.checkRacks(t, key, changed[key]); err != nil {
 			return err
 		}

@@ -30,6 +30,12 @@ const QueuesLevel = 8
 // that a redrive has left.
 const JobsLevel = 9
 
+// ProtectionLevel is the feature level from which on every controller honors deletion.protection.
+const ProtectionLevel = 9
+
+// TimestampsLevel is the feature level from which on every node answers msg.ReadTimestamps.
+const TimestampsLevel = 9
+
 // CopiesLevel is the feature level from which on links copy delay configs, and the whole states of share groups.
 const CopiesLevel = 9
 

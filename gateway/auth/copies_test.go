@@ -33,7 +33,7 @@ func TestCopiesAreNoMoreReadableThanTheirOriginal(t *testing.T) {
 		} {
 			test := newPolicyTest(t, map[string]string{"allow.everyone.if.no.acl.found": strconv.FormatBool(c.everyone)})
 			test.setMode(On)
-			test.createStoring(staging, BackupSource)
+			test.createStoring(staging, msg.BackupSource)
 			for _, acl := range c.acls {
 				test.apply(metadata.ACLCreated{ACL: acl})
 			}

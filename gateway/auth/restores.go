@@ -13,9 +13,6 @@ import (
 // RestoringSuffix follows the name of the restored topic in that of the staging topic.
 const RestoringSuffix = "-restoring"
 
-// BackupSource is the import.source of a staging topic.
-const BackupSource = "backup"
-
 // neededToRestore has no Read: the right to create a topic shows nobody what another client restores.
 var neededToRestore = setOf(msg.CreateOperation, msg.WriteOperation, msg.DeleteOperation, msg.DescribeOperation)
 
@@ -56,7 +53,7 @@ func (a *Authority) stages(topic string) (stages, exists bool) {
 // TakesBackup reports whether a topic has the configs of a staging topic. Imports and links accept stored batches, too.
 func TakesBackup(config func(name string) string) bool {
 	source := config(msg.ImportSourceConfig) // the first releases set none
-	return config(msg.StoredBatchesConfig) == "true" && (source == BackupSource || source == "")
+	return config(msg.StoredBatchesConfig) == "true" && (source == msg.BackupSource || source == "")
 }
 
 func (r *Rules) restoring(c *Client, staging string) operations {

@@ -89,7 +89,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	staging := r.Name + auth.RestoringSuffix
 	stagingConfigs := map[string]string{
 		"accept.stored.batches": "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
-		"import.source":          auth.BackupSource, // which makes the node check the position of each write
+		"import.source":          msg.BackupSource, // which makes the node check the position of each write
 		"message.timestamp.type": "CreateTime"}
 	if racks, pinned := configs["leader.racks"]; pinned {
 		stagingConfigs["leader.racks"] = racks // the restored topic stays on the nodes of this one
