@@ -10,7 +10,7 @@ import (
 
 // Traffic is what was appended to the leaders of a topic's partitions on this node, and consumed from any of its replicas here.
 // Replication is not included, so the traffic of all nodes adds up to that of the clients. Bytes are those of stored record batches.
-type Traffic struct{ BytesIn, RecordsIn, BytesOut int64 }
+type Traffic struct{ BytesIn, RecordsIn, BytesOut, RecordsOut, Rejected int64 }
 
 // trafficCounter counts for one partition. It outlives the partition's actor until its counts are taken.
 type trafficCounter struct {

@@ -30,7 +30,7 @@ func TestTrafficOfAllNodesAddsUpToThatOfClients(t *testing.T) {
 			var got Traffic
 			for _, n := range c.nodes {
 				one := n.host.TakeTraffic()[clusterPartition.Topic]
-				got = Traffic{got.BytesIn + one.BytesIn, got.RecordsIn + one.RecordsIn, got.BytesOut + one.BytesOut}
+				got.BytesIn, got.RecordsIn, got.BytesOut = got.BytesIn+one.BytesIn, got.RecordsIn+one.RecordsIn, got.BytesOut+one.BytesOut
 			}
 			if got != want {
 				t.Errorf("got %+v, want %+v", got, want)
