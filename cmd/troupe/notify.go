@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/rs/zerolog"
 )
@@ -32,6 +33,12 @@ func (s supervisor) notify(state string) {
 	if err := send(s.socket, state); err != nil {
 		s.log.Warn().Err(err).Str("state", state).Msg("can't notify the service manager at NOTIFY_SOCKET")
 	}
+}
+
+// extendTimeout keeps systemd from killing a node whose replicas need longer to close than the unit allows.
+func (s supervisor) extendTimeout(needed time.Duration) {
+	const finalSync = 10 * time.Second
+	s.notify(fmt.Sprint("EXTEND_TIMEOUT_USEC=", (needed + finalSync).Microseconds()))
 }
 
 // send sends a datagram to a Unix socket. A name that begins with @ is in Linux's abstract namespace.

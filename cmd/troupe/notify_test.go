@@ -27,6 +27,7 @@ func TestServiceManagerIsNotifiedWhenTheNodeServesAndStops(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectState(t, manager, "STOPPING=1")
+	expectState(t, manager, "EXTEND_TIMEOUT_USEC=40001000") // with the one replica of the metadata log
 	if code, _ := c.wait(); code != exitDone {
 		t.Errorf("got exit code %d, want %d", code, exitDone)
 	}

@@ -110,7 +110,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	restoreSignals()
 	manager.notify(stateStopping)
 	o.Log.Info().Msg("stopping; a second signal kills the process")
-	stop, cancel := context.WithTimeout(context.Background(), stopWithin+n.ClosingTime())
+	within := stopWithin + n.ClosingTime()
+	manager.extendTimeout(within)
+	stop, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	return n.Stop(stop)
 }
