@@ -98,7 +98,7 @@ func (r *replicaActor) open(c *actors.Context) (err error) {
 	r.synced = newSynced(c.Self())
 	r.emptyView = view{
 		id: r.spec.ID, topic: r.spec.Topic, now: r.host.o.System.Clock().Now, producers: r.producers, members: r.members,
-		traffic: &trafficCounter{topic: r.spec.ID.Topic, active: &r.host.traffic},
+		traffic: &trafficCounter{id: r.spec.ID, active: &r.host.traffic},
 	}
 	r.incoming.openedAt = r.log.LastIndex()
 	r.watchDamage(c)
@@ -281,6 +281,7 @@ func (r *replicaActor) durable(c *actors.Context, s *synced) {
 		r.fail(c, fmt.Errorf("syncing the log: %w", err))
 	}
 	r.core.Durable(n)
+	r.core.StampSynced(c.Now())
 }
 
 // Idle proposes all waiting requests in as few frames as possible, and does what the core wants done.

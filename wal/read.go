@@ -54,6 +54,7 @@ type query struct {
 	bytes    int // total size of the sections and chunks
 	full     bool
 	noMemory bool
+	selected int64 // records in the last result of selectBatches
 }
 
 func (q *query) chunks() [][]byte {
@@ -231,7 +232,7 @@ func (q *query) wantsAll(header Frame, size int) bool {
 // selectBatches determines which batches of a frame are requested, as a range of the payload, which has size bytes.
 // header returns at least the header of the batch at a position.
 func (q *query) selectBatches(size int, header func(at int) ([]byte, error)) (from, to int, err error) {
-	from = -1
+	from, q.selected = -1, 0
 	for at, end := 0, 0; at < size && !q.full; at = end {
 		p, err := header(at)
 		if err != nil {
@@ -254,6 +255,7 @@ func (q *query) selectBatches(size int, header func(at int) ([]byte, error)) (fr
 			break
 		}
 		from, to = begin, end
+		q.selected += int64(record.Batch(p).Count())
 	}
 	return max(from, 0), to, nil
 }

@@ -9,6 +9,8 @@ type Section struct {
 	File *os.File // for ReadAt and the like; the receiver must not close it
 	At   int64    // bytes
 	Size int64
+	// Records is the number of offsets if the section is a whole frame, and so includes those that compaction has removed.
+	Records int64
 }
 
 // Pieces are whole batches in order: first those in the sections, then those in the chunks. Both are valid until
@@ -127,13 +129,13 @@ func (q *query) isWorthSection(sp *span, size int64) bool {
 func (q *query) addSection(c *cursor, header Frame, size int64) bool {
 	length := int64(header.payloadLength())
 	payload := c.pos + size - length
-	from, to := int64(0), length
+	from, to, records := int64(0), length, header.NextOffset()-header.BaseOffset()
 	if !q.wantsAll(header, int(length)) {
 		a, b, err := q.selectBatches(int(length), func(at int) ([]byte, error) { return c.peek(payload+int64(at), batchHeader) })
 		if err != nil {
 			return false
 		}
-		from, to = int64(a), int64(b)
+		from, to, records = int64(a), int64(b), q.selected
 	}
 	c.pos = payload + length
 	if from == to {
@@ -142,7 +144,7 @@ func (q *query) addSection(c *cursor, header Frame, size int64) bool {
 	if q.handle == nil {
 		q.handle = c.h.acquire()
 	}
-	q.sections = append(q.sections, Section{c.h.File, payload + from, to - from})
+	q.sections = append(q.sections, Section{c.h.File, payload + from, to - from, records})
 	q.addBytes(int(to - from))
 	c.r.store.stats.sent.Add(to - from)
 	return true

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // joined returns the data of all pieces, and how many bytes of it are in sections.
@@ -20,6 +22,13 @@ func (p Pieces) joined(t testing.TB) (out []byte, sectioned int) {
 			t.Fatalf("reading a section at byte %d: %v", s.At, err)
 		}
 		out = append(out, b...)
+		records := int64(0)
+		for rest := record.Batch(b); len(rest) > 0; rest = rest[rest.Size():] {
+			records += int64(rest.Count())
+		}
+		if s.Records != records {
+			t.Fatalf("the section at byte %d: got %d records, want the %d of its batches", s.At, s.Records, records)
+		}
 	}
 	sectioned = len(out)
 	for _, c := range p.Chunks {
@@ -46,7 +55,9 @@ func bigFrame(rng *rand.Rand, base int64, big bool) Frame {
 		if !big {
 			size = rng.IntN(3000)
 		}
-		f = append(f, batch(next, count, next, randomBytes(rng, size+rng.IntN(100)))...)
+		b := batch(next, count, next, randomBytes(rng, size+rng.IntN(100)))
+		binary.BigEndian.PutUint32(b[record.HeaderSize-4:], uint32(count))
+		f = append(f, b...)
 		next += int64(count)
 	}
 	f.Seal(KindRecords, 1, base, uint32(next-base), next)

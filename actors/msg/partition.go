@@ -49,6 +49,9 @@ type Append struct {
 	Duplicate bool
 	// Err is nil if the batches were appended as Acks requires. An error tells whether the outcome is unknown.
 	Err error
+	// ProposedAt and SyncedAt explain a slow append: when it stopped waiting in queues, and when it stopped waiting for the leader's disk
+	// and waited only for followers. They are in milliseconds since 1970, and 0 if that did not happen.
+	ProposedAt, SyncedAt int64
 
 	answered bool
 }

@@ -29,3 +29,18 @@ func (r *ReadResult) End(from int64) int64 {
 	}
 	return from
 }
+
+// Records returns how many records the batches have. It reads no file.
+func (r *ReadResult) Records() (n int) {
+	for i := range r.Sections {
+		n += int(r.Sections[i].Records)
+	}
+	for _, chunk := range r.Chunks {
+		for at := 0; at+record.HeaderSize <= len(chunk); {
+			b := record.Batch(chunk[at:])
+			n += int(b.Count())
+			at += max(b.Size(), record.HeaderSize)
+		}
+	}
+	return n
+}

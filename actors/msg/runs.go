@@ -33,7 +33,7 @@ func splitRuns(read *ReadResult, from int64, room int, markers bool) iter.Seq2[R
 			}
 			done := run
 			run = Run{Offset: run.Next, Next: run.Next, Epoch: -1}
-			read.CountConsumed(len(done.Bytes))
+			read.CountConsumed(len(done.Bytes), done.Count)
 			return yield(done, nil)
 		}
 		for _, chunk := range read.Chunks {

@@ -179,13 +179,13 @@ type ReadResult struct {
 	Counter ConsumedCounter
 }
 
-// ConsumedCounter counts the bytes that consumers get. Its method can be called from any goroutine.
-type ConsumedCounter interface{ CountConsumed(bytes int) }
+// ConsumedCounter counts what consumers get. Its method can be called from any goroutine.
+type ConsumedCounter interface{ CountConsumed(bytes, records int) }
 
 // CountConsumed reports that bytes of the result go to a consumer. A read itself counts nothing, as it may be dropped and repeated.
-func (r *ReadResult) CountConsumed(bytes int) {
+func (r *ReadResult) CountConsumed(bytes, records int) {
 	if r.Counter != nil && bytes > 0 {
-		r.Counter.CountConsumed(bytes)
+		r.Counter.CountConsumed(bytes, records)
 	}
 }
 
@@ -195,6 +195,8 @@ type Section struct {
 	File *os.File // shared with other readers: don't use its position
 	At   int64    // bytes
 	Size int64
+	// Records may include records that compaction has removed.
+	Records int64
 }
 
 // AbortedTransaction identifies records that a read_committed consumer must skip.

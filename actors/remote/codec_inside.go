@@ -21,6 +21,11 @@ func insideRequests() []codec {
 				q.Intervals = intervals
 				return nil
 			}),
+		newCodec("ReadActivity", 1, toActor(msg.ActivityName), func(q *msg.ReadActivity) []byte { return q.Report },
+			func(q *msg.ReadActivity, report []byte) error {
+				q.Report = report
+				return nil
+			}),
 		newCodec("ReadRefusals", 1, toActor(msg.MetricsName), func(q *msg.ReadRefusals) []msg.Refusal { return q.Refusals },
 			func(q *msg.ReadRefusals, refusals []msg.Refusal) error {
 				q.Refusals = refusals

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/quota"
@@ -35,6 +36,7 @@ type Node struct {
 	deps        dependencies
 	authority   *auth.Authority
 	quotas      *quota.Quotas
+	activity    *activity.Monitor
 	expansion   *budget.Budget // memory for what requests expand to, in all protocols
 	schemas     *registry.Store
 	monitor     *nodehealth.Monitor
@@ -84,6 +86,7 @@ func newNode(o Options) (*Node, error) {
 	}
 	n.image.Store(metadata.Empty())
 	n.newMonitor()
+	n.activity = n.newActivity()
 	n.schemas = registry.NewStore(&storage.Log{
 		Broker: n.gateways.broker.Load, Image: n.image.Load, Clock: n.o.Clock, Node: configs.Node{ID: o.ID, Static: n.static()},
 	}, n.log)

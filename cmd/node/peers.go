@@ -249,7 +249,7 @@ func (n *Node) openBus(context.Context) error {
 		}
 		routesAdvertise = endpoint.HostPort(at)
 	}
-	o := server.Options{Connections: connections, Memory: n.o.Memory, Bus: bus.Options{
+	o := server.Options{Connections: connections, Memory: n.o.Memory, Activity: n.activity, Bus: bus.Options{
 		Node: n.o.ID, Cluster: id.Cluster, Secret: id.Secret, Routes: n.o.Routes, RoutesAdvertise: routesAdvertise,
 		Clock: n.o.Clock, Log: n.log,
 	}}

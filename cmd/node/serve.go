@@ -35,7 +35,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, SchemaServer: n.schemaServer, Quotas: n.quotas,
 		Broker: n.gateways.broker.Load, Kafka: n.gateways.inside.Load, Listeners: n.clientListeners, Links: n.linkManager,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
-		Log: n.log, Clock: n.o.Clock,
+		Log: n.log, Clock: n.o.Clock, Activity: n.activity,
 	})
 	n.serve(n.listeners.http, func(l net.Listener) error { return n.gateways.http.Serve(l) })
 	return nil
@@ -58,7 +58,7 @@ func (n *Node) serveKafka(context.Context) error {
 	n.gateways.kafka.Store(server)
 	inside := []actors.Spec{
 		server.Readers(), server.Relay(), n.meter(), partitions.LogReporter(n.o.ID, n.actors.host),
-		previous.Keeper(n.gateways.broker.Load()),
+		previous.Keeper(n.gateways.broker.Load()), n.activityReporter(),
 	}
 	for _, actor := range inside {
 		if _, err := n.actors.system.Spawn(actor); err != nil {
@@ -83,7 +83,7 @@ func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 		Lost: n.network.announcer.LostSince, Reaches: n.network.announcer.Reaches, Silent: n.network.announcer.Silent,
 		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.Watch, Quiesced: n.actors.host.Quiesced,
 		DiskSick: n.diskSick,
-		Static:   n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion,
+		Static:   n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion, Activity: n.activity,
 		Schemas: n.schemas, Log: n.log, Random: n.o.Random, Registerer: n.registry, Limits: n.limits(),
 	})
 }

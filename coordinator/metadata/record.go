@@ -30,6 +30,9 @@ const QueuesLevel = 8
 // that a redrive has left.
 const JobsLevel = 9
 
+// ActivityLevel is the feature level from which on nodes report what their clients do.
+const ActivityLevel = 9
+
 // ProtectionLevel is the feature level from which on every controller honors deletion.protection.
 const ProtectionLevel = 9
 

@@ -35,6 +35,8 @@ type Client struct {
 	Address netip.Addr
 	// ID is Kafka's client id, "" if there is none.
 	ID string
+	// UserAgent is the beginning of that header of an HTTP client.
+	UserAgent string
 	// Mechanism and TokenID are those of the client's Session. Without one, Mechanism is "", or marks a guest or a link.
 	Mechanism, TokenID string
 }

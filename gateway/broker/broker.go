@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/fetch"
@@ -55,6 +56,8 @@ type Options struct {
 	// Authority decides what clients may do, and Quotas limit what they use. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// AppendBytes is produce.Options.HeldBytes.
 	AppendBytes int
 	// Memory is the budget for what requests expand to. Nil has no limit.
@@ -90,3 +93,6 @@ func New(o Options) *Broker {
 
 // Admin returns the client for requests to the controller. It authorizes nothing.
 func (b *Broker) Admin() *admin.Client { return b.o.Admin }
+
+// Activity returns what counts the requests of clients, which may be nil.
+func (b *Broker) Activity() *activity.Monitor { return b.o.Activity }

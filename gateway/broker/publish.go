@@ -24,7 +24,7 @@ func (b *Broker) openAppends() {
 	o := &b.o
 	b.queues = produce.New(produce.Options{
 		Node: o.Node, Image: o.Image, Directory: o.Directory, Configs: o.Configs, Schemas: o.Schemas, Memory: o.Memory, Clock: o.Clock,
-		HeldBytes: o.AppendBytes, Log: o.Log,
+		HeldBytes: o.AppendBytes, Log: o.Log, Activity: o.Activity,
 	})
 	b.producer = producer.New(producer.Options{
 		Image: o.Image, Leadership: b.Leadership, ProducerID: b.TakeProducerID, Configs: o.Configs, Schemas: o.Schemas, Clock: o.Clock,

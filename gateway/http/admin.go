@@ -36,6 +36,7 @@ import (
 //	POST /admin/metadata/recover-unsafe   the same for the metadata log, with the replica of this node
 //	POST /admin/balance                   balance replicas and leaders now
 //	GET  /admin/balance/status            what the balancer waits for (balance.go)
+//	GET  /admin/top                       the busiest topics and clients (activity.go)
 //	GET  /admin/balance/plan              also what it would move
 //	POST /admin/topics/TOPIC/release      let the balancer move what an operator has placed; also below /admin/partitions
 //	POST /admin/logs/verify?rate=BYTES    check the logs of this node, reading BYTES per second; one line for each
@@ -112,6 +113,7 @@ func (a *administration) routes() []route {
 		{"GET /admin/links", alterCluster, "", a.listLinks},
 		{"GET /admin/links/{link}", alterCluster, "", a.describeLink},
 		{"GET /admin/acls/refused", describeCluster, "", a.refused},
+		{"GET /admin/top", describeCluster, "", showTop},
 	} {
 		one := route{pattern: r.pattern, note: r.note, answer: a.started(r.answer)}
 		if strings.HasPrefix(r.pattern, "GET ") {
@@ -131,7 +133,8 @@ func (a *administration) routes() []route {
 
 // adminParameters are the parameters that routes take in their queries.
 var adminParameters = map[string][]string{
-	"POST /admin/logs/verify":                                {"rate"},
+	"GET /admin/top":          {"sort", "rows"},
+	"POST /admin/logs/verify": {"rate"},
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": {"node"},
 }
 

@@ -36,7 +36,7 @@ type audit struct {
 	clock clock.Clock
 
 	mu      sync.Mutex
-	clients map[audited]*activity
+	clients map[audited]*auditedActivity
 }
 
 // audited is a client in the log.
@@ -45,14 +45,14 @@ type audited struct {
 	address   netip.Addr
 }
 
-// activity is what a client has done in this period.
-type activity struct {
+// auditedActivity is what a client has done in this period.
+type auditedActivity struct {
 	lines, omitted int
 	read           map[string]bool
 }
 
 func newAudit(log zerolog.Logger, c clock.Clock) *audit {
-	return &audit{log: log, clock: c, clients: map[audited]*activity{}}
+	return &audit{log: log, clock: c, clients: map[audited]*auditedActivity{}}
 }
 
 // kinds of requests in the log.
@@ -119,7 +119,7 @@ func (a *audit) admit(client audited, kind, request string) bool {
 		done = a.clients[client]
 	}
 	if done == nil {
-		done = &activity{read: map[string]bool{}}
+		done = &auditedActivity{read: map[string]bool{}}
 		a.clients[client] = done
 		a.clock.AfterFunc(auditPeriod, func() { a.endPeriod(client) })
 	}

@@ -46,6 +46,7 @@
 //	GET /admin/links                                         Alter on cluster
 //	GET /admin/links/{link}                                  Alter on cluster
 //	GET /admin/acls/refused                                  Describe on cluster
+//	GET /admin/top                                           Describe on cluster
 //	GET /admin/groups/{group}/queue                          Describe on group (to see its topics, on them, too)
 //	POST /admin/groups/{group}/redrive                       Read on group (and on its topics and its dead-letter topic)
 //	POST /admin/groups/{group}/purge                         Read on group (and on its topics)

@@ -8,10 +8,12 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/unverified"
+	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
 const (
@@ -129,16 +131,30 @@ type boundConn struct {
 	// ctx ends when the connection is closed for another one, which http.Server notices only once it has read the request's body.
 	ctx    context.Context
 	cancel context.CancelFunc
+	// usage counts for the client. uncounted are the bytes that were read since its last request was counted.
+	usage     activity.Connection
+	uncounted atomic.Int64
+	// agent is the beginning of the last request's User-Agent.
+	agent string
 }
 
-func (c *boundConn) Read(b []byte) (int, error) {
+func (c *boundConn) Read(b []byte) (n int, err error) {
 	if c.buffered == nil {
-		return c.Conn.Read(b)
+		n, err = c.Conn.Read(b)
+	} else {
+		n, err = c.buffered.Read(b)
 	}
-	return c.buffered.Read(b)
+	c.uncounted.Add(int64(n))
+	return n, err
+}
+
+func (c *boundConn) Write(b []byte) (int, error) {
+	c.usage.Counters().Add(activity.BytesOut, len(b))
+	return c.Conn.Write(b)
 }
 
 func (c *boundConn) Close() error {
+	c.usage.Close()
 	c.verified()
 	return c.Conn.Close()
 }

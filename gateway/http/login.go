@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/session"
 )
@@ -65,7 +66,7 @@ func clientOf(q *http.Request) *auth.Client {
 // restarted because of an expired password.
 func (a *access) login(answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		c, ctx := &auth.Client{Principal: auth.Anonymous, ID: "http"}, q.Context()
+		c, ctx := &auth.Client{Principal: auth.Anonymous, ID: activity.HTTP}, q.Context()
 		if at, err := netip.ParseAddrPort(q.RemoteAddr); err == nil {
 			c.Address = auth.Address(at.Addr())
 		}
@@ -99,6 +100,7 @@ func (a *access) login(answer http.Handler) http.Handler {
 		if err != nil || c.Principal == auth.Anonymous {
 			c = a.authority.AnonymousHTTP(c.Address, c.ID)
 		}
+		c.UserAgent = userAgent(q)
 		if c.Principal != auth.Anonymous || !a.authority.Authenticates() {
 			connectionVerified(q)
 		}

@@ -65,7 +65,7 @@ func (o *Options) makeAPIs() {
 	}
 	o.redrive = &redrive.Sender{Broker: o.Broker, Authority: o.Authority}
 	o.rest = rest.New(rest.Options{Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
-		Broker: o.Broker, Clock: clk, Log: o.Log})
+		Broker: o.Broker, Clock: clk, Log: o.Log, Activity: o.Activity, Usage: usageOf})
 }
 
 // newHandler returns the handler of all enabled routes.
@@ -85,10 +85,10 @@ func newHandler(o Options) http.Handler {
 		mux.Handle(r.pattern, answer)
 	}
 	if o.schemas != nil {
-		mount(mux, registry.Roots, o.knownHosts(gate.loggedIn(o.schemas)))
+		mount(mux, registry.Roots, o.knownHosts(gate.loggedIn(o.counted(o.schemas))))
 	}
 	if o.rest != nil {
-		mount(mux, rest.Roots, o.knownHosts(gate.loggedIn(o.rest)))
+		mount(mux, rest.Roots, o.knownHosts(gate.loggedIn(o.counted(o.rest))))
 		mux.Handle("GET /openapi.json", o.knownHosts(o.rest)) // it is the same for every cluster
 	}
 	if o.Kafka != nil && o.Broker != nil && o.Admin != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/console"
@@ -65,6 +66,8 @@ type Options struct {
 	SchemaLimits func() (subjects, versions, memory int)
 	SchemaServer func() registry.Server
 	Quotas       *quota.Quotas
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// Broker returns the API below the protocols, or nil while the node is starting. If the function itself is nil, the REST API is
 	// disabled.
 	Broker func() *broker.Broker

@@ -94,6 +94,7 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 	p.setTransaction(req)
 	_, p.conditional = findTag(&req.UnknownTags, model.ConditionalTag)
 	p.validate(req)
+	p.countProduced()
 	if p.pending = len(p.appends); p.pending == 0 {
 		p.answer()
 		return
@@ -308,6 +309,9 @@ func (p *produceRequest) Appended(a *msg.Append) {
 		p.recordResult(a)
 	}
 	p.pending--
+	if p.pending == 0 { // the slowest partition, also after a timeout
+		p.server.Activity.Appended(a, p.call.Arrived())
+	}
 	complete := p.pending == 0 && !p.finished
 	p.finished = p.finished || complete
 	p.mu.Unlock()
@@ -372,6 +376,7 @@ func (p *produceRequest) answer() {
 		p.timer.Stop()
 	}
 	p.mu.Unlock()
+	p.countRejected()
 	if p.acks != 0 {
 		p.call.Reply(p.resp)
 		return

@@ -416,7 +416,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 	a.large = f.large
 	for i := range f.parts {
 		read := &f.parts[i].read
-		read.CountConsumed(read.Bytes)
+		read.CountConsumed(read.Bytes, read.Records())
 		f.countRackBytes(read.Bytes)
 	}
 	switch {
@@ -425,6 +425,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 	case f.full:
 		a.sessionID = f.server.sessions.open(f.call.Client().Principal, a.parts, f.terms, f.version >= 13, f.server.Clock.Now())
 	}
+	f.server.Activity.Read(f.now)
 	f.call.Finish(a)
 }
 

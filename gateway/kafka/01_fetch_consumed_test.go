@@ -9,7 +9,7 @@ import (
 
 type consumedBytes struct{ atomic.Int64 }
 
-func (c *consumedBytes) CountConsumed(bytes int) { c.Add(int64(bytes)) }
+func (c *consumedBytes) CountConsumed(bytes, _ int) { c.Add(int64(bytes)) }
 
 // A fetch that waits for its min bytes reads the same records again and again.
 func TestFetchCountsOnlyItsResponseAsConsumed(t *testing.T) {

@@ -71,6 +71,7 @@ func (s *Server) commitOffsets(c *conn.Call, topics []kmsg.OffsetCommitRequestTo
 		answer(results)
 		return
 	}
+	c.Counters().Committed(q.Group, q.Offsets)
 	s.askGroup(c, q.Group, q, func(requestErr error) {
 		for i := range results {
 			if results[i].err == nil {

@@ -36,6 +36,7 @@ func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 		c.Reply(resp)
 		return
 	}
+	c.Connection().SetLibrary(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	resp.ApiKeys = advertisedAPIs(image.Level())
 	resp.FinalizedFeaturesEpoch = featuresEpoch(image)
 	for _, f := range s.features(image) {

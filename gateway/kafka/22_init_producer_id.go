@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -24,6 +25,9 @@ func init() { register(0, 5, (*Server).initProducerID) }
 func (s *Server) initProducerID(c *conn.Call, req *kmsg.InitProducerIDRequest) {
 	resp := req.ResponseKind().(*kmsg.InitProducerIDResponse)
 	resp.ProducerID, resp.ProducerEpoch = -1, -1
+	if req.ProducerID == -1 { // otherwise a producer recovers from an error
+		c.Counters().Add(activity.Producers, 1)
+	}
 	answer := func(err *kerr.Error) {
 		resp.ErrorCode = err.Code
 		c.Failed(err.Code)

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/gateway/validate"
@@ -53,6 +54,8 @@ type Options struct {
 	Authority *auth.Authority
 	// Quotas limit what clients use. If nil, there are none.
 	Quotas *quota.Quotas
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// Expansion is the node's memory for what requests expand to. If nil, the server has 256 MiB of its own.
 	Expansion *budget.Budget
 	Log       zerolog.Logger

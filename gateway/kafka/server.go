@@ -57,7 +57,7 @@ func New(o Options) *Server {
 		IdleTimeout: s.Limits.IdleTimeout, StallTimeout: s.Limits.StallTimeout,
 		NewState: func() any { return new(connectionState) }, Closed: s.endShareSessions,
 		Admit: s.admit, Logins: s.logins(), Meter: meter{o.Quotas}, AllowConnection: o.Quotas.AllowConnection,
-		Clock: o.Clock, Log: o.Log, Registerer: o.Registerer,
+		Clock: o.Clock, Log: o.Log, Registerer: o.Registerer, Activity: o.Activity,
 	})
 	s.registerMetrics()
 	o.Authority.OnChange(s.wakeFetches)

@@ -170,6 +170,7 @@ func (d *draft) propose() {
 func (d *draft) add(a *msg.Append) {
 	c := d.core
 	a.Base, a.AppendTime, a.Err = c.next, -1, nil
+	c.stampProposed(a, d.now)
 	for _, b := range a.Batches {
 		if invariants.Enabled && b.ProducerID() >= 0 {
 			c.producers.lookup(b.ProducerID(), d.now).assertContinues(b)

@@ -182,6 +182,7 @@ func runRecipes(t *testing.T, m terminal) {
 		{"authorization", "modes", "troupe acl mode", "record"},
 		{"authorization", "manage-acls", "", "10.1.0.0/16"},
 		{"quotas", "set-a-quota", "", "producer_byte_rate"},
+		{"top", "who-causes-the-load", "", "active client"},
 		{"tls", "create-certificates", "ls tls", "node.key"},
 		{"tls", "mutual-tls-for-clients", "ls tls", "ann.pem"},
 		{"tls", "renew-a-certificate", "", "node.pem"},

@@ -27,7 +27,7 @@ const busToken = "bus"
 // net.Pipe, which nothing outside the process can reach, so they need no password.
 type authenticator struct {
 	accounts func(name string) (*server.Account, error)
-	admit    func() (*server.Permissions, bool) // as Clients.Admit
+	admit    func(server.ClientAuthentication) (*server.Permissions, bool) // as Clients.Admit
 }
 
 var _ server.Authentication = (*authenticator)(nil)
@@ -56,7 +56,7 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		}
 	} else {
 		var admitted bool
-		if permissions, admitted = d.admit(); !admitted {
+		if permissions, admitted = d.admit(c); !admitted {
 			return false
 		}
 	}

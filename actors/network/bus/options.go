@@ -43,7 +43,7 @@ type Clients interface {
 	Configure(*server.Options) error
 	// Admit returns the permissions of a client that connects through a listener, or false to reject it. It is called again for
 	// all clients whenever the routes change.
-	Admit() (permissions *server.Permissions, admitted bool)
+	Admit(server.ClientAuthentication) (permissions *server.Permissions, admitted bool)
 }
 
 // check validates the options.

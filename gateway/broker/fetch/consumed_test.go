@@ -10,7 +10,7 @@ import (
 
 type consumedBytes int
 
-func (c *consumedBytes) CountConsumed(bytes int) { *c += consumedBytes(bytes) }
+func (c *consumedBytes) CountConsumed(bytes, _ int) { *c += consumedBytes(bytes) }
 
 func TestOnlyTheBatchesThatAConsumerGetsCountAndOnlyOnce(t *testing.T) {
 	b := record.Build([]record.Record{{Value: []byte("a")}}, time.UnixMilli(1))

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/route"
@@ -35,6 +36,8 @@ type Options struct {
 	// Authority decides what clients may do, and Quotas limit what they read. Nil allows everything, and limits nothing.
 	Authority *auth.Authority
 	Quotas    *quota.Quotas
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// Reader reads partitions.
 	Reader *fetch.Reader
 	// Decoder has the memory for decoding batches, and for what members keep.

@@ -39,6 +39,7 @@ func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply st
 		}
 		return o.Err != nil
 	})
+	g.o.Activity.Caller(from.Client, reply).Committed(q.Group, q.Offsets)
 	number := others.begin(q.Offsets)
 	var overtaken []msg.CommittedOffset
 	build := func() *msg.CommitOffsets {

@@ -29,6 +29,8 @@ type session struct {
 	out  Output
 	// latest is the caller of the last request: the same principal, perhaps with other credentials.
 	latest *Caller
+	// latestReply is the last address for a response, which tells NATS clients apart.
+	latestReply string
 	// lent is Request.Lent of the last pull.
 	lent msg.FrameMemory
 	// slot counts the member, and kept what it keeps of large requests, which is keptBytes.
@@ -185,6 +187,9 @@ func (s *session) Stopped(*actors.Context) {
 // request passes a client's request to the member.
 func (s *session) request(now time.Time, r *Request) {
 	s.latest = r.From
+	if r.Reply != "" {
+		s.latestReply = r.Reply
+	}
 	var err error
 	switch q := r.Body.(type) {
 	case *model.PullRequest:

@@ -64,6 +64,7 @@ func (s *session) admit(f *member.Fetch) (fetch.Request, error) {
 	}
 	if quotas := s.g.o.Quotas; quotas.Active() && q.MaxBytes > 0 {
 		if pause := quotas.Pause(s.from.Client, quota.Consumed); pause > 0 {
+			s.g.o.Activity.Caller(s.from.Client, s.latestReply).Throttled(s.g.o.Clock.Now(), pause)
 			return q, member.Throttled(min(pause, maxThrottle))
 		}
 		q.MaxBytes = max(quotas.AtOnce(s.from.Client, quota.Consumed, q.MaxBytes), 1)

@@ -63,6 +63,7 @@ func (e *Entry) admit(checks *validate.Request, b record.Batch) (record.Batch, *
 
 // Appended implements msg.AppendSink.
 func (e *Entry) Appended(*msg.Append) {
+	e.queue.all.o.Activity.Appended(&e.Append, e.now)
 	if e.memory != nil {
 		e.memory.release()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/validate"
 )
@@ -29,8 +30,10 @@ type Options struct {
 	HeldBytes int
 	// Memory is the budget for what batches expand to. Nil has no limit.
 	Memory *budget.Budget
-	Clock  clock.Clock
-	Log    zerolog.Logger
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
+	Clock    clock.Clock
+	Log      zerolog.Logger
 }
 
 // Queues are those of a node's partitions. A node must have only one of it, or message ids would not be recognized. It is safe for

@@ -93,6 +93,6 @@ type route struct {
 
 // routes returns all requests that the API answers.
 func routes() []route {
-	return slices.Concat(clusterRoutes, topicRoutes, messageRoutes, schemaRoutes, accessRoutes, changeRoutes, groupRoutes,
+	return slices.Concat(clusterRoutes, topRoutes, topicRoutes, messageRoutes, schemaRoutes, accessRoutes, changeRoutes, groupRoutes,
 		transactionRoutes, linkRoutes)
 }

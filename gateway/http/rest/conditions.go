@@ -34,6 +34,7 @@ func (q *request) publish(records []model.Outgoing) ([]model.Published, error) {
 	}
 	conditional := slices.ContainsFunc(records, func(r model.Outgoing) bool { return msg.HasCondition(r.Headers) })
 	all, err := q.api.o.Broker().AwaitPublish(q.Context(), q.client, q.PathValue("topic"), records)
+	q.countPublished(all)
 	if err != nil || !conditional {
 		return all, err
 	}

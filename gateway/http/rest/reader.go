@@ -214,6 +214,7 @@ func (r *reader) close() {
 func (r *reader) passes(err error) bool {
 	pause := retryInterval
 	if t := new(quota.Throttled); errors.As(err, &t) {
+		r.q.usage().Counters().Throttled(r.q.api.o.Clock.Now(), t.Pause)
 		pause = min(max(t.Pause, pause), time.Second)
 	} else if !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
 		return false

@@ -45,6 +45,8 @@ type request struct {
 	framing schemajson.Framing
 	// begun is set once a part of the response has been sent.
 	begun bool
+	// recordErr is the first error of a published record.
+	recordErr error
 }
 
 func (q *request) reader() *fetch.Reader { return q.api.o.Broker().Reader() }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
@@ -24,6 +25,9 @@ type Options struct {
 	Schemas *serde.Serde
 	// Client returns who sent a request.
 	Client func(*http.Request) *auth.Client
+	// Activity counts what clients do, and Usage returns what does so for the connection of a request. Both may be nil.
+	Activity *activity.Monitor
+	Usage    func(*http.Request) *activity.Connection
 	// Authority decides what clients may do. Nil allows everything.
 	Authority *auth.Authority
 	// Memory is the budget to which the reservations of requests belong. Nil has no limit.
@@ -97,6 +101,7 @@ func (a *API) handle(r route) http.HandlerFunc {
 			q.warn("ignored the body: this request takes none")
 		}
 		v, err := r.answer(q)
+		q.countFailure(err)
 		switch {
 		case err != nil && q.begun:
 			panic(http.ErrAbortHandler) // so that the client does not take the response for complete

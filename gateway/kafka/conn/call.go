@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
@@ -124,6 +125,7 @@ func (c *Call) Abandoned() bool {
 func (c *Call) Failed(code int16) {
 	if code != 0 {
 		c.conn.server.metrics.forAPI(c.api).errors.Inc()
+		c.Counters().Add(activity.Errors, 1)
 	}
 }
 

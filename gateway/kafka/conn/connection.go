@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
@@ -53,6 +54,9 @@ type Connection struct {
 	requests, expansion *budget.Budget
 	// hasShare is set once the connection counts for its principal (shares.go). Only the connection's goroutine uses it.
 	hasShare bool
+	// usage counts for the client, which has named its library and version (activity.go).
+	usage            activity.Connection
+	library, version string
 
 	// current is the call whose handler runs, or ran last. Only the goroutine of the connection changes it, and holds mu for that.
 	current *Call
@@ -197,6 +201,7 @@ func (c *Connection) decodeCall(f *Frame) (*Call, error) {
 		return nil, err
 	}
 	c.server.metrics.forAPI(call.api).in.Add(float64(len(f.buf.b)))
+	c.countRequest(call)
 	return call, nil
 }
 
@@ -394,6 +399,7 @@ func (c *Connection) close() {
 	}
 	c.mu.Unlock()
 	close(c.done)
+	c.usage.Close()
 	c.Verified() // it is not waiting for a login any more
 	_ = c.socket.Close()
 	if c.server.removeConnection(c); c.server.Closed != nil {

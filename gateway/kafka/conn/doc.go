@@ -15,6 +15,7 @@
 //	reply.go       encodes and writes answers in the order of the requests
 //	               (response_size.go reserves the memory for large ones)
 //	sendfile.go    sends records in large answers from the page cache to the socket
+//	activity.go    counts requests for their clients
 //
 // conversation.go drives a connection without sockets and goroutines, for simulations.
 //

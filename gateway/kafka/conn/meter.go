@@ -42,6 +42,7 @@ func (c *Call) measure(a Answer) {
 	if c.Throttle(conn.server.Meter.Pause(c, a, took)); c.pause <= 0 {
 		return
 	}
+	c.Counters().Throttled(now, c.pause)
 	until := now.Add(c.pause).UnixNano()
 	for old := conn.pausedUntil.Load(); old < until && !conn.pausedUntil.CompareAndSwap(old, until); {
 		old = conn.pausedUntil.Load()

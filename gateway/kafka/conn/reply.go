@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
 // A reply's header, versions 0 and 1:
@@ -72,6 +73,7 @@ func (o *Outgoing) appendReply(c *Call) {
 	size := len(o.Text) - at - 4 + o.logBytes - before
 	binary.BigEndian.PutUint32(o.Text[at:], uint32(size))
 	c.conn.server.metrics.forAPI(c.api).out.Add(float64(size))
+	c.Counters().Add(activity.BytesOut, size)
 }
 
 // AppendRecords adds records read from the log after the text encoded so far. They must stay valid until the answer's

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
@@ -40,6 +41,8 @@ type Options struct {
 	// connection now; nil if any may.
 	Meter           Meter
 	AllowConnection func(netip.Addr) bool
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// Logins bounds connections that have not logged in. It is needed only for listeners with TLS or logins.
 	Logins Logins
 	// NewState returns what the caller keeps for a new connection (Connection.State); nil if it keeps nothing.

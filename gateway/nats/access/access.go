@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
@@ -42,6 +43,8 @@ type Options struct {
 	Authority *auth.Authority
 	// Quotas limit what clients use. If nil, there are none.
 	Quotas *quota.Quotas
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// Accepts reports whether an address may open another connection. If nil, it may.
 	Accepts func(netip.Addr) bool
 	// Dial connects to the node's own NATS server, on which the other parts of the NATS gateway serve clients. Token
@@ -131,7 +134,7 @@ func Open(o Options) (*API, error) {
 	a.server, err = server.StartLoginServer(server.LoginOptions{
 		Node: o.Node, Clients: o.Clients, WebSocket: o.WebSocket, Origins: o.Origins, TLS: o.TLS,
 		AllowPlain: o.Anonymous, Login: a.login, Principal: a.principalOf, Accepts: o.Accepts, Connections: o.Connections,
-		Memory: o.Memory, Clock: o.Clock, Log: o.Log,
+		Memory: o.Memory, Activity: o.Activity, Clock: o.Clock, Log: o.Log,
 	})
 	if err != nil {
 		a.relay.Close()

@@ -47,7 +47,7 @@ func (a *API) login(q *server.Login) (server.Admission, error) {
 		return server.Admission{}, err
 	}
 	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
-		Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
+		User: session.Principal.Name, Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
 }
 
 func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error) {

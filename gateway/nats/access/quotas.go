@@ -13,6 +13,7 @@ import (
 func (acc *account) throttled(fetch *wire.Message) bool {
 	pause := acc.api.o.Quotas.Pause(acc.client, quota.Consumed)
 	if pause > 0 && receivable(fetch.Reply) {
+		acc.api.o.Activity.Sender(fetch.Reply).Throttled(acc.api.o.Clock.Now(), pause)
 		acc.sendError(fetch.Reply, protocol.StatusEnd, consume.QuotaError(pause))
 	}
 	return pause > 0

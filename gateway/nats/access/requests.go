@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
@@ -181,6 +182,9 @@ func (acc *account) checkTransaction(header []byte) error {
 // refuse answers a message with an error. Without a reply subject, the message is only counted and logged.
 func (acc *account) refuse(m *wire.Message, g *grant, err error) {
 	acc.api.stats.refused.Add(1)
+	if g.records {
+		acc.api.o.Activity.Rejected(protocol.Parse(string(m.Subject)).Topic, 1, err)
+	}
 	if !receivable(m.Reply) {
 		acc.api.sampled.Warn().Err(err).Msg("a message without a reply subject was rejected; publish with a request to receive errors")
 		return
@@ -198,6 +202,7 @@ func (acc *account) sendError(subject []byte, kind string, err error) {
 	if conn == nil {
 		return
 	}
+	acc.api.o.Activity.Sender(subject).Add(activity.Errors, 1)
 	failure := model.ErrorOf(err)
 	header := wire.AppendHeader(nil)
 	if kind != "" {

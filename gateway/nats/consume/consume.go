@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/led"
@@ -100,6 +101,7 @@ func Open(o Options) (*Consumers, error) {
 
 func (c *Consumers) connect() (err error) {
 	o := wire.Options{Dial: c.o.Dial, Token: c.o.Token, Name: fmt.Sprintf("node-%d-readers", c.o.Node), Clock: c.o.Clock, Log: c.o.Log}
+	o.Failed = func(subject []byte) { c.o.Broker.Activity().Sender(subject).Add(activity.Errors, 1) }
 	if c.conn, err = wire.Open(o); err != nil {
 		return err
 	}

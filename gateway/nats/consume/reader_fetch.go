@@ -61,6 +61,7 @@ func (r *reader) admit(q *fetchRequest) error {
 		return msg.Errorf(kerr.ThrottlingQuotaExceeded, QueueFull)
 	}
 	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
+		r.c.o.Broker.Activity().Sender([]byte(q.reply)).Throttled(r.c.o.Clock.Now(), pause)
 		return QuotaError(pause)
 	}
 	return nil

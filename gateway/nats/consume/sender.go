@@ -159,6 +159,10 @@ func sendStatus(conn *wire.Conn, subject, kind string, body any, err *model.Erro
 			protocol.MaxPayload))
 		return
 	}
+	if err != nil {
+		conn.PublishError([]byte(subject), h, text)
+		return
+	}
 	conn.Publish([]byte(subject), h, text)
 }
 

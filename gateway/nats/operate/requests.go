@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/payload"
@@ -92,6 +93,9 @@ func (api *API) Receive(from *auth.Client, m *wire.Message) {
 		r.fail(msg.Errorf(kerr.InvalidRequest, "invalid request %q: there is no such verb", r.verb))
 		return
 	}
+	if r.verb == protocol.InitProducerID || r.verb == protocol.InitTransactions {
+		api.o.Broker.Activity().Sender(r.reply).Add(activity.Producers, 1)
+	}
 	err := payload.CheckHeader(r.verb, m)
 	if err != nil {
 		r.fail(err)
@@ -160,6 +164,7 @@ func (r *request) respond(body any) { r.answer(nil, body) }
 
 // fail answers with an error for the whole request.
 func (r *request) fail(err error) {
+	r.api.o.Broker.Activity().Sender(r.reply).Add(activity.Errors, 1)
 	failure := model.ErrorOf(err)
 	r.answer(wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name)), protocol.Failure{Error: failure})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/produce"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -63,6 +64,7 @@ func (api *API) answerEach(q *pendingAppend) {
 		}
 		switch {
 		case r.Err != nil:
+			api.o.Broker.Activity().Rejected(q.appender.topic, 1, r.Err)
 			api.refuseTo(reply, produce.RecordError(r.Err))
 		case reply != nil:
 			stored++
@@ -92,6 +94,7 @@ func (api *API) answerEach(q *pendingAppend) {
 // refuse sends err to the messages of an append that failed or whose outcome is unknown. Messages without a reply
 // subject are counted as lost.
 func (api *API) refuse(q *pendingAppend, err error) {
+	api.o.Broker.Activity().Rejected(q.appender.topic, q.count, err)
 	if silent := q.count - len(q.answers); silent > 0 {
 		api.countLost(silent, err)
 	}
@@ -102,6 +105,12 @@ func (api *API) refuse(q *pendingAppend, err error) {
 	}
 }
 
+// reject is refuseTo for a message that is in no append.
+func (api *API) reject(m *wire.Message, reply []byte, err error) {
+	api.o.Broker.Activity().Rejected(protocol.Parse(string(m.Subject)).Topic, 1, err)
+	api.refuseTo(reply, err)
+}
+
 // refuseTo answers one message with an error. Without a reply subject, the message is counted as lost.
 func (api *API) refuseTo(reply []byte, err error) {
 	if len(reply) == 0 {
@@ -109,6 +118,7 @@ func (api *API) refuseTo(reply []byte, err error) {
 		return
 	}
 	api.stats.refused.Add(1)
+	api.o.Broker.Activity().Sender(reply).Add(activity.Errors, 1)
 	failure := model.ErrorOf(err)
 	header := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.ErrorName, failure.Name))
 	api.conn.Publish(reply, header, protocol.ErrorPayload(failure))

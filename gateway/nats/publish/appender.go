@@ -64,7 +64,7 @@ func (a *appender) accept(p *parsedMessage) {
 		}
 	}
 	if err != nil {
-		a.api.refuseTo(p.reply, err)
+		a.api.reject(p.message, p.reply, err)
 	}
 }
 

@@ -139,13 +139,13 @@ func (api *API) resume(topic string) {
 func (api *API) afterCreation(p *parsedMessage) {
 	at := protocol.Parse(string(p.message.Subject))
 	if _, ok := api.image.Topic(at.Topic); !ok {
-		api.refuseTo(p.reply, msg.Errorf(kerr.UnknownTopicOrPartition,
+		api.reject(p.message, p.reply, msg.Errorf(kerr.UnknownTopicOrPartition,
 			"publishing to %s: there is no such topic, and it could not be created; nothing was appended, try again", at.Topic))
 		return
 	}
 	r, err := api.route(p)
 	if err != nil {
-		api.refuseTo(p.reply, err)
+		api.reject(p.message, p.reply, err)
 		return
 	}
 	api.send(r, p)

@@ -25,7 +25,7 @@ func (api *API) stage(topic string, partition int32, p *parsedMessage) {
 			"must name the staging topic %s", topic, protocol.Sequence, staging.Name)
 	}
 	if err != nil {
-		api.refuseTo(p.reply, err)
+		api.reject(p.message, p.reply, err)
 		return
 	}
 	subject := protocol.PublishSubject(staging.Name)
@@ -45,7 +45,7 @@ func (api *API) stageReceived(p *parsedMessage) {
 	if at := protocol.Parse(string(p.message.Subject)); at.Kind == protocol.Publish {
 		api.stage(at.Topic, at.Partition, p)
 	} else {
-		api.refuseTo(p.reply, errInvalidSubject(p))
+		api.reject(p.message, p.reply, errInvalidSubject(p))
 	}
 }
 

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"bytes"
 	"sync"
 	"time"
 
@@ -111,6 +112,7 @@ func (q *pendingAppend) markAnswered() bool {
 func (q *pendingAppend) Completed() {
 	api, a := q.appender.api, q.appender
 	q.leaveBacklog()
+	q.countProduced()
 	switch {
 	case !q.markAnswered():
 	case q.identified():
@@ -122,4 +124,31 @@ func (q *pendingAppend) Completed() {
 	}
 	a.remove(q.size, api.o.Clock.Now())
 	api.release(q.size)
+}
+
+// countProduced counts the records for the publishers that have named a reply subject. Each message is a batch.
+func (q *pendingAppend) countProduced() {
+	monitor := q.appender.api.o.Broker.Activity()
+	if !monitor.Measuring() || q.Err != nil {
+		return
+	}
+	each := 1
+	if q.count == 1 { // the message may have had whole batches
+		each = 0
+		for _, b := range q.Batches {
+			each += int(b.Count())
+		}
+	}
+	for i, from := 0, int32(0); i < len(q.answers); {
+		reply, first := q.replies[from:q.answers[i].end], i
+		// Messages in a row mostly share their inbox, which is then looked up once.
+		shared := reply[:bytes.LastIndexByte(reply, '.')+1]
+		if bytes.HasSuffix(shared, []byte("_INBOX.")) {
+			shared = reply
+		}
+		for ; i < len(q.answers) && bytes.HasPrefix(q.replies[from:], shared); i++ {
+			from = q.answers[i].end
+		}
+		monitor.Sender(reply).Produced(q.appender.id, i-first, (i-first)*each)
+	}
 }

@@ -181,7 +181,7 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 		err = api.parsed.checkStream(api.image)
 	}
 	if err != nil {
-		api.refuseTo(api.parsed.reply, err)
+		api.reject(m, api.parsed.reply, err)
 		return nil
 	}
 	if api.parsed.mark {

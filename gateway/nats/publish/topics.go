@@ -42,7 +42,7 @@ func (api *API) receive(m *wire.Message) {
 	if r == nil {
 		var err error
 		if r, err = api.route(p); err != nil {
-			api.refuseTo(p.reply, err)
+			api.reject(p.message, p.reply, err)
 		}
 		if r == nil {
 			return // the message waits for its topic
@@ -90,7 +90,7 @@ func errInvalidSubject(p *parsedMessage) error {
 // send appends a message to its partition if this node leads it, and otherwise forwards it to the leader's node.
 func (api *API) send(r *route, p *parsedMessage) {
 	if err := r.checkConditions(api, p); err != nil {
-		api.refuseTo(p.reply, err)
+		api.reject(p.message, p.reply, err)
 		return
 	}
 	partition := r.pick(api, p)
@@ -106,11 +106,11 @@ func (api *API) send(r *route, p *parsedMessage) {
 		r.subjects[partition] = subject
 	}
 	if !known || at.Leader == msg.NoNode || !api.o.HasSubscribers(subject) {
-		api.refuseTo(p.reply, api.errUnreachable(r.topic.Name, id))
+		api.reject(p.message, p.reply, api.errUnreachable(r.topic.Name, id))
 		return
 	}
 	if err := api.forward(at.Leader, subject, p.message); err != nil {
-		api.refuseTo(p.reply, err)
+		api.reject(p.message, p.reply, err)
 	}
 }
 

@@ -85,7 +85,8 @@ func (a *admission) admit(socket net.Conn, p *pace) net.Conn {
 	if !ok {
 		return socket
 	}
-	c := &clientConn{pacedConn: pacedConn{TCPConn: tcp, pace: p, hold: minHold}, admission: a, address: addressOf(tcp)}
+	c := &clientConn{pacedConn: pacedConn{TCPConn: tcp, pace: p, hold: minHold, usage: p.usages.open(tcp)}, admission: a,
+		address: addressOf(tcp)}
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithCancel(context.Background())
 	a.conns.Store(tcp.RemoteAddr(), c)
@@ -192,7 +193,7 @@ func (c *clientConn) Close() error {
 			left()
 		}
 	}
-	return c.TCPConn.Close()
+	return c.pacedConn.Close()
 }
 
 // refusalInterval is the interval at which refused logins are logged, as strangers can cause them at will.

@@ -13,5 +13,8 @@
 // disconnects clients that read too slowly and delay others, and buffers.go those for which a server holds too much.
 // admission.go limits the connections of the second server before and after authentication.
 //
+// usage.go reports what each connection does to gateway/broker/activity. It reads private fields of the server's clients (internals.go),
+// and counts nothing with a version that lacks them.
+//
 // listen.go and websocket.go use private fields of the NATS server. With a version that lacks them, the servers don't start.
 package server

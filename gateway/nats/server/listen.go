@@ -43,7 +43,7 @@ func addressOf(conn net.Conn) netip.Addr {
 func paceClient(p *pace) func(net.Conn) net.Conn {
 	return func(conn net.Conn) net.Conn {
 		if tcp, ok := conn.(*net.TCPConn); ok {
-			return &pacedConn{TCPConn: tcp, pace: p, hold: minHold}
+			return &pacedConn{TCPConn: tcp, pace: p, hold: minHold, usage: p.usages.open(tcp)}
 		}
 		return conn
 	}

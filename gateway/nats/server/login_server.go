@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
 // LoginServer is a NATS server for clients that log in. Each client is put into the account that its login returns. The
@@ -53,6 +54,8 @@ type LoginOptions struct {
 	Connections int
 	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
 	Memory int64
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 	// Accepts reports whether an address may open another connection. If nil, it may.
 	Accepts func(netip.Addr) bool
 	Clock   clock.Clock
@@ -79,6 +82,8 @@ type Login struct {
 type Admission struct {
 	// Account is the name of the client's account.
 	Account string
+	// User is the name of its principal.
+	User string
 	// Expires is when the client is disconnected, zero for never.
 	Expires time.Time
 	// Limit is the client's quota, nil for none.
@@ -92,6 +97,7 @@ type Admission struct {
 // StartLoginServer opens the listeners. The error names the one that could not be opened; then everything is closed again.
 func StartLoginServer(o LoginOptions) (*LoginServer, error) {
 	s := &LoginServer{o: o, clock: o.Clock, pace: newPace(o.Clock), admission: newAdmission(o.Clock, cmp.Or(o.Connections, maxClients))}
+	s.pace.usages.reportTo(o.Activity)
 	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: s.admit}
 	if err := s.start(); err != nil {
 		s.Close()
@@ -185,6 +191,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 		s.delayRejection()
 		return false
 	}
+	s.pace.usages.admit(c, admitted.User)
 	account, _ := s.server.LookupOrRegisterAccount(admitted.Account)
 	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions(), ConnectionDeadline: admitted.Expires})
 	return true

@@ -12,6 +12,8 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
 // Options configure a NodeServer. An address is HOST:PORT; port 0 picks a free port.
@@ -31,6 +33,8 @@ type Options struct {
 	Admits func() bool
 	// Accepts reports whether an address may open another connection. Nil means that every address may.
 	Accepts func(netip.Addr) bool
+	// Activity counts what clients do. It may be nil.
+	Activity *activity.Monitor
 }
 
 // NodeServer is the node's own NATS server: the bus, with the listeners for clients that don't authenticate.
@@ -49,6 +53,7 @@ func Start(o Options) (*NodeServer, error) {
 		o.Bus.Clock = clock.System()
 	}
 	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock)}
+	s.pace.usages.reportTo(o.Activity)
 	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: paceClient(s.pace)}
 	o.Bus.Clients = nodeClients{s}
 	var err error
@@ -107,7 +112,10 @@ func (s *NodeServer) Close() {
 // nodeClients implements bus.Clients.
 type nodeClients struct{ *NodeServer }
 
-func (c nodeClients) Admit() (*server.Permissions, bool) { return clientPermissions(), c.admits() }
+func (c nodeClients) Admit(client server.ClientAuthentication) (*server.Permissions, bool) {
+	c.pace.usages.admit(client, auth.Anonymous.Name)
+	return clientPermissions(), c.admits()
+}
 
 func (c nodeClients) Configure(options *server.Options) (err error) {
 	o := c.o

@@ -42,6 +42,8 @@ type pace struct {
 	flush atomic.Pointer[func(done func())]
 	// limit is the quota of clients that do not log in, nil for none.
 	limit atomic.Pointer[Limit]
+	// usages has the paced connections.
+	usages usages
 
 	mu       sync.Mutex
 	progress chan struct{} // closed and replaced whenever processed changes
@@ -97,10 +99,12 @@ type pacedConn struct {
 	limit  atomic.Pointer[Limit]
 	sent   int
 	paused atomic.Pointer[Paused]
+	usage  *usage
 }
 
 // Read implements net.Conn.
 func (c *pacedConn) Read(b []byte) (int, error) {
+	c.usage.beforeRead()
 	most := c.portion()
 	if c.throttle() || c.awaitResume() {
 		most = minPortion
@@ -109,6 +113,12 @@ func (c *pacedConn) Read(b []byte) (int, error) {
 	c.pace.count(n)
 	c.sent = n
 	return n, err
+}
+
+// Close implements net.Conn.
+func (c *pacedConn) Close() error {
+	c.usage.close()
+	return c.TCPConn.Close()
 }
 
 // throttle waits while the client's quota is used up, but for maxHold at most. It reports whether it must wait for longer.
@@ -124,6 +134,7 @@ func (c *pacedConn) throttle() bool {
 	if pause <= 0 {
 		return false
 	}
+	c.usage.throttled(c.pace.clock.Now(), min(pause, maxHold))
 	over := make(chan struct{})
 	c.pace.clock.AfterFunc(min(pause, maxHold), func() { close(over) })
 	<-over

@@ -33,6 +33,8 @@ type Options struct {
 	Idle func()
 	// Lost, if set, is called when a connection broke and everything in flight on it was lost. It is being replaced.
 	Lost func()
+	// Failed, if set, is called by PublishError.
+	Failed func(subject []byte)
 	// Small saves memory at some cost per message, for one of very many connections.
 	Small bool
 	Clock clock.Clock
