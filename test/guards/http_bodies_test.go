@@ -136,6 +136,9 @@ var httpBodies = map[string]bodies{
 	"POST /console/api/topics/{topic}/messages":   {"headers": `{"headers":[<{},>{}]}`, "value": `{"value":{"text":"<x>"}}`},
 	"POST /console/api/topics/{topic}/partitions": {"count": `{"partitions":2000000000}`},
 	"POST /console/api/topics/{topic}/settings":   {"settings": `{<"@":"",>"a":""}`},
+
+	"POST /console/api/settings":                          {"settings": `{<"@":"",>"a":""}`},
+	"POST /console/api/reassignments/{topic}/{partition}": {"replicas": `{"replicas":[<1,>1]}`},
 }
 
 func aclLists(field string) bodies {

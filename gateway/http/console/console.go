@@ -94,5 +94,5 @@ type route struct {
 // routes returns all requests that the API answers.
 func routes() []route {
 	return slices.Concat(clusterRoutes, topRoutes, topicRoutes, messageRoutes, schemaRoutes, accessRoutes, changeRoutes, groupRoutes,
-		transactionRoutes, linkRoutes)
+		transactionRoutes, nodeSettingRoutes, reassignmentRoutes, linkRoutes)
 }

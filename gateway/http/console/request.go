@@ -222,7 +222,7 @@ func errorOf(err error, from *auth.Client) *Error {
 		answer.status = http.StatusUnauthorized
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.GroupIDNotFound, kerr.ResourceNotFound, kerr.TransactionalIDNotFound:
 		answer.status = http.StatusNotFound
-	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.ReassignmentInProgress:
+	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.ReassignmentInProgress, kerr.NoReassignmentInProgress:
 		answer.status = http.StatusConflict
 	case kerr.InvalidTopicException, kerr.InvalidRequest, kerr.InvalidGroupID, kerr.InvalidPartitions, kerr.InvalidReplicationFactor,
 		kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidReplicaAssignment, kerr.OffsetOutOfRange, kerr.InvalidRecord,

@@ -8,7 +8,7 @@
 // running, or that it left out some groups. Without notes, all groups and transactions that the user may describe are in order; a page
 // must not say so while there are any. refresh may be called as often as the page loads: it sends a request every 10 s at most,
 // unless the last one got no response.
-import { html, nothing } from './vendor/lit-html.js';
+import { html } from './vendor/lit-html.js';
 import { api, part } from './api.js';
 import { count, duration, plural } from './ui.js';
 import { withTransaction } from './pages/transactions.js';
@@ -41,7 +41,7 @@ export function attention(page) {
       let reached = true;
       try {
         found = await api('attention', { signal });
-        notes = [...found.groups.map(group), ...found.transactions.slice(0, shownTransactions).map(transaction), ...rest(found)];
+        notes = [...problems(found), ...rest(found)];
       } catch (failure) {
         found = undefined;
         // The note is only shown once the node responds again, so it must not say that it doesn't.
@@ -54,13 +54,23 @@ export function attention(page) {
   };
 }
 
-const group = (g) => ['warn', html`The group <a href="/console/groups/${part(g.name)}">${g.name}</a> ${withTransaction(g.why, g.transaction)}.
-  Its lag is ${g.unknown_partitions ? 'at least ' : nothing}${plural(g.lag, 'record')}.`];
+/** One note for each cause: a group that waits for a listed transaction is named in the note of that. */
+function problems({ groups, transactions }) {
+  const shown = transactions.slice(0, shownTransactions);
+  const causeOf = (g) => shown.find((t) => t.transactional_id === g.transaction?.transactional_id);
+  return [...groups.filter((g) => !causeOf(g)).map(group), ...shown.map((t) => transaction(t, groups.filter((g) => causeOf(g) === t)))];
+}
 
-function transaction(t) {
+const groupLink = (g) => html`<a href="/console/groups/${part(g.name)}">${g.name}</a>`;
+const lag = (g) => `${g.unknown_partitions ? 'at least ' : ''}${plural(g.lag, 'record')}`;
+
+const group = (g) => ['warn', html`The group ${groupLink(g)} ${withTransaction(g.why, g.transaction)}. Its lag is ${lag(g)}.`];
+
+function transaction(t, waiting) {
   const topics = t.topics.slice(0, 3).join(', ') + (t.topics.length > 3 ? ` and ${plural(t.topics.length - 3, 'more topic')}` : '');
   return ['warn', html`The transaction <a href="/console/transactions/${part(t.transactional_id)}">${t.transactional_id}</a> has been open
-    for ${duration(t.open_ms)}, and holds back ${plural(t.held, 'record')} of ${topics} from consumers with <code>read_committed</code>.`];
+    for ${duration(t.open_ms)}, and holds back ${plural(t.held, 'record')} of ${topics} from consumers with <code>read_committed</code>.
+    ${waiting.map((g) => html`The group ${groupLink(g)} waits for it, with a lag of ${lag(g)}. `)}`];
 }
 
 /** What is only counted, or was not checked. */

@@ -27,6 +27,8 @@ const routes = [
   ['/access/rules/new', () => import('./pages/rule.js')],
   ['/access/quotas', () => import('./pages/quotas.js')],
   ['/access/tokens', () => import('./pages/tokens.js')],
+  ['/reassignments', () => import('./pages/reassignments.js')],
+  ['/configs', () => import('./pages/configs.js')],
   ['/connect', () => import('./pages/connect.js')],
 ];
 
@@ -40,7 +42,9 @@ const places = [
   ['Schemas', '/schemas', 's'],
   ['Links', '/links', 'l'],
   ['Access', '/access', 'a'],
-  ['Connect', '/connect', 'n'],
+  ['Reassignments', '/reassignments', 'r'],
+  ['Broker configs', '/configs', 'b'],
+  ['Client setup', '/connect', 'n'],
 ];
 
 const root = '/console';

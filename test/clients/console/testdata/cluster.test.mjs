@@ -96,3 +96,47 @@ test('balancing and electing leaders ask first', async (t) => {
   await dialog.getByRole('button', { name: 'Elect leaders' }).click();
   await page.getByText(/changed the leader|led by their preferred node/).waitFor();
 });
+
+test('a broker config is set for all nodes, overridden for one, and reset', async (t) => {
+  const page = await open(t, '/configs?node=2&find=metrics.max.series');
+  const dialog = page.getByRole('dialog');
+  const config = page.getByRole('listitem', { name: 'metrics.max.series' });
+  const change = async (value, node) => {
+    await dialog.getByLabel('Value', { exact: true }).fill(value);
+    await dialog.getByRole('combobox').selectOption(node);
+    await dialog.getByRole('button', { name: 'Change' }).click();
+  };
+  await config.getByRole('button', { name: 'Change' }).click();
+  await change('<b>many', '');
+  await dialog.getByRole('alert').getByText('<b>many').waitFor();
+  await change('500', '');
+  await config.getByText('otherwise 2000, the default').waitFor();
+  await config.getByRole('button', { name: 'Change' }).click();
+  await change('700', '2');
+  await config.getByText('otherwise 500, set for the cluster').waitFor();
+  await page.getByRole('combobox', { name: 'Node' }).selectOption('1');
+  await config.getByText('500', { exact: true }).waitFor();
+  await config.getByRole('button', { name: 'Reset' }).click();
+  await dialog.getByRole('button', { name: 'Reset' }).click();
+  await config.getByText('2000', { exact: true }).waitFor();
+});
+
+test('a partition is reassigned, and a move that has ended cannot be cancelled', async (t) => {
+  await publish('moved', { id: 1 });
+  const page = await open(t, '/topics/moved/partitions');
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'Reassign partition 0' }).click();
+  for (const [nodes, outcome] of [['9', dialog.getByRole('alert')], ['3, 1', page.getByText(/^\d+ × 2$/)]]) {
+    await dialog.getByLabel('Nodes').fill(nodes);
+    await dialog.getByRole('button', { name: 'Reassign' }).click();
+    await outcome.waitFor();
+  }
+  await page.getByRole('link', { name: 'Reassignments' }).click();
+  await page.getByText('No reassignment is in progress.').waitFor();
+  // A real move ends too soon to be seen.
+  const moves = [{ topic: 'moved', partition: 0, adding: [2], removing: null, copied: 1, size: 2 }];
+  await page.route('**/api/cluster', (route) => route.fulfill({ json: { moves } }));
+  await page.getByRole('button', { name: 'Cancel moved-0' }).click();
+  await dialog.getByRole('button', { name: 'Keep the old replicas' }).click();
+  await dialog.getByRole('alert').getByText('cancelling the reassignment of partition 0 of moved').waitFor();
+});

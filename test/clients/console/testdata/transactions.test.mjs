@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { node, open } from './browser.mjs';
 
@@ -18,6 +19,16 @@ test('the landing page warns of a transaction that holds back records, and of a 
   await page.locator('.notice.warn').getByText('Consumer groups and transactions could not be checked: the last request got no response').waitFor();
   await page.route('**/api/attention', (route) => route.fulfill({ json: { groups: [], transactions: [], unsettled_groups: 1 } }));
   await page.locator('.notice.warn').getByText('The lag of 1 group could not be checked yet').waitFor();
+});
+
+test('the landing page names a transaction once, with the groups that wait for it', async (t) => {
+  const page = await open(t, '/');
+  const transaction = { transactional_id: 'mover', open_ms: 70_000, held: 4, topics: ['accounts'] };
+  const groups = ['audit', 'ledger'].map((name) => ({ name, why: 'waits for the transaction mover', lag: 4, transaction }));
+  await page.route('**/api/attention', (route) => route.fulfill({ json: { groups, transactions: [transaction] } }));
+  await page.reload();
+  await page.getByText('The group ledger waits for it, with a lag of 4 records.').waitFor();
+  assert.equal(await page.getByRole('link', { name: 'mover' }).count(), 1, 'links to the transaction');
 });
 
 test('the list of groups shows a stable group that waits in amber, and none in green that could not be checked', async (t) => {

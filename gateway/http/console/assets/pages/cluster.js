@@ -6,6 +6,7 @@ import { Page } from '../page.js';
 import { Throughput } from '../throughput.js';
 import { badge, bytes, count, duration, figure, plural, table } from '../ui.js';
 import { balance, changeNode, electLeaders } from './cluster-changes.js';
+import { moves } from './reassignments.js';
 
 /** The state of the cluster: what needs attention first, then figures, throughput, and the nodes. */
 export default class Cluster extends Page {
@@ -47,7 +48,7 @@ export default class Cluster extends Page {
       ${this.listeners ? connect(this, this.listeners, c.partial ? 'Connect a client' : 'No topics yet: connect a client') : c.partial ? nothing : this.throughput.view()}
       <h2>Nodes</h2>
       ${table(this, c.nodes, this.columns())}
-      ${c.moves.length ? html`<h2>Reassignments in progress</h2>${table(this, c.moves, moveColumns)}` : nothing}
+      ${c.moves.length ? html`<h2>Reassignments in progress</h2>${moves(this, c.moves)}` : nothing}
       <p class="quiet">Cluster <code>${c.cluster}</code>.
         ${c.voters.length ? `Voters of the metadata log: ${c.voters.length === 1 ? 'node' : 'nodes'} ${c.voters.join(', ')}.` : ''}</p>`;
   }
@@ -149,11 +150,3 @@ export default class Cluster extends Page {
 }
 
 const addresses = (n) => Object.values(n.listeners ?? {}).map((a) => `${a.host}:${a.port}`);
-
-const moveColumns = [
-  { title: 'Partition', value: (m) => `${m.topic}-${m.partition}` },
-  { title: 'To', value: (m) => m.adding.join(', ') },
-  { title: 'From', value: (m) => m.removing.join(', ') },
-  { title: 'Copied', value: (m) => m.copied, number: true,
-    cell: (m) => (m.size ? html`<progress max=${m.size} value=${m.copied}></progress> ${bytes(m.copied)} of ${bytes(m.size)}` : '–') },
-];

@@ -3,7 +3,7 @@ import { connect } from '../connect.js';
 import { Page } from '../page.js';
 
 export default class Connect extends Page {
-  title = 'Connect a client';
+  title = 'Client setup';
 
   async load(signal) {
     this.listeners = await api('connect', { signal });

@@ -1,6 +1,7 @@
 import { html, nothing } from '../../vendor/lit-html.js';
 import { api } from '../../api.js';
 import { badge, bytes, confirm, count, plural, table } from '../../ui.js';
+import { reassign } from '../reassignments.js';
 import { TopicPage } from './topic.js';
 
 export default class Partitions extends TopicPage {
@@ -12,9 +13,11 @@ export default class Partitions extends TopicPage {
   body() {
     const t = this.topic;
     if (!t) return nothing;
+    const move = async (p) => (await reassign(this.name, p)) && this.summarize();
+    const button = (p) => html`<button @click=${() => move(p)} aria-label="Reassign partition ${p.partition}">Reassign…</button>`;
     return html`
       ${this.throughput.view()}
-      ${table(this, t.parts, columns)}
+      ${table(this, t.parts, [...columns, { title: '', cell: button, number: true }])}
       ${t.internal ? nothing : html`<div><button @click=${() => this.add()}>Add partitions</button></div>`}`;
   }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
-// Setting is a config of a topic, as Kafka's DescribeConfigs answers it.
+// Setting is a config of a topic or a node, as Kafka's DescribeConfigs answers it.
 type Setting struct {
 	Name string `json:"name"`
 	// Value is nil if it is not set, or secret.
@@ -26,7 +26,10 @@ type Setting struct {
 	Text      string  `json:"text"`
 	ReadOnly  bool    `json:"read_only,omitempty"`
 	Sensitive bool    `json:"sensitive,omitempty"`
-	// Own reports that the topic has a value of its own. Otherwise is the value without that, and OtherwiseSource where it comes from.
+	// PerNode and ClusterWide are set for a broker config that can be changed only for one node, or only for all.
+	PerNode     bool `json:"per_node,omitempty"`
+	ClusterWide bool `json:"cluster_wide,omitempty"`
+	// Own reports that the value can be reset here. Otherwise is the value without that, and OtherwiseSource where it comes from.
 	Own             bool    `json:"own"`
 	Otherwise       *string `json:"otherwise"`
 	OtherwiseSource string  `json:"otherwise_source"`
@@ -34,6 +37,10 @@ type Setting struct {
 
 func listSettings(q *request) (any, error) {
 	name := q.PathValue("topic")
+	return q.describeSettings(msg.TopicResource, name, "reading the settings of "+name)
+}
+
+func (q *request) describeSettings(t msg.ResourceType, name, what string) ([]Setting, error) {
 	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
@@ -41,11 +48,11 @@ func listSettings(q *request) (any, error) {
 	ask := kmsg.NewPtrDescribeConfigsRequest()
 	ask.IncludeSynonyms, ask.IncludeDocumentation = true, true
 	one := kmsg.NewDescribeConfigsRequestResource()
-	one.ResourceType, one.ResourceName = kmsg.ConfigResourceTypeTopic, name
+	one.ResourceType, one.ResourceName = kmsg.ConfigResourceType(t), name
 	ask.Resources = append(ask.Resources, one)
 	answer, err := ask.RequestWith(q.Context(), cl)
 	if err != nil {
-		return nil, adminErr("reading the settings of "+name, err, "")
+		return nil, adminErr(what, err, "")
 	}
 	list := []Setting{}
 	for _, r := range answer.Resources {
@@ -53,22 +60,34 @@ func listSettings(q *request) (any, error) {
 		if r.ErrorMessage != nil {
 			text = *r.ErrorMessage
 		}
-		if err := adminErr("reading the settings of "+name, kerr.ErrorForCode(r.ErrorCode), text); err != nil {
+		if err := adminErr(what, kerr.ErrorForCode(r.ErrorCode), text); err != nil {
 			return nil, err
 		}
 		for i := range r.Configs {
-			list = append(list, newSetting(&r.Configs[i]))
+			list = append(list, newSetting(t, &r.Configs[i]))
+		}
+	}
+	for _, k := range configs.Keys(t) { // DescribeConfigs leaves out some of those that Kafka lacks until they are set
+		if k.Copy == configs.Portable && !slices.ContainsFunc(list, func(s Setting) bool { return s.Name == k.Name }) {
+			list = append(list, newSetting(t, &kmsg.DescribeConfigsResponseResourceConfig{Name: k.Name, Value: k.Default,
+				Source: kmsg.ConfigSourceDefaultConfig, ConfigType: kmsg.ConfigType(k.Type), ReadOnly: k.ReadOnly,
+				IsSensitive: k.Sensitive, Documentation: &k.Doc}))
 		}
 	}
 	slices.SortFunc(list, func(a, b Setting) int { return cmp.Compare(a.Name, b.Name) })
 	return list, nil
 }
 
-func newSetting(c *kmsg.DescribeConfigsResponseResourceConfig) Setting {
+func newSetting(t msg.ResourceType, c *kmsg.DescribeConfigsResponseResourceConfig) Setting {
 	s := Setting{
 		Name: c.Name, Value: c.Value, Source: c.Source.String(), Type: c.ConfigType.String(), ReadOnly: c.ReadOnly,
 		Sensitive: c.IsSensitive, Own: c.Source == kmsg.ConfigSourceDynamicTopicConfig,
 		OtherwiseSource: kmsg.ConfigSourceDefaultConfig.String(),
+	}
+	key, known := configs.Lookup(t, c.Name)
+	if known && t == msg.BrokerResource {
+		s.Own = c.Source == kmsg.ConfigSourceDynamicBrokerConfig || c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig
+		s.PerNode, s.ClusterWide = key.PerNode, key.ClusterWide
 	}
 	if c.Documentation != nil {
 		s.Text = *c.Documentation
@@ -78,7 +97,7 @@ func newSetting(c *kmsg.DescribeConfigsResponseResourceConfig) Setting {
 		return s
 	}
 	for _, level := range c.ConfigSynonyms { // the first one counts
-		if level.Source == kmsg.ConfigSourceDynamicTopicConfig {
+		if level.Source == c.Source {
 			continue
 		}
 		if s.Otherwise, s.OtherwiseSource = level.Value, level.Source.String(); level.Value != nil && !sameUnit(c.Name, level.Name) {
@@ -88,7 +107,7 @@ func newSetting(c *kmsg.DescribeConfigsResponseResourceConfig) Setting {
 		return s
 	}
 	// Kafka does not list a default that belongs to a config with another unit.
-	if key, known := configs.Lookup(msg.TopicResource, c.Name); known {
+	if known {
 		s.Otherwise = key.Default
 	}
 	return s
@@ -99,22 +118,30 @@ func sameUnit(a, b string) bool {
 	return !strings.HasSuffix(a, ".ms") || strings.HasSuffix(b, ".ms")
 }
 
-// changeSettings sets configs of a topic. Those with null get the value that topics have without one of their own.
 func changeSettings(q *request) (any, error) {
 	name := q.PathValue("topic")
 	if err := q.require(rights.AlterTopicConfigs, name); err != nil {
 		return nil, err
 	}
+	alter := func(ctx context.Context, admin *kadm.Client, changes []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
+		return admin.AlterTopicConfigs(ctx, changes, name)
+	}
+	return nil, q.alterSettings("changing "+name, alter)
+}
+
+// alterSettings sets the configs in the body, and resets those with null.
+func (q *request) alterSettings(what string,
+	alter func(context.Context, *kadm.Client, []kadm.AlterConfig) (kadm.AlterConfigsResponses, error)) error {
 	var to map[string]*string
 	if err := q.decode(&to); err != nil {
-		return nil, err
+		return err
 	}
 	if len(to) == 0 {
-		return nil, errNoChange
+		return errNoChange
 	}
 	admin, err := q.admin()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var changes []kadm.AlterConfig
 	for _, key := range slices.Sorted(maps.Keys(to)) {
@@ -126,14 +153,14 @@ func changeSettings(q *request) (any, error) {
 	}
 	ctx, cancel := context.WithTimeout(q.Context(), changeTimeout)
 	defer cancel()
-	changed, err := admin.AlterTopicConfigs(ctx, changes, name)
+	changed, err := alter(ctx, admin, changes)
 	if err != nil {
-		return nil, adminErr("changing "+name, err, "")
+		return adminErr(what, err, "")
 	}
 	for _, c := range changed {
-		if err := adminErr("changing "+name, c.Err, c.ErrMessage); err != nil {
-			return nil, err
+		if err := adminErr(what, c.Err, c.ErrMessage); err != nil {
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }
