@@ -73,8 +73,12 @@ func checkConfigs(operation string, configs map[string]string) error {
 func (a memoryAdmin) DeleteTopic(_ context.Context, name string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if _, err := a.lookUpTopic("deleting a topic", name); err != nil {
+	t, err := a.lookUpTopic("deleting a topic", name)
+	if err != nil {
 		return err
+	}
+	if strings.EqualFold(t.configs["deletion.protection"], "true") {
+		return errorf(kerr.PolicyViolation, "topic %s is protected from deletion: set its config deletion.protection to false first", name)
 	}
 	delete(a.topics, name)
 	for _, g := range a.groups {

@@ -39,8 +39,8 @@ type interruptedPair struct {
 	want []string
 }
 
-func startSmallPair(t *testing.T) *Pair {
-	return StartPair(t, Nodes(1), Room(0), Set("offsets.topic.num.partitions", "1"))
+func startSmallPair(t *testing.T, opts ...Option) *Pair {
+	return StartPair(t, append(opts, Nodes(1), Room(0), Set("offsets.topic.num.partitions", "1"))...)
 }
 
 func startInterruptedPair(t *testing.T) *interruptedPair {

@@ -7,7 +7,7 @@ import (
 
 func TestPairRehearsesTheLossOfACluster(t *testing.T) {
 	t.Parallel()
-	p := startSmallPair(t)
+	p := startSmallPair(t, Set("topic.deletion.protection", "true")) // a failback deletes the topic, and creates it again
 	produce := func(value string) {
 		t.Helper()
 		if err := produceOne(t, p.Active(), "orders", value); err != nil {
@@ -41,5 +41,8 @@ func TestPairRehearsesTheLossOfACluster(t *testing.T) {
 	p.AwaitCopied("orders")
 	for _, c := range []*Cluster{p.East, p.West} {
 		expect(c, "orders", "copied", "after the failover", "after the switchover")
+		if _, err := admin(t, c).DeleteTopic(t.Context(), "orders"); err == nil {
+			t.Errorf("deleting the protected topic in the %scluster: got success, want an error", c.o.name)
+		}
 	}
 }

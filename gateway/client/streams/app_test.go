@@ -162,6 +162,24 @@ func TestProcessedRecordsLeaveRepartitionTopics(t *testing.T) {
 	})
 }
 
+func TestResetKeepsTheOffsetsIfAChangelogIsProtected(t *testing.T) {
+	inWorld(t, []string{"lines", "counts"}, func(w world) {
+		topology, _ := wordCount()
+		_, stop := w.start(topology)
+		w.publish("lines", "1=be be")
+		w.must(stop())
+		topics, err := w.Admin().Topics(w.Context())
+		w.must(err)
+		for _, topic := range topics {
+			w.must(w.Admin().SetTopicConfigs(w.Context(), topic.Name, map[string]string{"deletion.protection": "true"}))
+		}
+		err = streams.Reset(w.Context(), w.Client, topology)
+		if groups, _ := w.Admin().Groups(w.Context()); err == nil || len(groups) != 1 {
+			w.Errorf("got the error %v and the groups %v, want an error and the application's group", err, groups)
+		}
+	})
+}
+
 func TestResetBeginsAnew(t *testing.T) {
 	inWorld(t, []string{"lines", "counts"}, func(w world) {
 		topology, counts := wordCount()

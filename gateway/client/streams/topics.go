@@ -152,7 +152,8 @@ func (a *App) awaitTopic(ctx context.Context, name string) (client.TopicDetails,
 
 // Reset deletes the offsets, the changelogs and the repartition topics of an application, so that it begins anew at the start of its
 // inputs. All instances must have stopped. They discard their stores by themselves. Output topics stay, as do the topics of steps that the
-// topology no longer has. It is safe to repeat. It deletes nothing if one of the topics belongs to another application.
+// topology no longer has. It is safe to repeat. It deletes nothing if one of the topics belongs to another application, or is
+// protected from deletion.
 func Reset(ctx context.Context, c client.Client, t *Topology) error {
 	parts, err := t.parts()
 	if err != nil {
@@ -172,6 +173,11 @@ func Reset(ctx context.Context, c client.Client, t *Topology) error {
 	for _, name := range internal {
 		if err := t.checkOwner(ctx, c, name); err != nil {
 			return fmt.Errorf("resetting %s: %w", t.name, err)
+		}
+		// With the offsets gone and a changelog left, the application would count its input twice.
+		if details, err := client.DescribeTopic(ctx, c, name); err == nil && details.Configs["deletion.protection"] == "true" {
+			return fmt.Errorf("resetting %s: topic %s is protected from deletion: set its config deletion.protection to false first",
+				t.name, name)
 		}
 	}
 	if err := c.Admin().DeleteGroup(ctx, t.name); errors.Is(err, client.ErrGroupNotEmpty) {

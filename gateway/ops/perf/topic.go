@@ -120,6 +120,11 @@ func (t *Topic) Delete(ctx context.Context) error {
 	defer cancel()
 	for {
 		deleted, err := t.admin().DeleteTopic(ctx, t.Name)
+		if errors.Is(err, kerr.PolicyViolation) { // the cluster protects its topics by default
+			lift := []kadm.AlterConfig{{Name: "deletion.protection", Value: new("false")}}
+			_, _ = t.admin().AlterTopicConfigs(ctx, lift, t.Name) // if this fails, the next error says what to do
+			deleted, err = t.admin().DeleteTopic(ctx, t.Name)
+		}
 		if err == nil || errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return nil
 		}

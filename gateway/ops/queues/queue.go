@@ -198,13 +198,18 @@ func (q *Queue) OwnGroups() []string {
 // then nothing has changed.
 func (q *Queue) Delete(ctx context.Context, cl *kgo.Client, withTopics bool) error {
 	admin := kadm.NewClient(cl)
+	if withTopics {
+		if err := checkUnprotected(ctx, admin, q.AllTopics()); err != nil {
+			return err
+		}
+	}
 	if _, err := admin.DeleteGroup(ctx, q.Name); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return fmt.Errorf("deleting group %s: %w", q.Name, err)
 	}
 	if withTopics {
 		for _, topic := range q.AllTopics() {
-			if _, err := admin.DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-				return fmt.Errorf("deleting topic %s: %w", topic, err)
+			if deleted, err := admin.DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+				return fmt.Errorf("deleting topic %s: %w", topic, kafkaclient.SayWhy(err, deleted.ErrMessage))
 			}
 		}
 		_, _ = admin.DeleteGroups(ctx, q.OwnGroups()...) // without their topics they expire anyway
@@ -214,6 +219,19 @@ func (q *Queue) Delete(ctx context.Context, cl *kgo.Client, withTopics bool) err
 	}
 	if err := kafkaclient.AlterGroupConfigs(ctx, cl, q.Name, nil, slices.Sorted(maps.Keys(q.Configs))); err != nil {
 		return fmt.Errorf("deleting the configs of group %s: %w", q.Name, err)
+	}
+	return nil
+}
+
+// checkUnprotected keeps a queue from being deleted in part.
+func checkUnprotected(ctx context.Context, admin *kadm.Client, topics []string) error {
+	described, _ := admin.DescribeTopicConfigs(ctx, topics...) // deleting does not need this permission
+	protects := func(c kadm.Config) bool { return c.Key == configs.DeletionProtection && c.MaybeValue() == "true" }
+	for _, t := range described {
+		if slices.ContainsFunc(t.Configs, protects) {
+			return fmt.Errorf("nothing was changed, since topic %s is protected from deletion: set its config %s to false first", t.Name,
+				configs.DeletionProtection)
+		}
 	}
 	return nil
 }

@@ -2,6 +2,8 @@ package sdk
 
 import (
 	"errors"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -54,6 +56,21 @@ func topicsAreMadeAndChanged(t *testing.T, w *world) {
 	})
 	if err := a.DeleteTopic(w.ctx(), topic); !errors.Is(err, client.ErrUnknownTopic) {
 		t.Errorf("deleting it again: %v", err)
+	}
+}
+
+func aProtectedTopicIsNotDeleted(t *testing.T, w *world) {
+	c := w.connect()
+	topic := w.topic(c, 1)
+	for _, protects := range []bool{true, false} {
+		err := c.Admin().SetTopicConfigs(w.ctx(), topic, map[string]string{"deletion.protection": strconv.FormatBool(protects)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = c.Admin().DeleteTopic(w.ctx(), topic)
+		if (err != nil) != protects || protects && !strings.Contains(err.Error(), "deletion.protection") {
+			t.Errorf("deleting it: got %v, want an error that names the config: %v", err, protects)
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ var onlyInTroupe = map[string]string{
 	"no condition is dropped":                  "conditional writes",
 	"a handler's result decides about its job": "dead letters",
 	"workers keep the order of keys":           "share.ordering",
+	"a protected topic is not deleted":         "deletion.protection",
 }
 
 func TestClientsBehaveTheSameWithApacheKafka(t *testing.T) {

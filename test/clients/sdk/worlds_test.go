@@ -103,6 +103,7 @@ var behaviour = []struct {
 	{"large jobs arrive whole", largeJobsArriveWhole},
 	{"what no worker can do", whatNoWorkerCanDo},
 	{"topics are made and changed", topicsAreMadeAndChanged},
+	{"a protected topic is not deleted", aProtectedTopicIsNotDeleted},
 	{"offsets are listed", offsetsAreListed},
 	{"groups are described and deleted", groupsAreDescribedAndDeleted},
 	{"the cluster is described", theClusterIsDescribed},
