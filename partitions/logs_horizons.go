@@ -17,15 +17,17 @@ func (logsOpened) Bytes() int    { return 0 }
 func (logsOpened) Wake()         {}
 func (logsOpened) Expired() bool { return false }
 
+// beginOpening opens a log in the background if it is idle and has records, and reports whether it does.
+func beginOpening(p msg.Partition) bool {
+	s := p.View().State()
+	return s.Idle && s.LogStart < s.HighWatermark && p.Post(&msg.Wait{Offset: s.LogStart, Epoch: s.Epoch, Waiter: logsOpened{}}) == nil
+}
+
 func (r *logReporter) openForHorizons(c *actors.Context, q *msg.ReadHorizons) {
 	opens := false
 	for _, l := range q.Logs {
-		p, hosted := r.directory.Partition(l.ID)
-		if !hosted || l.Time < 0 {
-			continue
-		}
-		if s := p.View().State(); s.Idle && s.LogStart < s.HighWatermark {
-			opens = p.Post(&msg.Wait{Offset: s.LogStart, Epoch: s.Epoch, Waiter: logsOpened{}}) == nil || opens
+		if p, hosted := r.directory.Partition(l.ID); hosted && l.Time >= 0 && beginOpening(p) {
+			opens = true
 		}
 	}
 	if opens {

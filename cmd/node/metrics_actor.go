@@ -28,7 +28,8 @@ func (n *Node) meter() actors.Spec {
 }
 
 func (m meter) Started(c *actors.Context) error {
-	m.n.actors.host.TakeTraffic() // what came before belongs to no interval
+	m.n.countTraffic()
+	m.n.traffic.takeInterval() // what came before belongs to no interval
 	m.history.measured = c.Now()
 	c.After(untilNextInterval(c.Now()), intervalEnded{})
 	return nil
@@ -41,7 +42,8 @@ func (m meter) Receive(c *actors.Context, q msg.Message) {
 		go func() { q.Answer(m.read(q)) }() // collecting them visits every partition
 	case intervalEnded:
 		image := m.n.image.Load()
-		m.history.add(c.Now(), m.n.actors.host.TakeTraffic(), func(id msg.TopicID) bool {
+		m.n.countTraffic()
+		m.history.add(c.Now(), m.n.traffic.takeInterval(), func(id msg.TopicID) bool {
 			t, exists := image.TopicByID(id)
 			return exists && !t.Internal
 		})

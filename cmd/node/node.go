@@ -28,6 +28,7 @@ type Node struct {
 	log      zerolog.Logger
 	registry *prometheus.Registry
 	started  prometheus.Gauge
+	traffic  topicTraffic
 	// image is the current metadata image, never nil.
 	image atomic.Pointer[metadata.Image]
 	store *wal.Store // of the first data directory

@@ -29,7 +29,7 @@ func (n *Node) serveHTTP(context.Context) error {
 	}
 	n.gateways.http = http.New(http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync,
-		Limitations: n.Limitations, Metrics: n.registry, Admin: n.gateways.admin.Load,
+		Limitations: n.Limitations, Metrics: n.registry, NamedMetrics: n.gatherNamed, Admin: n.gateways.admin.Load,
 		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery,
 		VerifyLogs: n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
 		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, SchemaServer: n.schemaServer, Quotas: n.quotas,
@@ -59,6 +59,7 @@ func (n *Node) serveKafka(context.Context) error {
 	inside := []actors.Spec{
 		server.Readers(), server.Relay(), n.meter(), partitions.LogReporter(n.o.ID, n.actors.host),
 		previous.Keeper(n.gateways.broker.Load()), n.activityReporter(),
+		partitions.TimestampReader(n.o.ID, n.actors.host),
 	}
 	for _, actor := range inside {
 		if _, err := n.actors.system.Spawn(actor); err != nil {

@@ -35,19 +35,21 @@ type Options struct {
 	// If it is nil, all may. Call AccessChanged when its results change.
 	Describable func(principal, host string) func(topic string) bool
 
-	losses *Losses
+	losses  *Losses
+	reports *backlogReports
 }
 
 // Coordinators runs one coordinator for each replica of the offsets topic on this node.
 type Coordinators struct {
 	statelog.Coordinators
-	Losses *Losses
+	Losses  *Losses
+	reports *backlogReports
 }
 
 // NewCoordinators returns the coordinators of a node. Follow starts them.
 func NewCoordinators(o Options, system *actors.System, logger zerolog.Logger) *Coordinators {
-	o.losses = &Losses{}
-	return &Coordinators{statelog.Coordinators{Options: o.statelog(), System: system, Logger: logger}, o.losses}
+	o.losses, o.reports = &Losses{}, &backlogReports{all: map[*cores][]Backlog{}}
+	return &Coordinators{statelog.Coordinators{Options: o.statelog(), System: system, Logger: logger}, o.losses, o.reports}
 }
 
 // Forget notifies the coordinators of deleted topics. It must be called before this node sees another topic under one
@@ -104,6 +106,8 @@ func (o Options) send(m msg.Message, results msg.Target) {
 		o.readHorizons(q, results)
 	case *msg.ReadLogs:
 		o.readLogs(q, results)
+	case *msg.ReadTimestamps:
+		o.readTimestamps(q, results)
 	}
 }
 
@@ -120,6 +124,7 @@ func (s *cores) New(_ int32, now time.Time) statelog.Core {
 	s.deletions.begin()
 	c := newCore(s.Random)
 	c.now, c.lags.enabled, c.patterns.describable = now, s.At != nil, s.Describable
+	c.lags.backlogs = backlogs{enabled: true, timestamps: map[msg.LogOffset]*timestamp{}}
 	return &logCore{core: c, cores: s}
 }
 
@@ -147,17 +152,21 @@ type logCore struct {
 	cores *cores
 	// lost and expiring are its parts of the node's Losses.
 	lost, expiring int64
+	// report is what it has published.
+	report *[]Backlog
 }
 
 // TakeEffects implements statelog.Core.
 func (c *logCore) TakeEffects() statelog.Effects {
 	c.publishLosses(c.retention.lost, c.retention.expiring)
+	c.publishBacklogs()
 	return c.core.TakeEffects()
 }
 
 // Stop implements statelog.Core.
 func (c *logCore) Stop(err error) {
-	c.retention.expiring = 0
+	c.retention.expiring, c.lags.backlogs = 0, backlogs{}
+	c.publishBacklogs()
 	c.publishLosses(c.lost, 0)
 	c.core.Stop(err)
 }

@@ -26,6 +26,7 @@ type lags struct {
 	asked     *msg.ReadLogs // the question about them, nil if there is none
 	// began is when the round began, and due when something is to be done: the next round, or giving up a question.
 	began, due time.Time
+	backlogs   backlogs
 }
 
 // logsRead is the answer to a question about the ends of logs.
@@ -64,7 +65,7 @@ func (c *core) tickLags() {
 	}
 	l.groups = slices.DeleteFunc(l.groups, func(g *group) bool { return c.groups[g.id] != g })
 	l.next, l.end, l.began = 0, 0, c.now
-	c.retention.counted = 0
+	c.retention.counted, l.backlogs.measuring = 0, nil
 	c.measureLags()
 }
 
@@ -86,6 +87,7 @@ func (c *core) measureLags() {
 	}
 	if l.next == l.end { // the round is complete
 		c.retention.endRound(l.began)
+		c.endBacklogs()
 		l.due = latest(l.began.Add(lagInterval), c.now.Add(lagInterval/2))
 		return
 	}
@@ -113,10 +115,12 @@ func allLogs(topics map[msg.TopicID]int) (all []msg.TopicPartitions) {
 	return all
 }
 
-// topicLogs are the starts and ends of the logs of a topic, by partition. records is what they hold in all.
+// topicLogs are the starts and ends of the logs of a topic, by partition. records is what they hold in all, and filled has the
+// partitions that hold any.
 type topicLogs struct {
 	starts, ends []int64
 	records      int64
+	filled       []int32
 }
 
 // lag returns that of a group with these offsets. A partition without one counts from the start of its log.
@@ -143,6 +147,9 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 			logs := topicLogs{starts: q.Starts[from:to], ends: q.Ends[from:to]}
 			for n, end := range logs.ends {
 				logs.records += end - logs.starts[n]
+				if end > logs.starts[n] {
+					logs.filled = append(logs.filled, int32(n))
+				}
 			}
 			topics[t.Topic] = logs
 		}
@@ -155,6 +162,7 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 			logs, found := topics[t.ID]
 			known = known && found
 			lag += logs.lag(g.kind.positions(g)[t.Name])
+			c.measureBacklog(g, t, logs)
 		}
 		if known {
 			g.lags.add(c.now, lag)

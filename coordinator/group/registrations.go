@@ -96,6 +96,8 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 		c.receiveRegistration(m)
 	case horizonsRead:
 		c.receiveHorizons(m.question)
+	case timestampsRead:
+		c.lags.backlogs.receive(m.question, now)
 	case logsRead:
 		c.receiveLogs(m.question)
 		c.receiveShareLogs(m.question)

@@ -1,13 +1,10 @@
 package http
 
 import (
-	stdlog "log"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
-
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
@@ -161,8 +158,7 @@ func routes(o Options, gate *access) []route {
 	all := []route{
 		{pattern: "GET /healthz", note: "nothing", answer: o.namingCluster(health)},
 		{pattern: "GET /readyz", note: "nothing; for details, Describe on cluster", answer: gate.readiness(o)},
-		{pattern: "GET /metrics", needs: []need{describeCluster}, answer: newBounded(maxScrapes, promhttp.HandlerFor(o.Metrics,
-			promhttp.HandlerOpts{ErrorLog: stdlog.New(complaints{o.Log}, "", 0)}))},
+		{pattern: "GET /metrics", needs: []need{describeCluster}, answer: newBounded(maxScrapes, gate.metrics(o))},
 	}
 	for _, r := range gate.sessions.Routes() {
 		all = append(all, route{pattern: r.Pattern, note: "nothing", answer: r.Answer})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
@@ -47,6 +48,8 @@ type Options struct {
 	Limitations func() []string
 	// Metrics provides the metrics for /metrics.
 	Metrics prometheus.Gatherer
+	// NamedMetrics, unless it is nil, adds those that name topics and groups.
+	NamedMetrics func(Scraper) ([]*dto.MetricFamily, error)
 	// Admin returns the client for requests to the controller, or nil as long as Broker does. If the function
 	// itself is nil, /admin is disabled. AdminAnywhere accepts admin requests from other machines, too.
 	Admin         func() *admin.Client

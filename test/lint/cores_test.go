@@ -22,8 +22,8 @@ var cores = []string{
 	"!partitions/replica/census.go", "!partitions/replica/lease.go",
 	// Promises are released while a core is stuck or closed.
 	"!partitions/replica/support.go", "!partitions/replica/promise_record.go",
-	// It collects the answers of several nodes for a core.
-	"!coordinator/group/lag_logs.go",
+	// They collect the answers of several nodes for a core, and the reports of a node's cores.
+	"!coordinator/group/lag_logs.go", "!coordinator/group/backlog_reports.go",
 	// The coordinators of a node share a Meter.
 	"!coordinator/txn/meter.go",
 	"actors/network/bus/presence/*.go", "actors/network/relay/routes.go",

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/group"
+	"github.com/troupe/troupe/gateway/ops/redrive"
+)
+
+// backlogMetrics are the metrics of consumer groups, or of share groups. An age that is not known has no series.
+type backlogMetrics struct {
+	counts metrics[group.Backlog]
+	age    *prometheus.Desc
+}
+
+func (m *backlogMetrics) series() int { return len(m.counts) + 1 }
+
+func (m *backlogMetrics) collect(to chan<- prometheus.Metric, b *group.Backlog, labels ...string) {
+	m.counts.collect(to, b, labels...)
+	if b.Age != group.UnknownAge {
+		to <- prometheus.MustNewConstMetric(m.age, gauge, float64(b.Age.Milliseconds())/1000, labels...)
+	}
+}
+
+var groupMetrics = &backlogMetrics{
+	counts: metrics[group.Backlog]{
+		{newDesc("group", "lag_records", "Offsets of a topic that a group coordinated here has not committed yet.", "group", "topic"),
+			gauge, func(b *group.Backlog) float64 { return float64(b.Records) }},
+	},
+	age: newDesc("group", "lag_seconds", "Age of the oldest record of a topic that a group has not committed yet.", "group", "topic"),
+}
+
+var queueMetrics = &backlogMetrics{
+	counts: metrics[group.Backlog]{
+		{newDesc("queue", "unfinished_jobs", "Lag of a share group coordinated here: waiting, locked, retrying, blocked and dying jobs.",
+			"group", "topic"), gauge, func(b *group.Backlog) float64 { return float64(b.Records) }},
+		{newDesc("queue", "waiting_jobs", "Jobs that wait for a worker.", "group", "topic"),
+			gauge, func(b *group.Backlog) float64 { return float64(b.Waiting) }},
+		{newDesc("queue", "locked_jobs", "Jobs that workers hold.", "group", "topic"),
+			gauge, func(b *group.Backlog) float64 { return float64(b.Locked) }},
+		{newDesc("queue", "dead_jobs", "Jobs that a share group has given up so far, with or without a dead letter.", "group", "topic"),
+			gauge, func(b *group.Backlog) float64 { return float64(b.Dead) }},
+	},
+	age: newDesc("queue", "oldest_job_age_seconds", "Age of the oldest unfinished job.", "group", "topic"),
+}
+
+type namedBacklog struct {
+	*group.Backlog
+	topic string
+}
+
+func (s *namedScrape) collectBacklogs(to chan<- prometheus.Metric, all []group.Backlog) {
+	shown := map[*backlogMetrics][]namedBacklog{groupMetrics: nil, queueMetrics: nil}
+	for i := range all {
+		b, kind := &all[i], groupMetrics
+		if b.Share {
+			kind = queueMetrics
+		}
+		switch t, exists := s.image.TopicByID(b.Topic); {
+		case !exists:
+		case strings.HasPrefix(b.Group, redrive.GroupPrefix), strings.HasPrefix(b.Group, msg.DelayGroupPrefix): // they lag by design
+		case s.SeesGroup(b.Group) && s.SeesTopic(t.Name):
+			shown[kind] = append(shown[kind], namedBacklog{b, t.Name})
+		default:
+			s.hidden += kind.series()
+		}
+	}
+	for kind, list := range shown {
+		s.collectLargest(to, kind, list)
+	}
+}
+
+// collectLargest names the largest backlogs. The overflow series has the sums of the others, and their greatest age.
+func (s *namedScrape) collectLargest(to chan<- prometheus.Metric, kind *backlogMetrics, all []namedBacklog) {
+	if len(all) > s.limit {
+		slices.SortFunc(all, func(a, b namedBacklog) int {
+			return cmp.Or(cmp.Compare(b.Records, a.Records), strings.Compare(a.Group, b.Group), strings.Compare(a.topic, b.topic))
+		})
+	}
+	var rest group.Backlog
+	for i, b := range all {
+		if i < s.limit {
+			kind.collect(to, b.Backlog, groupLabel(b.Group), b.topic)
+			continue
+		}
+		rest.Records += b.Records
+		rest.Waiting += b.Waiting
+		rest.Locked += b.Locked
+		rest.Dead += b.Dead
+		rest.Age = max(rest.Age, b.Age)
+		s.overflow += kind.series()
+	}
+	kind.collect(to, &rest, overflowLabel, overflowLabel)
+}

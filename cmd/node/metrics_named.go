@@ -1,0 +1,74 @@
+package node
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/http"
+)
+
+// overflowLabel names the series that combines those beyond metrics.max.series. No topic can have this name. The series always
+// exists, so that a query can tell a missing group from a missing node.
+const overflowLabel = "(other)"
+
+var (
+	hiddenDesc = newDesc("metrics", "hidden_series",
+		"Series of topics, groups and queues that are left out, since the scraper lacks Describe on them.")
+	overflowDesc = newDesc("metrics", "overflow_series",
+		"Series of sizes, lags and jobs beyond metrics.max.series, which are combined under the name (other).")
+)
+
+// namedScrape collects the metrics with names of topics and groups, for one request. They are not in the node's registry, as they
+// depend on who asks. It reads only memory.
+type namedScrape struct {
+	http.Scraper
+	node             *Node
+	image            *metadata.Image
+	limit            int
+	hidden, overflow int
+}
+
+func (n *Node) gatherNamed(scraper http.Scraper) ([]*dto.MetricFamily, error) {
+	if n.stage() < actorsStarted {
+		return nil, nil
+	}
+	image, registry := n.image.Load(), prometheus.NewRegistry()
+	registry.MustRegister(&namedScrape{Scraper: scraper, node: n, image: image, limit: n.configs().SeriesLimit(image)})
+	return registry.Gather()
+}
+
+// Describe implements prometheus.Collector.
+func (*namedScrape) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (s *namedScrape) Collect(to chan<- prometheus.Metric) {
+	s.collectTopics(to)
+	s.collectBacklogs(to, s.node.actors.coordinators.Backlogs(s.node.o.Clock.Now()))
+	to <- prometheus.MustNewConstMetric(hiddenDesc, gauge, float64(s.hidden))
+	to <- prometheus.MustNewConstMetric(overflowDesc, gauge, float64(s.overflow))
+}
+
+// labelBytes is the length up to which the id of a group is its label.
+const labelBytes = 255
+
+// groupLabel returns the label for the id of a group, which can be any 32 KiB. An invalid or duplicate label would fail the whole
+// scrape. So an altered one ends with U+FFFD and a hash, and every id with that character is altered.
+func groupLabel(id string) string {
+	unfit := func(r rune) bool { return r == unicode.ReplacementChar || unicode.IsControl(r) }
+	if len(id) <= labelBytes && !strings.ContainsFunc(id, unfit) {
+		return id
+	}
+	start := strings.Map(func(r rune) rune {
+		if unfit(r) {
+			return '?'
+		}
+		return r
+	}, id[:min(len(id), labelBytes/2)])
+	return fmt.Sprintf("%s%c%.16x", start, unicode.ReplacementChar, sha256.Sum256([]byte(id)))
+}

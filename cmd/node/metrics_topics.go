@@ -1,0 +1,97 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/partitions"
+)
+
+var trafficMetrics = metrics[partitions.Traffic]{
+	{newDesc("topic", "in_bytes_total", "Bytes of record batches appended to the partitions of a topic that are led here.", "topic"),
+		counter, func(t *partitions.Traffic) float64 { return float64(t.BytesIn) }},
+	{newDesc("topic", "in_records_total", "Records appended to the partitions of a topic that are led here.", "topic"),
+		counter, func(t *partitions.Traffic) float64 { return float64(t.RecordsIn) }},
+	{newDesc("topic", "out_bytes_total", "Bytes of record batches that consumers got from this node, without replication.", "topic"),
+		counter, func(t *partitions.Traffic) float64 { return float64(t.BytesOut) }},
+	{newDesc("topic", "out_records_total", "Records in the batches that consumers got from this node.", "topic"),
+		counter, func(t *partitions.Traffic) float64 { return float64(t.RecordsOut) }},
+	{newDesc("topic", "rejected_writes_total", "Kafka batches, NATS messages and HTTP requests for a topic that failed here.", "topic"),
+		counter, func(t *partitions.Traffic) float64 { return float64(t.Rejected) }},
+}
+
+var topicSizeDesc = newDesc("topic", "size_bytes", "Size on disk of the partitions of a topic that are led here, without followers.",
+	"topic")
+
+// hostedTopic is a topic with a replica on this node. size is that of the partitions that it leads.
+type hostedTopic struct {
+	*metadata.Topic
+	leads bool
+	size  int64
+}
+
+func (s *namedScrape) collectTopics(to chan<- prometheus.Metric) {
+	hosted := s.hostedTopics()
+	s.node.countTraffic()
+	named, rest := s.node.traffic.totals()
+	for _, t := range hosted {
+		// rate() misses what a counter has when it appears, as on a follower that becomes the leader.
+		if _, counted := named[t.ID]; !counted && len(named) < s.limit {
+			named[t.ID] = partitions.Traffic{}
+		}
+	}
+	for id, traffic := range named {
+		if t, exists := s.image.TopicByID(id); exists && s.SeesTopic(t.Name) {
+			trafficMetrics.collect(to, &traffic, t.Name)
+		} else if exists {
+			s.hidden += len(trafficMetrics)
+		}
+	}
+	trafficMetrics.collect(to, &rest, overflowLabel)
+	s.collectSizes(to, hosted)
+}
+
+func (s *namedScrape) hostedTopics() (all []hostedTopic) {
+	now := s.node.o.Clock.Now()
+	for _, topic := range s.image.Topics() {
+		t, hosted := hostedTopic{Topic: topic}, false
+		for n := range int32(len(t.Partitions)) {
+			p, here := s.node.actors.host.Partition(msg.TopicPartition{Topic: t.ID, Partition: n})
+			if !here {
+				continue
+			}
+			hosted = true
+			if state := p.View().State(); state.ServesAsLeader(s.node.o.ID, now) {
+				t.leads, t.size = true, t.size+state.Size
+			}
+		}
+		if hosted {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// collectSizes names the largest topics.
+func (s *namedScrape) collectSizes(to chan<- prometheus.Metric, hosted []hostedTopic) {
+	slices.SortFunc(hosted, func(a, b hostedTopic) int { return cmp.Or(cmp.Compare(b.size, a.size), cmp.Compare(a.Name, b.Name)) })
+	named, rest := 0, int64(0)
+	for _, t := range hosted {
+		switch {
+		case !t.leads:
+		case !s.SeesTopic(t.Name):
+			s.hidden++
+		case named < s.limit:
+			named++
+			to <- prometheus.MustNewConstMetric(topicSizeDesc, gauge, float64(t.size), t.Name)
+		default:
+			s.overflow++
+			rest += t.size
+		}
+	}
+	to <- prometheus.MustNewConstMetric(topicSizeDesc, gauge, float64(rest), overflowLabel)
+}
