@@ -58,6 +58,12 @@ type HostOptions struct {
 	// Transactions sends a request to the coordinator of its transactional id, on whichever node that is, and answers it in
 	// any case. Partitions ask before they begin a transaction. It must not block. If it is nil, there are no transactions.
 	Transactions func(*msg.AddToTransaction)
+	// Objects is the object storage of tiered topics. It is nil if the node has none.
+	Objects ObjectStore
+	// Go runs a job that blocks in calls of Objects, and nowhere else; nil means a goroutine.
+	Go func(job func())
+	// UploadMemory limits the bytes of all objects that are being uploaded; 0 means 256 MiB.
+	UploadMemory int64
 	// Health is that of the nodes. If it is nil, none is sick.
 	Health Health
 	// RetentionInterval is log.retention.check.interval.ms; 0 means 30 s.
@@ -146,6 +152,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	}
 	if o.Health == nil {
 		o.Health = unmonitored{}
+	}
+	if o.Go == nil {
+		o.Go = func(job func()) { go job() }
 	}
 	if o.Farthest == nil {
 		o.Farthest = func() time.Duration { return 0 }

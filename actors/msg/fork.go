@@ -35,6 +35,8 @@ type ForkPoint struct {
 	// Revoked is the first offset of the oldest transaction that the fork aborts, and that the source has committed or may commit.
 	// A log that is compacted beyond it may have lost the values that this transaction replaced.
 	Revoked *int64 `json:"revoked,omitempty"`
+	// Remote is what the leader has in object storage, or nil. The fork shares these objects.
+	Remote *RemoteLog `json:"remote,omitempty"`
 }
 
 // OpenTransaction is a transaction of which a partition has records and no marker.

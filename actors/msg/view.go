@@ -58,6 +58,8 @@ type State struct {
 	InSync   []NodeID
 	// Size is the total size of the log's files in bytes.
 	Size int64
+	// Tier is nil unless the topic uses tiered storage, or the partition still has objects.
+	Tier *TierState
 	// Lease limits how long a leader may serve: after it, another replica may lead. It is still renewed after the view
 	// was published. Nil means no limit: the replica is the only voter, or it does not lead, and no leadership transfer
 	// from or to it is under way.

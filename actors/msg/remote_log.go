@@ -1,0 +1,57 @@
+package msg
+
+import "sort"
+
+// RemoteLog describes the records of a partition that are in object storage. Replicas agree on it through their log. It is zero
+// if there are none, and its slices never change.
+type RemoteLog struct {
+	// Manifest is the key of the object that lists the others, and ManifestSize its length.
+	Manifest     string `json:"manifest"`
+	ManifestSize int64  `json:"manifestSize"`
+	// Start is the first offset of the oldest object, which may lie below the log start. End is the offset after the last record, at
+	// the end of a frame. A fork begins with the manifest of its source, so whatever a manifest lists from End on must be ignored.
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// Bytes is the size of all objects, and OldestBytes that of the oldest one, which ends before the offset OldestEnd.
+	Bytes       int64 `json:"bytes"`
+	OldestBytes int64 `json:"oldestBytes"`
+	OldestEnd   int64 `json:"oldestEnd"`
+	// OldestTime and NewestTime are the times from which retention.ms counts for the oldest object and for all, in milliseconds.
+	OldestTime int64 `json:"oldestTime"`
+	NewestTime int64 `json:"newestTime"`
+	// Epochs are the leader epochs of the records, in order.
+	Epochs []EpochStart `json:"epochs"`
+	// Aborted are the transactions that a fork has aborted, ordered by FirstOffset. The objects of its source don't list them, or
+	// with another LastOffset.
+	Aborted []AbortedTransaction `json:"aborted,omitempty"`
+}
+
+// EpochStart is the offset of the first record of a leader epoch.
+type EpochStart struct {
+	Epoch  int32 `json:"epoch"`
+	Offset int64 `json:"offset"`
+}
+
+// Exists reports whether there are any objects.
+func (r *RemoteLog) Exists() bool { return r.Manifest != "" }
+
+// EpochAt returns the leader epoch of the record at offset, or -1 if that is not in object storage.
+func (r *RemoteLog) EpochAt(offset int64) int32 {
+	i := sort.Search(len(r.Epochs), func(i int) bool { return r.Epochs[i].Offset > offset })
+	if i == 0 || offset >= r.End {
+		return -1
+	}
+	return r.Epochs[i-1].Epoch
+}
+
+// TierState is where the records of a tiered partition are, as one replica sees it.
+type TierState struct {
+	Remote RemoteLog
+	// LocalStart is the first offset in this replica's files, or the log start if that is greater. Records before it are in Remote.
+	LocalStart int64
+	// Backlog estimates the bytes of the records that are not uploaded yet. A new replica copies about as many.
+	Backlog int64
+	// Upload is the common prefix of the keys that this leader is writing and may still commit, or empty. It is published before
+	// the first of them is written, and until Remote has them or they are abandoned for good.
+	Upload string
+}
