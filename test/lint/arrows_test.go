@@ -20,6 +20,7 @@ var arrows = []struct {
 	{manualPages, nil},
 	{parallelTests, nil},
 	{scratchDirs, nil},
+	{"wal/remote", []string{"wal"}},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
