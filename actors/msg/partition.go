@@ -223,6 +223,8 @@ type TopicConfig struct {
 	Delay DelayConfig
 	// Placement is misplaced.keys.
 	Placement KeyPlacement
+	// Tiering is set for a tiered topic.
+	Tiering TieringConfig
 }
 
 // LimitsCompactionLag reports whether the topic is compacted, and has a max.compaction.lag.ms.

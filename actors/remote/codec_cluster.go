@@ -14,6 +14,7 @@ func clusterRequests() []codec {
 		newCodec("BalanceCluster", 1, toController, balanceAnswerOf, setBalanceAnswer),
 		newEmptyCodec[msg.PartitionRecovered]("PartitionRecovered", 1, toController),
 		newEmptyCodec[msg.ReplicaLost]("ReplicaLost", 1, toController),
+		newEmptyCodec[msg.ReportStore]("ReportStore", 1, toController),
 		newEmptyCodec[msg.RecoverUnsafe]("RecoverUnsafe", 1, toPartition),
 		newEmptyCodec[msg.Transfer]("Transfer", 1, toPartition),
 		newEmptyCodec[msg.AlterLink]("AlterLink", 1, toController),

@@ -207,6 +207,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.quotas.Apply(i)
 	n.followCoordinators(i)
 	close(n.startup.upToDate)
+	n.watchStore(markerRetry)
 	n.actors.schedulers.Follow(i, i.Topics())
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/partitions/directories"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/objects"
 )
 
 // Node is a running node. It is safe for concurrent use.
@@ -43,6 +44,7 @@ type Node struct {
 	member    membership
 	network   network
 	actors    localActors
+	objects   objectStore
 	gateways  gateways
 	startup   startup
 	lifetime  lifetime
@@ -83,6 +85,7 @@ func newNode(o Options) (*Node, error) {
 		expansion: budget.NewMemory(expansionFor(o.Memory)),
 	}
 	n.image.Store(metadata.Empty())
+	n.objects.bound = objects.Bind(o.ObjectStore)
 	n.newMonitor()
 	n.schemas = registry.NewStore(&storage.Log{
 		Broker: n.gateways.broker.Load, Image: n.image.Load, Clock: n.o.Clock, Node: configs.Node{ID: o.ID, Static: n.static()},
@@ -95,7 +98,7 @@ func newNode(o Options) (*Node, error) {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.bindListeners, n.serveHTTP, n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
-		n.enableLinks, n.awaitImage, n.awaitClock, n.addFirstUsers,
+		n.enableLinks, n.awaitImage, n.awaitClock, n.awaitStore, n.addFirstUsers,
 		n.serveKafka, n.startClusterLinks, n.servePublishers, n.serveConsumers, n.serveLogins, n.awaitLeaders,
 	} {
 		if err := step(ctx); err != nil {

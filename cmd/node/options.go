@@ -27,6 +27,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/session"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/objects"
 )
 
 // Options configure a Node. Only Dir and Kafka are required.
@@ -37,6 +38,8 @@ type Options struct {
 	// the partitions are spread. Dir also has the node's identity and the cluster's metadata.
 	Dir       string
 	OtherDirs []string
+	// ObjectStore holds the records of tiered topics, and must be the same for all nodes. Nil means none.
+	ObjectStore objects.Store
 	// Kafka holds the listeners for Kafka clients, at least one.
 	Kafka []Listener
 	// HTTP is the HOST:PORT of the HTTP listener for operators, "" for none. Pprof enables profiles there.
@@ -121,6 +124,8 @@ type Options struct {
 	// It is for networks with address translation. Nil means the advertised address.
 	DialAddress func(address string) string
 	Disk        wal.Disk
+	// Go starts a job that blocks in calls of ObjectStore, and nowhere else.
+	Go func(job func())
 	// Boot identifies the boot of the machine. "" means the kernel's boot id.
 	Boot string
 	// Fatal is called once when a sync has failed, or when the node needs a restart. The process must then end before it answers any
@@ -178,6 +183,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Random == nil {
 		o.Random = rand.Reader
+	}
+	if o.Go == nil {
+		o.Go = func(job func()) { go job() }
 	}
 	if o.Listen == nil {
 		o.Listen = net.Listen

@@ -86,6 +86,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 	if err := r.checkConditions(t, name, changed); err != nil {
 		return err
 	}
+	if err := r.checkTiering(t, name, all); err != nil {
+		return err
+	}
 	if len(all) == 0 {
 		return nil
 	}

@@ -110,6 +110,8 @@ func (r *round) decideKind(q request) {
 		r.partitionRecovered(q)
 	case *msg.ReplicaLost:
 		r.replicaLost(q)
+	case *msg.ReportStore:
+		r.reportStore(q)
 	case *msg.BalanceCluster:
 		r.core.balanceCluster(r, q)
 	case *msg.DescribeBalance:

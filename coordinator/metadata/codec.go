@@ -35,6 +35,7 @@ var kinds = []kind{
 	{"NodeDraining", 1, decodeAs[NodeDraining]},
 	{"NodeLeaving", 1, decodeAs[NodeLeaving]},
 	{"NodeRemoved", 1, decodeAs[NodeRemoved]},
+	{"StoreVerified", 1, decodeAs[StoreVerified]},
 	{"TopicCreated", 2, decodeAs[TopicCreated]},
 	{"TopicFactorFixed", 1, decodeAs[TopicFactorFixed]},
 	{"PartitionCreated", 2, decodeAs[PartitionCreated]},

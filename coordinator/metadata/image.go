@@ -23,7 +23,8 @@ type Image struct {
 
 	founders []Quorum
 	quorum   []Quorum
-	removed  []NodeRemoved // by directory
+	removed  []NodeRemoved   // by directory
+	verified []StoreVerified // all of one storage id
 
 	nodes  []*Node // by id
 	sorted *sortedTopics

@@ -14,6 +14,9 @@ const TransactionsLevel = 3
 // partition agree on how far its log may be compacted. Until then, nothing of that is stored or sent.
 const StorageLevel = 4
 
+// TieredLevel is the feature level from which on a cluster can have an object store, and tiered topics.
+const TieredLevel = 9
+
 // BrokerLevel is the feature level from which on every node appends and reads for the clients of other nodes (gateway/broker).
 const BrokerLevel = 6
 

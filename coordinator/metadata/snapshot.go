@@ -37,6 +37,9 @@ func (i *Image) Snapshot() []Record {
 	for _, r := range i.removed {
 		records = append(records, r)
 	}
+	for _, r := range i.verified {
+		records = append(records, r)
+	}
 	for _, t := range i.Topics() {
 		records = append(records, i.topicSnapshot(t)...)
 	}
@@ -164,7 +167,7 @@ func (d *Draft) replaceImage(snapshot *Image) {
 // describesSame reports whether two images describe the same cluster, regardless of their offsets.
 func (i *Image) describesSame(o *Image) bool {
 	return i.clusterID == o.clusterID && i.level == o.level && i.secret == o.secret &&
-		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID &&
+		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID && slices.Equal(i.verified, o.verified) &&
 		slices.Equal(i.founders, o.founders) && slices.Equal(i.quorum, o.quorum) && slices.Equal(i.removed, o.removed) &&
 		slices.EqualFunc(i.nodes, o.nodes, (*Node).equal) && slices.EqualFunc(i.Topics(), o.Topics(), (*Topic).equal) &&
 		reflect.DeepEqual(i.overrides, o.overrides) && i.security.equal(o.security) &&

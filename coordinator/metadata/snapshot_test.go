@@ -144,6 +144,7 @@ func TestContradictingSnapshotIsRefused(t *testing.T) {
 		{ProducerIDsAllocated{1, 2000}},
 		{QuorumChanged{[]Quorum{{1, "d", 1, true}, {2, "e", 8, false}}}},
 		{NodeFenced{1}},
+		{StoreVerified{"s", "d"}},
 		{NodeSick{1, msg.FullDisk}},
 		{NodeDraining{1, true}},
 		{NodeLeaving{1, true}},

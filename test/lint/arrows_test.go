@@ -21,6 +21,7 @@ var arrows = []struct {
 	{parallelTests, nil},
 	{scratchDirs, nil},
 	{"wal/remote", []string{"wal"}},
+	{"wal/objects", []string{"wal/objects"}},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},

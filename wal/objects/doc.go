@@ -1,5 +1,8 @@
 // Package objects is the object store of tiered storage: four calls, which a bucket or a shared directory serves.
 //
 // store.go has the contract, and directory.go the directory. Package s3 has the bucket; only commands import it, so that nothing else
-// links its client. A store makes one attempt per call: callers set the deadline, back off and retry.
+// links its client. A store makes one attempt per call: callers back off and retry.
+//
+// A node uses its store only through Bound, which first finds the cluster's marker there. Equal settings don't prove that nodes share a
+// store: a path may be local to each machine.
 package objects

@@ -69,9 +69,6 @@ func oneOfAnyCase(choices ...string) rule {
 
 var notEmpty = rule{"String must be non-empty", func(p parsed) bool { return p.text != "" }}
 
-// onlyFalse is for boolean configs that can't be enabled.
-var onlyFalse = rule{"Value must be false, as tiered storage is not supported", func(p parsed) bool { return !p.yes }}
-
 // anyElements allows any list without empty elements, including the empty list.
 var anyElements = rule{"List must not have empty elements", func(p parsed) bool { return !slices.Contains(p.list, "") }}
 

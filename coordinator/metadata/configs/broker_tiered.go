@@ -9,13 +9,11 @@ var tieredKeys = []*Key{
 	},
 	{
 		Name: "log.local.retention.bytes", Type: Long, Default: is("-2"), allowed: atLeast(-2),
-		Doc:    "The node's default for local.retention.bytes. -2 means the same as log.retention.bytes.",
-		Effect: noTiered,
+		Doc: "The node's default for local.retention.bytes. -2 means the same as log.retention.bytes.",
 	},
 	{
 		Name: "log.local.retention.ms", Type: Long, Default: is("-2"), allowed: atLeast(-2),
-		Doc:    "The node's default for local.retention.ms. -2 means the same as log.retention.ms.",
-		Effect: noTiered,
+		Doc: "The node's default for local.retention.ms. -2 means the same as log.retention.ms.",
 	},
 	{
 		Name: "remote.fetch.max.wait.ms", Type: Int, Default: is("500"), allowed: atLeast(1),

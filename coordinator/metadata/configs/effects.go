@@ -12,7 +12,7 @@ const (
 		"above 9 are the same, the best one."
 	zstdSteps  = "There are only four different levels: below 3, from 3, from 6, and from 10."
 	fromStart  = "Only the value with which the node was started is used; a dynamic change is stored, but not used."
-	noTiered   = "Accepted; has no effect here: tiered storage is not supported, and logs are stored on the node's disk only."
+	noTiered   = "Accepted; has no effect here: tiered storage is built in, and needs only --object-store."
 	noUnclean  = "Accepted; has no effect here: raft elects only replicas that have all committed records."
 	noJitter   = "Accepted; has no effect here: starting a new file is cheap, so this is not spread over time."
 	ownIndexes = "Accepted; has no effect here: the size of the sparse indexes follows from the log, within the node's " +

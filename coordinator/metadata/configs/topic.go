@@ -129,14 +129,12 @@ var topicKeys = []*Key{
 		Synonym: "log.local.retention.bytes",
 		Doc: "How many bytes of a tiered partition stay on the node's own disk once they are copied away. -2 means as many as " +
 			"retention.bytes.",
-		Effect: noTiered,
 	},
 	{
 		Name: "local.retention.ms", Type: Long, Default: is("-2"), allowed: atLeast(-2),
 		Synonym: "log.local.retention.ms",
 		Doc: "How long records of a tiered partition stay on the node's own disk once they are copied away. -2 means as long " +
 			"as retention.ms.",
-		Effect: noTiered,
 	},
 	{
 		Name: "max.compaction.lag.ms", Type: Long, Default: is("9223372036854775807"), allowed: atLeast(1),
@@ -204,19 +202,15 @@ var topicKeys = []*Key{
 	},
 	{
 		Name: "remote.log.copy.disable", Type: Boolean, Default: is("false"),
-		Doc:    "Stops copying the segments of a tiered topic to the remote store. Existing copies can still be read.",
-		Effect: noTiered,
+		Doc: "Stops copying the segments of a tiered topic to the remote store. Existing copies can still be read.",
 	},
 	{
 		Name: "remote.log.delete.on.disable", Type: Boolean, Default: is("false"),
-		Doc:    "Whether the remote copies are deleted when tiering is turned off for the topic.",
-		Effect: noTiered,
+		Doc: "Whether the remote copies are deleted when tiering is turned off for the topic.",
 	},
 	{
-		Name: "remote.storage.enable", Type: Boolean, Default: is("false"), allowed: onlyFalse,
-		Doc: "Whether older segments move to a remote store.",
-		Effect: "Only false is accepted, as tiered storage is not supported. Kafka rejects true in the same way if tiering is " +
-			"disabled for the broker.",
+		Name: "remote.storage.enable", Type: Boolean, Default: is("false"),
+		Doc: "Whether records are copied to the object store, so that the nodes keep only recent ones. All nodes need --object-store.",
 	},
 	{
 		Name: "retention.bytes", Type: Long, Default: is("-1"),

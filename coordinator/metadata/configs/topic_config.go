@@ -52,6 +52,7 @@ func Topic(l Layers) msg.TopicConfig {
 	}
 	r.readConditions(&c)
 	r.applyDelay(&c)
+	r.applyTiering(&c)
 	if c.Compact { // as in Kafka, since the tail is never compacted
 		c.SegmentTime = min(c.SegmentTime, c.MaxCompactionLag)
 	}

@@ -1,0 +1,126 @@
+package node
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/wal/objects"
+)
+
+const (
+	// A node reads the marker again after markerInterval, so that a wrong key or a lost volume shows before an upload needs the store.
+	// Until it has succeeded and the cluster knows that, the pause grows from markerRetry to markerLongestRetry.
+	markerInterval     = time.Minute
+	markerRetry        = 20 * time.Millisecond
+	markerLongestRetry = 5 * time.Second
+	// storeTimeout is how long a start waits for a store that does not respond.
+	storeTimeout = 10 * time.Second
+)
+
+// objectStore is the node's access to the store of tiered storage.
+type objectStore struct {
+	// bound is never nil. Without Options.ObjectStore it stays unverified.
+	bound *objects.Bound
+	// failure is the error of the last check, or nil.
+	failure atomic.Pointer[error]
+	// candidate is the storage id that this node proposes while the cluster has none. Only the one running check uses it.
+	candidate string
+}
+
+// watchStore checks the store now, and then repeatedly until the node stops. The image must be up to date.
+func (n *Node) watchStore(retry time.Duration) {
+	if n.o.ObjectStore == nil || n.lifetime.running.Err() != nil {
+		return
+	}
+	n.o.Go(func() {
+		image := n.image.Load()
+		err := n.checkStore(n.lifetime.running, image)
+		n.noteStore(err)
+		pause, next := retry, min(2*retry, markerLongestRetry)
+		if err == nil && n.storeIsReported(image) {
+			pause, next = markerInterval, markerRetry
+		}
+		n.o.Clock.AfterFunc(pause, func() { n.watchStore(next) })
+	})
+}
+
+func (n *Node) noteStore(err error) {
+	switch {
+	case n.lifetime.running.Err() != nil:
+	case err != nil && n.objects.failure.Swap(&err) == nil:
+		n.log.Warn().Err(err).Msg("the object store can't be used: records of tiered topics stay on the disk, and readers of older ones wait")
+	case err == nil && n.objects.failure.Swap(nil) != nil:
+		n.log.Info().Msg("the object store works again")
+	}
+}
+
+// checkStore reads the cluster's marker, or proposes one if there is none yet.
+func (n *Node) checkStore(ctx context.Context, image *metadata.Image) error {
+	s, id := &n.objects, image.StorageID()
+	if image.Level() < metadata.TieredLevel {
+		return nil
+	}
+	if id == "" {
+		return n.proposeStore(ctx)
+	}
+	if s.candidate == id || s.candidate != "" && s.bound.DeleteMarker(ctx, s.candidate) == nil {
+		s.candidate = ""
+	}
+	if err := s.bound.Verify(ctx, id); err != nil {
+		return err
+	}
+	if !n.storeIsReported(image) {
+		n.reportStore(id)
+	}
+	return nil
+}
+
+// proposeStore writes the marker before the cluster takes its id. Each node draws its own, so only one store ever has the cluster's.
+func (n *Node) proposeStore(ctx context.Context) error {
+	s := &n.objects
+	if s.candidate == "" {
+		var id [12]byte
+		if _, err := io.ReadFull(n.o.Random, id[:]); err != nil {
+			return fmt.Errorf("drawing a storage id: %w", err)
+		}
+		s.candidate = hex.EncodeToString(id[:])
+	}
+	if err := s.bound.WriteMarker(ctx, s.candidate); err != nil {
+		return err
+	}
+	n.reportStore(s.candidate)
+	return nil
+}
+
+// reportStore is repeated until the image shows its effect.
+func (n *Node) reportStore(id string) {
+	q := &msg.ReportStore{Storage: id, Directory: n.member.identity.Load().Directory}
+	q.Done = func(err error) {
+		n.log.Debug().Err(err).Str("storage", id).Msg("reported the object store to the controller")
+	}
+	if err := n.clusterController().Post(q); err != nil {
+		q.Refuse(err)
+	}
+}
+
+func (n *Node) storeIsReported(image *metadata.Image) bool {
+	return image.HasVerifiedStore(n.member.identity.Load().Directory)
+}
+
+// awaitStore lets the first client of a new cluster create a tiered topic. A store that fails does not keep the node from serving.
+func (n *Node) awaitStore(ctx context.Context) (err error) {
+	pending := func() bool {
+		image := n.image.Load()
+		return n.o.ObjectStore != nil && image.Level() >= metadata.TieredLevel && !n.storeIsReported(image) && n.objects.failure.Load() == nil
+	}
+	for until := n.o.Clock.Now().Add(storeTimeout); err == nil && pending() && n.o.Clock.Now().Before(until); {
+		err = n.sleep(ctx, readyPollInterval)
+	}
+	return err
+}
