@@ -98,7 +98,7 @@ func (r *replicaActor) open(c *actors.Context) (err error) {
 	r.synced = newSynced(c.Self())
 	r.emptyView = view{
 		id: r.spec.ID, topic: r.spec.Topic, now: r.host.o.System.Clock().Now, producers: r.producers, members: r.members,
-		traffic: &trafficCounter{topic: r.spec.ID.Topic, active: &r.host.traffic},
+		traffic: &trafficCounter{topic: r.spec.ID.Topic, active: &r.host.traffic}, hosted: r.hosted,
 	}
 	r.incoming.openedAt = r.log.LastIndex()
 	r.watchDamage(c)

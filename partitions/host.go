@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
+	"github.com/troupe/troupe/wal/remote"
 )
 
 // HostOptions configure a Host.
@@ -64,6 +65,8 @@ type HostOptions struct {
 	Go func(job func())
 	// UploadMemory limits the bytes of all objects that are being uploaded; 0 means 256 MiB.
 	UploadMemory int64
+	// CacheMemory limits the bytes that were read from Objects, or are being read; 0 means 256 MiB.
+	CacheMemory int64
 	// Health is that of the nodes. If it is nil, none is sick.
 	Health Health
 	// RetentionInterval is log.retention.check.interval.ms; 0 means 30 s.
@@ -98,6 +101,8 @@ const nodeProducers = 1_000_000
 
 // Host holds the partitions of a node. It implements msg.Directory. Safe for concurrent use.
 type Host struct {
+	cache *remote.Cache
+
 	o        HostOptions
 	store    Store
 	files    *files // nil without HostOptions.Files
@@ -165,6 +170,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	if links, ok := o.Transport.(SessionTransport); ok {
 		h.sweeper = sweeper{host: h, links: links, base: o.System.Clock().Now()}
 	}
+	h.cache = h.newCache()
 	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
 	if o.Files != nil {
 		h.files = newFiles(h)

@@ -55,10 +55,18 @@ func (r *logReporter) horizon(l msg.LogLimits, now time.Time) msg.Horizon {
 		return h
 	}
 	if l.Bytes >= 0 {
-		beyond := float64(max(s.Size-l.Bytes, 0)) / float64(max(s.Size, 1))
+		size := s.Size
+		if s.Tier != nil && s.Tier.Remote.Exists() {
+			size = s.Tier.Remote.Bytes + s.Tier.Backlog
+		}
+		beyond := float64(max(size-l.Bytes, 0)) / float64(max(size, 1))
 		h.BySize = s.LogStart + int64(beyond*float64(s.HighWatermark-s.LogStart))
 	}
 	if l.Time < 0 || s.Idle {
+		return h
+	}
+	if searchesRemotely(s, s.LocalStart(), l.Time) {
+		h.ByTime = max(s.LogStart, estimateOffset(&s.Tier.Remote, l.Time))
 		return h
 	}
 	if found, err := view.OffsetForTime(l.Time, msg.ReadUncommitted); err == nil && found.Offset >= 0 {
@@ -67,4 +75,12 @@ func (r *logReporter) horizon(l msg.LogLimits, now time.Time) msg.Horizon {
 		h.ByTime = s.HighWatermark
 	}
 	return h
+}
+
+// estimateOffset returns the offset for a time up to l.NewestTime, assuming a steady rate. Monitoring must not read object storage.
+func estimateOffset(l *msg.RemoteLog, ts int64) int64 {
+	if ts <= l.OldestTime {
+		return l.Start
+	}
+	return l.OldestEnd + int64(float64(ts-l.OldestTime)/float64(l.NewestTime-l.OldestTime)*float64(l.End-l.OldestEnd))
 }

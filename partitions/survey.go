@@ -1,7 +1,9 @@
 package partitions
 
 import (
+	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/point"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/remote"
 )
 
 const (
@@ -51,14 +54,17 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 	if paused := o.survey.Resume; paused != nil && (paused.Paused == nil || paused.Paused.Next < now.LogStart) {
 		o.survey.Resume = nil // retention has deleted all that was read, so it begins again
 	}
-	var readable bool
-	o.reader, readable = r.log.Reader().(frameReader)
+	o.reader = r.surveyReader()
+	_, tiered := o.reader.(*tieredFrames)
 	switch s := o.survey; {
-	case !readable:
+	case o.reader == nil:
 		q.Answer(msg.Errorf(kerr.InvalidRequest, "forking partition %s of %s: it has no files that can be shared", r.spec.ID, r.spec.Topic))
 	case min(s.From, s.End) < now.LogStart || s.To > now.End:
 		q.Answer(msg.Errorf(kerr.OffsetOutOfRange, "forking partition %s of %s at offset %d: its records have the offsets %d to %d",
 			r.spec.ID, r.spec.Topic, s.End, now.LogStart, now.End))
+	case tiered:
+		host := r.host
+		host.o.Go(func() { o.Refuse(o.carryOut(host)) })
 	default:
 		r.host.startForker("survey/"+r.spec.ID.String(), o)
 	}
@@ -84,7 +90,7 @@ func (o *surveyOrder) carryOut(h *Host) (err error) {
 	return err
 }
 
-// surveyLog carries out a survey, until pause returns true after a frame. It blocks on the disk.
+// surveyLog carries out a survey, until pause returns true after a frame. It blocks on the disk, and on object storage.
 func surveyLog(r frameReader, s msg.Survey, of *replica.Spec, pause func() bool) (msg.Findings, error) {
 	surveyor := point.NewSurveyor(s)
 	for frame, err := range r.Frames(surveyor.First(), s.To) {
@@ -105,4 +111,63 @@ func surveyLog(r frameReader, s msg.Survey, of *replica.Spec, pause func() bool)
 		}
 	}
 	return surveyor.Findings(), nil
+}
+
+// surveyReader returns the frames that a survey needs, or nil if the log has no files.
+func (r *replicaActor) surveyReader() frameReader {
+	v := view{state: r.published, reader: r.log.Reader()}
+	local, ok := v.reader.(frameReader)
+	if !ok || v.state.Tier == nil {
+		return local
+	}
+	return &tieredFrames{local, v.localStart(), manifestOf(&v.state.Tier.Remote), r.host.getObjects(context.Background())}
+}
+
+// tieredFrames reads a tiered log for a survey, so it skips objects without transactions. It blocks on object storage.
+type tieredFrames struct {
+	frameReader // of the local files
+	localStart  int64
+	manifest    remote.Ref
+	get         remote.Get
+}
+
+func (t *tieredFrames) Frames(from, to int64) iter.Seq2[wal.Frame, error] {
+	return func(yield func(wal.Frame, error) bool) {
+		if from < t.localStart && !t.yieldRemote(from, min(to, t.localStart), yield) || to <= t.localStart {
+			return
+		}
+		for f, err := range t.frameReader.Frames(max(from, t.localStart), to) {
+			if errors.Is(err, wal.ErrCompacted) {
+				err = msg.ErrNotReadable // the next attempt finds the records in object storage
+			}
+			if !yield(f, err) {
+				return
+			}
+		}
+	}
+}
+
+func (t *tieredFrames) yieldRemote(from, to int64, yield func(wal.Frame, error) bool) (more bool) {
+	m, err := remote.ReadManifest(t.get, t.manifest)
+	if err != nil {
+		yield(nil, err)
+		return false
+	}
+	for o, err := range m.Objects(t.get, from) {
+		switch {
+		case err != nil:
+			yield(nil, err)
+			return false
+		case o.Start >= to:
+			return true
+		case !o.Transactional:
+			continue
+		}
+		for f, err := range o.Frames(t.get, from, to) {
+			if !yield(f, err) || err != nil {
+				return false
+			}
+		}
+	}
+	return true
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/remote"
 )
 
 // Verified is what Verify has found in the log of one partition.
@@ -44,7 +45,7 @@ func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) er
 			continue
 		}
 		v := p.(*hosted).view.Load()
-		if v.idle != nil && v.state.Size > 0 {
+		if v.idle != nil && (v.state.Size > 0 || v.state.Tier != nil) {
 			v = v.orOpened()
 		}
 		r, ok := v.reader.(verifiable)
@@ -69,9 +70,31 @@ func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) er
 			}
 			r = h.awaitRepair(ctx, p.(*hosted))
 		}
+		if err := h.verifyObjects(ctx, &v.state, pace, &done); err != nil {
+			return fmt.Errorf("verifying the objects of partition %s of %s: %w", id, v.topic, err)
+		}
 		report(done)
 	}
 	return ctx.Err()
+}
+
+// verifyObjects checks a partition's manifest and objects, at its leader only, since all replicas share them. An unavailable store is an
+// error, and no damage.
+func (h *Host) verifyObjects(ctx context.Context, s *msg.State, pace func(int64) error, done *Verified) error {
+	if s.Tier == nil || !s.Leads(h.o.Node) {
+		return nil
+	}
+	read := h.getObjects(ctx)
+	get := func(key string, at, size int64) ([]byte, error) {
+		if err := pace(size); err != nil {
+			return nil, err
+		}
+		done.Bytes += size
+		return read(key, at, size)
+	}
+	damage, err := remote.Verify(get, manifestOf(&s.Tier.Remote), s.LogStart, s.Tier.Remote.End)
+	done.Damage, done.Repaired = append(done.Damage, damage...), done.Repaired && len(damage) == 0
+	return err
 }
 
 // awaitRepair waits until a partition is read from a log without damage, and returns its reader, or nil.

@@ -29,6 +29,8 @@ type view struct {
 	idle *hosted
 	// traffic counts what consumers get. It is nil while the log is not open.
 	traffic *trafficCounter
+	// hosted is the partition. It is nil while the log is not open.
+	hosted *hosted
 }
 
 var _ msg.View = (*view)(nil)
@@ -85,17 +87,26 @@ func (v *view) Read(req msg.ReadRequest) (msg.ReadResult, error) {
 	if v.idle != nil {
 		return v.readIdle(req)
 	}
-	res, err := v.readBatches(req, limit)
+	res, err := v.readAnywhere(req, limit)
 	if v.traffic != nil {
 		res.Counter = v.traffic
 	}
+	return res, err
+}
+
+func (v *view) readLocal(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
+	res, err := v.readBatches(req, limit)
 	if err == nil && req.Isolation == msg.ReadCommitted && v.reader.HasAborted() {
-		for _, a := range v.reader.Aborted(req.Offset, res.End(req.Offset)) {
-			res.Aborted = append(res.Aborted, msg.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset,
-				LastOffset: a.LastOffset})
-		}
+		res.Aborted = convertAborted(v.reader.Aborted(req.Offset, res.End(req.Offset)))
 	}
 	return res, err
+}
+
+func convertAborted(list []wal.AbortedTransaction) (converted []msg.AbortedTransaction) {
+	for _, a := range list {
+		converted = append(converted, msg.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset, LastOffset: a.LastOffset})
+	}
+	return converted
 }
 
 func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
@@ -142,6 +153,9 @@ func noRelease() {}
 // readError gives a reader's error a Kafka error code.
 func (v *view) readError(err error) error {
 	if errors.Is(err, wal.ErrCompacted) {
+		if v.hosted != nil && v.hosted.View().State().Tier != nil {
+			return msg.ErrNotReadable // the next view knows whether the records are in object storage
+		}
 		// The file was deleted since the view was published: retention was faster than the reader.
 		return msg.Errorf(kerr.OffsetOutOfRange, "reading partition %s of %s: %v", v.id, v.topic, err)
 	}
@@ -153,7 +167,17 @@ func (v *view) OffsetForTime(ts int64, iso msg.Isolation) (msg.TimedOffset, erro
 	if err != nil {
 		return noOffset, err
 	}
-	offset, at, ok, err := v.reader.ForTime(ts, v.state.LogStart, v.state.Readable(iso))
+	local, limit := v.localStart(), v.state.Readable(iso)
+	if searchesRemotely(&v.state, local, ts) {
+		found, miss := v.remoteReader("").ForTime(ts, v.state.LogStart, min(local, limit))
+		if miss != nil {
+			return noOffset, missError(miss)
+		}
+		if found.Offset >= 0 {
+			return v.timedOffset(found.Offset, found.Timestamp, true, nil)
+		}
+	}
+	offset, at, ok, err := v.reader.ForTime(ts, local, limit)
 	return v.timedOffset(offset, at, ok, err)
 }
 
@@ -162,7 +186,17 @@ func (v *view) MaxTimestamp() (msg.TimedOffset, error) {
 	if err != nil {
 		return noOffset, err
 	}
-	offset, at, ok, err := v.reader.MaxTimestamp(v.state.LogStart, v.state.HighWatermark)
+	local := v.localStart()
+	offset, at, ok, err := v.reader.MaxTimestamp(local, v.state.HighWatermark)
+	if err == nil && searchesRemotely(&v.state, local, at) {
+		found, miss := v.remoteReader("").MaxTimestamp(v.state.LogStart)
+		if miss != nil {
+			return noOffset, missError(miss)
+		}
+		if found.Offset >= 0 && found.Timestamp >= at {
+			offset, at, ok = found.Offset, found.Timestamp, true
+		}
+	}
 	return v.timedOffset(offset, at, ok, err)
 }
 
@@ -196,7 +230,7 @@ func (v *view) EndOffsetForEpoch(epoch int32) (int32, int64) {
 	}
 	found, end, ok := v.reader.EndOffsetForTerm(uint64(epoch))
 	if !ok {
-		return epoch, s.LogStart
+		return v.remoteEndOfEpoch(epoch)
 	}
 	return int32(found), max(min(end, s.HighWatermark), s.LogStart)
 }
@@ -204,6 +238,9 @@ func (v *view) EndOffsetForEpoch(epoch int32) (int32, int64) {
 func (v *view) EpochAt(offset int64) int32 {
 	if offset < v.state.LogStart || offset >= v.state.HighWatermark {
 		return -1
+	}
+	if v.isUploaded(offset) {
+		return v.state.Tier.Remote.EpochAt(offset)
 	}
 	if v.idle != nil {
 		if epoch, ok := v.idle.epochAt(offset); ok {

@@ -150,6 +150,8 @@ type ReadRequest struct {
 	Later bool
 	// Memory, if set, is asked before a frame of more than LargeFrame bytes is read beyond MaxBytes.
 	Memory FrameMemory
+	// Principal is the name of the one whose share of the cache a read from object storage uses.
+	Principal string
 }
 
 // LargeFrame is the size above which a frame of the log is large. Its checksum covers all its batches, so it is read whole even if
@@ -215,6 +217,7 @@ type TimedOffset struct {
 
 // View reads a partition in the state in which the view was published. Its methods can be called from any goroutine.
 // They may read from disk. They don't wait for the partition's actor, unless the partition is idle and has to be opened.
+// They never wait for object storage, and return a *Miss instead.
 // Their errors have a Kafka code. Damaged data on disk is never returned; the error is KAFKA_STORAGE_ERROR.
 type View interface {
 	State() *State

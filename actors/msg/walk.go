@@ -21,7 +21,7 @@ type ReadableLog interface {
 //   - Progress: runs that end after Offset. They also cover what compaction has deleted.
 //   - The end, for the isolation level: no run and no error.
 //   - Deleted: OFFSET_OUT_OF_RANGE, as Offset is before the log start.
-//   - Not readable yet: ErrNotReadable.
+//   - Not readable yet: ErrNotReadable, which may be a *Miss.
 //
 // Any other error is a failure of the log.
 type Walk struct {
@@ -31,6 +31,7 @@ type Walk struct {
 	Isolation Isolation
 	Later     bool
 	Memory    FrameMemory
+	Principal string
 
 	// RunBytes is the maximum size of a run of several batches. With 0, a run has at most one.
 	RunBytes int
@@ -66,7 +67,7 @@ func (w Walk) Runs(log ReadableLog) iter.Seq2[Run, error] {
 // there is an error.
 func (w Walk) Read(log ReadableLog) (ReadResult, error) {
 	read, err := log.Read(ReadRequest{Offset: w.Offset, MaxBytes: w.MaxBytes, AtLeastOne: true, Isolation: w.Isolation, Later: w.Later,
-		Memory: w.Memory})
+		Memory: w.Memory, Principal: w.Principal})
 	if err != nil {
 		return ReadResult{}, err
 	}

@@ -61,6 +61,8 @@ type fetchPart struct {
 	opening                             bool // the partition is idle, and has records that are read when it is open
 	omit                                bool // leave it out of the answer: the session's client knows all of it
 
+	miss *msg.Miss // its records are in object storage (01_fetch_remote.go)
+
 	diverges       bool
 	divergingEpoch int32
 	divergingEnd   int64
@@ -238,6 +240,7 @@ func (f *fetch) readAll(a *fetchAnswer) (final bool) {
 		if i == 0 || p.topic != f.parts[i-1].topic || p.id != f.parts[i-1].id {
 			topic, refused = f.findTopic(image, p)
 		}
+		p.miss = nil
 		err := refused
 		if err == nil {
 			err = f.readPart(image, topic, p, a)
@@ -366,6 +369,7 @@ func (f *fetch) register() {
 		w.Wake() // wakeFetches may have come before the waiter was there
 		return
 	}
+	f.awaitLoads(w)
 	if f.session != nil {
 		f.session.await(f, w)
 		return
@@ -413,6 +417,7 @@ func (f *fetch) answer(a *fetchAnswer) {
 	}
 	f.stopWaiting()
 	f.openForNextFetch()
+	f.reportFailedLoads()
 	a.large = f.large
 	for i := range f.parts {
 		read := &f.parts[i].read

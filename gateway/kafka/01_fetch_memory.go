@@ -49,8 +49,12 @@ func (f *fetch) readRecords(p *fetchPart, view msg.View, a *fetchAnswer) *kerr.E
 		return nil
 	}
 	read, err := view.Read(msg.ReadRequest{Offset: p.request.offset, MaxBytes: granted, AtLeastOne: first, Isolation: f.isolation,
-		Sections: f.call.Connection().CanSendFiles(), Later: true, Memory: f})
+		Sections: f.call.Connection().CanSendFiles(), Later: true, Memory: f, Principal: f.call.Client().Principal.Name})
 	a.memory.Correct(min(read.Bytes, max(granted, msg.LargeFrame)) - granted) // what exceeds that is a file or reserved
+	if miss := msg.MissOf(err); miss.Loading() || miss != nil && f.deadline == nil {
+		p.miss = miss
+		return nil
+	}
 	if err != nil {
 		return kerr.TypedErrorForCode(msg.Code(err))
 	}

@@ -18,7 +18,7 @@ import (
 // A search by timestamp finds the first record with at least that timestamp, also inside a batch. If there is none,
 // the offset is -1, not the log end. The same holds for the greatest timestamp if its record is in an open transaction, and
 // the client reads committed records only. A partition that the request names twice gets one result, with INVALID_REQUEST,
-// as in Kafka. There is no tiered storage: the local log is the whole log, and requests for tiered offsets find none.
+// as in Kafka. A search may wait for object storage (02_list_offsets_remote.go).
 func init() { register(1, 11, (*Server).listOffsets) }
 
 // Special timestamps, which select an offset in another way than by time.
@@ -42,6 +42,7 @@ func (s *Server) listOffsets(c *conn.Call, req *kmsg.ListOffsetsRequest) {
 	if s.lookUpKey(c, req, resp) {
 		return
 	}
+	listing := &offsetListing{server: s, call: c, req: req, resp: resp}
 	image, counts := s.Image(), countNamedPartitions(req)
 	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, 0, len(req.Topics))
 	for i := range req.Topics {
@@ -50,27 +51,24 @@ func (s *Server) listOffsets(c *conn.Call, req *kmsg.ListOffsetsRequest) {
 		out.Topic = requested.Topic
 		out.Partitions = make([]kmsg.ListOffsetsResponseTopicPartition, 0, len(requested.Partitions))
 		for j := range requested.Partitions {
-			p := kmsg.NewListOffsetsResponseTopicPartition()
-			p.Partition = requested.Partitions[j].Partition
-			found, err := noOffset, error(kerr.InvalidRequest)
-			switch name := (namedPartition{requested.Topic, p.Partition}); counts[name] {
-			case answeredAlready:
+			name := namedPartition{requested.Topic, requested.Partitions[j].Partition}
+			if counts[name] == answeredAlready {
 				continue
-			case 1:
-				found, err = s.listOffset(req, topic, &requested.Partitions[j])
-			default:
-				counts[name] = answeredAlready
 			}
-			p.Timestamp, p.Offset, p.LeaderEpoch = found.Timestamp, found.Offset, found.Epoch
-			p.ErrorCode = msg.Code(err)
-			c.Failed(p.ErrorCode)
-			out.Partitions = append(out.Partitions, p)
+			out.Partitions = append(out.Partitions, kmsg.NewListOffsetsResponseTopicPartition())
+			p := offsetLookup{topic: topic, requested: &requested.Partitions[j], result: &out.Partitions[len(out.Partitions)-1]}
+			p.result.Partition = name.number
+			if counts[name] > 1 {
+				counts[name], p.result.ErrorCode = answeredAlready, kerr.InvalidRequest.Code
+			} else if !listing.look(&p) {
+				listing.waiting = append(listing.waiting, new(p))
+			}
 		}
 		if len(out.Partitions) > 0 {
 			resp.Topics = append(resp.Topics, out)
 		}
 	}
-	c.Reply(resp)
+	listing.proceed()
 }
 
 type namedPartition struct {
@@ -121,10 +119,12 @@ func findOffset(view msg.View, timestamp int64, isolation msg.Isolation) (msg.Ti
 	case latestTimestamp:
 		offset, err := state.Latest(isolation)
 		return msg.TimedOffset{Offset: offset, Timestamp: -1, Epoch: state.Epoch}, err
-	case earliestTimestamp, earliestLocalTimestamp:
+	case earliestLocalTimestamp:
+		return msg.TimedOffset{Offset: state.LocalStart(), Timestamp: -1, Epoch: view.EpochAt(state.LocalStart())}, nil
+	case earliestTimestamp:
 		return msg.TimedOffset{Offset: state.LogStart, Timestamp: -1, Epoch: view.EpochAt(state.LogStart)}, nil
 	case latestTieredTimestamp, earliestPendingUploadTimestamp:
-		return noOffset, nil
+		return tieredOffset(view, timestamp == earliestPendingUploadTimestamp), nil
 	case maxTimestamp:
 		return view.MaxTimestamp()
 	default:

@@ -8,5 +8,8 @@
 // later manifests share (manifest.go). All three are immutable, and have a key that is never used again (key.go). Each contains its own key
 // and checksums, so nothing that a store returns is trusted.
 //
+// Consumers read blocks (read.go) and search by time (search.go) through the node's one cache (cache.go). They never block: they get a
+// Miss, while a job loads what they need (cache_load.go). Jobs block only in the store, so the simulator can run them.
+//
 // The package must not decide what is uploaded, committed or deleted.
 package remote

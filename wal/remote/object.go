@@ -59,9 +59,9 @@ type block struct {
 
 // abortedRange is an aborted transaction, from its first record to its marker.
 type abortedRange struct {
-	ProducerID int64 `json:"producer"`
-	First      int64 `json:"first"`
-	Last       int64 `json:"last"`
+	ProducerID int64
+	First      int64
+	Last       int64
 }
 
 func appendAborted(to []abortedRange, list []wal.AbortedTransaction) []abortedRange {
@@ -225,18 +225,4 @@ func (o Object) Frames(get Get, from, to int64) iter.Seq2[wal.Frame, error] {
 			}
 		}
 	}
-}
-
-// VerifyObject reads and checks every byte of an object, one block at a time.
-func VerifyObject(get Get, o Object) error {
-	f, err := ReadFooter(get, o)
-	if err != nil {
-		return err
-	}
-	for _, b := range f.blocks {
-		if _, err := readBlock(get, o.Key, b); err != nil {
-			return err
-		}
-	}
-	return nil
 }

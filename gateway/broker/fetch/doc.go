@@ -2,7 +2,7 @@
 // read_committed, without those of aborted transactions.
 //
 //	Here    local.go     reads at once, if this node leads the partition. It is for actors, which decode what they get
-//	Await   wait.go      tells such an actor when to read again
+//	Await   wait.go      tells such an actor when to read again: after new records, or a load from object storage
 //	Read    read.go      does both in the background, or calls the leader (remote.go), which does them there
 //	        rack.go      lets Read try a follower in this node's rack first
 //	Fetch   fetched.go   waits for Read, and decodes within the memory of an HTTP request (records.go)

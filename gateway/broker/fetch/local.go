@@ -49,7 +49,8 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	if err != nil || q.MaxBytes == 0 || result.AtEnd() {
 		return result, true
 	}
-	result.Batches, err = msg.Walk{Offset: offset, MaxBytes: q.MaxBytes, Isolation: q.Isolation, Memory: m, Consumed: true}.Read(view)
+	result.Batches, err = msg.Walk{Offset: offset, MaxBytes: q.MaxBytes, Isolation: q.Isolation, Memory: m, Consumed: true,
+		Principal: m.principal.Name}.Read(view)
 	if errors.Is(err, msg.ErrNotReadable) && m.denied {
 		err = ErrNoMemory
 	}
@@ -74,6 +75,9 @@ func offsetOf(view msg.View, q *Request) (int64, error) {
 		return *start.Offset, nil
 	case start.Time != nil:
 		found, err := view.OffsetForTime(*start.Time, isolation)
+		if errors.Is(err, msg.ErrNotReadable) {
+			return state.LogStart, err // a client that continues there skips nothing
+		}
 		if err != nil || found.Offset < 0 {
 			return state.Readable(isolation), err
 		}

@@ -168,7 +168,7 @@ func (o *operation) beginHere() {
 func (o *operation) attempt() {
 	m := o.reader.memoryFor(o.client, &o.q)
 	result := o.readLog(m)
-	if result.AtEnd() && o.await(&result) {
+	if (result.AtEnd() || result.Loading()) && o.await(&result) {
 		return
 	}
 	size := result.Batches.Bytes // what is filtered out stays in memory, too
@@ -199,12 +199,9 @@ func (o *operation) readLog(m *memory) (result Result) {
 // await has the next attempt made when there may be records. It returns false if the read must not wait.
 func (o *operation) await(seen *Result) bool {
 	r := o.reader
-	if o.q.Wait = o.until.Sub(r.o.Clock.Now()); o.q.Wait <= 0 {
-		return false
-	}
-	o.q.Start = model.Start{Offset: new(seen.Status.Offset)} // for "latest", the records from now on
+	o.q.Wait = o.until.Sub(r.o.Clock.Now())
 	id := o.q.id()
-	w := r.Await(o.client, &o.q, &seen.Status, func(err error) {
+	w := r.Await(o.client, &o.q, seen, func(err error) {
 		if err != nil {
 			o.cancel(err)
 		}
@@ -233,7 +230,7 @@ func (o *operation) call(transport Transport, node msg.NodeID) {
 	if o.q.isLookup() {
 		timeout = lookupTimeout
 	}
-	w := r.watch(o.client, &o.q, node, o.cancel)
+	w := r.watch(o.client, &o.q, node, o.q.Wait, o.cancel)
 	o.onCancel(transport.Read(o.client, &o.q, node, timeout, m.keep, func(result Result) {
 		w.Stop()
 		if err := cmp.Or(o.cancelled(), w.denial()); err != nil {

@@ -174,7 +174,7 @@ func TestPartitionKeepsNothingOfAWaitThatHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, client := newCluster(t), &auth.Client{Principal: ann.Principal}
 		kept := weak.Make(client)
-		c.nodes[1].Await(client, &Request{Topic: "t", TopicID: topicID, Wait: time.Second}, &model.FetchStatus{}, func(error) {})
+		c.nodes[1].Await(client, &Request{Topic: "t", TopicID: topicID, Wait: time.Second}, &Result{}, func(error) {})
 		time.Sleep(time.Minute)
 		runtime.GC()
 		if got := kept.Value(); got != nil || len(c.waiters) != 1 {

@@ -33,6 +33,8 @@ type Request struct {
 	InRack bool
 	// atFollower means that the read is for a follower, and not for the leader.
 	atFollower bool
+	// loadUntil is when the read stops waiting for object storage. It is zero until the first such wait.
+	loadUntil time.Time
 
 	// Admitted is set by callers that authorize the read and charge its quota themselves, as what they send is not the batches.
 	Admitted Admission
@@ -125,6 +127,9 @@ func (r *Result) Runs() iter.Seq2[msg.Run, error] {
 
 // AtEnd reports whether the leader had nothing to read.
 func (r *Result) AtEnd() bool { return r.Err == nil && r.Status.Offset >= r.Status.End }
+
+// Loading reports whether the read has failed only because its records are on their way from object storage.
+func (r *Result) Loading() bool { return msg.MissOf(r.Err).Loading() }
 
 // Release returns the memory of the batches. It may be called again.
 func (r *Result) Release() {

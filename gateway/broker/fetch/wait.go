@@ -23,6 +23,8 @@ const (
 	// checkInterval is the interval of checkLeaders, and leaseGrace how long a lease may have lapsed there: it is often renewed late.
 	checkInterval = 250 * time.Millisecond
 	leaseGrace    = 500 * time.Millisecond
+	// loadWait is how long a read waits for object storage at least. It is less than lookupTimeout.
+	loadWait = 4 * time.Second
 )
 
 // watchKey is a partition, and the node at which reads wait for it. That is NoNode if it was not known.
@@ -68,28 +70,52 @@ func (of *waiter) Wake() {
 
 func (of *waiter) Expired() bool { return of.Load() == nil }
 
-// Await calls wake once, on any goroutine and possibly before it returns: with nil when the partition has changed since a result of Here
-// with this status, or q.Wait has passed, and otherwise with the reason why the read has failed. wake must not block. Await returns
-// nil, and never calls wake, if too many of the principal's reads wait.
-func (r *Reader) Await(c *auth.Client, q *Request, seen *model.FetchStatus, wake func(error)) *Wait {
-	w := r.watch(c, q, r.o.Node, wake)
+// Await is for a result of Here that is AtEnd or Loading, and prepares q for the next attempt. It calls wake once, on any goroutine and
+// possibly before it returns: with nil when that attempt is due, and otherwise with the reason why the read has failed. wake must not
+// block. Await returns nil, and never calls wake, if the read's time is over or too many of the principal's reads wait.
+func (r *Reader) Await(c *auth.Client, q *Request, seen *Result, wake func(error)) *Wait {
+	if seen.Loading() {
+		return r.awaitLoad(c, q, msg.MissOf(seen.Err), wake)
+	}
+	if q.Wait <= 0 {
+		return nil
+	}
+	s := &seen.Status
+	q.Start = model.Start{Offset: new(s.Offset)} // for "latest", the records from now on
+	w := r.watch(c, q, r.o.Node, q.Wait, wake)
 	if w == nil {
 		return nil
 	}
 	p, here := r.o.Directory.Partition(q.id())
-	if !here || p.Post(&msg.Wait{Offset: seen.End, Isolation: q.Isolation, Epoch: seen.LeaderEpoch, Waiter: w.waiter}) != nil {
+	if !here || p.Post(&msg.Wait{Offset: s.End, Isolation: q.Isolation, Epoch: s.LeaderEpoch, Waiter: w.waiter}) != nil {
 		w.end(ErrLeaderMoves)
 	}
 	return w
 }
 
+// awaitLoad waits for object storage, also without q.Wait: the records exist, and clients don't know where they are.
+func (r *Reader) awaitLoad(c *auth.Client, q *Request, miss *msg.Miss, wake func(error)) *Wait {
+	now := r.o.Clock.Now()
+	if q.loadUntil.IsZero() {
+		q.loadUntil = now.Add(max(q.Wait, loadWait))
+	}
+	if !now.Before(q.loadUntil) {
+		return nil
+	}
+	w := r.watch(c, q, r.o.Node, q.loadUntil.Sub(now), wake)
+	if w != nil {
+		miss.Notify(w.waiter)
+	}
+	return w
+}
+
 // watch begins a wait at a leader. One at this node takes slots, and has a timer.
-func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, wake func(error)) *Wait {
+func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, limit time.Duration, wake func(error)) *Wait {
 	w := &Wait{reader: r, key: watchKey{q.id(), leader, q.atFollower}, client: c, topic: q.Topic, rule: q.rule(),
 		admitted: q.Admitted, wake: wake, waiter: &waiter{}}
 	w.waiter.Store(w)
 	r.mu.Lock()
-	closed, added := r.closed, r.add(w, q.Wait)
+	closed, added := r.closed, r.add(w, limit)
 	r.mu.Unlock()
 	switch {
 	case !added:

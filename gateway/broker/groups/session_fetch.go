@@ -49,6 +49,8 @@ func (s *session) fetch(now time.Time, f *member.Fetch) {
 		s.fetchElsewhere(now, f, q)
 	} else if result := s.readHere(f, q); result.AtEnd() && f.MaxBytes > 0 && f.Wait > 0 {
 		s.waitHere(now, f, p, &result.Status)
+	} else if result.Loading() {
+		s.fetchElsewhere(now, f, q)
 	} else {
 		s.receive(now, f, &result)
 	}
@@ -147,7 +149,7 @@ func (*fetchedElsewhere) Bytes() int { return 0 }
 // Refuse releases the result of a session that has ended.
 func (e *fetchedElsewhere) Refuse(error) { e.Release() }
 
-// fetchElsewhere sends a fetch to a partition's leader on another node.
+// fetchElsewhere reads in the background: from a partition's leader on another node, or from object storage.
 func (s *session) fetchElsewhere(now time.Time, f *member.Fetch, q fetch.Request) {
 	w := &waiting{fetch: f}
 	w.cancel = s.g.o.Reader.Read(s.from.checked(), q, func(result fetch.Result) {

@@ -56,7 +56,8 @@ func (q *Queue) installWindow(read *window, epoch int32, err error) {
 }
 
 // readWindow reads the ids of a partition's last records. It treats all of them as if they had arrived now: their time
-// of arrival is not known, because records may have timestamps of their own.
+// of arrival is not known, because records may have timestamps of their own. It reads only local files, which are kept for
+// message.id.window.ms, so producers never wait for object storage.
 //
 // It does not use package fetch, which drops markers and takes a transaction for committed unless it is listed as aborted. Here an id
 // counts only with its commit marker, or a message could be dropped as the duplicate of an aborted record. The ids of open transactions
@@ -65,7 +66,7 @@ func readWindow(view msg.View, config *msg.TopicConfig, now time.Time, m *memory
 	r := newWindowReader(now, m)
 	r.window.ofCopy = config.StoredBatches
 	s := view.State()
-	for at := max(s.LogStart, s.HighWatermark-config.MessageIDCount); at < s.HighWatermark; {
+	for at := max(s.LocalStart(), s.HighWatermark-config.MessageIDCount); at < s.HighWatermark; {
 		next, err := r.readPart(view, at)
 		if err != nil {
 			return nil, err

@@ -75,10 +75,15 @@ func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, er
 	memory := &frameMemory{a.o.Memory.For(p.principal)}
 	defer memory.Release()
 	walk := msg.Walk{Offset: offset, MaxBytes: windowBytes, Isolation: a.config.Isolation, Later: true, Memory: memory,
-		RunBytes: windowBytes, Consumed: true}
+		RunBytes: windowBytes, Consumed: true, Principal: p.principal.Name}
 	w := &window{from: offset, to: offset}
 	for run, err := range walk.Runs(view) {
 		if errors.Is(err, msg.ErrNotReadable) {
+			if miss := msg.MissOf(err); miss != nil && miss.Failure != nil {
+				p.problem = err.Error()
+				a.wake(a.now.Add(10 * tickSpacing)) // not retrySoon, which keeps fetches beyond their wait
+				return nil, errLater
+			}
 			break
 		}
 		if err != nil {

@@ -36,6 +36,10 @@ type partition struct {
 	// acksOnly is set if only acknowledgements have asked for it. These create no state.
 	acksOnly bool
 	used     time.Time
+	// startTime is where a group without state begins, if that is by duration. It is fixed, since a search may take several attempts.
+	// stateless means that the coordinator has no state, so that the search is needed.
+	startTime int64
+	stateless bool
 	// problem is why records could not be read.
 	problem string
 	blocker blocker

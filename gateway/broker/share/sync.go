@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -102,8 +103,13 @@ func (a *actor) sendLoads() {
 			return view == nil
 		}
 		start, err := a.firstOffset(p, view)
-		if err == nil {
-			one := msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart, Existing: p.acksOnly}
+		searching := errors.Is(err, msg.ErrNotReadable)
+		if searching && p.stateless {
+			a.retrySoon(p)
+			return false
+		}
+		if err == nil || searching { // a group that has a state does not wait for object storage
+			one := msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart, Existing: p.acksOnly || searching}
 			if !a.isLegacy() {
 				one.Yielded = new(p.handover.yielded)
 			}
@@ -132,7 +138,8 @@ func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
 		a.awaitLog(p, state.LogStart) // opens it
 		return 0, errLater
 	case a.config.Back > 0 && !state.Idle:
-		found, err := view.OffsetForTime(max(0, a.now.Add(-a.config.Back).UnixMilli()), a.config.Isolation)
+		p.startTime = cmp.Or(p.startTime, max(0, a.now.Add(-a.config.Back).UnixMilli()))
+		found, err := view.OffsetForTime(p.startTime, a.config.Isolation)
 		if err != nil || found.Offset >= 0 {
 			return found.Offset, err
 		}
@@ -158,6 +165,7 @@ func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, fai
 			continue
 		case err != nil && (passes(err) || got.Existing && !p.acksOnly):
 			a.sync.unloaded, retried = append(a.sync.unloaded, p), err
+			p.stateless = !passes(err)
 			continue
 		case err != nil && got.Existing:
 			err = errLockEnded

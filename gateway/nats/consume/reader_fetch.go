@@ -35,11 +35,13 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	result, _ := reads.Here(q.from, &q.read) // it has an error if the leader has just moved
 	s, err, passedOn := &result.Status, cmp.Or(recreated, result.Err), false
 	switch q.read.Wait = q.until.Sub(now); {
+	case recreated == nil && result.Loading():
+		passedOn = r.await(q, &result)
 	case err != nil || q.read.MaxBytes == 0:
 	case !result.AtEnd():
 		passedOn, err = r.sendRead(q, &result)
 	case q.read.Wait > 0:
-		passedOn = r.await(q, s)
+		passedOn = r.await(q, &result)
 	}
 	if !passedOn {
 		s.Error = model.ErrorOf(err)
@@ -66,9 +68,8 @@ func (r *reader) admit(q *fetchRequest) error {
 	return nil
 }
 
-// await keeps a fetch until the broker ends its wait. It returns false if too many wait.
-func (r *reader) await(q *fetchRequest, seen *model.FetchStatus) bool {
-	q.read.Start = model.Start{Offset: &seen.Offset} // for "latest", the records committed from now on
+// await keeps a fetch until the broker ends its wait. It returns false if the fetch must not wait.
+func (r *reader) await(q *fetchRequest, seen *fetch.Result) bool {
 	wait := r.c.o.Broker.Reader().Await(q.from, &q.read, seen, func(err error) {
 		_ = r.ref.Post(fetchWoken{q, err}) // an error means that the reader has stopped, and rejects the fetch
 	})

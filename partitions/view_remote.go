@@ -1,0 +1,135 @@
+package partitions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/remote"
+)
+
+// defaultCacheMemory is the default of HostOptions.CacheMemory.
+const defaultCacheMemory = 256 << 20
+
+var errNoObjectStore = errors.New("this node has no object store: start it with the same one as the others")
+
+// getObjects returns how to read from object storage, also on a node that was started without it.
+func (h *Host) getObjects(ctx context.Context) remote.Get {
+	if h.o.Objects == nil {
+		return func(string, int64, int64) ([]byte, error) { return nil, errNoObjectStore }
+	}
+	return remote.From(ctx, h.o.Objects)
+}
+
+func (h *Host) newCache() *remote.Cache {
+	clock := h.o.System.Clock()
+	log := h.o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute}) // consumers retry as often as they like
+	return remote.NewCache(remote.CacheOptions{
+		Get: h.getObjects(context.Background()), Bytes: cmp.Or(h.o.CacheMemory, defaultCacheMemory), Go: h.o.Go, Now: clock.Now,
+		After: func(d time.Duration, f func()) { clock.AfterFunc(d, f) },
+		Failed: func(err error) {
+			if remote.IsLost(err) {
+				log.Error().Err(err).Msg("an object is corrupt or missing, and its consumers can't advance: restore it in the object store")
+			} else {
+				log.Warn().Err(err).Msg("reading from object storage failed: consumers of old records wait")
+			}
+		},
+	})
+}
+
+// CacheStats describes the reads from object storage.
+func (h *Host) CacheStats() remote.CacheStats { return h.cache.Stats() }
+
+func manifestOf(l *msg.RemoteLog) remote.Ref {
+	return remote.Ref{Key: l.Manifest, Size: l.ManifestSize}
+}
+
+// isUploaded reports whether object storage has an offset of the log.
+func (v *view) isUploaded(offset int64) bool {
+	return v.state.Tier != nil && offset < v.state.Tier.Remote.End
+}
+
+// localStart returns the offset from which on the view's reader is used. That reader would skip what it lacks, and may be newer than
+// the state.
+func (v *view) localStart() int64 {
+	start := v.state.LocalStart()
+	if v.isUploaded(start) && v.reader.TermAt(start) == 0 {
+		return v.state.Tier.Remote.End
+	}
+	return start
+}
+
+func (v *view) remoteReader(principal string) remote.Reader {
+	l := &v.state.Tier.Remote
+	return remote.Reader{Cache: v.hosted.host.cache, Log: v.hosted, Manifest: manifestOf(l), End: l.End, Principal: principal}
+}
+
+func missError(m *remote.Miss) error {
+	return &msg.Miss{Failure: m.Failure, Notify: func(w msg.Waiter) { m.Notify(w) }}
+}
+
+// readAnywhere reads local files if possible. Object storage also stands in for one that is corrupt, or was dropped a moment ago.
+func (v *view) readAnywhere(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
+	if !v.isUploaded(req.Offset) {
+		return v.readLocal(req, limit)
+	}
+	if req.Offset >= v.localStart() {
+		if res, err := v.readLocal(req, limit); err == nil {
+			return res, nil
+		}
+	}
+	res := msg.ReadResult{Release: noRelease}
+	got, miss := v.remoteReader(req.Principal).Read(req.Offset, limit, req.MaxBytes, req.AtLeastOne)
+	switch {
+	case miss != nil:
+		return res, missError(miss)
+	case got.Bytes == 0 && (got.Next >= limit || !v.isUploaded(got.Next)): // a gap, from when the topic was compacted
+		req.Offset = got.Next
+		return v.readLocal(req, limit)
+	case got.Bytes > max(req.MaxBytes, msg.LargeFrame) && req.Memory != nil && !req.Memory.ReserveFrame(got.Bytes):
+		return res, nil
+	}
+	res.Chunks, res.Bytes = got.Chunks, got.Bytes
+	if req.Isolation == msg.ReadCommitted && got.Bytes > 0 {
+		res.Aborted = withForkAborts(convertAborted(got.Aborted), v.state.Tier.Remote.Aborted, req.Offset, got.Next)
+	}
+	return res, nil
+}
+
+// withForkAborts adds the transactions that forks have aborted to those of an object, for the offsets from from up to to.
+func withForkAborts(list, ofForks []msg.AbortedTransaction, from, to int64) []msg.AbortedTransaction {
+	for _, a := range ofForks {
+		list = slices.DeleteFunc(list, func(b msg.AbortedTransaction) bool { return b.FirstOffset == a.FirstOffset })
+		if a.FirstOffset < to && a.LastOffset >= from {
+			list = append(list, a)
+		}
+	}
+	slices.SortFunc(list, func(a, b msg.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	return list
+}
+
+// searchesRemotely reports whether a record that is only in object storage may have a timestamp of at least ts.
+func searchesRemotely(s *msg.State, localStart, ts int64) bool {
+	return s.LogStart < localStart && s.LogStart < s.Tier.Remote.End && ts <= s.Tier.Remote.NewestTime
+}
+
+// remoteEndOfEpoch is EndOffsetForEpoch for an epoch before all those in local files.
+func (v *view) remoteEndOfEpoch(epoch int32) (found int32, end int64) {
+	s := &v.state
+	if !v.isUploaded(s.LogStart) {
+		return epoch, s.LogStart
+	}
+	end = s.Tier.Remote.End
+	for _, e := range slices.Backward(s.Tier.Remote.Epochs) {
+		if e.Epoch <= epoch {
+			return e.Epoch, max(end, s.LogStart)
+		}
+		end = e.Offset
+	}
+	return epoch, s.LogStart
+}
