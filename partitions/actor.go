@@ -130,6 +130,9 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Logger:         c.Log(),
 		Expired:        r.reportExpired,
 	}, c.Now())
+	if err == nil && r.owner().Forgot && !core.Quarantined() {
+		r.reportRollback()
+	}
 	if err == nil && r.assigned != nil {
 		core.Assign(r.assigned, c.Now())
 	}

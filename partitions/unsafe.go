@@ -27,7 +27,15 @@ func (r *replicaActor) recoverUnsafe(c *actors.Context, q *msg.RecoverUnsafe) {
 		q.Answer(err)
 		return
 	}
+	r.reportRollback()
 	r.becomeOnlyVoter(c, q, rd)
+}
+
+// reportRollback reports that this replica continues with a log that may have lost entries. That suspends the deletion of objects.
+func (r *replicaActor) reportRollback() {
+	if o := &r.host.o; o.Objects != nil && o.Recovered != nil {
+		o.Recovered(r.spec.ID, replica.Recovered{Voters: []uint64{r.spec.Self}})
+	}
 }
 
 // continueAlone continues alone when the only other voter will never vote again. If this replica still knows a leader,

@@ -168,6 +168,7 @@ type RecoverUnsafe struct{ Completion }
 
 // PartitionRecovered reports that a partition's group continues without the members that an unsafe recovery has banned.
 // The leader's node sends it once in each of the leader's terms. It has no effect if the change is already known.
+// Without Banned, it reports that an only replica continues with a log that may have lost entries.
 type PartitionRecovered struct {
 	Completion
 	Partition TopicPartition `json:"Partition"`

@@ -14,6 +14,8 @@ type PreparedTopic struct {
 	// Incarnations are those of the nodes with prepared logs, from before these were made. A node that was started again
 	// since may have deleted them.
 	Incarnations map[NodeID]string `json:"incarnations"`
+	// Marks is CollectorState.Marks from before the logs were made. A later mark has not seen the objects that they share.
+	Marks int64 `json:"marks,omitempty"`
 	// AutoFactor is set if the partitions get up to three replicas as nodes join.
 	AutoFactor bool `json:"autoFactor,omitempty"`
 }

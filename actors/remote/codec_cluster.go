@@ -23,6 +23,12 @@ func clusterRequests() []codec {
 				q.Report = report
 				return nil
 			}),
+		newEmptyCodec[msg.AlterCollector]("AlterCollector", 1, toController),
+		newCodec("ReportObjects", 1, toActor(msg.CollectorName), func(q *msg.ReportObjects) []msg.ObjectReport { return q.Reports },
+			func(q *msg.ReportObjects, reports []msg.ObjectReport) error {
+				q.Reports = reports
+				return nil
+			}),
 		newCodec("DescribeQuorum", 1, toController, quorumDescriptionOf, setQuorumDescription),
 		newCodec("FindAnswer", 1, toController, foundAnswerOf, setFoundAnswer),
 		newCodec("DescribePartition", 1, toPartition, partitionDescriptionOf, setPartitionDescription),

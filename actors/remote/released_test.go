@@ -18,13 +18,14 @@ import (
 var release = flag.String("release", "", "record a request of each type, as release `COMMIT`")
 
 // unreleased are the requests that no release knows yet. Empty it when you record a release.
-var unreleased = []string{"ReportStore", "ReadHorizons", "ReadLoad", "ReleasePartitions", "DescribeBalance"}
+var unreleased = []string{"ReportStore", "ReadHorizons", "ReadLoad", "ReleasePartitions", "DescribeBalance",
+	"AlterCollector", "ReportObjects"}
 
 // actorNames has a name of each kind of actor that accepts requests from other nodes.
 var actorNames = []string{
 	msg.ControllerName, msg.PartitionName(msg.TopicPartition{Topic: msg.TopicID{1}, Partition: 7}), msg.GroupCoordinator(7),
 	msg.TransactionCoordinator(7), msg.ReadersName, msg.SchemasName, msg.KafkaName, msg.MetricsName, msg.LogsName, msg.LinksName,
-	msg.LoadName,
+	msg.LoadName, msg.CollectorName,
 }
 
 func TestReleasedRequestsAreAllRecorded(t *testing.T) {

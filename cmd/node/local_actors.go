@@ -23,6 +23,7 @@ type localActors struct {
 	transactions     *statelog.Coordinators
 	transactionMeter txn.Meter
 	schedulers       *delay.Schedulers
+	collector        garbageCollector
 	// admin sends requests to the controller. See adminClient.
 	admin *admin.Client
 }

@@ -177,6 +177,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 			links.Changed()
 		}
 		n.followCoordinators(i)
+		n.startCollector(i)
 		n.actors.schedulers.Follow(i, c.Created, c.Reconfigured, c.Deleted, c.Moved)
 		n.actors.replicas.Remove(c.Deleted)
 		n.forgetLeaders(c.Deleted)
@@ -206,6 +207,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.authority.Confirm(n.o.Clock.Now())
 	n.quotas.Apply(i)
 	n.followCoordinators(i)
+	n.startCollector(i)
 	close(n.startup.upToDate)
 	n.watchStore(markerRetry)
 	n.actors.schedulers.Follow(i, i.Topics())

@@ -108,7 +108,7 @@ func (n *Node) registerMetrics() {
 		directoryCollector{n},
 		clusterLinkCollector{n},
 		delayCollector{n},
-		misplacedCollector{n},
+		misplacedCollector{n}, garbageMeter{n},
 	)
 	if n.o.TLS != nil {
 		n.registry.MustRegister(n.newExpiryGauge())

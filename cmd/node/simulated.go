@@ -41,6 +41,8 @@ type dependencies struct {
 	updatePeers func(*metadata.Image)
 	// shown has the contract of partitions.HostOptions.Published.
 	shown func(msg.TopicPartition)
+	// marked has the contract of collector.Options.Marked.
+	marked func(isGarbage func(key string) bool)
 	// assertionFailed has the contract of actors.Options.AssertionFailed.
 	assertionFailed func(actor string, failure error)
 }
@@ -107,6 +109,8 @@ type Environment struct {
 	Announce func(to msg.NodeID, frame []byte) bool
 	// Shown is called for each view that a partition publishes, on the partition's step.
 	Shown func(msg.TopicPartition)
+	// Marked is called with the result of each search for garbage in the object store.
+	Marked func(isGarbage func(key string) bool)
 	// AssertionFailed is called for each failed assertion, on the step of its actor.
 	AssertionFailed func(actor string, failure error)
 }
@@ -140,7 +144,7 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 		frames:    s.Frames,
 		transport: s.Transport(func() *partitions.Host { return n.actors.host }),
 		actors:    s.Actors, updatePeers: func(*metadata.Image) {},
-		shown: s.Shown, assertionFailed: s.AssertionFailed,
+		shown: s.Shown, marked: s.Marked, assertionFailed: s.AssertionFailed,
 		broker: func() *broker.Broker { // otherwise only a client that connects opens it
 			(&Simulated{n}).Kafka()
 			return n.gateways.broker.Load()

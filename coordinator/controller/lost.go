@@ -15,6 +15,10 @@ import (
 // partitionRecovered decides PartitionRecovered. The replicas that the recovery excluded are dropped from the partition
 // and replaced.
 func (r *round) partitionRecovered(q *msg.PartitionRecovered) {
+	if len(q.Banned) == 0 {
+		r.noteRollback(q.Partition)
+		return
+	}
 	if q.Partition.Topic == msg.MetadataTopicID {
 		r.quorumRecovered(q)
 		return
@@ -46,6 +50,7 @@ func (r *round) partitionRecovered(q *msg.PartitionRecovered) {
 		}
 	}
 	target, issued := r.replaceLost(target, banned)
+	r.noteRollback(q.Partition)
 	r.grant(q, append(issued,
 		metadata.PartitionMoved{Topic: q.Partition.Topic, Number: q.Partition.Partition, Replicas: survivors},
 		metadata.PartitionMoving{Topic: q.Partition.Topic, Number: q.Partition.Partition, Target: target})...)
@@ -68,6 +73,7 @@ func (r *round) quorumRecovered(q *msg.PartitionRecovered) {
 	if next == r.image().NextRaftID() {
 		return
 	}
+	r.noteRollback(q.Partition)
 	r.grant(q, metadata.RaftIDsIssued{Next: next}, metadata.QuorumChanged{Quorum: quorum})
 }
 
@@ -80,6 +86,7 @@ func (r *round) quorumMemberLost(q *msg.ReplicaLost) {
 	}
 	next := r.image().NextRaftID()
 	quorum[at] = metadata.Quorum{Node: quorum[at].Node, Directory: quorum[at].Directory, RaftID: next}
+	r.noteOlderDisk(quorum[at].Node)
 	r.grant(q, metadata.RaftIDsIssued{Next: next + 1}, metadata.QuorumChanged{Quorum: quorum})
 }
 

@@ -48,7 +48,7 @@ func (r *round) checkPrepared(t *msg.NewTopic) error {
 			}
 		}
 	}
-	return nil
+	return r.checkNoMarkSince(t)
 }
 
 // preparedPartitionRecords returns the records that create partitions with the logs that their founders have. Replicas on

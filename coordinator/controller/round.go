@@ -91,6 +91,8 @@ func (r *round) decideKind(q request) {
 		r.alterTokens(q)
 	case *msg.AlterLink:
 		r.alterLink(q)
+	case *msg.AlterCollector:
+		r.alterCollector(q)
 	case *msg.AllocateProducerIDs:
 		r.allocateProducerIDs(q)
 	case *msg.RegisterNode:

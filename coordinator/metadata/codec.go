@@ -59,6 +59,7 @@ var kinds = []kind{
 	{"TokenRemoved", 1, decodeAs[TokenRemoved]},
 	{"LinkSet", 1, decodeAs[LinkSet]},
 	{"LinkDeleted", 1, decodeAs[LinkDeleted]},
+	{"CollectorChanged", 1, decodeAs[CollectorChanged]},
 	{"SnapshotBegun", 1, decodeAs[SnapshotBegun]},
 	{"SnapshotEnded", 1, decodeAs[SnapshotEnded]},
 }

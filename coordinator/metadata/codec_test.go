@@ -103,6 +103,8 @@ var exampleRecords = []struct {
 			`"any_name":true,"authorities":"A","certificate":"C","key":"K","mechanism":"PLAIN","user":"ann","password":"secret",` +
 			`"delegated":true},"paused":true,"failed_over":true,"topics":{"a":{"state":"rewinding","id":"AAAAAAAAAAAAAAAAAAAACQ",` +
 			`"shared":[4],"configs":{"k":"v"},"origin":"o","fork":"f"}},"forks":[{"topic":"a","fork":"f","from":[4]}]}}`},
+	{CollectorChanged{msg.CollectorState{Version: 3, Claims: []string{"a"}, Marks: 1}}, "CollectorChanged",
+		`{"v":1,"data":{"version":3,"claims":["a"],"marks":1}}`},
 	{LinkDeleted{Name: "dr"}, "LinkDeleted", `{"v":1,"data":{"name":"dr"}}`},
 	{RaftIDsIssued{Next: 1<<64 - 1},
 		"RaftIDsIssued", `{"v":1,"data":{"next":18446744073709551615}}`},

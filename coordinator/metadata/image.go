@@ -40,6 +40,7 @@ type Image struct {
 	overrideCount int // of all resources
 	security      *Security
 	links         []*msg.ClusterLink // by name
+	collector     msg.CollectorState
 
 	nextProducerID int64
 	nextRaftID     uint64

@@ -49,6 +49,9 @@ func (i *Image) Snapshot() []Record {
 	for _, l := range i.links {
 		records = append(records, LinkSet{*l})
 	}
+	if i.collector.Version > 0 {
+		records = append(records, CollectorChanged{i.collector})
+	}
 	if i.nextProducerID > 0 {
 		records = append(records, ProducerIDsAllocated{Node: msg.NoNode, Next: i.nextProducerID})
 	}
@@ -170,7 +173,7 @@ func (i *Image) describesSame(o *Image) bool {
 		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID && slices.Equal(i.verified, o.verified) &&
 		slices.Equal(i.founders, o.founders) && slices.Equal(i.quorum, o.quorum) && slices.Equal(i.removed, o.removed) &&
 		slices.EqualFunc(i.nodes, o.nodes, (*Node).equal) && slices.EqualFunc(i.Topics(), o.Topics(), (*Topic).equal) &&
-		reflect.DeepEqual(i.overrides, o.overrides) && i.security.equal(o.security) &&
+		reflect.DeepEqual(i.overrides, o.overrides) && i.security.equal(o.security) && reflect.DeepEqual(i.collector, o.collector) &&
 		slices.EqualFunc(i.links, o.links, func(a, b *msg.ClusterLink) bool { return reflect.DeepEqual(a, b) })
 }
 

@@ -13,6 +13,7 @@ import (
 var cores = []string{
 	"wal/record/*.go",
 	"coordinator/bootstrap/*.go",
+	"coordinator/collector/*.go", "!coordinator/collector/perform.go",
 	"coordinator/metadata/*.go",
 	"coordinator/metadata/configs/*.go",
 	"coordinator/controller/*.go", "!coordinator/controller/actor.go", "coordinator/planner/*.go",

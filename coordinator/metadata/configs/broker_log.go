@@ -157,6 +157,11 @@ var logKeys = []*Key{
 		Doc: "Not in Kafka: how fast a node reads its logs to verify them in the background. 0 turns that off.",
 	},
 	{
+		Name: GarbageGrace, Type: Long, Default: is("86400000"), allowed: atLeast(1000),
+		Doc: "Not in Kafka: how long an object of tiered storage must be garbage before it is deleted. It is also the time between " +
+			"two searches for garbage, and the time that a copy of the cluster has to notice the original.",
+	},
+	{
 		Name: "log.segment.bytes", Type: Int, Default: is("1073741824"), allowed: atLeast(1048576),
 		Doc:    "The maximum size of a segment file, in topics without their own segment.bytes.",
 		Effect: smallerFiles,

@@ -16,7 +16,7 @@ var ownKeys = map[string]bool{
 	"accept.stored.batches": true, "write.caching": true, "log.write.caching": true, "message.id.window.count": true,
 	"confluent.key.schema.validation": true, "confluent.key.subject.name.strategy": true, "confluent.value.schema.validation": true,
 	"confluent.value.subject.name.strategy": true, "message.id.window.ms": true, "import.source": true,
-	"log.scrubber.interval.ms": true, "log.scrubber.io.max.bytes.per.second": true,
+	"log.scrubber.interval.ms": true, "log.scrubber.io.max.bytes.per.second": true, GarbageGrace: true,
 	msg.ConditionsConfig: true, MaxKeys: true, MaxKeysPerNode: true, "clock.max.offset.ms": true,
 	"validate.compressed.records": true, "log.validate.compressed.records": true, "log.cleaner.absent.replica.wait.ms": true,
 	"max.groups.per.coordinator": true, "max.producer.ids.per.partition": true, "max.transactional.ids.per.coordinator": true,

@@ -65,7 +65,7 @@ const (
 	laggardWait = 300 * time.Millisecond
 	// concurrentForks limits how many partitions are forked at the same time.
 	concurrentForks = 64
-	// forkAttempts is how often a fork of the present is tried if compaction or retention overtakes its point.
+	// forkAttempts is how often a fork is tried if compaction or retention overtakes the present, or a mark of garbage intervenes.
 	forkAttempts = 5
 )
 
@@ -74,7 +74,8 @@ const (
 func (c *Client) Fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	for attempt := 1; ; attempt++ {
 		forked, err := c.fork(ctx, q)
-		if attempt == forkAttempts || !q.atPresent() || !errors.Is(err, kerr.OffsetOutOfRange) {
+		overtaken := q.atPresent() && errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.InvalidUpdateVersion)
+		if attempt == forkAttempts || !overtaken {
 			return forked, err
 		}
 	}
@@ -108,7 +109,8 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	if topic.ID, err = newTopicID(); err != nil {
 		return nil, err
 	}
-	topic.Prepared = &msg.PreparedTopic{Incarnations: map[msg.NodeID]string{}, AutoFactor: source.AutoFactor}
+	topic.Prepared = &msg.PreparedTopic{Incarnations: map[msg.NodeID]string{}, AutoFactor: source.AutoFactor,
+		Marks: c.Image().Collector().Marks}
 	for _, n := range image.Nodes() {
 		topic.Prepared.Incarnations[n.ID] = n.Incarnation
 	}

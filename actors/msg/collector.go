@@ -1,0 +1,54 @@
+package msg
+
+// CollectorName is the name of the garbage collector of the object store (coordinator/collector). Each node has one.
+const CollectorName = "collector"
+
+// CollectorState is what the metadata holds of the garbage collector. Its slice never changes.
+type CollectorState struct {
+	// Version grows by 1 with each change.
+	Version int64 `json:"version"`
+	// Claims are the latest tokens that this cluster may have put into the store, the oldest first.
+	Claims []string `json:"claims,omitempty"`
+	// Marks counts the marks, and Adoptions the times that an operator has adopted the store.
+	Marks     int64 `json:"marks,omitempty"`
+	Adoptions int64 `json:"adoptions,omitempty"`
+	// Suspended is the reason why nothing is deleted until the next adoption, or empty.
+	Suspended string `json:"suspended,omitempty"`
+	// Adopting is set from an adoption until the claims of other clusters are removed.
+	Adopting bool `json:"adopting,omitempty"`
+	// Leftovers is set from an adoption until no key has a term that its partition has not reached.
+	Leftovers bool `json:"leftovers,omitempty"`
+}
+
+// Adopted returns the state after an operator has declared that nothing but the present topics of this cluster needs the store.
+func (s CollectorState) Adopted() CollectorState {
+	s.Adoptions++
+	s.Suspended, s.Adopting, s.Leftovers = "", true, true
+	return s
+}
+
+// AlterCollector replaces the CollectorState. It fails with INVALID_UPDATE_VERSION unless State.Version is the present one.
+type AlterCollector struct {
+	Completion
+	State CollectorState `json:"state"`
+	// Covered comes with a new mark: it is the next raft id of the image whose partitions have reported. If there is a newer partition,
+	// the request fails with INVALID_UPDATE_VERSION, too.
+	Covered uint64 `json:"covered,omitempty"`
+}
+
+// ReportObjects asks the actor CollectorName which objects the partitions need that its node leads.
+type ReportObjects struct {
+	Completion
+	Partitions []TopicPartition `json:"partitions"`
+	// Reports is the response. It omits the partitions for which the node holds no lease.
+	Reports []ObjectReport `json:"-"`
+}
+
+// ObjectReport is a leader's term, and the fields of its TierState that name objects.
+type ObjectReport struct {
+	ID           TopicPartition `json:"id"`
+	Epoch        int32          `json:"epoch"`
+	Manifest     string         `json:"manifest,omitempty"`
+	ManifestSize int64          `json:"manifestSize,omitempty"`
+	Upload       string         `json:"upload,omitempty"`
+}

@@ -1,0 +1,80 @@
+package node
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/troupe/troupe/actors/msg"
+	garbage "github.com/troupe/troupe/coordinator/collector"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/admin"
+)
+
+// collectorTimeout is how long the garbage collector waits for the controller.
+const collectorTimeout = 5 * time.Second
+
+// garbageCollector is what a node keeps of the object store's garbage collector.
+type garbageCollector struct {
+	started bool // only accessed on the controller's step
+	stats   atomic.Pointer[garbage.Stats]
+}
+
+// startCollector starts the garbage collector with the first published image that has a storage id. A node without a store needs
+// it too, to report on the partitions that it leads.
+func (n *Node) startCollector(i *metadata.Image) {
+	gc := &n.actors.collector
+	if gc.started || i.StorageID() == "" {
+		return
+	}
+	client := admin.New(admin.Options{At: n.actors.system.At, Directory: n.actors.host, Image: n.image.Load, Clock: n.o.Clock,
+		Name: fmt.Sprintf("collector-%d", n.o.ID)})
+	_, err := n.actors.system.Spawn(garbage.Spec(garbage.Options{
+		Node: n.configs(), Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At,
+		Store: n.objects.bound, Go: n.o.Go, Context: n.lifetime.running, Random: n.o.Random, Marked: n.deps.marked,
+		Publish: func(s garbage.Stats) { gc.stats.Store(&s) },
+		Alter: func(q msg.AlterCollector, done func(error)) {
+			admin.Decide(client, collectorTimeout, func() *msg.AlterCollector { return new(q) },
+				func(_ *msg.AlterCollector, err error) { done(err) })
+		},
+	}))
+	gc.started = err == nil // it fails only while the node stops
+}
+
+type garbageStats struct {
+	garbage.Stats
+	suspended float64
+}
+
+var garbageMetrics = metrics[garbageStats]{
+	{newDesc("tiered", "gc_suspended", "1 while no object is deleted until an operator runs `troupe storage adopt`."),
+		gauge, func(s *garbageStats) float64 { return s.suspended }},
+	{newDesc("tiered", "gc_overdue_seconds", "How long the controller has been trying to complete a search for garbage."),
+		gauge, func(s *garbageStats) float64 { return s.Overdue.Seconds() }},
+	{newDesc("tiered", "gc_garbage_objects", "Objects that the controller has found to be garbage, and not deleted yet."),
+		gauge, func(s *garbageStats) float64 { return float64(s.Garbage) }},
+	{newDesc("tiered", "gc_deleted_objects_total", "Objects that this node has deleted as garbage."),
+		counter, func(s *garbageStats) float64 { return float64(s.Deleted) }},
+	{newDesc("tiered", "gc_failures_total", "Failed steps of the garbage collector. The log has the reason."),
+		counter, func(s *garbageStats) float64 { return float64(s.Failures) }},
+}
+
+// garbageMeter collects garbageMetrics.
+type garbageMeter struct{ n *Node }
+
+// Describe implements prometheus.Collector.
+func (garbageMeter) Describe(to chan<- *prometheus.Desc) { garbageMetrics.describe(to) }
+
+// Collect implements prometheus.Collector.
+func (m garbageMeter) Collect(to chan<- prometheus.Metric) {
+	var s garbageStats
+	if published := m.n.actors.collector.stats.Load(); published != nil {
+		s.Stats = *published
+	}
+	if m.n.Image().Collector().Suspended != "" {
+		s.suspended = 1
+	}
+	garbageMetrics.collect(to, &s)
+}

@@ -1,0 +1,28 @@
+// Package collector deletes the objects of tiered storage that nothing refers to: those beyond retention, of failed uploads and of
+// deleted topics, and replaced manifests. Nothing else deletes objects. It works on the node that leads the metadata log.
+//
+// # A round
+//
+//  1. List the objects. Whatever is written later is no candidate.
+//  2. Every partition's leader reports, under its lease, its manifest and its upload in flight.
+//  3. Commit the mark. The controller rejects it if a partition was created meanwhile, which then reports too. From now on it rejects
+//     the forks that were prepared before, so nothing that the reports omit can become live again.
+//  4. Read the manifests. What was listed, and is neither in one nor in flight, is garbage.
+//  5. Check the claims, and delete what was garbage in the previous round, too.
+//
+// The next round begins a grace period later, by this process' monotonic clock. Garbage is remembered only in memory, so a new
+// controller waits a whole period. Since garbage stays garbage, the late DELETE of a deposed controller is harmless.
+//
+// # Claims
+//
+// A copy of the cluster has the same ids and terms, and would take the original's objects for garbage. So the collector commits a random
+// token, puts it below claims/, and lists the claims: when it takes over, several times per grace period, and before it deletes. A token
+// that the metadata lacks suspends deletion. So do a listing without the new token, a key of a term that its partition has not
+// reached, and a log that was rolled back (coordinator/controller/collector.go). Claims continue meanwhile, so that the other
+// cluster stays suspended. An operator's adoption removes the other's claims, and discards what was found to be garbage.
+//
+// Each change of msg.CollectorState names the version that it replaces. A deposed collector therefore changes nothing.
+//
+// Reading order: steps.go has the effects; core.go chooses the next one, from claims.go or round.go; listing.go is a round's memory.
+// actor.go and perform.go carry steps out. test/sim has a mutant for each rule.
+package collector

@@ -1,0 +1,110 @@
+package collector
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/objects"
+	"github.com/troupe/troupe/wal/remote"
+)
+
+// running is a step whose parts run in parallel. The last one posts it to the actor.
+type running struct {
+	step  *step
+	actor msg.Target
+
+	mu    sync.Mutex // also serializes the calls of the effect's visit
+	parts int
+	err   error
+}
+
+func (*running) Bytes() int { return 0 }
+
+func (r *running) locked(f func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f()
+}
+
+// begin adds a part, and returns the function that ends it.
+func (r *running) begin() (end func(error)) {
+	r.locked(func() { r.parts++ })
+	return func(err error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.err = cmp.Or(r.err, err)
+		r.parts--
+		if r.parts == 0 {
+			_ = r.actor.Post(r) // a stopped actor needs no result
+		}
+	}
+}
+
+// perform starts a step's effect, and does not block.
+func (o *Options) perform(r *running) {
+	started := r.begin()
+	job := func(f func() error) {
+		end := r.begin()
+		o.Go(func() { end(f()) })
+	}
+	switch e := r.step.effect.(type) {
+	case commit:
+		o.Alter(msg.AlterCollector{State: e.state, Covered: e.covered}, r.begin())
+	case report:
+		o.requestReports(r, e)
+	case put:
+		job(func() error { return o.Store.Put(o.Context, e.key, []byte(e.key)) })
+	case list:
+		job(func() error {
+			return o.Store.List(o.Context, e.prefix, func(object objects.Info) error {
+				e.visit(object.Key)
+				return nil
+			})
+		})
+	case read:
+		for _, manifest := range e.manifests {
+			job(func() error { return o.readManifest(r, manifest, e.visit) })
+		}
+	case remove:
+		for _, key := range e.keys {
+			job(func() error { return o.Store.Delete(o.Context, key) })
+		}
+	}
+	started(nil)
+}
+
+func (o *Options) readManifest(r *running, manifest remote.Ref, visit func(string)) error {
+	for key, err := range remote.Keys(remote.From(o.Context, o.Store), manifest) {
+		if err != nil {
+			return err
+		}
+		r.locked(func() { visit(key) })
+	}
+	return nil
+}
+
+func (o *Options) requestReports(r *running, e report) {
+	byLeader := map[msg.NodeID][]msg.TopicPartition{}
+	for _, id := range e.partitions {
+		if l, known := o.Directory.Leadership(id); known && l.Leader != msg.NoNode {
+			byLeader[l.Leader] = append(byLeader[l.Leader], id)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(byLeader)) {
+		q, end := &msg.ReportObjects{Partitions: byLeader[node]}, r.begin()
+		q.Done = func(err error) {
+			if err == nil {
+				for _, report := range q.Reports {
+					r.locked(func() { e.visit(report) })
+				}
+			}
+			end(nil) // the core names a partition that is missing
+		}
+		if err := o.At(node, msg.CollectorName).Post(q); err != nil {
+			q.Refuse(err)
+		}
+	}
+}

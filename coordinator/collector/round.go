@@ -1,0 +1,142 @@
+package collector
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/wal/remote"
+)
+
+// deletionsPerRound bounds the memory for keys. The other garbage is left to later rounds.
+const deletionsPerRound = 1 << 20
+
+// round is one search for garbage, from the end of its listing on.
+type round struct {
+	began   time.Time
+	listing listing
+	// candidates are the listed keys that were garbage in the previous round.
+	candidates []string
+	// terms has the greatest term in each partition's keys. ahead describes one that its leader has not reached.
+	terms map[msg.TopicPartition]uint64
+	ahead string
+
+	reported map[msg.TopicPartition]bool
+	uploads  map[uint64]bool
+	unread   []remote.Ref
+	marked   bool
+}
+
+func (c *core) beginRound(now time.Time) *step {
+	r := &round{began: now, terms: map[msg.TopicPartition]uint64{}, reported: map[msg.TopicPartition]bool{}, uploads: map[uint64]bool{}}
+	previous := c.garbage
+	return &step{list{"", func(key string) { r.add(key, previous) }}, func(now time.Time) error {
+		r.listing.sort()
+		c.round = r
+		if len(r.listing.objects) == 0 && !c.state.Leftovers {
+			c.endRound(now)
+		}
+		return nil
+	}}
+}
+
+// add takes a listed key. One that no upload has written is left alone: it may be a user's, or a later release's.
+func (r *round) add(key string, garbage *listing) {
+	k, ok := remote.ParseKey(key)
+	if !ok {
+		return
+	}
+	r.listing.add(key, k.Prefix())
+	id := msg.TopicPartition{Topic: k.Topic, Partition: k.Partition}
+	r.terms[id] = max(r.terms[id], k.Term)
+	if garbage.has(key) && len(r.candidates) < deletionsPerRound {
+		r.candidates = append(r.candidates, key)
+	}
+}
+
+func (c *core) nextOfRound(image *metadata.Image) *step {
+	r := c.round
+	if r.marked {
+		return c.readManifests()
+	}
+	if r.ahead != "" && !c.state.Leftovers {
+		return c.suspend(r.ahead)
+	}
+	if missing := r.unreported(image); len(missing) > 0 {
+		return r.requestReports(missing, image)
+	}
+	state := c.state
+	state.Marks++
+	state.Leftovers = r.ahead != ""
+	return c.change(commit{state, image.NextRaftID()}, func() { r.marked = true })
+}
+
+// unreported returns partitions that have yet to report. Configs don't tell which have objects: a manifest outlasts tiering.
+func (r *round) unreported(image *metadata.Image) (missing []msg.TopicPartition) {
+	for _, t := range image.Topics() {
+		for p := range t.Partitions {
+			id := msg.TopicPartition{Topic: t.ID, Partition: int32(p)}
+			if !t.Internal && !r.reported[id] && len(missing) < reportsAtOnce {
+				missing = append(missing, id)
+			}
+		}
+	}
+	return missing
+}
+
+func (r *round) requestReports(partitions []msg.TopicPartition, image *metadata.Image) *step {
+	visit := func(of msg.ObjectReport) {
+		if _, isOne := remote.ParseKey(of.Upload + "0"); of.Upload != "" && !isOne {
+			return // a corrupt replica names all its uploads, as it may lack its last manifest
+		}
+		r.reported[of.ID] = true
+		if of.Upload != "" {
+			r.uploads[hash(of.Upload)] = true
+		}
+		if of.Manifest != "" {
+			r.unread = append(r.unread, remote.Ref{Key: of.Manifest, Size: of.ManifestSize})
+		}
+		if term := r.terms[of.ID]; term > uint64(of.Epoch) {
+			r.ahead = fmt.Sprintf("%s is in leader epoch %d, and has an object of epoch %d: it was rolled back, or a copy has written that",
+				describe(image, of.ID), of.Epoch, term)
+		}
+	}
+	return &step{report{partitions, visit}, func(time.Time) error {
+		for _, id := range partitions {
+			if !r.reported[id] {
+				return fmt.Errorf("%s has not reported its objects: it has no leader, or is corrupt", describe(image, id))
+			}
+		}
+		return nil
+	}}
+}
+
+// describe names a partition that the image has.
+func describe(image *metadata.Image, id msg.TopicPartition) string {
+	t, _ := image.TopicByID(id.Topic)
+	return fmt.Sprintf("partition %d of topic %s", id.Partition, t.Name)
+}
+
+func (c *core) readManifests() *step {
+	r := c.round
+	some := r.unread[:min(len(r.unread), requestsAtOnce)]
+	return &step{read{some, r.listing.keep}, func(now time.Time) error {
+		r.unread = r.unread[len(some):]
+		if len(r.unread) == 0 {
+			c.endRound(now)
+		}
+		return nil
+	}}
+}
+
+func (c *core) endRound(now time.Time) {
+	r := c.round
+	c.round, c.garbage, c.markedAt = nil, r.listing.rest(r.uploads), now
+	c.doomed = slices.DeleteFunc(r.candidates, func(key string) bool { return !c.garbage.has(key) })
+	c.stats.Garbage = len(c.garbage.objects)
+	if len(c.doomed) > 0 {
+		c.claim = claim{} // another cluster has had the whole grace period to show itself
+	}
+}

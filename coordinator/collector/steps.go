@@ -1,0 +1,47 @@
+package collector
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/remote"
+)
+
+// step is an effect, and what the core does once that has succeeded. There is one at a time. Its functions must not be called
+// concurrently.
+type step struct {
+	effect any
+	then   func(now time.Time) error
+}
+
+// The effects.
+type (
+	// commit sends msg.AlterCollector.
+	commit struct {
+		state   msg.CollectorState
+		covered uint64
+	}
+	put  struct{ key string }
+	list struct {
+		prefix string
+		visit  func(key string)
+	}
+	// report sends msg.ReportObjects to the leaders. It succeeds even if some don't respond.
+	report struct {
+		partitions []msg.TopicPartition
+		visit      func(msg.ObjectReport)
+	}
+	// read visits every key that the manifests keep alive.
+	read struct {
+		manifests []remote.Ref
+		visit     func(key string)
+	}
+	remove struct{ keys []string }
+)
+
+const (
+	// requestsAtOnce is the number of manifests that a step reads, or of objects that it deletes, in parallel.
+	requestsAtOnce = 16
+	// reportsAtOnce is the number of partitions that report in one step.
+	reportsAtOnce = 2000
+)
