@@ -52,6 +52,7 @@ type replicaActor struct {
 	offers          offers
 	incoming        incomingSnapshot
 	forks           []*waitingFork
+	upload          *upload // in progress, or nil
 	// handling is true while a message is handled. Stopped finds it true after a panic; then the core can't be trusted.
 	handling bool
 	idleness idleness
@@ -105,7 +106,10 @@ func (r *replicaActor) open(c *actors.Context) (err error) {
 	r.core, err = r.newCore(c)
 	r.opened = true
 	r.reportLogChange()
-	return err
+	if err != nil {
+		return err
+	}
+	return r.markTiered()
 }
 
 func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
@@ -129,6 +133,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Keys:           &r.host.keys,
 		Logger:         c.Log(),
 		Expired:        r.reportExpired,
+		StoreVerified:  r.host.storeVerified,
 	}, c.Now())
 	if err == nil && r.owner().Forgot && !core.Quarantined() {
 		r.reportRollback()
@@ -302,6 +307,9 @@ func (r *replicaActor) Idle(c *actors.Context) {
 		r.propose(c.Now())
 		r.drain(c)
 	}
+	if r.core.Tiered() {
+		r.advanceUpload(c)
+	}
 	if len(r.forks) > 0 {
 		r.advanceForks(c)
 	}
@@ -391,6 +399,9 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 	if rd.Quarantined && r.host.o.Quarantined != nil {
 		r.host.o.Quarantined(r.spec.ID, r.spec.Self)
 	}
+	if rd.DropBefore > 0 {
+		r.dropUploaded(c, rd.DropBefore)
+	}
 	if rd.DropBelow > 0 {
 		if _, err := r.log.DropHead(rd.DropBelow); err != nil {
 			// Only room on the disk is lost, and the next round tries again.
@@ -450,7 +461,7 @@ func (r *replicaActor) publish(now time.Time) {
 	moved := s.HighWatermark != old.HighWatermark || s.LastStable != old.LastStable || s.LogEnd != old.LogEnd && r.core.HasAnswers()
 	changed := s.Role != old.Role || s.Leader != old.Leader || s.Epoch != old.Epoch || s.LogStart != old.LogStart || old.Err != nil ||
 		s.Lease == nil && old.Lease != nil || !slices.Equal(s.InSync, old.InSync) || !slices.Equal(s.Replicas, old.Replicas)
-	if !moved && !changed && s.Lease == old.Lease && !wasIdle { // during an election, waiters stay queued
+	if !moved && !changed && s.Lease == old.Lease && s.Tier == old.Tier && !wasIdle { // during an election, waiters stay queued
 		return
 	}
 	if changed {

@@ -70,6 +70,7 @@ func (r *replicaActor) close(err error) {
 	}
 	r.waiters.wakeAll()
 	r.refuseForks(err)
+	r.cancelUpload()
 	if r.log == nil {
 		return
 	}

@@ -54,7 +54,7 @@ type waitingFork struct {
 	past bool
 }
 
-// receiveFork handles the messages about forks and keys, and the deletion of records for other nodes. It is the last to see a message.
+// receiveFork handles the messages about forks, keys and uploads, and deletes records for other nodes. It is the last to see a message.
 func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *msg.ForkPartition:
@@ -67,6 +67,10 @@ func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 		r.core.FindKey(m)
 	case keyStepDone:
 		r.continueKeys(c, m)
+	case *upload:
+		r.finishUpload(c, m)
+	case uploadRetryDue:
+		r.core.RetryUpload()
 	case forksDue: // Idle looks at them
 	default:
 		c.Log().Error().Type("message", m).Msg("a partition does not know this message")
@@ -136,6 +140,9 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 		return false, msg.Errorf(kerr.OffsetOutOfRange, "forking partition %s of %s: records from offset %d on were deleted here, up to %d",
 			r.spec.ID, r.spec.Topic, q.Point.LogStart, r.published.LogStart)
 	}
+	if err := r.checkForkHasFiles(q.Point); err != nil {
+		return false, err
+	}
 	log := r.log.(forkable)
 	if q.Point.End < log.CompactingTo() {
 		return false, msg.Errorf(kerr.OffsetOutOfRange,
@@ -152,13 +159,13 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 	if r.core.Applied() < last {
 		return false, nil
 	}
-	offer, err := log.Offer(max(last, r.log.FirstIndex()-1), nil)
+	offer, err := log.OfferFrom(0, max(last, r.log.FirstIndex()-1), nil)
 	if err != nil {
 		return false, msg.Errorf(kerr.KafkaStorageError, "forking partition %s of %s: %v", r.spec.ID, r.spec.Topic, err)
 	}
 	order := &forkOrder{request: q.ForkPartition, offer: offer, of: *r.spec, compactingTo: log.CompactingTo()}
 	if q.past && q.Transactions {
-		order.reader, _ = r.log.Reader().(frameReader)
+		order.reader = r.surveyReader()
 		order.survey = msg.Survey{From: q.Point.LogStart, End: q.Point.End, To: q.Point.End}
 		if order.compactingTo > 0 { // only then does it matter how the source has ended the transactions
 			order.survey.To = r.published.HighWatermark
@@ -169,7 +176,7 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 			order.Refuse(err)
 			return
 		}
-		r.host.startForker("fork/"+q.Fork.String(), order)
+		r.host.startFork(order)
 	})
 	return true, nil
 }
@@ -183,6 +190,8 @@ type forkOrder struct {
 	// reader, if it is set, finds the transactions that were open at a point in the past, with survey.
 	reader frameReader
 	survey msg.Survey
+	// remote is set if the point lies within the objects.
+	remote *wal.RemoteBeginning
 }
 
 func (*forkOrder) Bytes() int { return 0 }
@@ -193,25 +202,35 @@ func (o *forkOrder) Refuse(err error) {
 	o.request.Answer(err)
 }
 
+// findOpen carries out the survey, unless there is none or that is done.
+func (o *forkOrder) findOpen() error {
+	if o.reader == nil {
+		return nil
+	}
+	found, err := surveyLog(o.reader, o.survey, &o.of, func() bool { return false })
+	if err != nil {
+		return err
+	}
+	at := point.Conclude(&found, nil)
+	o.request.Point.Open, o.request.Point.Revoked, o.reader = at.Open, at.Revoked, nil
+	return nil
+}
+
 func (o *forkOrder) carryOut(h *Host) (err error) {
 	q := o.request
-	if o.reader != nil {
-		found, err := surveyLog(o.reader, o.survey, &o.of, func() bool { return false })
-		if err != nil {
-			return err
-		}
-		at := point.Conclude(&found, nil)
-		q.Point.Open, q.Point.Revoked = at.Open, at.Revoked
+	if err := o.findOpen(); err != nil {
+		return err
 	}
 	if first := q.Point.Revoked; first != nil && *first < o.compactingTo {
 		return msg.Errorf(kerr.OffsetOutOfRange, "forking partition %s of %s at offset %d: a transaction that was open there has been "+
 			"compacted since, so the values that it replaced are gone; fork it at a later point", o.of.ID, o.of.Topic, q.Point.End)
 	}
 	q.Last, q.Term, err = h.store.(forkingStore).Fork(q.Fork.String(), o.offer, wal.ForkPlan{
-		End:   q.Point.End,
-		Cut:   func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End, h.o.newMemory()) },
-		After: func(term uint64) wal.Frame { return replica.ForkCommits(q.Point, term) },
-		State: func(last, term uint64) ([]byte, error) { return replica.ForkState(q.Point, last, term) },
+		End:    q.Point.End,
+		Cut:    func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End, h.o.newMemory()) },
+		After:  func(term uint64) wal.Frame { return replica.ForkCommits(q.Point, term) },
+		State:  func(last, term uint64) ([]byte, error) { return replica.ForkState(o.ownPoint(), last, term) },
+		Remote: o.remote,
 	})
 	if err != nil {
 		return msg.Errorf(kerr.KafkaStorageError, "forking partition %s of %s: %v", o.of.ID, o.of.Topic, err)

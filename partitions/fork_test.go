@@ -44,6 +44,12 @@ func committed(t *testing.T, v msg.View) (offsets []int64) {
 	t.Helper()
 	for next := v.State().LogStart; ; {
 		r, err := v.Read(msg.ReadRequest{Offset: next, MaxBytes: 1 << 20, AtLeastOne: true, Isolation: msg.ReadCommitted})
+		if miss := msg.MissOf(err); miss.Loading() {
+			loaded := make(signal, 1)
+			miss.Notify(loaded)
+			<-loaded
+			continue
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

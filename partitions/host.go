@@ -124,6 +124,7 @@ type Host struct {
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
 	keyLoaders keyLoaders
+	uploader   uploader
 	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
 	patches    atomic.Bool
 	scrubbing  atomic.Pointer[ScrubberOptions]
@@ -172,6 +173,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	}
 	h.cache = h.newCache()
 	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
+	h.uploader.o = &h.o
 	if o.Files != nil {
 		h.files = newFiles(h)
 	}

@@ -40,6 +40,7 @@ func (h *hosted) idleView() *view {
 		s.Epoch, s.LogStart, s.Size = int32(l.Term), l.Start, l.Size
 		s.LastStable, s.HighWatermark, s.LogEnd = l.End, l.End, l.End
 	}
+	v.state.Tier = replica.ClosedTierState(h.log, h.spec.TopicConfig)
 	return v
 }
 
@@ -62,7 +63,11 @@ func (h *hosted) handleIdle(m msg.Message) (handled bool, after func()) {
 		h.waiters.add(m, s)
 		return true, after
 	case *msg.Configure:
+		switched := h.spec.TopicConfig.Tiering.Enabled != m.Config.Tiering.Enabled
 		h.spec.TopicConfig = m.Config
+		if switched && h.isIdle() {
+			h.setView(h.idleView())
+		}
 		h.reportClosedLog()
 		return true, after
 	case *msg.Assign:

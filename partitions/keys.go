@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/troupe/troupe/actors"
@@ -17,11 +18,17 @@ const (
 	maxKeyLoaders = 4
 )
 
+var errKeysInObjects = errors.New("its oldest records are only in object storage; delete them, or wait until they expire")
+
 // advanceKeys responds to lookups, and begins to load the key index if requests wait for it.
 func (r *replicaActor) advanceKeys(c *actors.Context) {
 	load := r.core.AdvanceKeys(c.Now())
 	r.core.Answer()
 	if load == nil {
+		return
+	}
+	if r.core.NeedsObjects() {
+		r.host.keyLoaders.add(&keyStep{host: r.host, partition: c.Self(), load: load, log: &r.emptyView, err: errKeysInObjects})
 		return
 	}
 	log := r.emptyView
@@ -48,11 +55,15 @@ type keyStep struct {
 	partition msg.Target
 	load      *replica.KeyLoad
 	log       *view
+	err       error // why the log can't be loaded
 }
 
 func (*keyStep) Bytes() int { return 0 }
 
 func (s *keyStep) carryOut(h *Host) (err error) {
+	if s.err != nil {
+		return s.err
+	}
 	s.load.Next, err = s.load.Index.Load(s.log, s.load.Next, s.load.End, keyStepBytes, h.o.newMemory())
 	return err
 }

@@ -23,6 +23,9 @@ func (h *Host) ReplicaLoads() (load msg.NodeLoad, bytes int64) {
 			return true
 		}
 		r := msg.ReplicaLoad{Topic: id.Topic, Partition: id.Partition, Size: v.state.Size}
+		if t := v.state.Tier; t != nil && t.Remote.Exists() && !t.Remote.Detached {
+			r.Uploaded = max(r.Size-t.Backlog, 0)
+		}
 		if v.traffic != nil {
 			r.In, r.Out = v.traffic.totalIn.Load(), v.traffic.totalOut.Load()
 		}

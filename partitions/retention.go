@@ -47,11 +47,12 @@ func (h *Host) retainOpen() {
 	h.afterUnlessClosing(h.o.RetentionInterval, h.retainOpen)
 }
 
-// retainIdle opens the idle partitions in which retention may have something to delete.
+// retainIdle opens the idle partitions in which retention may have something to delete, or an upload is due.
 func (h *Host) retainIdle() {
 	now, opened := h.trustedTime(h.o.System.Clock().Now()), 0
+	canUpload := !h.uploader.busy()
 	h.partitions.Range(func(_, found any) bool {
-		if p := found.(*hosted); p.needsRetention(now) {
+		if p := found.(*hosted); p.needsRetention(canUpload, now) {
 			_ = p.Post(retainIdle{}) // a stopped partition does not need it
 			opened++
 		}
@@ -64,10 +65,16 @@ func (h *Host) retainIdle() {
 	h.afterUnlessClosing(pause, h.retainIdle)
 }
 
-func (h *hosted) needsRetention(now time.Time) bool {
+func (h *hosted) needsRetention(canUpload bool, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.phase == idle && h.log != nil && replica.RetentionDue(h.log, h.spec.TopicConfig, now)
+	if h.phase != idle || h.log == nil {
+		return false
+	}
+	if t := h.view.Load().state.Tier; t != nil {
+		return replica.TieringDue(h.log, &t.Remote, h.spec, canUpload, now)
+	}
+	return replica.RetentionDue(h.log, h.spec.TopicConfig, now)
 }
 
 func (h *Host) afterUnlessClosing(d time.Duration, f func()) {

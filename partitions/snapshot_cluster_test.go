@@ -45,6 +45,9 @@ type cluster struct {
 	idleAfter time.Duration
 	voters    []replica.Voter
 	log       zerolog.Logger
+	// objects and uploadMemory are those of HostOptions.
+	objects      ObjectStore
+	uploadMemory int64
 
 	// delivering counts the frames that are being delivered.
 	delivering atomic.Int64
@@ -168,6 +171,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	h.peers = NewPeers(h, func() *Host { return h.host })
 	h.logs = &failingStore{DiskStore: OnDisk(store)}
 	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: h.peers, Files: h,
+		Objects: c.objects, UploadMemory: c.uploadMemory,
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: 50 * time.Millisecond}, h.logs)
 	if c.patches {

@@ -42,7 +42,7 @@ const offerStale = 10_000
 
 // offerable is a log whose files can be offered.
 type offerable interface {
-	Offer(index uint64, state []byte) (*wal.Offer, error)
+	OfferFrom(from, index uint64, state []byte) (*wal.Offer, error)
 }
 
 // snapshots returns the function that makes raft's snapshots, or nil if the log has no files, or the node no links to
@@ -60,10 +60,10 @@ func (r *replicaActor) offer(floor uint64) (*raftpb.Snapshot, error) {
 	if len(r.log.Damage()) > 0 { // the member waits for the repair, or for another leader
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	o, applied := &r.offers, r.core.Applied()
+	o, applied, from := &r.offers, r.core.Applied(), r.core.OfferFrom(r.host.o.System.Clock().Now())
 	if s := o.newest; s != nil {
 		index := s.GetMetadata().GetIndex()
-		if index >= floor && index+offerStale >= applied && index+1 >= r.log.FirstIndex() &&
+		if index >= floor && index+offerStale >= applied && index+1 >= max(r.log.FirstIndex(), from) &&
 			r.host.files.holds(offerKey{r.spec.ID, index}) {
 			return s, nil
 		}
@@ -71,7 +71,7 @@ func (r *replicaActor) offer(floor uint64) (*raftpb.Snapshot, error) {
 	meta, state, err := r.core.SnapshotNow()
 	var held *wal.Offer
 	if err == nil {
-		held, err = r.log.(offerable).Offer(meta.GetIndex(), state)
+		held, err = r.log.(offerable).OfferFrom(from, meta.GetIndex(), state)
 	}
 	if err != nil {
 		r.core.Logger.Error().Err(err).Msg("the log could not be offered to a member that needs it")

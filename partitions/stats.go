@@ -31,6 +31,7 @@ type counters struct {
 	elections, taken, filesIn, filesOut                  atomic.Uint64
 	cleanings, cleaningFailures, cleanedBytes, keptBytes atomic.Uint64
 	repairs, scrubPasses, scrubbedBytes                  atomic.Uint64
+	uploads, uploadedBytes, uploadFailures               atomic.Uint64
 	expiredRecords                                       [replica.ExpiryCauses]atomic.Uint64
 	expiredBytes                                         atomic.Uint64
 }

@@ -110,6 +110,11 @@ func (l *Log) checkAppend(first uint64, frames []Frame) error {
 		if err != nil {
 			return fmt.Errorf("appending to %s at index %d: the frame is not valid: %w", l.name, first+uint64(i), err)
 		}
+		if f.Kind() == KindRemote {
+			if err := l.MarkTiered(); err != nil {
+				return err
+			}
+		}
 		term, next = f.Term(), f.NextOffset()
 	}
 	return nil

@@ -77,6 +77,9 @@ func (c *LogCopy) Finish() error {
 	if err == nil {
 		err = c.from.resumeInstall(c.name)
 	}
+	if format, _ := readFormat(c.from.opts.Dir); err == nil && format == tieredFormatText {
+		err = c.to.markTiered()
+	}
 	if err == nil {
 		err = c.copyFiles(false)
 	}

@@ -8,11 +8,21 @@ import (
 
 // DropHead deletes the sealed segments whose offsets are all below offset, and returns the new first index.
 func (l *Log) DropHead(offset int64) (uint64, error) {
+	return l.dropWhile(func(sp *span) bool { return sp.next <= offset })
+}
+
+// DropBefore deletes the sealed segments whose entries are all below index. Unlike DropHead, it can keep one without records.
+func (l *Log) DropBefore(index uint64) error {
+	_, err := l.dropWhile(func(sp *span) bool { return sp.last < index })
+	return err
+}
+
+func (l *Log) dropWhile(unused func(*span) bool) (uint64, error) {
 	if err := l.checkUsable("dropping the head of"); err != nil {
 		return l.head.first, err
 	}
 	n := 0
-	for n < len(l.sealed) && l.sealed[n].next <= offset {
+	for n < len(l.sealed) && unused(&l.sealed[n]) {
 		n++
 	}
 	if n == 0 {
@@ -42,7 +52,7 @@ func (l *Log) DropHead(offset int64) (uint64, error) {
 		dropped[i].seg.valid.Store(0)
 	}
 	l.sealed = kept
-	l.dropTerms()
+	l.terms = l.termsFrom(next.seg)
 	l.keepAborted()
 	l.assertIntact()
 	if !l.offers.deferDeletion(dropped) {
@@ -75,12 +85,8 @@ func removeIndexes(spans []span) (some bool) {
 	return some
 }
 
-// dropTerms removes the terms that ended before the log start, and sets the start of the first remaining one to it.
-func (l *Log) dropTerms() {
-	first := l.tail.seg
-	if len(l.sealed) > 0 {
-		first = l.sealed[0].seg
-	}
+// termsFrom returns the terms that the log would have if it began with the segment first.
+func (l *Log) termsFrom(first *segment) []termStart {
 	t := 0
 	for t+1 < len(l.terms) && l.terms[t+1].index <= first.first {
 		t++
@@ -93,7 +99,7 @@ func (l *Log) dropTerms() {
 			terms[0].index, terms[0].offset = first.first, first.base
 		}
 	}
-	l.terms = terms
+	return terms
 }
 
 // deleteSegments deletes removed files, oldest first.

@@ -28,6 +28,25 @@ type ForkPlan struct {
 	After func(term uint64) Frame
 	// State returns the owner's state as of the last entry, which has this index and term.
 	State func(last, term uint64) ([]byte, error)
+	// Remote is set if the records before End are in object storage. The fork then shares no file.
+	Remote *RemoteBeginning
+}
+
+// RemoteBeginning describes the last records of a fork whose records are all in object storage.
+type RemoteBeginning struct {
+	// Term is that of the last record.
+	Term uint64
+	// Frame is the one that has to be cut, or nil. Aborted are the transactions whose markers are in it.
+	Frame   Frame
+	Aborted []AbortedTransaction
+}
+
+// Base returns the offset at which the files of a fork at end begin.
+func (b *RemoteBeginning) Base(end int64) int64 {
+	if b.Frame == nil {
+		return end
+	}
+	return b.Frame.BaseOffset()
 }
 
 // FileWith returns the index of the last entry in the file that holds the last record before the offset end. sealed
@@ -86,6 +105,9 @@ func (f *fork) linkFiles() error {
 	if err := os.MkdirAll(f.dir, 0o750); err != nil {
 		return err
 	}
+	if f.plan.Remote != nil {
+		return f.beginRemote(f.plan.Remote)
+	}
 	for i := range f.source.Files {
 		file, old := f.source.Files[i], f.source.segments[i]
 		if f.source.base(i) >= f.plan.End {
@@ -114,6 +136,19 @@ func (f *fork) linkFiles() error {
 		f.terms = appendTerms(f.terms, sum.terms...)
 	}
 	return nil
+}
+
+// beginRemote continues as if the source had dropped its only entry.
+func (f *fork) beginRemote(b *RemoteBeginning) error {
+	f.m = Manifest{First: 2, Base: b.Base(f.plan.End)}
+	f.source = &Offer{state: appendAborted(nil, b.Aborted), Manifest: Manifest{PrevTerm: b.Term, Aborted: int64(len(b.Aborted)),
+		Compacted: f.source.Compacted, Compacting: f.source.Compacting}}
+	if b.Frame == nil {
+		return nil
+	}
+	frame, err := f.plan.Cut(b.Frame)
+	f.cut = entryOf(frame)
+	return err
 }
 
 // indexPart writes the index of a file that has none, or of the last one. The fork ends with the last record before its
@@ -204,7 +239,8 @@ func (f *fork) complete() error {
 		f.terms = appendTerms(f.terms, []termStart{{frame.Term(), m.Last + 1, frame.BaseOffset()}}...)
 		f.addFile(f.cut, frame.NextOffset())
 	}
-	if len(m.Files) == 0 { // the fork has no records, and begins at their end
+	hasRecords := len(m.Files) > 0 || f.plan.Remote != nil
+	if !hasRecords { // the fork begins at their end
 		*m = Manifest{First: 2, Last: 1, Term: 1, Base: f.plan.End}
 	}
 	if f.source.Terms != nil {
@@ -213,9 +249,10 @@ func (f *fork) complete() error {
 	if n := len(f.terms); n > 0 && len(m.Files) > 0 {
 		m.Term = f.terms[n-1].term
 	}
-	if f.plan.After != nil && len(m.Files) > 0 {
+	if f.plan.After != nil && hasRecords {
 		if frame := f.plan.After(m.Term); frame != nil {
 			f.after = entryOf(frame)
+			f.terms = appendTerms(f.terms, termStart{m.Term, m.Last + 1, frame.BaseOffset()})
 			f.addFile(f.after, frame.NextOffset())
 		}
 	}

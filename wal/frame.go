@@ -19,6 +19,8 @@ const (
 	KindMembers Kind = 3
 	// KindLogStart holds a new log start offset: 8 bytes, big-endian.
 	KindLogStart Kind = 4
+	// KindRemote holds the log start, and a description of the records in object storage.
+	KindRemote Kind = 5
 )
 
 func (k Kind) String() string {
@@ -31,6 +33,8 @@ func (k Kind) String() string {
 		return "members"
 	case KindLogStart:
 		return "logstart"
+	case KindRemote:
+		return "remote"
 	}
 	return fmt.Sprintf("kind-%d", uint8(k))
 }
@@ -94,7 +98,7 @@ func (f Frame) checkHeader(size int) error {
 		return fmt.Errorf("magic is %#02x%02x, not \"TF\"", f[0], f[1])
 	case f[2] != frameVersion:
 		return fmt.Errorf("frame version %d is not known here", f[2])
-	case f.Kind() < KindEmpty || f.Kind() > KindLogStart:
+	case f.Kind() < KindEmpty || f.Kind() > KindRemote:
 		return fmt.Errorf("kind %d is not known here", f[3])
 	case f.payloadLength() != size-FrameHeader:
 		return fmt.Errorf("payload length is %d in a frame with %d", f.payloadLength(), size-FrameHeader)

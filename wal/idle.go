@@ -14,6 +14,8 @@ type ClosedLog struct {
 	// Oldest is the greatest timestamp in the oldest segment, in milliseconds since 1970. If its records have none, it is
 	// the time of the last write.
 	Oldest int64
+	// Tier is nil unless the log uses tiered storage.
+	Tier *ClosedTier
 }
 
 // ClosedLog returns what is known about a replica's log that was closed with CloseIdle and not written since, or nil. It
@@ -30,7 +32,7 @@ func (s *Store) ClosedLog(name string, replica uint64) (c *ClosedLog, exists boo
 // CloseIdle closes a log like Close, and records c in the journal. Everything in the log must be durable. The log can be
 // opened again without waiting for a sync. c must not be changed any more.
 func (l *Log) CloseIdle(c *ClosedLog) error {
-	if l.closed || l.failed != nil {
+	if l.closed || l.failed != nil || c.Tier != nil && l.MarkTiered() != nil {
 		return l.Close()
 	}
 	if invariants.Enabled {
@@ -41,7 +43,8 @@ func (l *Log) CloseIdle(c *ClosedLog) error {
 	// The log may not be opened for months. So the manifests that wait are still written, and the files that they replace are
 	// deleted. The next owner waits for that.
 	l.store.runInBackground(func() { l.discardReplaced(l.manifest.close(), nil) })
-	if len(l.tail.points) >= minFlushPoints { // else a scan is as fast as reading the index
+	// A short tail is scanned as fast as its index is read. But only the index has its age, from which its upload is due.
+	if len(l.tail.points) >= minFlushPoints || c.Tier != nil && l.tail.end > 0 {
 		sum := l.summary()
 		if err := l.sidecar.flush(l.tail.points, &sum); err != nil {
 			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not write the index of the tail; the next opening scans more")

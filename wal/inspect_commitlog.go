@@ -73,7 +73,7 @@ func readPendingReplay(d Disk, data, only string) *PendingReplay {
 		if p.Damage == nil && errors.Is(formatErr, ErrFormatCorrupt) {
 			p.Damage, p.Corrupt = fileDamage(data, formatFile, formatErr), true
 		}
-	case format == commitLogFormatText || !errors.Is(err, os.ErrNotExist):
+	case format == commitLogFormatText || format == tieredFormatText || !errors.Is(err, os.ErrNotExist):
 		p.Damage = fileDamage(data, journalFile, err)
 	}
 	return p

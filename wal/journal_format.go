@@ -28,7 +28,8 @@ import (
 //	5 durable   position 8                the journal was durable up to there when this record was written
 //	6 owner     id 4, replica 8, flags 1  flag 1: appended to without syncs; flag 2: acknowledged entries may be missing;
 //	                                      flag 4: the log was on a disk that is gone
-//	7 closed    id 4, then the fields of a ClosedLog in their order, 8 each; without them, the log was written since
+//	7 closed    id 4, then the fields of a ClosedLog in their order, 8 each; without them, the log was written since;
+//	            in format 4, those of its ClosedTier may follow
 //	8 generation  id 4, generation 8      of the log's appends in the commit log
 //	9 commit log  the fields of a commitMark in their order, 8 each; another salt ends all generations
 const (
@@ -132,6 +133,7 @@ func appendClosed(buf []byte, id uint32, c *ClosedLog) []byte {
 			uint64(c.Oldest)} {
 			buf = binary.BigEndian.AppendUint64(buf, v)
 		}
+		buf = appendClosedTier(buf, c.Tier)
 	}
 	return finishRecord(buf, at)
 }
@@ -139,7 +141,7 @@ func appendClosed(buf []byte, id uint32, c *ClosedLog) []byte {
 func decodeClosedLog(p []byte) *ClosedLog {
 	at := func(i int) uint64 { return binary.BigEndian.Uint64(p[8*i:]) }
 	return &ClosedLog{Start: int64(at(0)), End: int64(at(1)), StartTerm: at(2), Term: at(3), Size: int64(at(4)), FirstSize: int64(at(5)),
-		Oldest: int64(at(6))}
+		Oldest: int64(at(6)), Tier: decodeClosedTier(p[closedLogSize:])}
 }
 
 // appendPosition adds one log to a synced record.
@@ -205,7 +207,7 @@ func (k *journalEntries) replay(kind byte, p []byte) error {
 		e.owner = ownerOf(binary.BigEndian.Uint64(p), p[8])
 	case kind == recordClosed && len(p) == 0:
 		e.closed, e.hasClosed = nil, true
-	case kind == recordClosed && len(p) == closedLogSize:
+	case kind == recordClosed && (len(p) == closedLogSize || len(p) >= closedLogSize+closedTierSize):
 		e.closed, e.hasClosed = decodeClosedLog(p), true
 	case kind == recordGeneration && len(p) == 8:
 		e.generation = binary.BigEndian.Uint64(p)

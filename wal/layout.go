@@ -49,6 +49,8 @@ const (
 	// commitLogFormatText is there while the commit log is in use. Releases that don't know it show it in their error.
 	commitLogFormatText = "troupe log format 3: in use, or not stopped cleanly. To go back to an earlier release, start and stop " +
 		"the node with the release that ran last\n"
+	// tieredFormatText replaces the other two once a log uses tiered storage. The journal still says whether the commit log is in use.
+	tieredFormatText = "troupe log format 4: with tiered storage\n"
 )
 
 // segmentName is tidwall/wal's name for a file. It appends to the one with the greatest number.
@@ -105,7 +107,7 @@ func readFormat(dir string) (string, error) {
 	switch {
 	case errors.Is(err, os.ErrNotExist) && !isMissing(filepath.Join(dir, partitionsDir)):
 		return "", fmt.Errorf("%s is missing: %w", path, ErrFormatCorrupt)
-	case err != nil, slices.Contains([]string{formatText, oldFormatText, commitLogFormatText}, string(text)):
+	case err != nil, slices.Contains([]string{formatText, oldFormatText, commitLogFormatText, tieredFormatText}, string(text)):
 		return string(text), err
 	case laterFormat.Match(text):
 		return "", fmt.Errorf("%s contains %q, and this version requires %q: %w", path, text, formatText, ErrVersion)
@@ -128,10 +130,12 @@ func (s *Store) upgradeFormat() error {
 	return s.setFormat(formatText)
 }
 
-// setFormat changes the format file, durably.
+// setFormat changes the format file, durably. It never lowers tieredFormatText.
 func (s *Store) setFormat(format string) error {
+	s.formatMu.Lock()
+	defer s.formatMu.Unlock()
 	path := filepath.Join(s.opts.Dir, formatFile)
-	if text, err := os.ReadFile(path); err != nil || string(text) == format {
+	if text, err := os.ReadFile(path); err != nil || string(text) == format || string(text) == tieredFormatText {
 		return err
 	}
 	return replaceFile(s.disk, path, []byte(format), s.opts.Dir)

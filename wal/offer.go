@@ -34,7 +34,10 @@ type offers struct {
 
 // Offer offers the log up to the entry at index, which must be committed, with the owner's state as of that entry. The
 // last file may be the first part of the tail, since committed entries never change.
-func (l *Log) Offer(index uint64, state []byte) (*Offer, error) {
+func (l *Log) Offer(index uint64, state []byte) (*Offer, error) { return l.OfferFrom(0, index, state) }
+
+// OfferFrom is Offer without the files that end before the entry at from, which must not be after index.
+func (l *Log) OfferFrom(from, index uint64, state []byte) (*Offer, error) {
 	if err := l.checkUsable("offering"); err != nil {
 		return nil, err
 	}
@@ -48,13 +51,18 @@ func (l *Log) Offer(index uint64, state []byte) (*Offer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("offering %s up to entry %d: %w", l.name, index, err)
 	}
-	first := l.Reader().span(0).seg
+	spans, terms := append(l.sealed[:len(l.sealed):len(l.sealed)], l.tail.span), l.terms
+	if n := sort.Search(len(l.sealed), func(i int) bool { return l.sealed[i].last >= from }); n > 0 {
+		spans, terms = spans[n:], l.termsFrom(spans[n].seg)
+	}
+	first := spans[0].seg
 	o := &Offer{log: l, Manifest: Manifest{First: first.first, PrevTerm: l.head.term, Base: first.base,
 		Last: index, Term: term}}
 	if l.head.first > first.first {
 		o.IndexedFrom = l.head.first
+	} else if o.PrevTerm, err = l.Term(first.first - 1); err != nil {
+		return nil, fmt.Errorf("offering %s from entry %d on: %w", l.name, first.first, err)
 	}
-	spans := append(l.sealed[:len(l.sealed):len(l.sealed)], l.tail.span)
 	for i := range spans {
 		sp := &spans[i]
 		if sp.seg.first > index {
@@ -75,7 +83,7 @@ func (l *Log) Offer(index uint64, state []byte) (*Offer, error) {
 	o.state = append(appendAborted(nil, aborted), state...)
 	o.Aborted, o.StateBytes, o.StateSum = int64(len(aborted)), int64(len(o.state)), crc32.Checksum(o.state, castagnoli)
 	if o.needsVersion2() {
-		o.Terms = termsUpTo(l.terms, index)
+		o.Terms = termsUpTo(terms, index)
 		o.Compacted, o.Compacting = min(l.head.compacted, o.base(len(o.Files))), l.head.compacting
 	}
 	l.offers.mu.Lock()

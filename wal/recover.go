@@ -81,7 +81,7 @@ func (r *recovery) run() (err error) {
 	if err := r.deleteReplaced(); err != nil {
 		return err
 	}
-	r.dropTerms()
+	r.terms = r.termsFrom(r.Reader().span(0).seg)
 	if err := r.recoverAborted(); err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (r *Repairer) Replay() (damage *Damage, affected []string, err error) {
 		r.markForgot(name)
 	}
 	if format, _ := os.ReadFile(filepath.Join(r.dir, formatFile)); string(format) == commitLogFormatText ||
-		s.journal.magic == commitLogJournalMagic {
+		string(format) == tieredFormatText || s.journal.magic == commitLogJournalMagic {
 		if err := s.endCommitLog(); err != nil {
 			return nil, nil, fmt.Errorf("discarding the commit log of %s: %w", r.dir, err)
 		}

@@ -95,6 +95,9 @@ type Store struct {
 	states     stateWriter
 	// journalWritten is set while the last cycle of file syncs has succeeded. Otherwise the journal may know more than its file.
 	journalWritten atomic.Bool
+	// tiered is set once this process has called markTiered. formatMu guards the format file.
+	tiered   atomic.Bool
+	formatMu sync.Mutex
 
 	mu     sync.Mutex
 	open   map[string]*Log

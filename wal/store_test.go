@@ -25,7 +25,7 @@ func TestDirectoryHasOneOwner(t *testing.T) {
 func TestOtherFormatVersionIsRefused(t *testing.T) {
 	for what, spoil := range map[string]func(dir string) error{
 		"another version": func(dir string) error {
-			return os.WriteFile(filepath.Join(dir, formatFile), []byte("troupe log format 4\n"), 0o640)
+			return os.WriteFile(filepath.Join(dir, formatFile), []byte("troupe log format 5\n"), 0o640)
 		},
 		"another journal": func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, journalFile), []byte("TROUPE-JOURNAL 4"), 0o640)

@@ -7,6 +7,8 @@ type TieringConfig struct {
 	// Enabled is remote.storage.enable. It can be turned off only together with remote.log.delete.on.disable.
 	Enabled      bool
 	CopyDisabled bool // remote.log.copy.disable
+	// DeleteOnDisable is remote.log.delete.on.disable. It is set only while Enabled is not.
+	DeleteOnDisable bool
 	// LocalRetention and LocalRetentionBytes are negative for no limit. They also apply while TopicConfig.StoredBatches is set.
 	LocalRetention      time.Duration
 	LocalRetentionBytes int64

@@ -37,6 +37,8 @@ type ReplicaLoad struct {
 	Size      int64   `json:"s"`
 	In        int64   `json:"i,omitempty"`
 	Out       int64   `json:"o,omitempty"`
+	// Uploaded is the part of Size that a new replica does not copy, since it is in object storage.
+	Uploaded int64 `json:"u,omitempty"`
 }
 
 // ID returns the replica's partition.

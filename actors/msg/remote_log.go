@@ -1,6 +1,9 @@
 package msg
 
-import "sort"
+import (
+	"sort"
+	"time"
+)
 
 // RemoteLog describes the records of a partition that are in object storage. Replicas agree on it through their log. It is zero
 // if there are none, and its slices never change.
@@ -19,6 +22,10 @@ type RemoteLog struct {
 	// OldestTime and NewestTime are the times from which retention.ms counts for the oldest object and for all, in milliseconds.
 	OldestTime int64 `json:"oldestTime"`
 	NewestTime int64 `json:"newestTime"`
+	// IDsEnd is the offset after the last frame that may have message ids, or 0.
+	IDsEnd int64 `json:"idsEnd"`
+	// Detached is set once tiering was disabled, and the records that only objects had were deleted.
+	Detached bool `json:"detached,omitempty"`
 	// Epochs are the leader epochs of the records, in order.
 	Epochs []EpochStart `json:"epochs"`
 	// Aborted are the transactions that a fork has aborted, ordered by FirstOffset. The objects of its source don't list them, or
@@ -54,4 +61,6 @@ type TierState struct {
 	// Upload is the common prefix of the keys that this leader is writing and may still commit, or empty. It is published before
 	// the first of them is written, and until Remote has them or they are abandoned for good.
 	Upload string
+	// DueSince is since when this leader has tried to commit an upload, or zero.
+	DueSince time.Time
 }

@@ -51,6 +51,8 @@ func (n *Node) startActors(context.Context) error {
 		ReleaseMemory:     n.releaseMemory,
 		Frames:            n.deps.frames,
 		Farthest:          n.farthestRoundTrip,
+		Objects:           n.objects.bound,
+		Go:                n.o.Go,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },

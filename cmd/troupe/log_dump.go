@@ -150,6 +150,7 @@ func (d *dumper) printDamage(damage wal.Damage) error {
 
 var kindNames = map[wal.Kind]string{
 	wal.KindEmpty: "empty", wal.KindRecords: "records", wal.KindMembers: "members", wal.KindLogStart: "log-start",
+	wal.KindRemote: "manifest",
 }
 
 func (d *dumper) show(e wal.Entry) shownEntry {
@@ -161,8 +162,8 @@ func (d *dumper) show(e wal.Entry) shownEntry {
 	switch f.Kind() {
 	case wal.KindRecords:
 		s.Batches = d.batches(f.Payload())
-	case wal.KindLogStart:
-		if p := f.Payload(); len(p) == 8 {
+	case wal.KindLogStart, wal.KindRemote:
+		if p := f.Payload(); len(p) >= 8 {
 			start := int64(binary.BigEndian.Uint64(p))
 			s.LogStart = &start
 		}

@@ -93,14 +93,19 @@ func (c *Core) applyEntry(e *raftpb.Entry, now time.Time) error {
 	return c.applyFrame(e.GetData(), e.GetIndex(), now)
 }
 
-// applyFrame applies the frame at index, which holds records or a log start.
+// applyFrame applies the frame at index, which holds records, a log start or a manifest.
 func (c *Core) applyFrame(f wal.Frame, index uint64, now time.Time) error {
 	c.appliedNext = f.NextOffset()
 	switch f.Kind() {
 	case wal.KindRecords:
+		if c.tier != nil {
+			c.tier.backlog += int64(f.Size())
+		}
 		return c.applyRecords(f, index, now.UnixMilli())
 	case wal.KindLogStart:
 		return c.applyLogStart(f, index)
+	case wal.KindRemote:
+		return c.applyRemote(f, index)
 	}
 	return fmt.Errorf("a frame of kind %d is not known here; the other members may be of a newer version", f.Kind())
 }
@@ -129,7 +134,8 @@ func (c *Core) applyIntact(now time.Time) {
 			continue
 		}
 		for _, f := range frames {
-			if f.Kind() == wal.KindRecords && c.applyRecords(f, i, now.UnixMilli()) != nil {
+			if f.Kind() == wal.KindRecords && c.applyRecords(f, i, now.UnixMilli()) != nil ||
+				f.Kind() == wal.KindRemote && c.applyRemote(f, i) != nil {
 				c.Logger.Warn().Uint64("index", i).Msg("an entry of the corrupt log can't be read")
 			}
 			i++
@@ -149,6 +155,7 @@ func (c *Core) applyLogStart(f wal.Frame, index uint64) error {
 		c.logStart = start
 		c.maintenance.saveNow = true
 	}
+	c.forgetExpiredObjects()
 	c.completeLogStarts(index)
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 // They are applied, included in a saved state, and not needed by another member, and no transaction is open in them. If
 // a saved state would allow more, the state is saved.
 func (c *Core) CompactBefore(now time.Time) (index uint64, offset int64) {
-	if c.damage != nil {
+	if c.damage != nil || c.NeedsObjects() { // a value in an object would outlive its tombstone
 		return 0, 0
 	}
 	c.announceShared(now)

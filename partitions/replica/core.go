@@ -50,6 +50,8 @@ type Config struct {
 	Keys *keyindex.Node
 	// Expired is called at the leader when retention has deleted records. It may be nil.
 	Expired func(Expiry)
+	// StoreVerified reports whether the node can rely on its object storage. nil means never.
+	StoreVerified func() bool
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }
@@ -127,6 +129,7 @@ type Core struct {
 	maintenance maintenance
 	shortage    shortage
 	witness     witness
+	tier        *tiering // nil unless the topic is or was tiered
 }
 
 // termState is what the replica knows of raft's term and its leader.
@@ -237,10 +240,7 @@ func (c *Core) recover(now time.Time) error {
 	if c.term > 0 && !c.onlyMember && !c.neverVoted() {
 		c.priorLeaseEnd = now.Add(withholdTicks * c.TickInterval)
 	}
-	c.logStart = saved.logStart
-	if segments := c.Log.Segments(); len(segments) > 0 && first > 1 {
-		c.logStart = max(c.logStart, segments[0].BaseOffset)
-	}
+	c.recoverLogStart(saved)
 	c.maintenance.deletableBelow, c.maintenance.savedAt, c.maintenance.storedIndex = saved.logStart, now, saved.index
 	if saved.index+1 >= first { // else entries are missing, and a producer's next batch would seem out of order
 		c.producers.restore(saved.producers)
@@ -423,6 +423,7 @@ func (c *Core) Configure(cfg *msg.TopicConfig) {
 	if c.TopicConfig = cfg; cfg.Conditions != msg.KeyConditions {
 		c.dropKeys()
 	}
+	c.reviewTier()
 }
 
 // Epoch returns the leader epoch: raft's term.
@@ -455,7 +456,7 @@ func (c *Core) State(now time.Time) msg.State {
 	s := msg.State{
 		Role: msg.Follower, Leader: msg.NoNode, Epoch: c.Epoch(),
 		LogStart: c.logStart, LastStable: c.lastStable(), HighWatermark: c.highWater, LogEnd: max(c.next, c.highWater),
-		LostEnd: c.lostEnd,
+		LostEnd: c.lostEnd, Tier: c.tierState(),
 	}
 	if c.settled {
 		s.Leader = c.NodeOf(c.lead)

@@ -34,7 +34,7 @@ func (c *Core) ForkPoint(end int64, now time.Time) (*msg.ForkPoint, error) {
 			c.ID,
 			c.Topic, end, c.logStart, c.highWater)
 	}
-	p := &msg.ForkPoint{End: end, LogStart: c.logStart}
+	p := &msg.ForkPoint{End: end, LogStart: c.logStart, Remote: c.forkedRemote(end)}
 	for q := c.producers.open.oldest; q != nil && end == c.highWater; q = q.newer {
 		p.Open = append(p.Open, msg.OpenTransaction{ProducerID: q.id, Epoch: q.epoch, CoordinatorEpoch: q.coordinatorEpoch,
 			FirstOffset: q.firstOffset})
@@ -48,7 +48,7 @@ func (c *Core) ForkPoint(end int64, now time.Time) (*msg.ForkPoint, error) {
 // ForkState returns the state to save with a new partition's log, whose last entry has this index and term. It names no
 // members, so the partition's founders are its first ones. Producers begin anew, except for those with open transactions.
 func ForkState(p *msg.ForkPoint, last, term uint64) ([]byte, error) {
-	s := savedState{index: last, term: term, logStart: p.LogStart, members: membership{conf: &raftpb.ConfState{}}}
+	s := savedState{index: last, term: term, logStart: p.LogStart, members: membership{conf: &raftpb.ConfState{}}, remote: inheritRemote(p)}
 	for _, t := range p.Open {
 		if t.Commit != nil {
 			continue

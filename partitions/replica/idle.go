@@ -18,12 +18,13 @@ import (
 func (c *Core) CanClose() bool {
 	return c.onlyMember && c.Leads() && c.damage == nil && c.applied == c.last && c.syncs.durable == c.syncs.requested && !c.Busy() &&
 		len(c.syncs.waiting) == 0 && c.producers.open.oldest == nil && len(c.registrations.list) == 0 && !c.HasReady() &&
-		(c.move.wanted == nil || c.move.done) && !(c.TopicConfig.LimitsCompactionLag() && c.Log.Tail().BaseOffset < c.next)
+		(c.move.wanted == nil || c.move.done) && !(c.TopicConfig.LimitsCompactionLag() && c.Log.Tail().BaseOffset < c.next) &&
+		(c.tier == nil || c.tier.dueSince.IsZero())
 }
 
 // ClosedLog describes the log of a replica that can be closed.
 func (c *Core) ClosedLog(now time.Time) *wal.ClosedLog {
-	l := &wal.ClosedLog{Start: c.logStart, End: c.highWater, Term: c.term, Oldest: now.UnixMilli()}
+	l := &wal.ClosedLog{Start: c.logStart, End: c.highWater, Term: c.term, Oldest: now.UnixMilli(), Tier: c.closedTier(now)}
 	found := false
 	for _, s := range c.Log.Segments() {
 		l.Size += s.Bytes

@@ -74,6 +74,9 @@ func (c *Core) assertReady(out *Ready) {
 	invariants.AtMost(c.applied, c.commit, "only committed entries are applied")
 	invariants.AtMost(c.commit, c.last, "committed entries are in the log")
 	invariants.AtMost(out.DropBelow, c.logStart, "files are deleted only below the log start")
+	if out.DropBefore > 0 {
+		c.assertUploaded(out.DropBefore)
+	}
 	if c.role == msg.Leader {
 		invariants.Equal(c.vote, c.Self, "a leader has voted for itself in its term")
 	} else {

@@ -205,6 +205,7 @@ func (c *Core) failProposals(err error) {
 		c.answerDeleteRecords(l.request, -1, err)
 	}
 	c.logStartProposals = nil
+	c.abandonUpload()
 	c.producers.rollback()
 }
 

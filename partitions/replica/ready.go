@@ -43,6 +43,8 @@ type Ready struct {
 	Registrations []*msg.AddToTransaction
 	// DropBelow is the offset below which whole files are deleted.
 	DropBelow int64
+	// DropBefore is the entry before which whole files are deleted, since their records are in object storage.
+	DropBefore uint64
 	// Moved, if not nil, reports that the group has the members that it was last assigned. It holds the raft ids of the
 	// voters.
 	Moved []uint64
@@ -235,7 +237,7 @@ func (c *Core) startAppend(m *raftpb.Message, out *Ready, now time.Time) error {
 // requestSync asks for the sync that the frames and the hard state need.
 func (c *Core) requestSync(out *Ready) {
 	switch {
-	case out.HardState != nil, len(out.Frames) > 0 && !c.TopicConfig.WriteCaching:
+	case out.HardState != nil, len(out.Frames) > 0 && !c.TopicConfig.WriteCaching, commitsManifest(out.Frames):
 		out.Sync = SyncNow
 		c.syncs.requested++
 	case len(out.Frames) > 0:
@@ -425,7 +427,7 @@ func checkEntry(e *raftpb.Entry) error {
 	if f.Term() != e.GetTerm() {
 		return fmt.Errorf("its frame is of term %d, the entry of %d", f.Term(), e.GetTerm())
 	}
-	if k := f.Kind(); k != wal.KindRecords && k != wal.KindLogStart {
+	if k := f.Kind(); k != wal.KindRecords && k != wal.KindLogStart && k != wal.KindRemote {
 		return fmt.Errorf("its frame is of kind %v, which is no data", k)
 	}
 	return nil

@@ -11,6 +11,7 @@ type maintenance struct {
 	roll         bool
 	saveNow      bool
 	dropBelow    int64 // 0: nothing
+	checkLocal   bool  // local retention may have files to drop
 	unsavedBytes int   // bytes applied since the state was last saved
 	savedAt      time.Time
 	lastFile     lastFile
@@ -27,7 +28,7 @@ type maintenance struct {
 }
 
 func (u *maintenance) due() bool {
-	return u.roll || u.saveNow || u.dropBelow > 0 || u.unsavedBytes >= saveBytes
+	return u.roll || u.saveNow || u.checkLocal || u.dropBelow > 0 || u.unsavedBytes >= saveBytes
 }
 
 // addMaintenance adds the maintenance that is due to a Ready.
@@ -36,6 +37,11 @@ func (c *Core) addMaintenance(out *Ready, now time.Time) error {
 	c.splitFrames(out)
 	out.Roll, u.roll = u.roll, false
 	out.DropBelow, u.dropBelow = u.dropBelow, 0
+	if u.checkLocal && c.damage == nil {
+		out.DropBefore = c.findLocallyExpired(now)
+		c.reviewTier()
+	}
+	u.checkLocal = false
 	if u.saveNow || u.unsavedBytes >= saveBytes || u.unsavedBytes >= saveMinBytes && now.Sub(u.savedAt) >= saveInterval {
 		return c.save(out, now)
 	}
@@ -45,6 +51,7 @@ func (c *Core) addMaintenance(out *Ready, now time.Time) error {
 // save adds the current state to a Ready.
 func (c *Core) save(out *Ready, now time.Time) error {
 	if c.applied == 0 || c.damage != nil {
+		c.maintenance.saveNow = false
 		return nil
 	}
 	p, err := c.savedState()
@@ -62,6 +69,7 @@ func (c *Core) save(out *Ready, now time.Time) error {
 func (c *Core) Saved(index uint64) {
 	u := &c.maintenance
 	u.storedIndex = max(u.storedIndex, index)
+	c.storeManifests(index)
 	if index != u.savingIndex || c.damage != nil {
 		return // a newer state is being saved
 	}
@@ -82,6 +90,9 @@ func (c *Core) savedState() ([]byte, error) {
 		return nil, err
 	}
 	s := savedState{index: c.applied, term: term, logStart: c.logStart, members: c.members, producers: c.producers.all()}
+	if c.HasObjects() {
+		s.remote, s.remoteIndex = c.tier.remote, c.tier.index
+	}
 	return s.encode()
 }
 
@@ -134,6 +145,9 @@ func (c *Core) Retain(now time.Time) {
 	if untimed := tail.MaxTimestamp < 0 && tail.NextOffset > tail.BaseOffset; untimed && c.exceedsRetentionTime(tail.Created, now) {
 		u.roll = true // for the records in it, retention.ms counts from now on
 	}
+	if c.tier != nil {
+		c.retainTiered(tail, now)
+	}
 	if !c.Leads() || !c.TopicConfig.Delete || len(c.logStartProposals) > 0 {
 		return
 	}
@@ -171,9 +185,22 @@ type Expiry struct {
 	Newest int64
 }
 
+// AppendExpiry adds the next records to a list, as part of its last item if they have the same cause.
+func AppendExpiry(list []Expiry, next Expiry) []Expiry {
+	if n := len(list); n == 0 || list[n-1].Cause != next.Cause {
+		list = append(list, Expiry{Cause: next.Cause, From: next.From, Newest: -1})
+	}
+	e := &list[len(list)-1]
+	e.To, e.Bytes, e.Newest = next.To, e.Bytes+next.Bytes, max(e.Newest, next.Newest)
+	return list
+}
+
 // findExpired returns the whole segments that exceed retention.ms or retention.bytes. As in Kafka, it
 // goes from the oldest segment up to the first one that does not. all reports whether the tail is among them.
 func (c *Core) findExpired(segments []wal.Segment, now time.Time) (expired []Expiry, all bool) {
+	if c.HasObjects() { // these are older than all segments
+		return c.expiredRemote(segments, now), false
+	}
 	var size int64
 	for _, s := range segments {
 		if s.NextOffset > c.logStart {
@@ -193,11 +220,8 @@ func (c *Core) findExpired(segments []wal.Segment, now time.Time) (expired []Exp
 		if old {
 			cause = c.causeOfAge(s, now)
 		}
-		if n := len(expired); n == 0 || expired[n-1].Cause != cause {
-			expired = append(expired, Expiry{Cause: cause, From: max(s.BaseOffset, c.logStart), Newest: -1})
-		}
-		e := &expired[len(expired)-1]
-		e.To, e.Bytes, e.Newest = s.NextOffset, e.Bytes+s.Bytes, max(e.Newest, s.MaxTimestamp)
+		expired = AppendExpiry(expired,
+			Expiry{Cause: cause, From: max(s.BaseOffset, c.logStart), To: s.NextOffset, Bytes: s.Bytes, Newest: s.MaxTimestamp})
 		size, all = size-s.Bytes, i == len(segments)-1
 	}
 	return expired, all

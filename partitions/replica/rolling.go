@@ -23,6 +23,9 @@ func (l *lastFile) endsBefore(f wal.Frame, config *msg.TopicConfig) bool {
 		return false
 	case config.SegmentBytes > 0 && l.bytes+int64(len(f)) > config.SegmentBytes:
 		return true
+	case f.Kind() == wal.KindRemote && l.oldest >= 0: // the file with a manifest is kept, so it must not be one that is wholly uploaded
+		_, remote, _ := decodeRemoteEntry(f.Payload())
+		return remote.End == f.BaseOffset()
 	}
 	return isNewer(l.oldest, f.MaxTimestamp(), config.SegmentTime)
 }

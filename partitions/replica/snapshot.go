@@ -104,6 +104,9 @@ func (c *Core) farBehind(index uint64) bool {
 		return false
 	}
 	segments := c.Log.Segments()
+	if c.skipsUploaded(index, segments) {
+		return true
+	}
 	if len(segments) < 2 || index >= segments[1].FirstIndex {
 		return false
 	}

@@ -16,7 +16,7 @@ import (
 // savedState is what a partition's log no longer holds, or would give only slowly, as of a committed entry. It is saved
 // beside the log, which adds a checksum:
 //
-//	 0  1  version 2, or 3 if any producer has had a transaction
+//	 0  1  version 2, or 3 if any producer has had a transaction, or 4 if there are objects
 //	 1  8  index of the last applied entry
 //	 9  8  term of that entry
 //	17  8  log start offset
@@ -30,7 +30,7 @@ import (
 //	         0  8  producer id
 //	         8  2  producer epoch
 //	        10  8  when its last batch or marker was applied here, milliseconds
-//	            1  its transaction: 0 none, 1 open, 2 ended (this and the next two only in version 3)
+//	            1  its transaction: 0 none, 1 open, 2 ended (this and the next two since version 3)
 //	            4  leader epoch of the coordinator that wrote its last marker, 0 if there is none
 //	            8  first offset of its open transaction; open ones come first, in this order
 //	            1  batches in the window, at most 5, and in version 2 at least 1; the oldest first, each:
@@ -38,19 +38,23 @@ import (
 //	                 4  4  last sequence
 //	                 8  8  base offset
 //	                16  8  max timestamp, milliseconds
+//	    8  index of the entry with the manifest, and that (remote_format.go; only in version 4)
 //
 // All integers are big-endian. Releases without transactions read only version 2, so a state without any stays readable
 // for them while a cluster is upgraded.
 type savedState struct {
-	index     uint64
-	term      uint64
-	logStart  int64
-	members   membership // without places if it was read from version 1
-	producers []*producer
+	index       uint64
+	term        uint64
+	logStart    int64
+	members     membership // without places if it was read from version 1
+	producers   []*producer
+	remote      msg.RemoteLog
+	remoteIndex uint64
 }
 
 const (
-	stateVersion         = 3 // the latest
+	stateVersion         = 4 // the latest
+	localStateVersion    = 3 // without objects
 	plainStateVersion    = 2 // without transactions
 	savedPlaceSize       = 12
 	savedProducerSize    = 19 // in version 2
@@ -68,8 +72,10 @@ func (s *savedState) encode() ([]byte, error) {
 	p := make([]byte, 0, 41+8*len(s.members.bannedIDs)+len(members)+len(s.members.places)*savedPlaceSize+
 		len(s.producers)*(savedProducerSize+savedTransactionSize+producerWindow*savedBatchSize))
 	version := byte(plainStateVersion)
-	if slices.ContainsFunc(s.producers, (*producer).transactional) {
+	if s.remote.Exists() {
 		version = stateVersion
+	} else if slices.ContainsFunc(s.producers, (*producer).transactional) {
+		version = localStateVersion
 	}
 	p = append(p, version)
 	p = binary.BigEndian.AppendUint64(p, s.index)
@@ -89,6 +95,9 @@ func (s *savedState) encode() ([]byte, error) {
 	p = binary.BigEndian.AppendUint32(p, uint32(len(s.producers)))
 	for _, q := range s.producers {
 		p = q.encode(p, version)
+	}
+	if version > localStateVersion {
+		p = appendRemote(binary.BigEndian.AppendUint64(p, s.remoteIndex), &s.remote)
 	}
 	return p, nil
 }
@@ -148,6 +157,9 @@ func decodeState(p []byte) (*savedState, error) {
 		}
 		seen[q.id] = true
 		s.producers = append(s.producers, q)
+	}
+	if version > localStateVersion {
+		s.remoteIndex, s.remote = d.u64(), d.remote()
 	}
 	if s.logStart < 0 || d.rest == nil || len(d.rest) > 0 {
 		return nil, errors.New("reading the partition's saved state: it is too short, too long, or its log start is negative")

@@ -6,5 +6,5 @@ func DescribeState(state []byte) (term uint64, logStart int64) {
 	if err != nil {
 		return 0, 0
 	}
-	return s.term, s.logStart
+	return s.term, max(s.logStart, s.remote.End) // uploaded records are not lost with their files
 }

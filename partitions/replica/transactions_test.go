@@ -403,7 +403,7 @@ func TestSavedStateHasNewVersionOnlyWithTransactions(t *testing.T) {
 	}
 	g.appendTransactional(1, 7, 0)
 	g.deliverAll()
-	if v := version(); v != stateVersion {
-		t.Errorf("with a transaction the state has version %d, want %d", v, stateVersion)
+	if v := version(); v != localStateVersion {
+		t.Errorf("with a transaction the state has version %d, want %d", v, localStateVersion)
 	}
 }

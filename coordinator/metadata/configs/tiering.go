@@ -26,6 +26,7 @@ func Tiered(overrides map[string]string) bool {
 // applyTiering sets the fields for tiered storage.
 func (r topicReader) applyTiering(c *msg.TopicConfig) {
 	if !Tiered(r.layers.Own) {
+		c.Tiering.DeleteOnDisable = r.read(DeleteOnDisable).yes
 		return
 	}
 	ms, _ := r.retentions("retention.ms")

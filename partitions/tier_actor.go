@@ -1,0 +1,86 @@
+package partitions
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors"
+)
+
+// uploadRetryDue ends the backoff after a failed upload.
+type uploadRetryDue struct{}
+
+func (uploadRetryDue) Bytes() int { return 0 }
+
+func randomKey() uint64 {
+	var p [8]byte
+	_, _ = rand.Read(p[:]) // never fails
+	return binary.BigEndian.Uint64(p[:])
+}
+
+// advanceUpload commits the last upload, or starts the next one.
+func (r *replicaActor) advanceUpload(c *actors.Context) {
+	if r.upload != nil && !r.core.AwaitsUpload(r.upload.Upload) {
+		r.cancelUpload()
+	}
+	if r.finishing != nil {
+		return
+	}
+	u := r.core.AdvanceUpload(c.Now(), randomKey)
+	r.drain(c) // the collector has to see an upload before its first object
+	if u != nil {
+		r.upload = r.host.startUpload(u, r.log.Reader().(frameReader), c.Self())
+	}
+}
+
+func (r *replicaActor) cancelUpload() {
+	if r.upload != nil {
+		r.upload.cancel()
+		r.upload = nil
+	}
+}
+
+// finishUpload handles an upload that has ended, which may be that of an earlier term or actor.
+func (r *replicaActor) finishUpload(c *actors.Context, u *upload) {
+	if u == r.upload {
+		r.cancelUpload()
+	}
+	if u.err == nil {
+		r.core.UploadDone(u.Upload, u.result)
+		return
+	}
+	delay := r.core.UploadFailed(u.Upload)
+	if delay == 0 {
+		return
+	}
+	c.After(delay, uploadRetryDue{})
+	if overtaken(u.err) {
+		return
+	}
+	r.host.counters.uploadFailures.Add(1)
+	level := zerolog.DebugLevel
+	if r.host.uploader.mayWarn(c.Now()) {
+		level = zerolog.WarnLevel
+	}
+	c.Log().WithLevel(level).Err(u.err).Str("topic", r.spec.Topic).
+		Msg("an upload to object storage failed, and is retried; its records stay on disk")
+}
+
+// dropUploaded deletes the files before an entry. A log that can't do that keeps them.
+func (r *replicaActor) dropUploaded(c *actors.Context, before uint64) {
+	if l, ok := r.log.(interface{ DropBefore(index uint64) error }); ok {
+		if err := l.DropBefore(before); err != nil {
+			c.Log().Warn().Err(err).Msg("uploaded files could not be deleted; the next round of retention tries again")
+		}
+	}
+}
+
+// markTiered raises the directory's format for a log that came with objects.
+func (r *replicaActor) markTiered() error {
+	if l, ok := r.log.(interface{ MarkTiered() error }); ok && r.core.HasObjects() {
+		return l.MarkTiered()
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package partitions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/remote"
+)
+
+// upload carries out a replica.Upload in steps of the node's uploader, and then goes to the partition as a message:
+//
+//	read the manifest, apply retention ──▶ write the objects of each range, in parallel ──▶ write the manifest
+//
+// The manifest is read first, so that a bucket that is down costs no reading of the log.
+type upload struct {
+	*replica.Upload
+	host      *Host
+	log       frameReader
+	partition msg.Target
+	ctx       context.Context
+	cancel    func()
+	get       remote.Get
+
+	parts    atomic.Uint32 // keys used
+	pending  atomic.Int32  // ranges that have not ended
+	ranges   []uploadedRange
+	manifest remote.Manifest
+
+	result replica.Uploaded
+	err    error
+}
+
+func (*upload) Bytes() int { return 0 }
+
+// overtaken reports whether an upload has failed because retention deleted its records.
+func overtaken(err error) bool {
+	return errors.Is(err, wal.ErrCutOff) || errors.Is(err, wal.ErrCompacted)
+}
+
+func (h *Host) startUpload(order *replica.Upload, log frameReader, partition msg.Target) *upload {
+	u := &upload{Upload: order, host: h, log: log, partition: partition}
+	u.ctx, u.cancel = context.WithCancel(context.Background())
+	u.get = h.getObjects(u.ctx)
+	switch {
+	case h.o.Objects == nil:
+		u.finish(errNoObjectStore)
+	case u.Base.Exists():
+		h.uploader.add(uploadStep{of: u, run: u.readManifest, done: u.startRanges})
+	default:
+		u.startRanges(nil)
+	}
+	return u
+}
+
+func (u *upload) finish(err error) {
+	u.err = err
+	_ = u.partition.Post(u) // a stopped partition commits nothing
+}
+
+func (u *upload) newKey() string {
+	key := u.Key
+	key.Part = u.parts.Add(1) - 1
+	return key.String()
+}
+
+// readManifest reads the objects of the base that remain.
+func (u *upload) readManifest() error {
+	m, err := remote.ReadManifest(u.get, manifestOf(&u.Base))
+	if err == nil {
+		m, err = m.CutAt(u.get, u.Base.End)
+	}
+	if err == nil {
+		m, err = m.DropBefore(u.get, u.LogStart)
+	}
+	if err == nil {
+		u.manifest, err = u.dropExpired(m)
+	}
+	if err != nil {
+		return fmt.Errorf("reading manifest %s: %w", u.Base.Manifest, err)
+	}
+	return nil
+}
+
+func (u *upload) dropExpired(m remote.Manifest) (remote.Manifest, error) {
+	start, remaining := u.LogStart, m.Bytes()
+	for o, err := range m.Objects(u.get, start) {
+		if err != nil {
+			return m, err
+		}
+		remaining -= o.Size
+		cause, expired := u.Retention.Expires(o.Time(), remaining)
+		if !expired {
+			break
+		}
+		u.result.Expired = replica.AppendExpiry(u.result.Expired,
+			replica.Expiry{Cause: cause, From: start, To: o.End, Bytes: o.Size, Newest: o.MaxTimestamp})
+		start = o.End
+	}
+	return m.DropBefore(u.get, start)
+}
+
+func (u *upload) startRanges(err error) {
+	if err != nil {
+		u.finish(err)
+		return
+	}
+	if len(u.Ranges) == 0 {
+		u.startManifest()
+		return
+	}
+	q := &u.host.uploader
+	u.ranges = make([]uploadedRange, len(u.Ranges))
+	u.pending.Store(int32(len(u.Ranges)))
+	for i, r := range u.Ranges {
+		into := &u.ranges[i]
+		q.add(uploadStep{of: u, bytes: min(r.Bytes, q.objectLimit()), run: func() error { return u.writeRange(r, into) },
+			done: func(err error) {
+				into.err = err
+				if u.pending.Add(-1) == 0 {
+					u.startManifest()
+				}
+			}})
+	}
+}
+
+// startManifest continues with the ranges before the first one that has failed.
+func (u *upload) startManifest() {
+	failed := slices.IndexFunc(u.ranges, func(r uploadedRange) bool { return r.err != nil })
+	if failed == 0 {
+		u.finish(u.ranges[0].err)
+		return
+	}
+	if failed > 0 {
+		u.ranges = u.ranges[:failed]
+	}
+	u.host.uploader.add(uploadStep{of: u, run: u.writeManifest, done: u.finish})
+}
+
+func (u *upload) writeManifest() error {
+	m, r := u.manifest, msg.RemoteLog{Epochs: slices.Clone(u.Base.Epochs), IDsEnd: u.Base.IDsEnd}
+	for _, done := range u.ranges {
+		for _, o := range done.objects {
+			m = m.Append(o)
+		}
+		r.Epochs, r.IDsEnd = appendEpochs(r.Epochs, done.epochs...), max(r.IDsEnd, done.idsEnd)
+	}
+	if m.Count() == 0 {
+		return nil
+	}
+	for o, err := range m.Objects(u.get, 0) {
+		if err != nil {
+			return err
+		}
+		r.OldestBytes, r.OldestEnd, r.OldestTime = o.Size, o.End, o.Time()
+		break
+	}
+	m, ref, err := m.Write(u.get, func(key string, p []byte) error { return u.host.o.Objects.Put(u.ctx, key, p) }, u.newKey)
+	if err != nil {
+		return fmt.Errorf("writing a manifest: %w", err)
+	}
+	r.Manifest, r.ManifestSize = ref.Key, ref.Size
+	r.Start, r.End, r.Bytes, r.NewestTime = m.Start(), m.End(), m.Bytes(), m.MaxTime()
+	for len(r.Epochs) > 1 && r.Epochs[1].Offset <= r.Start {
+		r.Epochs = r.Epochs[1:]
+	}
+	r.Aborted = slices.DeleteFunc(slices.Clone(u.Base.Aborted), func(a msg.AbortedTransaction) bool { return a.LastOffset < r.Start })
+	u.result.Remote = r
+	return nil
+}
+
+// appendEpochs appends the epochs that are new.
+func appendEpochs(list []msg.EpochStart, more ...msg.EpochStart) []msg.EpochStart {
+	for _, e := range more {
+		if n := len(list); n == 0 || list[n-1].Epoch < e.Epoch {
+			list = append(list, e)
+		}
+	}
+	return list
+}
