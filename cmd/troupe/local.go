@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ type local struct {
 	httpTLS string
 	demo    bool
 	linked  bool
+	// objectStore is "" for a directory in data.
+	objectStore string
 	// name is that of one of the two clusters of --linked, or "".
 	name string
 
@@ -74,6 +77,7 @@ func (s shell) local() *cobra.Command {
 		"enable TLS, authentication and ACLs; creates certificates and an administrator, and shows how to connect")
 	f.BoolVar(&l.demo, "demo", false, "run a demo workload, on free ports unless --port is given, and in a temporary directory")
 	f.BoolVar(&l.linked, "linked", false, "start two clusters with a link between them, to rehearse a switchover and a failover")
+	f.StringVar(&l.objectStore, "object-store", "", objectStoreUsage+" (default: objects in --data)")
 	f.StringVar(&l.httpTLS, "http-tls", "accept", "with --secure, "+httpTLSUsage)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := l.check(); err != nil {
@@ -126,7 +130,7 @@ func (l *local) arguments(i int) []string {
 		"serve", "--node-id", strconv.Itoa(i), "--data", filepath.Join(l.data, fmt.Sprint("node", i)), "--kafka", kafka, "--http",
 		l.address(i, httpPort), "--peer", l.address(i, peerPort), "--nats-routes",
 		l.address(i, routesPort),
-		"--nats", l.address(i, natsPort), "--seeds", strings.Join(seeds, ","),
+		"--nats", l.address(i, natsPort), "--seeds", strings.Join(seeds, ","), "--object-store", cmp.Or(l.objectStore, l.objectsDir()),
 	}
 	if l.secure {
 		args = append(args, l.secureArguments()...)
@@ -145,7 +149,7 @@ func (l *local) run(ctx context.Context, use func(context.Context) error) error 
 	if err := l.checkPorts(); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(l.data, 0o750); err != nil {
+	if err := os.MkdirAll(l.objectsDir(), 0o750); err != nil {
 		return fmt.Errorf("creating directory %s: %w", l.data, err)
 	}
 	if l.secure {
@@ -268,6 +272,8 @@ func (l *local) lastWords(i int) string {
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	return lines[len(lines)-1]
 }
+
+func (l *local) objectsDir() string { return filepath.Join(l.data, "objects") }
 
 func (l *local) logFile(i int) string { return filepath.Join(l.data, fmt.Sprintf("node%d.log", i)) }
 

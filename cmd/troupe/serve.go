@@ -156,6 +156,9 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 	if err := advertiseListeners(o.Kafka, s.advertise); err != nil {
 		return o, err
 	}
+	if o.ObjectStore, err = openObjectStore(s.objectStore, s.lookup); err != nil {
+		return o, err
+	}
 	if o.CommitLogBytes, err = parseCommitLogSize(s.commitLogSize); err != nil {
 		return o, err
 	}

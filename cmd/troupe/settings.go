@@ -50,12 +50,15 @@ type settings struct {
 	memory        string
 	memoryLimit   string
 	commitLogSize string
+	objectStore   string
 	superUsers    string
 	users         string
 	kafkaConfig   map[string]string
 
 	// origins holds the source of each setting in force. The names of Kafka configs are prefixed with "set.".
 	origins map[string]origin
+	// lookup reads the environment, which has the credentials of the object store.
+	lookup func(string) (string, bool)
 	// fileNotes explain how the file was read.
 	fileNotes []string
 	// container is set if the settings are those of a Kafka container. Otherwise ofKafka are the variables that only it would use.
@@ -149,6 +152,7 @@ func (s *settings) declare(f *pflag.FlagSet) {
 	f.StringVar(&s.commitLogSize, "commit-log-size", "auto",
 		"`size` to which the commit log of each data directory may grow, such as 1GiB; auto is 256MiB or 2% of the disk, whichever is "+
 			"less; off syncs each partition's file instead")
+	f.StringVar(&s.objectStore, "object-store", "", objectStoreUsage)
 	f.Var(assignments{&s.kafkaConfig}, "set", "a Kafka broker config, `KEY=VALUE`; repeat for more")
 	decimalFlags(f)
 }
@@ -191,7 +195,7 @@ func (s *settings) resolveWith(f *pflag.FlagSet, file settingsfile.File, lookup 
 		return misusef("%s describes a node of a Kafka cluster, and each such node would found a cluster of its own: give --seeds and "+
 			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)
 	}
-	s.fileNotes = file.Notes
+	s.fileNotes, s.lookup = file.Notes, lookup
 	s.yieldPeerPort()
 	return from.checkProtections(s)
 }

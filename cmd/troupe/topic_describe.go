@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
@@ -36,6 +39,8 @@ type describedPartition struct {
 	End       int64   `json:"end"`
 	Bytes     int64   `json:"bytes"`
 	Error     string  `json:"error,omitempty"`
+	// Tier is set for a tiered partition, whose Bytes are the local ones.
+	Tier *model.TierSizes `json:"tier,omitempty"`
 }
 
 // describedConfig is a config of a topic, and its source as Kafka names it.
@@ -55,14 +60,14 @@ func (s shell) topicDescribe() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeTopics(&r)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
 		if err != nil {
 			return err
 		}
-		defer admin.Close()
+		defer cl.Close()
 		all := []describedTopic{}
 		for _, name := range names {
-			t, err := retried(c.Context(), r.timeout, func() (describedTopic, error) { return describe(c.Context(), admin, name, configs) })
+			t, err := retried(c.Context(), r.timeout, func() (describedTopic, error) { return describe(c.Context(), cl, name, configs) })
 			if err != nil {
 				return err
 			}
@@ -87,7 +92,8 @@ func (s shell) topicDescribe() *cobra.Command {
 }
 
 // describe collects what the cluster knows about a topic.
-func describe(ctx context.Context, admin *kadm.Client, name string, allConfigs bool) (describedTopic, error) {
+func describe(ctx context.Context, cl *kgo.Client, name string, allConfigs bool) (describedTopic, error) {
+	admin := kadm.NewClient(cl)
 	topic, err := kafkaclient.TopicNamed(ctx, admin, name)
 	if err != nil {
 		return describedTopic{}, err
@@ -100,16 +106,13 @@ func describe(ctx context.Context, admin *kadm.Client, name string, allConfigs b
 	if err != nil && !ofParts(err) {
 		return describedTopic{}, fmt.Errorf("requesting the end offsets of %s: %w", name, err)
 	}
-	sizes, err := partitionSizes(ctx, admin, topic)
-	if err != nil {
-		return describedTopic{}, err
-	}
+	sizes, tiers := partitionSizes(ctx, cl, topic)
 	d := describedTopic{Topic: name, ID: topicID(topic.ID), Internal: topic.IsInternal}
 	for _, p := range sortedPartitions(topic) {
 		one := describedPartition{
 			Partition: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, InSync: p.ISR,
 			Start: overview.OffsetIn(starts, name, p.Partition), End: overview.OffsetIn(ends, name, p.Partition),
-			Bytes: sizes[p.Partition],
+			Bytes: sizes[p.Partition], Tier: tiers[p.Partition],
 		}
 		if p.Err != nil {
 			one.Error = p.Err.Error()
@@ -129,28 +132,28 @@ func ofParts(err error) bool {
 	return errors.As(err, &parts)
 }
 
-// partitionSizes returns the size of the largest replica of each partition, or -1 if it is not known.
-func partitionSizes(ctx context.Context, admin *kadm.Client, topic kadm.TopicDetail) (map[int32]int64, error) {
-	sizes := map[int32]int64{}
-	var wanted kadm.TopicsSet
+// partitionSizes returns the size of the largest replica of each partition, or -1 if it is not known, and what tiered ones have uploaded.
+func partitionSizes(ctx context.Context, cl *kgo.Client, topic kadm.TopicDetail) (map[int32]int64, map[int32]*model.TierSizes) {
+	sizes, tiers := map[int32]int64{}, map[int32]*model.TierSizes{}
 	for p := range topic.Partitions {
 		sizes[p] = -1
-		wanted.Add(topic.Topic, p)
 	}
-	dirs, err := admin.DescribeAllLogDirs(ctx, wanted)
-	if err != nil && !ofParts(err) && !lacksRight(err) {
-		return nil, fmt.Errorf("requesting the sizes of %s: %w", topic.Topic, err)
-	}
-	for _, broker := range dirs {
-		for _, dir := range broker {
-			dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-				if p.Topic == topic.Topic {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: topic.Topic, Partitions: topic.Partitions.Numbers()}}
+	for _, node := range cl.RequestSharded(ctx, req) {
+		if node.Err != nil {
+			continue
+		}
+		for _, dir := range node.Resp.(*kmsg.DescribeLogDirsResponse).Dirs {
+			for _, t := range dir.Topics {
+				for _, p := range t.Partitions {
 					sizes[p.Partition] = max(sizes[p.Partition], p.Size)
+					tiers[p.Partition] = cmp.Or(tiers[p.Partition], model.FindTierSizes(p.UnknownTags.Each))
 				}
-			})
+			}
 		}
 	}
-	return sizes, nil
+	return sizes, tiers
 }
 
 func topicConfigs(ctx context.Context, admin *kadm.Client, name string, all bool) ([]describedConfig, error) {
@@ -185,6 +188,25 @@ func (t describedTopic) print(w io.Writer) error {
 			known(p.Start), known(p.End), known(p.Bytes) + withSpace(p.Error),
 		})
 	}
+	if err := table(w, rows); err != nil {
+		return err
+	}
+	return t.printTiers(w)
+}
+
+func (t describedTopic) printTiers(w io.Writer) error {
+	rows := [][]string{strings.Fields("PARTITION LOCAL-START REMOTE-END LOCAL-BYTES REMOTE-BYTES BACKLOG-BYTES")}
+	for _, p := range t.Partitions {
+		if s := p.Tier; s != nil {
+			rows = append(rows, []string{
+				fmt.Sprint(p.Partition), known(s.LocalStart), known(s.RemoteEnd), known(p.Bytes), known(s.RemoteBytes), known(s.BacklogBytes),
+			})
+		}
+	}
+	if len(rows) == 1 {
+		return nil
+	}
+	fmt.Fprintln(w, "tiered storage:")
 	return table(w, rows)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -19,7 +20,7 @@ import (
 //	v5    whether the directory is cordoned, which is never the case here
 //
 // Null topics mean all. Requested partitions that this node does not host are left out, as in Kafka. A replica that moves
-// to another directory is listed in both, in the new one as a future replica.
+// to another directory is listed in both, in the new one as a future replica. Sizes are local, and model.TierTag has the others.
 func init() { register(1, 5, (*Server).describeLogDirs) }
 
 func (s *Server) describeLogDirs(c *conn.Call, req *kmsg.DescribeLogDirsRequest) {
@@ -69,6 +70,10 @@ func (s *Server) describeReplica(resp *kmsg.DescribeLogDirsResponse, topic strin
 		out.Partition, out.Size, out.OffsetLag = tp.Partition, state.Size, state.LogEnd-state.HighWatermark
 		if f, ok := p.(interface{ FetchedBytes() int64 }); ok { // tools take a move's progress from the size
 			out.Size = max(out.Size, f.FetchedBytes())
+		}
+		if t := state.Tier; t != nil && state.Role == msg.Leader {
+			sizes := model.TierSizes{LocalStart: t.LocalStart, RemoteEnd: t.Remote.End, RemoteBytes: t.Remote.Bytes, BacklogBytes: t.Backlog}
+			out.UnknownTags.Set(model.TierTag, sizes.Encode())
 		}
 		switch {
 		case dir.ErrorCode != 0:

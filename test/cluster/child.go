@@ -45,6 +45,8 @@ type childSpec struct {
 	SegmentBytes int64
 	// IdleAfter is how long a partition that nobody writes to stays open, 0 for the node's default.
 	IdleAfter time.Duration
+	// ObjectStore is a directory, or "" for none.
+	ObjectStore string
 	// Certificates is the directory with the node's certificates, "" for none. Protocol is that of the Kafka listener.
 	Certificates string
 	Protocol     auth.Protocol
@@ -85,7 +87,7 @@ func runChild(text string) int {
 		ID:  s.ID, Dir: s.Dir, OtherDirs: s.OtherDirs, Rack: s.Rack, Static: s.Static, Log: log,
 		Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: s.Kafka, Advertise: s.Kafka, Protocol: s.Protocol}},
 		HTTP:  s.HTTP, Peer: s.Peer, Routes: s.Routes, NATS: s.NATS, NATSWebSocket: s.WebSocket, Seeds: s.Seeds, Disk: disk, Boot: s.Boot,
-		Clock: wrong, SegmentBytes: s.SegmentBytes, IdleAfter: s.IdleAfter,
+		Clock: wrong, SegmentBytes: s.SegmentBytes, IdleAfter: s.IdleAfter, ObjectStore: s.objectStore(),
 		DialAddress: func(address string) string {
 			if through, ok := s.Through[address]; ok {
 				return through

@@ -43,6 +43,7 @@ type options struct {
 	idleAfter   time.Duration
 	roundTrip   time.Duration
 	secure      bool
+	tiered      bool
 	users       map[string]string
 	superUsers  []string
 	name        string // tells the clusters of a Pair apart in logs
@@ -106,6 +107,7 @@ func prepare(t testing.TB, opts []Option) *Cluster {
 	c.wires.distance = o.roundTrip / 2
 	t.Cleanup(c.end)
 	c.makeCertificates()
+	c.makeObjectStore()
 	c.findPlaces()
 	return c
 }
@@ -184,7 +186,7 @@ func (c *Cluster) unusedNode() *Node {
 		ID: n.ID, Dir: n.Dir, OtherDirs: n.Disks[1:], Kafka: p.kafka, HTTP: p.http, Peer: p.peer, Routes: p.routes, NATS: p.nats,
 		WebSocket: p.webSocket, Seeds: c.seeds(), Through: p.through,
 		Static: maps.Clone(c.o.static), Log: c.o.log,
-		SegmentBytes: c.o.segment, IdleAfter: c.o.idleAfter,
+		SegmentBytes: c.o.segment, IdleAfter: c.o.idleAfter, ObjectStore: c.ObjectStore(),
 	}
 	c.secureNode(&n.spec)
 	if i < len(c.o.racks) {

@@ -104,6 +104,7 @@ type template struct {
 	Metadata metadata
 	Spec     struct {
 		TerminationGracePeriodSeconds int
+		ServiceAccountName            string
 		Containers                    []container
 		Volumes                       []volume
 	}
@@ -114,7 +115,10 @@ type container struct {
 	Args  []string
 	Env   []struct {
 		Name, Value string
-		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
+		ValueFrom   struct {
+			FieldRef     struct{ FieldPath string }
+			SecretKeyRef struct{ Name, Key string }
+		}
 	}
 	Ports []struct {
 		Name          string

@@ -90,6 +90,7 @@ const (
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
 var owners = map[string][]string{
+	"github.com/minio/minio-go":           {"wal/objects/s3"},
 	"github.com/tidwall/wal":              {"wal"},
 	"github.com/asynkron/protoactor-go":   {"actors"},
 	"go.etcd.io/raft/v3":                  {"partitions"},

@@ -65,7 +65,8 @@ func created(responses kadm.CreateTopicResponses, err error) error {
 	return err
 }
 
-func (r *restoring) create(ctx context.Context) (err error) {
+// topicConfigs returns the configs of the restored topic.
+func (r *restoring) topicConfigs(ctx context.Context) (map[string]string, error) {
 	configs := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(r.backup.Configs)) {
 		if kind := kinds.OfConfig(key); kind.CarriedBy(kinds.Backup) {
@@ -75,6 +76,14 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		}
 	}
 	maps.Copy(configs, r.Configs)
+	return configs, r.dropUnusableTiering(ctx, configs)
+}
+
+func (r *restoring) create(ctx context.Context) (err error) {
+	configs, err := r.topicConfigs(ctx)
+	if err != nil {
+		return err
+	}
 	partitions := int32(len(r.backup.Partitions))
 	err = created(r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name))
 	if errors.Is(err, kerr.TopicAlreadyExists) && r.Name == msg.SchemasTopic {
@@ -94,6 +103,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if racks, pinned := configs["leader.racks"]; pinned {
 		stagingConfigs["leader.racks"] = racks // the restored topic stays on the nodes of this one
 	}
+	tierStaging(stagingConfigs, configs)
 	err = created(r.cluster.CreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(stagingConfigs), staging))
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("topic %s exists: another restore is in progress, or was interrupted; in the second case delete it, and "+

@@ -28,8 +28,17 @@ func newIAM(c *msg.LinkCredentials, clk clock.Clock, env environment) (sasl.Mech
 	if c.User != "" {
 		return aws.Auth{AccessKey: c.User, SecretKey: c.Password}.AsManagedStreamingIAMMechanism(), nil
 	}
+	return aws.ManagedStreamingIAM(renewedKey(clk, env.key)), nil
+}
+
+// AWSRole returns a function that has the current key of the role that the environment names. It ignores fixed keys.
+func AWSRole(clk clock.Clock, lookup func(string) (string, bool)) func(context.Context) (aws.Auth, error) {
+	return renewedKey(clk, environment(lookup).roleKey)
+}
+
+func renewedKey(clk clock.Clock, fetch func(context.Context) (accessKey, error)) func(context.Context) (aws.Auth, error) {
 	role := &renewed[aws.Auth]{clock: clk, fetch: func(ctx context.Context) (aws.Auth, time.Duration, error) {
-		k, err := env.key(ctx)
+		k, err := fetch(ctx)
 		if err == nil && (k.ID == "" || k.SecretAccessKey == "") {
 			err = errors.New("the access key lacks its id or its secret")
 		}
@@ -38,7 +47,7 @@ func newIAM(c *msg.LinkCredentials, clk clock.Clock, env environment) (sasl.Mech
 		}
 		return aws.Auth{AccessKey: k.ID, SecretKey: k.SecretAccessKey, SessionToken: k.Token}, max(k.Expiration.Sub(clk.Now()), 0), nil
 	}}
-	return aws.ManagedStreamingIAM(role.get), nil
+	return role.get
 }
 
 // accessKey has the names of the metadata services in JSON, and those of STS in XML.
@@ -62,6 +71,18 @@ func (e environment) key(ctx context.Context) (accessKey, error) {
 	if id := e.get("AWS_ACCESS_KEY_ID"); id != "" {
 		return accessKey{ID: id, SecretAccessKey: e.get("AWS_SECRET_ACCESS_KEY"), Token: e.get("AWS_SESSION_TOKEN")}, nil
 	}
+	k, err := e.roleKey(ctx)
+	if errors.Is(err, errNoRole) {
+		err = errors.New("the environment has none: set AWS_ACCESS_KEY_ID, " + roleVariables)
+	}
+	return k, err
+}
+
+const roleVariables = "AWS_WEB_IDENTITY_TOKEN_FILE, AWS_CONTAINER_CREDENTIALS_FULL_URI or AWS_EC2_METADATA_SERVICE_ENDPOINT"
+
+var errNoRole = errors.New("the environment names no role: set " + roleVariables)
+
+func (e environment) roleKey(ctx context.Context) (accessKey, error) {
 	if file := e.get("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
 		return e.webIdentityKey(ctx, file)
 	}
@@ -71,8 +92,7 @@ func (e environment) key(ctx context.Context) (accessKey, error) {
 	if endpoint := e.get("AWS_EC2_METADATA_SERVICE_ENDPOINT"); endpoint != "" {
 		return instanceKey(ctx, strings.TrimSuffix(endpoint, "/"))
 	}
-	return accessKey{}, errors.New("the environment has none: set AWS_ACCESS_KEY_ID, AWS_WEB_IDENTITY_TOKEN_FILE, " +
-		"AWS_CONTAINER_CREDENTIALS_FULL_URI or AWS_EC2_METADATA_SERVICE_ENDPOINT")
+	return accessKey{}, errNoRole
 }
 
 func (e environment) webIdentityKey(ctx context.Context, file string) (accessKey, error) {

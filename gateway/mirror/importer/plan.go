@@ -73,6 +73,10 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("looking at the default configs of this cluster: %w", i.to.explain(err, "Create on the cluster"))
 	}
+	noTiering, err := i.whyNoTiering(ctx, from, to)
+	if err != nil {
+		return nil, fmt.Errorf("checking this cluster for tiered storage: %w", err)
+	}
 	all := make([]plan, 0, len(names))
 	for _, name := range names {
 		here := i.here(name)
@@ -96,7 +100,7 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 		}
 		p.policy = policyOf(from.configs[name], to.configs[here])
 		p.compareConfigs(topicConfigs{from: from.configs[name], to: to.configs[here], defaults: defaults, replicas: own,
-			upgraded: i.Link == nil || i.Link.Level() >= metadata.CopiesLevel,
+			upgraded: i.Link == nil || i.Link.Level() >= metadata.CopiesLevel, noTiering: noTiering,
 			noDelays: i.whyNoDelays(name, from), reversed: strings.HasPrefix(from.own(name, sourceConfig), i.targetCluster+"/")})
 		if i.Link != nil {
 			i.planLink(&p, from, to)
@@ -147,19 +151,21 @@ func (p *plan) obstacle() error {
 // hasID reports whether a topic has an id. It has none before Kafka 2.8.
 func hasID(t kadm.TopicDetail) bool { return t.ID != kadm.TopicID{} }
 
+// probedTopic is the topic that is validated, and never created, to learn what a new topic would get.
+const probedTopic = "troupe-import-defaults"
+
 // defaults returns the configs and the number of replicas that a topic gets here if nothing else is said.
 func (i *Importer) defaults(ctx context.Context) (map[string]kadm.Config, int16, error) {
-	const name = "troupe-import-defaults" // is not created
-	answers, err := i.target.ValidateCreateTopics(ctx, 1, i.ReplicationFactor, nil, name)
+	answers, err := i.target.ValidateCreateTopics(ctx, 1, i.ReplicationFactor, nil, probedTopic)
 	if err != nil {
 		return nil, 0, err
 	}
-	a := answers[name]
+	a := answers[probedTopic]
 	if a.Err != nil {
 		return nil, 0, why(a.Err, a.ErrMessage)
 	}
 	if len(a.Configs) == 0 { // every config of the source would count as unknown here, and be dropped
-		return nil, 0, fmt.Errorf("the import's user needs DescribeConfigs on topic %s", name)
+		return nil, 0, fmt.Errorf("the import's user needs DescribeConfigs on topic %s", probedTopic)
 	}
 	return a.Configs, a.ReplicationFactor, nil
 }

@@ -32,6 +32,8 @@ type topicConfigs struct {
 	replicas int16
 	// noDelays is why its delay configs are not copied, or "".
 	noDelays string
+	// noTiering is why it can't become tiered here, or "".
+	noTiering string
 	// reversed is set if the source's topic has been a copy of this one.
 	reversed bool
 	// upgraded is false while a node here may not know all configs.
@@ -126,6 +128,7 @@ func (p *plan) wantedConfigs(t *topicConfigs) map[string]kadm.Config {
 			p.changes = append(p.changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 		}
 	}
+	p.keepTiering(t, wanted)
 	if p.staging {
 		p.keepPending(t, wanted)
 	}

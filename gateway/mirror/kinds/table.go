@@ -47,7 +47,7 @@ var (
 		Link: yes, Switchover: yes, Failover: lags, Failback: yes, Import: yes, Backup: yes, Fork: yes}}
 	TopicConfigs = &Kind{"topic configs", row{
 		Link: with("also those that are defaults in the source; a reverse link keeps a higher `min.insync.replicas` that the other " +
-			"cluster has not set or can't have"),
+			"cluster has not set or can't have; tiered storage needs an object store here, and is never turned off"),
 		Switchover: yes, Failover: lags, Failback: with("those that change in the former source are named"),
 		Import: partly("as they were when the topic was created; later changes are named"),
 		Backup: partly("those that were set for the topic, and no defaults"), Fork: yes}}

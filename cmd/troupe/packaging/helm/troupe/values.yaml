@@ -24,6 +24,16 @@ storage:
   # The cluster's default class if empty
   className: ""
 
+# Tiered storage: docs/tiered-storage.md
+objectStore:
+  # Such as s3://BUCKET/PREFIX?region=eu-west-1. With &credentials=role, the nodes use the role of serviceAccountName.
+  url: ""
+  # Otherwise, a secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  secret: ""
+
+# An existing service account for the nodes' pods
+serviceAccountName: ""
+
 # The node keeps its heap within the memory limit.
 resources:
   requests:

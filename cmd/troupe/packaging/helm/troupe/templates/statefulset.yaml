@@ -31,6 +31,9 @@ spec:
       # The node hands over its leaderships and syncs its logs, for which it takes up to 30 s.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
+      {{- with $v.serviceAccountName }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       # The variables of a service named troupe would look like settings.
       enableServiceLinks: false
       securityContext:
@@ -129,6 +132,20 @@ spec:
               value: /etc/troupe/users/users.txt
             - name: TROUPE_SUPER_USERS
               value: {{ join ";" $v.users.superUsers | quote }}
+            {{- end }}
+            {{- with ($v.objectStore).url }}
+            {{- if eq (contains "credentials=role" .) (not (empty $v.objectStore.secret)) }}
+            {{- fail "objectStore.url needs either objectStore.secret or credentials=role" }}
+            {{- end }}
+            - name: TROUPE_OBJECT_STORE
+              value: {{ . | quote }}
+            {{- if $v.objectStore.secret }}
+            {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+            - name: {{ . }}
+              valueFrom:
+                secretKeyRef: {name: {{ $v.objectStore.secret | quote }}, key: {{ . }}}
+            {{- end }}
+            {{- end }}
             {{- end }}
             {{- range $key, $value := $v.env }}
             - name: {{ $key }}

@@ -1,0 +1,81 @@
+package s3
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+// Location says where a bucket is. It has no secrets.
+type Location struct {
+	Endpoint *url.URL
+	Region   string
+	Bucket   string
+	// Prefix is empty, or ends with a slash.
+	Prefix string
+	// Role is set if the access key is to be that of a cloud role.
+	Role bool
+}
+
+// ParseLocation parses s3://BUCKET[/PREFIX][?endpoint=URL&region=REGION&credentials=role]. AWS's variables supply the defaults of
+// endpoint and region. Errors repeat no part of the text, in which a user may have put a key.
+func ParseLocation(text string, getenv func(string) string) (Location, error) {
+	if strings.Contains(text, "@") {
+		return Location{}, errors.New("got credentials in the URL, want them in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "s3" || u.Port() != "" || u.Fragment != "" {
+		return Location{}, errors.New("want s3://BUCKET/PREFIX, followed by ?endpoint=URL for a server other than AWS")
+	}
+	if err := s3utils.CheckValidBucketName(u.Host); err != nil {
+		return Location{}, fmt.Errorf("invalid bucket: %w", err)
+	}
+	query, err := parseParameters(u.RawQuery)
+	if err != nil {
+		return Location{}, err
+	}
+	l := Location{Bucket: u.Host, Role: query.Get("credentials") == "role"}
+	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
+		if !fs.ValidPath(prefix) || prefix == "." {
+			return Location{}, errors.New("invalid prefix: want names that are separated by single slashes")
+		}
+		l.Prefix = prefix + "/"
+	}
+	region := cmp.Or(query.Get("region"), getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"))
+	endpoint := cmp.Or(query.Get("endpoint"), getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"))
+	if region == "" && endpoint == "" {
+		return Location{}, errors.New("add ?region=REGION for AWS, or ?endpoint=URL for another server")
+	}
+	l.Region = cmp.Or(region, "us-east-1")
+	l.Endpoint, err = parseEndpoint(cmp.Or(endpoint, "https://s3."+region+".amazonaws.com"))
+	return l, err
+}
+
+func parseParameters(text string) (url.Values, error) {
+	invalid := errors.New("invalid parameters: want only endpoint=URL, region=REGION and credentials=keys or credentials=role, each once")
+	query, err := url.ParseQuery(text)
+	if err != nil {
+		return nil, invalid
+	}
+	for name, values := range query {
+		known := name == "endpoint" || name == "region" || name == "credentials" && (values[0] == "keys" || values[0] == "role")
+		if !known || len(values) > 1 || values[0] == "" {
+			return nil, invalid
+		}
+	}
+	return query, nil
+}
+
+func parseEndpoint(text string) (*url.URL, error) {
+	text = strings.TrimSuffix(text, "/")
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || text != "http://"+u.Host && text != "https://"+u.Host {
+		return nil, errors.New("invalid endpoint: want https://HOST[:PORT] or http://HOST[:PORT]")
+	}
+	return u, nil
+}
