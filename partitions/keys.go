@@ -34,6 +34,7 @@ func (r *replicaActor) advanceKeys(c *actors.Context) {
 	log := r.emptyView
 	log.reader = r.log.Reader()
 	log.state = msg.State{LogStart: load.Next, LastStable: load.End, HighWatermark: load.End, LogEnd: load.End}
+	log.state.Tier = r.published.Tier // such topics can't be tiered, but a load must rather fail than skip keys
 	r.host.keyLoaders.add(&keyStep{host: r.host, partition: c.Self(), load: load, log: &log})
 }
 

@@ -136,14 +136,7 @@ func (t *tieredFrames) Frames(from, to int64) iter.Seq2[wal.Frame, error] {
 		if from < t.localStart && !t.yieldRemote(from, min(to, t.localStart), yield) || to <= t.localStart {
 			return
 		}
-		for f, err := range t.frameReader.Frames(max(from, t.localStart), to) {
-			if errors.Is(err, wal.ErrCompacted) {
-				err = msg.ErrNotReadable // the next attempt finds the records in object storage
-			}
-			if !yield(f, err) {
-				return
-			}
-		}
+		t.frameReader.Frames(max(from, t.localStart), to)(yield)
 	}
 }
 

@@ -31,6 +31,8 @@ type view struct {
 	traffic *trafficCounter
 	// hosted is the partition. It is nil while the log is not open.
 	hosted *hosted
+	// searcher is the principal of SearchAs.
+	searcher string
 }
 
 var _ msg.View = (*view)(nil)
@@ -104,7 +106,8 @@ func (v *view) readLocal(req msg.ReadRequest, limit int64) (msg.ReadResult, erro
 
 func convertAborted(list []wal.AbortedTransaction) (converted []msg.AbortedTransaction) {
 	for _, a := range list {
-		converted = append(converted, msg.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset, LastOffset: a.LastOffset})
+		converted = append(converted, msg.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset,
+			LastOffset: a.LastOffset})
 	}
 	return converted
 }
@@ -152,10 +155,11 @@ func noRelease() {}
 
 // readError gives a reader's error a Kafka error code.
 func (v *view) readError(err error) error {
+	dropped := errors.Is(err, wal.ErrCompacted) || errors.Is(err, wal.ErrCutOff)
+	if dropped && v.hosted != nil && v.hosted.View().State().Tier != nil {
+		return msg.ErrNotReadable // the next view knows whether the records are in object storage
+	}
 	if errors.Is(err, wal.ErrCompacted) {
-		if v.hosted != nil && v.hosted.View().State().Tier != nil {
-			return msg.ErrNotReadable // the next view knows whether the records are in object storage
-		}
 		// The file was deleted since the view was published: retention was faster than the reader.
 		return msg.Errorf(kerr.OffsetOutOfRange, "reading partition %s of %s: %v", v.id, v.topic, err)
 	}
@@ -163,13 +167,14 @@ func (v *view) readError(err error) error {
 }
 
 func (v *view) OffsetForTime(ts int64, iso msg.Isolation) (msg.TimedOffset, error) {
+	searcher := v.searcher
 	v, err := v.open()
 	if err != nil {
 		return noOffset, err
 	}
 	local, limit := v.localStart(), v.state.Readable(iso)
 	if searchesRemotely(&v.state, local, ts) {
-		found, miss := v.remoteReader("").ForTime(ts, v.state.LogStart, min(local, limit))
+		found, miss := v.remoteReader(searcher).ForTime(ts, v.state.LogStart, min(local, limit))
 		if miss != nil {
 			return noOffset, missError(miss)
 		}
@@ -182,6 +187,7 @@ func (v *view) OffsetForTime(ts int64, iso msg.Isolation) (msg.TimedOffset, erro
 }
 
 func (v *view) MaxTimestamp() (msg.TimedOffset, error) {
+	searcher := v.searcher
 	v, err := v.open()
 	if err != nil {
 		return noOffset, err
@@ -189,7 +195,7 @@ func (v *view) MaxTimestamp() (msg.TimedOffset, error) {
 	local := v.localStart()
 	offset, at, ok, err := v.reader.MaxTimestamp(local, v.state.HighWatermark)
 	if err == nil && searchesRemotely(&v.state, local, at) {
-		found, miss := v.remoteReader("").MaxTimestamp(v.state.LogStart)
+		found, miss := v.remoteReader(searcher).MaxTimestamp(v.state.LogStart)
 		if miss != nil {
 			return noOffset, missError(miss)
 		}

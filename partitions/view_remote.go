@@ -27,11 +27,11 @@ func (h *Host) getObjects(ctx context.Context) remote.Get {
 }
 
 func (h *Host) newCache() *remote.Cache {
-	clock := h.o.System.Clock()
 	log := h.o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute}) // consumers retry as often as they like
 	return remote.NewCache(remote.CacheOptions{
-		Get: h.getObjects(context.Background()), Bytes: cmp.Or(h.o.CacheMemory, defaultCacheMemory), Go: h.o.Go, Now: clock.Now,
-		After: func(d time.Duration, f func()) { clock.AfterFunc(d, f) },
+		Get: h.getObjects(context.Background()), Bytes: cmp.Or(h.o.CacheMemory, defaultCacheMemory), Go: h.o.Go,
+		Now:   func() time.Time { return h.o.System.Clock().Now() },
+		After: func(d time.Duration, f func()) { h.o.System.Clock().AfterFunc(d, f) },
 		Failed: func(err error) {
 			if remote.IsLost(err) {
 				log.Error().Err(err).Msg("an object is corrupt or missing, and its consumers can't advance: restore it in the object store")
@@ -67,6 +67,16 @@ func (v *view) localStart() int64 {
 func (v *view) remoteReader(principal string) remote.Reader {
 	l := &v.state.Tier.Remote
 	return remote.Reader{Cache: v.hosted.host.cache, Log: v.hosted, Manifest: manifestOf(l), End: l.End, Principal: principal}
+}
+
+// SearchAs implements msg.SearchAs.
+func (v *view) SearchAs(principal string) msg.View {
+	if v.state.Tier == nil {
+		return v
+	}
+	own := *v
+	own.searcher = principal
+	return &own
 }
 
 func missError(m *remote.Miss) error {

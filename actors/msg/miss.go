@@ -36,3 +36,11 @@ func (s *State) LocalStart() int64 {
 	}
 	return max(s.LogStart, s.Tier.LocalStart)
 }
+
+// SearchAs returns a view whose searches by time use a principal's share of the cache for object storage.
+func SearchAs(v View, principal string) View {
+	if shared, ok := v.(interface{ SearchAs(string) View }); ok {
+		return shared.SearchAs(principal)
+	}
+	return v
+}

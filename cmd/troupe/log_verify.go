@@ -41,6 +41,7 @@ func (s shell) logVerify() *cobra.Command {
 		Short: "Check every entry of logs, and report corruption",
 		Long: "verify has a running node read and check its logs. If a partition is corrupt and has other replicas, the node fetches\n" +
 			"what is corrupt from them. The exit code is 1 if corruption remains.\n" +
+			"It also reads the manifests and objects of the tiered partitions that the node leads.\n" +
 			"With DIR, it only reads the files of one log, or of every log in a data directory. It then also reports a torn write at\n" +
 			"the end of a log, which the next start removes.",
 		Args: arguments(cobra.MaximumNArgs(1)),

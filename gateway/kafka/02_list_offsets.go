@@ -92,7 +92,7 @@ func countNamedPartitions(req *kmsg.ListOffsetsRequest) map[namedPartition]int {
 
 var noOffset = msg.TimedOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
-func (s *Server) listOffset(req *kmsg.ListOffsetsRequest, topic *metadata.Topic,
+func (s *Server) listOffset(c *conn.Call, req *kmsg.ListOffsetsRequest, topic *metadata.Topic,
 	requested *kmsg.ListOffsetsRequestTopicPartition) (msg.TimedOffset, error) {
 	if since, known := timestampMinVersion[requested.Timestamp]; requested.Timestamp < 0 && (!known || req.Version < since) {
 		return noOffset, kerr.UnsupportedVersion
@@ -102,7 +102,7 @@ func (s *Server) listOffset(req *kmsg.ListOffsetsRequest, topic *metadata.Topic,
 		return noOffset, kafkaErr
 	}
 	isolation := msg.Isolation(req.IsolationLevel)
-	found, err := findOffset(view, requested.Timestamp, isolation)
+	found, err := findOffset(msg.SearchAs(view, c.Client().Principal.Name), requested.Timestamp, isolation)
 	if err != nil {
 		return noOffset, err
 	}

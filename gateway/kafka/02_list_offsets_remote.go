@@ -39,12 +39,13 @@ type offsetLookup struct {
 
 // look fills in a partition's result, and reports whether that is final.
 func (l *offsetListing) look(p *offsetLookup) bool {
-	found, err := l.server.listOffset(l.req, p.topic, p.requested)
+	found, err := l.server.listOffset(l.call, l.req, p.topic, p.requested)
 	p.miss = msg.MissOf(err)
 	if p.miss.Loading() {
 		err = kerr.RequestTimedOut
 	}
-	p.result.Timestamp, p.result.Offset, p.result.LeaderEpoch, p.result.ErrorCode = found.Timestamp, found.Offset, found.Epoch, msg.Code(err)
+	p.result.Timestamp, p.result.Offset, p.result.LeaderEpoch = found.Timestamp, found.Offset, found.Epoch
+	p.result.ErrorCode = msg.Code(err)
 	return !p.miss.Loading()
 }
 

@@ -47,7 +47,8 @@ func summarize(pages []page, tail []Object) summary {
 		if sum.Count == 0 {
 			sum.Start = s.Start
 		}
-		sum = summary{sum.Count + s.Count, sum.Start, s.End, sum.Bytes + s.Bytes, max(sum.MaxTimestamp, s.MaxTimestamp), max(sum.MaxTime, s.MaxTime)}
+		sum = summary{sum.Count + s.Count, sum.Start, s.End, sum.Bytes + s.Bytes,
+			max(sum.MaxTimestamp, s.MaxTimestamp), max(sum.MaxTime, s.MaxTime)}
 	}
 	for _, p := range pages {
 		add(p.summary)

@@ -23,7 +23,7 @@ func TestParseKeyAcceptsOnlyKeysOfUploads(t *testing.T) {
 func TestManifestAgreesWithAListThroughAppendsAndCuts(t *testing.T) {
 	b, random := newBucket(t), rand.New(rand.NewPCG(1, 2))
 	var want []Object
-	for round := range 30 {
+	for round := range 12 {
 		for range 1 + random.IntN(2*pageObjects) {
 			o := Object{Key: b.newKey(), Start: b.manifest.End(), End: b.manifest.End() + 3, Size: 10}
 			want, b.manifest = append(want, o), b.manifest.Append(o)

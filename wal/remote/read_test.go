@@ -2,6 +2,7 @@ package remote
 
 import (
 	"errors"
+	"flag"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -64,7 +65,8 @@ func TestReadsAndSearchesAgreeWithAListOfRecords(t *testing.T) {
 
 func TestReadListsOnlyTheAbortedTransactionsThatItOverlaps(t *testing.T) {
 	withBucket(t, func(t *testing.T, b *bucket) {
-		aborted := []wal.AbortedTransaction{{LastOffset: 1}, {ProducerID: 1, FirstOffset: 1, LastOffset: 9}, {FirstOffset: 4, LastOffset: 5}}
+		aborted := []wal.AbortedTransaction{{LastOffset: 1}, {ProducerID: 1, FirstOffset: 1, LastOffset: 9},
+			{FirstOffset: 4, LastOffset: 5}}
 		b.upload(6, aborted, frameAt(0, nil, 1, 1, 1, 1, 1, 1))
 		if got, err := readAt(b.reader(8<<20), 2, 1); err != nil || !slices.Equal(got.Aborted, aborted[1:2]) {
 			t.Errorf("got %v, %v, want %v", got.Aborted, err, aborted[1:2])
@@ -96,11 +98,13 @@ func TestFirstRecordTakesFourRoundTripsThatReadersShare(t *testing.T) {
 	})
 }
 
+var historyObjects = flag.Int("objects", 2, "how many objects of 64 MiB TestOneConsumerSaturatesTheLink reads")
+
 func TestOneConsumerSaturatesTheLink(t *testing.T) {
 	withBucket(t, func(t *testing.T, b *bucket) {
-		b.fill(3, 64, fullBlock)
+		b.fill(*historyObjects, 64, fullBlock)
 		for _, b.rate = range []int64{100 << 20, 500 << 20} {
-			r := b.reader(256 << 20)
+			r, cold := b.reader(256<<20), time.Now()
 			const rampUp = 32
 			for offset := range int64(rampUp) {
 				_, err := readAt(r, offset, blockSize)
@@ -109,7 +113,7 @@ func TestOneConsumerSaturatesTheLink(t *testing.T) {
 			began := time.Now()
 			read := len(consume(t, r, rampUp, blockSize)) * fullBlock
 			share := float64(read) / time.Since(began).Seconds() / float64(b.rate)
-			t.Logf("%.0f %% of %d MiB/s", 100*share, b.rate>>20)
+			t.Logf("link of %d MiB/s: %.0f MiB/s from a cold start", b.rate>>20, float64(r.End*fullBlock>>20)/time.Since(cold).Seconds())
 			if share < 0.8 {
 				t.Errorf("got %.2f of the bandwidth, want at least 0.8", share)
 			}

@@ -41,7 +41,7 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 		return Result{Err: ErrLeaderMoves}, false
 	}
 	state := view.State()
-	offset, err := offsetOf(view, q)
+	offset, err := offsetOf(view, q, m.principal)
 	result = Result{Err: err, Status: model.FetchStatus{
 		TopicID: q.TopicID, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
 		LastStable: state.LastStable, End: state.Readable(q.Isolation), LeaderEpoch: state.Epoch,
@@ -61,7 +61,7 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 }
 
 // offsetOf finds the offset for a start.
-func offsetOf(view msg.View, q *Request) (int64, error) {
+func offsetOf(view msg.View, q *Request, by auth.Principal) (int64, error) {
 	state, start, isolation := view.State(), &q.Start, q.Isolation
 	switch {
 	case start.Offset != nil && q.Replay:
@@ -74,7 +74,7 @@ func offsetOf(view msg.View, q *Request) (int64, error) {
 	case start.Offset != nil:
 		return *start.Offset, nil
 	case start.Time != nil:
-		found, err := view.OffsetForTime(*start.Time, isolation)
+		found, err := msg.SearchAs(view, by.Name).OffsetForTime(*start.Time, isolation)
 		if errors.Is(err, msg.ErrNotReadable) {
 			return state.LogStart, err // a client that continues there skips nothing
 		}

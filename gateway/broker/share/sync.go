@@ -139,7 +139,7 @@ func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
 		return 0, errLater
 	case a.config.Back > 0 && !state.Idle:
 		p.startTime = cmp.Or(p.startTime, max(0, a.now.Add(-a.config.Back).UnixMilli()))
-		found, err := view.OffsetForTime(p.startTime, a.config.Isolation)
+		found, err := msg.SearchAs(view, p.principal.Name).OffsetForTime(p.startTime, a.config.Isolation)
 		if err != nil || found.Offset >= 0 {
 			return found.Offset, err
 		}

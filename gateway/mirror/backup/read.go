@@ -29,6 +29,9 @@ type partitionRead struct {
 // errNoProgress is the failure of a fetch that returned nothing, as a new leader does until it has applied its log.
 var errNoProgress = errors.New("the leader does not return the records that it has announced")
 
+// emptyFetches take about five minutes, for a leader whose object storage is slow.
+const emptyFetches = 400
+
 // read calls visit for each batch, after it has verified the checksum. visible is as in kafkaclient.EachBatch.
 func (b *backingUp) read(ctx context.Context, r *partitionRead, visit func(b record.Batch, visible bool) error) error {
 	for r.next < r.to {
@@ -42,7 +45,10 @@ func (b *backingUp) read(ctx context.Context, r *partitionRead, visit func(b rec
 // readNext is read for the batches of one response.
 func (b *backingUp) readNext(ctx context.Context, r *partitionRead, visit func(b record.Batch, visible bool) error) error {
 	fetched, err := b.fetch(ctx, r)
-	for failures := 0; failures < 20 && (kerr.IsRetriable(err) || errors.Is(err, errNoProgress)); failures++ {
+	for failures, n := 0, 0; failures < 20 && n < emptyFetches && (kerr.IsRetriable(err) || errors.Is(err, errNoProgress)); n++ {
+		if !errors.Is(err, errNoProgress) {
+			failures++
+		}
 		if err := b.findLeaders(ctx); err != nil {
 			return err
 		}
