@@ -30,7 +30,7 @@ func generate(seed uint64, nodes, partitions int) *testCluster {
 				on = append(on, msg.NodeID(1+rack+3*int(math.Pow(rnd.Float64(), 1.3)*float64((nodes+1-rack)/3))))
 			}
 			skew := math.Exp(rnd.NormFloat64() / 2)
-			c.addPartition(t, Load{math.Round(size * skew), math.Round(rate * skew), math.Round(rate * skew * readers)}, on)
+			c.addPartition(t, Load{math.Round(size * skew), math.Round(rate * skew), math.Round(rate * skew * readers), 0}, on)
 			total += 3 * size * skew
 		}
 		partitions -= count
@@ -136,7 +136,7 @@ func TestMovesForNoiseDieDown(t *testing.T) {
 		for _, topic := range c.Topics {
 			for i := range topic.Partitions {
 				id, noise := msg.TopicPartition{Topic: topic.ID, Partition: int32(i)}, 0.95+rnd.Float64()/10
-				c.Loads[id] = Load{math.Round(exact[id].Size * noise), math.Round(exact[id].In * noise), exact[id].Out}
+				c.Loads[id] = Load{math.Round(exact[id].Size * noise), math.Round(exact[id].In * noise), exact[id].Out, 0}
 			}
 		}
 		copied[round/30] += c.settle(t)

@@ -39,7 +39,9 @@ func (m *Meter) Measure(now time.Time, topics []*metadata.Topic, reports map[msg
 	for _, report := range reports {
 		for _, r := range report.Replicas {
 			// The largest counts, since a new replica is still growing.
-			loads[r.ID()] = Load{Size: max(loads[r.ID()].Size, float64(r.Size))}
+			l := loads[r.ID()]
+			size, copied := max(l.Size, float64(r.Size)), max(l.copied(), float64(r.Size-r.Uploaded))
+			loads[r.ID()] = Load{Size: size, Uploaded: size - copied}
 		}
 	}
 	for _, t := range topics {
@@ -51,7 +53,7 @@ func (m *Meter) Measure(now time.Time, topics []*metadata.Topic, reports map[msg
 		}
 	}
 	for id, r := range m.rates {
-		loads[id] = Load{loads[id].Size, median(r.in), median(r.out)}
+		loads[id] = Load{Size: loads[id].Size, Uploaded: loads[id].Uploaded, In: median(r.in), Out: median(r.out)}
 	}
 	return loads
 }

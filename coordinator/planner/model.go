@@ -260,7 +260,7 @@ func (m *model) finish() Plan {
 		for _, n := range p.on {
 			move.To = append(move.To, n.ID)
 			if !p.storedOn(n) {
-				move.Bytes += int64(p.Size)
+				move.Bytes += int64(p.copied())
 			}
 		}
 		if p.required || !slices.Equal(move.From, move.To) {

@@ -35,7 +35,7 @@ type shift struct {
 
 func (s *shift) cost() float64 {
 	if s.copies {
-		return s.Size + copyOverhead
+		return s.copied() + copyOverhead
 	}
 	return 1
 }

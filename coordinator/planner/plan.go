@@ -45,7 +45,14 @@ type Topic struct {
 }
 
 // Load is the size of one replica of a partition, and the bytes per second that clients produce to it and consume from it.
-type Load struct{ Size, In, Out float64 }
+type Load struct {
+	Size, In, Out float64
+	// Uploaded is the part of Size that is in object storage. A new replica does not copy it, but needs room to grow as large.
+	Uploaded float64
+}
+
+// copied returns the bytes that a new replica fetches.
+func (l Load) copied() float64 { return l.Size - l.Uploaded }
 
 // Plan is the result of Make. Its moves can run in any order and at the same time: none needs the space that another one frees.
 type Plan struct {

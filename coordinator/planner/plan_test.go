@@ -83,6 +83,18 @@ var examples = []struct {
 	}, "[3 3 1 2] [copy for repair:2 repair:1]"},
 }
 
+func TestTieredReplicasMoveFirst(t *testing.T) {
+	c := newTestCluster("--")
+	for range 2 {
+		c.add(Load{Size: gib}, "1")
+		c.add(Load{Size: gib, Uploaded: gib - mib}, "1")
+	}
+	moves := c.plan().Moves
+	if len(moves) != 2 || moves[0].Bytes+moves[1].Bytes != 2*mib {
+		t.Errorf("got %+v, want two moves of 1 MiB", moves)
+	}
+}
+
 func TestExamplesSettleAfterOnePlan(t *testing.T) {
 	for _, e := range examples {
 		c := newTestCluster(e.racks)
