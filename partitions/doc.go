@@ -53,6 +53,16 @@
 //	scrubber.go    reads all logs in the background to find corruption; verify.go does so for an operator
 //	repair.go      decides whether a corrupt replica votes, and how it is repaired; repair_entries.go fetches single entries
 //
+// # Uploads to object storage
+//
+// partitions/replica/remote.go explains the tiers.
+//
+//	tier_actor.go     starts the uploads that the core asks for, and returns their results to it
+//	upload.go         makes the next manifest; upload_object.go writes and verifies its objects
+//	uploader.go       bounds the memory and the requests of all uploads, and pauses them during an outage
+//	tier_fork.go      lets forks share objects
+//	tier_host.go      the node's store and statistics
+//
 // # Corruption
 //
 // A vote depends on the term, the earlier vote, the members, and the index and term of the last entry. It does not depend on the content

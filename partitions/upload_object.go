@@ -2,6 +2,7 @@ package partitions
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"sync"
 
@@ -65,6 +66,9 @@ func (u *upload) writeObject(from, to int64, into *uploadedRange) (remote.Object
 	return o, err
 }
 
+// messageIDKey is the header's key as it is encoded. Its length is a byte that text lacks, which makes the search fast.
+var messageIDKey = append(binary.AppendVarint(nil, int64(len(msg.MessageIDHeader))), msg.MessageIDHeader...)
+
 // mayHaveMessageIDs decompresses nothing. Clients can't compress messages that are deduplicated, but a topic or a link's source can.
 func mayHaveMessageIDs(f wal.Frame, config *msg.TopicConfig) (found bool) {
 	if config.MessageIDCount == 0 || config.MessageIDTime == 0 {
@@ -74,7 +78,7 @@ func mayHaveMessageIDs(f wal.Frame, config *msg.TopicConfig) (found bool) {
 		if b.Compression() != record.None {
 			found = found || config.Compression != record.Producer || config.Linked
 		} else {
-			found = found || bytes.Contains(b, []byte(msg.MessageIDHeader))
+			found = found || bytes.Contains(b, messageIDKey)
 		}
 		return nil
 	})

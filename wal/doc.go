@@ -104,6 +104,8 @@
 // While the commit log is in use, the format and the journal's version are 3, so releases that would not replay it reject the directory.
 // A clean stop syncs all files, removes the commit log's records from the journal, sets both back to 2, and deletes the commit log.
 //
+// The format becomes 4, for good, when a log first uses tiered storage (tiered.go).
+//
 // # How tidwall/wal is used
 //
 // tidwall/wal only writes. There is one tidwall log per directory, opened for the first write, with NoSync and an

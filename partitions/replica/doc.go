@@ -50,6 +50,11 @@
 //			core.Propose(now)
 //			drain()
 //		}
+//		if core.Tiered() {
+//			next := core.AdvanceUpload(now, random) // nil unless one is due
+//			drain()
+//			upload(next) // ends with core.UploadDone or core.UploadFailed
+//		}
 //		core.AnnounceCommits(now)
 //		watch(core.Outstanding()) // calls core.CheckMembers when that is due
 //	}
@@ -74,6 +79,7 @@
 //			}
 //			log.SaveState(rd.StateIndex, rd.State, reportSaved) // core.Saved(rd.StateIndex)
 //			log.DropHead(rd.DropBelow)
+//			log.DropBefore(rd.DropBefore)
 //			core.Written()
 //		}
 //		publish(core.State(now), log.Reader())
@@ -101,6 +107,15 @@
 //	                          is appended
 //	producer_transactions.go  the transaction of a producer, and which markers may end it
 //	markers.go                writes and applies markers
+//
+// # Tiered storage
+//
+//	remote.go            the committed manifest, and its recovery; remote_format.go encodes it
+//	upload.go            what a leader uploads and when, and which result it may commit
+//	remote_retention.go  retention of objects, and disabling
+//	local_retention.go   which uploaded files a replica drops, and which it offers to a new one
+//	remote_idle.go       when a closed log has to be opened for any of this
+//	remote_fork.go       the objects that a fork inherits
 //
 // # A group and its members
 //

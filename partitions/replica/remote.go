@@ -72,6 +72,9 @@ func (c *Core) applyRemote(f wal.Frame, index uint64) error {
 		return fmt.Errorf("invalid manifest at offset %d: got log start %d and remote end %d", f.BaseOffset(), logStart, remote.End)
 	}
 	t := c.ensureTier()
+	if index < t.index { // findManifest is ahead of the replay
+		return nil
+	}
 	t.remote, t.index, t.unstored = remote, index, append(t.unstored, remoteMark{index, remote.End})
 	c.logStart, c.maintenance.saveNow = max(c.logStart, logStart), true
 	c.forgetExpiredObjects()

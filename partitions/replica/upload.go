@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -80,7 +81,7 @@ func (c *Core) isLate(s wal.Segment, now time.Time) bool {
 	return now.Sub(s.Created) >= uploadDelay(&c.Spec) || c.diskFull()
 }
 
-func (c *Core) diskFull() bool { return c.Room != nil && c.Room(frameTarget) != nil }
+func (c *Core) diskFull() bool { return c.Room != nil && c.Room(1) != nil }
 
 // Tiered reports whether the replica needs AdvanceUpload.
 func (c *Core) Tiered() bool { return c.tier != nil }
@@ -117,6 +118,9 @@ func (c *Core) planUpload(now time.Time) *Upload {
 	u := Upload{Base: t.remote, LogStart: c.logStart, Retention: c.remoteRetention(segments, now), Config: c.TopicConfig}
 	if uploads(c.TopicConfig) {
 		u.Ranges = c.dueRanges(segments, now)
+	}
+	if len(u.Ranges) > 0 {
+		invariants.AtMost(segments[0].BaseOffset, c.uploadedTo(), "objects and files have no gap between them")
 	}
 	if t.backoff > 0 { // what fails again leaves little garbage
 		u.Ranges = u.Ranges[:min(len(u.Ranges), 1)]
