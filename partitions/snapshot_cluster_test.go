@@ -45,9 +45,10 @@ type cluster struct {
 	idleAfter time.Duration
 	voters    []replica.Voter
 	log       zerolog.Logger
-	// objects and uploadMemory are those of HostOptions.
+	// health, objects and uploadMemory are those of HostOptions.
 	objects      ObjectStore
 	uploadMemory int64
+	health       Health
 
 	// delivering counts the frames that are being delivered.
 	delivering atomic.Int64
@@ -80,6 +81,8 @@ type fullDisk struct {
 	full bool
 	// spare, unless it is 0, is the free space beside the reserve.
 	spare atomic.Int64
+	// capacity, unless it is 0, is the space for the partition's files beside the reserve.
+	capacity atomic.Int64
 }
 
 const diskReserve = 8 << 20
@@ -87,6 +90,15 @@ const diskReserve = 8 << 20
 func (d *fullDisk) Space(dir string) (free, total int64, err error) {
 	if spare := d.spare.Load(); spare > 0 {
 		return diskReserve + spare, 1 << 30, nil
+	}
+	if free = d.capacity.Load(); free > 0 {
+		files, _ := os.ReadDir(filepath.Join(dir, "partitions", clusterPartition.String()))
+		for _, f := range files {
+			if info, err := f.Info(); err == nil {
+				free -= info.Size()
+			}
+		}
+		return diskReserve + free, 1 << 30, nil
 	}
 	return d.Disk.Space(dir)
 }
@@ -171,7 +183,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	h.peers = NewPeers(h, func() *Host { return h.host })
 	h.logs = &failingStore{DiskStore: OnDisk(store)}
 	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: h.peers, Files: h,
-		Objects: c.objects, UploadMemory: c.uploadMemory,
+		Objects: c.objects, UploadMemory: c.uploadMemory, Health: c.health,
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: 50 * time.Millisecond}, h.logs)
 	if c.patches {

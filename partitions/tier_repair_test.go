@@ -1,11 +1,13 @@
 package partitions
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica/replicatest"
 )
 
 // A corrupt file is never uploaded. If the others have dropped its entries, the replica gets their remaining files.
@@ -61,6 +63,40 @@ func TestNewReplicaHidesATransactionThatSpansBothTiers(t *testing.T) {
 			t.Errorf("got %d records and local start %d, want %d and one inside the transaction", len(got), c.tier(2).LocalStart, len(want))
 		}
 	})
+}
+
+// sharedHealth has full followers reject records.
+type sharedHealth struct{ unmonitored }
+
+func (sharedHealth) Shared() bool { return true }
+
+// A full follower rejects the records that precede the manifest which would let it drop files.
+func TestFollowersThatAnOutageHasFilledCatchUp(t *testing.T) {
+	for full := 1; full <= 2; full++ {
+		t.Run(fmt.Sprint(full, " full"), func(t *testing.T) {
+			withBucket(t, 3, func(t *testing.T, c *cluster, b *faultyBucket) {
+				c.health, c.tick = sharedHealth{}, msg.Tick
+				b.down.Store(true)
+				c.up(1, 2, 3)
+				l, f := c.leader(), c.follower()
+				for i, id := range []msg.NodeID{f, 6 - l - f}[:full] {
+					c.nodes[id].disk.capacity.Store(int64(2+i) * 100 << 10)
+				}
+				time.Sleep(time.Second) // until the free space is checked again
+				for range 45 {          // the last ones may be rejected
+					appendTo(c.partition(l), replicatest.Batch(-1, 0, 0, batchRecords, 1))
+				}
+				time.Sleep(5 * time.Second)
+				if got, want := c.state(f).LogEnd, c.state(l).LogEnd; got >= want {
+					t.Fatalf("got log end %d at the full follower, want less than %d", got, want)
+				}
+				b.down.Store(false)
+				c.awaitDropped()
+				c.fill(0, 2)
+				c.wantHistory(f, 0)
+			})
+		})
+	}
 }
 
 func TestFullDiskUploadsItsLastFile(t *testing.T) {

@@ -26,6 +26,9 @@ type Incoming struct {
 	state []byte
 	// known has the summaries of complete files that are known already, by their first entries.
 	known map[uint64]summary
+	// shrinks is set if the files are much smaller than the log that they replace. They may use most of the disk's reserve then,
+	// since that is how a full follower of a tiered partition gets room.
+	shrinks bool
 }
 
 // ErrRefused means that the received data doesn't match the manifest. It was discarded, and At returns where to start
@@ -39,7 +42,8 @@ func (s *Store) Receive(name string, m Manifest) (*Incoming, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkFits(m.Bytes() - in.Received()); err != nil {
+	in.shrinks = 2*m.Bytes() < s.segmentBytes(name)
+	if err := in.checkFits(m.Bytes() - in.Received()); err != nil {
 		in.Close()
 		return nil, fmt.Errorf("receiving the files of %s: %w", name, err)
 	}
@@ -54,12 +58,32 @@ func (e *NoSpaceError) Error() string {
 }
 
 // checkFits is like Room, but its failure does not affect producers.
-func (s *Store) checkFits(bytes int64) error {
+func (s *Store) checkFits(bytes, reserve int64) error {
 	free, _, err := s.disk.Space(s.opts.Dir)
-	if missing := bytes + s.space.reserve - free; err == nil && bytes > 0 && missing > 0 {
+	if missing := bytes + reserve - free; err == nil && bytes > 0 && missing > 0 {
 		return &NoSpaceError{missing}
 	}
 	return err
+}
+
+func (in *Incoming) checkFits(bytes int64) error {
+	reserve := in.store.space.reserve
+	if in.shrinks {
+		reserve /= 4
+	}
+	return in.store.checkFits(bytes, reserve)
+}
+
+// segmentBytes returns the size of a log's segments, as far as they can be listed. The log may be in use.
+func (s *Store) segmentBytes(name string) (n int64) {
+	dir := filepath.Join(s.opts.Dir, partitionsDir, name)
+	files, _ := listLog(dir)
+	for _, number := range files.segments {
+		if info, err := os.Stat(segmentPath(dir, number)); err == nil {
+			n += info.Size()
+		}
+	}
+	return n
 }
 
 func (s *Store) receive(name string, m Manifest, known map[uint64]summary) (*Incoming, error) {
@@ -257,7 +281,7 @@ func (in *Incoming) Write(p []byte) error {
 		in.state = append(in.state, p...)
 		return in.checkState()
 	}
-	if err := in.store.Room(len(p)); err != nil {
+	if err := in.store.Room(len(p)); err != nil && (!in.shrinks || in.checkFits(int64(len(p))) != nil) {
 		return err
 	}
 	if _, err := in.store.disk.WriteAt(in.file, p, off); err != nil {

@@ -102,7 +102,7 @@ func (s *Store) overwrite(seg *segment, p []byte, pos int64) error {
 	if info, err := os.Stat(seg.path()); err == nil {
 		grows -= info.Size()
 	}
-	if err := s.checkFits(grows); err != nil {
+	if err := s.checkFits(grows, s.space.reserve); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(seg.path(), os.O_CREATE|os.O_RDWR, 0o640)

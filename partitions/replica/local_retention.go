@@ -79,7 +79,7 @@ func (c *Core) firstNeededEntry(now time.Time) uint64 {
 	}
 	needed := uint64(math.MaxUint64)
 	for i := range c.peers {
-		if p := &c.peers[i]; !p.down && now.Sub(p.heard) < inSyncLag && !c.diskFull() {
+		if p := &c.peers[i]; !p.down && !p.full && now.Sub(p.heard) < inSyncLag && !c.diskFull() {
 			needed = min(needed, p.match+1)
 		}
 	}

@@ -39,6 +39,22 @@ func TestReleasedMemberChangeKeepsItsBytes(t *testing.T) {
 	}
 }
 
+// This format begins with feature level 9.
+func TestManifestEntryKeepsItsBytes(t *testing.T) {
+	data, _ := hex.DecodeString("0000000000000001000000016d0000000000000002000000000000000300000000000000040000000000000005" +
+		"0000000000000006000000000000000700000000000000080000000000000009000000000000000a0100000001" +
+		"0000000b000000000000000c00000001000000000000000d000000000000000e000000000000000f")
+	want := msg.RemoteLog{Manifest: "m", ManifestSize: 2, Start: 3, End: 4, Bytes: 5, OldestBytes: 6, OldestEnd: 7, OldestTime: 8,
+		NewestTime: 9, IDsEnd: 10, Detached: true, Epochs: []msg.EpochStart{{Epoch: 11, Offset: 12}},
+		Aborted: []msg.AbortedTransaction{{ProducerID: 13, FirstOffset: 14, LastOffset: 15}}}
+	if got := appendRemote(nil, &want); !slices.Equal(got, data[8:]) {
+		t.Errorf("keep the format\n got %x\nwant %x", got, data[8:])
+	}
+	if start, got, err := decodeRemoteEntry(data); err != nil || start != 1 || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded: got %d, %+v, %v, want 1, %+v", start, got, err, want)
+	}
+}
+
 // A follower receives this state with the log's files.
 func TestReleasedSavedStateKeepsItsBytes(t *testing.T) {
 	window := [producerWindow]producedBatch{{first: 10, last: 11, base: 12, timestamp: 13}}

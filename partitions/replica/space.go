@@ -18,6 +18,8 @@ import (
 //   - If they don't, it takes them after neededAfter, since no new log start could be committed behind them. The leader rejects further
 //     records meanwhile.
 //   - It learns the log start from heartbeats, so that retention frees its disk though it lacks the entries.
+//   - It can't learn that way what was uploaded. So in a tiered partition it responds every reminderInterval, and gets the leader's
+//     few remaining files in place of its own.
 //
 // Raft leaves RejectHint unused in heartbeats and their responses. There it holds the leader's log start, and 1 for a full follower.
 type shortage struct {
@@ -26,9 +28,15 @@ type shortage struct {
 	index  uint64
 	since  time.Time
 	behind bool
+	// reminds is set if the last heartbeat gets a response all the same, and remindedAt is when one last did.
+	reminds    bool
+	remindedAt time.Time
 }
 
-const neededAfter = 500 * time.Millisecond
+const (
+	neededAfter      = 500 * time.Millisecond
+	reminderInterval = 3 * time.Second
+)
 
 var (
 	errNoRoom        = errors.New("this replica's disk is full")
@@ -48,6 +56,10 @@ func (c *Core) checkSpace(m *raftpb.Message, now time.Time) error {
 	case raftpb.MsgApp:
 		return c.checkRoomForEntries(m, now)
 	case raftpb.MsgHeartbeat:
+		s.reminds = s.behind && c.TopicConfig.Tiering.Enabled && now.Sub(s.remindedAt) >= reminderInterval
+		if s.reminds {
+			s.remindedAt = now
+		}
 		if start := int64(m.GetRejectHint()); start > c.logStart && (s.bytes > 0 || c.Room(1) != nil) {
 			c.followLogStart(start)
 		}
@@ -105,15 +117,19 @@ func (c *Core) addSpaceNews(messages []*raftpb.Message) []*raftpb.Message {
 			m.RejectHint = new(uint64(1))
 		}
 	}
-	if !c.shortage.behind {
+	if !c.shortage.behind || c.shortage.reminds {
 		return messages
 	}
 	return slices.DeleteFunc(messages, func(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgHeartbeatResp })
 }
 
+func (c *Core) hasFullFollower() bool {
+	return slices.ContainsFunc(c.peers, func(p peer) bool { return p.full })
+}
+
 // checkRoomInGroup returns an error if this leader has no room for n bytes, or would need a follower that has none.
 func (c *Core) checkRoomInGroup(n int, now time.Time) error {
-	if slices.ContainsFunc(c.peers, func(p peer) bool { return p.full }) &&
+	if c.hasFullFollower() &&
 		!c.isMajority(func(p *peer) bool { return !p.full && c.inSync(p.id, now) }) {
 		c.resumeTicks(now) // only heartbeats find out that there is room again
 		return errFollowersFull

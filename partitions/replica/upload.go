@@ -76,9 +76,10 @@ func uploadDelay(s *Spec) time.Duration {
 	return delay
 }
 
-// isLate reports whether a segment is to be uploaded whatever its size. On a full disk, it can't grow.
+// isLate reports whether a segment is to be uploaded whatever its size. On a full disk, it can't grow. A full follower has room
+// only for a short log.
 func (c *Core) isLate(s wal.Segment, now time.Time) bool {
-	return now.Sub(s.Created) >= uploadDelay(&c.Spec) || c.diskFull()
+	return now.Sub(s.Created) >= uploadDelay(&c.Spec) || c.diskFull() || s.Bytes > frameTarget && c.hasFullFollower()
 }
 
 func (c *Core) diskFull() bool { return c.Room != nil && c.Room(1) != nil }
