@@ -37,7 +37,7 @@ func (c *Core) countDispensable(segments []wal.Segment, m remoteMark, now time.T
 func (c *Core) holdsMessageIDs(segments []wal.Segment, now time.Time) bool {
 	s, config, end := segments[0], c.TopicConfig, c.tier.remote.IDsEnd
 	return s.BaseOffset < end && min(s.NextOffset, end) > c.highWater-config.MessageIDCount &&
-		now.Sub(segments[1].Created) < config.MessageIDTime
+		now.Sub(segments[1].Created).Abs() < config.MessageIDTime
 }
 
 // findLocallyExpired returns the first entry of the files that local retention keeps, or 0 if it keeps all.

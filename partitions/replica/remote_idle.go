@@ -52,9 +52,11 @@ func ClosedTierState(l *wal.ClosedLog, config *msg.TopicConfig) *msg.TierState {
 }
 
 // TieringDue reports whether a closed log with the objects r has to be opened. Without canUpload, only what needs no bucket counts.
+// now is zero if the clock is not trusted.
 func TieringDue(l *wal.ClosedLog, r *msg.RemoteLog, s *Spec, canUpload bool, now time.Time) bool {
 	t, config := l.Tier, s.TopicConfig
-	if canUpload && uploads(config) && l.Start < l.End && (t == nil || t.PendingSince <= now.Add(-uploadDelay(s)).UnixMilli()) {
+	late := t == nil || t.PendingSince != never && !now.IsZero() && hasWaited(s, time.UnixMilli(t.PendingSince), now)
+	if late && canUpload && uploads(config) && l.Start < l.End {
 		return true
 	}
 	if !r.Exists() {

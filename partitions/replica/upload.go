@@ -66,20 +66,21 @@ func uploads(config *msg.TopicConfig) bool {
 	return config.Tiering.Enabled && !config.Tiering.CopyDisabled
 }
 
-// uploadDelay returns how long a partition's records wait for more.
-func uploadDelay(s *Spec) time.Duration {
+// hasWaited reports whether a partition's records have waited long enough for more. A time far in the future is from a wrong clock,
+// and must not delay them.
+func hasWaited(s *Spec, since, now time.Time) bool {
 	share := crc32.Update(uint32(s.ID.Partition), crc32.IEEETable, s.ID.Topic[:]) % 4096
 	delay := uploadInterval - uploadSpread/4096*time.Duration(share)
 	if s.TopicConfig.SegmentTime > 0 {
-		return min(delay, s.TopicConfig.SegmentTime)
+		delay = min(delay, s.TopicConfig.SegmentTime)
 	}
-	return delay
+	return now.Sub(since).Abs() >= delay
 }
 
 // isLate reports whether a segment is to be uploaded whatever its size. On a full disk, it can't grow. A full follower has room
 // only for a short log.
 func (c *Core) isLate(s wal.Segment, now time.Time) bool {
-	return now.Sub(s.Created) >= uploadDelay(&c.Spec) || c.diskFull() || s.Bytes > frameTarget && c.hasFullFollower()
+	return hasWaited(&c.Spec, s.Created, now) || c.diskFull() || s.Bytes > frameTarget && c.hasFullFollower()
 }
 
 func (c *Core) diskFull() bool { return c.Room != nil && c.Room(1) != nil }

@@ -82,6 +82,17 @@ func TestFilesAreDroppedOnlyAfterTheManifestIsSyncedAndSaved(t *testing.T) {
 	}
 }
 
+func TestClosedTailIsDueAfterADayAndAfterAWrongClock(t *testing.T) {
+	s, now := &Spec{TopicConfig: replicatest.TopicConfig()}, time.Unix(1e9, 0)
+	s.TopicConfig.Tiering.Enabled = true
+	for hours, want := range map[time.Duration]bool{-24: true, -22: false, 1: false, 1000: true} {
+		l := &wal.ClosedLog{End: 1, Tier: &wal.ClosedTier{PendingSince: now.Add(hours * time.Hour).UnixMilli()}}
+		if got := TieringDue(l, &msg.RemoteLog{}, s, true, now); got != want {
+			t.Errorf("begun in %d hours: got due %v, want %v", hours, got, want)
+		}
+	}
+}
+
 func TestUploadIsAbandonedWhenRetentionChanges(t *testing.T) {
 	d := afterUpload(t, true)
 	config := *d.core.TopicConfig
