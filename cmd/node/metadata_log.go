@@ -52,6 +52,8 @@ func (n *Node) startActors(context.Context) error {
 		Frames:            n.deps.frames,
 		Farthest:          n.farthestRoundTrip,
 		Objects:           n.objects.bound,
+		UploadMemory:      tieringMemory(n.o.Memory),
+		CacheMemory:       tieringMemory(n.o.Memory),
 		Go:                n.o.Go,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,

@@ -93,6 +93,7 @@ func (n *Node) registerMetrics() {
 		collector[wal.Stats]{n, walMetrics, func(n *Node) wal.Stats { return n.directories.Stats() }},
 		collector[partitionSums]{n, partitionMetrics, (*Node).sumPartitions},
 		collector[keyindex.Stats]{n, keyMetrics, (*Node).keyStats},
+		collector[tieredStats]{n, tieredMetrics, (*Node).tieredStats}, storeCollector{n},
 		collector[transactionStats]{n, transactionMetrics, (*Node).transactionStats},
 		collector[clusterStatus]{n, clusterMetrics, (*Node).clusterStatus},
 		collector[bus.Stats]{n, busMetrics, func(n *Node) bus.Stats { return n.network.bus.Stats() }},

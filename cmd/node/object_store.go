@@ -23,6 +23,9 @@ const (
 	storeTimeout = 10 * time.Second
 )
 
+// tieringMemory returns the memory for uploads, and that for the cache of reads. 0 stands for unknown, and for their defaults.
+func tieringMemory(memory int64) int64 { return min(memory/8, 256<<20) }
+
 // objectStore is the node's access to the store of tiered storage.
 type objectStore struct {
 	// bound is never nil. Without Options.ObjectStore it stays unverified.

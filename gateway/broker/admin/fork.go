@@ -144,6 +144,7 @@ func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *
 	topic := &msg.NewTopic{Name: q.Name, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	configs := maps.Clone(image.Overrides(msg.TopicResource, q.Source))
 	maps.DeleteFunc(configs, func(key, _ string) bool { return !kinds.OfConfig(key).CarriedBy(kinds.Fork) })
+	delete(configs, "remote.log.delete.on.disable") // an untiered fork would lose the records in its source's objects
 	if racks, pinned := configs["leader.racks"]; pinned {
 		configs["leader.racks"] = remainingRacks(image, racks)
 	}

@@ -1,12 +1,15 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 // The timestamps with which ListOffsets asks for the ends of a log.
@@ -128,6 +131,7 @@ func (l *topicLogs) readSizes(ctx context.Context, node *kgo.Broker, req kmsg.De
 			for _, p := range t.Partitions {
 				if !p.IsFuture && int(p.Partition) < len(parts) {
 					parts[p.Partition].Bytes = max(parts[p.Partition].Bytes, p.Size)
+					parts[p.Partition].Tier = cmp.Or(parts[p.Partition].Tier, model.FindTierSizes(p.UnknownTags.Each))
 				}
 			}
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 )
@@ -60,6 +61,8 @@ type Partition struct {
 	Start     int64   `json:"start"`
 	End       int64   `json:"end"`
 	Bytes     int64   `json:"bytes"`
+	// Tier is set for a tiered partition, whose Bytes are the local ones.
+	Tier *model.TierSizes `json:"tier,omitempty"`
 }
 
 // TopicDetails is the answer to GET topics/{topic}.

@@ -47,6 +47,7 @@ type restoring struct {
 	backup  *Backup
 	cluster *kadm.Client
 	staging kadm.TopicDetail
+	tiered  bool // the staging topic
 }
 
 // Restore creates a topic from the backup. Whatever happens, the staging topic is deleted.
@@ -103,7 +104,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if racks, pinned := configs["leader.racks"]; pinned {
 		stagingConfigs["leader.racks"] = racks // the restored topic stays on the nodes of this one
 	}
-	tierStaging(stagingConfigs, configs)
+	r.tierStaging(stagingConfigs, configs)
 	err = created(r.cluster.CreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(stagingConfigs), staging))
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("topic %s exists: another restore is in progress, or was interrupted; in the second case delete it, and "+
@@ -233,7 +234,7 @@ func (w *restoreWriter) flush(ctx context.Context) error {
 			break
 		}
 		appended := failures > 0 && errors.Is(err, kerr.OffsetOutOfRange) // and perhaps not committed yet
-		if failures++; failures > 40 || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) && !appended {
+		if failures++; failures > w.retriesAfter(err) || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) && !appended {
 			return err
 		}
 		if err := w.resume(ctx); err != nil {

@@ -2,7 +2,10 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -25,14 +28,25 @@ func (r *restoring) dropUnusableTiering(ctx context.Context, topic map[string]st
 }
 
 // tierStaging makes the staging topic upload as the restored one would, so that a backup may be larger than the disks.
-func tierStaging(staging, topic map[string]string) {
+func (r *restoring) tierStaging(staging, topic map[string]string) {
 	if t := configs.Topic(configs.Layers{Own: topic}).Tiering; !t.Enabled || t.CopyDisabled {
 		return
 	}
+	r.tiered = true
 	for _, key := range []string{configs.RemoteStorage, "local.retention.ms", "local.retention.bytes", "segment.bytes", "segment.ms",
 		"message.id.window.count", "message.id.window.ms"} {
 		if value, set := topic[key]; set {
 			staging[key] = value
 		}
 	}
+}
+
+// A write is retried for about ten seconds, or for ten minutes while uploads may make room on a full disk.
+const writeRetries, fullDiskRetries = 40, 2400
+
+func (r *restoring) retriesAfter(err error) int {
+	if r.tiered && errors.Is(err, kerr.KafkaStorageError) {
+		return fullDiskRetries
+	}
+	return writeRetries
 }

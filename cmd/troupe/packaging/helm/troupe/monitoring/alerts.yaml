@@ -221,3 +221,41 @@ groups:
         annotations:
           summary: "The records of the staging topic {{ $labels.topic }} are not delivered on time"
           description: None is lost. The log of the partition's leader has the cause, and `troupe topic delayed` lists the records.
+  - name: troupe-tiered
+    rules:
+      - alert: TroupeObjectStoreFailing
+        expr: >-
+          max by (job, namespace, instance) (troupe_tiered_store_failing) == 1
+          or max by (job, namespace, instance)
+          (rate(troupe_tiered_request_errors_total[5m]) / rate(troupe_tiered_requests_total[5m])) > 0.2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests of {{ $labels.instance }} to the object store fail"
+          description: Its disk grows, and readers of old records wait. Run `troupe storage check` on its machine.
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-storage.md#the-store-is-failing
+      - alert: TroupeUploadsOverdue
+        expr: max by (job, namespace, instance) (troupe_tiered_upload_overdue_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploads of {{ $labels.instance }} are more than 15 minutes late"
+          description: The object store is failing or too slow. Writes are rejected once the disk is full.
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-storage.md#the-store-is-failing
+      - alert: TroupeObjectCorrupt
+        expr: sum by (job, namespace, instance) (increase(troupe_tiered_corrupt_reads_total[30m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found an object corrupt or missing"
+          description: Consumers can't read past it. The node's log has its key.
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-storage.md#an-object-is-corrupt-or-missing
+      - alert: TroupeObjectDeletionStopped
+        expr: >-
+          max by (job, namespace) (troupe_tiered_gc_suspended) == 1
+          or max by (job, namespace) (troupe_tiered_gc_overdue_seconds) > 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Expired objects are not deleted
+          description: Another cluster claims the store, a node was rolled back, or the collector fails. The controller's log says which.
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-deletion.md#resume-deletion

@@ -51,4 +51,7 @@ const columns = [
   { title: 'Start offset', value: (p) => p.start, cell: (p) => count(p.start), number: true },
   { title: 'End offset', value: (p) => p.end, cell: (p) => count(p.end), number: true },
   { title: 'Size', value: (p) => p.bytes, cell: (p) => bytes(p.bytes), number: true },
+  { title: 'Local start', value: (p) => p.tier?.local_start ?? '', cell: (p) => count(p.tier?.local_start), number: true, rare: true },
+  { title: 'Remote size', value: (p) => p.tier?.remote_bytes ?? '', cell: (p) => bytes(p.tier?.remote_bytes), number: true, rare: true },
+  { title: 'To upload', value: (p) => p.tier?.backlog_bytes ?? '', cell: (p) => bytes(p.tier?.backlog_bytes), number: true, rare: true },
 ];

@@ -9,6 +9,9 @@ import { fork } from './fork.js';
 /** How often the summary is loaded, in milliseconds. */
 const summaryInterval = 3000;
 
+/** The size of a tiered topic's objects, or -1 if a leader has not reported its part. */
+const remoteBytes = (t) => (t.parts.every((p) => p.tier) ? t.parts.reduce((sum, p) => sum + p.tier.remote_bytes, 0) : -1);
+
 /** What the views of one topic have in common: the summary and the buttons. Their content is in body. */
 export class TopicPage extends Page {
   closed = new AbortController();
@@ -88,6 +91,7 @@ export class TopicPage extends Page {
     return html`<div class="figures summary" role="group" aria-label="Summary">
       ${figure(`${t?.records > 0 && t.policy.includes('compact') ? '≤ ' : ''}${count(t?.records)}`, t?.records === 1 ? 'record' : 'records')}
       ${figure(bytes(t?.bytes), 'size, without replication')}
+      ${t?.parts.some((p) => p.tier) ? figure(bytes(remoteBytes(t)), 'in the object store', { path: rates }) : nothing}
       ${figure(kept.replace(perPartition, ''), kept.endsWith(perPartition) ? 'retention' + perPartition : 'retention', { path: this.path + '/settings' })}
       ${figure(t ? `${count(t.partitions)} × ${t.replicas}` : '–', 'partitions × replicas', { path: rates, kind: t?.leaderless ? 'bad' : t?.troubled ? 'warn' : '' })}
       ${figure(this.throughput.rate('bytes_in'), records === '–' ? 'produced' : `produced, ${records.replace('/s', ' records/s')}`, { path: rates })}
