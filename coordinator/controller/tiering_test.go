@@ -1,0 +1,78 @@
+package controller
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+const tieringOn = "remote.storage.enable=true "
+
+func roundAtLevel(level int, records ...metadata.Record) *round {
+	r := newLeadingCore("d").core.newRound()
+	r.draft = metadata.Empty().Draft()
+	r.must(metadata.ClusterFounded{ClusterID: "c", Level: level})
+	for _, record := range records {
+		r.must(record)
+	}
+	return r
+}
+
+// expectTopicConfigs checks that overrides are accepted if want is empty, and otherwise rejected with that text.
+func expectTopicConfigs(t *testing.T, r *round, topic, pairs, want string) {
+	t.Helper()
+	overrides := map[string]string{}
+	for pair := range strings.FieldsSeq(pairs) {
+		key, value, _ := strings.Cut(pair, "=")
+		overrides[key] = value
+	}
+	err := r.checkOverrides(msg.TopicResource, topic, overrides, overrides)
+	if (err == nil) != (want == "") || err != nil && (!errors.Is(err, kerr.InvalidConfig) || !strings.Contains(err.Error(), want)) {
+		t.Errorf("%s with %q: got %v, want %q", topic, pairs, err, want)
+	}
+}
+
+func TestTieringNeedsOneStoreOnAllLiveNodes(t *testing.T) {
+	expectTopicConfigs(t, roundAtLevel(metadata.TieredLevel-1), "t", tieringOn, "feature level")
+	r := roundAtLevel(metadata.TieredLevel, metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "a"}},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "b"}})
+	expectTopicConfigs(t, r, "t", tieringOn, "no node has reached one")
+	r.decideKind(&msg.ReportStore{Storage: "first", Directory: "a"})
+	r.decideKind(&msg.ReportStore{Storage: "second", Directory: "b"})
+	expectTopicConfigs(t, r, "t", tieringOn, "node 2 has not found it")
+	r.decideKind(&msg.ReportStore{Storage: "first", Directory: "b"})
+	expectTopicConfigs(t, r, "t", tieringOn, "")
+}
+
+func TestTieringConfigsFollowKafkasRules(t *testing.T) {
+	r := roundAtLevel(metadata.TieredLevel, metadata.StoreVerified{Storage: "s"}, metadata.TopicCreated{ID: msg.TopicID{7}, Name: "tiered"},
+		metadata.SetConfig(msg.TopicResource, "tiered", configs.RemoteStorage, "TRUE"))
+	for pairs, want := range map[string]string{
+		"retention.ms=5 local.retention.ms=5":               "",
+		"retention.ms=-1 local.retention.ms=-1":             "",
+		"local.retention.bytes=1":                           "",
+		"remote.log.copy.disable=true":                      "",
+		"retention.ms=5 local.retention.ms=6":               "invalid local.retention.ms",
+		"local.retention.ms=-1":                             "invalid local.retention.ms",
+		"retention.bytes=5 local.retention.bytes=6":         "invalid local.retention.bytes",
+		"remote.log.copy.disable=true local.retention.ms=1": "with remote.log.copy.disable",
+		"cleanup.policy=compact,delete":                     "compaction",
+		"conditional.writes=key accept.stored.batches=true": "reads all keys",
+		"troupe.delay.target=other":                         "staging topic",
+	} {
+		expectTopicConfigs(t, r, "new", tieringOn+pairs, want)
+		expectTopicConfigs(t, r, "tiered", tieringOn+pairs, want)
+		expectTopicConfigs(t, r, "untiered", pairs, "") // as in releases without tiered storage
+	}
+	expectTopicConfigs(t, r, msg.SchemasTopic, tieringOn, "the nodes read themselves")
+	expectTopicConfigs(t, r, msg.OffsetsTopic, tieringOn, "the nodes read themselves")
+	expectTopicConfigs(t, r, "tiered", "", "turning off")
+	expectTopicConfigs(t, r, "tiered", "remote.storage.enable=false", "turning off")
+	expectTopicConfigs(t, r, "tiered", "remote.log.delete.on.disable=true", "")
+}
