@@ -41,25 +41,7 @@ func (n *Node) startActors(context.Context) error {
 	if err := n.openMessenger(); err != nil {
 		return err
 	}
-	n.actors.host = partitions.NewHostWithStore(partitions.HostOptions{
-		System: n.actors.system, Node: n.o.ID, Log: n.log, Health: n.monitor,
-		RetentionInterval: n.durationConfig("log.retention.check.interval.ms"),
-		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
-		IdleAfter:         n.o.IdleAfter,
-		MaxKeys:           n.maxKeys(),
-		Memory:            n.partitionMemory,
-		ReleaseMemory:     n.releaseMemory,
-		Frames:            n.deps.frames,
-		Farthest:          n.farthestRoundTrip,
-		Objects:           n.objects.bound,
-		UploadMemory:      tieringMemory(n.o.Memory),
-		CacheMemory:       tieringMemory(n.o.Memory),
-		Go:                n.o.Go,
-		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
-		Quarantined:       n.reportLostReplica,
-		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
-		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.Table.Get,
-	}, n.deps.store)
+	n.actors.host = n.newHost()
 	n.actors.schedulers = n.newSchedulers()
 	n.actors.replicas = replicas.New(replicas.Options{
 		Node: n.configs(), Directory: id.Directory, Host: n.actors.host, Logs: n.deps.logs, Log: n.log,
@@ -106,6 +88,28 @@ func (n *Node) startActors(context.Context) error {
 		return fmt.Errorf("starting the controller: %w", err)
 	}
 	return nil
+}
+
+func (n *Node) newHost() *partitions.Host {
+	return partitions.NewHostWithStore(partitions.HostOptions{
+		System: n.actors.system, Node: n.o.ID, Log: n.log, Health: n.monitor,
+		RetentionInterval: n.durationConfig("log.retention.check.interval.ms"),
+		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
+		IdleAfter:         n.o.IdleAfter,
+		MaxKeys:           n.maxKeys(),
+		Memory:            n.partitionMemory,
+		ReleaseMemory:     n.releaseMemory,
+		Frames:            n.deps.frames,
+		Farthest:          n.farthestRoundTrip,
+		Objects:           n.objects.bound,
+		UploadMemory:      tieringMemory(n.o.Memory),
+		CacheMemory:       tieringMemory(n.o.Memory),
+		Go:                n.o.Go,
+		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
+		Quarantined:       n.reportLostReplica,
+		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
+		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.Table.Get,
+	}, n.deps.store)
 }
 
 // assertionFailed ends the process if the node's replica of the metadata log has halted while it serves clients that authenticate. It

@@ -57,7 +57,7 @@ func (n *Node) noteStore(err error) {
 	switch {
 	case n.lifetime.running.Err() != nil:
 	case err != nil && n.objects.failure.Swap(&err) == nil:
-		n.log.Warn().Err(err).Msg("the object store can't be used: records of tiered topics stay on the disk, and readers of older ones wait")
+		n.log.Warn().Err(err).Msg("the object store can't be used: tiered records stay on the disk, and readers of older ones wait")
 	case err == nil && n.objects.failure.Swap(nil) != nil:
 		n.log.Info().Msg("the object store works again")
 	}
@@ -120,7 +120,8 @@ func (n *Node) storeIsReported(image *metadata.Image) bool {
 func (n *Node) awaitStore(ctx context.Context) (err error) {
 	pending := func() bool {
 		image := n.image.Load()
-		return n.o.ObjectStore != nil && image.Level() >= metadata.TieredLevel && !n.storeIsReported(image) && n.objects.failure.Load() == nil
+		return n.o.ObjectStore != nil && image.Level() >= metadata.TieredLevel && !n.storeIsReported(image) &&
+			n.objects.failure.Load() == nil
 	}
 	for until := n.o.Clock.Now().Add(storeTimeout); err == nil && pending() && n.o.Clock.Now().Before(until); {
 		err = n.sleep(ctx, readyPollInterval)

@@ -199,7 +199,8 @@ func (t describedTopic) printTiers(w io.Writer) error {
 	for _, p := range t.Partitions {
 		if s := p.Tier; s != nil {
 			rows = append(rows, []string{
-				fmt.Sprint(p.Partition), known(s.LocalStart), known(s.RemoteEnd), known(p.Bytes), known(s.RemoteBytes), known(s.BacklogBytes),
+				fmt.Sprint(p.Partition), known(s.LocalStart), known(s.RemoteEnd),
+				known(p.Bytes), known(s.RemoteBytes), known(s.BacklogBytes),
 			})
 		}
 	}

@@ -72,7 +72,8 @@ func (s *Server) describeReplica(resp *kmsg.DescribeLogDirsResponse, topic strin
 			out.Size = max(out.Size, f.FetchedBytes())
 		}
 		if t := state.Tier; t != nil && state.Role == msg.Leader {
-			sizes := model.TierSizes{LocalStart: t.LocalStart, RemoteEnd: t.Remote.End, RemoteBytes: t.Remote.Bytes, BacklogBytes: t.Backlog}
+			sizes := model.TierSizes{LocalStart: t.LocalStart, RemoteEnd: t.Remote.End,
+				RemoteBytes: t.Remote.Bytes, BacklogBytes: t.Backlog}
 			out.UnknownTags.Set(model.TierTag, sizes.Encode())
 		}
 		switch {

@@ -49,7 +49,6 @@ func TestParseRefuses(t *testing.T) {
 		{topic, "min.cleanable.dirty.ratio", "0x1p-1", "Not a number of type DOUBLE. Value must be between 0 and 1"},
 		{topic, "preallocate", "yes", "Expected value to be either true or false"},
 		{topic, "write.caching", "1", "Expected value to be either true or false"},
-		{topic, "remote.storage.enable", "true", "Value must be false, as tiered storage is not supported"},
 		{topic, "leader.replication.throttled.replicas", "0:1:2", replicas},
 		{topic, "leader.replication.throttled.replicas", "none", replicas},
 		{topic, "follower.replication.throttled.replicas", "0:1,", replicas},

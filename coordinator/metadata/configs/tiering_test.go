@@ -9,8 +9,9 @@ import (
 
 func TestLocalRetentionAppliesOnlyToTieredTopicsAndAlsoToCopies(t *testing.T) {
 	l := Layers{
-		Own:    map[string]string{"retention.ms": "1000", msg.StoredBatchesConfig: "true"},
-		Static: map[string]string{"remote.log.storage.system.enable": "true", "log.local.retention.bytes": "5", "log.cleanup.policy": "compact"},
+		Own: map[string]string{"retention.ms": "1000", msg.StoredBatchesConfig: "true"},
+		Static: map[string]string{"remote.log.storage.system.enable": "true", "log.local.retention.bytes": "5",
+			"log.cleanup.policy": "compact"},
 	}
 	if got := Topic(l).Tiering; got != (msg.TieringConfig{}) {
 		t.Errorf("without %s: got %+v, want zero", RemoteStorage, got)

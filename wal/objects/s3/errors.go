@@ -12,7 +12,8 @@ import (
 )
 
 var permissions = [objects.Operations]string{
-	objects.Put: "s3:PutObject", objects.Get: "s3:GetObject and s3:ListBucket", objects.List: "s3:ListBucket", objects.Delete: "s3:DeleteObject",
+	objects.Put: "s3:PutObject", objects.Get: "s3:GetObject and s3:ListBucket",
+	objects.List: "s3:ListBucket", objects.Delete: "s3:DeleteObject",
 }
 
 // explain adds what was done, and what to check. It drops the server's message, which can quote the request with its credentials.
