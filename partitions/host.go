@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
+	"github.com/troupe/troupe/wal/remote"
 )
 
 // HostOptions configure a Host.
@@ -58,6 +59,14 @@ type HostOptions struct {
 	// Transactions sends a request to the coordinator of its transactional id, on whichever node that is, and answers it in
 	// any case. Partitions ask before they begin a transaction. It must not block. If it is nil, there are no transactions.
 	Transactions func(*msg.AddToTransaction)
+	// Objects is the object storage of tiered topics. It is nil if the node has none.
+	Objects ObjectStore
+	// Go runs a job that blocks in calls of Objects, and nowhere else; nil means a goroutine.
+	Go func(job func())
+	// UploadMemory limits the bytes of all objects that are being uploaded; 0 means 256 MiB.
+	UploadMemory int64
+	// CacheMemory limits the bytes that were read from Objects, or are being read; 0 means 256 MiB.
+	CacheMemory int64
 	// Health is that of the nodes. If it is nil, none is sick.
 	Health Health
 	// RetentionInterval is log.retention.check.interval.ms; 0 means 30 s.
@@ -92,6 +101,8 @@ const nodeProducers = 1_000_000
 
 // Host holds the partitions of a node. It implements msg.Directory. Safe for concurrent use.
 type Host struct {
+	cache *remote.Cache
+
 	o        HostOptions
 	store    Store
 	files    *files // nil without HostOptions.Files
@@ -113,6 +124,7 @@ type Host struct {
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
 	keyLoaders keyLoaders
+	uploader   uploader
 	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
 	patches    atomic.Bool
 	scrubbing  atomic.Pointer[ScrubberOptions]
@@ -147,6 +159,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	if o.Health == nil {
 		o.Health = unmonitored{}
 	}
+	if o.Go == nil {
+		o.Go = func(job func()) { go job() }
+	}
 	if o.Farthest == nil {
 		o.Farthest = func() time.Duration { return 0 }
 	}
@@ -156,7 +171,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	if links, ok := o.Transport.(SessionTransport); ok {
 		h.sweeper = sweeper{host: h, links: links, base: o.System.Clock().Now()}
 	}
+	h.cache = h.newCache()
 	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
+	h.uploader.o = &h.o
 	if o.Files != nil {
 		h.files = newFiles(h)
 	}

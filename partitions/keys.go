@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/troupe/troupe/actors"
@@ -17,6 +18,8 @@ const (
 	maxKeyLoaders = 4
 )
 
+var errKeysInObjects = errors.New("its oldest records are only in object storage; delete them, or wait until they expire")
+
 // advanceKeys responds to lookups, and begins to load the key index if requests wait for it.
 func (r *replicaActor) advanceKeys(c *actors.Context) {
 	load := r.core.AdvanceKeys(c.Now())
@@ -24,9 +27,14 @@ func (r *replicaActor) advanceKeys(c *actors.Context) {
 	if load == nil {
 		return
 	}
+	if r.core.NeedsObjects() {
+		r.host.keyLoaders.add(&keyStep{host: r.host, partition: c.Self(), load: load, log: &r.emptyView, err: errKeysInObjects})
+		return
+	}
 	log := r.emptyView
 	log.reader = r.log.Reader()
 	log.state = msg.State{LogStart: load.Next, LastStable: load.End, HighWatermark: load.End, LogEnd: load.End}
+	log.state.Tier = r.published.Tier // such topics can't be tiered, but a load must rather fail than skip keys
 	r.host.keyLoaders.add(&keyStep{host: r.host, partition: c.Self(), load: load, log: &log})
 }
 
@@ -48,11 +56,15 @@ type keyStep struct {
 	partition msg.Target
 	load      *replica.KeyLoad
 	log       *view
+	err       error // why the log can't be loaded
 }
 
 func (*keyStep) Bytes() int { return 0 }
 
 func (s *keyStep) carryOut(h *Host) (err error) {
+	if s.err != nil {
+		return s.err
+	}
 	s.load.Next, err = s.load.Index.Load(s.log, s.load.Next, s.load.End, keyStepBytes, h.o.newMemory())
 	return err
 }

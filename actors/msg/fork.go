@@ -14,6 +14,8 @@ type PreparedTopic struct {
 	// Incarnations are those of the nodes with prepared logs, from before these were made. A node that was started again
 	// since may have deleted them.
 	Incarnations map[NodeID]string `json:"incarnations"`
+	// Marks is CollectorState.Marks from before the logs were made. A later mark has not seen the objects that they share.
+	Marks int64 `json:"marks,omitempty"`
 	// AutoFactor is set if the partitions get up to three replicas as nodes join.
 	AutoFactor bool `json:"autoFactor,omitempty"`
 }
@@ -35,6 +37,8 @@ type ForkPoint struct {
 	// Revoked is the first offset of the oldest transaction that the fork aborts, and that the source has committed or may commit.
 	// A log that is compacted beyond it may have lost the values that this transaction replaced.
 	Revoked *int64 `json:"revoked,omitempty"`
+	// Remote is what the leader has in object storage, or nil. The fork shares these objects.
+	Remote *RemoteLog `json:"remote,omitempty"`
 }
 
 // OpenTransaction is a transaction of which a partition has records and no marker.

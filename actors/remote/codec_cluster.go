@@ -14,12 +14,19 @@ func clusterRequests() []codec {
 		newCodec("BalanceCluster", 1, toController, balanceAnswerOf, setBalanceAnswer),
 		newEmptyCodec[msg.PartitionRecovered]("PartitionRecovered", 1, toController),
 		newEmptyCodec[msg.ReplicaLost]("ReplicaLost", 1, toController),
+		newEmptyCodec[msg.ReportStore]("ReportStore", 1, toController),
 		newEmptyCodec[msg.RecoverUnsafe]("RecoverUnsafe", 1, toPartition),
 		newEmptyCodec[msg.Transfer]("Transfer", 1, toPartition),
 		newEmptyCodec[msg.AlterLink]("AlterLink", 1, toController),
 		newCodec("AskLink", 1, toActor(msg.LinksName), func(q *msg.AskLink) msg.LinkReport { return q.Report },
 			func(q *msg.AskLink, report msg.LinkReport) error {
 				q.Report = report
+				return nil
+			}),
+		newEmptyCodec[msg.AlterCollector]("AlterCollector", 1, toController),
+		newCodec("ReportObjects", 1, toActor(msg.CollectorName), func(q *msg.ReportObjects) []msg.ObjectReport { return q.Reports },
+			func(q *msg.ReportObjects, reports []msg.ObjectReport) error {
+				q.Reports = reports
 				return nil
 			}),
 		newCodec("DescribeQuorum", 1, toController, quorumDescriptionOf, setQuorumDescription),

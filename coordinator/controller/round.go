@@ -91,6 +91,8 @@ func (r *round) decideKind(q request) {
 		r.alterTokens(q)
 	case *msg.AlterLink:
 		r.alterLink(q)
+	case *msg.AlterCollector:
+		r.alterCollector(q)
 	case *msg.AllocateProducerIDs:
 		r.allocateProducerIDs(q)
 	case *msg.RegisterNode:
@@ -110,6 +112,8 @@ func (r *round) decideKind(q request) {
 		r.partitionRecovered(q)
 	case *msg.ReplicaLost:
 		r.replicaLost(q)
+	case *msg.ReportStore:
+		r.reportStore(q)
 	case *msg.BalanceCluster:
 		r.core.balanceCluster(r, q)
 	case *msg.DescribeBalance:

@@ -40,6 +40,7 @@ var exampleRecords = []struct {
 			`"peer":{"host":"p","port":3},"routes":{"host":"q","port":4},"minLevel":1,"maxLevel":2}}`},
 	{NodeFenced{Node: 1}, "NodeFenced", `{"v":1,"data":{"node":1}}`},
 	{NodeUnfenced{Node: 1}, "NodeUnfenced", `{"v":1,"data":{"node":1}}`},
+	{StoreVerified{Storage: "s", Directory: "d"}, "StoreVerified", `{"v":1,"data":{"storage":"s","directory":"d"}}`},
 	{NodeSick{Node: 1, Sick: msg.WrongClock | msg.SlowDisk}, "NodeSick", `{"v":1,"data":{"node":1,"sick":5}}`},
 	{NodeDraining{Node: 1, Draining: true}, "NodeDraining", `{"v":1,"data":{"node":1,"draining":true}}`},
 	{NodeLeaving{Node: 1, Leaving: true}, "NodeLeaving", `{"v":1,"data":{"node":1,"leaving":true}}`},
@@ -102,6 +103,8 @@ var exampleRecords = []struct {
 			`"any_name":true,"authorities":"A","certificate":"C","key":"K","mechanism":"PLAIN","user":"ann","password":"secret",` +
 			`"delegated":true},"paused":true,"failed_over":true,"topics":{"a":{"state":"rewinding","id":"AAAAAAAAAAAAAAAAAAAACQ",` +
 			`"shared":[4],"configs":{"k":"v"},"origin":"o","fork":"f"}},"forks":[{"topic":"a","fork":"f","from":[4]}]}}`},
+	{CollectorChanged{msg.CollectorState{Version: 3, Claims: []string{"a"}, Marks: 1}}, "CollectorChanged",
+		`{"v":1,"data":{"version":3,"claims":["a"],"marks":1}}`},
 	{LinkDeleted{Name: "dr"}, "LinkDeleted", `{"v":1,"data":{"name":"dr"}}`},
 	{RaftIDsIssued{Next: 1<<64 - 1},
 		"RaftIDsIssued", `{"v":1,"data":{"next":18446744073709551615}}`},

@@ -23,7 +23,8 @@ type Image struct {
 
 	founders []Quorum
 	quorum   []Quorum
-	removed  []NodeRemoved // by directory
+	removed  []NodeRemoved   // by directory
+	verified []StoreVerified // all of one storage id
 
 	nodes  []*Node // by id
 	sorted *sortedTopics
@@ -39,6 +40,7 @@ type Image struct {
 	overrideCount int // of all resources
 	security      *Security
 	links         []*msg.ClusterLink // by name
+	collector     msg.CollectorState
 
 	nextProducerID int64
 	nextRaftID     uint64

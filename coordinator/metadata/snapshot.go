@@ -37,6 +37,9 @@ func (i *Image) Snapshot() []Record {
 	for _, r := range i.removed {
 		records = append(records, r)
 	}
+	for _, r := range i.verified {
+		records = append(records, r)
+	}
 	for _, t := range i.Topics() {
 		records = append(records, i.topicSnapshot(t)...)
 	}
@@ -45,6 +48,9 @@ func (i *Image) Snapshot() []Record {
 	records = append(records, i.security.snapshot()...)
 	for _, l := range i.links {
 		records = append(records, LinkSet{*l})
+	}
+	if i.collector.Version > 0 {
+		records = append(records, CollectorChanged{i.collector})
 	}
 	if i.nextProducerID > 0 {
 		records = append(records, ProducerIDsAllocated{Node: msg.NoNode, Next: i.nextProducerID})
@@ -164,10 +170,10 @@ func (d *Draft) replaceImage(snapshot *Image) {
 // describesSame reports whether two images describe the same cluster, regardless of their offsets.
 func (i *Image) describesSame(o *Image) bool {
 	return i.clusterID == o.clusterID && i.level == o.level && i.secret == o.secret &&
-		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID &&
+		i.nextProducerID == o.nextProducerID && i.nextRaftID == o.nextRaftID && slices.Equal(i.verified, o.verified) &&
 		slices.Equal(i.founders, o.founders) && slices.Equal(i.quorum, o.quorum) && slices.Equal(i.removed, o.removed) &&
 		slices.EqualFunc(i.nodes, o.nodes, (*Node).equal) && slices.EqualFunc(i.Topics(), o.Topics(), (*Topic).equal) &&
-		reflect.DeepEqual(i.overrides, o.overrides) && i.security.equal(o.security) &&
+		reflect.DeepEqual(i.overrides, o.overrides) && i.security.equal(o.security) && reflect.DeepEqual(i.collector, o.collector) &&
 		slices.EqualFunc(i.links, o.links, func(a, b *msg.ClusterLink) bool { return reflect.DeepEqual(a, b) })
 }
 

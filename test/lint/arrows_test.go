@@ -20,6 +20,8 @@ var arrows = []struct {
 	{manualPages, nil},
 	{parallelTests, nil},
 	{scratchDirs, nil},
+	{"wal/remote", []string{"wal"}},
+	{"wal/objects", []string{"wal/objects"}},
 	{"wal/record", nil},
 	{"wal", []string{"wal/record"}},
 	{"actors", []string{"actors", "wal/record"}},
@@ -89,6 +91,7 @@ const (
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
 // Go client, commands and tests are exempt.
 var owners = map[string][]string{
+	"github.com/minio/minio-go":           {"wal/objects/s3"},
 	"github.com/tidwall/wal":              {"wal"},
 	"github.com/asynkron/protoactor-go":   {"actors"},
 	"go.etcd.io/raft/v3":                  {"partitions"},
