@@ -87,6 +87,9 @@ func (r *timestampReader) answer(c *actors.Context, q *msg.ReadTimestamps) {
 func nextTimestamp(log msg.ReadableLog, offset int64) int64 {
 	s := log.State()
 	w := msg.Walk{Offset: max(offset, s.LogStart), MaxBytes: 512, Later: true}
+	if w.Offset < s.LocalStart() {
+		return estimateTimestamp(&s.Tier.Remote, w.Offset)
+	}
 	for range skippedReads {
 		if w.Offset >= s.HighWatermark {
 			return msg.NoTimestamp
@@ -107,4 +110,12 @@ func nextTimestamp(log msg.ReadableLog, offset int64) int64 {
 		w.MaxBytes *= 2
 	}
 	return msg.UnknownTimestamp
+}
+
+// estimateTimestamp is the inverse of estimateOffset.
+func estimateTimestamp(l *msg.RemoteLog, offset int64) int64 {
+	if offset <= l.OldestEnd || l.End <= l.OldestEnd {
+		return l.OldestTime
+	}
+	return l.OldestTime + int64(float64(offset-l.OldestEnd)/float64(l.End-l.OldestEnd)*float64(l.NewestTime-l.OldestTime))
 }
