@@ -203,9 +203,9 @@ type Section struct {
 
 // AbortedTransaction identifies records that a read_committed consumer must skip.
 type AbortedTransaction struct {
-	ProducerID  int64
-	FirstOffset int64
-	LastOffset  int64 // of the marker
+	ProducerID  int64 `json:"ProducerID"`
+	FirstOffset int64 `json:"FirstOffset"`
+	LastOffset  int64 `json:"LastOffset"` // of the marker
 }
 
 // TimedOffset is the result of a search by timestamp. Offset is -1 if there is no such record.
