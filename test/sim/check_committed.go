@@ -31,6 +31,7 @@ type shownBatch struct {
 	base  int64
 	count int32 // of offsets
 	sum   uint32
+	time  int64 // the greatest timestamp
 	// producer is the id of the producer that wrote the records.
 	producer int64
 	epoch    int16
@@ -55,6 +56,9 @@ func (k *committed) saw(at replicaOf, v msg.View) {
 		k.at[at] = cur
 	}
 	cur.skip(k.log(at.id), v.State().LogStart)
+	if tier := v.State().Tier; tier != nil {
+		cur.skip(k.log(at.id), tier.LocalStart) // history checks the rest
+	}
 	for cur.offset < v.State().HighWatermark && k.cluster.broken == nil {
 		got, err := v.Read(msg.ReadRequest{Offset: max(cur.offset, v.State().LogStart), MaxBytes: comparedAtOnce, AtLeastOne: true})
 		if err != nil {
@@ -95,10 +99,10 @@ func (k *committed) compare(at replicaOf, cur *cursor, b record.Batch) {
 		k.cluster.violated("committed", "node %d: partition %s: offset %d follows %d", at.node, at.id, b.BaseOffset(), cur.offset-1)
 		return
 	}
-	shown := shownBatch{b.BaseOffset(), int32(b.LastOffset() - b.BaseOffset() + 1), crc32.Checksum(b, castagnoli), b.ProducerID(),
-		b.ProducerEpoch(), b.BaseSequence()}
+	shown := shownBatch{b.BaseOffset(), int32(b.LastOffset() - b.BaseOffset() + 1), crc32.Checksum(b, castagnoli), b.MaxTimestamp(),
+		b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
 	if k.compacted[at.id.Topic] {
-		shown.sum = 0
+		shown.sum, shown.time = 0, 0
 	}
 	if cur.batch == len(log.batches) {
 		k.extend(at, log, shown)

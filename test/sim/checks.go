@@ -81,6 +81,9 @@ func (n *node) shows(id msg.TopicPartition) {
 func (c *Cluster) look(n *node) {
 	c.checks.images.saw(n)
 	for _, id := range n.shown {
+		if c.bucket != nil {
+			c.bucket.check.saw(n, id)
+		}
 		if c.watched[id] {
 			c.lookAt(n, id)
 		}
@@ -220,6 +223,9 @@ func (c *Cluster) Verify() error {
 		g.heal()
 	}
 	c.heals()
+	if c.bucket != nil {
+		c.verifyTiered()
+	}
 	for _, g := range c.groups {
 		g.audit()
 	}

@@ -52,6 +52,9 @@ type Cluster struct {
 	tables  []*table
 	lone    *disk // of the lone store, or nil
 	checks  checks
+	// bucket is nil without tiered topics. histories are their partitions.
+	bucket    *bucket
+	histories []history
 	// static are the nodes' static broker configs.
 	static map[string]string
 	// offsets is the id of the offsets topic, once it is watched. makesOffsets is true while it is being created.
@@ -94,6 +97,8 @@ type options struct {
 	// id is that of the cluster. beside, if it is set, is another one whose clock and steps it shares.
 	id     string
 	beside *Cluster
+	// tiered gives the nodes a bucket.
+	tiered bool
 }
 
 // Option configures a Cluster.
@@ -172,6 +177,11 @@ func open(opts ...Option) (*Cluster, error) {
 	for i := range o.nodes {
 		c.nodes = append(c.nodes, &node{cluster: c, id: msg.NodeID(i + 1), disk: newDisk(c, msg.NodeID(i+1))})
 	}
+	if o.tiered {
+		if err := c.useBucket(); err != nil {
+			return nil, err
+		}
+	}
 	c.clients = newClients(c)
 	c.checks = newChecks(c)
 	for _, n := range c.nodes {
@@ -199,6 +209,9 @@ func (c *Cluster) Close() {
 // stop ends the nodes and their clients.
 func (c *Cluster) stop() {
 	c.closed = true
+	if c.bucket != nil {
+		c.bucket.endCopy()
+	}
 	for _, s := range c.scripts {
 		s.stop()
 	}

@@ -57,6 +57,8 @@
 //	                 or read, process and write (txn_chain.go); txn_late.go repeats messages late; txn_log.go is what
 //	                 committed logs say about transactions
 //	table.go         a client of a compacted topic, which checks what remains of it
+//	bucket.go        an object store, bucket_faults.go its faults and a copy of the cluster; tiered.go and tiered_forks.go
+//	                 are the clients of tiered topics
 //	works.go         what clients do while a plan runs
 //	wipe.go          a node that returns with an empty disk, old_disk.go with an older copy of its disk
 //	rot.go           flipped bits in files
@@ -89,6 +91,7 @@
 //	troupe sim run --seeds 1000000000..1000009999 --for 60s
 //
 // Seeds from 1000000000 on (TransactionSeeds) have clients with transactions, in place of the others.
+// The million from 9000000000 on have tiered topics, and a bucket with faults.
 //
 // If a seed breaks a promise, shrink it to a plan (troupe sim shrink). Keep the plan as a file in testdata/plans, which
 // TestPlans runs, or as a test in found_test.go, and name it after the fault.

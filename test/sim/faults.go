@@ -39,7 +39,7 @@ type faultKind struct {
 
 // kindOf finds a kind by its name. The name of the result is "" if there is none.
 func kindOf(kind string) (found faultKind) {
-	for _, k := range slices.Concat(faults, groupFaults, sickFaults, rotFaults, replicationFaults) {
+	for _, k := range slices.Concat(faults, groupFaults, sickFaults, rotFaults, replicationFaults, bucketFaults) {
 		if k.kind == kind {
 			found = k
 		}

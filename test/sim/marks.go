@@ -44,6 +44,12 @@ const (
 	commitLogFull
 	directWriteTorn
 	writeBackLost
+	readRemotely
+	garbageDeleted
+	lateWrite
+	tieredForked
+	clusterCopied
+	storeAdopted
 	marksEnd
 )
 
@@ -79,6 +85,12 @@ var marks = [marksEnd]string{
 	commitLogFull:          "files were synced because the commit log was full",
 	directWriteTorn:        "a direct write failed or was interrupted",
 	writeBackLost:          "a process started with the page cache of a failed sync",
+	readRemotely:           "a consumer read from the bucket",
+	garbageDeleted:         "an object was deleted as garbage",
+	lateWrite:              "a failed write to the bucket took effect later",
+	tieredForked:           "a tiered partition was forked",
+	clusterCopied:          "a copy of the cluster used the same bucket",
+	storeAdopted:           "an operator resumed the deletion of objects",
 }
 
 func (m Sometimes) String() string { return marks[m] }

@@ -80,10 +80,15 @@ func (n *node) start() {
 		n.doesNotStart(before, err)
 		return
 	}
-	p.inside, err = inside.NewSimulated(inside.Options{
+	o := inside.Options{
 		ID: n.id, Clock: p.clock, Dispatcher: life, Log: c.log, Random: n.disk.bytes, Static: c.static, NATS: "simulated",
 		Rack: n.rack(),
-	}, inside.Environment{
+	}
+	if c.bucket != nil {
+		client := bucketClient{c.bucket, life}
+		o.ObjectStore, o.Go = client, client.start
+	}
+	p.inside, err = inside.NewSimulated(o, inside.Environment{
 		Cluster: c.o.id, Secret: "secret", Directory: n.disk.directory, Incarnation: n.incarnation(),
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},
 		Calls: p.relay, Frames: replicatest.PoisonedFrames{},
@@ -95,6 +100,7 @@ func (n *node) start() {
 			return peers
 		},
 		Shown: n.shows, AssertionFailed: n.assertionFailed,
+		Marked: func(isGarbage func(string) bool) { c.bucket.check.marked(life, isGarbage) },
 		Announce: func(to msg.NodeID, frame []byte) bool {
 			return p.relay.Send(to, peerlink.Urgent, peerlink.Leaders, frame)
 		},

@@ -43,6 +43,10 @@ func Draw(seed uint64, nodes int, during time.Duration) *Plan {
 		nodes = drawn
 	}
 	p := &Plan{Seed: seed, Nodes: nodes, For: during, knobs: drawKnobs(seed, stream(seed, streamCluster))}
+	if seed >= tieredSeeds && seed < tieredSeedsEnd {
+		p.drawTiered(r)
+		return p
+	}
 	p.drawWorks(r, false)
 	every := []time.Duration{2, 3, 5, 10}[r.IntN(4)] * time.Second
 	p.Faults = drawFaults(r, nodes, slices.Contains(p.Works, groupWork), 0, during, every)
@@ -197,7 +201,7 @@ func (p *Plan) check() error {
 		}
 	}
 	for _, w := range p.Works {
-		if !slices.ContainsFunc(slices.Concat(works, txnWorks), func(k work) bool { return k.name == w }) {
+		if !slices.ContainsFunc(slices.Concat(works, txnWorks, tieredWorks), func(k work) bool { return k.name == w }) {
 			return fmt.Errorf("a plan has the work %q, which there is not", w)
 		}
 	}

@@ -33,7 +33,7 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 	}
 	defer c.Close()
 	c.Suffer(p.Faults)
-	for _, w := range slices.Concat(works, txnWorks) {
+	for _, w := range slices.Concat(works, txnWorks, tieredWorks) {
 		if slices.Contains(p.Works, w.name) {
 			w.begin(c)
 		}
@@ -48,7 +48,10 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 }
 
 // apply applies the plan as an option.
-func (p *Plan) apply(o *options) { o.seed, o.nodes, o.knobs = p.Seed, p.Nodes, &p.knobs }
+func (p *Plan) apply(o *options) {
+	o.seed, o.nodes, o.knobs = p.Seed, p.Nodes, &p.knobs
+	o.tiered = slices.ContainsFunc(tieredWorks, func(w work) bool { return slices.Contains(p.Works, w.name) })
+}
 
 // Same returns an error that describes how two runs of the same plan differ, or nil.
 func (o *Outcome) Same(other *Outcome) error {

@@ -17,6 +17,8 @@ type script struct {
 	yield  func(struct{}) bool
 	stop   func()
 	done   bool
+	// background is set if it need not finish.
+	background bool
 }
 
 // abandoned ends the function of a script when the simulation is closed.

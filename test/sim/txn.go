@@ -157,7 +157,7 @@ func (c *Cluster) topicNamed(name string) *topic {
 // sick describes the clients that have not finished since the last fault.
 func (k *transactions) sick(to *strings.Builder) {
 	for _, s := range k.cluster.scripts {
-		if !s.done {
+		if !s.done && !s.background {
 			fmt.Fprintf(to, "\n%s has not finished", s.name)
 		}
 	}

@@ -12,9 +12,13 @@ const accounts = 4
 // Transfer starts n clients that transfer money between the partitions of a new topic until Check, each transfer in a
 // transaction. Other clients read the topic with read_committed.
 func (c *Cluster) Transfer(topic string, n int) {
-	k := c.transacts()
+	c.transacts()
 	c.CreateTopic(topic, accounts, min(3, len(c.nodes)))
-	t := c.topicNamed(topic)
+	c.transferIn(topic, n)
+}
+
+func (c *Cluster) transferIn(topic string, n int) {
+	k, t := c.txns, c.topicNamed(topic)
 	if t == nil {
 		return
 	}

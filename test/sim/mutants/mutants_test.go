@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
@@ -31,6 +32,9 @@ func TestGuardsAreThere(t *testing.T) {
 func TestPlansKeep(t *testing.T) {
 	t.Chdir("../../..")
 	for _, m := range mutants {
+		if slices.ContainsFunc(deletionMutants, func(d mutant) bool { return d.name == m.name }) {
+			continue // their plans are slow, and TestPlansFind plays them with the guards, too
+		}
 		t.Run(m.name, func(t *testing.T) {
 			if err := m.keeps(0); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				t.Error(err)

@@ -1,0 +1,172 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/remote"
+)
+
+// objectsKept checks that no object that a partition needs is ever missing, replaced or taken for garbage, that others are deleted no
+// sooner than the grace period allows, and that none of them remains in the end. Its keys are relative to the storage id.
+type objectsKept struct {
+	bucket *bucket
+	prefix string
+	needs  map[msg.TopicPartition]needed
+	// dropped are the topics whose deletion was requested.
+	dropped map[msg.TopicID]bool
+	// garbage are the keys that the original has ever marked, and marks has when each process first did.
+	garbage map[string]bool
+	marks   map[markOf]markedAt
+	// onlyCopies hold what a rollback has lost. They must stay until an adoption.
+	onlyCopies []string
+	// claims counts the original's new claims since it was copied.
+	claims int
+}
+
+// needed is the manifest of a partition's latest leader, and the keys that it keeps alive.
+type needed struct {
+	epoch    int32
+	manifest remote.Ref
+	keys     []string
+}
+
+type markOf struct {
+	by  *life
+	key string
+}
+
+type markedAt struct {
+	time      time.Time
+	adoptions int64
+}
+
+// bystander is an object that a user has put below the storage id.
+const bystander = "notes.txt"
+
+func newObjectsKept(b *bucket) objectsKept {
+	return objectsKept{bucket: b, needs: map[msg.TopicPartition]needed{}, dropped: map[msg.TopicID]bool{}, garbage: map[string]bool{},
+		marks: map[markOf]markedAt{}}
+}
+
+// saw is called with each partition that has published a view, in the original and in its copy.
+func (k *objectsKept) saw(n *node, id msg.TopicPartition) {
+	c := k.bucket.cluster
+	p, here := n.partition(id)
+	if !here || n.cluster != c || k.dropped[id.Topic] {
+		return
+	}
+	s, now := p.View().State(), k.needs[id]
+	if s.Tier == nil || s.Err != nil || !s.Leads(n.id) || s.Epoch < now.epoch {
+		return
+	}
+	if k.prefix == "" && n.inside.Image().StorageID() != "" {
+		k.prefix = n.inside.Image().StorageID() + "/"
+		k.bucket.objects[k.prefix+bystander] = nil
+	}
+	now.epoch = s.Epoch
+	if manifest := (remote.Ref{Key: s.Tier.Remote.Manifest, Size: s.Tier.Remote.ManifestSize}); manifest != now.manifest {
+		now.manifest, now.keys = manifest, nil
+		for key, err := range remote.Keys(k.get, manifest) {
+			if _, exists := k.bucket.objects[k.prefix+key]; err != nil || !exists || k.garbage[key] {
+				c.violated("live objects", "partition %s has committed %s: exists %v, marked as garbage %v, error %v", id, key, exists,
+					k.garbage[key], err)
+			}
+			now.keys = append(now.keys, key)
+		}
+	}
+	k.needs[id] = now
+}
+
+func (k *objectsKept) get(key string, at, size int64) ([]byte, error) {
+	data := make([]byte, size)
+	return data, k.bucket.read(k.prefix+key, at, data)
+}
+
+func (k *objectsKept) isLive(key string) bool {
+	for id, n := range k.needs {
+		if !k.dropped[id.Topic] && slices.Contains(n.keys, key) {
+			return true
+		}
+	}
+	return key == bystander || key == "marker"
+}
+
+// rolledBack lets a partition return to an earlier manifest.
+func (k *objectsKept) rolledBack(id msg.TopicPartition) {
+	k.onlyCopies = k.needs[id].keys
+	delete(k.needs, id)
+	clear(k.garbage)
+}
+
+func (k *objectsKept) put(by *node, key string, data []byte) {
+	before, exists := k.bucket.objects[key]
+	if exists && !bytes.Equal(before, data) {
+		k.bucket.cluster.violated("live objects", "node %d has overwritten %s", by.id, key)
+	}
+	tokens := by.inside.Image().Collector().Claims
+	if !exists && by.cluster == k.bucket.cluster && len(tokens) > 0 && strings.HasSuffix(key, tokens[len(tokens)-1]) {
+		k.claims++
+	}
+}
+
+// marked is called with the result of a collector's round.
+func (k *objectsKept) marked(by *life, isGarbage func(string) bool) {
+	c, now := k.bucket.cluster, markedAt{by.node.now(), by.node.inside.Image().Collector().Adoptions}
+	for _, key := range k.bucket.keys() {
+		key = strings.TrimPrefix(key, k.prefix)
+		if !isGarbage(key) {
+			continue
+		}
+		if first, ok := k.marks[markOf{by, key}]; !ok || first.adoptions != now.adoptions {
+			k.marks[markOf{by, key}] = now
+		}
+		if by.node.cluster != c {
+			continue
+		}
+		k.garbage[key] = true
+		if k.isLive(key) {
+			c.violated("live objects", "node %d has marked %s as garbage, which is in use", by.node.id, key)
+		}
+	}
+}
+
+// deleting is called when a process sends a DELETE.
+func (k *objectsKept) deleting(by *life, key string) {
+	first, marked := k.marks[markOf{by, strings.TrimPrefix(key, k.prefix)}]
+	if waited := by.node.now().Sub(first.time); marked && waited < garbageGrace {
+		k.bucket.cluster.violated("grace", "node %d deletes %s %v after marking it, want %v", by.node.id, key, waited, garbageGrace)
+	}
+}
+
+// deleted is called when a DELETE takes effect.
+func (k *objectsKept) deleted(by *node, key string) {
+	c := k.bucket.cluster
+	key = strings.TrimPrefix(key, k.prefix)
+	if k.isLive(key) || slices.Contains(k.onlyCopies, key) {
+		c.violated("live objects", "node %d (of a copy: %v) has deleted %s, which is needed", by.id, by.cluster != c, key)
+	}
+	if k.garbage[key] {
+		c.sometimes(garbageDeleted)
+	}
+}
+
+// remains describes some garbage, or returns "".
+func (k *objectsKept) remains() string {
+	claims := 0
+	for _, full := range k.bucket.keys() {
+		if key, ours := strings.CutPrefix(full, k.prefix); isClaim(full) {
+			claims++
+		} else if ours && k.prefix != "" && !k.isLive(key) {
+			return key
+		}
+	}
+	if claims > 2 || k.bucket.late > 0 {
+		return fmt.Sprintf("%d claims, and %d writes in flight", claims, k.bucket.late)
+	}
+	return ""
+}
