@@ -23,8 +23,8 @@ var unconnected = []string{
 // commandLines completes the command lines of the commands that connect and need more than their name.
 var commandLines = map[string]string{
 	"token create": "--out DIR/token", // by default it writes into the source tree, which other tests build meanwhile
-	"import":       "--from localhost:1",
-	"acl add":      "bob read --topic orders", "acl remove": "bob", "acl test": "bob read --topic orders",
+	"import":       "--from localhost:1", "storage adopt": "--yes",
+	"acl add": "bob read --topic orders", "acl remove": "bob", "acl test": "bob read --topic orders",
 	"cluster decommission": "1", "cluster drain": "1", "cluster undrain": "1", "cluster move": "orders:0 --to 1",
 	"cluster recover": "--unsafe --yes", "consume": "orders", "group delete": "billing", "group describe": "billing",
 	"group reset": "billing --topic orders --to start", "group why": "billing", "log verify": "", "partition describe": "orders:0",

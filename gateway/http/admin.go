@@ -37,6 +37,8 @@ import (
 //	POST /admin/balance                   balance replicas and leaders now
 //	GET  /admin/balance/status            what the balancer waits for (balance.go)
 //	GET  /admin/balance/plan              also what it would move
+//	GET  /admin/storage/deletion          why no objects are deleted (deletion.go)
+//	POST /admin/storage/adopt             delete them again
 //	POST /admin/topics/TOPIC/release      let the balancer move what an operator has placed; also below /admin/partitions
 //	POST /admin/logs/verify?rate=BYTES    check the logs of this node, reading BYTES per second; one line for each
 //	GET  /admin/groups/GROUP/why          recent events of a consumer group, and why it lags
@@ -101,6 +103,8 @@ func (a *administration) routes() []route {
 		{"POST /admin/balance", alterCluster, "", balance},
 		{"GET /admin/balance/status", describeCluster, "", describeBalance(false)},
 		{"GET /admin/balance/plan", alterCluster, "", describeBalance(true)},
+		{"GET /admin/storage/deletion", describeCluster, "", describeDeletion},
+		{"POST /admin/storage/adopt", alterCluster, "", adoptStore},
 		{"POST /admin/topics/{topic}/release", alterCluster, "", releaseTopic},
 		{"POST /admin/partitions/{topic}/{number}/release", alterCluster, "", releasePartition},
 		{"GET /admin/partitions/{topic}/{number}", need{rights.DescribeTopic, "topic"}, "", describePartition},

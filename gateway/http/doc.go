@@ -36,6 +36,8 @@
 //	POST /admin/balance                                      Alter on cluster
 //	GET /admin/balance/status                                Describe on cluster
 //	GET /admin/balance/plan                                  Alter on cluster
+//	GET /admin/storage/deletion                              Describe on cluster
+//	POST /admin/storage/adopt                                Alter on cluster
 //	POST /admin/topics/{topic}/release                       Alter on cluster
 //	POST /admin/partitions/{topic}/{number}/release          Alter on cluster
 //	GET /admin/partitions/{topic}/{number}                   Describe on topic

@@ -31,6 +31,7 @@ var arrows = []struct {
 	{"partitions/directories", []string{"wal", "actors/clock", "partitions"}},
 	{"partitions", []string{"wal", "actors", "partitions/replica", "partitions/compaction", "partitions/keyindex"}},
 	{"coordinator/metadata", []string{"actors", "wal/record", "coordinator/metadata"}},
+	{"coordinator/collector", []string{"actors", "wal/objects", "wal/remote", "coordinator/metadata"}},
 	{"coordinator", []string{"actors", "wal/record", "coordinator/metadata", "coordinator/statelog", "coordinator/planner"}},
 	{"gateway/broker/model", []string{"actors/msg", "wal/record"}},
 	{"gateway/broker/queue", nil},

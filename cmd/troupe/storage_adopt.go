@@ -1,0 +1,57 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
+)
+
+func (s shell) storageAdopt() *cobra.Command {
+	var o operator
+	var yes bool
+	c := &cobra.Command{
+		Use:   "adopt",
+		Short: "Resume the deletion of objects, after a copy of the cluster or a rollback has suspended it",
+		Long: "Declares that only this cluster needs its objects. After remote.log.gc.grace.ms, it deletes those that its topics don't\n" +
+			"refer to, including a copy's, and those with records that a rollback has lost. First stop every copy for good.",
+		Args: arguments(cobra.NoArgs),
+	}
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if !yes {
+			if err := o.confirmAdoption(c); err != nil {
+				return err
+			}
+		}
+		was, err := o.api().AdoptStore(c.Context())
+		switch {
+		case err != nil:
+			return err
+		case o.asJSON:
+			return printJSON(c.OutOrStdout(), was)
+		case was.Suspended == "":
+			fmt.Fprintln(c.OutOrStdout(), "deletion is not suspended: nothing was changed")
+		default:
+			fmt.Fprintln(c.OutOrStdout(), "deletion resumes after the grace period; it was suspended because", was.Suspended)
+		}
+		return nil
+	}
+	s.operatorFlags(c, &o)
+	c.Flags().BoolVar(&yes, "yes", false, "do not prompt for confirmation")
+	return c
+}
+
+func (o *operator) confirmAdoption(c *cobra.Command) error {
+	state, err := o.api().Deletion(c.Context())
+	if err != nil || state.Suspended == "" {
+		return err
+	}
+	fmt.Fprintf(c.ErrOrStderr(), "Deletion is suspended because %s.\nThe cluster at %s will delete all objects that it does not need "+
+		"itself.\nThis can't be undone. Type adopt to continue: ", state.Suspended, o.http)
+	if input.ReadAnswer(c.InOrStdin()) != "adopt" {
+		return errors.New(`the confirmation was not "adopt": nothing was changed`)
+	}
+	return nil
+}
