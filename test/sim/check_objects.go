@@ -68,6 +68,9 @@ func (k *objectsKept) saw(n *node, id msg.TopicPartition) {
 		k.prefix = n.inside.Image().StorageID() + "/"
 		k.bucket.objects[k.prefix+bystander] = nil
 	}
+	if uploaded := max(s.LogStart, s.Tier.Remote.End); s.Tier.LocalStart > uploaded {
+		c.violated("history", "partition %s: its files begin at offset %d, and its objects end at %d", id, s.Tier.LocalStart, uploaded)
+	}
 	now.epoch = s.Epoch
 	if manifest := (remote.Ref{Key: s.Tier.Remote.Manifest, Size: s.Tier.Remote.ManifestSize}); manifest != now.manifest {
 		now.manifest, now.keys = manifest, nil
