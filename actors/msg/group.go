@@ -265,6 +265,8 @@ type DescribeGroup struct {
 	Consumer bool `json:"Consumer"`
 	// Share selects a share group instead.
 	Share bool `json:"Share,omitempty"`
+	// Streams selects a streams group instead. Its members have the input partitions of their active tasks.
+	Streams bool `json:"Streams,omitempty"`
 
 	// The answer.
 	State        string `json:"-"`

@@ -60,7 +60,7 @@ func kafkaReference(t *testing.T, page *markdown) {
 	page.table("keys | why", [][]string{
 		{"71, 72", "Client telemetry needs a Java plug-in. Kafka without one does not advertise them either"},
 		{"80–82, 94", "There are no dedicated controllers, and the voters of the metadata quorum are managed automatically"},
-		{"88, 89, 93", "Streams groups are not implemented. Kafka Streams works with its default, `group.protocol=classic`"},
+		{"93", "Storing the processors of a topology needs a Java plug-in. Clients only send them when a broker asks"},
 		{"all others", "Kafka's nodes send them to each other. Troupe's nodes have their own protocol"},
 	})
 	addComment(page, "# "+sections)

@@ -26,6 +26,8 @@ func (c *core) describe(q *msg.DescribeGroup) error {
 		want = typeConsumer
 	} else if q.Share {
 		want = typeShare
+	} else if q.Streams {
+		want = typeStreams
 	}
 	g, ok := c.find(q.Group)
 	switch {

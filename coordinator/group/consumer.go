@@ -49,8 +49,14 @@ type consumer struct {
 	times     consumerTimes
 }
 
-// consumer returns the state of a group that is known to be a consumer group.
-func (g *group) consumer() *consumer { return g.kind.(*consumer) }
+// consumer returns the state of a group that is known to be a consumer group, or the part that a streams group shares with one.
+func (g *group) consumer() *consumer { return g.reconciled().reconciler() }
+
+func (g *group) reconciled() reconciled { return g.kind.(reconciled) }
+
+func (k *consumer) reconciler() *consumer { return k }
+func (*consumer) unitName() string        { return "partition" }
+func (*consumer) maxSize(c *core) int     { return c.settings.consumerMaxSize }
 
 // consumerTimes are the group's timeouts, resolved from the configs of an image.
 type consumerTimes struct {
@@ -98,6 +104,8 @@ type consumerMember struct {
 
 	// classic is set if the member uses the classic protocol.
 	classic *classicMember
+	// thread is set for a member of a streams group.
+	thread *thread
 }
 
 // Epochs with a special meaning. A group starts in firstEpoch, so that no member is ever in epoch 0, which clients send
@@ -166,6 +174,11 @@ func (k *consumer) validate(id string, instance *string) (*consumerMember, error
 
 // static returns the member with an instance id, or nil.
 func (k *consumer) static(instance string) *consumerMember { return k.members.get(k.statics[instance]) }
+
+// sender returns the member that a heartbeat comes from or replaces, or nil. It validates nothing.
+func (k *consumer) sender(q *msg.HeartbeatConsumer) *consumerMember {
+	return cmp.Or(k.members.get(q.MemberID), k.static(orEmpty(q.InstanceID)))
+}
 
 // epochs holds the epochs in which partitions were assigned.
 type epochs map[msg.TopicID]map[int32]int32
@@ -376,18 +389,21 @@ func (c *core) timesOf(g *group) consumerTimes {
 	if k.times.image == c.image {
 		return k.times
 	}
-	k.times = c.resolveTimes(g, typeConsumer)
+	k.times = c.resolveTimes(g, g.kind.typeName())
 	return k.times
 }
 
 // resolveTimes resolves the configs of a group that begin with a prefix.
 func (c *core) resolveTimes(g *group, prefix string) consumerTimes {
+	number := func(name string) time.Duration { return milliseconds(parseNumber(c.groupConfig(g, prefix+name))) }
+	return consumerTimes{c.image, number(".session.timeout.ms"), number(".heartbeat.interval.ms")}
+}
+
+// groupConfig returns the value of a group's config.
+func (c *core) groupConfig(g *group, name string) *string {
 	layers := c.settings.layers
 	layers.Own = c.image.Overrides(msg.GroupResource, g.id)
-	number := func(name string) time.Duration {
-		return milliseconds(parseNumber(configs.Resolve(msg.GroupResource, prefix+name, layers).Value))
-	}
-	return consumerTimes{c.image, number(".session.timeout.ms"), number(".heartbeat.interval.ms")}
+	return configs.Resolve(msg.GroupResource, name, layers).Value
 }
 
 // A large group pauses between two targets, so that ten thousand members which join at once don't cause as many
@@ -404,6 +420,11 @@ func (q *assignorInput) targetPause() time.Duration {
 	for _, size := range q.topics {
 		n += size
 	}
+	return pauseFor(n)
+}
+
+// pauseFor returns the pause of a group with n members and partitions.
+func pauseFor(n int) time.Duration {
 	if n <= maxSizeWithoutPause {
 		return 0
 	}

@@ -123,7 +123,7 @@ func (c *core) assignMemberID(g *group, q *msg.JoinGroup) error {
 	k := g.consumer()
 	switch {
 	case len(k.members.list) >= c.settings.consumerMaxSize:
-		return c.errConsumerGroupFull()
+		return c.errGroupFull(k)
 	case len(k.pending) >= maxPending:
 		return errTooManyPending(g)
 	}
@@ -164,7 +164,7 @@ func (c *core) findClassicMember(g *group, q *msg.JoinGroup) (*consumerMember, e
 		return nil, kerr.UnknownMemberID
 	}
 	if len(k.members.list) >= c.settings.consumerMaxSize {
-		return nil, c.errConsumerGroupFull()
+		return nil, c.errGroupFull(k)
 	}
 	delete(k.pending, q.MemberID)
 	return nil, nil

@@ -73,9 +73,10 @@ func ownedBy(q *msg.HeartbeatConsumer) assignment {
 	return assignmentOf(q.Owned)
 }
 
-// checkHeartbeat applies Kafka's rules for the fields of a heartbeat.
-func (c *core) checkHeartbeat(q *msg.HeartbeatConsumer) error {
-	invalid := func(why string) error { return msg.Errorf(kerr.InvalidRequest, "%s", why) }
+func invalid(why string) error { return msg.Errorf(kerr.InvalidRequest, "%s", why) }
+
+// checkMemberFields applies Kafka's rules for the fields that the heartbeats of consumer and streams groups share.
+func checkMemberFields(q *msg.HeartbeatConsumer) error {
 	switch {
 	case q.Group == "":
 		return invalid("GroupId can't be empty.")
@@ -87,14 +88,23 @@ func (c *core) checkHeartbeat(q *msg.HeartbeatConsumer) error {
 		return invalid("MemberId can't be empty.")
 	case q.Epoch == 0 && q.RebalanceTimeout < 0:
 		return invalid("RebalanceTimeoutMs must be provided in first request.")
-	case q.Epoch == 0 && (q.Owned == nil || len(q.Owned) > 0):
-		return invalid("TopicPartitions must be empty when (re-)joining.")
-	case q.Epoch == 0 && q.Topics == nil && q.Regex == nil:
-		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	case q.Epoch == leaveStaticEpoch && q.InstanceID == nil:
 		return invalid("InstanceId can't be null.")
 	case q.Epoch < leaveStaticEpoch:
 		return invalid(fmt.Sprintf("MemberEpoch is %d, but must be greater than or equal to -2.", q.Epoch))
+	}
+	return nil
+}
+
+// checkHeartbeat applies Kafka's rules for the fields of a heartbeat.
+func (c *core) checkHeartbeat(q *msg.HeartbeatConsumer) error {
+	switch err := checkMemberFields(q); {
+	case err != nil:
+		return err
+	case q.Epoch == 0 && (q.Owned == nil || len(q.Owned) > 0):
+		return invalid("TopicPartitions must be empty when (re-)joining.")
+	case q.Epoch == 0 && q.Topics == nil && q.Regex == nil:
+		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	case q.Assignor != nil && !c.offersAssignor(*q.Assignor):
 		return msg.Errorf(kerr.UnsupportedAssignor, "ServerAssignor %.255s is not supported. Supported assignors: %s.", *q.Assignor,
 			strings.Join(c.settings.assignors, ", "))

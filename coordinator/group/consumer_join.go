@@ -57,7 +57,7 @@ func (c *core) findOrAddMember(g *group, q *msg.HeartbeatConsumer) (*consumerMem
 	if err != nil {
 		return nil, err
 	}
-	return m, checkEpoch(m, q)
+	return m, checkEpoch(g.reconciled(), m, q)
 }
 
 // findOrAddJoining is findOrAddMember for a client that joins. It may already be a member: a fenced member gives up its
@@ -89,27 +89,26 @@ func (k *consumer) setInstance(m *consumerMember, instance string) {
 
 // checkEpoch refuses a member whose epoch differs from the coordinator's. The previous epoch is accepted if the member
 // owns nothing beyond its assignment: it has missed the last response.
-func checkEpoch(m *consumerMember, q *msg.HeartbeatConsumer) error {
+func checkEpoch(k reconciled, m *consumerMember, q *msg.HeartbeatConsumer) error {
+	relation := "smaller"
 	switch {
 	case q.Epoch == m.epoch:
 		return nil
 	case q.Epoch > m.epoch:
-		return msg.Errorf(kerr.FencedMemberEpoch,
-			"The consumer group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must "+
-				"abandon all its partitions and rejoin.", q.Epoch, m.epoch)
+		relation = "greater"
 	case q.Epoch == m.previous && q.Owned != nil && assignmentOf(q.Owned).within(m.assigned):
 		return nil
 	}
 	return msg.Errorf(kerr.FencedMemberEpoch,
-		"The consumer group member has a smaller member epoch (%d) than the one known by the group coordinator (%d). The member must "+
-			"abandon all its partitions and rejoin.", q.Epoch, m.epoch)
+		"The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must "+
+			"abandon all its %ss and rejoin.", k.typeName(), relation, q.Epoch, m.epoch, k.unitName())
 }
 
 // addConsumer adds a new member.
 func (c *core) addConsumer(g *group, q *msg.HeartbeatConsumer) (*consumerMember, error) {
 	k := g.consumer()
-	if len(k.members.list) >= c.settings.consumerMaxSize {
-		return nil, c.errConsumerGroupFull()
+	if len(k.members.list) >= g.reconciled().maxSize(c) {
+		return nil, c.errGroupFull(g.reconciled())
 	}
 	id := q.MemberID
 	if id == "" {
@@ -127,10 +126,9 @@ func (c *core) addConsumer(g *group, q *msg.HeartbeatConsumer) (*consumerMember,
 	return m, nil
 }
 
-// errConsumerGroupFull rejects a member beyond group.consumer.max.size, in Kafka's words.
-func (c *core) errConsumerGroupFull() error {
-	return msg.Errorf(kerr.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.",
-		c.settings.consumerMaxSize)
+// errGroupFull rejects a member beyond the maximum size, in Kafka's words.
+func (c *core) errGroupFull(k reconciled) error {
+	return msg.Errorf(kerr.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.", k.typeName(), k.maxSize(c))
 }
 
 // replaceConsumer lets a static member return under another member id, with the partitions that it had.

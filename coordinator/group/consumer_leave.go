@@ -14,6 +14,11 @@ func (c *core) leaveConsumer(q *msg.HeartbeatConsumer) error {
 	if err != nil {
 		return err
 	}
+	return c.leaveMember(g, q)
+}
+
+// leaveMember is leaveConsumer for a group that has been found.
+func (c *core) leaveMember(g *group, q *msg.HeartbeatConsumer) error {
 	m, err := g.consumer().validate(q.MemberID, q.InstanceID)
 	if err != nil {
 		return err

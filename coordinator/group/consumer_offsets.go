@@ -60,13 +60,21 @@ func (m *consumerMember) wrongEpoch() *kerr.Error {
 // refuseStale refuses to commit partitions that the member has not had continuously since the commit's epoch, because
 // another member may have committed them in the meantime.
 func (c *core) refuseStale(m *consumerMember, q *msg.CommitOffsets, stale *kerr.Error) {
+	k := c.groups[q.Group].reconciled()
 	for i := range q.Offsets {
 		o := &q.Offsets[i]
-		t, exists := c.image.Topic(o.Topic)
-		if o.Err == nil && (!exists || q.Epoch < m.since.of(t.ID, o.Partition, m.epoch)) {
+		key, exists := k.assignedAs(c, o.Topic)
+		if o.Err == nil && (!exists || q.Epoch < m.since.of(key, o.Partition, m.epoch)) {
 			o.Err = stale
 		}
 	}
+}
+
+func (*consumer) assignedAs(c *core, topic string) (msg.TopicID, bool) {
+	if t, exists := c.image.Topic(topic); exists {
+		return t.ID, true
+	}
+	return msg.TopicID{}, false
 }
 
 // checkFetch refuses a member with a wrong epoch.

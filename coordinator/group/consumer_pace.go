@@ -51,8 +51,12 @@ func (c *core) nextHeartbeat(g *group, m *consumerMember) time.Duration {
 // turnOf returns the time until a member's turn, if the members take turns within each interval. A member that is nearly on
 // time keeps the interval.
 func (k *consumer) turnOf(m *consumerMember, now time.Time, interval time.Duration) time.Duration {
+	return k.untilTurn(interval*time.Duration(slices.Index(k.members.list, m))/time.Duration(len(k.members.list)), now, interval)
+}
+
+// untilTurn is turnOf for a turn at some time after the start of each interval.
+func (k *consumer) untilTurn(turn time.Duration, now time.Time, interval time.Duration) time.Duration {
 	n := time.Duration(len(k.members.list))
-	turn := interval * time.Duration(slices.Index(k.members.list, m)) / n
 	wait := turn - time.Duration(now.UnixNano()%int64(interval))
 	if wait <= 0 {
 		wait += interval

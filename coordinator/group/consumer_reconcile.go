@@ -37,12 +37,12 @@ func (c *core) reconcile(g *group, m *consumerMember, owned assignment) {
 
 // advanceMember takes a member one step further. epoch is the epoch it gets if it has to revoke partitions first.
 func (c *core) advanceMember(g *group, m *consumerMember, epoch int32, owned assignment) {
-	k := g.consumer()
-	target := k.target[m.id]
+	k := g.reconciled()
+	target := k.goal(m)
 	keeps := m.assigned.where(target.has)
 	gives := m.assigned.where(func(t msg.TopicID, p int32) bool { return !target.has(t, p) })
 	if len(gives) > 0 && (owned == nil || owned.overlaps(gives)) {
-		c.setAssignment(g, m, epoch, memberUnrevoked, keeps, gives)
+		c.setAssignment(g, m, epoch, memberUnrevoked, k.changeRoles(m, keeps, gives), gives)
 		return
 	}
 	wanted := target.where(func(t msg.TopicID, p int32) bool { return !keeps.has(t, p) })
@@ -51,8 +51,13 @@ func (c *core) advanceMember(g *group, m *consumerMember, epoch int32, owned ass
 	if gets.count() < wanted.count() {
 		state = memberUnreleased
 	}
-	c.setAssignment(g, m, k.targetEpoch, state, keeps.with(gets), assignment{})
+	c.setAssignment(g, m, g.consumer().targetEpoch, state, k.changeRoles(m, keeps.with(gets), nil), assignment{})
 }
+
+func (k *consumer) goal(m *consumerMember) assignment { return k.target[m.id] }
+
+// changeRoles changes nothing, since only tasks have roles.
+func (*consumer) changeRoles(_ *consumerMember, assigned, _ assignment) assignment { return assigned }
 
 // setAssignment sets a member's state, and writes it if it has changed.
 func (c *core) setAssignment(g *group, m *consumerMember, epoch int32, state memberState, assigned, revoking assignment) {

@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -94,16 +95,20 @@ func (c *core) checkTopics(g *group) {
 		return
 	}
 	k.seen = c.image
-	if q := c.newAssignorInput(g, false); q.hash() != k.hash && !k.unmatched {
+	if g.reconciled().inputHash(c, g) != k.hash && !k.unmatched {
 		c.raiseEpoch(g, "the topics that the group reads have changed")
 	}
+}
+
+func (*consumer) inputHash(c *core, g *group) int64 {
+	q := c.newAssignorInput(g, false)
+	return q.hash()
 }
 
 // raiseEpoch raises the group's epoch, because it needs another assignment.
 func (c *core) raiseEpoch(g *group, why string) {
 	k := g.consumer()
-	q := c.newAssignorInput(g, false)
-	k.hash = q.hash()
+	k.hash = g.reconciled().inputHash(c, g)
 	k.seen = c.image
 	k.epoch++
 	k.onlyLost = false
@@ -122,28 +127,32 @@ func (c *core) computeTarget(g *group) error {
 		c.setAlarm(g, k.nextTargetAt)
 		return nil
 	}
-	q := c.newAssignorInput(g, true)
-	k.nextTargetAt = c.now.Add(q.targetPause())
-	name := assignorName(c.assignorOf(k))
-	target := c.runAssignor(k, q)
-	for _, m := range q.members {
-		if err := c.checkRecordSize("what member "+m.id+" is to have", target[m.id].size()); err != nil {
+	target, name := g.reconciled().assign(c, g)
+	ids := slices.Sorted(maps.Keys(k.members.byID))
+	for _, id := range ids {
+		if err := c.checkRecordSize("what member "+id+" is to have", target[id].size()); err != nil {
 			return err
 		}
 	}
 	more := 0
-	for _, m := range q.members {
-		if now := target[m.id]; !now.equal(k.target[m.id]) {
-			more += now.where(func(t msg.TopicID, p int32) bool { return !k.target[m.id].has(t, p) }).count()
-			c.write(targetMemberRecord(g.id, m.id, now))
+	for _, id := range ids {
+		if now := target[id]; !now.equal(k.target[id]) {
+			more += now.where(func(t msg.TopicID, p int32) bool { return !k.target[id].has(t, p) }).count()
+			c.write(targetMemberRecord(g.id, id, now))
 		}
 	}
 	k.target = target
 	c.charge(g, more*partitionOverhead)
-	k.uneven = q.targetPause() > 0 && k.isLopsided() // in a large group, the assignor may have reached maxAssignorSteps
-	c.enterTarget(g, fmt.Sprintf("%s assigned to %s, and moves %s", name, counted(len(q.members), "member"),
-		counted(more, "partition")))
+	k.uneven = k.nextTargetAt.After(c.now) && k.isLopsided() // in a large group, the assignor may have reached maxAssignorSteps
+	c.enterTarget(g, fmt.Sprintf("%s assigned to %s, and moves %s", name, counted(len(ids), "member"),
+		counted(more, g.reconciled().unitName())))
 	return nil
+}
+
+func (k *consumer) assign(c *core, g *group) (map[string]assignment, string) {
+	q := c.newAssignorInput(g, true)
+	k.nextTargetAt = c.now.Add(q.targetPause())
+	return c.runAssignor(k, q), assignorName(c.assignorOf(k))
 }
 
 // enterTarget makes the target that of the group's epoch.

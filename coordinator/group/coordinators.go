@@ -84,6 +84,8 @@ func (o Options) admit(id msg.TopicPartition, q statelog.Request) error {
 		if q.Epoch != 0 {
 			return nil
 		}
+	case *msg.HeartbeatStreams:
+		return o.admit(id, &q.HeartbeatConsumer)
 	case *msg.HeartbeatConsumer:
 		if q.Epoch != 0 {
 			return nil // it is not joining, and most heartbeats write nothing

@@ -112,6 +112,10 @@ func (c *core) Handle(q request, now time.Time) {
 		c.answer(q, c.deleteOffsets(q))
 	case *msg.HeartbeatConsumer:
 		c.answer(q, c.heartbeatConsumer(q))
+	case *msg.HeartbeatStreams:
+		c.answer(q, c.heartbeatStreams(q))
+	case *msg.DescribeStreams:
+		c.answer(q, c.describeStreams(q))
 	case *msg.ListGroups:
 		c.list(q)
 		c.answer(q, nil)

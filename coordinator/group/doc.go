@@ -1,6 +1,7 @@
 // Package group coordinates consumer groups: their members, their partition assignments and their committed offsets. It
 // implements the classic protocol, where one of the members computes the assignment, and the consumer protocol
-// (KIP-848), where the coordinator does. For share groups (KIP-932) it also stores the state of their deliveries.
+// (KIP-848), where the coordinator does. For share groups (KIP-932) it also stores the state of their deliveries. In streams
+// groups (KIP-1071) it assigns the tasks of a Kafka Streams application.
 //
 // Groups are distributed over the partitions of __consumer_offsets by their ids. The leader of such a partition
 // coordinates its groups. Package statelog runs the coordinators: it loads the state from the log when leadership
@@ -20,7 +21,7 @@
 //
 // # Kinds of groups
 //
-// What differs between classic, consumer and share groups is behind one interface, kind (kind.go): members and their description,
+// What differs between the kinds of groups is behind one interface, kind (kind.go): members and their description,
 // subscriptions, the rules for offsets, deadlines, memory, and tombstones. Code tests for a kind only where a request or a record
 // belongs to one kind, and where a group is converted. Another kind needs an implementation of the interface, a case for each of
 // its record keys in core.replay, and cases for its own requests in core.Handle, core.checkStorable, core.checkMemory and
@@ -34,6 +35,8 @@
 //     consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go. patterns.go has the
 //     subscriptions by pattern.
 //   - Mixed groups and conversion: consumer_classic.go, migrate.go.
+//   - Streams groups, which are consumer groups with tasks for partitions (the interface reconciled): streams.go, streams_tasks.go,
+//     streams_heartbeat.go, streams_response.go, streams_topology.go, streams_layout.go, assign_tasks.go, streams_admin.go.
 //   - Share groups: share.go, share_heartbeat.go, share_states.go, share_parts.go, share_retention.go, share_admin.go.
 //   - Committed offsets: offsets.go, offsets_expire.go, deleted.go, with each kind's rules in classic_offsets.go and
 //     consumer_offsets.go. Offsets in transactions: transactions.go, registrations.go, pending.go.

@@ -26,7 +26,8 @@ func FuzzReplay(f *testing.F) {
 		offsetRecord("g", namedPartition{"t", 1}, offset{offset: 5, expires: 7}),
 		offsetRecord("g", namedPartition{"t", 1}, offset{offset: 5, metadata: "note", topic: topicNamed("t"), expires: -1}),
 		offsetTombstone("g", namedPartition{"t", 1}), classicRecord(old), classicTombstone("g"), consumerRecord(consumers),
-		targetRecord(consumers),
+		targetRecord(consumers), memberRecord("g", &consumerMember{id: "m", thread: &thread{}}),
+		{Key: keyOf(topologyKey, "g"), Value: encodeTopology((&testThread{process: "p"}).heartbeat().Topology)},
 		memberRecord("g", m), currentRecord("g", m), targetMemberRecord("g", "m", m.assigned), tombstone(memberKeyOf(memberKey, "g", "m")),
 	} {
 		f.Add([]byte(r.Key), r.Value, r.Value == nil)

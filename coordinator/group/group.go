@@ -30,6 +30,7 @@ const (
 	typeClassic  = "classic"
 	typeConsumer = "consumer"
 	typeShare    = "share"
+	typeStreams  = "streams"
 )
 
 // unused reports whether the group has no state worth keeping.

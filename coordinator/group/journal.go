@@ -27,6 +27,8 @@ const (
 	targetComputed  = "target"
 	targetFailed    = "no target"
 	protocolChanged = "protocol"
+
+	shutdownRequested = "shutdown"
 )
 
 // journal holds the latest events of a group and their causes, so that a rebalance can be explained. It isn't written

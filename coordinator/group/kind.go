@@ -7,7 +7,7 @@ import (
 )
 
 // kind is the part of a group that depends on its type: the members, their assignments, and the rules that follow from them.
-// classic, consumer and shared implement it. The group's offsets, journal, lags and alarm are the same for all kinds.
+// classic, consumer, streams and shared implement it. The group's offsets, journal, lags and alarm are the same for all kinds.
 //
 // A method that takes a group gets the one that it belongs to. join, leave and expire may convert that group to another kind, so
 // callers must read g.kind again afterwards.
@@ -103,6 +103,30 @@ type lifecycle interface {
 	writeTombstones(c *core, g *group)
 	// assertMembers checks the invariants that hold after every event.
 	assertMembers()
+}
+
+// reconciled is a kind in which the coordinator computes a target, and moves each member towards it. consumer does that for
+// partitions. streams embeds it, and replaces these methods to do it for tasks.
+type reconciled interface {
+	kind
+	// reconciler returns the members with their epochs and assignments.
+	reconciler() *consumer
+	// inputHash changes whenever topics or configs require another target.
+	inputHash(c *core, g *group) int64
+	// assign computes a target with an entry for each member, and sets nextTargetAt. It also returns the assignor's name.
+	assign(c *core, g *group) (target map[string]assignment, assignor string)
+	// goal returns what a member may keep, and is to get.
+	goal(m *consumerMember) assignment
+	// free reports whether no other member has to revoke something before this one gets a partition.
+	free(m *consumerMember, t msg.TopicID, p int32) bool
+	// changeRoles completes the next assignment of a member with what it converts in place.
+	changeRoles(m *consumerMember, assigned, revoking assignment) assignment
+	// assignedAs returns the key under which assignments have the partitions of a topic.
+	assignedAs(c *core, topic string) (key msg.TopicID, known bool)
+	// unitName is "partition" or "task".
+	unitName() string
+	// maxSize returns the limit on members.
+	maxSize(c *core) int
 }
 
 // committing is the part of a kind whose members commit offsets.

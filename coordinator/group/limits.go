@@ -65,6 +65,8 @@ func (c *core) checkStorable(q request) error {
 		return cmp.Or(checkTexts(q.Group, q.MemberID, orEmpty(q.InstanceID), orEmpty(q.Rack)), checkTexts(q.Group, q.Topics...),
 			c.checkRecordSize("what the member subscribes to", q.Bytes()), checkHeartbeatItems(q),
 			c.checkSubscriptions(q.Group, q.MemberID, q.InstanceID, q.Topics, q.Epoch == 0))
+	case *msg.HeartbeatStreams:
+		return c.checkStorable(&q.HeartbeatConsumer) // heartbeatStreams checks the rest, once it is encoded
 	case *msg.HeartbeatShare:
 		q.ClientID = strings.ToValidUTF8(q.ClientID, "\uFFFD")
 		return cmp.Or(checkTexts(q.Group, q.MemberID, orEmpty(q.Rack)), checkTexts(q.Group, q.Topics...),

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -114,8 +113,8 @@ func (g *group) growthBySync(q *msg.SyncGroup) int {
 
 func (g *group) growthByHeartbeat(q *msg.HeartbeatConsumer) int {
 	var m *consumerMember
-	if k, is := kindAs[*consumer](g); is {
-		m = cmp.Or(k.members.get(q.MemberID), k.static(orEmpty(q.InstanceID)))
+	if k, is := kindAs[reconciled](g); is {
+		m = k.reconciler().sender(q)
 	}
 	n := 0
 	switch {

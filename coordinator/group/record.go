@@ -25,6 +25,8 @@ const (
 	// shareStateKey is not in Kafka, which has a topic for that. Its tools skip keys that they don't know.
 	shareStateKey = 1000
 	sharePartKey  = 1001
+	// topologyKey is not in Kafka either (record_streams.go).
+	topologyKey = 1002
 )
 
 // keyOf starts a key with its version and the group's id.

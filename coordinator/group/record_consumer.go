@@ -75,6 +75,8 @@ func memberRecord(group string, m *consumerMember) record.Record {
 	switch {
 	case m.classic != nil:
 		w.oneTag(0, m.classic.encode())
+	case m.thread != nil:
+		w.oneTag(threadTag, m.thread.encode())
 	case m.principal != "":
 		w.oneTag(principalTag, []byte(m.principal))
 	default:
@@ -210,6 +212,10 @@ func readConsumerMember(value []byte, m *consumerMember) error {
 		switch {
 		case tag == 0 && len(b) > 1:
 			m.classic = readClassicMember(b)
+		case tag == threadTag:
+			if m.thread = readThread(b); m.thread == nil {
+				r.fail()
+			}
 		case tag == principalTag:
 			m.principal = string(b)
 		}

@@ -44,6 +44,8 @@ func (c *core) replay(r record.Record) error {
 		err = c.replayMember(version, id, &k, r.Value)
 	case shareGroupKey, shareMemberKey, shareStateKey, sharePartKey:
 		err = c.replayShare(version, id, &k, r.Value)
+	case topologyKey:
+		err = c.replayTopology(id, r.Value)
 	default: // the topics that a pattern matched, and records from later versions
 	}
 	if err != nil {

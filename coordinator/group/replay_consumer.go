@@ -4,7 +4,7 @@ package group
 func (c *core) replayEpoch(version int16, id string, value []byte) error {
 	if value == nil {
 		g := c.groups[id]
-		if _, is := kindAs[*consumer](g); is && version == consumerKey {
+		if _, is := kindAs[reconciled](g); is && version == consumerKey {
 			g.kind = &classic{}
 			c.forgetUnused(g)
 		}
@@ -29,12 +29,12 @@ func (c *core) findOrAddConsumer(id string) *consumer {
 	if !known {
 		g = c.create(id)
 	}
-	k, is := kindAs[*consumer](g)
+	k, is := kindAs[reconciled](g)
 	if !is {
 		k = newConsumer()
 		g.kind = k
 	}
-	return k
+	return k.reconciler()
 }
 
 // replayMember applies a record about one member. key is positioned after the group's id.
@@ -44,8 +44,8 @@ func (c *core) replayMember(version int16, id string, key *reader, value []byte)
 		return key.Complete()
 	}
 	if value == nil {
-		if k, is := kindAs[*consumer](c.groups[id]); is {
-			k.replayTombstone(version, member)
+		if k, is := kindAs[reconciled](c.groups[id]); is {
+			k.reconciler().replayTombstone(version, member)
 		}
 		return nil
 	}
@@ -93,7 +93,7 @@ func (k *consumer) replaySubscription(id string, read *consumerMember) {
 	m.instance, m.rack, m.clientID, m.clientHost = read.instance, read.rack, read.clientID, read.clientHost
 	m.topics, m.rebalanceTimeout, m.assignor, m.classic = k.shareTopics(sortedNames(read.topics)), read.rebalanceTimeout, read.assignor,
 		read.classic
-	m.pattern, m.principal = read.pattern, read.principal
+	m.pattern, m.principal, m.thread = read.pattern, read.principal, read.thread
 }
 
 // replayTombstone applies a tombstone for one of a member's records.

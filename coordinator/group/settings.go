@@ -21,6 +21,7 @@ type settings struct {
 	expiryInterval         time.Duration // offsets.retention.check.interval.ms
 	consumerMaxSize        int           // group.consumer.max.size
 	shareMaxSize           int           // group.share.max.size
+	streamsMaxSize         int           // group.streams.max.size
 	assignors              []string      // group.consumer.assignors, the default one first
 	migration              string        // group.consumer.migration.policy, in lower case
 	maxRecord              int           // max.message.bytes of the offsets topic
@@ -53,6 +54,7 @@ func settingsOf(image *metadata.Image, node msg.NodeID, static map[string]string
 		expiryInterval:  milliseconds(number("offsets.retention.check.interval.ms")),
 		consumerMaxSize: int(number("group.consumer.max.size")),
 		shareMaxSize:    int(number("group.share.max.size")),
+		streamsMaxSize:  int(number("group.streams.max.size")),
 		assignors:       strings.Split(text("group.consumer.assignors"), ","),
 		migration:       strings.ToLower(text("group.consumer.migration.policy")),
 		producerExpiry:  milliseconds(number("producer.id.expiration.ms")),

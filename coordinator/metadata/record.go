@@ -42,6 +42,9 @@ const TimestampsLevel = 9
 // CopiesLevel is the feature level from which on links copy delay configs, and the whole states of share groups.
 const CopiesLevel = 9
 
+// StreamsGroupsLevel is the feature level from which on every node knows streams groups.
+const StreamsGroupsLevel = 9
+
 // HealthLevel is the feature level from which on nodes compare their clocks, report their health and load, and repair parts of logs.
 const HealthLevel = 9
 

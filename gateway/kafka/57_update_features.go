@@ -46,6 +46,9 @@ func (s *Server) features(image *metadata.Image) []feature {
 	} else if image.Level() >= metadata.QueuesLevel {
 		all = append(all, feature{name: configs.ShareVersion, lowest: 1, level: 1, highest: 1}) // share groups (KIP-932)
 	}
+	if image.Level() >= metadata.StreamsGroupsLevel {
+		all = append(all, feature{name: "streams.version", lowest: 1, level: 1, highest: 1}) // streams groups (KIP-1071)
+	}
 	return all
 }
 

@@ -154,6 +154,8 @@
 //	77  ShareGroupDescribe             Describe on group and topic (all that are subscribed)
 //	78  ShareFetch                     Read on group and topic; ids from v1
 //	79  ShareAcknowledge               Read on group and topic; ids from v1
+//	88  StreamsGroupHeartbeat          Read on group, Describe on topic (and Create on missing ones)
+//	89  StreamsGroupDescribe           Describe on group and topic (all of the topology)
 //	90  DescribeShareGroupOffsets      Describe on group and topic
 //	91  AlterShareGroupOffsets         Read on group and topic
 //	92  DeleteShareGroupOffsets        Delete on group, Read on topic

@@ -33,7 +33,7 @@ func mainListStart(key, version int16) (at int, ok bool) {
 		return 4, true
 	case kmsg.DescribeGroups, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DeleteRecords, kmsg.DescribeConfigs, kmsg.AlterConfigs,
 		kmsg.CreatePartitions, kmsg.DeleteGroups, kmsg.IncrementalAlterConfigs, kmsg.DescribeQuorum, kmsg.DescribeProducers,
-		kmsg.ConsumerGroupDescribe, kmsg.DescribeTopicPartitions:
+		kmsg.ConsumerGroupDescribe, kmsg.StreamsGroupDescribe, kmsg.DescribeTopicPartitions:
 		return 0, true
 	}
 	return 0, false

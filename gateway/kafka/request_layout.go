@@ -117,6 +117,9 @@ func changeValue(v reflect.Value) (fixed bool) {
 	case reflect.Bool:
 		v.SetBool(!v.Bool())
 		return true
+	case reflect.Uint16:
+		v.SetUint(v.Uint() + 1)
+		return true
 	case reflect.Float64:
 		v.SetFloat(v.Float() + 1)
 		return true

@@ -69,6 +69,14 @@ var needs = map[string]need{
 	},
 	"DeleteGroups": {rules: of(rights.DeleteGroup), check: checks(checkDeleteGroups)},
 
+	// Streams groups.
+	"StreamsGroupHeartbeat": {
+		rules: of(rights.JoinGroup, rights.Subscribe), check: checks(checkStreamsGroupHeartbeat), note: "and Create on missing ones",
+	},
+	"StreamsGroupDescribe": {
+		rules: of(rights.DescribeGroup, rights.SeeAssignment), check: checks(checkStreamsGroupDescribe), note: "all of the topology",
+	},
+
 	// Share groups.
 	"ShareGroupHeartbeat": {rules: of(rights.JoinGroup, rights.Subscribe), check: checks(checkShareGroupHeartbeat)},
 	"ShareGroupDescribe": {

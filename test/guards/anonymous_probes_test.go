@@ -136,7 +136,8 @@ func (a api) smallRequest() kmsg.Request {
 	lastByName := map[kmsg.Key]int16{kmsg.Produce: 12, kmsg.Fetch: 12, kmsg.DeleteTopics: 5}
 	request := a.newRequest(cmp.Or(lastByName[kmsg.Key(a.ApiKey)], a.MaxVersion), [16]byte{})
 	switch r := request.(type) {
-	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest, *kmsg.ListTransactionsRequest, *kmsg.ConsumerGroupHeartbeatRequest:
+	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest, *kmsg.ListTransactionsRequest, *kmsg.ConsumerGroupHeartbeatRequest,
+		*kmsg.StreamsGroupHeartbeatRequest:
 	case *kmsg.DeleteTopicsRequest:
 		r.TopicNames = []string{"absent"}
 	case *kmsg.DeleteGroupsRequest:

@@ -126,6 +126,11 @@ func (a api) newRequest(version int16, topic [16]byte) kmsg.Request {
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		r.Group, r.RebalanceTimeoutMillis = uniqueName(), 1000
 		r.SubscribedTopicNames, r.Topics = []string{existing}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		none := []kmsg.TaskIDs{}
+		r.Group, r.RebalanceTimeoutMillis, r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = uniqueName(), 1000, none, none, none
+		r.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SourceTopics: []string{existing}}}}
 	case *kmsg.OffsetCommitRequest:
 		r.Group, r.MemberID = uniqueName(), ""
 	case *kmsg.InitProducerIDRequest:

@@ -22,10 +22,11 @@ const (
 		"writes them uncompressed."
 	assignedAtOnce = "Accepted; has no effect here: a new assignment takes only milliseconds, so it is computed at once, during the " +
 		"heartbeat that requires it."
-	allGroupProtocols = "Accepted; has no effect here: the classic, the consumer and the share protocol are always enabled."
+	allGroupProtocols = "Accepted; has no effect here: all group protocols are always enabled."
 	ownShareAssignor  = "Accepted; has no effect here: each member reads all partitions of its topics, unless there are very many."
 	ownShareState     = "Accepted; has no effect here: the state of share groups is stored in __consumer_offsets."
-	noStreams         = "Accepted; has no effect here: streams groups are not supported yet."
+	stickyTasks       = "Accepted; has no effect here: tasks are always assigned by the sticky assignor."
+	noDescriptions    = "Accepted; has no effect here: there are no Java plug-ins, and the processors of a topology are not stored."
 	coordinatorWaits  = "Accepted; has no effect here: the coordinator responds when the previous transaction has ended, so nothing " +
 		"is retried."
 	ownStateLog    = "Accepted; has no effect here: the state is loaded in small parts of fixed size."

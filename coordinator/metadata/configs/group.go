@@ -69,42 +69,36 @@ var groupKeys = []*Key{
 		Name: "streams.assignment.interval.ms", Type: Int, Default: is("1000"), allowed: atLeast(0),
 		Synonym: "group.streams.assignment.interval.ms",
 		Doc:     "The minimum time between two computations of this streams group's task assignment.",
-		Effect:  noStreams,
 	},
 	{
 		Name: "streams.heartbeat.interval.ms", Type: Int, Default: is("5000"), allowed: atLeast(1),
 		Synonym: "group.streams.heartbeat.interval.ms",
 		Doc:     "How often the members of this streams group send a heartbeat.",
-		Effect:  noStreams,
 	},
 	{
 		Name: "streams.initial.rebalance.delay.ms", Type: Int, Default: is("3000"), allowed: atLeast(0),
 		Synonym: "group.streams.initial.rebalance.delay.ms",
 		Doc:     "How long a streams group that was empty waits for more members before it assigns tasks for the first time.",
-		Effect:  noStreams,
 	},
 	{
 		Name: "streams.num.standby.replicas", Type: Int, Default: is("0"), allowed: atLeast(0),
 		Synonym: "group.streams.num.standby.replicas",
 		Doc:     "How many standby copies of each stateful task this streams group keeps, ready to take over.",
-		Effect:  noStreams,
 	},
 	{
 		Name: "streams.session.timeout.ms", Type: Int, Default: is("45000"), allowed: atLeast(1),
 		Synonym: "group.streams.session.timeout.ms",
 		Doc:     "How long a member of this streams group may be silent before its tasks move.",
-		Effect:  noStreams,
 	},
 	{
 		Name: "streams.assignor.name", Type: String, Default: is("sticky"),
 		Synonym: "group.streams.assignors",
 		Doc:     "The assignor of this streams group.",
-		Effect:  noStreams,
+		Effect:  stickyTasks,
 	},
 	{
 		Name: "streams.rack.aware.assignment.tags", Type: List, Default: is(""),
 		Synonym: "group.streams.rack.aware.assignment.tags",
 		Doc:     "The client tags over whose values standby tasks are spread.",
-		Effect:  noStreams,
 	},
 }
