@@ -37,7 +37,7 @@ func (k *groupMovement) wrote(kind int16, member string, value []byte) {
 		delete(k.target, member)
 		delete(k.before, member)
 	case kind == targetMemberKey:
-		k.target[member] = targetOf(value)
+		k.target[member] = targetOf(value, k.book.group.o.speak[0] == streaming)
 		if !k.members[member] {
 			k.before[member] = k.target[member] // a static member that returns with another id
 		}
@@ -48,10 +48,10 @@ func (k *groupMovement) wrote(kind int16, member string, value []byte) {
 }
 
 // targetOf decodes the partitions of the only topic. After a version there are compact arrays, of topics and of their
-// partitions.
-func targetOf(value []byte) (all []int32) {
+// partitions. Active tasks have the topic id zero, and come before standbys.
+func targetOf(value []byte, tasks bool) (all []int32) {
 	topics, used := binary.Uvarint(value[2:])
-	if topics < 2 {
+	if topics < 2 || tasks && msg.TopicID(value[2+used:]) != (msg.TopicID{}) {
 		return nil
 	}
 	rest := value[2+used+len(msg.TopicID{}):]
@@ -65,7 +65,7 @@ func targetOf(value []byte) (all []int32) {
 // compare compares a target with the previous one. A group that has just changed its protocol begins with what its
 // members own.
 func (k *groupMovement) compare() {
-	if !k.compares || k.givesOrphans() {
+	if !k.compares || len(k.members) == 0 || k.givesOrphans() {
 		return
 	}
 	name, partitions, moved := k.book.group.name, len(k.book.group.topic.partitions), 0

@@ -24,6 +24,7 @@ func (g *Group) sick(to *strings.Builder) {
 
 // unsettled describes what is wrong with the assignment.
 func (g *Group) unsettled(to *strings.Builder) {
+	g.unsettledStandbys(to)
 	owners := make([]int, len(g.topic.partitions))
 	running := 0
 	for _, m := range g.members {

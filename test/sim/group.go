@@ -48,9 +48,15 @@ const (
 	eager       protocol = iota // the classic protocol; members revoke all partitions before a rebalance
 	cooperative                 // the classic protocol; members revoke only partitions that move (KIP-429)
 	consumer                    // the consumer protocol (KIP-848)
+	streaming                   // the streams protocol (KIP-1071)
 )
 
-func (p protocol) String() string { return [...]string{"eager", "cooperative", "consumer"}[p] }
+func (p protocol) String() string {
+	return [...]string{"eager", "cooperative", "consumer", "streams"}[p]
+}
+
+// knowsEpochs reports whether the coordinator assigns.
+func (p protocol) knowsEpochs() bool { return p >= consumer }
 
 // GroupOption configures a group. Settings without an option are drawn from the seed.
 type GroupOption func(*groupOptions)
@@ -109,6 +115,13 @@ func groupConfigs(r *rand.Rand) map[string]string {
 		"group.consumer.min.heartbeat.interval.ms": "400",
 		"group.consumer.migration.policy":          "bidirectional",
 		"group.consumer.assignors":                 "uniform,range",
+
+		"group.streams.session.timeout.ms":         fmt.Sprint(consumerSession.Milliseconds()),
+		"group.streams.min.session.timeout.ms":     fmt.Sprint(consumerSession.Milliseconds()),
+		"group.streams.heartbeat.interval.ms":      "1000",
+		"group.streams.min.heartbeat.interval.ms":  "1000",
+		"group.streams.initial.rebalance.delay.ms": "500",
+		"group.streams.num.standby.replicas":       "1",
 
 		"transaction.state.log.num.partitions":                        "2",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "300",

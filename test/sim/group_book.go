@@ -61,7 +61,7 @@ func (b *groupBook) mixed() bool {
 
 // classicOnly reports whether no member has ever used the consumer protocol.
 func (b *groupBook) classicOnly() bool {
-	return !slices.ContainsFunc(b.group.members, func(m *member) bool { return m.speaks == consumer })
+	return !slices.ContainsFunc(b.group.members, func(m *member) bool { return m.speaks.knowsEpochs() })
 }
 
 func (b *groupBook) violated(checker, format string, args ...any) {

@@ -23,6 +23,8 @@ type consumerClient struct {
 	// target is the member's target assignment. moves is true while the member revokes other partitions.
 	target []int32
 	moves  bool
+	// standbys are the standby tasks of a member of a streams group (group_streams.go).
+	standbys []int32
 }
 
 // begin joins the group with an id that the client has chosen.
@@ -33,6 +35,7 @@ func (k *consumerClient) begin() {
 
 func (k *consumerClient) again() {
 	k.lose()
+	k.standbys = nil
 	k.epoch, k.full, k.changed, k.moves = 0, true, false, false
 	k.beatIn(retryAfter)
 }
@@ -65,7 +68,7 @@ func (k *consumerClient) heartbeat() {
 	}
 	k.full, k.changed = false, false
 	sent := k.cluster.Now()
-	k.ask(q, requestTimeout, func(_ *node, err error) {
+	k.send(q, func(err error) {
 		if err == nil && q.Assignment != nil {
 			k.book.answered(k.member, q.NewMemberID, q.NewEpoch, k.assigned(q))
 		}
@@ -73,6 +76,15 @@ func (k *consumerClient) heartbeat() {
 		k.flying = false
 		k.beaten(q, sent, err)
 	})
+}
+
+// send sends a heartbeat in the member's protocol. The functions are those of ask.
+func (k *consumerClient) send(q *msg.HeartbeatConsumer, answered, done func(error)) {
+	if k.speaks == streaming {
+		k.sendAsThread(q, answered, done)
+		return
+	}
+	k.ask(q, requestTimeout, func(_ *node, err error) { answered(err) }, done)
 }
 
 // named returns the member's partitions in the protocol's format.
@@ -156,5 +168,5 @@ func (k *consumerClient) leave(done func()) {
 	if k.instance != nil {
 		q.Epoch = -2
 	}
-	k.ask(q, requestTimeout, nil, func(error) { done() })
+	k.send(q, func(error) {}, func(error) { done() })
 }

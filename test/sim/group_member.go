@@ -71,7 +71,7 @@ func newMember(g *Group, place int, speaks protocol) *member {
 		instance := fmt.Sprint("instance ", place)
 		m.instance = &instance
 	}
-	if speaks == consumer {
+	if speaks.knowsEpochs() {
 		m.client = &consumerClient{member: m}
 	} else {
 		m.client = &classicClient{member: m}
@@ -331,7 +331,7 @@ func (m *member) get(more []int32) (got bool) {
 // fetchOffsets fetches the committed offsets of partitions whose position is unknown.
 func (m *member) fetchOffsets() {
 	q := &msg.FetchOffsets{Group: m.name, MemberEpoch: msg.Unassigned}
-	if m.speaks == consumer {
+	if m.speaks.knowsEpochs() {
 		id := m.id
 		q.MemberID, q.MemberEpoch = &id, m.epoch
 	}

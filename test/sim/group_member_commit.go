@@ -17,7 +17,7 @@ func (m *member) commitNow() {
 	}
 	m.commits++
 	q := &msg.CommitOffsets{
-		Group: m.name, Epoch: m.epoch, MemberID: m.id, InstanceID: m.instance, KnowsEpochs: m.speaks == consumer, Retention: -1,
+		Group: m.name, Epoch: m.epoch, MemberID: m.id, InstanceID: m.instance, KnowsEpochs: m.speaks.knowsEpochs(), Retention: -1,
 	}
 	for _, r := range m.has {
 		if r != nil && r.position > r.committed {

@@ -34,6 +34,7 @@ var works = []work{
 		c.ProduceEvery(trickleTopic, 2*len(c.nodes), 100*c.knobs.pause)
 		c.checks.inSync.look()
 	}},
+	{streamsWork, 0, true, func(c *Cluster) { c.Group("threads", Reads("orders"), StreamThreads()) }},
 }
 
 // txnWorks are the works of seeds with transactions.

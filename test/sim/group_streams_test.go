@@ -1,0 +1,30 @@
+package sim
+
+import (
+	"flag"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/test/long"
+)
+
+var threadSeeds = flag.Int("sim.threads", long.Size(2, 10), "how many seeds have a streams group")
+
+func TestTasksAreActiveOnceAndStreamsGroupsSettle(t *testing.T) {
+	for seed := range uint64(*threadSeeds) {
+		p := Draw(seed, 3, 30*time.Second)
+		p.Works, p.knobs.partitions, p.knobs.producers, p.knobs.pause = []string{"orders", streamsWork}, 3+int(seed%6), 1, 200*time.Millisecond
+		kinds := []string{"kill", "power", "cut"}
+		for _, k := range groupFaults {
+			kinds = append(kinds, k.name)
+		}
+		p.Aim(1500*time.Millisecond, kinds...)
+		o, err := Play(p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if o.Broken != nil {
+			t.Errorf("got %v, want no broken promise; save this plan for `troupe sim replay FILE --trace`:\n%s", o.Broken, p)
+		}
+	}
+}
