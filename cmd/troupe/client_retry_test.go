@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -26,7 +25,7 @@ func TestDescribeOutlastsRefusedConnections(t *testing.T) {
 	}))
 	var out strings.Builder
 	r := operator{remote: remote{timeout: hangAfter}}
-	if err := r.describeGroups(test.ctx, kadm.NewClient(cl), &out, &out, []string{"billing"}); !strings.Contains(out.String(), "lag 2,") {
+	if err := r.describeGroups(test.ctx, cl, &out, &out, []string{"billing"}); !strings.Contains(out.String(), "lag 2,") {
 		t.Errorf("got %q and %v, want a lag of 2", &out, err)
 	}
 }

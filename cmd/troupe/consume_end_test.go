@@ -107,7 +107,7 @@ func TestConsumeFindsTheEndAcrossMarkersAndAbortedRecords(t *testing.T) {
 func awaitNoMembers(test *txnTest, group string) {
 	test.Helper()
 	for late := time.Now().Add(hangAfter); ; <-time.After(20 * time.Millisecond) {
-		g, err := membership(test.ctx, test.admin, group)
+		g, err := membership(test.ctx, test.connect(), group)
 		if err == nil && len(g.Members) == 0 {
 			return
 		}
@@ -169,7 +169,7 @@ func TestConsumeLeavesItsGroupOnABrokenPipe(t *testing.T) {
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != exitBrokenPipe || said.Len() > 0 {
 		t.Fatalf("got %v and %q, want exit code %d and silence", err, said.String(), exitBrokenPipe)
 	}
-	if g, err := membership(test.ctx, test.admin, "head"); err == nil && len(g.Members) > 0 {
+	if g, err := membership(test.ctx, test.connect(), "head"); err == nil && len(g.Members) > 0 {
 		t.Errorf("got the members %v, want none", g.Members)
 	}
 	test.want("", "consume orders -g head -e", "a\nb\n")

@@ -9,8 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 func (s shell) group() *cobra.Command {
@@ -100,12 +102,15 @@ type groupMember struct {
 	Client   string   `json:"client"`
 	Host     string   `json:"host"`
 	Topics   []string `json:"topics,omitempty"`
+	// Thread is set in a streams group.
+	Thread *streamsgroup.Thread `json:"thread,omitempty"`
 	// owned holds the assigned partitions by topic.
 	owned map[string][]int32
 }
 
-// membership describes a group of any type: classic, consumer (KIP-848) or share (KIP-932).
-func membership(ctx context.Context, admin *kadm.Client, name string) (*groupView, error) {
+// membership describes a group of any type: classic, consumer (KIP-848), streams (KIP-1071) or share (KIP-932).
+func membership(ctx context.Context, cl *kgo.Client, name string) (*groupView, error) {
+	admin := kadm.NewClient(cl)
 	classic, err := admin.DescribeGroups(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("describing group %s: %w", name, err)
@@ -121,7 +126,7 @@ func membership(ctx context.Context, admin *kadm.Client, name string) (*groupVie
 	}
 	g := consumers[name]
 	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return shareMembership(ctx, admin, name)
+		return streamsMembership(ctx, cl, name)
 	}
 	if g.Err != nil {
 		return nil, fmt.Errorf("describing group %s: %w", name, g.Err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/explain"
@@ -27,6 +29,8 @@ type groupView struct {
 	Coordinator int32            `json:"coordinator"`
 	Members     []groupMember    `json:"members"`
 	Partitions  []groupPartition `json:"partitions"`
+	// MissingTopics are those of a streams group's topology that don't exist.
+	MissingTopics []string `json:"missing_topics,omitempty"`
 	// Queue is set for a share group, if an HTTP listener has responded.
 	Queue *explain.Queue `json:"queue,omitempty"`
 }
@@ -50,7 +54,7 @@ func (s shell) groupDescribe() *cobra.Command {
 		Short: "Show groups with their members, assigned partitions and lag",
 		Long: "Shows each partition of the topics that a group reads or has committed offsets in: the committed offset, the end of the\n" +
 			"log, the lag in records, and the member that the partition is assigned to. Without a committed offset, the lag counts\n" +
-			"from the start of the log.\n\n" +
+			"from the start of the log. For a streams group it also shows the tasks of each member, and topics that are missing.\n\n" +
 			"For a share group it shows the start offset, before which all records are finished, and what the lag consists of: records\n" +
 			"that are WAITING for a worker, LOCKED by one, RETRYING after a backoff, BLOCKED by an earlier one with their key, or DYING\n" +
 			"until their dead letter is written. DEAD and DROPPED count those that were ever given up, with and without a dead letter.\n" +
@@ -61,13 +65,13 @@ func (s shell) groupDescribe() *cobra.Command {
 	c.RunE = func(c *cobra.Command, names []string) error {
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		admin, err := r.admin(ctx)
+		cl, err := r.connect(ctx)
 		if err != nil {
 			return err
 		}
-		defer admin.Close()
+		defer cl.Close()
 		for {
-			if err := r.describeGroups(ctx, admin, c.OutOrStdout(), c.ErrOrStderr(), names); err != nil || watch == 0 {
+			if err := r.describeGroups(ctx, cl, c.OutOrStdout(), c.ErrOrStderr(), names); err != nil || watch == 0 {
 				return err
 			}
 			select {
@@ -83,10 +87,10 @@ func (s shell) groupDescribe() *cobra.Command {
 	return c
 }
 
-func (r *operator) describeGroups(ctx context.Context, admin *kadm.Client, out, warnings io.Writer, names []string) error {
+func (r *operator) describeGroups(ctx context.Context, cl *kgo.Client, out, warnings io.Writer, names []string) error {
 	all := []*groupView{}
 	for _, name := range names {
-		v, err := retried(ctx, r.timeout, func() (*groupView, error) { return viewGroup(ctx, admin, name) })
+		v, err := retried(ctx, r.timeout, func() (*groupView, error) { return viewGroup(ctx, cl, name) })
 		if v == nil {
 			return err
 		}
@@ -108,8 +112,9 @@ func (r *operator) describeGroups(ctx context.Context, admin *kadm.Client, out, 
 
 // viewGroup collects a group's members, its committed offsets and its lag. If only some leaders fail to respond, it returns both the
 // group and an error.
-func viewGroup(ctx context.Context, admin *kadm.Client, name string) (*groupView, error) {
-	v, err := membership(ctx, admin, name)
+func viewGroup(ctx context.Context, cl *kgo.Client, name string) (*groupView, error) {
+	admin := kadm.NewClient(cl)
+	v, err := membership(ctx, cl, name)
 	if err != nil {
 		return nil, err
 	}
@@ -235,9 +240,9 @@ func (v *groupView) print(out io.Writer) error {
 			hosts[p.Member]})
 	}
 	if len(v.Partitions) == 0 {
-		return nil
+		return v.printTasks(out)
 	}
-	return table(out, rows)
+	return cmp.Or(table(out, rows), v.printTasks(out))
 }
 
 // known formats a number, or a dash for -1, which means that it is not known.

@@ -8,13 +8,15 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // addLags sets the lag of each group to what group describe shows, with a number of requests that does not depend on that of the groups.
 // A lag that is not known stays -1, and the error then says why, if a request failed.
-func addLags(ctx context.Context, admin *kadm.Client, groups []listedGroup) error {
+func addLags(ctx context.Context, cl *kgo.Client, admin *kadm.Client, groups []listedGroup) error {
 	var names []string
 	for _, g := range groups {
 		if g.Protocol != overview.ShareType {
@@ -33,7 +35,7 @@ func addLags(ctx context.Context, admin *kadm.Client, groups []listedGroup) erro
 		offsets, ok := committed[g.Group]
 		return !ok || offsets.Err != nil
 	})
-	views, errMembers := memberships(ctx, admin, readable)
+	views, errMembers := memberships(ctx, cl, admin, readable)
 	for name, v := range views {
 		v.addPartitions(committed[name].Fetched)
 	}
@@ -60,7 +62,7 @@ func (v *groupView) lagIn(logs map[string]overview.TopicLogs, committed kadm.Off
 }
 
 // memberships is membership for many groups. It leaves out those that could not be described.
-func memberships(ctx context.Context, admin *kadm.Client, groups []listedGroup) (map[string]*groupView, error) {
+func memberships(ctx context.Context, cl *kgo.Client, admin *kadm.Client, groups []listedGroup) (map[string]*groupView, error) {
 	views := map[string]*groupView{}
 	active := map[string][]string{} // by type
 	for _, g := range groups {
@@ -70,7 +72,7 @@ func memberships(ctx context.Context, admin *kadm.Client, groups []listedGroup) 
 			active[g.Type] = append(active[g.Type], g.Group)
 		}
 	}
-	var errClassic, errConsumer error
+	var errClassic, errConsumer, errStreams error
 	if names := active["classic"]; len(names) > 0 {
 		var described kadm.DescribedGroups
 		described, errClassic = admin.DescribeGroups(ctx, names...)
@@ -89,7 +91,14 @@ func memberships(ctx context.Context, admin *kadm.Client, groups []listedGroup) 
 			}
 		}
 	}
-	return views, cmp.Or(errClassic, errConsumer)
+	for name, g := range streamsgroup.Describe(ctx, cl, active[streamsgroup.Type]...) {
+		if g.Err == nil {
+			views[name] = streamsView(g)
+		} else if isFailover(g.Err) {
+			errStreams = g.Err
+		}
+	}
+	return views, cmp.Or(errClassic, errConsumer, errStreams)
 }
 
 // listTopicLogs returns the logs of the topics of all views, as far as they exist and the user may describe them.

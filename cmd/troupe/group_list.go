@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // listedGroup is a line of group list.
@@ -38,8 +39,8 @@ func (s shell) groupList() *cobra.Command {
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if !c.Flags().Changed("type") { // the flag's default is that of a release without share groups
-			types = append(types, overview.ShareType)
+		if !c.Flags().Changed("type") { // the flag's default is that of a release without share and streams groups
+			types = append(types, overview.ShareType, streamsgroup.Type)
 		}
 		cl, err := r.connect(c.Context())
 		if err != nil {
@@ -56,7 +57,7 @@ func (s shell) groupList() *cobra.Command {
 			missing = fmt.Errorf("the list is incomplete, as some nodes did not respond: %w", missing)
 		}
 		lags.request(c, cl, func(ctx context.Context, admin *kadm.Client) error {
-			_, err := retried(ctx, lags.timeout, func() ([]listedGroup, error) { return all, addLags(ctx, admin, all) })
+			_, err := retried(ctx, lags.timeout, func() ([]listedGroup, error) { return all, addLags(ctx, cl, admin, all) })
 			return err
 		})
 		if r.asJSON {
@@ -73,7 +74,7 @@ func (s shell) groupList() *cobra.Command {
 	lags.addFlag(c)
 	c.Flags().StringSliceVar(&states, "state", nil, "only groups in this `STATE`: Stable, Empty, PreparingRebalance, …")
 	c.Flags().StringSliceVar(&types, "type", []string{"classic", "consumer"},
-		"only groups of this `TYPE`: classic, consumer or share; without this flag, share groups are listed, too")
+		"only groups of this `TYPE`: classic, consumer, share or streams; without this flag, all are listed")
 	return c
 }
 
@@ -87,8 +88,9 @@ func listGroups(ctx context.Context, admin *kadm.Client, types, states []string)
 	requests.Wait()
 	all := []listedGroup{}
 	for i, kind := range types {
+		ownProtocol := strings.EqualFold(kind, overview.ShareType) || strings.EqualFold(kind, streamsgroup.Type)
 		for _, g := range listed[i] {
-			if !strings.EqualFold(kind, overview.ShareType) || g.ProtocolType == overview.ShareType { // old brokers ignore the filter
+			if !ownProtocol || strings.EqualFold(g.ProtocolType, kind) { // old brokers ignore the filter
 				all = append(all, listedGroup{g.Group, g.State, kind, g.ProtocolType, g.Coordinator, -1})
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
@@ -49,12 +50,12 @@ func (s shell) groupReset() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeGroups(&q.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		admin, err := q.admin(c.Context())
+		cl, err := q.connect(c.Context())
 		if err != nil {
 			return err
 		}
-		defer admin.Close()
-		return q.run(c.Context(), admin, c.OutOrStdout(), c.ErrOrStderr(), args[0], c.Flags().Changed("by"))
+		defer cl.Close()
+		return q.run(c.Context(), cl, c.OutOrStdout(), c.ErrOrStderr(), args[0], c.Flags().Changed("by"))
 	}
 	s.remoteFlags(c, &q.remote)
 	f := c.Flags()
@@ -74,7 +75,9 @@ func (s shell) groupReset() *cobra.Command {
 	return c
 }
 
-func (q *resetting) run(ctx context.Context, admin *kadm.Client, out, warnings io.Writer, group string, by bool) error {
+func (q *resetting) run(ctx context.Context, cl *kgo.Client, out, warnings io.Writer, group string, by bool) error {
+	admin := kadm.NewClient(cl)
+	admin.SetTimeoutMillis(int32(q.timeout.Milliseconds()))
 	committed, share, err := overview.Positions(ctx, admin, group)
 	if err != nil {
 		return fmt.Errorf("requesting the committed offsets of group %s: %w", group, err)
@@ -106,7 +109,7 @@ func (q *resetting) run(ctx context.Context, admin *kadm.Client, out, warnings i
 		if err := q.commitMoves(ctx, admin, group, moves); err != nil {
 			return err
 		}
-	} else if g, err := membership(ctx, admin, group); err == nil && g.isUsed() { // the preview is right without it, too
+	} else if g, err := membership(ctx, cl, group); err == nil && g.isUsed() { // the preview is right without it, too
 		fmt.Fprintf(warnings, "warning: group %s has members, so --execute will be rejected; stop them first: `troupe group describe` "+
 			"shows them\n", printable(group, ""))
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/ops/queues"
@@ -93,7 +92,7 @@ func (s shell) queueDescribe() *cobra.Command {
 		return o.withQueue(ctx, args[0], func(cl *kgo.Client, q *queues.Queue) (err error) {
 			d := describedQueue{Queue: *q}
 			if q.Started {
-				if d.Group, err = viewGroup(ctx, kadm.NewClient(cl), q.Name); d.Group == nil {
+				if d.Group, err = viewGroup(ctx, cl, q.Name); d.Group == nil {
 					return err
 				}
 				o.addQueue(ctx, d.Group, c.ErrOrStderr())

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -100,7 +99,7 @@ func checkOtherReaders(c *cobra.Command, cl *kgo.Client, q *queues.Queue, topics
 
 // topicsUsedBy returns the topics in which a group has offsets, to which it subscribes, or to which it writes dead letters.
 func topicsUsedBy(ctx context.Context, cl *kgo.Client, group string) ([]string, error) {
-	v, err := viewGroup(ctx, kadm.NewClient(cl), group)
+	v, err := viewGroup(ctx, cl, group)
 	if v == nil {
 		return nil, err
 	}

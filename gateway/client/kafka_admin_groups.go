@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 func (a *kafkaAdmin) Groups(ctx context.Context) ([]string, error) {
@@ -71,6 +73,7 @@ func classicMemberInfo(m kadm.DescribedGroupMember) MemberInfo {
 	return info
 }
 
+// describeConsumerGroup also describes a streams group.
 func (a *kafkaAdmin) describeConsumerGroup(ctx context.Context, name string) (GroupInfo, error) {
 	described, err := a.cl.DescribeConsumerGroups(ctx, name)
 	if err != nil {
@@ -79,6 +82,9 @@ func (a *kafkaAdmin) describeConsumerGroup(ctx context.Context, name string) (Gr
 	g, ok := described[name]
 	if !ok {
 		return GroupInfo{}, kerr.GroupIDNotFound
+	}
+	if errors.Is(g.Err, kerr.GroupIDNotFound) {
+		g = streamsgroup.Describe(ctx, a.franz, name)[name].DescribedConsumerGroup
 	}
 	if g.Err != nil {
 		return GroupInfo{}, g.Err

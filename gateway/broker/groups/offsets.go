@@ -209,6 +209,8 @@ func (g *Groups) describe(stable bool, r *Request) error {
 		d.State, d.Protocol, d.Epoch = q.State, "consumer", q.Epoch
 		if q.Share {
 			d.Protocol = "share"
+		} else if q.Streams {
+			d.Protocol = "streams"
 		} else if !q.Consumer {
 			d.Protocol = "classic"
 		}
@@ -245,15 +247,18 @@ const (
 	consumerType groupType = iota
 	classicType
 	shareType
+	streamsType
 )
 
-// describeAs describes a group of the wanted type. If there is no consumer group it tries a classic one, and then a share group.
+// describeAs describes a group of the wanted type. If there is no consumer group it tries the other types in turn.
 func (g *Groups) describeAs(from *Caller, wanted groupType, group string, done func(*msg.DescribeGroup, error)) {
 	build := func() *msg.DescribeGroup {
-		return &msg.DescribeGroup{Group: group, Consumer: wanted == consumerType, Share: wanted == shareType}
+		return &msg.DescribeGroup{Group: group, Consumer: wanted == consumerType, Share: wanted == shareType, Streams: wanted == streamsType}
 	}
 	coordinateWithRetry(g, from, group, 0, build, func(q *msg.DescribeGroup, err error) {
-		hasNext := wanted == consumerType || wanted == classicType && g.o.Image().Level() >= metadata.QueuesLevel
+		level := g.o.Image().Level()
+		hasNext := wanted == consumerType || wanted == classicType && level >= metadata.QueuesLevel ||
+			wanted == shareType && level >= metadata.StreamsGroupsLevel
 		if hasNext && errors.Is(err, kerr.GroupIDNotFound) {
 			g.describeAs(from, wanted+1, group, done)
 			return

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 var groupRoutes = []route{
@@ -76,7 +77,7 @@ func showAttention(q *request) (any, error) {
 // Group is the response to GET groups/{group}.
 type Group struct {
 	Name string `json:"name"`
-	// Type is the protocol: classic, consumer or share. Assignor is the strategy by which partitions are assigned.
+	// Type is the protocol: classic, consumer, streams or share. Assignor is the strategy by which partitions are assigned.
 	Type        string   `json:"type"`
 	State       string   `json:"state"`
 	Assignor    string   `json:"assignor"`
@@ -84,6 +85,8 @@ type Group struct {
 	Members     []Member `json:"members"`
 	// MembersHidden means that the client may not describe all topics of a group with the consumer protocol, so it sees no members.
 	MembersHidden bool `json:"members_hidden,omitempty"`
+	// MissingTopics are those of a streams group's topology that don't exist.
+	MissingTopics []string `json:"missing_topics,omitempty"`
 }
 
 // Member is a member of a group.
@@ -93,6 +96,8 @@ type Member struct {
 	Client   string  `json:"client"`
 	Host     string  `json:"host"`
 	Assigned []Share `json:"assigned"`
+	// Thread is set in a streams group.
+	Thread *streamsgroup.Thread `json:"thread,omitempty"`
 }
 
 // Share are partitions of a topic.
@@ -137,7 +142,7 @@ func describeGroup(q *request, admin *kadm.Client, name string) (*Group, error) 
 	}
 	c := consumers[name]
 	if errors.Is(c.Err, kerr.GroupIDNotFound) {
-		return describeShareGroup(q, admin, name)
+		return describeStreamsGroup(q, admin, name)
 	}
 	if errors.Is(c.Err, kerr.TopicAuthorizationFailed) {
 		rest := consumerGroup(&c)
@@ -148,6 +153,26 @@ func describeGroup(q *request, admin *kadm.Client, name string) (*Group, error) 
 		return nil, adminErr("describing group "+name, c.Err, "")
 	}
 	return consumerGroup(&c), nil
+}
+
+// describeStreamsGroup continues describeGroup for a group that is neither a classic nor a consumer group.
+func describeStreamsGroup(q *request, admin *kadm.Client, name string) (*Group, error) {
+	cl, err := q.kafka()
+	if err != nil {
+		return nil, err
+	}
+	g := streamsgroup.Describe(q.Context(), cl, name)[name]
+	v := consumerGroup(&g.DescribedConsumerGroup)
+	v.Type, v.MissingTopics, v.MembersHidden = streamsgroup.Type, g.Missing, errors.Is(g.Err, kerr.TopicAuthorizationFailed)
+	if errors.Is(g.Err, kerr.GroupIDNotFound) {
+		return describeShareGroup(q, admin, name)
+	} else if g.Err != nil && !v.MembersHidden {
+		return nil, adminErr("describing group "+name, g.Err, "")
+	}
+	for i := range v.Members {
+		v.Members[i].Thread = &g.Threads[i]
+	}
+	return v, nil
 }
 
 func classicGroup(g *kadm.DescribedGroup) *Group {

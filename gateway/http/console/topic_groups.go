@@ -6,11 +6,13 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // TopicGroups is the response to GET topics/{topic}/groups.
@@ -65,17 +67,18 @@ func listTopicGroups(q *request) (any, error) {
 	if len(listed) == 0 || !exists {
 		return response, nil
 	}
-	admin, err := q.admin()
+	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
+	admin := kadm.NewClient(cl)
 	ctx, cancel := context.WithTimeout(q.Context(), changeTimeout)
 	defer cancel()
 	var names []string
 	for _, g := range listed {
 		names = append(names, g.ID)
 	}
-	committed, members := admin.FetchManyOffsets(ctx, names...), readersOf(ctx, admin, topic, listed)
+	committed, members := admin.FetchManyOffsets(ctx, names...), readersOf(ctx, cl, topic, listed)
 	starts, _ := admin.ListStartOffsets(ctx, topic) // the lag of partitions that are missing is not known
 	ends, _ := admin.ListEndOffsets(ctx, topic)
 	logs := overview.NewTopicLogs(topic, len(t.Partitions), starts, ends)
@@ -105,7 +108,8 @@ func (g *TopicGroup) measure(logs overview.TopicLogs, committed map[int32]kadm.O
 }
 
 // readersOf returns how many members of each group have partitions of a topic, or -1 if the group can't be described.
-func readersOf(ctx context.Context, admin *kadm.Client, topic string, listed []msg.ListedGroup) map[string]int {
+func readersOf(ctx context.Context, cl *kgo.Client, topic string, listed []msg.ListedGroup) map[string]int {
+	admin := kadm.NewClient(cl)
 	all, names := map[string]int{}, map[string][]string{}
 	for _, g := range listed {
 		if g.Members != 0 {
@@ -134,6 +138,9 @@ func readersOf(ctx context.Context, admin *kadm.Client, topic string, listed []m
 		for _, g := range described {
 			count(consumerGroup(&g), g.Err)
 		}
+	}
+	for _, g := range streamsgroup.Describe(ctx, cl, names[streamsgroup.Type]...) {
+		count(consumerGroup(&g.DescribedConsumerGroup), g.Err)
 	}
 	if len(names[overview.ShareType]) > 0 {
 		described, _ := admin.DescribeShareGroups(ctx, names[overview.ShareType]...)

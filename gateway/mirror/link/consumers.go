@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // addConsumers names the groups that were not moved with the producers. Nothing tells their members: they keep reading and committing.
@@ -86,6 +87,12 @@ func (r *readers) find(ctx context.Context, client *kgo.Client) error {
 			for _, m := range g.Members {
 				r.add(name, m.ClientID, m.ClientHost, m.Assignment.Topics()...)
 			}
+		}
+	}
+	for name, g := range streamsgroup.Describe(ctx, client, active[streamsgroup.Type]...) {
+		failed = errors.Join(failed, g.Err)
+		for _, m := range g.Members {
+			r.add(name, m.ClientID, m.ClientHost, m.Assignment.Topics()...)
 		}
 	}
 	if names := active[overview.ShareType]; len(names) > 0 {

@@ -33,6 +33,10 @@ func Event(e msg.GroupEvent) string {
 		return fmt.Sprintf("generation %d was stable after %s of waiting for the leader%s", e.Generation, took, why)
 	case "target":
 		return fmt.Sprintf("epoch %d was assigned%s", e.Generation, why)
+	case "no target":
+		return "nothing can be assigned" + why
+	case "shutdown":
+		return fmt.Sprintf("%s requested a shutdown of the application%s", e.Member, why)
 	case "empty":
 		return "the group became empty"
 	}

@@ -31,8 +31,9 @@ type Verdict struct {
 
 // Values of Reason that only a Verdict has.
 const (
-	lagNone    = "no lag"
-	lagUnknown = "unknown"
+	lagNone     = "no lag"
+	lagUnknown  = "unknown"
+	lagNotReady = "not ready"
 )
 
 // judge sets the reasons of the partitions, and the verdict. arriving is the result of arrivals for the time of the trend.
@@ -57,6 +58,8 @@ func (s *GroupStory) judge(t trend, arriving float64) {
 	}
 	s.Verdict = v
 	switch {
+	case s.State == "NotReady":
+		v.Reason, v.Why, v.Problem = lagNotReady, s.obstacle(), true
 	case len(s.Partitions) == 0:
 		v.Reason, v.Why = lagUnknown, "has no committed offsets and no assigned partitions"
 	case v.Lag == 0 && v.Unknown > 0:
@@ -173,6 +176,17 @@ func (s *GroupStory) conclude(lag int64, t trend) {
 			v.Why, v.Problem = v.Why+"; its position is not known, so it may have begun at the end", false
 		}
 	}
+}
+
+// obstacle explains why a streams group assigns no tasks.
+func (s *GroupStory) obstacle() string {
+	cause := "topics of the topology are missing, or have the wrong number of partitions"
+	for _, e := range s.Events {
+		if e.What == "no target" {
+			cause = e.Why
+		}
+	}
+	return "assigns no tasks: " + cause + "; the application's log names them"
 }
 
 // unowned explains the lag of partitions without a member.

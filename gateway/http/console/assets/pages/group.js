@@ -7,7 +7,7 @@ import { remove, uncommittedNote, words } from './groups.js';
 import { queueFigures, queuePartitions, redriveButton } from './queue.js';
 import { withTransaction } from './transactions.js';
 
-/** A consumer group or a share group: its lag and the reasons, its members, and what happened to it. */
+/** A group of any type: its lag and the reasons, its members, and what happened to it. */
 export default class Group extends Page {
   title = this.params.name;
   every = 5000;
@@ -45,6 +45,7 @@ export default class Group extends Page {
     const lag = !v || (story.partial ? v.unknown_partitions === story.partitions.length : v.reason === 'unknown') ? undefined : v.lag;
     return html`
       ${v ? this.verdict(v) : nothing}
+      ${g.missing_topics ? html`<div class="notice warn">Topics of its topology are missing: ${g.missing_topics.join(', ')}</div>` : nothing}
       ${story?.queue ? queueFigures(this, story.queue) : g.type === 'share' ? nothing : html`<div class="figures">
         ${figure(`${lag !== undefined && (story.partial || v.unknown_partitions) ? '≥ ' : ''}${count(lag)}`, lag === 1 ? 'record behind' : 'records behind', { kind: v?.problem ? 'warn' : '' })}
         ${figure(perSecond(v?.committed_per_s), 'records read')}
@@ -55,7 +56,7 @@ export default class Group extends Page {
       </div>`}
       ${story ? this.progress(story, lag) : this.failure ? html`<div class="notice warn" role="alert">The lag is not known: ${this.failure.message}</div>` : html`<div class="empty" aria-busy="true">Measuring the lag…</div>`}
       <h2>Members</h2>
-      ${table(this, g.members, memberColumns, { empty: g.members_hidden ? 'The members are shown only with permission to describe all topics of the group.'
+      ${table(this, g.members, g.type === 'streams' ? threadColumns : memberColumns, { empty: g.members_hidden ? 'The members are shown only with permission to describe all topics of the group.'
         : g.type === 'share' ? 'No Kafka clients. Workers that use NATS or HTTP are only counted.'
         : 'No members. Consumers that join the group continue at the committed offsets.' })}
       ${story && !story.partial
@@ -111,4 +112,11 @@ const memberColumns = [
     cell: (m) => (m.assigned.length ? m.assigned.map((a) => html`<div>${a.topic}: ${numbers(a.partitions)}</div>`) : html`<span class="quiet">nothing</span>`) },
   { title: 'Instance', value: (m) => m.instance ?? '', rare: true },
   { title: 'Member id', value: (m) => m.id, cell: (m) => html`<span class="mono">${m.id}</span>` },
+];
+
+const threadColumns = [
+  ...memberColumns,
+  { title: 'Active tasks', value: (m) => m.thread.active_tasks.join(', ') },
+  { title: 'Standby tasks', value: (m) => m.thread.standby_tasks.join(', ') },
+  { title: 'Endpoint', value: (m) => m.thread.endpoint ?? '', rare: true },
 ];

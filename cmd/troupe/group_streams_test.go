@@ -1,0 +1,37 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
+	test := newTxnTest(t)
+	test.want("", "group alter app --set streams.initial.rebalance.delay.ms=0 --set streams.assignment.interval.ms=0", "altered")
+	test.want("", "group reset app --topic orders --to start --execute", "orders")
+	cl, none := test.connect(), []kmsg.TaskIDs{}
+	join := func() {
+		req := &kmsg.StreamsGroupHeartbeatRequest{Group: "app", MemberID: "m", ProcessID: new("p"), ActiveTasks: none, StandbyTasks: none,
+			WarmupTasks: none, UserEndpoint: &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "shop", Port: 80},
+			Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+				{SubtopologyID: "0", SourceTopics: []string{"clicks", "orders"}}}}}
+		if resp, err := req.RequestWith(test.ctx, cl); err != nil || resp.ErrorCode != 0 {
+			t.Fatalf("joining: got %+v, %v", resp, err)
+		}
+	}
+	join()
+	test.want("", "group describe app", "app: streams, NotReady, 1 member", "missing topics: clicks")
+	test.want("", "group why app", "assigns no tasks: source topics of the topology are missing")
+	test.wantHTTP("GET /console/api/groups/app", "", `"missing_topics":["clicks"]`)
+
+	test.fill("clicks", 2, 3)
+	join()
+	test.want("", "group list", "app    Stable  streams  1            5")
+	test.want("", "group describe app", "Stable, 1 member, lag 5", "m       p        shop:80   0_0,0_1  -")
+	test.want("", "group reset app --to end", "has members")
+	test.want("", "group why app", "moves 2 tasks")
+	test.wantHTTP("GET /console/api/groups/app", "", `"type":"streams"`, `"active_tasks":["0_0","0_1"]`, `{"topic":"orders","partitions":[0]}`)
+	test.wantHTTP("GET /console/api/topics/clicks/groups", "", `"members":1`)
+	test.wantHTTP("GET /v1/groups/app", "", `"protocol":"streams"`, `"clicks"`)
+}
