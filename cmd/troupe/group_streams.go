@@ -45,7 +45,8 @@ func (v *groupView) printTasks(out io.Writer) error {
 	}
 	rows := [][]string{{"MEMBER", "PROCESS", "ENDPOINT", "ACTIVE", "STANDBY"}}
 	for _, m := range v.Members {
-		rows = append(rows, []string{m.ID, m.Thread.Process, cmp.Or(m.Thread.Endpoint, "-"), cmp.Or(strings.Join(m.Thread.Active, ","), "-"),
+		rows = append(rows, []string{m.ID, m.Thread.Process, cmp.Or(m.Thread.Endpoint, "-"),
+			cmp.Or(strings.Join(m.Thread.Active, ","), "-"),
 			cmp.Or(strings.Join(m.Thread.Standby, ","), "-")})
 	}
 	fmt.Fprintln(out)

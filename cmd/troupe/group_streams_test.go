@@ -31,7 +31,8 @@ func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
 	test.want("", "group describe app", "Stable, 1 member, lag 5", "m       p        shop:80   0_0,0_1  -")
 	test.want("", "group reset app --to end", "has members")
 	test.want("", "group why app", "moves 2 tasks")
-	test.wantHTTP("GET /console/api/groups/app", "", `"type":"streams"`, `"active_tasks":["0_0","0_1"]`, `{"topic":"orders","partitions":[0]}`)
+	test.wantHTTP("GET /console/api/groups/app", "", `"type":"streams"`, `"active_tasks":["0_0","0_1"]`,
+		`{"topic":"orders","partitions":[0]}`)
 	test.wantHTTP("GET /console/api/topics/clicks/groups", "", `"members":1`)
 	test.wantHTTP("GET /v1/groups/app", "", `"protocol":"streams"`, `"clicks"`)
 }

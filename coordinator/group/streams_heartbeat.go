@@ -125,7 +125,8 @@ func (c *core) admitThread(g *group, t *topology, q *msg.HeartbeatStreams) (*thr
 	if describesThread(q) {
 		encoded := next.encode()
 		if len(encoded) > maxThreadBytes || readThread(encoded) == nil {
-			return nil, invalid(fmt.Sprintf("ProcessId, UserEndpoint and ClientTags must be UTF-8, and take at most %d bytes.", maxThreadBytes))
+			return nil, invalid(fmt.Sprintf("ProcessId, UserEndpoint and ClientTags must be UTF-8, and take at most %d bytes.",
+				maxThreadBytes))
 		}
 	}
 	// Offsets are only hints for the assignor. Without room for more, a running application continues with the earlier ones.

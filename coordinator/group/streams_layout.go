@@ -144,7 +144,8 @@ func (l *layout) checkInternal(t *topology) *msg.StreamsStatus {
 			if found := l.existing[topic.Name]; found == 0 {
 				missing[topic.Name] = topic
 			} else if found != topic.Partitions {
-				return status(msg.IncorrectlyPartitionedTopics, "Existing topic %s has different number of partitions: expected %d, found %d",
+				return status(msg.IncorrectlyPartitionedTopics,
+					"Existing topic %s has different number of partitions: expected %d, found %d",
 					topic.Name, topic.Partitions, found)
 			}
 		}

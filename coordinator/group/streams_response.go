@@ -97,7 +97,8 @@ func (k *streams) listEndpoints(c *core) endpoints {
 			continue
 		}
 		tasks := k.asTasks(m.assigned)
-		one := msg.EndpointPartitions{Endpoint: *m.thread.Endpoint, Active: k.inputsOf(c, tasks.Active), Standby: k.inputsOf(c, tasks.Standby)}
+		one := msg.EndpointPartitions{Endpoint: *m.thread.Endpoint, Active: k.inputsOf(c, tasks.Active),
+			Standby: k.inputsOf(c, tasks.Standby)}
 		w.compact(one.Endpoint.Host)
 		w.int16(int16(one.Endpoint.Port))
 		writeArray(&w, one.Active, topic)

@@ -189,8 +189,10 @@ func TestTasksHaveOneRunnerAndOneHolderInEachProcess(t *testing.T) {
 				t.Errorf("seed %d: %s has %d active tasks, want %d or one more", seed, m.id, n, share)
 			}
 		}
-		if state, want := a.description().State, 6*min(standbys, len(processes)-1); state != "Stable" || len(a.runners()) != 11 || copies != want {
-			t.Fatalf("seed %d: got %s with %d tasks and %d standbys, want Stable with 11 and %d", seed, state, len(a.runners()), copies, want)
+		if state, want := a.description().State, 6*min(standbys, len(processes)-1); state != "Stable" || len(a.runners()) != 11 ||
+			copies != want {
+			t.Fatalf("seed %d: got %s with %d tasks and %d standbys, want Stable with 11 and %d", seed, state, len(a.runners()), copies,
+				want)
 		}
 	}
 }

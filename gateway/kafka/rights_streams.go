@@ -41,7 +41,8 @@ func checkStreamsGroupDescribe(a *asker, req *kmsg.StreamsGroupDescribeRequest) 
 }
 
 func (a *asker) hidesSubtopology(s kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology) bool {
-	internal := convertAll(slices.Concat(s.StateChangelogTopics, s.RepartitionSourceTopics), func(t kmsg.TopicInfo) string { return t.Topic })
+	internal := convertAll(slices.Concat(s.StateChangelogTopics, s.RepartitionSourceTopics),
+		func(t kmsg.TopicInfo) string { return t.Topic })
 	return slices.ContainsFunc(slices.Concat(s.SourceTopics, s.RepartitionSinkTopics, internal), func(topic string) bool {
 		return !a.may(rights.SeeAssignment, topic)
 	})

@@ -212,7 +212,8 @@ func (s *streamsScript) commitInTransaction(step, member string, epoch, partitio
 }
 
 func (s *streamsScript) fetch(step string) {
-	req := &kmsg.OffsetFetchRequest{Version: 7, Group: s.group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "two", Partitions: []int32{0}}}}
+	req := &kmsg.OffsetFetchRequest{Version: 7, Group: s.group,
+		Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "two", Partitions: []int32{0}}}}
 	s.note(step, "offset %d", ask[*kmsg.OffsetFetchResponse](s.w, req).Topics[0].Partitions[0].Offset)
 }
 
@@ -220,7 +221,8 @@ func (s *streamsScript) list(step string) {
 	await(func() bool {
 		resp := ask[*kmsg.ListGroupsResponse](s.w, &kmsg.ListGroupsRequest{Version: 5})
 		if resp.ErrorCode == 0 {
-			s.note(step, "%s", fields(slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group != s.group })))
+			s.note(step, "%s", fields(slices.DeleteFunc(resp.Groups,
+				func(g kmsg.ListGroupsResponseGroup) bool { return g.Group != s.group })))
 		}
 		return resp.ErrorCode == 0
 	})

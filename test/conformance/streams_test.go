@@ -70,7 +70,8 @@ func changelog(t kmsg.TopicInfo) func(*heartbeat) {
 // repartitioned is a topology that sends the topic two through another one, which it joins with some sources.
 func repartitioned(through string, partitions int32, joined ...string) func(*heartbeat) {
 	first, second := reading("0", "two"), reading("1", joined...)
-	first.RepartitionSinkTopics, second.RepartitionSourceTopics = []string{through}, []kmsg.TopicInfo{{Topic: through, NumPartitions: partitions}}
+	first.RepartitionSinkTopics = []string{through}
+	second.RepartitionSourceTopics = []kmsg.TopicInfo{{Topic: through, NumPartitions: partitions}}
 	second.CopartitionGroups = []copartition{{SourceTopics: []int16{0}[:len(joined)], RepartitionSourceTopics: []int16{0}}}
 	return topology(first, second)
 }
@@ -150,16 +151,17 @@ func (s *streamsScript) invalidTopologies() {
 		huge.Configs = append(huge.Configs, kmsg.TopicInfoConfig{Key: fmt.Sprint(i), Value: strings.Repeat("x", 32_000)})
 	}
 	each(map[string]func(*heartbeat){
-		"pattern":             part(func(s *subtopology) { s.SourceTopicRegex = []string{"t.*"} }),
-		"sized changelog":     changelog(kmsg.TopicInfo{Topic: "log", NumPartitions: 2}),
-		"internal source":     topology(reading("0", "__consumer_offsets")),
-		"invalid name":        topology(reading("0", "a b")),
-		"no source":           topology(reading("0")),
-		"no subtopology":      topology(),
-		"same id twice":       topology(reading("0", "two"), reading("0", "three")),
-		"same source twice":   topology(reading("0", "two"), reading("1", "two")),
-		"never written":       part(func(s *subtopology) { s.RepartitionSourceTopics = loop }),
-		"loop":                topology(subtopology{SubtopologyID: "0", RepartitionSourceTopics: loop, RepartitionSinkTopics: []string{"loop"}}),
+		"pattern":           part(func(s *subtopology) { s.SourceTopicRegex = []string{"t.*"} }),
+		"sized changelog":   changelog(kmsg.TopicInfo{Topic: "log", NumPartitions: 2}),
+		"internal source":   topology(reading("0", "__consumer_offsets")),
+		"invalid name":      topology(reading("0", "a b")),
+		"no source":         topology(reading("0")),
+		"no subtopology":    topology(),
+		"same id twice":     topology(reading("0", "two"), reading("0", "three")),
+		"same source twice": topology(reading("0", "two"), reading("1", "two")),
+		"never written":     part(func(s *subtopology) { s.RepartitionSourceTopics = loop }),
+		"loop": topology(subtopology{SubtopologyID: "0", RepartitionSourceTopics: loop,
+			RepartitionSinkTopics: []string{"loop"}}),
 		"index out of range":  part(func(s *subtopology) { s.CopartitionGroups = []copartition{{SourceTopics: []int16{1}}} }),
 		"negative partitions": repartitioned("negative", -5),
 		"20,000 topics":       topology(reading("0", many...)),
@@ -174,12 +176,13 @@ func (s *streamsScript) layouts() {
 	unequal := reading("0", "three", "two")
 	unequal.CopartitionGroups = []copartition{{SourceTopics: []int16{0, 1}}}
 	each(map[string]func(*heartbeat){
-		"missing sources":         topology(reading("0", "a", "b", "c", "d", "e", "two")),
-		"unequal join":            topology(unequal),
-		"unequal merge":           topology(reading("0", "three", "two")),
-		"wrong changelog":         changelog(kmsg.TopicInfo{Topic: "three"}),
-		"source as changelog":     changelog(kmsg.TopicInfo{Topic: "two"}),
-		"new changelog":           changelog(kmsg.TopicInfo{Topic: "c1", Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}),
+		"missing sources":     topology(reading("0", "a", "b", "c", "d", "e", "two")),
+		"unequal join":        topology(unequal),
+		"unequal merge":       topology(reading("0", "three", "two")),
+		"wrong changelog":     changelog(kmsg.TopicInfo{Topic: "three"}),
+		"source as changelog": changelog(kmsg.TopicInfo{Topic: "two"}),
+		"new changelog": changelog(kmsg.TopicInfo{Topic: "c1",
+			Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}),
 		"new repartition":         repartitioned("r1", 0),
 		"new fixed repartition":   repartitioned("r2", 5),
 		"new joined repartition":  repartitioned("r3", 0, "three"),

@@ -23,7 +23,8 @@ import (
 )
 
 var (
-	streamsRounds    = flag.Int("streams.rounds", 0, "how often an instance of the Kafka Streams application leaves and joins; 0 skips the test")
+	streamsRounds = flag.Int("streams.rounds", 0,
+		"how often an instance of the Kafka Streams application leaves and joins; 0 skips the test")
 	streamsBootstrap = flag.String("streams.bootstrap", "", "run that application on this new cluster, whose nodes are not killed")
 )
 
@@ -105,7 +106,8 @@ func newCounterTest(t *testing.T, bootstrap string, replicas int) *counterTest {
 }
 
 func (c *counterTest) launch(name string) *counterInstance {
-	cmd := exec.CommandContext(c.Context(), "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+c.TempDir(),
+	cmd := exec.CommandContext(c.Context(), "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-Djava.io.tmpdir="+c.TempDir(),
 		"-cp", c.classpath, "Counter", c.bootstrap, c.TempDir(), name)
 	cmd.Stderr = os.Stderr
 	in, errIn := cmd.StdinPipe()

@@ -13,7 +13,8 @@ var threadSeeds = flag.Int("sim.threads", long.Size(2, 10), "how many seeds have
 func TestTasksAreActiveOnceAndStreamsGroupsSettle(t *testing.T) {
 	for seed := range uint64(*threadSeeds) {
 		p := Draw(seed, 3, 30*time.Second)
-		p.Works, p.knobs.partitions, p.knobs.producers, p.knobs.pause = []string{"orders", streamsWork}, 3+int(seed%6), 1, 200*time.Millisecond
+		p.Works = []string{"orders", streamsWork}
+		p.knobs.partitions, p.knobs.producers, p.knobs.pause = 3+int(seed%6), 1, 200*time.Millisecond
 		kinds := []string{"kill", "power", "cut"}
 		for _, k := range groupFaults {
 			kinds = append(kinds, k.name)

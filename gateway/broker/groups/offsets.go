@@ -253,7 +253,8 @@ const (
 // describeAs describes a group of the wanted type. If there is no consumer group it tries the other types in turn.
 func (g *Groups) describeAs(from *Caller, wanted groupType, group string, done func(*msg.DescribeGroup, error)) {
 	build := func() *msg.DescribeGroup {
-		return &msg.DescribeGroup{Group: group, Consumer: wanted == consumerType, Share: wanted == shareType, Streams: wanted == streamsType}
+		return &msg.DescribeGroup{Group: group, Consumer: wanted == consumerType, Share: wanted == shareType,
+			Streams: wanted == streamsType}
 	}
 	coordinateWithRetry(g, from, group, 0, build, func(q *msg.DescribeGroup, err error) {
 		level := g.o.Image().Level()
