@@ -3,11 +3,17 @@ package main
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/client"
 )
 
 func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
-	test := newTxnTest(t)
+	kafka, operator, nats := serveNode(t)
+	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
+	test.admin = kadm.NewClient(test.connect())
+	test.want("", "topic create orders -p 1", "created")
 	test.want("", "group alter app --set streams.initial.rebalance.delay.ms=0 --set streams.assignment.interval.ms=0", "altered")
 	test.want("", "group reset app --topic orders --to start --execute", "orders")
 	cl, none := test.connect(), []kmsg.TaskIDs{}
@@ -16,7 +22,7 @@ func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
 			WarmupTasks: none, UserEndpoint: &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "shop", Port: 80},
 			Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
 				{SubtopologyID: "0", SourceTopics: []string{"clicks", "orders"}}}}}
-		if resp, err := req.RequestWith(test.ctx, cl); err != nil || resp.ErrorCode != 0 {
+		if resp, err := req.RequestWith(test.ctx, cl.Broker(1)); err != nil || resp.ErrorCode != 0 {
 			t.Fatalf("joining: got %+v, %v", resp, err)
 		}
 	}
@@ -34,5 +40,15 @@ func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
 	test.wantHTTP("GET /console/api/groups/app", "", `"type":"streams"`, `"active_tasks":["0_0","0_1"]`,
 		`{"topic":"orders","partitions":[0]}`)
 	test.wantHTTP("GET /console/api/topics/clicks/groups", "", `"members":1`)
-	test.wantHTTP("GET /v1/groups/app", "", `"protocol":"streams"`, `"clicks"`)
+	for _, url := range []string{"kafka://" + kafka, "nats://" + nats} {
+		c, err := client.Connect(test.ctx, url)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g, err := c.Admin().Group(test.ctx, "app")
+		if err != nil || len(g.Members) != 1 || len(g.Members[0].Assigned) != 3 {
+			t.Errorf("%s: got %+v, %v, want one member with three partitions", url, g, err)
+		}
+		c.Close()
+	}
 }

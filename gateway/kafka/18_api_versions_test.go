@@ -30,9 +30,9 @@ func TestAPIVersionsListsRegisteredAPIs(t *testing.T) {
 		if version < 3 {
 			continue
 		}
-		if f := resp.FinalizedFeatures; len(f) != 3 || f[0].Name != "group.version" || f[0].MaxVersionLevel != 1 ||
+		if f := resp.FinalizedFeatures; len(f) != 4 || f[0].Name != "group.version" || f[0].MaxVersionLevel != 1 ||
 			resp.FinalizedFeaturesEpoch < 0 {
-			t.Errorf("v%d: got features %+v of epoch %d, want group.version at level 1, two others and an epoch", version, f,
+			t.Errorf("v%d: got features %+v of epoch %d, want group.version at level 1, three others and an epoch", version, f,
 				resp.FinalizedFeaturesEpoch)
 		}
 	}

@@ -113,8 +113,12 @@ func (s *streamsScript) begin(group string, settings ...string) {
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	expect(s.t, "configuring "+group, ask[*kmsg.IncrementalAlterConfigsResponse](s.w, req).Resources[0].ErrorCode, nil)
 	awaitKafka()
+	s.awaitCoordinator()
+}
+
+func (s *streamsScript) awaitCoordinator() {
 	await(func() bool {
-		ask[kmsg.Response](s.w, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: group})
+		ask[kmsg.Response](s.w, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: s.group})
 		return !kerr.IsRetriable(kerr.ErrorForCode(s.describe("").ErrorCode))
 	})
 }

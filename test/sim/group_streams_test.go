@@ -17,7 +17,7 @@ func TestTasksAreActiveOnceAndStreamsGroupsSettle(t *testing.T) {
 		p.knobs.partitions, p.knobs.producers, p.knobs.pause = 3+int(seed%6), 1, 200*time.Millisecond
 		kinds := []string{"kill", "power", "cut"}
 		for _, k := range groupFaults {
-			kinds = append(kinds, k.name)
+			kinds = append(kinds, k.kind)
 		}
 		p.Aim(1500*time.Millisecond, kinds...)
 		o, err := Play(p)
