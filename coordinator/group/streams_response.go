@@ -57,7 +57,7 @@ func (k *streams) statuses(m *consumerMember) (all []msg.StreamsStatus) {
 }
 
 // nextHeartbeat returns how long a member should wait before its next heartbeat (see consumer_pace.go). Tasks go where their state is,
-// not to whoever asks first, so a change takes until the last member has asked. That is soonest if all ask at the same time, and right
+// not to the first member that asks, so a change takes until the last one has. That is soonest if all ask at the same time, and right
 // after a delayed target is due or a silent member expires.
 func (k *streams) nextHeartbeat(c *core, g *group, m *consumerMember) time.Duration {
 	normal, short := c.timesOf(g).heartbeat, k.shortInterval(minWaitingInterval)

@@ -25,8 +25,8 @@ type application struct {
 type testThread struct {
 	id, process string
 	epoch       int32
-	// has are its tasks, and told those that it is changing to.
-	has, told msg.TaskRoles
+	// has are its tasks, and given those that it is changing to.
+	has, given msg.TaskRoles
 	// next is when it was asked to send a heartbeat.
 	next time.Time
 }
@@ -78,12 +78,12 @@ func (a *application) beat(m *testThread) {
 	q := m.heartbeat()
 	switch got, _ := a.handle(q); got {
 	case "yes":
-		m.epoch, m.told, m.next = q.NewEpoch, *q.NewTasks, a.now.Add(q.Interval)
-		if slices.ContainsFunc(taskNames(m.told.Active, m.told.Standby), m.lacks) {
-			m.has, m.next = m.told, a.now
+		m.epoch, m.given, m.next = q.NewEpoch, *q.NewTasks, a.now.Add(q.Interval)
+		if slices.ContainsFunc(taskNames(m.given.Active, m.given.Standby), m.lacks) {
+			m.has, m.next = m.given, a.now
 		}
 	case kerr.FencedMemberEpoch.Message:
-		m.epoch, m.has, m.told = 0, msg.TaskRoles{}, msg.TaskRoles{}
+		m.epoch, m.has, m.given = 0, msg.TaskRoles{}, msg.TaskRoles{}
 	default:
 		a.t.Fatalf("heartbeat of %s: got %s", m.id, got)
 	}
@@ -136,8 +136,8 @@ func (a *application) work(d time.Duration) (paused time.Duration) {
 		if !a.now.Before(m.next) {
 			a.beat(m)
 		}
-		if !reflect.DeepEqual(m.has, m.told) {
-			m.has, m.next = m.told, a.now
+		if !reflect.DeepEqual(m.has, m.given) {
+			m.has, m.next = m.given, a.now
 		}
 	}
 	return paused
@@ -172,10 +172,10 @@ func TestTasksHaveOneRunnerAndOneHolderInEachProcess(t *testing.T) {
 			case n < 10:
 				a.failOver()
 			case n < 20: // the response is lost
-				m.has = m.told
+				m.has = m.given
 				a.handle(m.heartbeat())
 			case n < 45:
-				m.has = m.told
+				m.has = m.given
 			default:
 				a.beat(m)
 			}
