@@ -15,7 +15,8 @@ func (n *Node) openBroker() error {
 	controller := n.adminClient()
 	o := broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.Watch, At: n.actors.system.At,
-		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers, DiskSick: n.diskSick, Activity: n.activity,
+		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers, Activity: n.activity,
+		DiskSick: n.diskSick, Reaches: n.network.announcer.Reaches,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas, AppendBytes: int(budgetsFor(n.o.Memory).publishers),
 	}

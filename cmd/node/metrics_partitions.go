@@ -132,8 +132,9 @@ func (n *Node) sumPartitions() partitionSums {
 			s.health.offline++
 		}
 		if state.ServesAsLeader(n.o.ID, now) {
-			s.addFollowers(view.Members(), state.LogEnd, now)
-			s.addReplication(state, minISR)
+			members := view.Members()
+			s.addFollowers(members, state.LogEnd, now)
+			s.addReplication(state, fullISR(image, id, members), minISR)
 			s.addHeldBack(state)
 		}
 	}
@@ -150,19 +151,34 @@ func (n *Node) sumPartitions() partitionSums {
 	return s
 }
 
-// hasLeader reports whether a partition has a leader, according to its replica on this node or, without one, to the
-// last announcement of a node that is alive.
+// hasLeader reports whether a partition has a leader, according to its replica on this node or, without one that works, to the
+// last announcement of a node that is alive. Without a controller, a dead node is not fenced, but it can't be reached.
 func (n *Node) hasLeader(image *metadata.Image, id msg.TopicPartition) bool {
 	if p, here := n.actors.host.Partition(id); here {
-		return p.View().State().Leader != msg.NoNode
+		if s := p.View().State(); s.Err == nil || s.Leader != msg.NoNode {
+			return s.Leader != msg.NoNode
+		}
 	}
 	leadership, known := n.actors.host.Leadership(id)
-	return known && image.Alive(leadership.Leader)
+	return known && image.Alive(leadership.Leader) && n.network.announcer.Reaches(leadership.Leader)
+}
+
+// fullISR returns the size of a healthy partition's ISR. Neither the replicas that a move adds count, nor the observers of the metadata.
+func fullISR(image *metadata.Image, id msg.TopicPartition, members []msg.Member) (size int) {
+	if t, known := image.TopicByID(id.Topic); known && int(id.Partition) < len(t.Partitions) {
+		return min(len(t.Partitions[id.Partition].Replicas), len(members))
+	}
+	for _, m := range members {
+		if !m.Learner {
+			size++
+		}
+	}
+	return size
 }
 
 // addReplication counts a partition that is led here if it lacks in-sync replicas.
-func (s *partitionSums) addReplication(state *msg.State, minISR int) {
-	if len(state.InSync) < len(state.Replicas) {
+func (s *partitionSums) addReplication(state *msg.State, full, minISR int) {
+	if len(state.InSync) < full {
 		s.underReplicated++
 	}
 	if len(state.InSync) < minISR {

@@ -87,11 +87,20 @@ func (n *Node) awaitLeaders(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for partitions to have leaders: %w", context.Cause(ctx))
 	}
-	if err := n.health().err(); err != nil {
+	if err := n.health().startError(!n.o.Clock.Now().Before(deadline)); err != nil {
 		n.log.Error().Err(err).Msg("serving without some partitions")
 	}
 	n.startup.reachedStage.Store(int32(leadersAwaited))
 	return nil
+}
+
+// startError is err at the end of a start. Unless the wait has timed out, each partition has had a leader. One that has none now is only
+// changing it, as they do when their preferred leader returns.
+func (h health) startError(timedOut bool) error {
+	if !timedOut {
+		h.leaderless = 0
+	}
+	return h.err()
 }
 
 // isSettled reports whether a partition has a leader, has failed, or has left this node.

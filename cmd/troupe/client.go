@@ -24,6 +24,8 @@ type remote struct {
 	bootstrap string
 	timeout   time.Duration
 	asJSON    bool
+	// knownCluster is the cluster's id, if the command has it. Another request for it could go to a node that hangs.
+	knownCluster string
 }
 
 // remoteFlags adds the flags that all client commands share.

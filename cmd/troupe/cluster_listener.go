@@ -41,6 +41,9 @@ const serverIDPath = "/v1/metadata/id"
 
 // clusterID returns the id of the cluster at --bootstrap.
 func (r *remote) clusterID(ctx context.Context) (string, error) {
+	if r.knownCluster != "" {
+		return r.knownCluster, nil
+	}
 	admin, err := r.admin(ctx)
 	if err != nil {
 		return "", err

@@ -36,6 +36,8 @@ type Options struct {
 	Leaders   *leaders.Watch
 	// DiskSick reports whether a node's disk is full or slow, so that its followers may stand still. It may be nil.
 	DiskSick func(msg.NodeID) bool
+	// Reaches reports whether this node can reach another one. If it is nil, there are no others.
+	Reaches func(msg.NodeID) bool
 	// At finds an actor on any node.
 	At msg.Locate
 	// Calls carry records to and from the brokers of other nodes, from metadata.BrokerLevel on.

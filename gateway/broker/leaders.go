@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -27,6 +28,16 @@ func (b *Broker) Leadership(tp msg.TopicPartition) msg.Leadership {
 	}
 	l.Leader = msg.NoNode
 	return l
+}
+
+// WithoutLeader returns what to report of a partition whose leader is gone. Nobody maintains its ISR any more, so the nodes that can't be
+// reached are removed here.
+func (b *Broker) WithoutLeader(last msg.Leadership) msg.Leadership {
+	return msg.Leadership{Leader: msg.NoNode, Epoch: last.Epoch, InSync: slices.DeleteFunc(slices.Clone(last.InSync), b.isUnreachable)}
+}
+
+func (b *Broker) isUnreachable(node msg.NodeID) bool {
+	return node != b.o.Node && b.o.Reaches != nil && !b.o.Reaches(node)
 }
 
 // Controller returns the node of the active controller, which leads the metadata log, or NoNode if it is unknown.

@@ -172,6 +172,9 @@ func (b *Broker) topicInfo(t *metadata.Topic) model.TopicInfo {
 		Partitions: make([]model.PartitionInfo, len(t.Partitions))}
 	for n := range t.Partitions {
 		led := b.Leadership(msg.TopicPartition{Topic: t.ID, Partition: int32(n)})
+		if led.Leader == msg.NoNode || b.isUnreachable(led.Leader) {
+			led = b.WithoutLeader(led)
+		}
 		info.Partitions[n] = model.PartitionInfo{Partition: int32(n), Leader: led.Leader, LeaderEpoch: led.Epoch, InSync: led.InSync}
 		for _, replica := range t.Partitions[n].Replicas {
 			info.Partitions[n].Replicas = append(info.Partitions[n].Replicas, replica.Node)

@@ -29,8 +29,8 @@ func (s *Server) controllerID(image *metadata.Image, listener string) msg.NodeID
 func (s *Server) advertisedLeader(image *metadata.Image, tp msg.TopicPartition, listener string) (msg.Leadership, *kerr.Error) {
 	l := s.Broker.Leadership(tp)
 	if s.hasEnded(l.Leader) {
-		l.Leader = msg.NoNode // clients would try to connect to it, and some would not ask again for seconds
-		return l, kerr.LeaderNotAvailable
+		// Clients would try to connect to it, and some would not ask again for seconds.
+		return s.Broker.WithoutLeader(l), kerr.LeaderNotAvailable
 	}
 	if _, _, ok := s.aliveNodeEndpoint(image, l.Leader, listener); ok {
 		return l, nil
@@ -41,8 +41,7 @@ func (s *Server) advertisedLeader(image *metadata.Image, tp msg.TopicPartition, 
 	} else if _, _, ok := nodeEndpoint(image, l.Leader, listener); ok && s.canReach(l.Leader) {
 		return l, nil // fenced, but its clients may reach it
 	}
-	l.Leader = msg.NoNode
-	return l, missing
+	return s.Broker.WithoutLeader(l), missing
 }
 
 // replicasOf returns the nodes of a partition's replicas, and those of them that are offline: not alive, or without

@@ -119,7 +119,7 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 	reports := make([]report, len(v.Nodes))
 	for i, n := range v.Nodes {
 		if n.State == Alive {
-			asked.Go(func() { reports[i] = requestReport(ctx, client, n.ID, sized) })
+			asked.Go(func() { reports[i] = requestReport(ctx, client, n.ID, sized, NodeTimeout(timeout)) })
 		}
 	}
 	soon, enough := context.WithTimeout(ctx, min(LeaderTimeout, timeout/2))

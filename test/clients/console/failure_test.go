@@ -114,7 +114,7 @@ func TestAPausedNodeHidesNothingOfTheOthers(t *testing.T) {
 	var looks sync.WaitGroup
 	for _, cl := range clients {
 		looks.Go(func() {
-			seen, err := overview.Collect(t.Context(), cl, 10*time.Second)
+			seen, err := overview.Collect(t.Context(), cl, 50*time.Second) // a node has a fifth of it
 			if err != nil {
 				t.Errorf("got error %v, want the state of the cluster", err)
 				return
