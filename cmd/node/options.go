@@ -26,6 +26,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/session"
+	"github.com/troupe/troupe/gateway/ops/doctor"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -91,6 +92,9 @@ type Options struct {
 	// set (OwnConfigs) are not allowed.
 	Static map[string]string
 	Log    zerolog.Logger
+	// SetLogLevel lets operators change the level of Log, and RecentLog has its last lines for a bundle. Both may be nil.
+	SetLogLevel func(zerolog.Level)
+	RecentLog   *doctor.RecentLog
 	// Collectors are added to the metrics that /metrics returns.
 	Collectors []prometheus.Collector
 	// Version and Revision are those of the program.

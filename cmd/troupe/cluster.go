@@ -24,7 +24,8 @@ func (s shell) cluster() *cobra.Command {
 		Args:  holdsCommands,
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(s.clusterStatus(), s.clusterCheck(), s.clusterMove(), s.clusterBalance(), s.clusterRecover())
+	c.AddCommand(s.clusterStatus(), s.clusterCheck(), s.clusterMove(), s.clusterBalance(), s.clusterRecover(), s.clusterDoctor(),
+		s.clusterLogLevel())
 	for _, change := range nodeChanges {
 		c.AddCommand(s.clusterChange(change))
 	}

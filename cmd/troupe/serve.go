@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/doctor"
 )
 
 // stopWithin is how long a node may take to stop after a signal, besides the time for closing its replicas.
@@ -62,6 +63,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	if err != nil {
 		return misuse{err}
 	}
+	// Every part of the node has its own copy of the logger, so only the level of the process can change later.
+	zerolog.SetGlobalLevel(o.Log.GetLevel())
+	o.Log, o.SetLogLevel = o.Log.Level(zerolog.TraceLevel), zerolog.SetGlobalLevel
 	for _, note := range set.fileNotes {
 		o.Log.Info().Str("file", set.file).Msg(note)
 	}
@@ -148,13 +152,14 @@ func quoted(text string) string {
 
 // node converts the settings into options of a node.
 func (s *settings) node(logs io.Writer) (node.Options, error) {
-	log, err := newLog(s.logLevel, s.logFormat, logs)
+	recent := &doctor.RecentLog{}
+	log, err := newLog(s.logLevel, s.logFormat, logs, recent)
 	if err != nil {
 		return node.Options{}, err
 	}
 	s.seeds = input.Split(strings.Join(s.seeds, ","), ",") // also accepts spaces: a:9093, b:9093
 	o := s.options()
-	o.Log = log
+	o.Log, o.RecentLog = log, recent
 	if err := advertiseListeners(o.Kafka, s.advertise); err != nil {
 		return o, err
 	}
@@ -238,11 +243,19 @@ func named(text string) (name, address string) {
 	return "PLAINTEXT", text
 }
 
-// newLog creates the node's logger.
-func newLog(level, format string, w io.Writer) (zerolog.Logger, error) {
+func parseLogLevel(level string) (zerolog.Level, error) {
 	l, err := zerolog.ParseLevel(level)
 	if err != nil || level == "" || l < zerolog.TraceLevel || l > zerolog.ErrorLevel {
-		return zerolog.Nop(), fmt.Errorf("log-level %s: want trace, debug, info, warn or error", level)
+		return l, fmt.Errorf("log-level %s: want trace, debug, info, warn or error", level)
+	}
+	return l, nil
+}
+
+// newLog creates the node's logger. The copies get JSON in every format.
+func newLog(level, format string, w io.Writer, copies ...io.Writer) (zerolog.Logger, error) {
+	l, err := parseLogLevel(level)
+	if err != nil {
+		return zerolog.Nop(), err
 	}
 	f, isFile := w.(*os.File)
 	terminal := isFile && isatty.IsTerminal(f.Fd())
@@ -253,5 +266,5 @@ func newLog(level, format string, w io.Writer) (zerolog.Logger, error) {
 	default:
 		return zerolog.Nop(), fmt.Errorf("log-format %s: want console, json or auto", format)
 	}
-	return zerolog.New(w).Level(l).With().Timestamp().Logger(), nil
+	return zerolog.New(io.MultiWriter(append(copies, w)...)).Level(l).With().Timestamp().Logger(), nil
 }

@@ -22,10 +22,12 @@ import (
 // A broker is identified by its id. Only that broker knows its static configs, so the id of another one is rejected.
 // The empty name means the cluster-wide dynamic defaults, of which only those that are set are returned, as in Kafka.
 //
-// A resource that is named twice is described once.
+// A broker has one logger, root (KIP-412). A resource that is named twice is described once.
 func init() {
 	setAnswerSize(register(1, 4, (*Server).describeConfigs),
-		func(_ *Server, req *kmsg.DescribeConfigsRequest) int { return len(req.Resources) * configsAnswerSize })
+		func(_ *Server, req *kmsg.DescribeConfigsRequest) int {
+			return len(req.Resources)*configsAnswerSize + reportSize(req)
+		})
 }
 
 // maxDescribedBytes bounds the memory for the configs in one response. That is enough for about 25,000 topics.
@@ -68,6 +70,7 @@ func (s *Server) describeConfigs(c *conn.Call, req *kmsg.DescribeConfigsRequest)
 		}
 		resp.Resources = append(resp.Resources, out)
 	}
+	s.addReport(c, req, resp)
 	c.Reply(resp)
 }
 
@@ -87,10 +90,12 @@ func (s *Server) configsOf(t msg.ResourceType, name string) ([]configs.Value, er
 		return configs.Describe(t, s.configs.Node().Group(image, name)), nil
 	case msg.BrokerResource:
 		return s.brokerConfigs(name)
+	case brokerLoggerResource:
+		return s.describeLoggers(name)
 	}
 	return nil,
 		msg.Errorf(kerr.InvalidRequest,
-			"describe the configs of resource type %d: topics (2), brokers (4) and groups (32) have configs here", t)
+			"describe the configs of resource type %d: topics (2), brokers (4), their loggers (8) and groups (32) have configs here", t)
 }
 
 func (s *Server) brokerConfigs(name string) ([]configs.Value, error) {

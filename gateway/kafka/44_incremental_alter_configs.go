@@ -9,16 +9,22 @@ import (
 )
 
 // IncrementalAlterConfigs (44) changes single overrides: set, delete, and for lists append and subtract (KIP-339).
-// Configs that the request does not name remain unchanged.
+// Configs that the request does not name remain unchanged. The broker logger root is the log level of the node that gets the
+// request, until it restarts (KIP-412).
 //
 //	v1    flexible
 func init() { register(0, 1, (*Server).incrementalAlterConfigs) }
 
 func (s *Server) incrementalAlterConfigs(c *conn.Call, req *kmsg.IncrementalAlterConfigsRequest) {
+	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
+	resp.Resources = s.alterLoggers(c, req)
+	if len(req.Resources) == 0 {
+		c.Reply(resp)
+		return
+	}
 	by, byLink := rights.DeadLetterPrincipal(s.Authority, c.Client()), c.Client().IsLink()
 	askController(s, alterTimeout, func() *msg.AlterConfigs { return incrementalAlterConfigsRequest(req, by, byLink) },
 		func(q *msg.AlterConfigs, requestErr error) {
-			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 			for i, r := range req.Resources {
 				err := itemError(requestErr, func() error { return q.Resources[i].Err })
 				out := kmsg.NewIncrementalAlterConfigsResponseResource()

@@ -14,7 +14,7 @@ import (
 // ListConfigResources (74) lists the resources that have configs (KIP-1142).
 //
 //	v0    only client metrics resources, of which there are none here
-//	v1    topics, brokers, groups; an empty list of types means all
+//	v1    topics, brokers, groups; an empty list of types means these; broker loggers if they are named
 func init() { register(0, 1, (*Server).listConfigResources) }
 
 func (s *Server) listConfigResources(c *conn.Call, req *kmsg.ListConfigResourcesRequest) {
@@ -31,7 +31,7 @@ func (s *Server) listConfigResources(c *conn.Call, req *kmsg.ListConfigResources
 			for _, topic := range image.Topics() {
 				add(t, topic.Name)
 			}
-		case msg.BrokerResource:
+		case msg.BrokerResource, brokerLoggerResource:
 			for _, n := range image.Nodes() {
 				add(t, strconv.Itoa(int(n.ID)))
 			}
@@ -49,7 +49,7 @@ func (s *Server) listConfigResources(c *conn.Call, req *kmsg.ListConfigResources
 	c.Reply(resp)
 }
 
-// Kafka's other types of config resources. There are none of them here.
+// Kafka's other types of config resources. There are no client metrics here.
 const (
 	brokerLoggerResource  msg.ResourceType = 8
 	clientMetricsResource msg.ResourceType = 16
@@ -65,7 +65,7 @@ func resourceTypes(req *kmsg.ListConfigResourcesRequest) []msg.ResourceType {
 	var all []msg.ResourceType
 	for _, t := range req.ResourceTypes {
 		kind := msg.ResourceType(t)
-		if kind != brokerLoggerResource && kind != clientMetricsResource && !slices.Contains(all, kind) {
+		if kind != clientMetricsResource && !slices.Contains(all, kind) {
 			all = append(all, kind)
 		}
 	}

@@ -59,6 +59,10 @@ type Options struct {
 	// Expansion is the node's memory for what requests expand to. If nil, the server has 256 MiB of its own.
 	Expansion *budget.Budget
 	Log       zerolog.Logger
+	// SetLogLevel changes the level of Log. If nil, the level is fixed.
+	SetLogLevel func(zerolog.Level)
+	// Report returns the response to model.ReportTag. It may be nil.
+	Report func(withFiles bool) []byte
 	// Random is the source of fetch session ids.
 	Random io.Reader
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.

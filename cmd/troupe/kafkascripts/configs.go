@@ -16,7 +16,7 @@ import (
 )
 
 const configsFlags = "describe alter all entity-type= entity-name= entity-default topic= broker= group= user= client= add-config= " +
-	"add-config-file= delete-config="
+	"add-config-file= delete-config= broker-logger="
 
 // resources has the type of each entity with configs, and the source of its own ones.
 var resources = map[string]struct {
@@ -26,6 +26,8 @@ var resources = map[string]struct {
 	"topic":  {kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig},
 	"broker": {kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig},
 	"group":  {kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig},
+
+	"broker-logger": {kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigSourceDynamicBrokerLoggerConfig},
 }
 
 // entity is what kafka-configs applies to. Without a name it is the default of its kind, or else all of that kind.
@@ -35,7 +37,7 @@ type entity struct {
 }
 
 func (c *call) readEntity() (e entity, err error) {
-	kinds := []string{"topic", "broker", "group", "user", "client"}
+	kinds := []string{"topic", "broker", "group", "user", "client", "broker-logger"}
 	if e.kind, err = c.oneOf(append(kinds, "entity-type")...); err != nil {
 		return e, err
 	}

@@ -1,0 +1,65 @@
+package node
+
+import (
+	"encoding/json"
+	"fmt"
+	"runtime/pprof"
+	"strings"
+
+	"github.com/prometheus/common/expfmt"
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/doctor"
+)
+
+// maxBundledSeries is how many series of each metric a bundle has.
+const maxBundledSeries = 300
+
+// doctorReport returns the node's doctor.Report as JSON.
+func (n *Node) doctorReport(withFiles bool) []byte {
+	status := n.ownStatus()
+	r := doctor.Report{
+		Health:  adminapi.Health{Sick: status.Sick.Causes(), ClockUnconfirmed: status.ClockUnconfirmed, Corrupt: status.Corrupt},
+		Machine: doctor.ThisMachine(), Version: n.o.Version, LogLevel: max(n.log.GetLevel(), zerolog.GlobalLevel()).String(),
+		Memory: n.o.Memory, ActivePartitions: len(n.actors.host.InUse()), ClockAhead: n.monitor.ClockAhead(), Seeds: n.o.Seeds,
+	}
+	if n.o.TLS != nil {
+		r.CertificateExpires = n.o.TLS.Expires()
+	}
+	if n.directories != nil { // a simulation has none
+		for _, d := range n.directories.Status() {
+			r.Directories = append(r.Directories,
+				doctor.Directory{Path: d.Path, FileSystem: doctor.FileSystem(d.Path), Free: d.Free, Total: d.Total})
+		}
+	}
+	if withFiles {
+		r.Files = n.bundledFiles()
+	}
+	text, _ := json.Marshal(r) // it has nothing that could fail
+	return text
+}
+
+func (n *Node) bundledFiles() map[string]string {
+	var metrics, stacks strings.Builder // writes to these don't fail
+	families, err := n.registry.Gather()
+	if err != nil {
+		fmt.Fprintf(&metrics, "# incomplete: %q\n", err)
+	}
+	for _, f := range families {
+		if len(f.Metric) > maxBundledSeries {
+			fmt.Fprintf(&metrics, "# the first %d of %d series\n", maxBundledSeries, len(f.Metric))
+			f.Metric = f.Metric[:maxBundledSeries]
+		}
+		_, _ = expfmt.MetricFamilyToText(&metrics, f)
+	}
+	files := map[string]string{"metrics.txt": metrics.String()}
+	if n.o.RecentLog != nil {
+		files["log.jsonl"] = n.o.RecentLog.Redacted()
+	}
+	if n.o.Pprof {
+		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // this format has no arguments of calls
+		files["goroutines.txt"] = stacks.String()
+	}
+	return files
+}

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/overview"
+)
+
+type nodeLogLevel struct {
+	Node  int32  `json:"node"`
+	Level string `json:"level"`
+}
+
+func (s shell) clusterLogLevel() *cobra.Command {
+	var r remote
+	var only []string
+	c := &cobra.Command{
+		Use:   "log-level [LEVEL]",
+		Short: "Show or change the log level of running nodes",
+		Long:  "LEVEL is trace, debug, info, warn or error. It lasts until the node restarts, and needs no controller.",
+		Args:  arguments(cobra.MaximumNArgs(1)),
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		level := strings.ToLower(strings.Join(args, ""))
+		if _, err := parseLogLevel(level); len(args) > 0 && err != nil {
+			return misuse{err}
+		}
+		cl, err := r.connect(c.Context())
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		nodes, err := r.chooseNodes(c.Context(), cl, only)
+		if err != nil {
+			return err
+		}
+		levels, rows := []nodeLogLevel{}, [][]string{{"NODE", "LEVEL"}}
+		var failed error
+		for _, n := range nodes {
+			if now, err := r.applyLogLevel(c.Context(), cl, n, level); err != nil {
+				failed = errors.Join(failed, fmt.Errorf("the log level of node %d: %w", n.ID, err))
+			} else {
+				levels, rows = append(levels, nodeLogLevel{n.ID, now}), append(rows, []string{fmt.Sprint(n.ID), now})
+			}
+		}
+		if r.asJSON {
+			return errors.Join(printJSON(c.OutOrStdout(), levels), failed)
+		}
+		return errors.Join(table(c.OutOrStdout(), rows), failed)
+	}
+	s.remoteFlags(c, &r)
+	c.Flags().StringSliceVar(&only, "node", nil, "only these nodes, `ID,…`")
+	return c
+}
+
+// chooseNodes returns the nodes with these ids, or all if there are none.
+func (r *remote) chooseNodes(ctx context.Context, cl *kgo.Client, ids []string) ([]overview.Node, error) {
+	v, err := overview.Collect(ctx, cl, r.timeout)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		if !slices.ContainsFunc(v.Nodes, func(n overview.Node) bool { return fmt.Sprint(n.ID) == id }) {
+			return nil, fmt.Errorf("there is no node %q; `troupe cluster status` lists them", id)
+		}
+	}
+	return slices.DeleteFunc(v.Nodes, func(n overview.Node) bool { return len(ids) > 0 && !slices.Contains(ids, fmt.Sprint(n.ID)) }), nil
+}
+
+// applyLogLevel sets a level unless it is "", and returns the one in force.
+func (r *remote) applyLogLevel(ctx context.Context, cl *kgo.Client, n overview.Node, level string) (string, error) {
+	if n.State != overview.Alive {
+		return "", fmt.Errorf("%s; start it with --log-level", n.State)
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	if level == "" {
+		return kafkaclient.LogLevel(ctx, cl, n.ID)
+	}
+	return level, kafkaclient.SetLogLevel(ctx, cl, n.ID, level)
+}

@@ -1,0 +1,164 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe/troupe/gateway/ops/overview"
+)
+
+// safeReplicas is the smallest number of nodes, racks or replicas of which a majority survives the loss of one.
+const safeReplicas = 3
+
+func (all *findings) checkNodes(e *Examination) {
+	if len(e.cluster.Nodes) < safeReplicas {
+		all.add(Problem, "nodes", "with fewer than three nodes, the cluster does not survive the loss of one", "add nodes with --seeds")
+	}
+	if e.cluster.Unled {
+		all.add(Problem, "nodes", "no leader of the metadata log responds",
+			"start the nodes that are down; if they are lost, see `troupe cluster recover --help`")
+	}
+	for _, n := range e.cluster.Nodes {
+		if n.State != overview.Alive {
+			all.add(Problem, "nodes", fmt.Sprintf("%s at %s, and not examined", n.State, n.Address),
+				"start or decommission the node; if it runs, check the network and --kafka-advertise", n.ID)
+		}
+		if host, _, _ := net.SplitHostPort(n.Address); host == "localhost" || net.ParseIP(host).IsLoopback() {
+			all.add(Warning, "listeners", "other machines can't reach the advertised host "+host, "set --kafka and --kafka-advertise", n.ID)
+		}
+		if len(n.OpenListeners) > 0 {
+			all.add(Problem, "listeners", "open without authentication: "+strings.Join(n.OpenListeners, ", "),
+				"enforce ACLs, and use --tls with --peer-tls require; see docs/securing.md", n.ID)
+		}
+		for _, dir := range n.OfflineDirectories {
+			all.add(Problem, "disks", dir+" is offline", "repair or replace the disk, and restart the node", n.ID)
+		}
+	}
+	hosts := nodesBy(e.nodes, reported(func(r *Report) string { return r.Host }))
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
+		if len(hosts[host]) > 1 {
+			all.add(Warning, "nodes", "these share the host name "+host, "run each node on its own machine", hosts[host]...)
+		}
+	}
+}
+
+func (all *findings) checkRacks(c *overview.Cluster) {
+	racks := map[string]bool{}
+	for _, n := range c.Nodes {
+		racks[n.Rack] = true
+		if n.Rack == "" {
+			all.add(Warning, "racks", "no rack is set, so replicas are not spread over zones", "give each node its zone as --rack", n.ID)
+		}
+	}
+	remedy := "run `troupe cluster balance`, and give these topics three replicas"
+	if len(racks) < safeReplicas {
+		remedy = "spread the nodes over three zones; see docs/regions.md"
+	}
+	if len(racks) == 1 && !racks[""] {
+		all.add(Warning, "racks", "all nodes are in one rack", remedy)
+	}
+	for _, risk := range c.RackRisks {
+		lost := risk.Topics
+		if risk.Metadata {
+			lost = append([]string{"__cluster_metadata"}, lost...)
+		}
+		all.add(Warning, "racks", fmt.Sprintf("the loss of rack %q would stop %s", risk.Rack, listed(lost)), remedy)
+	}
+}
+
+func (all *findings) checkReplication(e *Examination) {
+	var leaderless, behind, few, strict []string
+	for _, t := range e.cluster.Topics {
+		minISR, _ := strconv.Atoi(e.topics[*t.Topic]["min.insync.replicas"])
+		for _, p := range t.Partitions {
+			if p.Leader < 0 {
+				leaderless = append(leaderless, *t.Topic)
+			} else if len(p.ISR) < len(p.Replicas) {
+				behind = append(behind, *t.Topic)
+			}
+			if len(p.Replicas) < safeReplicas {
+				few = append(few, *t.Topic)
+			} else if minISR >= len(p.Replicas) {
+				strict = append(strict, *t.Topic)
+			}
+		}
+	}
+	add := func(severity, text string, topics []string, remedy string) {
+		if len(topics) > 0 {
+			all.add(severity, "replication", text+listed(topics), remedy)
+		}
+	}
+	add(Problem, "partitions without a leader in ", leaderless, "start the nodes with their replicas; see docs/failures.md")
+	add(Warning, "replicas out of sync in ", behind, "`troupe partition describe TOPIC` shows their lag and its cause")
+	add(Problem, "a replication factor below 3 in ", few, "name three nodes in `troupe cluster move TOPIC:PARTITION --to`")
+	add(Warning, "acks=all fails while any replica is down in ", strict, "run `troupe topic alter TOPIC --set min.insync.replicas=2`")
+}
+
+func (all *findings) checkQueues(e *Examination) {
+	const key = "errors.deadletterqueue.topic.name"
+	var dropping []string
+	for group, configs := range e.shareGroups {
+		if configs[key] == "" {
+			dropping = append(dropping, group)
+		}
+	}
+	if len(dropping) > 0 {
+		all.add(Warning, "queues", "records that keep failing are dropped in "+listed(dropping),
+			"run `troupe group alter GROUP --set "+key+"=TOPIC`")
+	}
+}
+
+// isIndividual reports whether a broker config is expected to differ between nodes.
+func isIndividual(key string) bool {
+	return strings.HasSuffix(key, "listeners") || strings.HasSuffix(key, ".location") ||
+		slices.Contains([]string{"node.id", "broker.id", "broker.rack", "log.dir", "log.dirs", "metadata.log.dir"}, key)
+}
+
+func (all *findings) checkDifferences(nodes []*node) {
+	compare := func(name, remedy string, value func(*node) (string, bool)) (differs bool) {
+		var variants []string
+		for text, ids := range nodesBy(nodes, value) {
+			variants = append(variants, fmt.Sprintf("%q on %v", text, ids))
+		}
+		if len(variants) > 1 {
+			all.add(Warning, "configs", name+" differs: "+listed(variants), remedy)
+		}
+		return len(variants) > 1
+	}
+	mixed := compare("the version", "finish the rolling upgrade", reported(func(r *Report) string { return r.Version })) ||
+		slices.ContainsFunc(nodes, func(n *node) bool { return n.report == nil })
+	keys := map[string]string{}
+	for _, n := range nodes {
+		maps.Copy(keys, n.configs)
+	}
+	for _, key := range slices.DeleteFunc(slices.Sorted(maps.Keys(keys)), isIndividual) {
+		compare(key, "set the same value on all nodes, or a failover changes the behaviour", func(n *node) (string, bool) {
+			value, set := n.configs[key]
+			return value, set || !mixed // another release may not know the config
+		})
+	}
+}
+
+// nodesBy groups the ids of those nodes that have a value.
+func nodesBy(nodes []*node, value func(*node) (string, bool)) map[string][]int32 {
+	groups := map[string][]int32{}
+	for _, n := range nodes {
+		if text, known := value(n); known {
+			groups[text] = append(groups[text], n.id)
+		}
+	}
+	return groups
+}
+
+func reported(field func(*Report) string) func(*node) (string, bool) {
+	return func(n *node) (string, bool) {
+		if n.report == nil {
+			return "", false
+		}
+		return field(n.report), field(n.report) != ""
+	}
+}

@@ -1,0 +1,122 @@
+package doctor
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/gateway/auth"
+)
+
+// These are from docs/production.md and the alert rules.
+const (
+	clockTolerance    = time.Second
+	renewalPeriod     = 14 * 24 * time.Hour
+	leastMemory       = 1 << 30
+	filesPerPartition = 16
+	filesForClients   = 4096
+)
+
+func (all *findings) checkSecurity(n *node) {
+	if auth.ModeIn(n.configs) != auth.On {
+		all.add(Warning, "security", "ACLs are not enforced", "follow docs/securing.md up to `troupe acl mode on`", n.id)
+	} else if n.configs["authorizer.max.staleness.ms"] == "0" {
+		all.add(Warning, "security", "a node that is cut off keeps granting withdrawn access", "set authorizer.max.staleness.ms", n.id)
+	}
+	if n.configs["sasl.oauthbearer.unsecured.tokens"] == "true" {
+		all.add(Problem, "security", "anybody can authenticate with an unsigned token", "remove sasl.oauthbearer.unsecured.tokens", n.id)
+	}
+	for entry := range strings.SplitSeq(n.configs["listener.security.protocol.map"], ",") {
+		if name, protocol, ok := strings.Cut(entry, ":"); ok && !auth.Protocol(protocol).TLS() {
+			all.add(Warning, "listeners", "the Kafka listener "+name+" has no TLS", "use SSL or SASL_SSL; see docs/tls.md", n.id)
+		}
+	}
+}
+
+func (all *findings) checkCertificate(n *node, now time.Time) {
+	const remedy = "replace the files of --tls, which needs no restart; see docs/tls.md"
+	switch end := n.report.CertificateExpires.UTC(); {
+	case end.IsZero():
+		all.add(Warning, "certificates", "there is no certificate", "create one with `troupe cert`, and give it with --tls", n.id)
+	case end.Before(now):
+		all.add(Problem, "certificates", "the certificate or its CA has expired on "+end.Format(time.DateOnly), remedy, n.id)
+	case end.Before(now.Add(renewalPeriod)):
+		all.add(Warning, "certificates", "the certificate or its CA expires on "+end.Format(time.DateOnly), remedy, n.id)
+	}
+}
+
+func (all *findings) checkConfigs(n *node, nodes int) {
+	warnIf := func(holds bool, text, remedy string) {
+		if holds {
+			all.add(Warning, "configs", text, remedy, n.id)
+		}
+	}
+	warnIf(n.configs["auto.create.topics.enable"] == "true", "a misspelled name creates a topic", "set auto.create.topics.enable=false")
+	warnIf(nodes > safeReplicas && n.configs["balancer.dead.node.timeout.ms"] == "-1",
+		"the replicas of a dead node are not re-created", "set balancer.dead.node.timeout.ms")
+	rate, _ := strconv.ParseInt(n.configs["follower.replication.throttled.rate"], 10, 64)
+	warnIf(nodes > 1 && (rate <= 0 || rate == math.MaxInt64), "moves are not throttled",
+		"set follower.replication.throttled.rate to the bytes per second that disks and network can spare")
+	if r := n.report; r != nil {
+		warnIf(nodes > 1 && len(r.Seeds) == 0, "with an empty disk, the node would found a cluster of its own", "give it --seeds")
+		warnIf(r.LogLevel == "debug" || r.LogLevel == "trace", "the log level is "+r.LogLevel, "run `troupe cluster log-level info`")
+	}
+}
+
+func (all *findings) checkClock(n *node) {
+	r, severity := n.report, Warning
+	if slices.Contains(r.Sick, "wrong_clock") {
+		severity = Problem
+	}
+	if off := r.ClockAhead.Abs(); off > clockTolerance {
+		all.add(severity, "clocks", fmt.Sprintf("the clock is %s off the others", off.Round(time.Second)), "synchronize it with NTP", n.id)
+	}
+	if r.ClockUnconfirmed {
+		all.add(Problem, "clocks", "no majority agrees on the time, so retention by age and delayed delivery are suspended",
+			"synchronize the clocks, or start the nodes that are down", n.id)
+	}
+}
+
+func (all *findings) checkDisks(n *node) {
+	const move, free = "put --data on a volume with ext4 or XFS", "shorten the retention of large topics, or enlarge the disk"
+	r := n.report
+	for _, d := range r.Directories {
+		switch d.FileSystem {
+		case "ext4", "XFS", "":
+		case "tmpfs", "ramfs", "overlayfs":
+			all.add(Problem, "disks", d.Path+" is on "+d.FileSystem+", and is lost with a reboot or its container", move, n.id)
+		default:
+			all.add(Warning, "disks", d.Path+" is on "+d.FileSystem+", where durability is not tested", move, n.id)
+		}
+		if d.Free >= 0 && d.Free < d.Total/10 {
+			all.add(Problem, "disks", fmt.Sprintf("%d%% of the disk of %s is free", 100*d.Free/d.Total, d.Path), free, n.id)
+		}
+	}
+	if slices.Contains(r.Sick, "full_disk") {
+		all.add(Problem, "disks", "a disk is full", free, n.id)
+	}
+	if slices.Contains(r.Sick, "slow_disk") {
+		all.add(Problem, "disks", "a disk is slow or hangs", "check the device", n.id)
+	}
+	if r.Corrupt {
+		all.add(Problem, "disks", "a corrupt log is not repaired", "run `troupe log verify` there; see docs/corruption.md", n.id)
+	}
+	var major, minor int
+	if _, err := fmt.Sscanf(r.Linux, "%d.%d", &major, &minor); err != nil || major < 5 || major == 5 && minor < 8 {
+		all.add(Warning, "disks", "the system syncs files one by one, which is slower", "use Linux 5.8 or later", n.id)
+	}
+}
+
+func (all *findings) checkLimits(n *node) {
+	r := n.report
+	if want := uint64(filesPerPartition*r.ActivePartitions + filesForClients); r.OpenFiles > 0 && r.OpenFiles < want {
+		all.add(Warning, "limits", fmt.Sprintf("the process may open %d files, and should have %d", r.OpenFiles, want),
+			"raise LimitNOFILE of the service, or `ulimit -Hn`", n.id)
+	}
+	if r.Memory > 0 && r.Memory < leastMemory {
+		all.add(Warning, "limits", fmt.Sprintf("the process has %d MiB of memory", r.Memory>>20), "give it at least 1 GiB", n.id)
+	}
+}

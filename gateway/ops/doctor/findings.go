@@ -1,0 +1,75 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// The severities of findings. A problem endangers records, availability or security. A warning may be a deliberate choice.
+const (
+	Problem = "problem"
+	Warning = "warning"
+)
+
+// Finding is a deviation from the production checklist.
+type Finding struct {
+	Severity string `json:"severity"`
+	Check    string `json:"check"`
+	// Nodes is empty for a finding about the whole cluster.
+	Nodes  []int32 `json:"nodes,omitempty"`
+	Text   string  `json:"text"`
+	Remedy string  `json:"remedy"`
+}
+
+// findings collects the results of checks.
+type findings []Finding
+
+// add merges a finding with the same one of other nodes.
+func (all *findings) add(severity, check, text, remedy string, nodes ...int32) {
+	if i := slices.IndexFunc(*all, func(f Finding) bool { return f.Text == text }); i >= 0 {
+		(*all)[i].Nodes = append((*all)[i].Nodes, nodes...)
+		return
+	}
+	*all = append(*all, Finding{severity, check, nodes, text, remedy})
+}
+
+// Findings runs all checks. Problems come first.
+func (e *Examination) Findings() []Finding {
+	f := findings{}
+	if e.cluster == nil {
+		f.add(Problem, "nodes", e.unreachable.Error(), "start a majority of the nodes; /readyz of each names what it waits for")
+		return f
+	}
+	for _, gap := range e.gaps {
+		f.add(Problem, "incomplete", gap.Error(), "run this again with DescribeConfigs on the cluster, topics and groups, once all nodes "+
+			"run this release")
+	}
+	f.checkNodes(e)
+	f.checkRacks(e.cluster)
+	f.checkReplication(e)
+	f.checkQueues(e)
+	f.checkDifferences(e.nodes)
+	for _, n := range e.nodes {
+		f.checkSecurity(n)
+		f.checkConfigs(n, len(e.cluster.Nodes))
+		if n.report != nil {
+			f.checkClock(n)
+			f.checkDisks(n)
+			f.checkLimits(n)
+			f.checkCertificate(n, e.at)
+		}
+	}
+	slices.SortStableFunc(f, func(a, b Finding) int { return strings.Compare(a.Severity+a.Check, b.Severity+b.Check) })
+	return f
+}
+
+// listed names the first few.
+func listed(names []string) string {
+	const shown = 5
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,41 @@
+package doctor
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/gateway/ops/adminapi"
+)
+
+// Report is what a node knows of itself beyond its configs.
+type Report struct {
+	adminapi.Health
+	Machine
+	Version  string `json:"version"`
+	LogLevel string `json:"log_level"`
+	// Memory is what the process may use in bytes, or 0 if that is unknown.
+	Memory           int64 `json:"memory"`
+	ActivePartitions int   `json:"active_partitions"`
+	// ClockAhead is relative to the median of the nodes.
+	ClockAhead time.Duration `json:"clock_ahead_ns"`
+	// CertificateExpires is zero without TLS.
+	CertificateExpires time.Time   `json:"certificate_expires,omitzero"`
+	Seeds              []string    `json:"seeds"`
+	Directories        []Directory `json:"directories"`
+	// Files are for a bundle, by name. They are sent only on request.
+	Files map[string]string `json:"files,omitempty"`
+}
+
+// Machine describes where a node runs. What is unknown is zero.
+type Machine struct {
+	Host      string `json:"host"`
+	Linux     string `json:"linux"`
+	OpenFiles uint64 `json:"open_files_limit"`
+}
+
+// Directory is a data directory. Sizes are those of its disk in bytes, or -1.
+type Directory struct {
+	Path       string `json:"path"`
+	FileSystem string `json:"file_system"`
+	Free       int64  `json:"free"`
+	Total      int64  `json:"total"`
+}
