@@ -142,6 +142,9 @@ func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 			t.Errorf("%s uses only the metrics %v", path, names)
 		}
 		for _, name := range names {
+			if name == "up" { // Prometheus adds it
+				continue
+			}
 			if strings.HasPrefix(name, "troupe_delay_") { // test/delays checks these, on a node with a staging topic
 				continue
 			}

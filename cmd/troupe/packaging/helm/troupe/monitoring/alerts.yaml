@@ -1,11 +1,49 @@
 groups:
   - name: troupe
     rules:
-      - alert: TroupePartitionsOffline
-        expr: max by (job, namespace) (troupe_partitions_offline) > 0
+      # A dead node has no metrics. A target counts as a node if it had them within a day, or if its job is named troupe.
+      - alert: TroupeClusterDown
+        expr: >-
+          group by (job, namespace) (last_over_time(troupe_node_start_seconds[1d]) or up{job="troupe"})
+          unless on (job, namespace) troupe_node_start_seconds
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#all-nodes-are-down
+          summary: "No node of {{ $labels.job }} responds"
+          description: All nodes are down, or Prometheus can't scrape them. No other alert about this cluster works meanwhile.
+      - alert: TroupeNodeDown
+        expr: up == 0 and (last_over_time(troupe_node_start_seconds[1d]) or up{job="troupe"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-lost-node
+          summary: "{{ $labels.instance }} does not respond"
+          description: Its process has exited or hangs, or Prometheus can't scrape it. The end of its log has the reason for an exit.
+      - alert: TroupeNodeNotStarting
+        expr: troupe_node_start_seconds == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-node-does-not-start-or-keeps-exiting
+          summary: "{{ $labels.instance }} runs, but has not finished its start"
+          description: Its `/readyz` names what it waits for.
+      - alert: TroupeNodeRestartsOften
+        expr: changes(process_start_time_seconds[15m]) > 4 and last_over_time(troupe_node_start_seconds[15m])
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-node-does-not-start-or-keeps-exiting
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes"
+          description: Exit code 3 means a failed disk, and 137 usually too little memory.
+      # A node that is cut off sees no leaders. Its count is used only if no node is in touch with a controller.
+      - alert: TroupePartitionsOffline
+        expr: >-
+          (max by (job, namespace) (troupe_partitions_offline and troupe_controller_lease_age_seconds < 6 and troupe_node_start_seconds > 0)
+          or max by (job, namespace) (troupe_partitions_offline)) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-partition-has-lost-its-quorum
           summary: "{{ $value }} partitions have no leader, and nobody can use them"
           description: Most of their replicas are on nodes that are down or cut off. `troupe cluster status` names these.
       - alert: TroupePartitionsRefuseWrites
@@ -13,6 +51,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#replicas-are-out-of-sync
           summary: "{{ $value }} partitions on {{ $labels.instance }} reject acks=all"
           description: The ISR is smaller than min.insync.replicas. `troupe partition describe` shows why.
       - alert: TroupePartitionsFailed
@@ -20,12 +59,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#corruption
           summary: "{{ $value }} partitions on {{ $labels.instance }} can't be served"
           description: Their logs are probably corrupt. `/readyz` of the node names one, with the error.
       - alert: TroupeAssertionFailed
         expr: troupe_actors_assertions_failed_total > 0
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-failed-assertion
           summary: "A bug has stopped {{ $value }} actors on {{ $labels.instance }}"
           description: Save the node's log lines with "assertion failed" for a bug report, and restart the node.
       - alert: TroupeNoController
@@ -33,12 +74,14 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#the-metadata-has-lost-its-quorum
           summary: "{{ $value }} nodes are the active controller, instead of one"
           description: Without one, topics can't be changed, and no node can start. Most voters of the metadata log are down or cut off.
       - alert: TroupeDiskFailed
         expr: troupe_directory_online == 0
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-failed-disk
           summary: "The data directory {{ $labels.directory }} of {{ $labels.instance }} has failed"
           description: Its replicas are offline until the disk is repaired or replaced, and the node is restarted.
       - alert: TroupeNodeSick
@@ -46,6 +89,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-sick-node
           summary: "{{ $labels.instance }} is sick: {{ $labels.cause }}"
           description: Healthy replicas lead its partitions. Synchronize its clock, free disk space or check the disk. It recovers by itself.
       - alert: TroupeClockUnconfirmed
@@ -53,6 +97,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-wrong-clock
           summary: "{{ $labels.instance }} finds no majority of nodes that agrees on the time"
           description: Retention by age and delayed delivery are suspended. Synchronize the clocks, or start the nodes that are down.
       - alert: TroupeLogCorrupt
@@ -60,19 +105,22 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#corruption
           summary: "{{ $labels.instance }} has {{ $value }} corrupt logs that are not repaired"
           description: Start the nodes with their other replicas. `troupe log verify` names the partitions.
       - alert: TroupeLogRepaired
         expr: increase(troupe_partitions_repairs_total[1h]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/corruption.md#repair
           summary: "{{ $labels.instance }} had a corrupt log"
           description: The log is intact again. Check the node's disks and memory.
       - alert: TroupeDiskAlmostFull
-        expr: troupe_directory_free_bytes >= 0 and troupe_directory_free_bytes / troupe_directory_total_bytes < 0.1
+        expr: troupe_directory_free_bytes / troupe_directory_total_bytes < 0.1 and troupe_directory_free_bytes >= 0
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-full-disk
           summary: "{{ $value | humanizePercentage }} of the disk of {{ $labels.directory }} on {{ $labels.instance }} are free"
           description: Once it is full, producers are rejected. Shorten the retention of large topics, or enlarge the disk.
       - alert: TroupeDiskFullInADay
@@ -80,6 +128,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-full-disk
           summary: "The disk of {{ $labels.directory }} on {{ $labels.instance }} will be full within a day"
           description: Shorten the retention of large topics, enlarge the disk, or add a node.
       - alert: TroupeKeyIndexAlmostFull
@@ -87,6 +136,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/conditional-writes.md#the-key-index
           summary: "The key indexes on {{ $labels.instance }} have {{ $value | humanizePercentage }} of the keys that they may have"
           description: At the limit, new keys are rejected. Add a node, or raise conditional.writes.max.keys.per.node and --memory.
       - alert: TroupeNodesFenced
@@ -94,6 +144,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-lost-node
           summary: "{{ $value }} nodes have stopped, or are unreachable"
           description: The others do their work. Start them again before another one fails.
       - alert: TroupeReplicasOutOfSync
@@ -101,13 +152,15 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#replicas-are-out-of-sync
           summary: "{{ $value }} partitions led by {{ $labels.instance }} have replicas that are not in sync"
           description: A node is down or can't keep up. `troupe partition describe` shows the lag of each replica, and its cause.
       - alert: TroupeLinkDown
-        expr: troupe_link_up == 0
+        expr: troupe_link_relayed == 1 or (troupe_link_up == 0 unless on (job, namespace) troupe_cluster_nodes_fenced > 0)
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#network-partitions
           summary: "{{ $labels.instance }} has no connection to node {{ $labels.peer }}"
           description: If that node runs, the network between the two is broken, and a third node relays their data.
       - alert: TroupeSlowDisk
@@ -115,12 +168,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-slow-or-hung-disk
           summary: "A sync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}"
           description: Producers with acks=all wait for the disks of a majority.
       - alert: TroupeCertificateExpires
         expr: troupe_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tls.md#renew-a-certificate
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: Replace the files. The node uses them without a restart.
       - alert: TroupeMemoryShort
@@ -128,6 +183,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/production.md#memory
           summary: "{{ $labels.instance }} has too little memory"
           description: Garbage collection takes much of the processor's time. Raise the memory limit.
       - alert: TroupeTransactionsNotEnding
@@ -135,24 +191,28 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/consumer-lag.md#transactions-that-block-consumers
           summary: "{{ $value }} partitions have not confirmed the end of a transaction"
           description: Consumers with read_committed wait there. The partitions have no leader, or their nodes are cut off.
       - alert: TroupeQueueDropsRecords
         expr: increase(troupe_share_dropped_total[15m]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queues.md#dead-letters
           summary: "Share groups on {{ $labels.instance }} have dropped {{ $value | humanize }} records"
           description: They were rejected or failed too often, without a dead-letter topic. `troupe group describe` shows the count of a group.
       - alert: TroupeQueueRecordsExpireSoon
         expr: troupe_share_expiring_records > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queue-backlogs.md#deleted-jobs
           summary: "Retention is about to delete {{ $value | humanize }} records that share groups have not finished"
           description: Raise the retention of their topics, or add workers. `troupe group why` shows the records of a group.
       - alert: TroupeQueueLosesRecords
         expr: increase(troupe_share_lost_total[15m]) > 0
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queue-backlogs.md#deleted-jobs
           summary: "{{ $value | humanize }} records were deleted before share groups had finished them"
           description: Retention or DeleteRecords has removed them. `troupe group describe` shows the count of a group.
       - alert: TroupeDeadLettersNotWritten
@@ -160,12 +220,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queues.md#dead-letters
           summary: "{{ $labels.instance }} can't write the dead letters of a share group"
           description: Their records stay unfinished. The node's log names the group, and `troupe group why` the cause.
       - alert: TroupeCompactionFails
         expr: increase(troupe_cleaner_failures_total[1h]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/topics.md#what-compaction-costs
           summary: "Compaction has failed on {{ $labels.instance }}"
           description: The logs are kept, and grow. The node's log has the reason.
       - alert: TroupeTooManyConnections
@@ -173,6 +235,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/storage.md#open-files
           summary: "{{ $labels.instance }} rejects Kafka clients, as too many are connected"
           description: The limit follows from the files that the process may open, and from max.connections.
       - alert: TroupeClusterLinkBehind
@@ -182,6 +245,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/links.md#monitoring
           summary: "The cluster link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source"
           description: A failover would lose the records of that time. `troupe link status` shows the lag of each topic.
       - alert: TroupeClusterLinkTopicsFailed
@@ -189,6 +253,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/links.md#when-a-topic-fails
           summary: "The cluster link {{ $labels.link }} has stopped copying {{ $value }} topics"
           description: They stay behind until you act, and so may the offsets of all groups. `troupe link status` shows the reasons.
       - alert: TroupeClusterLinkProblems
@@ -196,12 +261,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/links.md#monitoring
           summary: "The cluster link {{ $labels.link }} has problems that keep it from advancing"
           description: The source may be unreachable, or the link's user may lack a permission. `troupe link status` names the problems.
       - alert: TroupeClusterLinkSourceWritten
         expr: count by (job, namespace, link) (max by (job, namespace, link, topic) (troupe_cluster_link_source_written) == 1)
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/link-runbook.md#clients-that-were-not-moved
           summary: "The source of the cluster link {{ $labels.link }} takes writes in {{ $value }} topics that have failed over"
           description: The two clusters diverge. Stop the producers in the source, and run `troupe link failback`.
       - alert: TroupeClusterLinkPaused
@@ -209,6 +276,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/link-runbook.md#switchover
           summary: "The cluster link {{ $labels.link }} has been paused for over an hour"
           description: A failover would lose all records since then. Run `troupe link resume`, or finish an interrupted switchover.
       - alert: TroupeDelayedRecordsOverdue
@@ -219,5 +287,6 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/delays.md#operate-it
           summary: "The records of the staging topic {{ $labels.topic }} are not delivered on time"
           description: None is lost. The log of the partition's leader has the cause, and `troupe topic delayed` lists the records.

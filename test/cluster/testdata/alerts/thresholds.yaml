@@ -1,0 +1,75 @@
+# Each job has one fault, which begins so that the delay of its alert is over in minute 65, and ends after that minute.
+rule_files: [../../../../cmd/troupe/packaging/helm/troupe/monitoring/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'troupe_node_start_seconds{job="NodeNotStarting"}', values: 1x54 0x10 1x60}
+      - {series: 'troupe_partitions_offline{job="PartitionsOffline"}', values: 0x63 1x1 0x60}
+      - {series: 'troupe_partitions_under_min_isr{job="PartitionsRefuseWrites"}', values: 0x62 1x2 0x60}
+      - {series: 'troupe_partitions_failed{job="PartitionsFailed"}', values: 0x63 1x1 0x60}
+      - {series: 'troupe_actors_assertions_failed_total{job="AssertionFailed"}', values: 0x64 1x0 0x60}
+      - {series: 'troupe_controller_leads{job="NoController"}', values: 1x62 0x2 1x60}
+      - {series: 'troupe_directory_online{job="DiskFailed"}', values: 1x64 0x0 1x60}
+      - {series: 'troupe_node_sick{job="NodeSick"}', values: 0x63 1x1 0x60}
+      - {series: 'troupe_node_clock_unconfirmed{job="ClockUnconfirmed"}', values: 0x62 1x2 0x60}
+      - {series: 'troupe_partitions_corrupt{job="LogCorrupt"}', values: 0x59 1x5 0x60}
+      - {series: 'troupe_partitions_repairs_total{job="LogRepaired"}', values: 0x64 1+1x0 1x60}
+      - {series: 'troupe_key_index_keys{job="KeyIndexAlmostFull"}', values: 90x59 91x5 90x60}
+      - {series: 'troupe_key_index_max_keys{job="KeyIndexAlmostFull"}', values: 100x59 100x5 100x60}
+      - {series: 'troupe_cluster_nodes_fenced{job="NodesFenced"}', values: 0x59 1x5 0x60}
+      - {series: 'troupe_partitions_under_replicated{job="ReplicasOutOfSync"}', values: 0x49 1x15 0x60}
+      - {series: 'troupe_link_up{job="LinkDown"}', values: 1x59 0x5 1x60}
+      - {series: 'troupe_wal_sync_seconds_total{job="SlowDisk"}', values: 0x54 1+1x10 11x60}
+      - {series: 'troupe_wal_syncs_total{job="SlowDisk"}', values: 0x54 1+1x10 11x60}
+      - {series: 'troupe_tls_certificate_expiry_timestamp_seconds{job="CertificateExpires"}', values: 1300000x64 1200000x0 1300000x60}
+      - {series: 'troupe_memory_short{job="MemoryShort"}', values: 0x54 1x10 0x60}
+      - {series: 'troupe_transactions_missing_markers{job="TransactionsNotEnding"}', values: 0x59 1x5 0x60}
+      - {series: 'troupe_share_dropped_total{job="QueueDropsRecords"}', values: 0x64 1+1x0 1x60}
+      - {series: 'troupe_share_expiring_records{job="QueueRecordsExpireSoon"}', values: 0x64 1x0 0x60}
+      - {series: 'troupe_share_lost_total{job="QueueLosesRecords"}', values: 0x64 1+1x0 1x60}
+      - {series: 'troupe_share_dead_letter_failures_total{job="DeadLettersNotWritten"}', values: 0x59 1+1x5 6x60}
+      - {series: 'troupe_cleaner_failures_total{job="CompactionFails"}', values: 0x64 1+1x0 1x60}
+      - {series: 'troupe_kafka_connections_refused_total{job="TooManyConnections"}', values: 0x59 1+1x5 6x60}
+      - {series: 'troupe_cluster_link_lag_seconds{job="ClusterLinkBehind"}', values: 60x59 61x5 60x60}
+      - {series: 'troupe_cluster_link_failed{job="ClusterLinkTopicsFailed"}', values: 0x63 1x1 0x60}
+      - {series: 'troupe_cluster_link_problems{job="ClusterLinkProblems"}', values: 0x59 1x5 0x60}
+      - {series: 'troupe_cluster_link_source_written{job="ClusterLinkSourceWritten"}', values: 0x64 1x0 0x60}
+      - {series: 'troupe_cluster_link_paused{job="ClusterLinkPaused"}', values: 0x4 1x60 0x60}
+      - {series: 'troupe_delay_overdue_seconds{job="DelayedRecordsOverdue"}', values: 60x59 61x5 60x60}
+    promql_expr_test:
+      - {eval_time: 64m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+      - eval_time: 65m
+        expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="NodeNotStarting", alertname="TroupeNodeNotStarting"}', value: 1}
+          - {labels: '{job="PartitionsOffline", alertname="TroupePartitionsOffline"}', value: 1}
+          - {labels: '{job="PartitionsRefuseWrites", alertname="TroupePartitionsRefuseWrites"}', value: 1}
+          - {labels: '{job="PartitionsFailed", alertname="TroupePartitionsFailed"}', value: 1}
+          - {labels: '{job="AssertionFailed", alertname="TroupeAssertionFailed"}', value: 1}
+          - {labels: '{job="NoController", alertname="TroupeNoController"}', value: 1}
+          - {labels: '{job="DiskFailed", alertname="TroupeDiskFailed"}', value: 1}
+          - {labels: '{job="NodeSick", alertname="TroupeNodeSick"}', value: 1}
+          - {labels: '{job="ClockUnconfirmed", alertname="TroupeClockUnconfirmed"}', value: 1}
+          - {labels: '{job="LogCorrupt", alertname="TroupeLogCorrupt"}', value: 1}
+          - {labels: '{job="LogRepaired", alertname="TroupeLogRepaired"}', value: 1}
+          - {labels: '{job="KeyIndexAlmostFull", alertname="TroupeKeyIndexAlmostFull"}', value: 1}
+          - {labels: '{job="NodesFenced", alertname="TroupeNodesFenced"}', value: 1}
+          - {labels: '{job="ReplicasOutOfSync", alertname="TroupeReplicasOutOfSync"}', value: 1}
+          - {labels: '{job="LinkDown", alertname="TroupeLinkDown"}', value: 1}
+          - {labels: '{job="SlowDisk", alertname="TroupeSlowDisk"}', value: 1}
+          - {labels: '{job="CertificateExpires", alertname="TroupeCertificateExpires"}', value: 1}
+          - {labels: '{job="MemoryShort", alertname="TroupeMemoryShort"}', value: 1}
+          - {labels: '{job="TransactionsNotEnding", alertname="TroupeTransactionsNotEnding"}', value: 1}
+          - {labels: '{job="QueueDropsRecords", alertname="TroupeQueueDropsRecords"}', value: 1}
+          - {labels: '{job="QueueRecordsExpireSoon", alertname="TroupeQueueRecordsExpireSoon"}', value: 1}
+          - {labels: '{job="QueueLosesRecords", alertname="TroupeQueueLosesRecords"}', value: 1}
+          - {labels: '{job="DeadLettersNotWritten", alertname="TroupeDeadLettersNotWritten"}', value: 1}
+          - {labels: '{job="CompactionFails", alertname="TroupeCompactionFails"}', value: 1}
+          - {labels: '{job="TooManyConnections", alertname="TroupeTooManyConnections"}', value: 1}
+          - {labels: '{job="ClusterLinkBehind", alertname="TroupeClusterLinkBehind"}', value: 1}
+          - {labels: '{job="ClusterLinkTopicsFailed", alertname="TroupeClusterLinkTopicsFailed"}', value: 1}
+          - {labels: '{job="ClusterLinkProblems", alertname="TroupeClusterLinkProblems"}', value: 1}
+          - {labels: '{job="ClusterLinkSourceWritten", alertname="TroupeClusterLinkSourceWritten"}', value: 1}
+          - {labels: '{job="ClusterLinkPaused", alertname="TroupeClusterLinkPaused"}', value: 1}
+          - {labels: '{job="DelayedRecordsOverdue", alertname="TroupeDelayedRecordsOverdue"}', value: 1}
+      - {eval_time: 126m, expr: ALERTS, exp_samples: []}
