@@ -26,7 +26,7 @@ type prometheus struct {
 // hurried shortens the delays and windows of rules to seconds. The tests in testdata/alerts check the real ones.
 func hurried(rules string) string {
 	rules = regexp.MustCompile(`for: \d+[mh]`).ReplaceAllString(rules, "for: 2s")
-	return regexp.MustCompile(`\[\d+[mh]]`).ReplaceAllString(rules, "[30s]")
+	return regexp.MustCompile(`\[(\d+m|1h)]`).ReplaceAllString(rules, "[30s]")
 }
 
 func startPrometheus(t *testing.T, rules string, nodes []*Node) *prometheus {

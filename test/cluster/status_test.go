@@ -32,8 +32,12 @@ func (d diskUse) plus(e diskUse) diskUse {
 	return diskUse{d.logs + e.logs, d.least + e.least, d.most + e.most}
 }
 
+// unreported is how far the size of a log may be behind. Raft's own entries are counted only with the next record, and the records of
+// these tests are larger than this.
+const unreported = 2 << 10
+
 func (d diskUse) check(what string, got int64) error {
-	if got < d.least || got > d.most {
+	if got < d.least-int64(d.logs)*unreported || got > d.most {
 		return fmt.Errorf("%s: got %d bytes, want %d to %d as on the disk", what, got, d.least, d.most)
 	}
 	return nil
