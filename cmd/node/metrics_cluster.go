@@ -131,11 +131,15 @@ func (c linkCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	image := c.n.image.Load()
 	for _, p := range c.n.network.links.Peers() {
+		other, registered := image.Node(p.Node)
+		if !registered && !p.Up && c.n.startup.isUpToDate() {
+			continue // it was decommissioned, and has connected once more to learn that
+		}
 		peer := strconv.Itoa(int(p.Node))
 		linkMetrics.collect(to, &p, peer)
 		_, relayed := c.n.network.relay.Via(p.Node)
 		to <- prometheus.MustNewConstMetric(linkRelayedDesc, gauge, boolValue(relayed), peer)
-		if other, registered := image.Node(p.Node); registered { // before that its rack is not known
+		if registered { // before that its rack is not known
 			crosses := c.n.o.Rack != "" && other.Rack != "" && other.Rack != c.n.o.Rack
 			rack := strings.ToValidUTF8(other.Rack, "?")
 			to <- prometheus.MustNewConstMetric(linkSentDesc, counter, float64(p.Sent), peer, rack, strconv.FormatBool(crosses))
