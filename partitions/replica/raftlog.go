@@ -27,13 +27,13 @@ func (l raftLogger) Panic(v ...any)                   { panic("raft: " + fmt.Spr
 func (l raftLogger) Panicf(format string, v ...any)   { panic("raft: " + fmt.Sprintf(format, v...)) }
 
 func (l raftLogger) line(level zerolog.Level, v []any) {
-	if l.GetLevel() <= level {
-		l.WithLevel(level).Msg("raft: " + fmt.Sprint(v...))
+	if event := l.WithLevel(level); event.Enabled() {
+		event.Msg("raft: " + fmt.Sprint(v...))
 	}
 }
 
 func (l raftLogger) linef(level zerolog.Level, format string, v []any) {
-	if l.GetLevel() <= level {
-		l.WithLevel(level).Msg("raft: " + fmt.Sprintf(format, v...))
+	if event := l.WithLevel(level); event.Enabled() {
+		event.Msg("raft: " + fmt.Sprintf(format, v...))
 	}
 }
