@@ -25,6 +25,7 @@ type Patcher struct {
 	// patched has the files that were written to, and where the last patch of each has ended.
 	patched map[*segment]point
 	stored  string // the content of corruptFile
+	failing bool   // the last attempt to write it has failed, which was logged
 }
 
 // Hole is a run of entries in one segment that begins with a corrupt one.
@@ -140,11 +141,13 @@ func (p *Patcher) store(places string) {
 		l.SyncLater(new(l.state)) // ends the journal's record of an idle log, which the next start would not open
 		err = replaceFile(l.store.disk, path, []byte(places), l.dir)
 	}
-	if err != nil {
+	switch {
+	case ignoreMissing(err) == nil: // every recovery finds a missing directory by itself
+		p.stored, p.failing = places, false
+	case !p.failing:
+		p.failing = true
 		l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not record where the log is corrupt; it is tried again")
-		return
 	}
-	p.stored = places
 }
 
 // spanIn returns the span of a file, or nil.
