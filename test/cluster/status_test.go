@@ -100,14 +100,19 @@ func (m *monitored) checkReports() error {
 			all.check(fmt.Sprint("the console's node ", n.ID), page.Nodes[i].Bytes))
 	}
 	for i, topic := range topics {
-		var use diskUse
+		var use, largest diskUse // the command goes by the leaders, and the console by the largest replicas
 		for number, p := range m.admin.partitions(m.t, topic.Topic) {
+			var replicas []diskUse
+			for _, n := range running {
+				replicas = append(replicas, n.onDisk(fmt.Sprint(topic.ID, "-", number)))
+			}
+			largest = largest.plus(slices.MaxFunc(replicas, func(a, b diskUse) int { return cmp.Compare(a.most, b.most) }))
 			if p.Leader > 0 {
 				use = use.plus(m.Node(p.Leader).onDisk(fmt.Sprint(topic.ID, "-", number)))
 			}
 		}
 		first = cmp.Or(first, use.check("the list's "+topic.Topic, topic.Bytes),
-			use.check("the console's "+topic.Topic, pageTopics[i].Bytes))
+			largest.check("the console's "+topic.Topic, pageTopics[i].Bytes))
 	}
 	return first
 }
