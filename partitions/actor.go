@@ -408,6 +408,9 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 			// Only room on the disk is lost, and the next round tries again.
 			c.Log().Warn().Err(err).Int64("below", rd.DropBelow).Msg("files that retention has freed could not be deleted")
 		}
+		if r.published.LogStart >= rd.DropBelow && r.published.Err == nil && !r.showsIdle() {
+			r.showLog() // the log start was published earlier, and without traffic no other view would have the new size
+		}
 	}
 	return nil
 }
