@@ -28,7 +28,7 @@ func (s shell) clusterStatus() *cobra.Command {
 			"are under-replicated (a replica is not in the ISR), the moves in progress, and what would not survive the loss of a rack.\n" +
 			"A node is alive, does not respond (no answer), or is fenced, which means that it has missed its heartbeats. It\n" +
 			"is draining or leaving after `troupe cluster drain` or `decommission`. Nodes with a wrong clock, or a full or slow\n" +
-			"disk, are named as sick. A node has a fifth of --timeout to respond, and at least 3 s.",
+			"disk, are named as sick.",
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -37,14 +36,8 @@ func (o *operator) partialView(ctx context.Context, client *kgo.Client) (*cluste
 // lookAtChanges adds whether nodes are sick, draining or leaving, which only the HTTP endpoint reports. If it can't be
 // reached, that is left out.
 func (o *operator) lookAtChanges(ctx context.Context, v *clusterView) {
-	limit := overview.NodeTimeout(o.timeout)
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	o.knownCluster = v.ID
 	nodes, err := o.api().Nodes(ctx)
-	if err != nil && ctx.Err() != nil {
-		o.listener.chosen, err = false, fmt.Errorf("%s did not respond within %s; name another node with --operator", o.http, limit)
-	}
 	if err != nil {
 		o.listener.chosen = o.listener.chosen && o.listener.failed == nil // a watch looks for the listener again
 		v.HealthUnknown = err.Error()

@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,14 +11,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/http/console"
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/gateway/ops/overview"
-	"github.com/troupe/troupe/test/long"
 )
 
 // diskUse is the size of some logs. It is a range, since the zeros allocated at the end of a file look like those that end a record.
@@ -160,19 +157,4 @@ func TestStatusOfTheLastNodeHasNoDeadOneInAnISR(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-func TestStatusDoesNotSpendItsTimeoutOnAHungNode(t *testing.T) {
-	long.Test(t)
-	t.Parallel()
-	c := Start(t, Direct(), Nodes(2), Room(0)) // one of two is never fenced
-	adm := admin(t, c)
-	await(t, "the client knows both nodes", func() bool { return len(adm.brokers(t)) == 2 })
-	c.Node(2).Pause()
-	ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
-	defer cancel()
-	seen, err := overview.Collect(ctx, adm.raw, 50*time.Second)
-	if err != nil || ctx.Err() != nil || seen.Nodes[len(seen.Nodes)-1].State == overview.Alive {
-		t.Errorf("got %+v, %v, %v; want node 2 without a response, before the timeout", seen, err, ctx.Err())
-	}
 }

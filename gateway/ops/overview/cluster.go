@@ -105,9 +105,7 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 		return nil, err
 	}
 	var sized []kmsg.DescribeLogDirsRequestTopic // nil means all
-	first := NodeTimeout(timeout)
 	if known.Topics != nil {
-		first = timeout // all requests are cheap
 		v.Topics, sized = known.Topics, append([]kmsg.DescribeLogDirsRequestTopic{}, known.Moving...)
 	} else if err := v.lookAtPartitions(ctx, source); err != nil {
 		return nil, err
@@ -121,7 +119,7 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 	reports := make([]report, len(v.Nodes))
 	for i, n := range v.Nodes {
 		if n.State == Alive {
-			asked.Go(func() { reports[i] = requestReport(ctx, client, n.ID, sized, first) })
+			asked.Go(func() { reports[i] = requestReport(ctx, client, n.ID, sized) })
 		}
 	}
 	soon, enough := context.WithTimeout(ctx, min(LeaderTimeout, timeout/2))

@@ -31,14 +31,14 @@ func openListenersIn(configs map[string]string) []string {
 	return open
 }
 
-// requestOpenListeners returns a node's listeners that other machines can use without authentication. It returns none if the client
-// may not see its configs.
-func requestOpenListeners(ctx context.Context, node kmsg.Requestor, id int32) ([]string, error) {
+// requestOpenListeners returns a node's listeners that other machines can use without authentication. It returns none if the node does
+// not respond, or if the client may not see its configs.
+func requestOpenListeners(ctx context.Context, node kmsg.Requestor, id int32) []string {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(id)}}
 	resp, err := req.RequestWith(ctx, node)
 	if err != nil {
-		return nil, err
+		return nil
 	}
 	configs := map[string]string{}
 	for _, r := range resp.Resources {
@@ -48,5 +48,5 @@ func requestOpenListeners(ctx context.Context, node kmsg.Requestor, id int32) ([
 			}
 		}
 	}
-	return openListenersIn(configs), nil
+	return openListenersIn(configs)
 }

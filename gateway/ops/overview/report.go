@@ -3,7 +3,6 @@ package overview
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,27 +15,14 @@ type report struct {
 	openListeners []string
 }
 
-// NodeTimeout returns the part of a timeout within which a node has to respond to a cheap request. A process that hangs accepts
-// connections, and must not delay the news of that.
-func NodeTimeout(timeout time.Duration) time.Duration {
-	return min(timeout, max(timeout/5, 3*time.Second))
-}
-
-// requestReport waits for the first response for at most the given time. The sizes of many partitions may take longer.
-func requestReport(ctx context.Context, client *kgo.Client, id int32, topics []kmsg.DescribeLogDirsRequestTopic,
-	first time.Duration) (r report) {
+func requestReport(ctx context.Context, client *kgo.Client, id int32, topics []kmsg.DescribeLogDirsRequestTopic) report {
 	node := nodeRequestor{client.Broker(int(id))}
-	soon, cancel := context.WithTimeout(ctx, first)
-	defer cancel()
-	var err error
-	if r.openListeners, err = requestOpenListeners(soon, node, id); err == nil {
-		r.dirs, err = (&kmsg.DescribeLogDirsRequest{Topics: topics}).RequestWith(ctx, node)
-	}
+	dirs, err := (&kmsg.DescribeLogDirsRequest{Topics: topics}).RequestWith(ctx, node)
 	if err != nil {
 		client.ForceMetadataRefresh() // the node may have another address by the next time
 		return report{}
 	}
-	return r
+	return report{dirs, requestOpenListeners(ctx, node, id)}
 }
 
 // addReport completes a node that is not fenced. One that denies the request has responded, and is alive.
