@@ -38,7 +38,7 @@ func TestUnderReplicatedPartitionsAreCounted(t *testing.T) {
 		under, underMin int
 	}{{3, 2, 0, 0}, {2, 2, 1, 0}, {1, 2, 1, 1}, {3, 4, 0, 1}} {
 		var s partitionSums
-		s.addReplication(&msg.State{Replicas: all, InSync: all[:c.inSync]}, c.minISR)
+		s.addReplication(&msg.State{Replicas: all, InSync: all[:c.inSync]}, len(all), c.minISR)
 		if s.underReplicated != c.under || s.underMinISR != c.underMin {
 			t.Errorf("%d of 3 in sync with min.insync.replicas=%d: %+v", c.inSync, c.minISR, s)
 		}
