@@ -190,17 +190,26 @@ func (a *taskAssignor) assignActive(tasks []*task) {
 func (a *taskAssignor) assignStandbys(tasks []*task) {
 	standbys := min(a.config.standbys, len(a.processes)-1)
 	quota := (a.assigned + standbys*len(tasks) + len(a.workers) - 1) / len(a.workers)
-	for _, t := range tasks {
+	keep := func(t *task, warm ...*worker) {
 		for len(t.holders) <= standbys {
 			fewest := a.sharedTags(t, a.chooseProcess(t))
-			i := slices.IndexFunc(t.warm, func(w *worker) bool {
+			i := slices.IndexFunc(warm, func(w *worker) bool {
 				return w.load < quota && !t.isIn(w.process) && a.sharedTags(t, w.process) <= fewest
 			})
 			if i < 0 {
 				break
 			}
-			t.giveTo(t.warm[i])
+			t.giveTo(warm[i])
 		}
+	}
+	// Tasks that move come first: a new instance can't hold their standbys, so the others must still have room for them.
+	for _, t := range tasks {
+		if t.ran != nil && t.ran != t.holders[0] {
+			keep(t, t.ran)
+		}
+	}
+	for _, t := range tasks {
+		keep(t, t.warm...)
 	}
 	for _, t := range tasks {
 		for len(t.holders) <= standbys {

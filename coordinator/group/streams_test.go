@@ -231,6 +231,27 @@ func TestTasksOfAMemberThatLeavesGoToTheirStandbys(t *testing.T) {
 	}
 }
 
+func TestANewInstanceGetsItsShareOfTheStandbys(t *testing.T) {
+	a := newApplication(t, 1)
+	a.topic("in", 60)
+	a.topic("log", 60)
+	a.start("x", "x")
+	a.start("y", "y")
+	a.work(time.Minute)
+	before, z := a.runners(), a.start("z", "z")
+	a.work(time.Minute)
+	for _, m := range a.threads {
+		if got := len(taskNames(m.has.Standby)); got < 19 || got > 21 {
+			t.Errorf("%s has %d standbys, want 19 to 21", m.id, got)
+		}
+	}
+	for _, task := range taskNames(z.has.Active) {
+		if m := before[task]; task[0] == '0' && m.lacks(task) {
+			t.Errorf("%s has the standbys %v, want %s, which it ran", m.id, m.has.Standby, task)
+		}
+	}
+}
+
 func TestStandbysAreInAnotherZone(t *testing.T) {
 	a := newApplication(t, 1)
 	for _, process := range []string{"a1", "a2", "a3", "b1"} {
