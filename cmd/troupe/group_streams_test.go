@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -9,9 +10,11 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
+func TestCommandsConsoleAndMetricsShowAStreamsGroup(t *testing.T) {
 	kafka, operator, nats := serveNode(t)
-	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
+	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
+	defer cancel()
+	test := &txnTest{T: t, ctx: ctx, env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
 	test.admin = kadm.NewClient(test.connect())
 	test.want("", "topic create orders -p 1", "created")
 	test.want("", "group alter app --set streams.initial.rebalance.delay.ms=0 --set streams.assignment.interval.ms=0", "altered")
@@ -51,4 +54,9 @@ func TestCommandsAndConsoleShowAStreamsGroup(t *testing.T) {
 		}
 		c.Close()
 	}
+
+	// The group has no offsets in clicks, which counts because of the member's tasks. Joining again renews its session.
+	join()
+	const clicks, orders = `{group="app",topic="clicks"} `, `{group="app",topic="orders"} `
+	test.awaitMetrics("group_lag_records"+clicks+"5", "group_lag_seconds"+clicks+".*[1-9].*", "group_lag_records"+orders+"0")
 }
