@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/wal/objects"
@@ -19,6 +20,8 @@ const (
 	markerInterval     = time.Minute
 	markerRetry        = 20 * time.Millisecond
 	markerLongestRetry = 5 * time.Second
+	// verifiedPollInterval is how soon a node notices that an upload has missed the marker. It costs no request.
+	verifiedPollInterval = time.Second
 	// storeTimeout is how long a start waits for a store that does not respond.
 	storeTimeout = 10 * time.Second
 )
@@ -45,12 +48,21 @@ func (n *Node) watchStore(retry time.Duration) {
 		image := n.image.Load()
 		err := n.checkStore(n.lifetime.running, image)
 		n.noteStore(err)
-		pause, next := retry, min(2*retry, markerLongestRetry)
 		if err == nil && n.storeIsReported(image) {
-			pause, next = markerInterval, markerRetry
+			n.objects.scheduleCheck(n.o.Clock, markerInterval, func() { n.watchStore(markerRetry) })
+			return
 		}
-		n.o.Clock.AfterFunc(pause, func() { n.watchStore(next) })
+		n.o.Clock.AfterFunc(retry, func() { n.watchStore(min(2*retry, markerLongestRetry)) })
 	})
+}
+
+// scheduleCheck calls check after the pause, or soon after an upload has missed the marker: only a check makes the store usable again.
+func (s *objectStore) scheduleCheck(c clock.Clock, pause time.Duration, check func()) {
+	if pause <= 0 || !s.bound.Verified() {
+		check()
+		return
+	}
+	c.AfterFunc(verifiedPollInterval, func() { s.scheduleCheck(c, pause-verifiedPollInterval, check) })
 }
 
 func (n *Node) noteStore(err error) {

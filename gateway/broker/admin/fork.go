@@ -88,6 +88,9 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		return nil, err
 	}
 	topic := describeFork(image, source, &q)
+	if err := checkUntieredFork(image, &q); err != nil {
+		return nil, err
+	}
 	warnings := append(c.warnOfCopiedSource(image, source, &q), warnOfDelays(image, &q)...)
 	if err := c.create(topic, true); err != nil || q.ValidateOnly && q.atPresent() {
 		return &ForkedTopic{Warnings: warnings}, err
