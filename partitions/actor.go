@@ -289,7 +289,7 @@ func (r *replicaActor) durable(c *actors.Context, s *synced) {
 		r.fail(c, fmt.Errorf("syncing the log: %w", err))
 	}
 	r.core.Durable(n)
-	r.core.StampSynced(c.Now())
+	r.core.StampSynced(r.emptyView.now())
 }
 
 // Idle proposes all waiting requests in as few frames as possible, and does what the core wants done.

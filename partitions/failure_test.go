@@ -218,7 +218,7 @@ func TestSyncReportsOfClosedLogAreIgnored(t *testing.T) {
 		}
 		core.Written()
 	}
-	r := &replicaActor{core: core, synced: newSynced(stoppedTarget{})}
+	r := &replicaActor{core: core, synced: newSynced(stoppedTarget{}), emptyView: view{now: time.Now}}
 	old := newSynced(stoppedTarget{})
 	old.report(nil)
 	if r.durable(nil, old); core.HasReady() {

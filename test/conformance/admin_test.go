@@ -122,9 +122,18 @@ func TestDescribeClusterTellsEndpointTypesApart(t *testing.T) {
 	}
 }
 
+func TestEachNodeIsListedAsABrokerLogger(t *testing.T) {
+	req := version(1, kmsg.NewPtrListConfigResourcesRequest())
+	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeBrokerLogger)}
+	got := ask[*kmsg.ListConfigResourcesResponse](dial(t, process.Start(t).Bootstrap), req).ConfigResources
+	if len(got) != 1 || got[0].Name != "1" {
+		t.Errorf("got resources %+v, want node 1", got)
+	}
+}
+
 func TestResourcesWithoutConfigs(t *testing.T) {
 	w := dial(t, process.Start(t).Bootstrap)
-	for kind, want := range map[int8]*kerr.Error{8: nil, 16: nil, 99: kerr.UnsupportedVersion} {
+	for kind, want := range map[int8]*kerr.Error{16: nil, 99: kerr.UnsupportedVersion} {
 		req := version(1, kmsg.NewPtrListConfigResourcesRequest())
 		req.ResourceTypes = []int8{kind}
 		resp := ask[*kmsg.ListConfigResourcesResponse](w, req)
