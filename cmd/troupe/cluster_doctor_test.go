@@ -74,7 +74,7 @@ func TestDoctorShowsEachUserWhatIsPermittedAndBundlesNoSecret(t *testing.T) {
 	ann("cluster doctor --bundle DIR/denied", "incomplete")
 	expectParts(t, unpacked(t, dir+"/denied"), "not node-1/")
 	admin("acl add ann describe-configs --cluster", "not exit")
-	ann("cluster doctor --bundle DIR/part", "need Alter on the cluster")
+	ann("cluster doctor --bundle DIR/part", "need Alter on the cluster", "topics were examined")
 	expectParts(t, unpacked(t, dir+"/part"), "node-1/report.json", "not log.jsonl", "not metrics.txt")
 
 	n.cmd.Process.Kill()

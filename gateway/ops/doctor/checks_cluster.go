@@ -14,6 +14,20 @@ import (
 // safeReplicas is the smallest number of nodes, racks or replicas of which a majority survives the loss of one.
 const safeReplicas = 3
 
+// checkHiddenTopics only warns, since a topic that is created during the examination looks the same.
+func (all *findings) checkHiddenTopics(e *Examination) {
+	total := 0
+	for _, n := range e.nodes {
+		if n.report != nil {
+			total = max(total, n.report.Topics)
+		}
+	}
+	if seen := len(e.cluster.Topics); seen < total {
+		all.add(Warning, "incomplete", fmt.Sprintf("only %d of %d topics were examined", seen, total),
+			"run this again with Describe and DescribeConfigs on all topics and groups")
+	}
+}
+
 func (all *findings) checkNodes(e *Examination) {
 	if len(e.cluster.Nodes) < safeReplicas {
 		all.add(Problem, "nodes", "with fewer than three nodes, the cluster does not survive the loss of one", "add nodes with --seeds")

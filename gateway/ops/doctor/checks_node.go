@@ -104,6 +104,9 @@ func (all *findings) checkDisks(n *node) {
 	if r.Corrupt {
 		all.add(Problem, "disks", "a corrupt log is not repaired", "run `troupe log verify` there; see docs/corruption.md", n.id)
 	}
+	if r.ObjectStoreFailing {
+		all.add(Problem, "disks", "the object store is missing or fails", "run `troupe storage check` with the node's --object-store", n.id)
+	}
 	var major, minor int
 	if _, err := fmt.Sscanf(r.Linux, "%d.%d", &major, &minor); err != nil || major < 5 || major == 5 && minor < 8 {
 		all.add(Warning, "disks", "the system syncs files one by one, which is slower", "use Linux 5.8 or later", n.id)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -158,11 +159,14 @@ func describeAll(ctx context.Context, broker kmsg.Requestor, kind kmsg.ConfigRes
 	return all, first
 }
 
+// secretURL matches all of a value in which a URL has a user or a query. Either can be a credential.
+var secretURL = regexp.MustCompile(`(?s)^.*://.*[@?].*$`)
+
 func valuesOf(configs []kmsg.DescribeConfigsResponseResourceConfig) map[string]string {
 	values := map[string]string{}
 	for _, c := range configs {
 		if c.Value != nil && !c.IsSensitive {
-			values[c.Name] = *c.Value
+			values[c.Name] = secretURL.ReplaceAllString(*c.Value, "(redacted)")
 		}
 	}
 	return values

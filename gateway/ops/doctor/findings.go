@@ -45,6 +45,7 @@ func (e *Examination) Findings() []Finding {
 		f.add(Problem, "incomplete", gap.Error(), "run this again with DescribeConfigs on the cluster, topics and groups, once all nodes "+
 			"run this release")
 	}
+	f.checkHiddenTopics(e)
 	f.checkNodes(e)
 	f.checkRacks(e.cluster)
 	f.checkReplication(e)

@@ -33,6 +33,20 @@ func soundCluster() *Examination {
 	return e
 }
 
+func TestURLsThatMayHoldCredentialsAreRedacted(t *testing.T) {
+	for value, want := range map[string]string{
+		"https://a.test/t,https://ann:secret@b.test/t": "(redacted)",
+		"https://secret@a.test/keys":                   "(redacted)",
+		"https://a.test/keys?key=secret":               "(redacted)",
+		"A://a:9092,B://b:9092":                        "A://a:9092,B://b:9092",
+		"User:ann@a.test":                              "User:ann@a.test",
+	} {
+		if got := valuesOf([]kmsg.DescribeConfigsResponseResourceConfig{{Name: "x", Value: &value}})["x"]; got != want {
+			t.Errorf("%s: got %q, want %q", value, got, want)
+		}
+	}
+}
+
 func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 	var e *Examination
 	var r *Report
@@ -50,6 +64,8 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"problem nodes [1] fenced":               func() { e.cluster.Nodes[1].State = overview.Fenced },
 		"warning nodes [0 1] these share":        func() { r.Host = "n0" },
 		"problem incomplete []":                  func() { e.nodes[1].report, e.gaps = nil, []error{errors.New("an old release")} },
+		"warning incomplete [] only 1 of 2":      func() { r.Topics = 2 },
+		"problem disks [1] the object store":     func() { r.ObjectStoreFailing = true },
 		"warning racks [1] no rack":              func() { e.cluster.Nodes[1].Rack = "" },
 		"warning racks [] the loss":              func() { e.cluster.RackRisks = []overview.RackRisk{{Rack: "a", Metadata: true}} },
 		"problem replication [] partitions":      func() { p.Leader = -1 },

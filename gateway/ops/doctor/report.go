@@ -21,6 +21,9 @@ type Report struct {
 	CertificateExpires time.Time   `json:"certificate_expires,omitzero"`
 	Seeds              []string    `json:"seeds"`
 	Directories        []Directory `json:"directories"`
+	// Topics counts those of the cluster, also if the user may not describe them.
+	Topics             int  `json:"topics"`
+	ObjectStoreFailing bool `json:"object_store_failing"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
 }
