@@ -149,15 +149,6 @@ func newProduceRequest(topic kadm.TopicID, records int) kmsg.Request {
 	return req
 }
 
-func newFetchRequest(topic kadm.TopicID, offset int64) kmsg.Request {
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.PartitionMaxBytes = offset, 1<<20
-	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = 17, 500, 1, 50<<20, -1
-	req.Topics = []kmsg.FetchRequestTopic{{TopicID: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	return req
-}
-
 // costMeter measures what requests cost some nodes together.
 type costMeter struct {
 	nodes  []*Node
