@@ -27,16 +27,14 @@ const (
 // Nodes are killed one after the other while publishers and group members work, over each protocol. All acknowledged
 // messages are in the log, once and in order by key, and the members have handled all of them in that order.
 //
-// TROUPE_FAULT_MINUTES makes it longer.
+// TROUPE_FAULT_MINUTES makes it longer. It runs alone: under the race detector, nodes beside other saturated clusters miss their heartbeats.
 func TestClientsLoseNothingWhenNodesDie(t *testing.T) {
 	long.Test(t)
-	t.Parallel()
 	for name, url := range map[string]func(*cluster.Cluster) string{
 		"nats":  (*cluster.Cluster).NATS,
 		"kafka": func(c *cluster.Cluster) string { return "kafka://" + strings.Join(c.Bootstrap(), ",") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			c := cluster.Start(t, cluster.Nodes(3), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"))
 			killNodesUnderClients(t, c, url(c))
 		})

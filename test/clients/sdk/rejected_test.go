@@ -90,7 +90,7 @@ func onlyGuiltyMessagesOfARejectedBatchFail(t *testing.T, w *world) {
 func aTransactionSplitsBatchesThatAreTooLarge(_ *testing.T, w *world) {
 	c := w.connect()
 	topic := w.pickyTopic(c)
-	p := client.NewTransactionalPublisher(c, topic)
+	p := client.NewTransactionalPublisher(c, topic, client.TransactionTimeout(5*patience))
 	var committed []int
 	for round := range 4 {
 		tx := w.begin(p)
