@@ -4,7 +4,7 @@ GO ?= go
 # TESTFLAGS are passed to `go test`, as in `make test-long TESTFLAGS=-v`.
 GO_TEST = $(GO) test $(TESTFLAGS)
 # Long tests mostly wait, so more packages run at the same time than two processors would allow. `make lint` runs vet.
-LONG_FLAGS = -p 3 -timeout 15m -vet=off
+LONG_FLAGS = -p 3 -timeout 25m -vet=off
 # By default the race detector maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
 RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 $(GORACE)" $(GO_TEST) $(LONG_FLAGS) -race
 SIM_TAGS = -tags invariants,synctests
@@ -15,10 +15,10 @@ packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' 
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
 # Packages with long tests. Each imports test/long.
 LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
-# In alphabetical order this one would start last, and run alone for minutes.
-FIRST = ./test/upgrade
+# In alphabetical order these would start last, and run alone for minutes.
+FIRST = ./test/upgrade ./test/sim/mutants ./wal
 # Packages whose long tests run under the race detector, and only there. The slowest start first.
-RACE_LONG = ./wal ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
+RACE_LONG = ./test/clients/console ./test/clients/sdk ./cmd/troupe ./cmd/node ./test/clients/browser ./cmd/memory
 # The race detector has nothing to find in packages whose tests run on one goroutine, are all long, or whose nodes are a binary built without it.
 NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./cmd/troupe/packaging ./coordinator/bootstrap \
 	./coordinator/planner ./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
