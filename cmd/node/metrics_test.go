@@ -7,6 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/wal/objects"
 )
 
 func TestFollowerLagIsSummed(t *testing.T) {
@@ -47,7 +49,8 @@ func TestUnderReplicatedPartitionsAreCounted(t *testing.T) {
 
 // Metrics can be read while the node is still starting.
 func TestMetricsCanBeReadBeforeStart(t *testing.T) {
-	n := &Node{registry: prometheus.NewRegistry(), started: newStartGauge()}
+	n := &Node{registry: prometheus.NewRegistry(), started: newStartGauge(), objects: objectStore{bound: objects.Bind(nil)}}
+	n.image.Store(metadata.Empty())
 	n.registerMetrics()
 	got, err := n.registry.Gather()
 	if err != nil {
