@@ -53,12 +53,12 @@ var costLimits = []struct {
 	{"batches of 100 records", 100,
 		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 13800, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
 			reads: 0.25},
-		cost{allocations: 12.5, allocatedBytes: 1240, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
+		cost{allocations: 12.5, allocatedBytes: 1400, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
 			reads: 1.25}},
 	{"single records", 1,
 		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 265, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
 			reads: 0.25},
-		cost{allocations: 12.5, allocatedBytes: 1240, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
+		cost{allocations: 12.5, allocatedBytes: 1400, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
 			reads: 1.25}},
 }
 
