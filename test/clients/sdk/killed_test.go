@@ -27,7 +27,7 @@ const (
 // Nodes are killed one after the other while publishers and group members work, over each protocol. All acknowledged
 // messages are in the log, once and in order by key, and the members have handled all of them in that order.
 //
-// TROUPE_FAULT_MINUTES makes it longer. It runs alone: under the race detector, nodes beside other saturated clusters miss their heartbeats.
+// TROUPE_FAULT_MINUTES makes it longer. It runs alone: under the race detector, nodes beside saturated clusters miss their heartbeats.
 func TestClientsLoseNothingWhenNodesDie(t *testing.T) {
 	long.Test(t)
 	for name, url := range map[string]func(*cluster.Cluster) string{

@@ -97,12 +97,12 @@ func TestDeniedCallNamesItsPermission(t *testing.T) {
 
 func TestCallsAreNotRetried(t *testing.T) {
 	var requests atomic.Int32
-	calls := callAll(t.Context(), bucketAt(t, func(w http.ResponseWriter, q *http.Request) {
+	callAll(t.Context(), bucketAt(t, func(w http.ResponseWriter, q *http.Request) {
 		requests.Add(1)
 		reject(w, q, http.StatusServiceUnavailable, "SlowDown")
 	}))
-	if got := int(requests.Load()); got != len(calls) {
-		t.Errorf("got %d requests, want %d", got, len(calls))
+	if got, want := requests.Load(), int32(objects.Operations); got != want {
+		t.Errorf("got %d requests, want %d", got, want)
 	}
 }
 
