@@ -73,7 +73,7 @@ func (s shell) queueDelete() *cobra.Command {
 
 // checkOtherReaders names the other groups that use topics of a queue. Without force it fails if there are any, or if that is not known.
 func checkOtherReaders(c *cobra.Command, cl *kgo.Client, q *queues.Queue, topics []string, force bool) error {
-	listed, err := kadm.NewClient(cl).ListGroups(c.Context())
+	listed, err := kafkaclient.AllGroups(c.Context(), cl)
 	others := 0
 	for _, g := range listed.Sorted() {
 		if g.Group == q.Name || slices.Contains(q.OwnGroups(), g.Group) {

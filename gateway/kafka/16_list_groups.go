@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -18,7 +19,8 @@ import (
 // case, and the filter by state also ignores surrounding spaces.
 //
 // While one of the node's coordinators is loading, the list would be incomplete, and the request fails with
-// COORDINATOR_LOAD_IN_PROGRESS. If one does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE.
+// COORDINATOR_LOAD_IN_PROGRESS. If one does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE. As in Kafka, no node lists the
+// groups of a coordinator that has no leader. A client can find that out with model.CoverageTag.
 func init() {
 	a := register(0, 5, (*Server).listGroups)
 	a.maxElements = maxGroupFilters
@@ -30,7 +32,10 @@ const maxGroupFilters = 100
 
 func (s *Server) listGroups(c *conn.Call, req *kmsg.ListGroupsRequest) {
 	resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
-	s.Broker.LocalRouter().ListGroups(false, groupTimeout, func(all []msg.ListedGroup, failures []error) {
+	s.Broker.LocalRouter().ListGroupsWithCoverage(false, groupTimeout, func(all []msg.ListedGroup, covered []byte, failures []error) {
+		if _, wanted := findTag(&req.UnknownTags, model.CoverageTag); wanted {
+			resp.UnknownTags.Set(model.CoverageTag, covered)
+		}
 		if resp.ErrorCode = listErrorCode(failures); resp.ErrorCode == 0 {
 			addListedGroups(req, all, resp)
 		}

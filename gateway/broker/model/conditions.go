@@ -36,6 +36,9 @@ const (
 	// LookupTag in a ListOffsets request without topics has a KeyQuery as JSON, and in the response a KeyResult. Without a value, it only
 	// returns: that shows that all nodes know both tags.
 	LookupTag = 10_001
+	// CoverageTag in a ListGroups request has no value. In the response it has a byte for each group coordinator of the cluster: 1 if the
+	// response has its groups, otherwise 0.
+	CoverageTag = 10_002
 )
 
 const (

@@ -13,12 +13,19 @@ import (
 
 // ListGroups asks all group coordinators for their groups, like list. detailed is that of msg.ListGroups.
 func (r Router) ListGroups(detailed bool, timeout time.Duration, done func(all []msg.ListedGroup, failures []error)) {
+	r.ListGroupsWithCoverage(detailed, timeout, func(all []msg.ListedGroup, _ []byte, failures []error) { done(all, failures) })
+}
+
+// ListGroupsWithCoverage is like ListGroups. covered has a byte for each coordinator: 1 if all has its groups, otherwise 0.
+func (r Router) ListGroupsWithCoverage(detailed bool, timeout time.Duration,
+	done func(all []msg.ListedGroup, covered []byte, failures []error),
+) {
 	list(r, Groups, timeout, func() (Request, *[]msg.ListedGroup) {
 		q := &msg.ListGroups{Detailed: detailed}
 		return q, &q.Groups
-	}, func(all []msg.ListedGroup, failures []error) {
+	}, func(all []msg.ListedGroup, covered []byte, failures []error) {
 		slices.SortFunc(all, func(a, b msg.ListedGroup) int { return strings.Compare(a.ID, b.ID) })
-		done(all, failures)
+		done(all, covered, failures)
 	})
 }
 
@@ -27,26 +34,29 @@ func (r Router) ListTransactions(timeout time.Duration, done func(all []msg.Desc
 	list(r, Transactions, timeout, func() (Request, *[]msg.DescribedTransaction) {
 		q := &msg.ListTransactions{}
 		return q, &q.Transactions
-	}, done)
+	}, func(all []msg.DescribedTransaction, _ []byte, failures []error) { done(all, failures) })
 }
 
 // list sends a request to each coordinator of a kind. build returns a new request, and where its response will be. done gets all
 // responses joined, and an error for each coordinator that has failed or not responded within the timeout. For a local router it is no
 // failure that a coordinator is on another node.
-func list[T any](r Router, kind *Kind, timeout time.Duration, build func() (Request, *[]T), done func(all []T, failures []error)) {
+func list[T any](r Router, kind *Kind, timeout time.Duration, build func() (Request, *[]T),
+	done func(all []T, covered []byte, failures []error),
+) {
 	topic, exists := r.Image().Topic(kind.Topic)
 	if !exists {
-		done(nil, nil)
+		done(nil, nil, nil)
 		return
 	}
 	var all []T
 	var failures []error
+	covered := make([]byte, len(topic.Partitions))
 	g := NewGather(r.Clock, timeout, func(missing int) {
 		for range missing {
 			failures = append(failures, msg.Errorf(kerr.RequestTimedOut, "not all coordinators of %s have responded within %v; try again",
 				kind.keys, timeout))
 		}
-		done(all, failures)
+		done(all, covered, failures)
 	})
 	for p := range int32(len(topic.Partitions)) {
 		id := msg.TopicPartition{Topic: topic.ID, Partition: p}
@@ -60,7 +70,7 @@ func list[T any](r Router, kind *Kind, timeout time.Duration, build func() (Requ
 		r.SendToPartition(kind, id, q, func(err error) {
 			deliver(func() {
 				if err == nil {
-					all = append(all, *listed...)
+					all, covered[p] = append(all, *listed...), 1
 				} else if r.hosted == nil || !errors.Is(err, kerr.NotCoordinator) {
 					failures = append(failures, err)
 				}

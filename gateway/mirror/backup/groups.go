@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -29,7 +30,7 @@ type Offset struct {
 
 // readGroups adds the offsets of all groups in the topic, as far as the client may see them.
 func (b *backingUp) readGroups(ctx context.Context) error {
-	listed, err := b.admin.ListGroups(ctx)
+	listed, err := kafkaclient.AllGroups(ctx, b.Client)
 	if err != nil {
 		return fmt.Errorf("listing the groups: %w", err)
 	}

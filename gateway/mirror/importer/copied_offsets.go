@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/mirror/kinds"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -96,7 +97,7 @@ func (i *Importer) recordOffsets(ctx context.Context, found *groupOffsets, equal
 			changes[key] = string(value)
 		}
 	}
-	listHere := sync.OnceValues(func() (kadm.ListedGroups, error) { return i.target.ListGroups(ctx) })
+	listHere := sync.OnceValues(func() (kadm.ListedGroups, error) { return kafkaclient.AllGroups(ctx, i.Target) })
 	for key := range entries {
 		name, ours := strings.CutPrefix(key, prefix)
 		if _, group, _ := strings.Cut(name, " "); ours && !found.listed[group] {
@@ -135,7 +136,7 @@ func (i *Importer) deleteOffsets(ctx context.Context, s *snapshot) error {
 	}
 	// The source also omits the offsets of groups and topics that it hides.
 	_, hidden := i.sourceEnds(ctx, i.copied())
-	listed, err := i.target.ListGroups(ctx)
+	listed, err := kafkaclient.AllGroups(ctx, i.Target)
 	if err = errors.Join(err, hidden, i.checkGroupsShown(ctx)); err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (i *Importer) groupsToConfigure(ctx context.Context, found *groupOffsets) (
 	if len(candidates) == 0 {
 		return nil, notes, nil
 	}
-	here, err := i.target.ListGroups(ctx)
+	here, err := kafkaclient.AllGroups(ctx, i.Target)
 	if err != nil {
 		return nil, nil, fmt.Errorf("listing the groups of this cluster: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/mirror/kinds"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -52,7 +53,7 @@ const groupBatch = 200
 // sourceOffsets returns the offsets that groups have committed for topics in the source. The error names what is missing from them.
 func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) bool) (*groupOffsets, error) {
 	found := &groupOffsets{groups: map[string][]Committed{}, isShare: map[string]bool{}, listed: map[string]bool{}}
-	groups, listErr := i.source.ListGroups(ctx)
+	groups, listErr := kafkaclient.AllGroups(ctx, i.sourceClient)
 	if listErr != nil {
 		listErr = fmt.Errorf("listing the groups of the source: %w", i.from.explain(listErr, "Describe on the cluster"))
 	}
@@ -104,7 +105,7 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 	if len(found.groups) == 0 {
 		return nil, nil
 	}
-	groups, err := i.target.ListGroups(ctx)
+	groups, err := kafkaclient.AllGroups(ctx, i.Target)
 	if err != nil {
 		return nil, fmt.Errorf("listing the groups of this cluster: %w", err)
 	}

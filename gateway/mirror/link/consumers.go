@@ -57,7 +57,7 @@ type readers struct {
 func (r *readers) find(ctx context.Context, client *kgo.Client) error {
 	admin := kadm.NewClient(client)
 	r.groups = map[string]linkapi.Consumer{}
-	listed, failed := admin.ListGroups(ctx)
+	listed, failed := kafkaclient.AllGroups(ctx, client)
 	active := map[string][]string{}
 	for name, g := range listed {
 		if g.State != "Empty" && g.State != "Dead" {
