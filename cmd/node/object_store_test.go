@@ -23,7 +23,8 @@ func TestStoreIsCheckedEarlyOnlyAfterAnUploadHasMissedTheMarker(t *testing.T) {
 	}
 	expectAfter := func(d time.Duration, want int) {
 		t.Helper()
-		if now.Advance(d); checks != want {
+		now.Advance(d)
+		if checks != want {
 			t.Fatalf("checks after another %s: got %d, want %d", d, checks, want)
 		}
 	}

@@ -234,7 +234,8 @@ func (w *restoreWriter) flush(ctx context.Context) error {
 			break
 		}
 		appended := failures > 0 && errors.Is(err, kerr.OffsetOutOfRange) // and perhaps not committed yet
-		if failures++; failures > w.retriesAfter(err) || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) && !appended {
+		failures++
+		if failures > w.retriesAfter(err) || !kerr.IsRetriable(err) && !errors.Is(err, errNotSent) && !appended {
 			return err
 		}
 		if err := w.resume(ctx); err != nil {
