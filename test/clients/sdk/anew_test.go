@@ -77,9 +77,7 @@ func (c *holdingClock) hold(f func()) {
 
 func (w *world) makeAgain(c client.Client, topic string) {
 	w.Helper()
-	if err := c.Admin().DeleteTopic(w.ctx(), topic); err != nil {
-		w.Fatal(err)
-	}
+	w.deleteTopic(c, topic)
 	w.create(c, topic, client.TopicConfig{Partitions: 1})
 }
 
@@ -113,9 +111,7 @@ func aTopicIsDeleted(t *testing.T, w *world) {
 	for m, err := range c.Consumer(topic).Messages(w.ctx()) {
 		switch {
 		case err == nil && string(m.Value) == "a":
-			if err := c.Admin().DeleteTopic(w.ctx(), topic); err != nil {
-				t.Fatal(err)
-			}
+			w.deleteTopic(c, topic)
 		case !errors.Is(err, client.ErrUnknownTopic):
 			t.Errorf("it reads %q, %v", m.Value, err)
 		}
@@ -137,9 +133,7 @@ func aDeletedTopicHoldsNobodyUp(t *testing.T, w *world) {
 		if m.Topic == stays {
 			return
 		}
-		if err := c.Admin().DeleteTopic(w.ctx(), gone); err != nil {
-			t.Fatal(err)
-		}
+		w.deleteTopic(c, gone)
 		time.AfterFunc(time.Second, func() { c.Publisher().PublishAsync(ctx, message(stays, "b")) })
 	}
 	t.Error("got no message after the deletion, want that of the other topic")

@@ -53,7 +53,7 @@ func (w *world) awaitLeaders(c client.Client, topic string, partitions int32) {
 	}
 }
 
-// awaitChanges is awaitLeaders for configs. A broker applies changes in order, so it has them when it has a later topic.
+// awaitChanges is awaitLeaders for configs and deletions. A broker applies changes in order, so it has them when it has a later topic.
 func (w *world) awaitChanges(c client.Client) {
 	if w.is("apache") {
 		w.topic(c, 1)

@@ -193,8 +193,7 @@ func aPartitionReaderFailsIfItsTopicIsMadeAgain(t *testing.T, w *world) {
 	clock := &leapingClock{}
 	r := w.readPartition(w.connect(client.WithClock(clock)), topic, 0)
 	r.want(1, false, "old")
-	w.must(c.Admin().DeleteTopic(w.ctx(), topic))
-	w.must(c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 1}))
+	w.makeAgain(c, topic)
 	w.publish(c, topic, "new", "newer")
 	w.eventually("the reader fails", func() bool {
 		clock.ahead.Add(int64(time.Minute))
@@ -219,12 +218,13 @@ func aTopicIsDescribedWithItsIDAndConfigs(t *testing.T, w *world) {
 	c := w.connect()
 	topic := w.topic(c, 1)
 	before, err := client.DescribeTopic(w.ctx(), c, topic)
-	w.must(errors.Join(err, c.Admin().DeleteTopic(w.ctx(), topic)))
+	w.must(err)
+	w.deleteTopic(c, topic)
 	if _, err := client.DescribeTopic(w.ctx(), c, topic); !errors.Is(err, client.ErrUnknownTopic) {
 		t.Errorf("got %v for a deleted topic, want ErrUnknownTopic", err)
 	}
 	compacted := map[string]string{"cleanup.policy": "compact"}
-	w.must(c.Admin().CreateTopic(w.ctx(), topic, client.TopicConfig{Partitions: 2, Configs: compacted}))
+	w.create(c, topic, client.TopicConfig{Partitions: 2, Configs: compacted})
 	got, err := client.DescribeTopic(w.ctx(), c, topic)
 	if w.must(err); got.ID == before.ID || len(got.Partitions) != 2 || got.Configs["cleanup.policy"] != "compact" {
 		t.Errorf("got %+v, want two compacted partitions, and another id than %v", got, before.ID)

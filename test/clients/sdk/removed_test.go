@@ -128,7 +128,7 @@ func strictMembersAndWorkersEndWhenTheirTopicIsDeleted(t *testing.T, w *world) {
 	member := w.consume(runners["Run"], c.Group("run "+topic, []string{topic}), &got)
 	worker := w.start(func(ctx context.Context) error { return client.RunWorker(ctx, c, topic, []string{topic}, got.note) })
 	w.awaitLines(&got, 2)
-	w.must(c.Admin().DeleteTopic(w.ctx(), topic))
+	w.deleteTopic(c, topic)
 	close(clock.passed)
 	joined := w.join(c, "join "+topic, []string{topic})
 	w.failsWith("Run", member.wait(), client.ErrUnknownTopic)

@@ -215,6 +215,12 @@ func (w *world) create(c client.Client, topic string, config client.TopicConfig)
 	w.awaitLeaders(c, topic, config.Partitions)
 }
 
+func (w *world) deleteTopic(c client.Client, topic string) {
+	w.Helper()
+	w.must(c.Admin().DeleteTopic(w.ctx(), topic))
+	w.awaitChanges(c)
+}
+
 func (w *world) addPartitions(c client.Client, topic string, total int32) {
 	w.Helper()
 	w.must(c.Admin().AddPartitions(w.ctx(), topic, total))
