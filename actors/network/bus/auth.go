@@ -27,7 +27,7 @@ const busToken = "bus"
 // net.Pipe, which nothing outside the process can reach, so they need no password.
 type authenticator struct {
 	accounts func(name string) (*server.Account, error)
-	admit    func(server.ClientAuthentication) (*server.Permissions, bool) // as Clients.Admit
+	clients  Clients // nil without a listener for them
 }
 
 var _ server.Authentication = (*authenticator)(nil)
@@ -42,7 +42,8 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	}
 	name := clientsAccount
 	var permissions *server.Permissions
-	if from.Network() == "pipe" {
+	internal := from.Network() == "pipe"
+	if internal {
 		switch c.GetOpts().Token {
 		case GatewayToken:
 			permissions = internalPermissions()
@@ -56,7 +57,7 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		}
 	} else {
 		var admitted bool
-		if permissions, admitted = d.admit(c); !admitted {
+		if permissions, admitted = d.clients.Admit(c); !admitted {
 			return false
 		}
 	}
@@ -65,7 +66,7 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		return false
 	}
 	c.RegisterUser(&server.User{Account: account, Permissions: permissions})
-	return true
+	return internal || d.clients.Limit(c)
 }
 
 // TailSubjects matches the subjects of tails. The node's internal connections publish on them and may not subscribe to

@@ -69,9 +69,7 @@ func open(o Options) (*Bus, error) {
 		return nil, err
 	}
 	auth := options.CustomClientAuthentication.(*authenticator)
-	if auth.accounts = b.server.LookupAccount; o.Clients != nil {
-		auth.admit = o.Clients.Admit
-	}
+	auth.accounts, auth.clients = b.server.LookupAccount, o.Clients
 	if err := StartServer(b.server, options, o.Clients, o.Log); err != nil {
 		return nil, err
 	}

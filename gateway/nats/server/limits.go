@@ -10,8 +10,7 @@ const (
 	// maxClients is the default for Options.Connections. ownConnections are added to it for the node's own.
 	maxClients     = 10_000
 	ownConnections = 8
-	// maxSubscriptions is the limit per connection. The server has one limit for all of them, and the node's internal
-	// connections need two subscriptions for each partition that is led here.
+	// maxSubscriptions is the limit per connection of a client.
 	maxSubscriptions = 50_000
 	// maxSubjectTokens limits the tokens of a subject that is subscribed to. The server allocates several maps for each.
 	maxSubjectTokens = 128
@@ -25,7 +24,7 @@ const (
 
 // limitClients sets the limits that both servers have. connections does not include the node's own.
 func limitClients(options *server.Options, connections int) {
-	options.MaxConn, options.MaxSubs, options.MaxSubTokens = connections+ownConnections, maxSubscriptions, maxSubjectTokens
+	options.MaxConn, options.MaxSubTokens = connections+ownConnections, maxSubjectTokens
 	options.PingInterval, options.MaxPingsOut = clientPing, clientPingsOut
 	options.TLSTimeout, options.AuthTimeout = loginTimeout.Seconds(), loginTimeout.Seconds()
 }

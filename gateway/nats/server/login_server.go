@@ -145,7 +145,7 @@ func (s *LoginServer) serverOptions() (*server.Options, error) {
 		return nil, err
 	}
 	options.TLSConfig, options.AllowNonTLS = s.o.TLS, s.o.AllowPlain
-	options.MaxControlLine, options.CustomClientAuthentication = maxControlLine, s
+	options.MaxControlLine, options.MaxSubs, options.CustomClientAuthentication = maxControlLine, maxSubscriptions, s
 	// Each client may have an account of its own, in which there is a connection of this node.
 	limitClients(options, 2*cmp.Or(s.o.Connections, maxClients)+maxAnonymous)
 	if s.o.WebSocket != "" {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -115,6 +116,21 @@ type nodeClients struct{ *NodeServer }
 func (c nodeClients) Admit(client server.ClientAuthentication) (*server.Permissions, bool) {
 	c.pace.usages.admit(client, auth.Anonymous.Name)
 	return clientPermissions(), c.admits()
+}
+
+// Limit sets the limit of subscriptions for one client. The server's option would also apply to the node's own connections, which need a
+// subscription for each partition that is led here.
+func (c nodeClients) Limit(client server.ClientAuthentication) bool {
+	mu, muErr := privateField[sync.RWMutex](client, "mu")
+	limit, limitErr := privateField[int32](client, "msubs")
+	if err := cmp.Or(muErr, limitErr); err != nil {
+		c.o.Bus.Log.Error().Err(err).Msg("a NATS client is rejected")
+		return false
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	*limit = maxSubscriptions
+	return true
 }
 
 func (c nodeClients) Configure(options *server.Options) (err error) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -116,6 +117,43 @@ func TestWebSocketClientsAreServed(t *testing.T) {
 	conn, _ := client(t, "ws://"+b.WebSocketAddress())
 	if answer, err := conn.Request("troupe.x", nil, patience); err != nil || string(answer.Data) != "heard troupe.x" {
 		t.Errorf("the answer is %v, %v", answer, err)
+	}
+}
+
+// A node subscribes for each partition that it leads. A change of routes makes the server apply its limits again.
+func TestSubscriptionsAreLimitedOnlyForClients(t *testing.T) {
+	o := node(1)
+	o.Clients = "127.0.0.1:0"
+	b := start(t, o)
+	outside, rejected := client(t, b.ClientsAddress())
+	own := respondOn(t, b, "troupe.x")
+	subscribe := func(conn *nats.Conn, n int) {
+		for i := range n {
+			if _, err := conn.ChanSubscribe(fmt.Sprint("deliver.", i), make(chan *nats.Msg)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := conn.FlushTimeout(patience); err != nil {
+			t.Fatal(err)
+		}
+	}
+	subscribe(own, maxSubscriptions)
+	peer(t, b, "127.0.0.1:1")
+	if _, err := own.Subscribe("troupe.y", func(m *nats.Msg) { _ = m.Respond(nil) }); err != nil {
+		t.Fatal(err)
+	}
+	subscribe(own, 0)
+	if _, err := outside.Request("troupe.y", nil, patience); err != nil {
+		t.Errorf("got %v from the node's last subscription, want a response", err)
+	}
+	subscribe(outside, maxSubscriptions) // the request has taken one, too
+	select {
+	case err := <-rejected:
+		if !strings.Contains(err, "maximum subscriptions") {
+			t.Errorf("got %q, want the limit of subscriptions", err)
+		}
+	case <-time.After(patience):
+		t.Error("got no error for a client's subscription beyond the limit, want one")
 	}
 }
 
