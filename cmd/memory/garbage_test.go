@@ -27,9 +27,30 @@ func TestGOGCFollowsHowFastGarbageIsMade(t *testing.T) {
 		{"a machine whose memory is not known", 40 * mib, 20 * mib, 0, 100 * time.Millisecond, 150},
 		{"two collections at once", 40 * mib, 20 * mib, 16384 * mib, 0, 150},
 	} {
-		if got := percentFor(tt.live, tt.allocated, tt.available, tt.since); got != tt.want {
+		if got := percentFor(use{live: tt.live, scanned: mib}, tt.allocated, tt.available, tt.since); got != tt.want {
 			t.Errorf("%s: GOGC=%d, want %d", tt.name, got, tt.want)
 		}
+	}
+}
+
+func TestHeapOfManyPartitionsIsCollectedLessOften(t *testing.T) {
+	u := use{live: 900 * mib, scanned: 864 * mib}
+	for _, tt := range []struct {
+		name                 string
+		perSecond, available int64
+		want                 int
+	}{
+		{"under load", 25 * mib, 65536 * mib, 200},
+		{"under heavy load", 500 * mib, 65536 * mib, 250},
+		{"with little to do", mib, 65536 * mib, 50},
+		{"in a container of 4 GiB", 500 * mib, 4096 * mib, 50},
+	} {
+		if got := percentFor(u, tt.perSecond, tt.available, time.Second); got != tt.want {
+			t.Errorf("%s: got GOGC=%d, want %d", tt.name, got, tt.want)
+		}
+	}
+	if got, cycle := quietFor(u), cycleFor(u); got <= cycle {
+		t.Errorf("got a forced collection after %v, want it later than the %v between those under load", got, cycle)
 	}
 }
 

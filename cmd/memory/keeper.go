@@ -39,6 +39,7 @@ type Keeper struct {
 	inARow    int // consecutive collections that found too little room
 
 	percent   int // GOGC, or 0 if the keeper does not set it
+	quiet     time.Duration
 	allocated int64
 	at        time.Time // of the last collection, when allocated bytes had been allocated in all
 }
@@ -96,7 +97,7 @@ func (k *Keeper) run() {
 	for {
 		var loadIsOver <-chan time.Time
 		if k.percent > leastPercent {
-			loadIsOver = time.After(quiet)
+			loadIsOver = time.After(k.quiet)
 		}
 		select {
 		case <-k.collected:
@@ -117,8 +118,8 @@ func (k *Keeper) look() {
 	available := k.o.Available()
 	if k.percent > 0 {
 		now := time.Now()
-		percent := percentFor(u.live, u.allocated-k.allocated, available, now.Sub(k.at))
-		k.allocated, k.at = u.allocated, now
+		percent := percentFor(u, u.allocated-k.allocated, available, now.Sub(k.at))
+		k.allocated, k.at, k.quiet = u.allocated, now, quietFor(u)
 		if percent != k.percent {
 			k.percent = percent
 			debug.SetGCPercent(percent)
@@ -164,10 +165,11 @@ func inUse() use {
 		{Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/gc/heap/allocs:bytes"},
+		{Name: "/gc/scan/heap:bytes"},
 	}
 	metrics.Read(samples)
 	u := use{live: int64(samples[0].Value.Uint64()), other: int64(samples[1].Value.Uint64())}
-	u.allocated = int64(samples[6].Value.Uint64())
+	u.allocated, u.scanned = int64(samples[6].Value.Uint64()), int64(samples[7].Value.Uint64())
 	for _, heap := range samples[2:6] {
 		u.other -= int64(heap.Value.Uint64())
 	}

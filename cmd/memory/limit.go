@@ -15,6 +15,7 @@ type use struct {
 	// untouched is how many bytes of live were never written to, and therefore use no physical memory.
 	untouched int64
 	allocated int64 // since the process has started
+	scanned   int64 // the part of the heap that has pointers
 }
 
 // limitFor returns the soft limit for the memory in use, on a machine with available bytes (0 if not known). The
