@@ -147,7 +147,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 // scheduleTick schedules raft's next tick while the core needs one. After the last one, the listing stays as it is.
 func (r *replicaActor) scheduleTick(c *actors.Context) {
 	ticking := r.core.Ticking()
-	if r.ticking.Swap(ticking) && !ticking {
+	if r.setTicking(ticking) && !ticking {
 		r.quietFrom.Store(c.Now().UnixNano())
 		if r.published.Role == msg.Leader {
 			r.updateListing(c.Now())

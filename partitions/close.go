@@ -9,7 +9,7 @@ import (
 
 // Stopped fails what is pending, saves the state if it can be trusted, and closes the log.
 func (r *replicaActor) Stopped(c *actors.Context) {
-	r.ticking.Store(false)
+	r.setTicking(false)
 	if r.core != nil {
 		r.core.EndLease() // first, as the rest may wait for the disk
 	}

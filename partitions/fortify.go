@@ -88,5 +88,17 @@ func (r *replicaActor) updateWatch(now time.Time) {
 	}
 }
 
+// setTicking records whether the replica needs ticks, and reports whether it did before.
+func (h *hosted) setTicking(ticking bool) (before bool) {
+	before = h.ticking.Swap(ticking)
+	switch {
+	case ticking && !before:
+		h.host.tickers.Add(1)
+	case before && !ticking:
+		h.host.tickers.Add(-1)
+	}
+	return before
+}
+
 // Ticks returns how many ticks the node's replicas have handled. Healthy groups have none.
 func (h *Host) Ticks() uint64 { return h.ticked.Load() }

@@ -118,6 +118,7 @@ type Host struct {
 	elections  *elections
 	sweeper    sweeper
 	ticked     atomic.Uint64
+	tickers    atomic.Int64 // replicas that need ticks
 	fortifies  atomic.Bool
 	handovers  handovers
 	occupancy  occupancy

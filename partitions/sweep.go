@@ -13,8 +13,10 @@ const (
 	// stuckSweeps is for how many sweeps a leader's step may run until its followers are released.
 	stuckSweeps = 5
 	// wakeupsPerSweep limits the leaders that resume their ticks for overdue members, and separately those that probe members. On an
-	// overloaded node all are overdue, and their heartbeats would add to the load.
+	// overloaded node all are overdue, and their heartbeats would add to the load. They tick until their members catch up, so the replicas
+	// that tick already count against the limit, down to leastWakeups.
 	wakeupsPerSweep = 256
+	leastWakeups    = 8
 )
 
 // sweeper does for all fortified leaders of a node what their ticks would. Once in a tick interval it visits those with something
@@ -82,7 +84,8 @@ func (s *sweeper) sweep() {
 
 	now := s.host.o.System.Clock().Now()
 	patience := replica.OverdueAfter(s.host.o.TickInterval, s.host.o.Farthest())
-	overdue, probes := wakeups{before: s.stamp(now) - int64(patience)}, wakeups{before: s.stamp(now)}
+	overdue := wakeups{before: s.stamp(now) - int64(patience), left: max(leastWakeups, wakeupsPerSweep-s.host.tickers.Load())}
+	probes := wakeups{before: s.stamp(now), left: wakeupsPerSweep}
 	watched = slices.DeleteFunc(watched, func(w *watch) bool {
 		w.checkStuck(now)
 		if overdue.take(&w.waitsSince) || probes.take(&w.probeAt) {
@@ -105,16 +108,16 @@ func (s *sweeper) sweep() {
 // wakeups are those of one sweep for one reason.
 type wakeups struct {
 	before int64
-	taken  int
+	left   int64
 }
 
 // take clears a stamp that is due, within the limit, and reports whether it did. The actor sets it again.
 func (u *wakeups) take(stamp *atomic.Int64) bool {
 	at := stamp.Load()
-	if at == 0 || at > u.before || u.taken == wakeupsPerSweep || !stamp.CompareAndSwap(at, 0) {
+	if at == 0 || at > u.before || u.left == 0 || !stamp.CompareAndSwap(at, 0) {
 		return false
 	}
-	u.taken++
+	u.left--
 	return true
 }
 
