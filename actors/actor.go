@@ -36,4 +36,7 @@ type Spec struct {
 	// Standby creates the actor that takes over the name and the mailbox after a failed assertion. It must not run the
 	// code that has failed. If it is nil, or if an assertion fails in the standby too, the actor is only stopped.
 	Standby func(failure error) Actor
+	// StartsInBulk is for actors of which thousands may start at once, with a slow first step. They start a few at a time, and other
+	// actors pass them. Their first step must not wait for that of another one.
+	StartsInBulk bool
 }

@@ -3,6 +3,8 @@ package actors
 import (
 	"runtime"
 	"sync/atomic"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // defaultThroughput is the number of messages that an actor handles in one step before other actors get their turn.
@@ -33,9 +35,10 @@ type goroutines struct {
 	steps chan func()
 	// idle holds one token per idle goroutine.
 	idle chan struct{}
-	// waiting holds the steps that wait for their turn, and starting the first steps of actors.
+	// waiting holds the steps that wait for their turn, and starting the first steps that starts has admitted.
 	waiting, starting *stepQueue
 	turns             atomic.Uint64 // taken by steps that had to wait
+	starts            startGate
 	stepLimit
 }
 
@@ -46,14 +49,15 @@ const startingTurn = 32
 
 func newGoroutines(together int) *goroutines {
 	g := &goroutines{steps: make(chan func()), idle: make(chan struct{}, 32), waiting: newStepQueue(), starting: newStepQueue()}
+	g.starts = startGate{clock: clock.System(), schedule: func(step func()) { g.schedule(step, g.starting) }}
 	g.init(together)
 	return g
 }
 
 func (g *goroutines) Schedule(step func()) { g.schedule(step, g.waiting) }
 
-// ScheduleStart schedules the first step of an actor.
-func (g *goroutines) ScheduleStart(step func()) { g.schedule(step, g.starting) }
+// ScheduleStart schedules the first step of an actor that starts in bulk.
+func (g *goroutines) ScheduleStart(step func()) { g.starts.add(step) }
 
 func (g *goroutines) schedule(step func(), queue *stepQueue) {
 	if g.begin() {

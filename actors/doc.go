@@ -18,7 +18,8 @@
 //	                   ▲
 //	Dispatcher ────────┘ one goroutine per step, or Deterministic: one message per step, in an order drawn from a seed
 //
-// What steps that run together send to another node leaves in one write (rounds.go).
+// What steps that run together send to another node leaves in one write (rounds.go). Actors that start by the thousand wait for
+// their first step without a goroutine (dispatcher_starts.go).
 //
 // # When an actor fails
 //

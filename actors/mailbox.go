@@ -151,7 +151,7 @@ func (m *mailbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher acto
 
 // Start schedules the first step. Until then senders only queue.
 func (m *mailbox) Start() {
-	if d, ok := m.dispatcher.(interface{ ScheduleStart(step func()) }); ok {
+	if d, ok := m.dispatcher.(interface{ ScheduleStart(step func()) }); ok && m.cell.spec.StartsInBulk {
 		d.ScheduleStart(m.stepFunc)
 	} else {
 		m.dispatcher.Schedule(m.stepFunc)

@@ -23,8 +23,9 @@ type hosted struct {
 	running atomic.Pointer[actors.Ref]
 	// ticking is true while the replica needs ticks.
 	ticking atomic.Bool
-	// lacksNews is true while linkNews owes the partition some.
+	// lacksNews is true while linkNews owes the partition some, from the index newsFrom on. Both change under linkNews.mu.
 	lacksNews atomic.Bool
+	newsFrom  int32
 	// watch is nil until ensureWatch.
 	watch atomic.Pointer[watch]
 	// quietFrom is when the group has last quiesced, in nanoseconds since 1970.
@@ -70,6 +71,7 @@ const (
 type occupancy struct {
 	mu        sync.Mutex
 	open      map[msg.TopicPartition]*hosted // those with an actor
+	sorted    []*hosted                      // those of open, or nil if they have changed
 	inUse     map[msg.TopicPartition]bool    // those of open that clients write to
 	idle      int
 	idleBytes int64 // total size of their logs' files
@@ -188,6 +190,8 @@ func (h *hosted) openFor(first ...msg.Message) error {
 		Name:    msg.PartitionName(h.spec.ID),
 		New:     h.newActor,
 		Standby: h.newStandby,
+		// Coordinators must not wait until all other partitions are open.
+		StartsInBulk: !othersNeedIt(h.spec),
 	})
 	if err != nil {
 		h.enter(before)
@@ -231,8 +235,9 @@ func (h *hosted) enter(next phase) {
 	}
 	h.host.startRetention()
 	if next == running {
-		o.open[h.spec.ID] = h
+		o.open[h.spec.ID], o.sorted = h, nil
 	} else if next != closing {
+		o.sorted = nil
 		delete(o.open, h.spec.ID)
 		delete(o.inUse, h.spec.ID)
 	}

@@ -45,10 +45,12 @@ func (h *hosted) isIdle() bool { return h.view.Load().idle != nil }
 
 // Open lists the partitions that are not idle, ordered by topic id and number.
 func (h *Host) Open() []msg.TopicPartition {
-	o := &h.occupancy
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(o.open), msg.TopicPartition.Compare)
+	open := h.open()
+	ids := make([]msg.TopicPartition, len(open))
+	for i, p := range open {
+		ids[i] = p.spec.ID
+	}
+	return ids
 }
 
 // InUse lists the partitions to which clients have written lately, ordered by topic id and number. Those that were opened for
@@ -83,13 +85,19 @@ func (h *Host) Idle() (partitions int, bytes int64) {
 	return o.idle, o.idleBytes
 }
 
-// open returns the partitions that are not idle, in the order of Open.
+// open returns the partitions that are not idle, in the order of Open. Callers share the list, and must not change it. Each change of
+// a link needs it before the link's first ping, so it is kept until a partition opens or closes.
 func (h *Host) open() []*hosted {
-	var all []*hosted
-	for _, id := range h.Open() {
-		if p, here := h.partitions.Load(id); here {
-			all = append(all, p.(*hosted))
+	o := &h.occupancy
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.sorted == nil {
+		ids := slices.AppendSeq(make([]msg.TopicPartition, 0, len(o.open)), maps.Keys(o.open))
+		slices.SortFunc(ids, msg.TopicPartition.Compare)
+		o.sorted = make([]*hosted, len(ids))
+		for i, id := range ids {
+			o.sorted[i] = o.open[id]
 		}
 	}
-	return all
+	return o.sorted
 }

@@ -141,6 +141,19 @@ func TestPartitionBecomesIdleHalfAMinuteAfterItsLastUse(t *testing.T) {
 	}
 }
 
+// Each change of a link goes through the list before the link's first ping.
+func TestOpenPartitionsAreListedAgainOnlyAfterAChange(t *testing.T) {
+	host, _, steps := startVirtualHost(t)
+	if first, second := host.open(), host.open(); len(first) != 1 || &first[0] != &second[0] {
+		t.Errorf("got the lists %p and %p of %d partitions, want the same list of 1", first, second, len(first))
+	}
+	host.Stop(replicatest.Partition, nil)
+	steps.Run()
+	if got := host.Open(); len(got) != 0 {
+		t.Errorf("got %v after the partition has stopped, want none", got)
+	}
+}
+
 func TestPartitionIsClosedEarlyAmongManyUnlessItReturnsSoon(t *testing.T) {
 	host, virtual, steps := startVirtualHost(t)
 	p, _ := host.Partition(replicatest.Partition)

@@ -26,9 +26,7 @@ type linkNews struct {
 
 	mu   sync.Mutex
 	news []msg.Message
-	// owed are the partitions that have not heard all news yet, with the index of the first that they lack. queue has them in the
-	// order of their turns, and some that are not owed any.
-	owed  map[*hosted]int
+	// queue has the partitions that lack news in the order of their turns, and some that have heard it meanwhile.
 	queue []*hosted
 	// group counts the groups. The present one is complete when its last partition has handled newsHeard, or timeout ends.
 	group   int
@@ -40,28 +38,33 @@ type newsHeard struct{ group int }
 
 func (newsHeard) Bytes() int { return 0 }
 
-func newLinkNews(s *actors.System) *linkNews { return &linkNews{system: s, owed: map[*hosted]int{}} }
+func newLinkNews(s *actors.System) *linkNews { return &linkNews{system: s} }
 
 func (l *linkNews) tell(m msg.Message, inUse, others []*hosted) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.news = append(l.news, m)
 	for _, p := range inUse {
-		if _, owes := l.owed[p]; !owes {
-			l.owed[p] = len(l.news) - 1
-		}
+		l.owe(p)
 		l.pass(p)
 	}
 	for _, p := range others {
-		if _, owes := l.owed[p]; !owes {
-			l.owed[p] = len(l.news) - 1
+		if l.owe(p) {
 			l.queue = append(l.queue, p)
-			p.lacksNews.Store(true)
 		}
 	}
 	if l.timeout == nil {
 		l.tellGroup()
 	}
+}
+
+// owe notes that a partition lacks the latest news, and reports whether it had heard all before.
+func (l *linkNews) owe(p *hosted) bool {
+	if p.lacksNews.Swap(true) {
+		return false
+	}
+	p.newsFrom = int32(len(l.news) - 1)
+	return true
 }
 
 // catchUp passes to a partition the news that it lacks, before it gets a raft message. If it responded to a leader over a new link
@@ -72,22 +75,21 @@ func (l *linkNews) catchUp(p *hosted) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, owes := l.owed[p]; owes {
-		l.pass(p)
-	}
+	l.pass(p)
 }
 
-// pass passes to a partition all news that it lacks, in their order, and reports whether it is there to hear them.
+// pass passes to a partition all news that it lacks, in their order, and reports whether it has got any.
 func (l *linkNews) pass(p *hosted) bool {
-	from, owes := l.owed[p]
-	delete(l.owed, p)
+	if !p.lacksNews.Load() {
+		return false
+	}
 	defer p.lacksNews.Store(false)
-	for _, m := range l.news[from:] {
+	for _, m := range l.news[p.newsFrom:] {
 		if p.postRunning(m) != nil { // a stopped partition does not need them
 			return false
 		}
 	}
-	return owes
+	return true
 }
 
 // tellGroup tells the next group. The caller holds mu.
@@ -97,7 +99,7 @@ func (l *linkNews) tellGroup() {
 	for n := 0; n < newsGroup && len(l.queue) > 0; {
 		p := l.queue[0]
 		l.queue = l.queue[1:]
-		if _, owes := l.owed[p]; owes && l.pass(p) {
+		if l.pass(p) {
 			last = p
 			n++
 		}

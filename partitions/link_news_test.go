@@ -82,8 +82,9 @@ func TestPartitionsHearAllNewsInOrder(t *testing.T) {
 			t.Fatalf("partition %d heard %v, want %v", i, l.heard, want)
 		}
 	}
-	if len(a.owed)+len(a.queue)+len(a.news) > 0 {
-		t.Errorf("%d partitions, %d turns and %d messages are left, want none", len(a.owed), len(a.queue), len(a.news))
+	owed := slices.DeleteFunc(slices.Clone(a.partitions), func(p *hosted) bool { return !p.lacksNews.Load() })
+	if len(owed)+len(a.queue)+len(a.news) > 0 {
+		t.Errorf("%d partitions, %d turns and %d messages are left, want none", len(owed), len(a.queue), len(a.news))
 	}
 }
 

@@ -1,7 +1,7 @@
 package main
 
 // lateNews lets raft messages overtake the news of links.
-var lateNews = cut{"partitions/link_news.go", "if !p.lacksNews.Load() {", "if GONE || !p.lacksNews.Load() {"}
+var lateNews = cut{"partitions/link_news.go", "if !p.lacksNews.Load() {\n\t\treturn\n", "if GONE || !p.lacksNews.Load() {\n\t\treturn\n"}
 
 // fortificationMutants are the guards of groups without ticks.
 var fortificationMutants = []mutant{
