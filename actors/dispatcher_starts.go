@@ -10,7 +10,7 @@ import (
 const (
 	// startsTogether is how many actors start at the same time. That many partitions share their syncs.
 	startsTogether = 256
-	// startsStalled is after how long without the end of a start as many again may begin, since the others may hang on a disk.
+	// startsStalled is after how long without the end of a start another startsTogether begin, since the others may hang on a disk.
 	startsStalled = 200 * time.Millisecond
 )
 

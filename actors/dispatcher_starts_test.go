@@ -10,7 +10,8 @@ import (
 func TestFewActorsStartTogetherUnlessTheyHang(t *testing.T) {
 	virtual := clock.NewVirtual(time.Unix(0, 0))
 	var admitted []func()
-	g := &startGate{clock: virtual, schedule: func(step func()) { admitted = append(admitted, step) }}
+	g := newGoroutines(1)
+	g.starts.clock, g.starts.schedule = virtual, func(step func()) { admitted = append(admitted, step) }
 	want := func(when string, n int) {
 		t.Helper()
 		if len(admitted) != n {
@@ -25,8 +26,9 @@ func TestFewActorsStartTogetherUnlessTheyHang(t *testing.T) {
 	const all = 20 * startsTogether
 	started := 0
 	for range all {
-		g.add(func() { started++ })
+		g.ScheduleStart(func() { started++ })
 	}
+	want("at first", startsTogether)
 	for range 10 {
 		endOne()
 		virtual.Advance(startsStalled)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/actors/network/bus"
@@ -127,26 +128,49 @@ func TestSubscriptionsAreLimitedOnlyForClients(t *testing.T) {
 	b := start(t, o)
 	outside, rejected := client(t, b.ClientsAddress())
 	own := respondOn(t, b, "troupe.x")
-	subscribe := func(conn *nats.Conn, n int) {
-		for i := range n {
-			if _, err := conn.ChanSubscribe(fmt.Sprint("deliver.", i), make(chan *nats.Msg)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := conn.FlushTimeout(patience); err != nil {
-			t.Fatal(err)
-		}
-	}
-	subscribe(own, maxSubscriptions)
+	subscribeMany(t, own, maxSubscriptions)
 	peer(t, b, "127.0.0.1:1")
 	if _, err := own.Subscribe("troupe.y", func(m *nats.Msg) { _ = m.Respond(nil) }); err != nil {
 		t.Fatal(err)
 	}
-	subscribe(own, 0)
+	if err := own.FlushTimeout(patience); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := outside.Request("troupe.y", nil, patience); err != nil {
 		t.Errorf("got %v from the node's last subscription, want a response", err)
 	}
-	subscribe(outside, maxSubscriptions) // the request has taken one, too
+	exceedSubscriptions(t, outside, rejected)
+}
+
+func TestSubscriptionsOfAuthenticatedClientsAreLimited(t *testing.T) {
+	address, _ := loginServer(t, nil).Addresses()
+	conn, rejected := client(t, address, nats.UserInfo("ann", "ann"))
+	exceedSubscriptions(t, conn, rejected)
+}
+
+// The client is one of a version of nats-server that has other private fields.
+func TestClientThatCannotBeLimitedIsRejected(t *testing.T) {
+	if (nodeClients{&NodeServer{}}).Limit(&struct{ server.ClientAuthentication }{}) {
+		t.Error("got the client admitted without a limit, want it rejected")
+	}
+}
+
+func subscribeMany(t *testing.T, conn *nats.Conn, n int) {
+	t.Helper()
+	for i := range n {
+		if _, err := conn.ChanSubscribe(fmt.Sprint("deliver.", i), make(chan *nats.Msg)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := conn.FlushTimeout(patience); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// exceedSubscriptions gives a client one subscription more than it may have, and expects the error.
+func exceedSubscriptions(t *testing.T, conn *nats.Conn, rejected chan string) {
+	t.Helper()
+	subscribeMany(t, conn, maxSubscriptions+1-conn.NumSubscriptions())
 	select {
 	case err := <-rejected:
 		if !strings.Contains(err, "maximum subscriptions") {
