@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 func (s shell) storageAdopt() *cobra.Command {
@@ -20,12 +21,7 @@ func (s shell) storageAdopt() *cobra.Command {
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if !yes {
-			if err := o.confirmAdoption(c); err != nil {
-				return err
-			}
-		}
-		was, err := o.api().AdoptStore(c.Context())
+		was, err := o.adoptStore(c, yes)
 		switch {
 		case err != nil:
 			return err
@@ -43,15 +39,19 @@ func (s shell) storageAdopt() *cobra.Command {
 	return c
 }
 
-func (o *operator) confirmAdoption(c *cobra.Command) error {
+// adoptStore returns the former state. Without yes, it ends no suspension but the one that the operator has confirmed.
+func (o *operator) adoptStore(c *cobra.Command, yes bool) (adminapi.Deletion, error) {
+	if yes {
+		return o.api().AdoptStore(c.Context(), "")
+	}
 	state, err := o.api().Deletion(c.Context())
 	if err != nil || state.Suspended == "" {
-		return err
+		return state, err
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "Deletion is suspended because %s.\nThe cluster at %s will delete all objects that it does not need "+
 		"itself.\nThis can't be undone. Type adopt to continue: ", state.Suspended, o.http)
 	if input.ReadAnswer(c.InOrStdin()) != "adopt" {
-		return errors.New(`the confirmation was not "adopt": nothing was changed`)
+		return state, errors.New(`the confirmation was not "adopt": nothing was changed`)
 	}
-	return nil
+	return o.api().AdoptStore(c.Context(), state.Suspended)
 }

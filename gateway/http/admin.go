@@ -137,8 +137,9 @@ func (a *administration) routes() []route {
 
 // adminParameters are the parameters that routes take in their queries.
 var adminParameters = map[string][]string{
-	"GET /admin/top":          {"sort", "rows"},
-	"POST /admin/logs/verify": {"rate"},
+	"GET /admin/top":            {"sort", "rows"},
+	"POST /admin/logs/verify":   {"rate"},
+	"POST /admin/storage/adopt": {"reason"},
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": {"node"},
 }
 

@@ -18,11 +18,17 @@ func describeDeletion(c *admin.Client, _ *http.Request) (any, error) {
 	return adminapi.Deletion{Suspended: c.Image().Collector().Suspended}, nil
 }
 
-func adoptStore(c *admin.Client, _ *http.Request) (any, error) {
+// adoptStore resumes deletion. With the parameter "reason", it does so only if the operator has seen every reason not to.
+func adoptStore(c *admin.Client, q *http.Request) (any, error) {
+	confirmed := q.URL.Query().Get("reason")
 	for attempt := 1; ; attempt++ {
 		state := c.Image().Collector()
 		if state.Suspended == "" {
 			return adminapi.Deletion{}, nil
+		}
+		if confirmed != "" && confirmed != state.Suspended {
+			return nil, msg.Errorf(kerr.InvalidRequest, "nothing was changed, since the reason is not the one that was confirmed; "+
+				"check it and try again: deletion is suspended because %s", state.Suspended)
 		}
 		_, err := admin.Await(c, adminTimeout, func() *msg.AlterCollector { return &msg.AlterCollector{State: state.Adopted()} })
 		if attempt == adoptAttempts || !errors.Is(err, kerr.InvalidUpdateVersion) {

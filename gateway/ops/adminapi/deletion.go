@@ -1,6 +1,9 @@
 package adminapi
 
-import "context"
+import (
+	"context"
+	"net/url"
+)
 
 // Deletion says whether the cluster deletes the garbage of its object store.
 type Deletion struct {
@@ -13,7 +16,8 @@ func (c Client) Deletion(ctx context.Context) (Deletion, error) {
 	return get[Deletion](ctx, c, "storage/deletion")
 }
 
-// AdoptStore resumes deletion if it is suspended, and returns the former state.
-func (c Client) AdoptStore(ctx context.Context) (Deletion, error) {
-	return post[Deletion](ctx, c, "storage/adopt", nil)
+// AdoptStore resumes deletion if it is suspended, and returns the former state. If a reason is given, it fails unless that is the
+// present one.
+func (c Client) AdoptStore(ctx context.Context, reason string) (Deletion, error) {
+	return post[Deletion](ctx, c, "storage/adopt?reason="+url.QueryEscape(reason), nil)
 }
