@@ -158,7 +158,7 @@ type AskLink struct {
 
 // LinkReport is what a node knows of a link. Topics have their names in the source.
 type LinkReport struct {
-	// Version is that of the link in the node's metadata, 0 if it has none.
+	// Version is that of the link that the node runs, 0 if it has none.
 	Version int64 `json:"version"`
 	// Coordinates is set by the node that copies all but records. Only that one reports Failures, Skipped and Returned.
 	Coordinates bool              `json:"coordinates,omitempty"`

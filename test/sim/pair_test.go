@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +24,8 @@ type site struct {
 	other *site
 	links map[*life]*linksOfProcess
 	ended bool
+	// connectDelay is how long a link takes to connect to its own cluster, and connecting how many do so.
+	connectDelay, connecting atomic.Int64
 }
 
 // linksOfProcess are guests of both clusters, whose machines die with the process.
@@ -77,6 +80,9 @@ func (s *site) startLinks() {
 		var err error
 		l.Manager, err = n.inside.RunLinks(link.Options{Dial: l.there.Dial,
 			Connect: func() (*kgo.Client, error) {
+				s.connecting.Add(1)
+				defer s.connecting.Add(-1)
+				time.Sleep(time.Duration(s.connectDelay.Load()))
 				return s.connect(l.here, kgo.SeedBrokers(s.guests.kafkaAddresses[n.id-1]))
 			},
 			Schedule: func(f func()) { s.guests.ask(0, func() { life.do(f) }) },

@@ -41,14 +41,17 @@ type Manager struct {
 	changed chan struct{}
 	// runners is replaced, and never changed.
 	runners atomic.Pointer[map[string]*runner]
-	stop    context.CancelFunc
-	work    sync.WaitGroup
+	// followed are the links as the runners have them: what an earlier version has started has ended.
+	followed atomic.Pointer[[]*msg.ClusterLink]
+	stop     context.CancelFunc
+	work     sync.WaitGroup
 }
 
 // Start starts the links that the metadata has. Close ends them.
 func Start(o Options) *Manager {
 	m := &Manager{o: o, clock: o.Admin.Clock, changed: make(chan struct{}, 1)}
 	m.runners.Store(&map[string]*runner{})
+	m.followed.Store(new([]*msg.ClusterLink))
 	ctx, stop := context.WithCancel(context.Background())
 	m.stop = stop
 	m.work.Go(func() { m.run(ctx) })
@@ -141,6 +144,7 @@ func (m *Manager) follow(ctx context.Context, links []*msg.ClusterLink) {
 	if !maps.Equal(before, now) {
 		m.runners.Store(&now)
 	}
+	m.followed.Store(&links)
 }
 
 // Actor is the actor that reports on this node's part of links to the other nodes.
@@ -182,8 +186,10 @@ func (m *Manager) report(q *msg.AskLink) error {
 	if r != nil && !q.Brief {
 		q.Report = r.report()
 	}
-	if link, exists := m.image().Link(q.Name); exists {
-		q.Report.Version = link.Version
+	for _, link := range *m.followed.Load() {
+		if link.Name == q.Name {
+			q.Report.Version = link.Version
+		}
 	}
 	return nil
 }
