@@ -26,7 +26,7 @@ type subscription struct {
 	background sync.WaitGroup
 	// placeNow wakes the goroutine of place, checkTopics that of the topicWatch.
 	placeNow, checkTopics chan struct{}
-	// begun means that the group's first start is over. Only place uses it.
+	// begun means that the group's first start is over. Only the goroutine of place uses it.
 	begun bool
 
 	mu      sync.Mutex // guards the fields below; it is locked before those of the member and the session
@@ -68,8 +68,11 @@ func (s *subscription) start(ctx context.Context, session groupSession) {
 	close(s.ready)
 	watch := topicWatch{client: g.client, group: g.name, topics: g.topics, pattern: g.cfg.pattern, wake: s.checkTopics,
 		refresh: session.refresh, missing: s.missing}
-	s.background.Go(func() { s.fail(watch.run(s.ctx)) })
-	s.background.Go(func() { s.fail(s.place()) })
+	s.background.Go(func() {
+		s.checkBegun() // before the watch reports that a topic will be read when it is created
+		s.background.Go(func() { s.fail(watch.run(s.ctx)) })
+		s.fail(s.place())
+	})
 }
 
 // stop ends the work in the background. Rebalances are still passed on.

@@ -14,13 +14,17 @@ import (
 // A group that starts at Latest commits the ends that it has found. Otherwise the next owner of a partition that has had no message yet
 // would look for the end again, and skip what was published meanwhile.
 
-// place finds the offsets for which partitions wait, until the subscription ends or has to fail.
-func (s *subscription) place() error {
-	cfg := &s.group.client.cfg
+// checkBegun notes if none of the topics exists yet. All their partitions then count as new.
+func (s *subscription) checkBegun() {
 	if s.group.cfg.earliestInNew && s.group.cfg.start.kind == atLatest {
 		all, err := s.group.listPartitions(s.ctx)
 		s.begun = err == nil && !slices.ContainsFunc(all, func(tp TopicPartition) bool { return !s.missing[tp.Topic] })
 	}
+}
+
+// place finds the offsets for which partitions wait, until the subscription ends or has to fail.
+func (s *subscription) place() error {
+	cfg := &s.group.client.cfg
 	for backoff := minRejoinBackoff; ; {
 		select {
 		case <-s.placeNow:
