@@ -19,12 +19,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const (
@@ -123,7 +123,7 @@ func create(ctx context.Context, cluster *trio.Cluster, idle int) error {
 		return err
 	}
 	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(ctx, busy, trio.Nodes, nil, "busy"); err != nil {
+	if _, err := franz.CreateTopic(ctx, cl, busy, trio.Nodes, nil, "busy"); err != nil {
 		return fmt.Errorf("creating the partitions of the producers: %w", err)
 	}
 	return trio.CreateIdle(ctx, cluster, idle)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // session is the session timeout and heartbeat the heartbeat interval of members, in both protocols.
@@ -63,7 +64,7 @@ func create(ctx context.Context, c *trio.Cluster, topic string, partitions int) 
 		return err
 	}
 	defer cl.Close()
-	_, err = kadm.NewClient(cl).CreateTopic(ctx, int32(partitions), trio.Nodes, nil, topic)
+	_, err = franz.CreateTopic(ctx, cl, int32(partitions), trio.Nodes, nil, topic)
 	return err
 }
 

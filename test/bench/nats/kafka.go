@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const partitions = 4
@@ -39,7 +40,7 @@ func (w *topics) create(ctx context.Context, topic string, durable bool) error {
 	if durable {
 		configs = nil
 	}
-	_, err := kadm.NewClient(w.sender).CreateTopic(ctx, partitions, trio.Nodes, configs, topic)
+	_, err := franz.CreateTopic(ctx, w.sender, partitions, trio.Nodes, configs, topic)
 	return err
 }
 

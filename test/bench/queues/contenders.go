@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 var value = make([]byte, 100)
@@ -59,7 +60,7 @@ func (s shares) fill(ctx context.Context, queue string, w work) error {
 		return err
 	}
 	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(ctx, max(w.partitions, 1), int16(len(s.Processes)), nil, queue); err != nil {
+	if _, err := franz.CreateTopic(ctx, cl, max(w.partitions, 1), int16(len(s.Processes)), nil, queue); err != nil {
 		return err
 	}
 	q := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{

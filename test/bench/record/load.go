@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const (
@@ -32,7 +33,7 @@ func connect(ctx context.Context, c *trio.Cluster, partitions int) (l *load, err
 		return nil, err
 	}
 	admin := kadm.NewClient(l.producer)
-	if _, err = admin.CreateTopic(ctx, int32(partitions), int16(len(c.Processes)), nil, topic); err != nil {
+	if _, err = franz.CreateTopic(ctx, l.producer, int32(partitions), int16(len(c.Processes)), nil, topic); err != nil {
 		return nil, err
 	}
 	err = trio.Await(ctx, "a leader", func(ctx context.Context) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
 const (
@@ -55,7 +56,7 @@ func createTopic(ctx context.Context, c *trio.Cluster) (leader int, err error) {
 	}
 	defer cl.Close()
 	admin := kadm.NewClient(cl)
-	if _, err := admin.CreateTopic(ctx, 1, trio.Nodes, nil, topic); err != nil {
+	if _, err := franz.CreateTopic(ctx, cl, 1, trio.Nodes, nil, topic); err != nil {
 		return 0, err
 	}
 	if err := trio.ProduceAll(ctx, cl, 100, func(int) *kgo.Record { return kgo.StringRecord(value) }); err != nil {
