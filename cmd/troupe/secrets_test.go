@@ -52,15 +52,16 @@ func startWithSecrets(t *testing.T) *secretNode {
 	if err := os.WriteFile(users, []byte("ann:"+mark+"-file\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	address := fmt.Sprint("127.0.0.1:", freePort(t))
-	n := &secretNode{T: t, nats: address, secrets: []string{mark, strings.Split(string(key), "\n")[1]}}
-	n.settings = []string{"--kafka", "SASL_PLAINTEXT=127.0.0.1:0", "--kafka", "SASL_SSL=127.0.0.1:0", "--nats", n.nats,
+	// Commands also go to these after the node's end, when no other listener may have taken them.
+	address := func() string { return fmt.Sprint("127.0.0.1:", freePort(t)) }
+	n := &secretNode{T: t, nats: address(), secrets: []string{mark, strings.Split(string(key), "\n")[1]}}
+	n.settings = []string{"--kafka", "SASL_PLAINTEXT=" + address(), "--kafka", "SASL_SSL=127.0.0.1:0", "--nats", n.nats,
 		"--log-level", "trace", "--users", users, "--super-users", "admin",
 		"--set", `sasl.jaas.config=PlainLoginModule required username="x" password="` + mark + `-inter" user_admin="` + mark + `-jaas";`,
 		"--set", "delegation.token.secret.key=" + mark + "-tokens", "--set", "ssl.keystore.certificate.chain=" + string(chain),
 		"--set", "ssl.keystore.key=" + string(key), "--set", "ssl.key.password=" + mark, "--set", "sasl.oauthbearer.unsecured.tokens=true",
 		"--set", "sasl.oauthbearer.token.endpoint.url=https://troupe:" + mark + "@provider.test/token"}
-	n.child = spawn(t, filepath.Join(t.TempDir(), "data"), append([]string{"--http", "127.0.0.1:0"}, n.settings...)...)
+	n.child = spawn(t, filepath.Join(t.TempDir(), "data"), append([]string{"--http", address()}, n.settings...)...)
 	return n
 }
 

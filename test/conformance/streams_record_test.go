@@ -238,7 +238,7 @@ func (s *streamsScript) delete(step string) {
 }
 
 func (s *streamsScript) joinClassic(step string) {
-	req := &kmsg.JoinGroupRequest{Version: 3, Group: s.group, SessionTimeoutMillis: 120_000, RebalanceTimeoutMillis: 100, ProtocolType: "x",
-		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "stream", Metadata: []byte{}}}}
+	req := &kmsg.JoinGroupRequest{Version: 3, Group: s.group, SessionTimeoutMillis: 120_000, RebalanceTimeoutMillis: 120_000,
+		ProtocolType: "x", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "stream", Metadata: []byte{}}}}
 	s.note(step, "%s", name(ask[*kmsg.JoinGroupResponse](s.w, req).ErrorCode))
 }

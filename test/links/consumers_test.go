@@ -3,6 +3,7 @@ package links
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,6 +24,18 @@ func (s *site) awaitConsumers(link string, inSource bool, groups ...string) {
 	})
 }
 
+// completeStatus returns the output of `troupe link status` once it has listed the consumers in time.
+func (s *site) completeStatus(link string) (out string) {
+	s.t.Helper()
+	await(s.t, func() error {
+		if out = s.link("status", link); strings.Contains(out, "may be incomplete") {
+			return fmt.Errorf("got %q, want a complete list of consumers", out)
+		}
+		return nil
+	})
+	return out
+}
+
 func testConsumersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
 	name := linkTopic("unmoved", east, west)
 	east.connect(kgo.ConsumeTopics(name), kgo.ConsumerGroup("stays-classic"), kgo.ClientID("forgotten"))
@@ -31,13 +44,13 @@ func testConsumersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
 	west.awaitFollowing(name, name)
 	west.link(reversing("switchover", name, east)...)
 	east.awaitConsumers(name, false, "stays-classic", "stays-new", "stays-share")
-	contains(t, east.link("status", name), "group stays-classic reads the copy of unmoved here", "forgotten@127.0.0.1")
+	contains(t, east.completeStatus(name), "group stays-classic reads the copy of unmoved here", "forgotten@127.0.0.1")
 
 	moved := west.connect(kgo.ConsumeTopics(name), kgo.ConsumerGroup("moved"))
 	east.link("failover", name, "--yes")
 	east.awaitConsumers(name, false)
 	east.awaitConsumers(name, true, "moved")
-	contains(t, east.link("status", name), "group moved still reads unmoved in the source")
+	contains(t, east.completeStatus(name), "group moved still reads unmoved in the source")
 	moved.Close()
 	east.awaitConsumers(name, true)
 }

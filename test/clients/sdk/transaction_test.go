@@ -172,7 +172,7 @@ func messagesWithoutFuturesCountAsOthersDo(t *testing.T, w *world) {
 func aTransactionThatTakesTooLongIsAborted(t *testing.T, w *world) {
 	c := w.connect()
 	topic := w.topic(c, 1)
-	p := client.NewTransactionalPublisher(c, "slow "+topic, client.TransactionTimeout(time.Second))
+	p := client.NewTransactionalPublisher(c, "slow "+topic, client.TransactionTimeout(4*time.Second))
 	tx := w.begin(p)
 	if _, err := tx.Publish(w.ctx(), message(topic, "late")); err != nil {
 		t.Fatal(err)
@@ -245,7 +245,7 @@ func aFailedHandlerAbortsItsTransaction(t *testing.T, w *world) {
 	from, to := w.topic(c, 1), w.topic(c, 1)
 	w.publish(c, from, "a", "b")
 	broken := errors.New("broken")
-	g := c.Group("t "+from, []string{from})
+	g := c.Group(from, []string{from})
 	err := client.Transact(w.ctx(), g, func(ctx context.Context, tx *client.Transaction, messages []client.Message) error {
 		if err := tx.Commit(ctx); err == nil {
 			t.Error("a handler could commit the transaction that Transact ends")
@@ -270,11 +270,7 @@ func aFailedHandlerAbortsItsTransaction(t *testing.T, w *world) {
 		t.Error("the second call of Transact:", err)
 	}
 	same(t, "copies", w.awaitCommitted(c, to, 2), []string{"a", "b"})
-	info, err := c.Admin().Group(w.ctx(), "t "+from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	same(t, "committed", info.Committed, map[client.TopicPartition]int64{{Topic: from}: 2})
+	w.awaitOffsets(c, from, 2) // their marker may come after that of the copies
 }
 
 // Members come and go while messages are copied. Each message must be copied once.

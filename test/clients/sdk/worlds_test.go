@@ -240,4 +240,5 @@ func (w *world) publish(c client.Client, topic string, pairs ...string) {
 			w.Fatalf("publishing %s: %v", pairs[i], err)
 		}
 	}
+	w.must(p.Close(w.ctx())) // its next request for metadata could create a deleted topic again
 }
