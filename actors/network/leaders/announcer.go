@@ -39,6 +39,9 @@ type Announcer struct {
 	log     zerolog.Logger
 	publish func(subject string, data []byte) error
 
+	// sending keeps announcements in order. It is taken before mu, which is never held for long, since partitions and clients need it.
+	sending sync.Mutex
+
 	mu sync.Mutex
 	// pending holds the changes that are not announced yet. connected holds the connected peers, with true for those
 	// that have missed an announcement.
@@ -93,23 +96,24 @@ func (a *Announcer) SetPublish(f func(subject string, data []byte) error) {
 
 // flush sends the collected changes to all nodes.
 func (a *Announcer) flush() {
+	a.sending.Lock()
+	defer a.sending.Unlock()
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.flushing = false
+	pending, peers, publish := a.pending, slices.Sorted(maps.Keys(a.connected)), a.publish
+	a.pending, a.flushing = map[msg.TopicPartition]msg.Leadership{}, false // a large map would keep its memory
+	a.mu.Unlock()
 	var all []Announcement
-	for id, l := range a.pending {
+	for id, l := range pending {
 		all = append(all, Announcement{Partition: id, Leadership: l})
 	}
 	slices.SortFunc(all, func(a, b Announcement) int { return a.Partition.Compare(b.Partition) })
-	a.pending = map[msg.TopicPartition]msg.Leadership{} // a large map would keep its memory
-	peers := slices.Sorted(maps.Keys(a.connected))
 	for _, frame := range Encode(all) {
 		for _, peer := range peers {
 			if !a.Send(peer, frame) {
 				a.scheduleResend(peer)
 			}
 		}
-		if err := a.publish(Subject, append(binary.BigEndian.AppendUint32(nil, uint32(a.node)), frame...)); err != nil {
+		if err := publish(Subject, append(binary.BigEndian.AppendUint32(nil, uint32(a.node)), frame...)); err != nil {
 			a.log.Debug().Err(err).Msg("can't announce leaders on the bus")
 		}
 	}
@@ -117,13 +121,13 @@ func (a *Announcer) flush() {
 
 // PeerUp sends all partitions led here to a peer that can be reached from now on.
 func (a *Announcer) PeerUp(peer msg.NodeID) {
-	defer a.Watch.ChangedAll() // the peer may lead some of them
 	a.mu.Lock()
-	defer a.mu.Unlock()
 	a.connected[peer] = false
 	delete(a.lost, peer)
 	delete(a.ended, peer)
+	a.mu.Unlock()
 	a.sendAll(peer)
+	a.Watch.ChangedAll() // the peer may lead some of them
 }
 
 // PeerDown records that a peer can't be reached any more.
@@ -167,8 +171,10 @@ func (a *Announcer) Silent(peer msg.NodeID) bool {
 	return lost && !a.ended[peer]
 }
 
-// sendAll sends all partitions led here to a peer. The caller holds mu.
+// sendAll sends all partitions led here to a peer.
 func (a *Announcer) sendAll(peer msg.NodeID) {
+	a.sending.Lock()
+	defer a.sending.Unlock()
 	for _, frame := range Encode(a.Table.LedBy(a.node)) {
 		if !a.Send(peer, frame) {
 			a.scheduleResend(peer)
@@ -177,8 +183,13 @@ func (a *Announcer) sendAll(peer msg.NodeID) {
 	}
 }
 
-// scheduleResend schedules another sendAll for a peer. The caller holds mu.
+// scheduleResend schedules another sendAll for a peer, if that is still connected.
 func (a *Announcer) scheduleResend(peer msg.NodeID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, up := a.connected[peer]; !up {
+		return
+	}
 	a.connected[peer] = true
 	if !a.resending {
 		a.resending = true
@@ -188,13 +199,14 @@ func (a *Announcer) scheduleResend(peer msg.NodeID) {
 
 func (a *Announcer) resendMissed() {
 	a.mu.Lock()
-	defer a.mu.Unlock()
 	a.resending = false
-	for _, peer := range slices.Sorted(maps.Keys(a.connected)) {
-		if a.connected[peer] {
-			a.connected[peer] = false
-			a.sendAll(peer)
-		}
+	missed := slices.DeleteFunc(slices.Sorted(maps.Keys(a.connected)), func(peer msg.NodeID) bool { return !a.connected[peer] })
+	for _, peer := range missed {
+		a.connected[peer] = false
+	}
+	a.mu.Unlock()
+	for _, peer := range missed {
+		a.sendAll(peer)
 	}
 }
 

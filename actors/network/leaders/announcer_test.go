@@ -2,6 +2,7 @@ package leaders
 
 import (
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -129,4 +130,26 @@ func TestLostPeerIsSilentUntilItsProcessHasEnded(t *testing.T) {
 	a.PeerUp(2)
 	a.PeerDown(2)
 	check("started again, and unlinked", false, true)
+}
+
+// Sending takes long with many partitions, whose steps must not wait for it.
+func TestLeadershipChangesWhileAnnouncementsAreSent(t *testing.T) {
+	var whileSending func()
+	a, c, to := newTestAnnouncer(t, func(msg.NodeID) bool {
+		whileSending()
+		return true
+	})
+	whileSending = sync.OnceFunc(func() {
+		if !a.mu.TryLock() {
+			t.Fatal("got the announcer locked during a send, want it free")
+		}
+		a.mu.Unlock()
+		a.LeadershipChanged(first, leaderState(4, 1))
+	})
+	a.LeadershipChanged(first, leaderState(3, 1))
+	a.PeerUp(2)
+	c.Advance(time.Second)
+	if want := []Announcement{announcement(first, 1, 3, 1), announcement(first, 1, 4, 1)}; !reflect.DeepEqual(to[2], want) {
+		t.Errorf("got %v, want %v", to[2], want)
+	}
 }

@@ -47,14 +47,14 @@ func (t *Table) Get(id msg.TopicPartition) (msg.Leadership, bool) {
 
 // LedBy returns the partitions that a node leads, sorted by topic id and partition number.
 func (t *Table) LedBy(node msg.NodeID) []Announcement {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
 	var led []Announcement
+	t.mu.RLock()
 	for id, l := range t.known {
 		if l.Leader == node {
 			led = append(led, Announcement{id, l})
 		}
 	}
+	t.mu.RUnlock() // the readers of links wait for it
 	slices.SortFunc(led, func(a, b Announcement) int { return a.Partition.Compare(b.Partition) })
 	return led
 }

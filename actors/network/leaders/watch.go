@@ -1,7 +1,6 @@
 package leaders
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -23,17 +22,22 @@ const (
 type Watch struct {
 	clock clock.Clock
 
+	// mu is held for one partition at a time. The readers of links take it, and respond to no ping while they wait.
 	mu      sync.Mutex
 	waiting map[msg.TopicPartition][]*wait
+	// waits are those that are not done, the oldest first.
+	waits []*wait
 }
 
-// wait is a call of Await. The Watch's mu guards remaining and done.
+// wait is a call of Await. The Watch's mu guards candidates, remaining and done.
 type wait struct {
-	remaining map[msg.TopicPartition]bool
-	deadline  time.Time
-	led       func(msg.TopicPartition) bool
-	done      bool
-	f         func()
+	// candidates include all partitions that it waits for. The slice is replaced, and never changed.
+	candidates []msg.TopicPartition
+	remaining  int
+	deadline   time.Time
+	led        func(msg.TopicPartition) bool
+	done       bool
+	f          func()
 }
 
 // NewWatch returns a Watch that nobody waits for.
@@ -44,20 +48,23 @@ func NewWatch(c clock.Clock) *Watch {
 // Await runs f once, as soon as led has returned true for every partition, or at the deadline. If all are led already, it
 // does so at once, and otherwise on an unspecified goroutine. led must not block, and may be called on any goroutine.
 func (w *Watch) Await(ids []msg.TopicPartition, deadline time.Time, led func(msg.TopicPartition) bool, f func()) {
-	x := &wait{remaining: map[msg.TopicPartition]bool{}, deadline: deadline, led: led, f: f}
-	w.mu.Lock()
-	for _, id := range ids {
-		if !x.remaining[id] {
-			x.remaining[id] = true
-			w.waiting[id] = append(w.waiting[id], x)
-		}
-	}
-	w.mu.Unlock()
-	if w.check(x, ids) || !w.clock.Now().Before(deadline) && w.finish(x) {
+	x := &wait{candidates: slices.DeleteFunc(slices.Clone(ids), led), deadline: deadline, led: led, f: f}
+	if len(x.candidates) == 0 {
 		f()
 		return
 	}
-	w.scheduleCheck(x)
+	x.remaining = len(x.candidates)
+	for _, id := range x.candidates {
+		w.mu.Lock()
+		w.waiting[id] = append(w.waiting[id], x)
+		w.mu.Unlock()
+	}
+	w.mu.Lock()
+	if !x.done {
+		w.waits = append(w.waits, x)
+	}
+	w.mu.Unlock()
+	w.checkOrSchedule(x)
 }
 
 // Changed reports that this node may know a new leader of a partition.
@@ -66,7 +73,7 @@ func (w *Watch) Changed(id msg.TopicPartition) {
 	waiting := slices.Clone(w.waiting[id])
 	w.mu.Unlock()
 	for _, x := range waiting {
-		if w.check(x, []msg.TopicPartition{id}) {
+		if x.led(id) && w.remove(x, id) == 0 && w.finish(x) {
 			w.clock.AfterFunc(0, x.f) // the caller may be a partition, which must not be held up
 		}
 	}
@@ -75,70 +82,75 @@ func (w *Watch) Changed(id msg.TopicPartition) {
 // ChangedAll reports that this node may know new leaders of any partitions.
 func (w *Watch) ChangedAll() {
 	w.mu.Lock()
-	ids := slices.SortedFunc(maps.Keys(w.waiting), msg.TopicPartition.Compare)
+	waits := slices.Clone(w.waits)
 	w.mu.Unlock()
-	for _, id := range ids {
-		w.Changed(id)
+	for _, x := range waits {
+		if w.check(x) == 0 && w.finish(x) {
+			w.clock.AfterFunc(0, x.f)
+		}
 	}
 }
 
-// check removes those of the partitions that are led. It reports whether the wait is over by that.
-func (w *Watch) check(x *wait, ids []msg.TopicPartition) bool {
-	for _, id := range ids {
-		if x.led(id) {
-			w.mu.Lock()
-			w.remove(x, id)
-			w.mu.Unlock()
-		}
-	}
+// check removes the partitions that are led from a wait, and returns how many remain.
+func (w *Watch) check(x *wait) (remaining int) {
 	w.mu.Lock()
-	over := len(x.remaining) == 0
+	candidates := x.candidates
 	w.mu.Unlock()
-	return over && w.finish(x)
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(id msg.TopicPartition) bool {
+		led := x.led(id)
+		if led {
+			w.remove(x, id)
+		}
+		return led
+	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	x.candidates = candidates
+	return x.remaining
 }
 
 // finish ends a wait. It returns false if that has happened before.
 func (w *Watch) finish(x *wait) bool {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	if x.done {
-		return false
-	}
+	first, candidates, remaining := !x.done, x.candidates, x.remaining
 	x.done = true
-	for id := range x.remaining {
-		w.remove(x, id)
+	w.waits = slices.DeleteFunc(w.waits, x.is)
+	w.mu.Unlock()
+	for i := 0; first && remaining > 0 && i < len(candidates); i++ {
+		remaining = w.remove(x, candidates[i])
 	}
-	return true
+	return first
 }
 
-// remove removes a partition from a wait. The caller holds mu.
-func (w *Watch) remove(x *wait, id msg.TopicPartition) {
-	if !x.remaining[id] {
+func (x *wait) is(other *wait) bool { return x == other }
+
+// remove removes a partition from a wait, and returns how many remain.
+func (w *Watch) remove(x *wait, id msg.TopicPartition) (remaining int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.waiting[id]
+	others := slices.DeleteFunc(before, x.is)
+	if len(others) == 0 {
+		delete(w.waiting, id)
+	} else {
+		w.waiting[id] = others
+	}
+	x.remaining -= len(before) - len(others)
+	return x.remaining
+}
+
+// checkOrSchedule ends a wait if all its partitions are led or its deadline has come, and otherwise schedules another check.
+func (w *Watch) checkOrSchedule(x *wait) {
+	w.mu.Lock()
+	over := x.done
+	w.mu.Unlock()
+	if over {
 		return
 	}
-	delete(x.remaining, id)
-	w.waiting[id] = slices.DeleteFunc(w.waiting[id], func(o *wait) bool { return o == x })
-	if len(w.waiting[id]) == 0 {
-		delete(w.waiting, id)
+	remaining, left := w.check(x), x.deadline.Sub(w.clock.Now())
+	if remaining > 0 && left > 0 {
+		w.clock.AfterFunc(min(left, max(checkInterval, time.Duration(remaining)*checkPerPartition)), func() { w.checkOrSchedule(x) })
+	} else if w.finish(x) {
+		x.f()
 	}
-}
-
-// scheduleCheck checks the remaining partitions of a wait at intervals, and ends the wait at its deadline.
-func (w *Watch) scheduleCheck(x *wait) {
-	w.mu.Lock()
-	interval := max(checkInterval, time.Duration(len(x.remaining))*checkPerPartition)
-	w.mu.Unlock()
-	w.clock.AfterFunc(min(interval, x.deadline.Sub(w.clock.Now())), func() {
-		w.mu.Lock()
-		over := x.done
-		remaining := slices.Collect(maps.Keys(x.remaining))
-		w.mu.Unlock()
-		switch {
-		case over:
-		case w.check(x, remaining), !w.clock.Now().Before(x.deadline) && w.finish(x):
-			x.f()
-		default:
-			w.scheduleCheck(x)
-		}
-	})
 }

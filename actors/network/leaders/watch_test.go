@@ -1,6 +1,9 @@
 package leaders
 
 import (
+	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,5 +47,42 @@ func TestWatchWaitsForTheLastLeader(t *testing.T) {
 				t.Errorf("%d partitions are still waited for", len(w.waiting))
 			}
 		})
+	}
+}
+
+func TestWatchEndsWaitsInTheirOrderAfterAChangeOfAll(t *testing.T) {
+	clock := clock.NewVirtual(time.Unix(0, 0))
+	w, led, ended := NewWatch(clock), false, ""
+	for name, ids := range [][]msg.TopicPartition{{second, first, second}, {first}} {
+		w.Await(ids, clock.Now().Add(time.Hour), func(msg.TopicPartition) bool { return led }, func() { ended += fmt.Sprint(name) })
+	}
+	led = true
+	w.ChangedAll()
+	if clock.Advance(0); ended != "01" || len(w.waiting)+len(w.waits) != 0 {
+		t.Errorf("got the ends %q, and %d partitions in %d waits left, want 01 and none", ended, len(w.waiting), len(w.waits))
+	}
+}
+
+// The readers of links call Changed, also while a node begins to wait for all of its partitions.
+func TestWatchTakesChangesWhileAWaitBegins(t *testing.T) {
+	ids := make([]msg.TopicPartition, 20_000)
+	for i := range ids {
+		ids[i].Partition = int32(i)
+	}
+	clock := clock.NewVirtual(time.Unix(0, 0))
+	w := NewWatch(clock)
+	var elected, runs atomic.Int32
+	var elections sync.WaitGroup
+	elections.Go(func() {
+		for _, id := range ids {
+			elected.Add(1)
+			w.Changed(id)
+		}
+	})
+	led := func(id msg.TopicPartition) bool { return id.Partition < elected.Load() }
+	w.Await(ids, clock.Now().Add(time.Hour), led, func() { runs.Add(1) })
+	elections.Wait()
+	if clock.Advance(0); runs.Load() != 1 || len(w.waiting)+len(w.waits) != 0 {
+		t.Errorf("got %d ends, and %d partitions in %d waits left, want 1 and none", runs.Load(), len(w.waiting), len(w.waits))
 	}
 }
