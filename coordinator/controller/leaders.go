@@ -22,13 +22,18 @@ type leaders struct {
 	// checked is when the actual leaders were last compared with the preferred ones, drained when the draining nodes
 	// were last checked.
 	checked, drained time.Time
-	// requested holds the partitions for which a transfer was requested recently, and when.
-	requested map[msg.TopicPartition]time.Time
+	// requested holds the partitions for which a transfer was requested recently.
+	requested map[msg.TopicPartition]requestedTransfer
 	pinning   pinning
 	// displaced holds since when each partition could have had its preferred leader.
 	displaced map[msg.TopicPartition]time.Time
 	// urgent makes the next check return all leaders at once. unfinished is set if the last one had more than maxTransfers.
 	urgent, unfinished bool
+}
+
+type requestedTransfer struct {
+	at time.Time
+	to msg.NodeID
 }
 
 var metadataLog = msg.TopicPartition{Topic: msg.MetadataTopicID}
@@ -89,12 +94,26 @@ func (c *core) returnLeaders(r *round) {
 	if c.now.Sub(l.checked) < interval {
 		return
 	}
-	maps.DeleteFunc(l.requested, func(_ msg.TopicPartition, at time.Time) bool { return c.now.Sub(at) >= transferRetryDelay })
+	maps.DeleteFunc(l.requested, func(_ msg.TopicPartition, t requestedTransfer) bool { return c.now.Sub(t.at) >= transferRetryDelay })
+	if l.unfinished && c.transfersUnderWay() > maxTransfers/2 { // more would overload the nodes, and fail
+		l.checked = c.now
+		return
+	}
 	if len(r.image().Nodes()) > 1 {
 		c.preferLeaders(r, l.urgent || source != configs.Default)
 	}
 	l.checked, l.unfinished = c.now, len(c.out.transfers) >= maxTransfers
 	l.urgent = l.urgent && l.unfinished
+}
+
+// transfersUnderWay counts the transfers that were requested recently, and have not happened yet.
+func (c *core) transfersUnderWay() (count int) {
+	for tp, t := range c.leaders.requested {
+		if l, _ := c.leadership(tp); l.Leader != t.to {
+			count++
+		}
+	}
+	return count
 }
 
 // drainLeaders requests transfers for the partitions that draining and leaving nodes lead.
@@ -140,15 +159,15 @@ func (c *core) logLeadership(image *metadata.Image) (l msg.Leadership, voters []
 
 // transfer requests that a partition's leadership goes to the first replica in order that may lead, if there is one.
 func (c *core) transfer(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, order []metadata.Replica) {
-	if len(c.out.transfers) >= maxTransfers || c.now.Sub(c.leaders.requested[tp]) < transferRetryDelay {
+	if len(c.out.transfers) >= maxTransfers || c.now.Sub(c.leaders.requested[tp].at) < transferRetryDelay {
 		return
 	}
 	for _, r := range order {
 		if r.Node != l.Leader && mayLead(image, l, r.Node) {
 			if c.leaders.requested == nil {
-				c.leaders.requested = map[msg.TopicPartition]time.Time{}
+				c.leaders.requested = map[msg.TopicPartition]requestedTransfer{}
 			}
-			c.leaders.requested[tp] = c.now
+			c.leaders.requested[tp] = requestedTransfer{c.now, r.Node}
 			c.out.transfers = append(c.out.transfers, transfer{l.Leader, tp, r.Node})
 			return
 		}
