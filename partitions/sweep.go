@@ -84,8 +84,8 @@ func (s *sweeper) sweep() {
 
 	now := s.host.o.System.Clock().Now()
 	patience := replica.OverdueAfter(s.host.o.TickInterval, s.host.o.Farthest())
-	overdue := wakeups{before: s.stamp(now) - int64(patience), left: max(leastWakeups, wakeupsPerSweep-s.host.tickers.Load())}
-	probes := wakeups{before: s.stamp(now), left: wakeupsPerSweep}
+	limit := max(leastWakeups, wakeupsPerSweep-s.host.tickers.Load())
+	overdue, probes := wakeups{before: s.stamp(now) - int64(patience), left: limit}, wakeups{before: s.stamp(now), left: limit}
 	watched = slices.DeleteFunc(watched, func(w *watch) bool {
 		w.checkStuck(now)
 		if overdue.take(&w.waitsSince) || probes.take(&w.probeAt) {

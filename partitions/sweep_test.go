@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,11 @@ import (
 
 // On an overloaded node every member is overdue, and more heartbeats would keep it overloaded.
 func TestFewLeadersResumeTicksWhileManyTick(t *testing.T) {
+	t.Run("overdue", func(t *testing.T) { testFewLeadersResumeTicks(t, func(w *watch) *atomic.Int64 { return &w.waitsSince }) })
+	t.Run("probes", func(t *testing.T) { testFewLeadersResumeTicks(t, func(w *watch) *atomic.Int64 { return &w.probeAt }) })
+}
+
+func testFewLeadersResumeTicks(t *testing.T, due func(*watch) *atomic.Int64) {
 	virtual := clock.NewVirtual(time.Unix(0, 0))
 	h := NewHostWithStore(HostOptions{System: actors.NewSystem(actors.Options{Clock: virtual})}, nil)
 	s := &h.sweeper
@@ -19,14 +25,14 @@ func TestFewLeadersResumeTicksWhileManyTick(t *testing.T) {
 	var overdue []*watch
 	for range 4 * wakeupsPerSweep {
 		w := (&hosted{host: h}).ensureWatch()
-		w.waitsSince.Store(s.stamp(s.base))
+		due(w).Store(s.stamp(s.base))
 		s.add(w)
 		overdue = append(overdue, w)
 	}
 	sweep := func(when string, ticking bool, want int) {
 		t.Helper()
 		for _, w := range overdue {
-			w.partition.setTicking(ticking && w.waitsSince.Load() == 0)
+			w.partition.setTicking(ticking && due(w).Load() == 0)
 		}
 		before := len(s.watched)
 		virtual.Advance(msg.Tick)
