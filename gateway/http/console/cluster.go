@@ -64,16 +64,18 @@ type Troubled struct {
 }
 
 func showCluster(q *request) (any, error) {
-	if err := q.reserveForAllPartitions(); err != nil {
+	image := q.console.o.Admin().Image()
+	moving := movingTopics(image)
+	if err := q.reserveForOverview(image, moving); err != nil {
 		return nil, err
 	}
 	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
-	metrics, image := q.metrics(), q.console.o.Admin().Image()
+	metrics := q.metrics()
 	seen, err := overview.CollectWith(q.Context(), cl, collectTimeout, overview.Known{
-		Topics: q.console.o.Kafka().Server.ListTopics(q.client, image.Topics()), Moving: movingTopics(image),
+		Topics: q.console.o.Kafka().Server.ListTopics(q.client, image.Topics()), Moving: moving,
 	})
 	if err != nil {
 		return nil, err

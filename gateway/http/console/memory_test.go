@@ -45,6 +45,7 @@ func TestDescriptionsWaitForMemory(t *testing.T) {
 		answer func(*request) (any, error)
 		bytes  int
 	}{
+		{showCluster, 2 * listedBytes},
 		{showTopic, topicBytes + partitionBytes},
 		{listTopicGroups, topicBytes + partitionBytes},
 		{func(q *request) (any, error) { return nil, q.reserveForGroups(7) }, 7 * groupBytes},

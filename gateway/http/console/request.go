@@ -14,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -38,6 +40,8 @@ const (
 	// topicBytes and partitionBytes are the memory for what Kafka's responses and the page say about a topic and a partition.
 	topicBytes     = 20 << 10
 	partitionBytes = 4 << 10
+	// listedBytes is the same for either of them in a list that stays within the process.
+	listedBytes = 512
 	// groupBytes is the same for a group in a list.
 	groupBytes = 2 << 10
 )
@@ -122,13 +126,17 @@ func (q *request) close() {
 	}
 }
 
-// reserveForAllPartitions reserves the memory for responses that describe every partition of the cluster.
-func (q *request) reserveForAllPartitions() error {
-	image := q.console.o.Admin().Image()
-	return guard.Reserve(q.Context(), topicBytes*image.TopicCount()+partitionBytes*image.Partitions())
+// reserveForOverview reserves the memory for a list of all partitions, and for responses that describe the topics that move. A
+// reservation beyond half of the budget ends with a garbage collection, which would cost a large cluster more than the page.
+func (q *request) reserveForOverview(image *metadata.Image, moving []kmsg.DescribeLogDirsRequestTopic) error {
+	size := listedBytes * (image.TopicCount() + image.Partitions())
+	for _, t := range moving {
+		size += topicBytes + partitionBytes*len(t.Partitions)
+	}
+	return guard.Reserve(q.Context(), size)
 }
 
-// reserveForTopics is the same for some topics. Those that are hidden from the client are in no response.
+// reserveForTopics reserves the memory for responses that describe topics. Those that are hidden from the client are in none.
 func (q *request) reserveForTopics(names ...string) error {
 	image, size := q.console.o.Admin().Image(), 0
 	for _, name := range names {
