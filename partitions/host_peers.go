@@ -26,6 +26,18 @@ func (h *Host) PeerGone(node msg.NodeID) { h.notifyAll(peerGone{node}) }
 // PeerUp notifies every partition that there is a link to a node.
 func (h *Host) PeerUp(node msg.NodeID) { h.notifyAll(peerUp{node}) }
 
+// Each open replica beyond impatientReplicas extends the timeout of links by patiencePerReplica, about a tenth of its failover.
+const (
+	impatientReplicas  = 10_000
+	patiencePerReplica = 50 * time.Microsecond
+)
+
+// LinkPatience returns how much longer than usual this node should wait for a silent peer. Nodes with very many replicas stall for
+// seconds when they are busy, and the elections after a broken link would make them stall again. Leases don't get longer by it.
+func (h *Host) LinkPatience() time.Duration {
+	return time.Duration(max(0, h.occupancy.countOpen()-impatientReplicas)) * patiencePerReplica
+}
+
 // links returns what replicas know of this node's links.
 func (h *Host) links() replica.Links {
 	if h.o.Transport == nil {

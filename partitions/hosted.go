@@ -69,6 +69,8 @@ const (
 
 // occupancy counts the partitions of a host by phase.
 type occupancy struct {
+	openCount atomic.Int64 // len(open)
+
 	mu        sync.Mutex
 	open      map[msg.TopicPartition]*hosted // those with an actor
 	sorted    []*hosted                      // those of open, or nil if they have changed
@@ -95,7 +97,7 @@ var _ msg.Partition = (*hosted)(nil)
 func (h *hosted) View() msg.View { return h.view.Load() }
 
 func (h *hosted) setView(v *view) {
-	h.view.Store(v)
+	h.host.totals.replace(h.view.Swap(v), v)
 	if f := h.host.o.Published; f != nil {
 		f(v.id)
 	}
@@ -241,6 +243,7 @@ func (h *hosted) enter(next phase) {
 		delete(o.open, h.spec.ID)
 		delete(o.inUse, h.spec.ID)
 	}
+	o.openCount.Store(int64(len(o.open)))
 	h.phase = next
 }
 
@@ -256,11 +259,7 @@ func (h *hosted) setInUse(inUse bool) {
 	}
 }
 
-func (o *occupancy) countOpen() int {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.open)
-}
+func (o *occupancy) countOpen() int { return int(o.openCount.Load()) }
 
 func (o *occupancy) isInUse(h *hosted) bool {
 	o.mu.Lock()
@@ -277,7 +276,12 @@ func (h *hosted) stop(done func()) {
 		h.enter(stopped)
 		h.running.Store(nil)
 		h.mu.Unlock()
-		h.host.o.System.Stop(ref, done)
+		h.host.o.System.Stop(ref, func() {
+			if h.View().State().Role == msg.Leader { // the actor has not replaced the view of the idle partition
+				h.setView(closedView(*h.spec, errStopsHere(h.spec)))
+			}
+			done()
+		})
 		return
 	case closing:
 		h.held.stopped = append(h.held.stopped, done)

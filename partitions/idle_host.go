@@ -3,6 +3,7 @@ package partitions
 import (
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -63,18 +64,26 @@ func (h *Host) InUse() []msg.TopicPartition {
 }
 
 // Load returns how many partitions this node leads, and the total size of all its logs' files.
-func (h *Host) Load() (led int, bytes int64) {
-	o := &h.occupancy
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	led, bytes = o.idle, o.idleBytes
-	for _, p := range o.open {
-		s := &p.view.Load().state
-		if bytes += s.Size; s.Role == msg.Leader {
-			led++
-		}
+func (h *Host) Load() (led int, bytes int64) { return int(h.totals.led.Load()), h.totals.bytes.Load() }
+
+// viewTotals are sums over the latest views of a host's partitions.
+type viewTotals struct{ led, bytes atomic.Int64 }
+
+// replace counts a partition's view in place of its last one, which is nil at first.
+func (t *viewTotals) replace(old, v *view) {
+	var before msg.Role
+	grown := v.state.Size
+	if old != nil {
+		before, grown = old.state.Role, grown-old.state.Size
 	}
-	return led, bytes
+	if grown != 0 {
+		t.bytes.Add(grown)
+	}
+	if led, leads := before == msg.Leader, v.state.Role == msg.Leader; leads && !led {
+		t.led.Add(1)
+	} else if led && !leads {
+		t.led.Add(-1)
+	}
 }
 
 // Idle returns the number of idle partitions, all of which this node leads, and the total size of their logs' files.
@@ -86,7 +95,7 @@ func (h *Host) Idle() (partitions int, bytes int64) {
 }
 
 // open returns the partitions that are not idle, in the order of Open. Callers share the list, and must not change it. Each change of
-// a link needs it before the link's first ping, so it is kept until a partition opens or closes.
+// a link needs it, so it is kept until a partition opens or closes.
 func (h *Host) open() []*hosted {
 	o := &h.occupancy
 	o.mu.Lock()

@@ -168,6 +168,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.monitorNodes(i)
 	if n.startup.isUpToDate() {
 		n.actors.replicas.ApplyChanges(i, c)
+		n.adaptRoutePatience()
 		n.applyTransferRate(i)
 		n.applyCleanerConfigs(i)
 		n.applyScrubberConfigs(i)
@@ -210,6 +211,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.applyCleanerConfigs(i)
 	n.applyScrubberConfigs(i)
 	n.actors.replicas.StartAll(i)
+	n.adaptRoutePatience()
 	n.image.Store(i)
 	n.authority.Apply(i)
 	n.authority.Confirm(n.o.Clock.Now())

@@ -35,9 +35,10 @@ type network struct {
 	bus     *server.NodeServer
 	detours *detour.Detours
 	// routesSecret is the secret of the route listener if TLS is required between nodes, else "".
-	routesSecret string
-	routedImage  atomic.Pointer[metadata.Image] // the image whose nodes the bus dials, nil until the first one
-	routesMu     sync.Mutex                     // held while the bus's peers are changed
+	routesSecret  string
+	routedImage   atomic.Pointer[metadata.Image] // the image whose nodes the bus dials, nil until the first one
+	routesMu      sync.Mutex                     // held while the bus's peers are changed
+	routePatience atomic.Int64                   // for Bus.SetPatience
 }
 
 // actorLink adapts the relay to the messenger. The links open before the messenger is created; frames that arrive in between

@@ -40,7 +40,8 @@ func (n *Node) openLinks(context.Context) error {
 	})
 	n.network.links = peerlink.New(peerlink.Options{
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.o.Dial, Security: n.peerSecurity(),
-		Answer: n.network.joining.Answer, DialTunnel: n.dialTunnel, Up: n.linkUp, Down: n.linkDown, Gone: n.processEnded,
+		Answer: n.network.joining.Answer, DialTunnel: n.dialTunnel, Up: n.linkUp, Started: n.notifyReachable, Down: n.linkDown,
+		Gone: n.processEnded, Patience: n.linkPatience,
 	})
 	n.network.relay = relay.New(relay.Options{
 		Self: n.o.ID, Links: n.network.links, Clock: n.o.Clock, Down: n.notifyPeerDown,
@@ -65,6 +66,13 @@ func (n *Node) openLinks(context.Context) error {
 	}
 	n.network.peers.Load(n.o.Dir)
 	return nil
+}
+
+func (n *Node) linkPatience() time.Duration {
+	if host := n.startedHost(); host != nil {
+		return host.LinkPatience()
+	}
+	return 0
 }
 
 // startedHost returns the host of the partitions, or nil before there is one. Other nodes link to this one, and send to its
@@ -120,15 +128,21 @@ func (n *Node) linkUp(peer peerlink.Identity) {
 	n.log.Debug().Int32("peer", peer.Node).Msg("linked")
 	n.network.peers.Record(peer.Node, peer.Peer)
 	n.network.relay.LinkUp(peer.Node)
-	n.notifyPeerUp(peer.Node)
+	n.notifyLinked(peer.Node)
 	n.network.detours.AdaptRoute(peer.Node)
 }
 
-// notifyPeerUp notifies the announcer, the messenger and the partitions of a new link.
-func (n *Node) notifyPeerUp(peer msg.NodeID) {
-	n.network.announcer.PeerUp(peer)
+// notifyLinked notifies the messenger of a new link.
+func (n *Node) notifyLinked(peer msg.NodeID) {
 	if n.stage() >= actorsStarted {
 		n.network.messenger.PeerUp(peer)
+	}
+}
+
+// notifyReachable notifies the announcer and the partitions of a new link or route. That takes time for each partition.
+func (n *Node) notifyReachable(peer msg.NodeID) {
+	n.network.announcer.PeerUp(peer)
+	if n.stage() >= actorsStarted {
 		n.actors.host.PeerUp(peer)
 	}
 }
@@ -150,10 +164,7 @@ func (n *Node) routeUp(peer msg.NodeID) {
 		level = zerolog.InfoLevel
 	}
 	n.log.WithLevel(level).Int32("peer", peer).Msg("there is no link to a node; reaching it through another node")
-	n.network.announcer.PeerUp(peer)
-	if n.stage() >= actorsStarted {
-		n.actors.host.PeerUp(peer)
-	}
+	n.notifyReachable(peer)
 }
 
 // processEnded is called after linkDown if the other node's process has ended.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
@@ -28,7 +29,8 @@ func (n *Node) updateRoutes() {
 			routes = append(routes, at)
 		}
 	}
-	if err := n.network.bus.SetPeers(routes, tunnels...); err != nil {
+	patience := time.Duration(n.network.routePatience.Load())
+	if err := errors.Join(n.network.bus.SetPatience(patience), n.network.bus.SetPeers(routes, tunnels...)); err != nil {
 		n.log.Error().Err(err).Strs("routes", routes).Msg("can't route the bus to the other nodes; requests between nodes use the links")
 	}
 }
@@ -38,6 +40,16 @@ func (n *Node) updateRoutes() {
 func (n *Node) updateRoutesAsync() {
 	if n.network.routedImage.Load() != nil && !n.lifetime.stopping.Load() {
 		n.lifetime.served.Go(n.updateRoutes)
+	}
+}
+
+// adaptRoutePatience has routes wait longer with many replicas, since each leader has subscriptions. It changes in steps, as each change
+// has the server check all of them.
+func (n *Node) adaptRoutePatience() {
+	const perLinkPatience, step = 4, 2 * time.Second
+	patience := int64((perLinkPatience * n.actors.host.LinkPatience()).Truncate(step))
+	if n.network.routePatience.Swap(patience) != patience {
+		n.updateRoutesAsync()
 	}
 }
 

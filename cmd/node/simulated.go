@@ -223,7 +223,10 @@ func (i *Simulated) RaftIDOf(node msg.NodeID, directory string) uint64 {
 
 // Linked and Unlinked report that a link to another node is up or down. Gone reports, after Unlinked, that no leader on
 // that node can still answer clients from a lease: its process has ended, or was silent for longer than a lease lasts.
-func (i *Simulated) Linked(peer msg.NodeID)   { i.n.notifyPeerUp(peer) }
+func (i *Simulated) Linked(peer msg.NodeID) {
+	i.n.notifyLinked(peer)
+	i.n.notifyReachable(peer)
+}
 func (i *Simulated) Unlinked(peer msg.NodeID) { i.n.notifyPeerDown(peer) }
 func (i *Simulated) Gone(peer msg.NodeID)     { i.n.notifyPeerGone(peer) }
 

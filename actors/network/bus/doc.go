@@ -29,8 +29,8 @@
 //
 // Two servers join if they have the same secret and the same cluster id, which is NATS's cluster name. There is one TCP
 // connection per pair of nodes. Servers gossip the addresses of other servers, so a node that knows one other soon
-// knows all. A silent route is closed after three pings, a second apart, and redialled every second. What a route
-// queues for a stalled peer has no limit of its own, but the route is closed soon.
+// knows all. A silent route is closed after three pings, a second apart, or more with SetPatience, and redialled every
+// second. What a route queues for a stalled peer has no limit of its own, but the route is closed soon.
 //
 // A message crosses one route only. If the connection between two nodes is broken, actors/network/detour gives their
 // servers another address to reach each other.

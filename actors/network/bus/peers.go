@@ -23,6 +23,20 @@ type peers struct {
 	dialed []string
 	// remainingTimer is the timer for dialing the remaining addresses, nil if there are none.
 	remainingTimer clock.Timer
+	// patience is added to the timeouts of routes.
+	patience time.Duration
+}
+
+// SetPatience extends the timeouts of routes by whole seconds. A new route first carries all subscriptions of both servers. If it
+// times out meanwhile, so does the next one.
+func (b *Bus) SetPatience(patience time.Duration) error {
+	b.peersMu.Lock()
+	defer b.peersMu.Unlock()
+	if patience == b.peers.patience || b.options.Routes == "" {
+		return nil
+	}
+	b.peers.patience = patience
+	return b.reload(b.peers.dialed)
 }
 
 // SetPeers sets the route addresses of the other nodes, as they advertise them. The server dials them, and redials for
@@ -84,10 +98,17 @@ func (b *Bus) dial(addresses []string) error {
 	if slices.Equal(addresses, b.peers.dialed) {
 		return nil
 	}
+	return b.reload(addresses)
+}
+
+// reload gives the server new options for its routes. The caller holds peersMu.
+func (b *Bus) reload(addresses []string) error {
 	options, err := serverOptions(b.options)
 	if err != nil {
 		return err
 	}
+	options.Cluster.MaxPingsOut += int(b.peers.patience / routePing)
+	options.Cluster.WriteDeadline += b.peers.patience
 	options.Routes = make([]*url.URL, len(addresses))
 	for i, address := range addresses {
 		options.Routes[i] = routeURL(address, b.options.Secret)

@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -204,5 +205,22 @@ func TestNodeWithLowerAddressDialsFirst(t *testing.T) {
 	dials()
 	if _, waits := virtual.Next(); waits {
 		t.Error("a closed bus still waits for something")
+	}
+}
+
+func TestPatientRouteOutlastsMissingPongs(t *testing.T) {
+	t.Parallel()
+	a, b := start(t, node(1)), start(t, node(2))
+	if err := errors.Join(a.SetPatience(time.Hour), b.SetPatience(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	wire := startProxy(t, b.RoutesAddress())
+	peer(t, a, wire.address())
+	eventually(t, hears(a, b))
+	eventually(t, hears(b, a))
+	wire.setQuiet(true)
+	time.Sleep((routePingsOut + 3) * routePing)
+	if got := a.Stats().Routes; got == 0 {
+		t.Errorf("got %d routes, want the one from before the silence", got)
 	}
 }

@@ -6,8 +6,8 @@
 //   - A frame arrives whole, once, and in the order of its lane, or not at all.
 //   - There is at most one link between two nodes, whichever of them dials.
 //   - The data queued for a peer is bounded in bytes. Send never blocks, and nothing is queued while the link is down.
-//   - A peer that is dead, unreachable in one or both directions, or no longer reading is detected in about a second.
-//     Down is then called, exactly once for each Up.
+//   - A peer that is dead, unreachable in one or both directions, or no longer reading is detected in about a second
+//     and Options.Patience. Down is then called, exactly once for each Up.
 //   - A broken link is dialed again at once, and after failed attempts at intervals of up to a second.
 //
 // Partitions replicate over the links, and actors use them for requests. The package does not know what the payloads

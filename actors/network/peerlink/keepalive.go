@@ -101,8 +101,11 @@ func (p *keepalive) shortestTrip() time.Duration {
 
 // checkAndPing checks the link, sends pings, and schedules the next beat.
 func (s *session) checkAndPing() {
-	now := s.o.Clock.Now()
-	if err := s.keepalive.check(now, s.steps(), s.o.DeadAfter); err != nil {
+	now, deadAfter := s.o.Clock.Now(), s.o.DeadAfter
+	if s.o.Patience != nil {
+		deadAfter += s.o.Patience()
+	}
+	if err := s.keepalive.check(now, s.steps(), deadAfter); err != nil {
 		s.fail(err)
 		return
 	}

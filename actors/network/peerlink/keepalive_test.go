@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // lateClock holds up the caller that sets the third timer of a duration, until long after that timer has fired.
@@ -123,4 +124,38 @@ func TestEchoIsTimeOfNewestAnsweredPing(t *testing.T) {
 	if _, trip := p.latest(); trip != 101*time.Millisecond {
 		t.Errorf("round trip %v", trip)
 	}
+}
+
+func TestLinkOutlastsASlowCallOfStarted(t *testing.T) {
+	var returned atomic.Int32
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+		a.Send(2, Urgent, recordedKind, []byte("early"))
+		b.awaitFrames("1:early")
+		if got := returned.Load(); got != 0 {
+			t.Errorf("got the frame after %d calls of Started had returned, want it before", got)
+		}
+		time.Sleep(6 * a.o.DeadAfter)
+		if events, _, why := a.observed(); events != "up 2" || returned.Load() != 2 {
+			t.Errorf("got the events %q (%v) and %d calls, want only up and 2", events, why, returned.Load())
+		}
+	}, func(o *Options) {
+		o.Started = func(msg.NodeID) {
+			time.Sleep(5 * time.Second)
+			returned.Add(1)
+		}
+	})
+}
+
+func TestPatienceDelaysTheEndOfALinkWhosePeerIsStuck(t *testing.T) {
+	const patience = 3 * time.Second
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+		goOn := b.blockHandler()
+		defer goOn()
+		a.Send(2, Urgent, blockedKind)
+		began := time.Now()
+		a.awaitEvents("up 2, down 2")
+		if got, want := time.Since(began).Round(time.Second), 2*(a.o.DeadAfter+patience); got != want {
+			t.Errorf("got the end of the link after %v, want %v", got, want)
+		}
+	}, func(o *Options) { o.Patience = func() time.Duration { return patience } })
 }

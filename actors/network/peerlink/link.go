@@ -45,6 +45,8 @@ type Options struct {
 	// for each Up when the link is lost, but not by Close.
 	Up   func(Identity)
 	Down func(node msg.NodeID, why error)
+	// Started is called between Up and Down, when frames and pings flow. Unlike Up, it may take long without breaking the link.
+	Started func(node msg.NodeID)
 	// Gone is called after Down and before the next Up, if it is proven that the remote process has ended (watch.go).
 	Gone func(node msg.NodeID)
 	// QueueBytes is the limit of the queue of one lane to one peer. 0 means 16 MiB.
@@ -52,6 +54,8 @@ type Options struct {
 	// PingInterval is the interval at which each side pings; 0 means msg.Tick. A link is closed after DeadAfter without a
 	// byte from the peer; 0 means msg.LinkTimeout. Only tests may set them, as leases depend on them.
 	PingInterval, DeadAfter time.Duration
+	// Patience returns what is added to DeadAfter at the moment. It must not block. Nil adds nothing.
+	Patience func() time.Duration
 }
 
 // PeerStatus is the state of the link to one peer.

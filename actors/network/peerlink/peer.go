@@ -225,6 +225,9 @@ func (p *peer) runSession(s *session) {
 		if s.watchAt != "" {
 			p.links.running.Go(func() { p.maintainWatch(s) })
 		}
+		if started := p.links.o.Started; started != nil {
+			started(p.node)
+		}
 		<-s.done
 		p.sessionDown(s)
 		close(s.downReported)
