@@ -12,7 +12,9 @@ import (
 
 // On an overloaded node every member is overdue, and more heartbeats would keep it overloaded.
 func TestFewLeadersResumeTicksWhileManyTick(t *testing.T) {
-	t.Run("overdue", func(t *testing.T) { testFewLeadersResumeTicks(t, func(w *watch) *atomic.Int64 { return &w.waitsSince }) })
+	t.Run("overdue", func(t *testing.T) {
+		testFewLeadersResumeTicks(t, func(w *watch) *atomic.Int64 { return &w.waitsSince })
+	})
 	t.Run("probes", func(t *testing.T) { testFewLeadersResumeTicks(t, func(w *watch) *atomic.Int64 { return &w.probeAt }) })
 }
 

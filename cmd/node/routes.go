@@ -47,7 +47,7 @@ func (n *Node) updateRoutesAsync() {
 // has the server check all of them.
 func (n *Node) adaptRoutePatience() {
 	const perLinkPatience, step = 4, 2 * time.Second
-	patience := int64((perLinkPatience * n.actors.host.LinkPatience()).Truncate(step))
+	patience := int64((perLinkPatience * n.linkPatience()).Truncate(step))
 	if n.network.routePatience.Swap(patience) != patience {
 		n.updateRoutesAsync()
 	}

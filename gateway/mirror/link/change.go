@@ -149,7 +149,7 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 	if err := c.m.alter(q); err != nil {
 		return err
 	}
-	// A client may go to any node next, or rely on the end of the copying. A node that does not respond can't keep the change from being made.
+	// A client may go to any node next, or rely on the end of the copying. A node that does not respond can't prevent the change.
 	_, _ = c.await(ctx, func() (string, error) {
 		if c.load(); !q.Delete && c.link.Version <= q.Link.Version {
 			return "this node has not applied the change", nil
