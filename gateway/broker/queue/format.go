@@ -27,6 +27,8 @@ const (
 	postponedBit, keyBit, deliveriesUnit = 1 << 3, 1 << 4, 1 << 5
 	// journalRecords is more than all updates of a state ever mention.
 	journalRecords = 4 * maxUnfinished
+	// latestTime is the greatest time in a state, in milliseconds. The format of release 0.3.0 has no such limit.
+	latestTime = 1<<61 - 1
 )
 
 // update encodes one.
@@ -190,7 +192,7 @@ func (q *Queue) loadRuns(r *reader, into map[int64]entry, logEnd int64) {
 			zigzag := r.number(math.MaxInt64)
 			until += zigzag>>1 ^ -(zigzag & 1)
 			e.until = until
-			r.need(until >= 0 && until < 1<<61)
+			r.need(until >= 0 && until <= latestTime)
 		}
 		if flags&keyBit != 0 {
 			e.key = r.key()

@@ -95,7 +95,7 @@ func decode(start int64, data []byte) (spans []span, end int64, _ error) {
 	for at, records := start, int64(0); len(r.data) > 0; {
 		s := span{first: at + r.number(end-at), phase: delayed}
 		s.end = s.first + r.number(min(end-s.first, 2*legacyUnfinished-records))
-		s.deliveries, s.until = uint8(r.number(math.MaxUint8-1)), r.number(math.MaxInt64)
+		s.deliveries, s.until = uint8(r.number(math.MaxUint8-1)), min(r.number(math.MaxInt64), latestTime)
 		if s.until < int64(len(phaseCodes)) {
 			s.phase, s.until = phaseCodes[s.until], 0
 		}

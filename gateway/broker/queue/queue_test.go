@@ -361,6 +361,7 @@ func TestStateIsCutWhereTheLogEnds(t *testing.T) {
 
 func FuzzState(f *testing.F) {
 	f.Add(int64(5), []byte{1, 9, 0, 2, 1, 0, 3, 1, 2, 99})
+	f.Add(int64(5), []byte("\x01\t\x03\x02\x01\xe3\xe3\xe3\xe3\xe3\xe3\xe3\xe3c")) // a time beyond latestTime
 	f.Add(int64(0), []byte{2, 9, 2, 1, 35, 8, 0, 1, 97, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 5, 2, 4, 9, 1, 1, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, start int64, ranges []byte) {
 		var q *Queue
