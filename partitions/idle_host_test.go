@@ -31,7 +31,8 @@ func TestLoadFollowsPartitionsThatGrowCloseAndStop(t *testing.T) {
 	expect("after appends")
 	for _, opening := range []bool{false, true} {
 		p, stopped := all[0].(*hosted), make(chan struct{})
-		if all = all[1:]; opening {
+		all = all[1:]
+		if opening {
 			p.mu.Lock()
 			err := p.openFor()
 			p.mu.Unlock()

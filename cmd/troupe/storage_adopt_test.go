@@ -106,4 +106,8 @@ func TestStorageAdoptEndsNoSuspensionThatItHasNotShown(t *testing.T) {
 			t.Fatalf("after %s: got %q, want %q", c.before, got, want)
 		}
 	}
+	got := runShell(t, nil, "", "storage", "adopt", "--yes", "--bootstrap", s.kafka, "--operator", s.http)
+	if want := "deletion resumes"; !strings.Contains(got, want) {
+		t.Errorf("with --yes: got %q, want %q", got, want)
+	}
 }

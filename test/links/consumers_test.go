@@ -28,7 +28,8 @@ func (s *site) awaitConsumers(link string, inSource bool, groups ...string) {
 func (s *site) completeStatus(link string) (out string) {
 	s.t.Helper()
 	await(s.t, func() error {
-		if out = s.link("status", link); strings.Contains(out, "may be incomplete") {
+		out = s.link("status", link)
+		if strings.Contains(out, "may be incomplete") {
 			return fmt.Errorf("got %q, want a complete list of consumers", out)
 		}
 		return nil

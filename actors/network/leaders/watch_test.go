@@ -58,7 +58,8 @@ func TestWatchEndsWaitsInTheirOrderAfterAChangeOfAll(t *testing.T) {
 	}
 	led = true
 	w.ChangedAll()
-	if clock.Advance(0); ended != "01" || len(w.waiting)+len(w.waits) != 0 {
+	clock.Advance(0)
+	if ended != "01" || len(w.waiting)+len(w.waits) != 0 {
 		t.Errorf("got the ends %q, and %d partitions in %d waits left, want 01 and none", ended, len(w.waiting), len(w.waits))
 	}
 }
@@ -82,7 +83,8 @@ func TestWatchTakesChangesWhileAWaitBegins(t *testing.T) {
 	led := func(id msg.TopicPartition) bool { return id.Partition < elected.Load() }
 	w.Await(ids, clock.Now().Add(time.Hour), led, func() { runs.Add(1) })
 	elections.Wait()
-	if clock.Advance(0); runs.Load() != 1 || len(w.waiting)+len(w.waits) != 0 {
+	clock.Advance(0)
+	if runs.Load() != 1 || len(w.waiting)+len(w.waits) != 0 {
 		t.Errorf("got %d ends, and %d partitions in %d waits left, want 1 and none", runs.Load(), len(w.waiting), len(w.waits))
 	}
 }
