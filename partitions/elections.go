@@ -28,7 +28,7 @@ const (
 // the same time take seconds, in which votes arrive late and producers wait. With ten thousand the votes arrive so late that most
 // elections fail, and are repeated. So only some partitions campaign at a time, and idle ones when those in use have leaders.
 // Every node does that with the partitions for which it comes first. Then it does so with the others, in case the node that
-// comes first could not win them.
+// comes first could not win them. Replicas that are opened together take their turns when nearly all of them are open.
 type elections struct {
 	system   *actors.System
 	farthest func() time.Duration // HostOptions.Farthest
@@ -38,9 +38,13 @@ type elections struct {
 	// ones that do.
 	inUse, running map[*hosted]time.Time
 	urgent         []*hosted // partitions in use that wait for their turn, before those in first and second
+	opened         []*hosted // were just opened among many, and wait for their turn after those in urgent
 	first, second  []*hosted // wait for their turn
 	secondFrom     time.Time // when the turn of second begins; zero while there are others
 	scheduled      bool
+	// unopened counts the replicas that have yet to open their logs, and openedAt is when one last did.
+	unopened int
+	openedAt time.Time
 	// backoff extends the timeouts, as in TCP. With fixed ones, a node that is overloaded, or whose peers are still opening their logs,
 	// would begin elections faster than they end, until their ticks and retries take all of its time.
 	backoff time.Duration
@@ -90,6 +94,37 @@ func (e *elections) wait(p *hosted, inUse, comesFirst bool) {
 	e.schedule()
 }
 
+// expectOpening counts a replica until noteOpened is called for it.
+func (e *elections) expectOpening() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.unopened++
+}
+
+func (e *elections) noteOpened() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.unopened, e.openedAt = e.unopened-1, e.system.Clock().Now()
+}
+
+// opensMany reports whether many replicas are being opened, on a disk that does not hang. Their elections wait for that: the syncs would
+// slow the opening, and votes would time out at nodes that open the same replicas. The caller holds mu.
+func (e *elections) opensMany(now time.Time) bool {
+	return e.unopened >= maxElections && now.Sub(e.openedAt) < electionTimeout
+}
+
+// waitOpened is wait for a replica that was just opened.
+func (e *elections) waitOpened(p *hosted, comesFirst bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if comesFirst {
+		e.opened = append(e.opened, p)
+	} else {
+		e.second = append(e.second, p)
+	}
+	e.schedule()
+}
+
 // schedule schedules the next turns. The caller holds mu.
 func (e *elections) schedule() {
 	if !e.scheduled {
@@ -106,7 +141,11 @@ func (e *elections) takeTurns() {
 	e.removeEnded(e.inUse, now)
 	e.removeEnded(e.running, now)
 	e.urgent = e.start(e.urgent, e.inUse, now)
-	if len(e.urgent) > 0 {
+	opening := e.opensMany(now)
+	if !opening {
+		e.opened = e.start(e.opened, e.inUse, now)
+	}
+	if opening || len(e.urgent)+len(e.opened) > 0 {
 		e.secondFrom = time.Time{}
 	}
 	if len(e.inUse) == 0 {
@@ -115,7 +154,7 @@ func (e *elections) takeTurns() {
 			e.second = e.start(e.second, e.running, now)
 		}
 	}
-	if len(e.inUse)+len(e.running)+len(e.urgent)+len(e.first)+len(e.second) > 0 {
+	if len(e.inUse)+len(e.running)+len(e.urgent)+len(e.opened)+len(e.first)+len(e.second) > 0 {
 		e.schedule()
 	} else {
 		e.backoff = 0
@@ -144,11 +183,11 @@ func (e *elections) skipElected() (some bool) {
 	return some
 }
 
-// crowded reports whether many partitions wait for their turn.
+// crowded reports whether many partitions wait for their turn, or are about to.
 func (e *elections) crowded() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return len(e.urgent)+len(e.second) >= maxElections
+	return e.unopened+len(e.urgent)+len(e.opened)+len(e.second) >= maxElections
 }
 
 // expectFirstElection schedules the election of a replica that was just opened. Among many it waits for its turn even if there is room:
@@ -157,7 +196,8 @@ func (r *replicaActor) expectFirstElection(c *actors.Context) {
 	after := r.core.Opened()
 	if after > 0 && !othersNeedIt(r.spec) && r.host.elections.crowded() {
 		r.core.AwaitTurn()
-		r.urgent = true
+		r.host.elections.waitOpened(r.hosted, r.core.ComesFirst())
+		return
 	}
 	r.expectElection(c, after)
 }

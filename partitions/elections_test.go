@@ -165,6 +165,39 @@ func TestPartitionInUseDoesNotWaitForIdleOnes(t *testing.T) {
 }
 
 // Another node comes first in this group. This one campaigns only if that one has not won.
+func TestOpenedReplicasCampaignWhenMostOthersAreOpen(t *testing.T) {
+	e := newElectorate(t)
+	for range 2 * maxElections {
+		e.expectOpening()
+	}
+	e.waitOpened(e.partition("first"), true)
+	e.waitOpened(e.partition("second"), false)
+	e.wait(e.partition("in use"), true, true)
+	for range maxElections {
+		e.noteOpened()
+		e.after(electionTimeout / 2)
+	}
+	if e.turns != 1 {
+		t.Fatalf("got %d turns while many replicas are being opened, want only that of the partition in use", e.turns)
+	}
+	e.noteOpened()
+	if got := e.after(2 * turnInterval); got != 2 {
+		t.Errorf("got %d turns when few are left, want 2", got)
+	}
+}
+
+func TestOpenedReplicasDoNotWaitForThoseOnADiskThatHangs(t *testing.T) {
+	e := newElectorate(t)
+	for range 2 * maxElections {
+		e.expectOpening()
+	}
+	e.waitOpened(e.partition("first"), true)
+	e.noteOpened()
+	if got := e.after(electionTimeout + turnInterval); got != 1 {
+		t.Errorf("got %d turns, want 1", got)
+	}
+}
+
 func TestSecondCandidateWaitsForFirst(t *testing.T) {
 	e := newElectorate(t)
 	e.wait(e.partition("leaderless"), false, false)

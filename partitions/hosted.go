@@ -44,6 +44,8 @@ type hosted struct {
 	assigned *msg.Assign
 	closedAt int64
 	opened   bool
+	// unopened is true until the first actor has tried to open the log, if it was started together with the partition.
+	unopened bool
 	// failedAssertion has taken the replica offline. It is nil otherwise.
 	failedAssertion error
 
@@ -176,8 +178,11 @@ func (h *hosted) open() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.host.partitions.Store(h.spec.ID, h)
+	h.host.elections.expectOpening()
+	h.unopened = true
 	err := h.openFor()
 	if err != nil {
+		h.host.elections.noteOpened()
 		h.host.partitions.Delete(h.spec.ID)
 	}
 	return err
