@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// maxReopenBytes is the maximum length of a tail that tidwall/wal may open again, since it reads the whole file into
-// memory. A longer tail is sealed and a new segment started.
+// maxReopenBytes is the maximum length of a tail that tidwall/wal may read into memory, in order to open
+// it. A longer tail is sealed and a new segment started.
 const maxReopenBytes = 1 << 20
 
 // Append writes frames at the indexes first, first+1 and so on, where first must be LastIndex+1. Small frames share one
@@ -24,7 +24,8 @@ func (l *Log) Append(first uint64, frames []Frame) error {
 	if err := l.checkAppend(first, frames); err != nil {
 		return err
 	}
-	if l.tail.end >= l.store.opts.SegmentBytes || l.tail.end >= maxReopenBytes && !l.writer.isOpen() {
+	if end := l.tail.end; end >= l.store.opts.SegmentBytes ||
+		end >= maxReopenBytes && l.writer.readsToOpen(l.tail.seg, end) && !l.writer.isOpen() {
 		if err := l.Roll(); err != nil {
 			return err
 		}

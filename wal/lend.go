@@ -43,12 +43,7 @@ type tidwallEntry struct {
 var segmentsOffset, lending = findSegments(reflect.TypeFor[twal.Log](), reflect.TypeFor[twal.Batch]())
 
 // fileOffset is the offset of the tail's descriptor in a log. fileKnown is false if it wasn't found.
-var fileOffset, fileKnown = findFile(reflect.TypeFor[twal.Log]())
-
-func findFile(log reflect.Type) (uintptr, bool) {
-	f, ok := log.FieldByName("sfile")
-	return f.Offset, ok && f.Type == reflect.TypeFor[*os.File]()
-}
+var fileOffset, fileKnown = findField[*os.File](reflect.TypeFor[twal.Log](), "sfile")
 
 // closeLog closes only a log's descriptor. tidwall/wal's own Close syncs the file first. The syncer does that with its
 // own handle, and a starting node would have to wait for a sync of each partition.
@@ -56,7 +51,7 @@ func closeLog(l *twal.Log) error {
 	if !fileKnown {
 		return l.Close()
 	}
-	return (*(**os.File)(unsafe.Add(unsafe.Pointer(l), fileOffset))).Close()
+	return (*fieldAt[*os.File](l, fileOffset)).Close()
 }
 
 // findSegments returns the offset of a log's list of segments. It returns false if the layout differs from the mirror
@@ -96,7 +91,7 @@ func sameLayout(a, b reflect.Type) bool {
 
 // lastSegment returns tidwall/wal's tail segment.
 func lastSegment(l *twal.Log) *tidwallSegment {
-	list := *(*[]*tidwallSegment)(unsafe.Add(unsafe.Pointer(l), segmentsOffset))
+	list := *fieldAt[[]*tidwallSegment](l, segmentsOffset)
 	return list[len(list)-1]
 }
 

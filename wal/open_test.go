@@ -146,6 +146,34 @@ func TestTailsStayWithinDescriptorLimitDuringSlowSyncs(t *testing.T) {
 	}
 }
 
+func TestTailThatWaitsForDescriptorHasLaterRequestsSynced(t *testing.T) {
+	s := openStore(t, scratch.Dir(t))
+	holder, waiter := openLog(t, s, "p-0"), openLog(t, s, "p-1")
+	for range 5 { // the first ones don't find room in the commit log
+		appendTo(t, holder, recordsFrame(1, holder.NextOffset(), 1, 1, nil))
+		syncLog(t, holder, nil)
+	}
+	appendTo(t, holder, recordsFrame(1, holder.NextOffset(), 1, 1, nil))
+	s.tails.limit = 1
+	began, appended := time.Now(), make(chan error)
+	go func() { appended <- waiter.Append(1, []Frame{recordsFrame(1, 0, 1, 1, nil)}) }()
+	waitFor(t, func() bool { return !holder.writer.isOpen() })
+	time.Sleep(2 * promoteInterval)
+	holder.Sync(nil, func(error) {}) // the commit log keeps the descriptor until a checkpoint
+	inTime := time.Since(began) < handleWait/4
+	if err := <-appended; err != nil {
+		t.Fatal(err)
+	}
+	if !inTime {
+		t.Skip("the machine is too slow to make the request in time")
+	}
+	s.syncer.mu.Lock()
+	defer s.syncer.mu.Unlock()
+	if got := s.syncer.dirtyLogs; got != 0 {
+		t.Errorf("got %d logs that wait for a checkpoint, want 0: the append has waited for its timeout", got)
+	}
+}
+
 // TestOpenManyLogs measures the duration of a start with 1,000 logs. TROUPE_WAL_OPEN is their total size in MiB.
 func TestOpenManyLogs(t *testing.T) {
 	mib, err := strconv.Atoi(os.Getenv("TROUPE_WAL_OPEN"))

@@ -23,6 +23,8 @@ type tailWriter struct {
 	log  *twal.Log    // nil if closed
 	file *handle      // of the same file, for the syncer
 	held atomic.Int64 // bytes that tidwall/wal holds in memory if lending is off
+	// opened is the segment that was opened last. Only the log's owner uses it.
+	opened *segment
 	writeBehind
 }
 
@@ -67,8 +69,15 @@ var tidwallOptions = twal.Options{
 	FilePerms:        0o640,
 }
 
-// open opens the tail for writing. size is the length of the file. The caller must hold t.mu.
-func (t *tailWriter) open(seg *segment, size int64) error {
+// readsToOpen reports whether opening a tail of size bytes reads all of it. The first time it does, which also finds damage that recovery
+// has skipped.
+func (t *tailWriter) readsToOpen(seg *segment, size int64) bool {
+	return size > 0 && seg != t.opened || !canResume()
+}
+
+// open opens the tail for writing. size is the length of the file, and next tidwall/wal's index of the next entry. The caller must hold
+// t.mu.
+func (t *tailWriter) open(seg *segment, size int64, next uint64) error {
 	if t.log != nil {
 		return nil
 	}
@@ -79,13 +88,17 @@ func (t *tailWriter) open(seg *segment, size int64) error {
 	if err != nil {
 		return err
 	}
-	opts := tidwallOptions
-	log, err := twal.Open(t.dir, &opts)
-	if err != nil {
-		f.Close()
-		return err
+	var log *twal.Log
+	if !t.readsToOpen(seg, size) {
+		log = resumeLog(seg, size, next)
 	}
-	t.log, t.file = log, t.store.tails.handle(f)
+	if log == nil {
+		if log, err = twal.Open(t.dir, new(tidwallOptions)); err != nil {
+			f.Close()
+			return err
+		}
+	}
+	t.log, t.file, t.opened = log, t.store.tails.handle(f), seg
 	if lending {
 		s := lastSegment(log)
 		s.ebuf, s.epos = nil, nil
@@ -120,10 +133,10 @@ func (t *tailWriter) write(seg *segment, size int64, first uint64, frames []Fram
 	if err := t.flushLocked(); err != nil {
 		return nil, err
 	}
-	if err := t.open(seg, size); err != nil {
+	first += seg.number - seg.first
+	if err := t.open(seg, size, first); err != nil {
 		return nil, err
 	}
-	first += seg.number - seg.first
 	for rest := frames; len(rest) > 0; {
 		n := countJoined(rest)
 		b.fill(first, rest[:n])
@@ -210,18 +223,18 @@ func (ts *tailWriters) handle(f *os.File) *handle {
 // limitOpen closes tails until another one can be opened, and waits while the syncer has too many handles. There may be
 // several to close, as tails are opened concurrently.
 func (ts *tailWriters) limitOpen(s *Store) {
-	for began, promoted := time.Now(), false; ; {
+	for began, promotedAt := time.Now(), (time.Time{}); ; {
 		if victim := ts.takeVictim(); victim != nil {
 			s.closeTail(victim.detach())
-			promoted = false // it may have been written since
+			promotedAt = time.Time{} // it may have been written since
 			continue
 		}
 		if s.opts.Driver != nil || ts.handles.Load() < int64(ts.limit) || time.Since(began) >= handleWait {
 			return // a driver can't sync before this returns
 		}
-		if !promoted {
+		if time.Since(promotedAt) >= promoteInterval {
 			s.syncer.syncEverything() // these would wait for a checkpoint, or with write.caching for up to a second
-			promoted = true
+			promotedAt = time.Now()
 		}
 		time.Sleep(time.Millisecond)
 	}
@@ -239,6 +252,10 @@ func (ts *tailWriters) takeVictim() *tailWriter {
 // handleWait is how long a tail waits for the syncer. It takes longer only if the disk hangs, or if no sync has been
 // requested for the handles yet.
 const handleWait = time.Second
+
+// promoteInterval is how often a tail that waits has everything synced. Once is not enough: the owner of a handle may be between its
+// write and its request.
+const promoteInterval = 10 * time.Millisecond
 
 func (ts *tailWriters) addOpen(t *tailWriter) {
 	ts.mu.Lock()
