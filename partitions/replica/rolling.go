@@ -56,6 +56,9 @@ func (c *Core) splitFrames(out *Ready) {
 	if len(out.Frames) == 0 {
 		return
 	}
+	if f := out.Frames[0]; len(out.Frames) == 1 && f.Kind() == wal.KindEmpty && c.fitsLastFile(f, out.First) {
+		return // after a start, each election would otherwise read its log
+	}
 	file := c.lastFile(out.First)
 	for i, f := range out.Frames {
 		if file.endsBefore(f, c.TopicConfig) {
@@ -65,6 +68,12 @@ func (c *Core) splitFrames(out *Ready) {
 		file.add(f)
 	}
 	c.maintenance.lastFile = file
+}
+
+// fitsLastFile reports whether a frame without timestamps continues the last file.
+func (c *Core) fitsLastFile(f wal.Frame, index uint64) bool {
+	file := lastFile{bytes: c.Log.Tail().Bytes, oldest: -1}
+	return index > c.Log.LastIndex() && !file.endsBefore(f, c.TopicConfig)
 }
 
 // lastFile describes the file that ends before the entry at next.
