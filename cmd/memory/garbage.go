@@ -7,17 +7,17 @@ import "time"
 // connections receive can become garbage so fast that leastPercent has the collector run many times a second. GOGC then
 // rises, so that collections are cycle apart, as long as that takes no more than maxGarbage.
 //
-// A collection takes time for the part of the heap that has pointers, about 15 KiB for each replicated partition. With tens of
+// A collection takes time for the part of the heap that has pointers, about 15 KiB for each replicated partition. With
 // thousands of them, it would run most of the time. So if that part exceeds cheapScan, collections are so far apart that
 // they scan scanRate bytes of the excess per second, as long as that takes no more than garbagePerScanned times the excess.
 const (
 	leastPercent    = 50
 	greatestPercent = 400
 	percentStep     = 50 // setting GOGC stops the process for a moment, so small changes are left out
-	cycle           = 400 * time.Millisecond
+	cycle           = time.Second
 	maxGarbage      = 64 << 20
 
-	cheapScan         = 64 << 20
+	cheapScan         = 16 << 20
 	scanRate          = 10 << 20
 	garbagePerScanned = 3
 
