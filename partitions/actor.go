@@ -293,7 +293,9 @@ func (r *replicaActor) durable(c *actors.Context, s *synced) {
 		r.fail(c, fmt.Errorf("syncing the log: %w", err))
 	}
 	r.core.Durable(n)
-	r.core.StampSynced(r.emptyView.now())
+	if r.core.Elected() {
+		r.core.StampSynced(r.emptyView.now())
+	}
 }
 
 // Idle proposes all waiting requests in as few frames as possible, and does what the core wants done.
@@ -304,7 +306,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 	r.handling = true
 	r.beginStep()
 	defer r.endStep()
-	r.noteReaders(c.Now())
+	r.noteReaders(c)
 	r.drain(c)
 	r.handleEarly(c)
 	r.advanceKeys(c)

@@ -36,16 +36,16 @@ func (r *replicaActor) scheduleCommits(c *actors.Context) {
 func (r *replicaActor) sendCommits() { r.commits.Release(r.transmit) }
 
 // noteReaders remembers that readers wait at a follower. It has to be called before they are woken.
-func (r *replicaActor) noteReaders(now time.Time) {
+func (r *replicaActor) noteReaders(c *actors.Context) {
 	if r.published.Role != msg.Leader && r.waiters.any() {
-		r.awaitedAt = now
+		r.awaitedAt = c.Now()
 	}
 }
 
 // markUnread has an answer to entries tell the leader that nobody waits for their commit here. Every node reads the cluster's metadata,
 // and a new leader is named to clients only after its first commit.
-func (r *replicaActor) markUnread(m *raftpb.Message, now time.Time) {
-	if r.spec.ID.Topic != msg.MetadataTopicID && r.core.Settled() && now.Sub(r.awaitedAt) >= readersStay {
+func (r *replicaActor) markUnread(c *actors.Context, m *raftpb.Message) {
+	if r.spec.ID.Topic != msg.MetadataTopicID && r.core.Settled() && (r.awaitedAt.IsZero() || c.Now().Sub(r.awaitedAt) >= readersStay) {
 		replica.MarkUnread(m)
 	}
 }
@@ -58,7 +58,7 @@ func (r *replicaActor) send(c *actors.Context, m *raftpb.Message) {
 	if len(m.GetEntries()) > 0 {
 		r.payloads.abandon()
 	}
-	r.markUnread(m, c.Now())
+	r.markUnread(c, m)
 	r.transmit(m)
 	if m.GetType() == raftpb.MsgSnap {
 		r.recordSentSnapshot(c, m)

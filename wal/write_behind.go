@@ -13,9 +13,9 @@ import (
 
 const (
 	// writeBufferBytes is how much of a log may wait in memory for one write.
-	writeBufferBytes = 64 << 10
+	writeBufferBytes = 128 << 10
 	// bufferedAppendBytes is the size from which on an append gets a write of its own: copying it would cost more than that saves.
-	bufferedAppendBytes = 12 << 10
+	bufferedAppendBytes = 40 << 10
 	// commitsBeforeBuffering is how many requests of a log in a row must have used the commit log. Others gain nothing for the cost of a
 	// reservation: they are rarely written, or sync their files anyway.
 	commitsBeforeBuffering = 4

@@ -193,7 +193,7 @@ func (p *produceRequest) findTopic(image *metadata.Image, requested *kmsg.Produc
 func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadata.Topic, requested *kmsg.ProduceRequestTopicPartition,
 	out *kmsg.ProduceResponseTopicPartition, now time.Time) {
 	partition := msg.TopicPartition{Topic: topic.ID, Partition: requested.Partition}
-	target, refusal := produce.Target(p.server.Directory, p.server.Node, topic, requested.Partition, p.server.Clock.Now())
+	target, refusal := produce.Target(p.server.Directory, p.server.Node, topic, requested.Partition, now)
 	if refusal != nil {
 		p.redirect(out, refusal.Code, partition)
 		p.setError(out, refusal)

@@ -67,9 +67,10 @@ type session struct {
 	parts map[sessionKey]*sessionPart
 	bytes int // of parts
 	// root is the sentinel of the linked list, which has the partitions in the order in which they are read.
-	root    sessionPart
-	terms   sessionTerms
-	waiters *sessionWaiters
+	root      sessionPart
+	terms     sessionTerms
+	waiters   *sessionWaiters
+	unsettled int // how many partitions the last fetch has read; the next one allocates for as many
 }
 
 func newSession(usesTopicIDs bool, now time.Time) *session {

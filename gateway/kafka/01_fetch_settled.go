@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -28,6 +29,7 @@ func (s *session) unsettledParts(f *fetch, parts []fetchPart) []fetchPart {
 	defer s.mu.Unlock()
 	same := s.terms == f.terms
 	s.terms = f.terms
+	parts = slices.Grow(parts, min(s.unsettled, len(s.parts)))
 	for p := s.root.next; p != &s.root; p = p.next {
 		if same && (f.waiter != nil && p.isAwaited() || p.isSettled(f)) {
 			continue
@@ -35,6 +37,7 @@ func (s *session) unsettledParts(f *fetch, parts []fetchPart) []fetchPart {
 		p.unsettle()
 		parts = append(parts, fetchPart{index: len(parts), topic: p.topic, id: p.id, partition: p.partition, request: p.request, member: p})
 	}
+	s.unsettled = len(parts)
 	return parts
 }
 

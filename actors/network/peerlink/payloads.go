@@ -8,11 +8,11 @@ import (
 )
 
 // A follower receives as many bytes as it stores. If each payload had new memory, the process would clear it, collect it, and
-// exchange it with the kernel, which costs a cluster under load a tenth of its CPU. So the memory of large payloads is used
-// again.
+// exchange it with the kernel, which costs a cluster under load a tenth of its CPU. So the memory of payloads is used
+// again, except that of the smallest.
 
 // minReusedPayload is the size in bytes from which on the memory of a payload is worth keeping.
-const minReusedPayload = 8 << 10
+const minReusedPayload = reuse.MinSize
 
 var payloads reuse.Pool[[]byte]
 
