@@ -49,6 +49,9 @@ func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Comm
 		if err != nil {
 			return err
 		}
+		if outcome.Pending != "" {
+			fmt.Fprintf(c.ErrOrStderr(), "warning: %s; repeat the command to wait for it\n", printable(outcome.Pending, ""))
+		}
 		return l.printOutcome(c.OutOrStdout(), outcome)
 	}
 	s.linkFlags(c, &l)

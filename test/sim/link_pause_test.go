@@ -14,9 +14,17 @@ import (
 )
 
 func TestPauseOfALinkReturnsWhenAllNodesHaveStoppedIt(t *testing.T) {
+	testPause(t, time.Second, false)
+}
+
+func TestPauseOfALinkIsPendingWhileANodeTakesLongToStopIt(t *testing.T) {
+	testPause(t, 7*time.Second, true)
+}
+
+func testPause(t *testing.T, stopTakes time.Duration, wantPending bool) {
 	synctest.Test(t, func(t *testing.T) {
 		east, west := newPair(t, 1)
-		west.connectDelay.Store(int64(time.Second))
+		west.connectDelay.Store(int64(stopTakes))
 		err := east.During(func() error {
 			client, err := east.connect(east.guests.machine)
 			if err != nil {
@@ -28,7 +36,13 @@ func TestPauseOfALinkReturnsWhenAllNodesHaveStoppedIt(t *testing.T) {
 				return err
 			}
 			before := west.connecting.Load()
-			_, err = adminapi.Client(west.operate).ChangeLink(t.Context(), "dr", linkapi.Pause, linkapi.Change{})
+			requests := 0
+			for outcome := (linkapi.Outcome{}); err == nil && (requests == 0 || outcome.Pending != ""); requests++ {
+				outcome, err = adminapi.Client(west.operate).ChangeLink(t.Context(), "dr", linkapi.Pause, linkapi.Change{})
+			}
+			if err == nil && requests > 1 != wantPending {
+				return fmt.Errorf("got the end of the pause with request %d, want a pending one before: %v", requests, wantPending)
+			}
 			if after := west.connecting.Load(); err == nil && (before == 0 || after > 0) {
 				return fmt.Errorf("got %d links at work before the pause and %d after it, want some and none", before, after)
 			}

@@ -27,6 +27,8 @@ type change struct {
 	image *metadata.Image
 	link  msg.ClusterLink
 	out   linkapi.Outcome
+	// unapplied says which node did not run the link as it was stored last, or is empty.
+	unapplied string
 }
 
 // action is what a request does, which members of it are used, and whether the link has to exist.
@@ -149,19 +151,26 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 	if err := c.m.alter(q); err != nil {
 		return err
 	}
-	// A client may go to any node next, or rely on the end of the copying. A node that does not respond can't prevent the change.
-	_, _ = c.await(ctx, func() (string, error) {
-		if c.load(); !q.Delete && c.link.Version <= q.Link.Version {
-			return "this node has not applied the change", nil
+	// A client may go to any node next. A node that does not respond can't prevent the change.
+	c.unapplied = c.awaitNodes(ctx, func(version int64) bool { return q.Delete && version == 0 || !q.Delete && version > q.Link.Version })
+	return nil
+}
+
+// awaitNodes waits until this node and all that respond run a version of the link that will do. It returns what it last waited for.
+func (c *change) awaitNodes(ctx context.Context, suffices func(version int64) bool) string {
+	waitsFor, _ := c.await(ctx, func() (string, error) {
+		if c.load(); !suffices(c.link.Version) {
+			return "this node has not applied the change yet", nil
 		}
-		for _, r := range c.m.gather(msg.AskLink{Name: q.Link.Name, Brief: true}).byNode {
-			if q.Delete && r.Version != 0 || !q.Delete && r.Version <= q.Link.Version {
-				return "a node has not applied the change", nil
+		reports := c.m.gather(msg.AskLink{Name: c.link.Name, Brief: true}).byNode
+		for _, node := range slices.Sorted(maps.Keys(reports)) {
+			if !suffices(reports[node].Version) {
+				return fmt.Sprintf("node %d has not applied the change yet", node), nil
 			}
 		}
 		return "", nil
 	})
-	return nil
+	return waitsFor
 }
 
 func (m *Manager) alter(q msg.AlterLink) error {
@@ -179,13 +188,17 @@ func (c *change) await(ctx context.Context, look func() (waitsFor string, err er
 	}
 }
 
+// pause is pending while a node may still copy, as operators rely on the end of that.
 func (c *change) pause(ctx context.Context) error {
-	if c.link.Paused {
+	if paused := c.link.Version; c.link.Paused {
+		c.out.Pending = c.awaitNodes(ctx, func(version int64) bool { return version >= paused })
 		return nil
 	}
 	c.link.Paused = true
 	c.say("pause link %s", c.link.Name)
-	return c.store(ctx, nil)
+	err := c.store(ctx, nil)
+	c.out.Pending = c.unapplied
+	return err
 }
 
 func (c *change) resume(ctx context.Context) error {
