@@ -216,8 +216,9 @@ func (n *Node) reportAddress(first bool) {
 	}
 	var addresses []string
 	isolated := n.isolated()
+	asksAll := isolated && !n.leadsMajority()
 	for node, at := range n.network.peers.All() {
-		if !linked[node] || isolated {
+		if !linked[node] || asksAll {
 			addresses = append(addresses, endpoint.HostPort(at))
 		}
 	}

@@ -1,7 +1,11 @@
 package node
 
 import (
+	"context"
+	"net"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/partitions"
 )
@@ -17,4 +21,25 @@ func TestLinksSeeNoHostBeforeTheActorsAreStarted(t *testing.T) {
 	if n.startedHost() != n.actors.host {
 		t.Error("got no host after the actors were started")
 	}
+}
+
+func TestHealthyClusterOpensNoConnections(t *testing.T) {
+	var dials atomic.Int64
+	nodes := startThree(t, func(o *Options) {
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			dials.Add(1)
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+	})
+	for _, n := range nodes {
+		n.member.leaseRenewed.Store(nil) // as it is at the controller after controllerTimeout
+	}
+	for range 20 {
+		before := dials.Load()
+		time.Sleep(3 * addressReportInterval)
+		if dials.Load() == before {
+			return
+		}
+	}
+	t.Errorf("got %d connections and no pause, want none once the nodes are linked", dials.Load())
 }

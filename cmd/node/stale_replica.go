@@ -34,6 +34,21 @@ func (n *Node) isolated() bool {
 	return at == nil || n.member.metadataReplicaLost.Load() || n.o.Clock.Now().Sub(*at) > controllerTimeout
 }
 
+// leadsMajority reports whether other voters follow this node's replica of the metadata log. The controller renews no lease of its own,
+// and would otherwise count as isolated.
+func (n *Node) leadsMajority() bool {
+	host := n.startedHost()
+	if host == nil {
+		return false
+	}
+	log, hosted := host.Partition(metadataPartition)
+	if !hosted {
+		return false
+	}
+	s := log.View().State()
+	return s.Lease != nil && s.ServesAsLeader(n.o.ID, n.o.Clock.Now())
+}
+
 // rejoin asks the cluster, through the node at address, to use this data directory again instead of the one that has
 // replaced it. The cluster refuses while the other directory is in use.
 func (n *Node) rejoin(address string) {
