@@ -22,13 +22,15 @@ const (
 	// secondTurnDelay is how long this node waits for elections that another one should have won, after its own.
 	secondTurnDelay = 500 * time.Millisecond
 	turnInterval    = 5 * time.Millisecond
+	// longestOpening is how long the elections of opened replicas wait for the opening of others: there may be very many, or a disk hangs.
+	longestOpening = time.Second
 )
 
 // elections lets the partitions of a node take turns when another node is lost, or thousands are opened. A thousand elections at
 // the same time take seconds, in which votes arrive late and producers wait. With ten thousand the votes arrive so late that most
 // elections fail, and are repeated. So only some partitions campaign at a time, and idle ones when those in use have leaders.
 // Every node does that with the partitions for which it comes first. Then it does so with the others, in case the node that
-// comes first could not win them. Replicas that are opened together take their turns when nearly all of them are open.
+// comes first could not win them. Replicas that are opened together take their turns when nearly all are open, or after a second.
 type elections struct {
 	system   *actors.System
 	farthest func() time.Duration // HostOptions.Farthest
@@ -42,9 +44,9 @@ type elections struct {
 	first, second  []*hosted // wait for their turn
 	secondFrom     time.Time // when the turn of second begins; zero while there are others
 	scheduled      bool
-	// unopened counts the replicas that have yet to open their logs, and openedAt is when one last did.
-	unopened int
-	openedAt time.Time
+	// unopened counts the replicas that have yet to open their logs. manySince is when they have last become maxElections.
+	unopened  int
+	manySince time.Time
 	// backoff extends the timeouts, as in TCP. With fixed ones, a node that is overloaded, or whose peers are still opening their logs,
 	// would begin elections faster than they end, until their ticks and retries take all of its time.
 	backoff time.Duration
@@ -98,19 +100,21 @@ func (e *elections) wait(p *hosted, inUse, comesFirst bool) {
 func (e *elections) expectOpening() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.unopened++
+	if e.unopened++; e.unopened == maxElections {
+		e.manySince = e.system.Clock().Now()
+	}
 }
 
 func (e *elections) noteOpened() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.unopened, e.openedAt = e.unopened-1, e.system.Clock().Now()
+	e.unopened--
 }
 
-// opensMany reports whether many replicas are being opened, on a disk that does not hang. Their elections wait for that: the syncs would
-// slow the opening, and votes would time out at nodes that open the same replicas. The caller holds mu.
+// opensMany reports whether many replicas have just begun to open. Their elections wait for that: the syncs would slow the opening,
+// and votes would time out at nodes that open the same replicas. The caller holds mu.
 func (e *elections) opensMany(now time.Time) bool {
-	return e.unopened >= maxElections && now.Sub(e.openedAt) < electionTimeout
+	return e.unopened >= maxElections && now.Sub(e.manySince) < longestOpening
 }
 
 // waitOpened is wait for a replica that was just opened.

@@ -165,39 +165,6 @@ func TestPartitionInUseDoesNotWaitForIdleOnes(t *testing.T) {
 }
 
 // Another node comes first in this group. This one campaigns only if that one has not won.
-func TestOpenedReplicasCampaignWhenMostOthersAreOpen(t *testing.T) {
-	e := newElectorate(t)
-	for range 2 * maxElections {
-		e.expectOpening()
-	}
-	e.waitOpened(e.partition("first"), true)
-	e.waitOpened(e.partition("second"), false)
-	e.wait(e.partition("in use"), true, true)
-	for range maxElections {
-		e.noteOpened()
-		e.after(electionTimeout / 2)
-	}
-	if e.turns != 1 {
-		t.Fatalf("got %d turns while many replicas are being opened, want only that of the partition in use", e.turns)
-	}
-	e.noteOpened()
-	if got := e.after(2 * turnInterval); got != 2 {
-		t.Errorf("got %d turns when few are left, want 2", got)
-	}
-}
-
-func TestOpenedReplicasDoNotWaitForThoseOnADiskThatHangs(t *testing.T) {
-	e := newElectorate(t)
-	for range 2 * maxElections {
-		e.expectOpening()
-	}
-	e.waitOpened(e.partition("first"), true)
-	e.noteOpened()
-	if got := e.after(electionTimeout + turnInterval); got != 1 {
-		t.Errorf("got %d turns, want 1", got)
-	}
-}
-
 func TestSecondCandidateWaitsForFirst(t *testing.T) {
 	e := newElectorate(t)
 	e.wait(e.partition("leaderless"), false, false)
@@ -257,5 +224,42 @@ func TestSecondCandidateWaitsWhileFirstMakesProgress(t *testing.T) {
 	e.after(secondTurnDelay * 3 / 4)
 	if got := len(e.running); got != maxElections {
 		t.Errorf("got %d campaigns after the other node has stalled, want %d", got, maxElections)
+	}
+}
+
+func TestOpenedReplicasCampaignWhenMostOthersAreOpen(t *testing.T) {
+	e := newElectorate(t)
+	for range 2 * maxElections {
+		e.expectOpening()
+	}
+	e.waitOpened(e.partition("first"), true)
+	e.waitOpened(e.partition("second"), false)
+	e.wait(e.partition("in use"), true, true)
+	for range maxElections {
+		e.noteOpened()
+	}
+	if got := e.after(longestOpening - 4*turnInterval); got != 1 {
+		t.Fatalf("got %d turns while many replicas are being opened, want only that of the partition in use", got)
+	}
+	e.noteOpened()
+	if got := e.after(2 * turnInterval); got != 2 {
+		t.Errorf("got %d turns when few are left, want 2", got)
+	}
+}
+
+func TestElectionsDoNotWaitForReplicasOnADiskThatHangs(t *testing.T) {
+	e := newElectorate(t)
+	for range maxElections {
+		e.expectOpening()
+	}
+	e.waitOpened(e.partition("first"), true)
+	e.wait(e.partition("second"), false, false)
+	for range 30 { // replicas on another disk keep opening
+		e.expectOpening()
+		e.noteOpened()
+		e.after(100 * time.Millisecond)
+	}
+	if e.turns != 2 {
+		t.Errorf("got %d turns, want 2", e.turns)
 	}
 }
