@@ -1,7 +1,7 @@
 // Command idle measures what many idle partitions cost, on Troupe and on Apache Kafka, with default settings: the time to create
 // them and to start the nodes again, memory, CPU, and the first record to a partition that nobody has used for a while.
 //
-//	go run ./test/bench/idle [-partitions 1000,10000] [-nodes 1] [-kafka=false]
+//	go run ./test/bench/idle [-partitions 1000,10000] [-nodes 1] [-kafka=false] [-release FILE]
 //
 // Every partition has one record, and a replica on each node. Memory per partition is the resident size of a node with the
 // partitions, a minute after the last request, minus that of one without, divided by their number. Some partitions may not be
@@ -23,36 +23,57 @@ import (
 	"github.com/troupe/troupe/test/bench/trio"
 )
 
+// comparison says what is measured.
+type comparison struct {
+	partitions, release string
+	nodes               int
+	kafka               bool
+}
+
 func main() {
 	var o figures.Options
 	o.Flags(1, time.Hour)
-	partitions := flag.String("partitions", "1000,10000", "numbers of partitions to measure")
-	nodes := flag.Int("nodes", 1, "nodes of each cluster, 1 or 3")
-	kafka := flag.Bool("kafka", true, "run Apache Kafka, too")
-	o.Main("idle", func(ctx context.Context, dir string) error { return run(ctx, o, *partitions, *nodes, *kafka, dir) })
+	var c comparison
+	flag.StringVar(&c.partitions, "partitions", "1000,10000", "numbers of partitions to measure")
+	flag.IntVar(&c.nodes, "nodes", 1, "nodes of each cluster, 1 or 3")
+	flag.BoolVar(&c.kafka, "kafka", true, "run Apache Kafka, too")
+	flag.StringVar(&c.release, "release", "", "the binary of an earlier release, as one more contender")
+	o.Main("idle", func(ctx context.Context, dir string) error { return c.run(ctx, o, dir) })
 }
 
-func run(ctx context.Context, o figures.Options, partitions string, nodes int, kafka bool, dir string) error {
+func (c comparison) run(ctx context.Context, o figures.Options, dir string) error {
 	binary, err := trio.Build(ctx, dir)
 	if err != nil {
 		return err
 	}
+	section := "idle"
+	if c.nodes > 1 {
+		section = "idle, replicated"
+	}
 	var t figures.Table
-	defer o.Report("idle", &t) // also print what was measured before an error
+	defer o.Report(section, &t) // also print what was measured before an error
 	var all []setup
-	for _, text := range strings.Split(partitions, ",") {
+	for _, text := range strings.Split(c.partitions, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return fmt.Errorf("-partitions %s: %q is not a number of partitions", partitions, text)
+			return fmt.Errorf("-partitions %s: %q is not a number of partitions", c.partitions, text)
 		}
-		s := setup{name: "troupe", nodes: nodes, partitions: n, rest: time.Duration(o.Scale * float64(time.Minute)), table: &t}
-		s.launch = func(_ context.Context, dir string) (*trio.Cluster, error) { return trio.Launch(dir, binary, nodes) }
-		all = append(all, s)
-		if kafka {
+		s := setup{nodes: c.nodes, partitions: n, rest: time.Duration(o.Scale * float64(time.Minute)), table: &t}
+		all = append(all, s.ofTroupe("troupe", binary))
+		if c.release != "" {
+			all = append(all, s.ofTroupe("release", c.release))
+		}
+		if c.kafka {
 			s.name = "kafka"
-			s.launch = func(ctx context.Context, dir string) (*trio.Cluster, error) { return trio.LaunchKafka(ctx, dir, nodes) }
+			s.launch = func(ctx context.Context, dir string) (*trio.Cluster, error) { return trio.LaunchKafka(ctx, dir, c.nodes) }
 			all = append(all, s)
 		}
 	}
 	return figures.Each(o, all, func(_ int, s setup) error { return s.measure(ctx, dir) })
+}
+
+func (s setup) ofTroupe(name, binary string) setup {
+	s.name = name
+	s.launch = func(_ context.Context, dir string) (*trio.Cluster, error) { return trio.Launch(dir, binary, s.nodes) }
+	return s
 }
