@@ -69,8 +69,8 @@ func (l *Log) appendAfterDamage(first uint64, frames []Frame, cause error) (*han
 	return h, nil
 }
 
-// tailDamaged reports whether an entry in the tail is damaged. tidwall/wal reads the whole file when it opens it, and
-// fails then.
+// tailDamaged reports whether an entry in the tail is damaged. tidwall/wal fails if it reads such a file in order to open
+// it.
 func (l *Log) tailDamaged() bool {
 	seg, end := l.tail.seg, l.tail.end
 	f, err := os.Open(seg.path())

@@ -110,7 +110,7 @@
 //
 // tidwall/wal only writes. There is one tidwall log per directory, opened for the first write, with NoSync and an
 // unlimited segment size. So it never syncs, starts a new segment, truncates or reads. To start a new segment, this
-// package creates the next file, empty, and opens tidwall/wal again, which then uses that file as its tail. Truncating,
+// package creates the next file, empty, and gives tidwall/wal that file as its tail. Truncating,
 // dropping whole files, reading and recovery are also done here. tidwall/wal gets its buffers only for the duration of a
 // write (lend.go). A tail that was closed to save descriptors is opened again without being read (resume.go).
 //

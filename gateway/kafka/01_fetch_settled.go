@@ -29,7 +29,7 @@ func (s *session) unsettledParts(f *fetch, parts []fetchPart) []fetchPart {
 	defer s.mu.Unlock()
 	same := s.terms == f.terms
 	s.terms = f.terms
-	parts = slices.Grow(parts, min(s.unsettled, len(s.parts)))
+	parts = slices.Grow(parts, min(s.unsettled, fewParts)) // more would need a reservation while the fetch waits
 	for p := s.root.next; p != &s.root; p = p.next {
 		if same && (f.waiter != nil && p.isAwaited() || p.isSettled(f)) {
 			continue

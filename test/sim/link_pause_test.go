@@ -37,7 +37,7 @@ func testPause(t *testing.T, stopTakes time.Duration, wantPending bool) {
 			}
 			before := west.connecting.Load()
 			requests := 0
-			for outcome := (linkapi.Outcome{}); err == nil && (requests == 0 || outcome.Pending != ""); requests++ {
+			for outcome := (linkapi.Outcome{}); err == nil && requests < 20 && (requests == 0 || outcome.Pending != ""); requests++ {
 				outcome, err = adminapi.Client(west.operate).ChangeLink(t.Context(), "dr", linkapi.Pause, linkapi.Change{})
 			}
 			if err == nil && requests > 1 != wantPending {

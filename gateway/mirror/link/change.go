@@ -188,7 +188,7 @@ func (c *change) await(ctx context.Context, look func() (waitsFor string, err er
 	}
 }
 
-// pause is pending while a node may still copy, as operators rely on the end of that.
+// pause is pending while a node reports that it still copies, as operators rely on the end of that.
 func (c *change) pause(ctx context.Context) error {
 	if paused := c.link.Version; c.link.Paused {
 		c.out.Pending = c.awaitNodes(ctx, func(version int64) bool { return version >= paused })
