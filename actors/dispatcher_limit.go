@@ -16,6 +16,9 @@ import (
 //
 // Steps that only wait for a processor don't count as blocked. With more of them at the same time, each would end later, and
 // so would everything else that the node does.
+//
+// Beyond manySteps, the limit grows only if the steps have hardly moved for a while. A burst of appends to thousands of logs queues for
+// a disk that works. With a goroutine for each, every step would take seconds, and leaders and disk would count as stuck.
 type stepLimit struct {
 	// together is the limit while no steps block.
 	together int64
@@ -26,6 +29,8 @@ type stepLimit struct {
 	ended            atomic.Int64
 	checked, stalled int64
 	checking         atomic.Bool // a check is scheduled
+	// Since ended was flowedTo, there have been slow checks in which fewer than manySteps have ended in all.
+	flowedTo, slow int64
 }
 
 const (
@@ -33,6 +38,9 @@ const (
 	limitCheckInterval = 50 * time.Millisecond
 	// stalledChecks is after how many checks without the end of a step all of them count as blocked.
 	stalledChecks = 4
+	// manySteps is the limit beyond which it grows only after slowChecks checks.
+	manySteps  = 512
+	slowChecks = 16
 )
 
 func (l *stepLimit) init(together int) {
@@ -64,6 +72,12 @@ func (l *stepLimit) adjust(waiting, ready int) (again bool) {
 	limit := l.together + blocked
 	if stuck {
 		limit += blocked
+	}
+	if l.slow++; ended-l.flowedTo >= manySteps || waiting == 0 {
+		l.flowedTo, l.slow = ended, 0
+	}
+	if l.slow < slowChecks {
+		limit = min(limit, max(manySteps, l.limit.Load()))
 	}
 	l.limit.Store(limit)
 	return waiting > 0 || running >= l.together

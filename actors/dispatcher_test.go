@@ -136,6 +136,29 @@ func TestManyStepsThatBlockSoonRunTogether(t *testing.T) {
 	}
 }
 
+func TestStepsThatQueueForAWorkingDiskStayFew(t *testing.T) {
+	const waiting, idle, checksPerSync = 20_000, 2, 10
+	var l stepLimit
+	l.init(32)
+	for check := range 20 * checksPerSync {
+		l.running.Store(l.limit.Load())
+		if check%checksPerSync == 0 {
+			l.ended.Add(2000)
+		}
+		l.adjust(waiting, idle)
+	}
+	if got := l.limit.Load(); got != manySteps {
+		t.Errorf("got a limit of %d steps, want %d", got, manySteps)
+	}
+	for range slowChecks {
+		l.running.Store(l.limit.Load())
+		l.adjust(waiting, idle)
+	}
+	if got := l.limit.Load(); got <= manySteps {
+		t.Errorf("got a limit of %d steps when the disk hangs, want more than %d", got, manySteps)
+	}
+}
+
 // Actors that are in use don't wait until thousands of new ones have started, and the new ones do get their turn.
 func TestActorsRunWhileManyOthersStart(t *testing.T) {
 	const starts, steps = 1000, 200
