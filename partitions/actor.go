@@ -64,10 +64,7 @@ var _ actors.Actor = (*replicaActor)(nil)
 // Started recovers the partition from its log. The only voter of a group leads it at once.
 func (r *replicaActor) Started(c *actors.Context) error {
 	r.handling = true
-	if r.unopened {
-		r.unopened = false
-		defer r.host.elections.noteOpened()
-	}
+	defer r.endOpening()
 	r.takeOver()
 	r.idleness.after = r.idleAfter(c.Now())
 	if err := r.open(c); r.goOffline(c, err) {

@@ -194,6 +194,14 @@ func (e *elections) crowded() bool {
 	return e.unopened+len(e.urgent)+len(e.opened)+len(e.second) >= maxElections
 }
 
+// endOpening reports the first attempt to open the log, whatever has become of it.
+func (r *replicaActor) endOpening() {
+	if r.unopened {
+		r.unopened = false
+		r.host.elections.noteOpened()
+	}
+}
+
 // expectFirstElection schedules the election of a replica that was just opened. Among many it waits for its turn even if there is room:
 // nodes open them at their own pace, so the short delays between voters would not keep these from competing.
 func (r *replicaActor) expectFirstElection(c *actors.Context) {

@@ -65,7 +65,9 @@ func (c comparison) run(ctx context.Context, o figures.Options, dir string) erro
 		}
 		if c.kafka {
 			s.name = "kafka"
-			s.launch = func(ctx context.Context, dir string) (*trio.Cluster, error) { return trio.LaunchKafka(ctx, dir, c.nodes) }
+			s.launch = func(ctx context.Context, dir string) (*trio.Cluster, error) {
+				return trio.LaunchKafka(ctx, dir, c.nodes)
+			}
 			all = append(all, s)
 		}
 	}
