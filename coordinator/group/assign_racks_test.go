@@ -28,7 +28,8 @@ func (s *assignorTest) assignRandomRacks(r *rand.Rand) {
 	if s.racks == nil {
 		s.racks = map[msg.TopicID][][]string{}
 	}
-	for t, n := range s.topics {
+	for _, t := range s.topics.order() { // the seed alone decides the input
+		n := s.topics[t]
 		for p := len(s.racks[t]); p < n; p++ {
 			var racks []string
 			for _, name := range rackNames {
