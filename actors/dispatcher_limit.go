@@ -73,7 +73,8 @@ func (l *stepLimit) adjust(waiting, ready int) (again bool) {
 	if stuck {
 		limit += blocked
 	}
-	if l.slow++; ended-l.flowedTo >= manySteps || waiting == 0 {
+	l.slow++
+	if ended-l.flowedTo >= manySteps || waiting == 0 {
 		l.flowedTo, l.slow = ended, 0
 	}
 	if l.slow < slowChecks {

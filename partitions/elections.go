@@ -100,7 +100,8 @@ func (e *elections) wait(p *hosted, inUse, comesFirst bool) {
 func (e *elections) expectOpening() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.unopened++; e.unopened == maxElections {
+	e.unopened++
+	if e.unopened == maxElections {
 		e.manySince = e.system.Clock().Now()
 	}
 }

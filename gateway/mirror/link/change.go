@@ -159,7 +159,8 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 // awaitNodes waits until this node and all that respond run a version of the link that will do. It returns what it last waited for.
 func (c *change) awaitNodes(ctx context.Context, suffices func(version int64) bool) string {
 	waitsFor, _ := c.await(ctx, func() (string, error) {
-		if c.load(); !suffices(c.link.Version) {
+		_ = c.load() // a link that is gone has version 0
+		if !suffices(c.link.Version) {
 			return "this node has not applied the change yet", nil
 		}
 		reports := c.m.gather(msg.AskLink{Name: c.link.Name, Brief: true}).byNode
