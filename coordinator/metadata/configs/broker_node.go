@@ -19,8 +19,8 @@ var nodeKeys = []*Key{
 	},
 	{
 		Name: "config.providers", Type: List, Default: is(""), allowed: anyElements,
-		Doc:    "Plug-ins that fill in ${provider:path:key} placeholders in configs, as from a vault.",
-		Effect: noJVM,
+		Doc:    "The providers that resolve ${provider:path:key} placeholders in the configs with which a node is started.",
+		Effect: "Only Kafka's env, file and directory providers exist, and under these names they need no class. " + fromStart,
 	},
 	{
 		Name: "controlled.shutdown.enable", Type: Boolean, Default: is("true"), ReadOnly: true,

@@ -119,6 +119,9 @@ func Lookup(t msg.ResourceType, name string) (*Key, bool) {
 	return nil, false
 }
 
+// HasNoEffect reports whether the config is only accepted.
+func (k *Key) HasNoEffect() bool { return strings.HasPrefix(k.Effect, "Accepted; has no effect") }
+
 // Redact returns a value without the password that a URL can contain.
 func (k *Key) Redact(value string) string {
 	if !strings.HasSuffix(k.Name, ".url") {
