@@ -23,7 +23,7 @@ func (n *Node) doctorReport(withFiles bool) []byte {
 		Health:  adminapi.Health{Sick: status.Sick.Causes(), ClockUnconfirmed: status.ClockUnconfirmed, Corrupt: status.Corrupt},
 		Machine: doctor.ThisMachine(), Version: n.o.Version, LogLevel: max(n.log.GetLevel(), zerolog.GlobalLevel()).String(),
 		Memory: n.o.Memory, ActivePartitions: len(n.actors.host.InUse()), ClockAhead: n.monitor.ClockAhead(), Seeds: n.o.Seeds,
-		Topics: n.Image().TopicCount(), ObjectStoreFailing: n.tieredStats().failing,
+		Topics: n.Image().TopicCount(), ObjectStoreFailing: n.tieredStats().failing, OtherPasswords: n.usersWithOtherPasswords(),
 	}
 	if n.o.TLS != nil {
 		r.CertificateExpires = n.o.TLS.Expires()

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
 
@@ -19,6 +20,8 @@ type membership struct {
 	// users are the first users of the cluster, and usersErr is why they could not be read.
 	users    []User
 	usersErr error
+	// otherPasswords are the stored credentials that contradicted the node's configuration at its start, nil if none did.
+	otherPasswords atomic.Pointer[[]msg.ScramCredential]
 	// leaseRenewed is when the controller last renewed this node's lease, nil before the first time.
 	leaseRenewed atomic.Pointer[time.Time]
 	// metadataReplicaLost means that this node's replica of the metadata log has forgotten what it acknowledged and

@@ -90,6 +90,8 @@ type Options struct {
 	// added to an existing cluster that does not enforce ACLs, if no client of this node could authenticate. An error keeps a node
 	// from starting if it needs the users, and, unless it is fs.ErrNotExist, if the node belongs to no cluster yet.
 	Users func() ([]User, error)
+	// ManagesUsers has the cluster follow changes of the managed ones among Users, also the removal of all. See package declared.
+	ManagesUsers bool
 
 	// Static holds the broker configs from flags, environment and file, by Kafka's names. Configs that other options
 	// set (OwnConfigs) are not allowed.

@@ -8,13 +8,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/declared"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
 // User is one of the first users of a cluster.
-type User struct{ Name, Password string }
+type User = declared.User
 
 // MaxUsers is the maximum number of first users. The founding of the cluster waits until their passwords are hashed.
 const MaxUsers = 100
@@ -46,45 +49,55 @@ func (n *Node) readUsers(context.Context) error {
 func (n *Node) addFirstUsers(ctx context.Context) error {
 	onlySASL := !slices.ContainsFunc(n.o.Kafka, func(l Listener) bool { return !n.o.protocolOf(l).SASL() })
 	switch {
-	case n.o.Users == nil:
-	case !onlySASL || n.authority.HasLogins():
-		if slices.ContainsFunc(n.member.users, func(u User) bool { return !n.image.Load().Security().HasPassword(u.Name) }) {
-			n.log.Info().Msg("the cluster exists already: the file of first users adds none; use troupe user add")
-		}
+	case n.o.Users == nil || !onlySASL || n.authority.HasLogins():
 	case n.image.Load().LastUserWasDeleted():
 		n.log.Warn().Msg("no Kafka client can authenticate: the cluster's last user was deleted, so the file of first users adds none; " +
 			"start a node with a listener without SASL, and use troupe user add")
 	case n.member.usersErr != nil:
 		return fmt.Errorf("all Kafka listeners require SASL and the cluster has no users; reading the first ones: %w", n.member.usersErr)
 	default:
-		credentials := n.foundingCredentials()
-		// A request changes one credential of a user. Most clients use SHA-512, so a crash in between leaves the more useful one.
-		for _, m := range []msg.ScramMechanism{msg.ScramSHA512, msg.ScramSHA256} {
-			if err := n.setCredentials(ctx, credentials, m); err != nil {
-				return fmt.Errorf("adding the first users: %w", err)
-			}
+		if err := n.alterCredentials(ctx, n.foundingCredentials(), nil); err != nil {
+			return fmt.Errorf("adding the first users: %w", err)
 		}
 		n.log.Warn().Int("users", len(n.member.users)).
 			Msg("added the first users, as the cluster had none; ACLs are enforced only after troupe acl mode on")
 	}
-	n.startup.reachedStage.Store(int32(usersAdded))
 	return nil
 }
 
-// setCredentials has the controller store the credentials of one mechanism.
-func (n *Node) setCredentials(ctx context.Context, credentials []msg.ScramCredential, m msg.ScramMechanism) error {
+// alterCredentials has the controller set and delete credentials. Deleting comes last, so that the cluster is not without users in between.
+func (n *Node) alterCredentials(ctx context.Context, set, remove []msg.ScramCredential) error {
+	for _, step := range []struct {
+		credentials []msg.ScramCredential
+		deleting    bool
+	}{{set, false}, {remove, true}} {
+		for _, m := range declared.Mechanisms {
+			some := slices.DeleteFunc(slices.Clone(step.credentials), func(c msg.ScramCredential) bool { return c.Mechanism != m })
+			if err := n.alterUsers(ctx, some, step.deleting); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// alterUsers sends one request, which can change one credential of each user.
+func (n *Node) alterUsers(ctx context.Context, credentials []msg.ScramCredential, deleting bool) error {
+	if len(credentials) == 0 {
+		return nil
+	}
 	client, done := n.adminClient(), make(chan error, 1)
 	admin.Decide(client, addUsersTimeout, func() *msg.AlterUsers {
 		q := &msg.AlterUsers{}
 		for _, c := range credentials {
-			if c.Mechanism == m {
-				q.Credentials = append(q.Credentials, &msg.AlteredCredential{Credential: c})
-			}
+			q.Credentials = append(q.Credentials, &msg.AlteredCredential{Credential: c, Delete: deleting})
 		}
 		return q
 	}, func(q *msg.AlterUsers, err error) {
 		for i := 0; err == nil && i < len(q.Credentials); i++ {
-			err = q.Credentials[i].Err
+			if !errors.Is(q.Credentials[i].Err, kerr.ResourceNotFound) { // another node may have deleted it first
+				err = q.Credentials[i].Err
+			}
 		}
 		done <- err
 	})

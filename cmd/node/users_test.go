@@ -27,7 +27,9 @@ func TestClusterIsFoundedWithItsFirstUsers(t *testing.T) {
 		return client(t, n, kgo.SASL(scram.Auth{User: "ann", Pass: "pass:word"}.AsSha256Mechanism())).Ping(ctx)
 	}
 	unreadable := o.Users
-	o.Users = func() ([]User, error) { return []User{{"bob", "secret"}, {"ann", "pass:word"}}, nil }
+	o.Users = func() ([]User, error) {
+		return []User{{Name: "bob", Password: "secret"}, {Name: "ann", Password: "pass:word"}}, nil
+	}
 	n := start(t, o)
 	if err := login(n); err != nil {
 		t.Fatal(err)
@@ -65,7 +67,7 @@ func TestFoundersNeedTheFileOfFirstUsers(t *testing.T) {
 func TestFirstUsersAreAddedOnlyIfNobodyCouldAuthenticate(t *testing.T) {
 	o := options(t, t.TempDir())
 	usersAfterStart := func(name string) []string {
-		o.Users = func() ([]User, error) { return []User{{name, "secret"}}, nil }
+		o.Users = func() ([]User, error) { return []User{{Name: name, Password: "secret"}}, nil }
 		n := start(t, o)
 		defer stop(t, n)
 		users := n.Image().Security().Users()
@@ -108,5 +110,28 @@ func TestFirstUsersAreAddedOnlyIfNobodyCouldAuthenticate(t *testing.T) {
 	stop(t, n)
 	if got := usersAfterStart("bob"); got != nil {
 		t.Errorf("after the last user was deleted: got the users %v, want none", got)
+	}
+}
+
+func TestStoredPlaceholderIsReplacedAndOtherPasswordsAreReported(t *testing.T) {
+	o := options(t, t.TempDir())
+	users := []User{{Name: "ann", Password: "${env:A}"}, {Name: "bob", Password: "old"}, {Name: "eve", Password: "old"}}
+	o.Users = func() ([]User, error) { return users, nil }
+	stop(t, start(t, o))
+	users = []User{{Name: "ann", Password: "new", Written: "${env:A}"}, {Name: "bob", Password: "new", Written: "${env:B}"}}
+	o.Static = map[string]string{"sasl.jaas.config": `PlainLoginModule required user_eve="new";`}
+	n := start(t, o)
+	if got, want := n.usersWithOtherPasswords(), []string{"bob", "eve"}; !slices.Equal(got, want) {
+		t.Errorf("got other passwords for %v, want %v", got, want)
+	}
+	admin := kadm.NewClient(client(t, n))
+	for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
+		change := []kadm.UpsertSCRAM{{User: "bob", Mechanism: m, Iterations: 4096, Password: "new"}}
+		if _, err := admin.AlterUserSCRAMs(t.Context(), nil, change); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, want := n.usersWithOtherPasswords(), []string{"eve"}; !slices.Equal(got, want) {
+		t.Errorf("after the remedy: got other passwords for %v, want %v", got, want)
 	}
 }

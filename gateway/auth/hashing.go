@@ -86,3 +86,9 @@ func NewCredential(user, password string, m msg.ScramMechanism) (msg.ScramCreden
 		StoredKey: storedKey(m, salted), ServerKey: serverKey(m, salted),
 	}, nil
 }
+
+// HasPassword reports whether a credential was made from a password. It is not throttled, so it is not for what clients send.
+func HasPassword(c msg.ScramCredential, password string) bool {
+	matches, _ := newHasher().verify(context.Background(), c, password) // what can't be hashed matches nothing
+	return matches
+}

@@ -140,6 +140,17 @@ func readStaticUsers(static map[string]string) (staticUsers, error) {
 	return users, nil
 }
 
+// StaticPasswords returns a new map with the passwords of each user in the JAAS configs.
+func (a *Authority) StaticPasswords() map[string][]string {
+	all := map[string][]string{}
+	for _, users := range a.logins.static {
+		for user, password := range users {
+			all[user] = append(all[user], password)
+		}
+	}
+	return all
+}
+
 // matches reports whether a password is the one of a static user. The config of a listener replaces the one for all.
 func (s staticUsers) matches(listener, user, password string) bool {
 	is := func(users map[string]string) bool {

@@ -29,6 +29,17 @@ func (all *findings) checkSecurity(n *node) {
 	if n.configs["sasl.oauthbearer.unsecured.tokens"] == "true" {
 		all.add(Problem, "security", "anybody can authenticate with an unsigned token", "remove sasl.oauthbearer.unsecured.tokens", n.id)
 	}
+	for _, u := range auth.FindUnenforced(n.configs) {
+		check := "configs"
+		if u.Weakens {
+			check = "security"
+		}
+		all.add(Warning, check, u.Key+": "+u.Cause, u.Remedy, n.id)
+	}
+	if r := n.report; r != nil && len(r.OtherPasswords) > 0 {
+		all.add(Warning, "security", "another password than the configured one is accepted for "+listed(r.OtherPasswords),
+			"replace it with `troupe user password`, or update the node's configuration", n.id)
+	}
 	for entry := range strings.SplitSeq(n.configs["listener.security.protocol.map"], ",") {
 		if name, protocol, ok := strings.Cut(entry, ":"); ok && !auth.Protocol(protocol).TLS() {
 			all.add(Warning, "listeners", "the Kafka listener "+name+" has no TLS", "use SSL or SASL_SSL; see docs/tls.md", n.id)

@@ -24,6 +24,8 @@ type Report struct {
 	// Topics counts those of the cluster, also if the user may not describe them.
 	Topics             int  `json:"topics"`
 	ObjectStoreFailing bool `json:"object_store_failing"`
+	// OtherPasswords names the users whose stored password was not the one in the node's configuration when it started.
+	OtherPasswords []string `json:"users_with_other_passwords,omitempty"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
 }
