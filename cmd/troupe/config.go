@@ -51,6 +51,7 @@ func (s shell) config() *cobra.Command {
 		if _, err := set.availableMemory(); err != nil {
 			return misuse{err}
 		}
+		printWarnings(c.ErrOrStderr(), set.warnings())
 		shown := set.show(c, all)
 		if asJSON {
 			return printJSON(c.OutOrStdout(), shown)

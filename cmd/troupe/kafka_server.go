@@ -36,7 +36,7 @@ func (s shell) serveAsKafka(ctx context.Context, args []string) error {
 	for _, name := range s.variables {
 		env[name], _ = s.lookup(name)
 	}
-	plan, err := dropin.Translate(dropin.Container{Env: env, Args: args, Root: "/"})
+	plan, err := dropin.Translate(dropin.Container{Env: env, Args: args, Root: "/", Overrides: overridingConfigs(nil, s.lookup)})
 	if err != nil {
 		return misuse{err}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/doctor"
 )
 
@@ -68,6 +70,9 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	o.Log, o.SetLogLevel = o.Log.Level(zerolog.TraceLevel), zerolog.SetGlobalLevel
 	for _, note := range set.fileNotes {
 		o.Log.Info().Str("file", set.file).Msg(note)
+	}
+	for _, warning := range set.warnings() {
+		o.Log.Warn().Msg(warning)
 	}
 	if len(strange) > 0 {
 		o.Log.Warn().Strs("variables", strange).Msg("ignoring environment variables that are not settings")
@@ -178,7 +183,18 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 			return o, err
 		}
 	}
-	return o, o.Check()
+	return o, s.withUnresolved(errors.Join(o.Check(), checkPasswords(o.Users)))
+}
+
+// warnings returns a line for each setting that a node accepts, but that does not do what it says.
+func (s *settings) warnings() (lines []string) {
+	for _, err := range s.unresolved {
+		lines = append(lines, printable(err.Error(), ""))
+	}
+	for _, u := range auth.FindUnenforced(s.kafkaConfig) {
+		lines = append(lines, printable(u.String(), ""))
+	}
+	return lines
 }
 
 // options returns those options of a node whose conversion can't fail.
@@ -196,6 +212,7 @@ func (s *settings) options() node.Options {
 		NATSConnections: s.natsMax, NATSLogin: node.LoginMode(strings.TrimPrefix(s.natsAuth, "auto")), NATSOrigins: s.natsOrigins,
 		HTTPHosts: s.httpHosts, OpenID: s.openID(),
 		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS), HTTPTLS: node.HTTPTLS(s.httpTLS),
+		ManagesUsers: s.container != nil && s.users == "" && !s.container.UsersUnread,
 	}
 	for _, address := range []*string{&o.HTTP, &o.Peer, &o.Routes, &o.NATS, &o.NATSWebSocket} {
 		if strings.EqualFold(*address, "off") {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"sort"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 	"github.com/troupe/troupe/cmd/troupe/settingsfile"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
@@ -61,6 +63,9 @@ type settings struct {
 	lookup func(string) (string, bool)
 	// fileNotes explain how the file was read.
 	fileNotes []string
+	// resolver has the config providers, and unresolved are the warnings about placeholders that stay as text.
+	resolver   providers.Resolver
+	unresolved []error
 	// container is set if the settings are those of a Kafka container. Otherwise ofKafka are the variables that only it would use.
 	container *dropin.Plan
 	ofKafka   []string
@@ -178,7 +183,8 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 	var file settingsfile.File
 	if s.file != "" {
 		var err error
-		if file, err = settingsfile.Read(s.file, settingNames(f)); err != nil {
+		overrides := providers.Resolver{Configs: overridingConfigs(s.kafkaConfig, lookup), LookupEnv: lookup}
+		if file, err = settingsfile.Read(s.file, settingNames(f), overrides); err != nil {
 			return misuse{err}
 		}
 	}
@@ -188,9 +194,11 @@ func (s *settings) resolve(f *pflag.FlagSet, lookup func(string) (string, bool))
 // resolveWith is resolve for a file that has been read.
 func (s *settings) resolveWith(f *pflag.FlagSet, file settingsfile.File, lookup func(string) (string, bool)) error {
 	from := sources{parsed: *s, flags: f, file: file.Values, lookup: lookup}
+	s.unresolved = file.Unresolved
 	if err := s.merge(f, file.Values, lookup); err != nil {
-		return err
+		return s.withUnresolved(err)
 	}
+	s.notePlaceholdersOfSettings(f)
 	if file.NeedsSeeds && len(s.seeds) == 0 {
 		return misusef("%s describes a node of a Kafka cluster, and each such node would found a cluster of its own: give --seeds and "+
 			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)
@@ -215,10 +223,8 @@ func (s *settings) merge(f *pflag.FlagSet, file map[string][]string, lookup func
 	if err := s.takeKafkaConfig(given, file["set"], lookup); err != nil {
 		return err
 	}
-	if err := s.useSuperUsers(); err != nil {
-		return err
-	}
-	return s.useKafkaListeners()
+	// All steps run despite an error, since resolveWithout compares the listeners also if an overridden secret can't be resolved.
+	return errors.Join(s.resolvePlaceholders(lookup), s.useSuperUsers(), s.useKafkaListeners())
 }
 
 // take resolves one setting, other than set.

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 )
 
 // firstUsers returns what reads the file of --users or else returns a Kafka container's users, or nil if there are none.
@@ -14,7 +17,7 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 	if s.users == "" && s.container != nil && len(s.container.Users) > 0 {
 		return func() (users []node.User, _ error) {
 			for _, name := range sortedKeys(s.container.Users) {
-				users = append(users, node.User{Name: name, Password: s.container.Users[name]})
+				users = append(users, s.container.Users[name])
 			}
 			return users, nil
 		}
@@ -22,7 +25,7 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 	if s.users == "" {
 		return nil
 	}
-	return func() ([]node.User, error) {
+	return sync.OnceValues(func() ([]node.User, error) { // the file may be a pipe
 		text, err := input.ReadAnyTextFile(s.users)
 		if err != nil {
 			return nil, err
@@ -31,8 +34,27 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s, %w", s.users, err)
 		}
+		for i, u := range users {
+			password, err := s.resolver.ResolvePassword(u.Password)
+			if err != nil {
+				return nil, fmt.Errorf("%s, user %q: %w", s.users, u.Name, err)
+			}
+			users[i].Password, users[i].Written = password, u.Password
+		}
 		return users, nil
+	})
+}
+
+// checkPasswords returns an error for an unresolved placeholder among the first users. Unlike their other errors it also concerns a
+// cluster that exists, which may have stored that text as a password.
+func checkPasswords(read func() ([]node.User, error)) error {
+	if read == nil {
+		return nil
 	}
+	if _, err := read(); errors.Is(err, providers.ErrUnresolved) {
+		return err
+	}
+	return nil
 }
 
 // parseUsers parses lines NAME:PASSWORD. Empty ones and those that begin with # are skipped. Errors contain no passwords.

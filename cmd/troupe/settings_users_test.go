@@ -27,7 +27,7 @@ func TestFirstUsersAreReadAsEditorsSaveThem(t *testing.T) {
 	for _, unit := range utf16.Encode([]rune(text)) {
 		wide = append(wide, byte(unit), byte(unit>>8))
 	}
-	want := []node.User{{Name: "ann", Password: "pass:word"}, {Name: "Jürgen", Password: "größe"}}
+	want := []node.User{{Name: "ann", Password: "pass:word", Written: "pass:word"}, {Name: "Jürgen", Password: "größe", Written: "größe"}}
 	for name, content := range map[string]string{"UTF-8": text, "with a mark": "\uFEFF" + text, "UTF-16": string(wide),
 		"without a last newline": strings.TrimRight(text, "\r\n")} {
 		if got, err := usersIn(t, content); err != nil || !reflect.DeepEqual(got, want) {

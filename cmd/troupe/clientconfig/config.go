@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -69,27 +71,35 @@ func parseWith(text string, readLogin func(c *Config, get func(names ...string) 
 	if err != nil {
 		return nil, err
 	}
+	c, resolver := &Config{}, providers.Resolver{Configs: p, LookupEnv: os.LookupEnv}
 	get := func(names ...string) string {
 		for _, name := range names {
-			if value := unquoted(p[name]); value != "" {
+			// As in Kafka's clients, an unresolved placeholder stays: it may be the password that a cluster has.
+			value, err := resolver.Resolve(unquoted(p[name]))
+			if err != nil {
+				c.Warnings = append(c.Warnings, fmt.Sprintf("%s: %v", name, err))
+			}
+			if value != "" {
 				return value
 			}
 		}
 		return ""
 	}
-	c := &Config{
-		Bootstrap: get(bootstrapKeys...), Mechanism: strings.ToUpper(get(mechanismKeys...)), User: get("sasl.username"),
-		Password: get("sasl.password"), Authorities: get(authorityKeys...), Certificate: get(certificateKeys...), Key: get(keyKeys...),
-	}
+	c.Bootstrap, c.Mechanism = get(bootstrapKeys...), strings.ToUpper(get(mechanismKeys...))
+	c.User, c.Password = get("sasl.username"), get("sasl.password")
+	c.Authorities, c.Certificate, c.Key = get(authorityKeys...), get(certificateKeys...), get(keyKeys...)
 	c.Registry = readRegistry(get)
-	if check, set := p["ssl.endpoint.identification.algorithm"]; set {
-		c.AnyName = !strings.EqualFold(unquoted(check), "https")
+	const nameCheck = "ssl.endpoint.identification.algorithm"
+	if _, set := p[nameCheck]; set {
+		check := get(nameCheck)
+		c.AnyName = !strings.EqualFold(check, "https") && !providers.HasPlaceholder(check)
 	}
 	login, err := c.readProtocol(get("security.protocol"))
 	if err != nil {
 		return nil, err
 	}
-	if c.Warnings = misspeltProperties(p); login {
+	c.Warnings = append(c.Warnings, misspeltProperties(p)...)
+	if login {
 		return c, readLogin(c, get)
 	}
 	if get("sasl.jaas.config", "sasl.username", "sasl.oauthbearer.token.endpoint.url") != "" {

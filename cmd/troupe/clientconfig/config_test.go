@@ -56,3 +56,15 @@ func TestInvalidClientConfigsAreRefusedWithoutTheirSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestPlaceholdersAreResolvedOnlyWithTheirProvider(t *testing.T) {
+	t.Setenv("PW", "s3cret")
+	const text = "security.protocol=SASL_SSL\nsasl.jaas.config=M required username=ann password=\"${env:PW}\";\n"
+	if got, err := parse(text + "config.providers=env"); err != nil || got.Password != "s3cret" || got.Warnings != nil {
+		t.Errorf("with the provider: got %+v, %v, want the variable's value", got, err)
+	}
+	got, err := parse(text + "ssl.endpoint.identification.algorithm=${env:CHECK}")
+	if err != nil || got.Password != "${env:PW}" || got.AnyName || len(got.Warnings) != 2 {
+		t.Errorf("without it: got %+v, %v, want the text itself, names verified, and two warnings", got, err)
+	}
+}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/auth"
 )
 
 var (
@@ -22,22 +24,11 @@ var (
 		`^(security\.protocol|(client\.)?sasl\.mechanisms?|ssl\.\w+\.credentials|certificate\.password|tls\.type|` +
 		`(client|controller|inter\.broker)\.(user|password)s?)(\.file)?$`)
 	securedListener = regexp.MustCompile(`(SSL|SASL_PLAINTEXT)://`)
-	// noConnections matches a limit of 0, also in a list of HOST:COUNT.
-	noConnections = regexp.MustCompile(`(^|:)\s*0\s*(,|$)`)
-	// securityPlugIn matches the configs whose classes decide who a client is, or what it may do.
-	securityPlugIn = regexp.MustCompile(`(authorizer\.class\.name|policy\.class\.name|security\.providers|` +
-		`(principal\.builder|server\.callback\.handler|engine\.factory|jwt\.validator)\.class)$`)
 )
 
 func lookUp(key string) *configs.Key {
 	k, _ := configs.Lookup(msg.BrokerResource, key)
 	return k
-}
-
-// isBuiltIn reports whether a class comes with Kafka.
-func isBuiltIn(class string) bool {
-	return strings.HasPrefix(class, "org.apache.kafka.") || strings.HasPrefix(class, "kafka.security.") ||
-		strings.HasSuffix(class, ".Krb5LoginModule")
 }
 
 // takeConfigs makes the remaining properties broker configs.
@@ -54,25 +45,23 @@ func (t *translation) takeConfigs() error {
 func (t *translation) takeConfig(key, value string) error {
 	k := lookUp(key)
 	ofListener := strings.HasPrefix(key, "listener.name.")
+	unenforced := auth.FindUnenforced(map[string]string{key: value})
 	switch {
-	case strings.Contains(value, "${") && t.properties["config.providers"] != "":
-		return errors.New("config providers are not supported: write the value itself")
+	case providers.IsOption(key): // TROUPE_SET and TROUPE_USERS may need it
+		t.Settings["set"] = append(t.Settings["set"], key+"="+value)
+		return nil
 	case k == nil:
 		t.Ignored = append(t.Ignored, t.name(key))
 		return checkUnknown(key, value)
 	case key == jaasKey, ofListener && !slices.ContainsFunc(t.clients, func(l listener) bool { return strings.HasPrefix(key, l.prefix()) }):
 		t.Ignored = append(t.Ignored, t.name(key)) // as in Kafka, their users can't authenticate as clients
 		return nil
-	case securityPlugIn.MatchString(key) && !isBuiltIn(value):
-		return fmt.Errorf("there are no Java plug-ins, so %s would not protect the node: use Kafka's own authentication and ACLs", value)
-	case ofListener && strings.HasSuffix(key, ".ssl.principal.mapping.rules"):
-		return fmt.Errorf("the rules are the same for all listeners here: use %s", t.name("ssl.principal.mapping.rules"))
-	case strings.HasPrefix(key, "max.connections.per.ip") && noConnections.MatchString(value):
-		return errors.New("a limit of 0 would not block any address here: remove it, and use a firewall or ACLs with hosts")
+	case len(unenforced) > 0 && unenforced[0].Weakens:
+		return fmt.Errorf("%s: %s", unenforced[0].Cause, unenforced[0].Remedy)
 	case k.Type == configs.Boolean || strings.HasSuffix(key, "ssl.client.auth"):
 		value = strings.ToLower(value)
 	}
-	if strings.HasPrefix(k.Effect, "Accepted; has no effect") {
+	if k.HasNoEffect() {
 		t.Ignored = append(t.Ignored, t.name(key))
 		if k.Parse(value) != nil { // it may be valid in another version of Kafka
 			return nil

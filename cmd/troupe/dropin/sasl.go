@@ -29,6 +29,7 @@ func (t *translation) takeSASL() error {
 		t.setDefault("authorizer.mode", "off")
 	}
 	if !slices.ContainsFunc(t.clients, func(l listener) bool { return l.protocol.SASL() }) {
+		t.UsersUnread = t.properties["client.passwords"] != "" || t.properties["client.passwords.file"] != ""
 		return nil
 	}
 	sections, err := t.readJAASFile()
@@ -81,7 +82,7 @@ func (t *translation) takeMechanisms(l listener, modules []string) error {
 			t.setDefault(l.prefix()+"plain."+jaasKey, text)
 		case module.Class == oauthModule:
 			t.setDefault(l.prefix()+"oauthbearer."+jaasKey, text)
-		case !isBuiltIn(module.Class):
+		case !auth.IsKafkaClass(module.Class):
 			return errors.New("the JAAS file has a login module that is not Kafka's, and there are no plug-ins: use PLAIN or SCRAM")
 		}
 	}
@@ -131,23 +132,21 @@ func (t *translation) takeBitnamiUsers(hasFile bool) error {
 		return fmt.Errorf("KAFKA_CLIENT_PASSWORDS has %d passwords: want %d, one for each of KAFKA_CLIENT_USERS",
 			len(passwords), len(users))
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
-	option := func(user, password string) string {
-		return fmt.Sprintf(` "user_%s"="%s"`, quote(user), quote(password))
-	}
 	clients, brokers := "", ""
 	if password := t.take("inter.broker.password"); password != "" {
 		user := cmp.Or(t.take("inter.broker.user"), "user")
-		brokers = option(user, password)
-		if strings.HasPrefix(t.properties["sasl.mechanism.inter.broker.protocol"], "SCRAM") {
-			t.Users[user] = password
+		option, err := t.addBitnamiUser("inter.broker.password", "sasl.mechanism.inter.broker.protocol", user, password)
+		if err != nil {
+			return err
 		}
+		brokers = option
 	}
 	for i, user := range users {
-		clients += option(user, passwords[i])
-		if strings.Contains(t.properties[mechanismsKey], "SCRAM") {
-			t.Users[user] = passwords[i]
+		option, err := t.addBitnamiUser("client.passwords", mechanismsKey, user, passwords[i])
+		if err != nil {
+			return err
 		}
+		clients += option
 	}
 	for _, l := range t.clients {
 		options := clients
@@ -159,6 +158,20 @@ func (t *translation) takeBitnamiUsers(hasFile bool) error {
 		}
 	}
 	return nil
+}
+
+// addBitnamiUser returns a user's JAAS option for PLAIN, and makes it a SCRAM user if the property mechanismKey has such a mechanism.
+func (t *translation) addBitnamiUser(passwordKey, mechanismKey, name, password string) (option string, err error) {
+	user, err := t.resolveUser(t.name(passwordKey), name, password)
+	if err != nil {
+		return "", err
+	}
+	if strings.Contains(t.properties[mechanismKey], "SCRAM") {
+		user.Managed = true
+		t.Users[name] = user
+	}
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
+	return fmt.Sprintf(` "user_%s"="%s"`, quote(name), quote(user.Password)), nil
 }
 
 var scramField = regexp.MustCompile(`[\[,]\s*(name|password)=(?:"([^"]*)"|([^,]*))`)
@@ -176,11 +189,18 @@ func (t *translation) readFormattedUsers() error {
 			fields[f[1]] = f[2] + f[3]
 		}
 		user, password := fields["name"], fields["password"]
-		if user == "" || password == "" || cmp.Or(t.Users[user], password) != password {
+		if user == "" || password == "" || cmp.Or(t.Users[user].Written, password) != password {
 			return errors.New("invalid kafka-storage --add-scram: want MECHANISM=[name=USER,password=PASSWORD], with one password for " +
 				"each user; add other credentials with kafka-configs")
 		}
-		t.Users[user] = password
+		if t.Users[user].Managed {
+			continue
+		}
+		// As in Kafka, formatting has no effect on a cluster that exists, so these users are not managed.
+		t.Users[user], err = t.resolveUser("kafka-storage --add-scram", user, password)
+		if err != nil {
+			return err
+		}
 	}
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/cmd/node/declared"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 )
 
 // Container is what a Kafka container was given.
@@ -18,14 +20,17 @@ type Container struct {
 	Args []string
 	// Root is the directory that has the image's files.
 	Root string
+	// Overrides are the configs of TROUPE_SET, which may list config providers.
+	Overrides map[string]string
 }
 
 // Plan is what the container runs.
 type Plan struct {
 	// Settings has the texts for the flags of serve.
 	Settings map[string][]string
-	// Users has the passwords of a new cluster's SCRAM users.
-	Users map[string]string
+	// Users has the SCRAM users by name. UsersUnread is set if there are variables for users, but no listener that needs them.
+	Users       map[string]declared.User
+	UsersUnread bool
 	// Certificates are those for TLS between nodes, if they come from Kafka's configs.
 	Certificates *certificates.Files
 	// Controller is set if the container is only a controller, and Broker if it is only a broker.
@@ -41,6 +46,7 @@ type translation struct {
 	Plan
 	// properties are Kafka's that no step has taken yet, and origins the variables that have set them.
 	properties, origins map[string]string
+	resolver            providers.Resolver
 	bitnami             bool
 	id                  int32
 	roles               []string
@@ -52,12 +58,12 @@ type translation struct {
 // Translate returns the plan for a container. It changes no file.
 func Translate(c Container) (Plan, error) {
 	t := &translation{
-		Container: c, Plan: Plan{Settings: map[string][]string{}, Users: map[string]string{}},
+		Container: c, Plan: Plan{Settings: map[string][]string{}, Users: map[string]declared.User{}},
 		properties: map[string]string{}, origins: map[string]string{},
 	}
 	for _, step := range []func() error{
-		t.readProperties, t.takeIdentity, t.takeDirectories, t.takeListeners, t.takeTLS, t.takeSASL, t.restrictAnonymous,
-		t.takeQuorum, t.takeConfigs,
+		t.readProperties, t.resolvePlaceholders, t.takeIdentity, t.takeDirectories, t.takeListeners, t.takeTLS, t.takeSASL,
+		t.restrictAnonymous, t.takeQuorum, t.takeConfigs,
 	} {
 		if err := step(); err != nil {
 			return Plan{}, err

@@ -57,8 +57,8 @@ func describePlan(t *testing.T, input string) []string {
 	for _, flag := range slices.Sorted(maps.Keys(p.Settings)) {
 		add("--"+flag, p.Settings[flag]...)
 	}
-	if len(p.Users) > 0 {
-		add("users", fmt.Sprint(p.Users))
+	for _, name := range slices.Sorted(maps.Keys(p.Users)) {
+		add("user", fmt.Sprintf("%s:%s managed=%t", name, p.Users[name].Password, p.Users[name].Managed))
 	}
 	if p.Broker != nil {
 		add("announces to", p.Broker.controller)

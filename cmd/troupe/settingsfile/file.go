@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
@@ -25,19 +26,22 @@ type File struct {
 	Values map[string][]string
 	// Notes explain how a file of Kafka was read.
 	Notes []string
+	// Unresolved is about the placeholders that remain in settings other than set.
+	Unresolved []error
 	// NeedsSeeds means that it describes one of several Kafka nodes or, with ZooKeeper, may do so.
 	NeedsSeeds bool
 }
 
-// Read reads a YAML file, or Kafka's server.properties. names are those of all settings.
-func Read(path string, names []string) (file File, err error) {
+// Read reads a YAML file, or Kafka's server.properties. names are those of all settings. The configs of overrides take precedence over
+// the file's in defining config providers. The placeholders of set are left to the caller, as other sources may override their configs.
+func Read(path string, names []string, overrides providers.Resolver) (file File, err error) {
 	text, err := input.ReadAnyTextFile(path)
 	if err != nil {
 		return file, fmt.Errorf("reading the settings: %w", err)
 	}
 	if !startsWithProperty.MatchString(text) {
 		file.Values, err = parseYAMLSettings(path, text, names)
-	} else if file, err = parseServerProperties(text); err != nil {
+	} else if file, err = parseServerProperties(text, overrides); err != nil {
 		err = fmt.Errorf("reading the settings from %s: %w", path, err)
 	}
 	return file, err

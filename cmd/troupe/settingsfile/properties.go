@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/providers"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
@@ -23,15 +24,13 @@ var settingsOfConfigs = []struct{ config, setting string }{
 }
 
 // parseServerProperties converts Kafka's server.properties into settings.
-func parseServerProperties(text string) (File, error) {
+func parseServerProperties(text string, overrides providers.Resolver) (File, error) {
 	file := File{Values: map[string][]string{}}
-	all, err := input.ParseProperties(text)
+	written, err := input.ParseProperties(text)
 	if err != nil {
 		return file, err
 	}
-	for key, value := range all {
-		all[key] = strings.TrimSpace(value)
-	}
+	all := file.resolve(written, overrides)
 	roles := input.Split(all["process.roles"], ",")
 	if slices.Equal(roles, []string{"controller"}) {
 		return file, errors.New("process.roles=controller: every node is a broker and a controller here; use the file of a broker")
@@ -54,14 +53,35 @@ func parseServerProperties(text string) (File, error) {
 			file.Notes = append(file.Notes, fmt.Sprintf("%s is ignored, as another key sets --%s", same.config, same.setting))
 		default:
 			if err := file.takeConfig(same.config, same.setting, value, input.Split(all["controller.listener.names"], ",")); err != nil {
-				return file, err
+				return file, errors.Join(err, errors.Join(file.Unresolved...))
 			}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		file.Values["set"] = append(file.Values["set"], key+"="+all[key])
+		file.Values["set"] = append(file.Values["set"], key+"="+strings.TrimSpace(written[key]))
 	}
 	return file, nil
+}
+
+// resolve returns the properties with those placeholders replaced that have a value.
+func (f *File) resolve(written map[string]string, overrides providers.Resolver) map[string]string {
+	resolver := providers.Resolver{Configs: maps.Clone(written), LookupEnv: overrides.LookupEnv}
+	maps.Copy(resolver.Configs, overrides.Configs)
+	all, errs := map[string]string{}, map[string]error{}
+	for key, text := range written {
+		value, err := resolver.Resolve(text)
+		all[key], errs[key] = strings.TrimSpace(value), err
+	}
+	for _, same := range settingsOfConfigs {
+		key, text := same.config, strings.TrimSpace(written[same.config])
+		if err := providers.CheckDataStays(key, text); err != nil {
+			all[key], errs[key] = text, err
+		}
+		if errs[key] != nil {
+			f.Unresolved = append(f.Unresolved, fmt.Errorf("config %s: %w", key, errs[key]))
+		}
+	}
+	return all
 }
 
 // takeConfig makes one of settingsOfConfigs a setting. The listeners of Kafka's controllers are left out: they would serve clients
