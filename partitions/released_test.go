@@ -11,10 +11,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 )
 
-// The bytes in this file are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/compatibility.md.
 
 var releasedID = msg.TopicPartition{Topic: msg.TopicID{1, 15: 2}, Partition: 300}
 
@@ -137,4 +139,15 @@ func TestReleasedSnapshotDescriptionKeepsItsBytes(t *testing.T) {
 	if got, err := decodeSnapshot(data); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
 	}
+}
+
+// The bytes are those of release 9afeb794.
+func TestReleasedNoticesKeepTheirBytes(t *testing.T) {
+	q := &noticeQueue{session: peerlink.NewSession("a", "b", 7), waiting: []replica.Notice{
+		{Partition: releasedID, To: 1, From: 2, Term: 3, CommitTerm: 4, Shared: 5, Commit: 6},
+		{Partition: releasedID, To: 1, From: 2, Term: 3, Release: true, Number: 7},
+	}}
+	new(sweeper).encodeWaiting(q)
+	hasReleasedBytes(t, "notices", q.sent[0].payload, "f91d559992988a73"+"0000000000000001"+
+		"080001000000000000000000000000000002ac020102030405060000"+"170001000000000000000000000000000002ac020102030007000000")
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// The bytes in this file are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/compatibility.md.
 
 func TestReleasedHeartbeatContextKeepsItsBytes(t *testing.T) {
 	const released = "03000000003b9aca00"
@@ -39,7 +39,7 @@ func TestReleasedMemberChangeKeepsItsBytes(t *testing.T) {
 	}
 }
 
-// This format begins with feature level 9.
+// The bytes are those of release 9afeb794.
 func TestManifestEntryKeepsItsBytes(t *testing.T) {
 	data, _ := hex.DecodeString("0000000000000001000000016d0000000000000002000000000000000300000000000000040000000000000005" +
 		"0000000000000006000000000000000700000000000000080000000000000009000000000000000a0100000001" +
@@ -87,5 +87,33 @@ func TestReleasedSavedStateKeepsItsBytes(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("decoded: got %+v, want %+v with producer %+v", got, want, p)
 		}
+	}
+}
+
+// The bytes are those of release 9afeb794.
+func TestReleasedNumberedHeartbeatKeepsItsBytes(t *testing.T) {
+	const released = "04" + "000000003b9aca00" + "0000000000000002" + "0000000000000003"
+	data := heartbeatFortify.numbered(time.Second, 2, 3)
+	if got := hex.EncodeToString(data); got != released {
+		t.Fatalf("keep the format that the last release reads\n got %s\nwant %s", got, released)
+	}
+	if got, session := decodeRound(&raftpb.Message{Term: new(uint64(1)), Context: data}); got != (round{1, 2}) || session != 3 {
+		t.Errorf("decoded: got %+v in session %d, want round 2 of term 1 in session 3", got, session)
+	}
+}
+
+// The bytes are those of release 9afeb794.
+func TestReleasedTieredStateKeepsItsBytes(t *testing.T) {
+	const head = "04" + "000000000000000100000000000000020000000000000003" + "000000020805" + "00000001000000000000000500000004" +
+		"00000000" + "00000000" + "0000000000000006"
+	want := &savedState{index: 1, term: 2, logStart: 3, remoteIndex: 6, remote: msg.RemoteLog{Manifest: "m", End: 7}}
+	want.members = initialMembership([]Voter{{Node: 4, RaftID: 5}})
+	released := head + hex.EncodeToString(appendRemote(nil, &want.remote)) // TestManifestEntryKeepsItsBytes has that part
+	data, err := want.encode()
+	if got := hex.EncodeToString(data); err != nil || got != released {
+		t.Fatalf("keep the format that the last release reads (error: %v)\n got %s\nwant %s", err, got, released)
+	}
+	if got, err := decodeState(data); err != nil || got.remoteIndex != want.remoteIndex || !reflect.DeepEqual(got.remote, want.remote) {
+		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// The bytes in this file are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/compatibility.md.
 
 func TestReleasedFramesKeepTheirBytes(t *testing.T) {
 	number := binary.BigEndian.AppendUint64(nil, 7)
@@ -70,5 +70,12 @@ func TestReleasedHandshakeKeepsItsBytes(t *testing.T) {
 		if _, refused := errors.AsType[*refusedError](err); refused != (kind == refusal) || !refused && err != nil || got != want {
 			t.Errorf("decoding a note of kind %d: got %+v, %v, want %+v", kind, got, err, want)
 		}
+	}
+}
+
+// Both ends of a link derive the id on their own. It is that of release 9afeb794.
+func TestReleasedSessionKeepsItsID(t *testing.T) {
+	if got, want := NewSession("a", "b", 7).ID(), uint64(0xf91d559992988a73); got != want {
+		t.Errorf("got %#x, want %#x", got, want)
 	}
 }

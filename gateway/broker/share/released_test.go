@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/queue"
 )
 
-// The bytes in this file are those of release 5b429363. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 5b429363, unless a test names another. Never change them: see docs/compatibility.md.
 
 func TestReleasedRequestKeepsItsBytes(t *testing.T) {
 	const released = `{"group":"g","member":"m","worker":true,"principal":{"Type":"User","Name":"ann"},"cancel":1,` +
@@ -57,5 +57,22 @@ func TestReleasedResponseKeepsItsBytes(t *testing.T) {
 	got, err := decodeResponse(&Request{Acks: make([]Acks, 1)}, []byte(released), []byte(body))
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
+	}
+}
+
+// The bytes are those of release 9afeb794.
+func TestReleasedHandoverAndPurgeKeepTheirBytes(t *testing.T) {
+	const partition = `{"Topic":"AQAAAAAAAAAAAAAAAAAAAA","Partition":2}`
+	const request = `{"yield":[` + partition + `],"acks":[{"partition":` + partition + `,"purge":true}]}`
+	id := msg.TopicPartition{Topic: msg.TopicID{1}, Partition: 2}
+	want := Request{Yield: []msg.TopicPartition{id}, Acks: []Acks{{Partition: id, Purge: true}}}
+	var got Request
+	if err := json.Unmarshal([]byte(request), &got); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded request: got %+v, %v, want %+v", got, err, want)
+	}
+
+	const response = `{"acked":[{"purged":3,"misdirected":true}],"lock":0,"yielding":true}`
+	if head, _ := encodeResponse(&Response{Yielding: true, Acked: []Acked{{Purged: 3, misdirected: true}}}); string(head) != response {
+		t.Errorf("keep the fields, and give new ones omitempty\n got %s\nwant %s", head, response)
 	}
 }
