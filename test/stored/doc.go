@@ -6,6 +6,7 @@
 //	killed/       the data directory of a single node after SIGKILL
 //	stopped/      the same after another start and a clean stop
 //	backups/      what `troupe topic backup` made of some of its topics
+//	stores/       the object store of each of the two data directories
 //	link/source/  the data directory of the cluster that its link copies from
 //
 // 8522001 has log format 1 and no backups. It holds records of every codec, deleted ones, topic configs and committed offsets.
@@ -13,6 +14,8 @@
 // compacted, a user, an ACL, a quota, broker and group configs, and a schema.
 // 5b429363 adds a commit log, a share group with accepted, retried and dead-lettered records, delivered and pending delays, a topic with
 // conditional writes, and a paused link.
+// 9afeb794 has format 4, and adds a tiered topic and its fork, a streams group with a member, and a share group whose state has several
+// parts, the backlog of a key, and a lost job. One of its backups has a schema.
 //
 // The release's own binary writes them, driven by the function write:
 //

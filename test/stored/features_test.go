@@ -23,11 +23,13 @@ import (
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 const (
 	firstRelease  = "8522001" // has stored nothing of what is in this file
 	secondRelease = "28375a93"
+	thirdRelease  = "5b429363"
 )
 
 // hasQueues reports whether the directory of a release has a share group, delays, conditional writes, a link and a commit log.
@@ -35,10 +37,16 @@ func hasQueues(release string) bool {
 	return !slices.Contains([]string{firstRelease, secondRelease}, filepath.Base(release))
 }
 
+// hasTiering reports whether the directory of a release has tiered topics, a streams group, a backlog and a backup with a schema.
+func hasTiering(release string) bool {
+	return hasQueues(release) && filepath.Base(release) != thirdRelease
+}
+
 const (
 	ledger   = "ledger"      // a transaction of each outcome
 	fork     = "ledger-fork" // made while the last of them was open
 	cleaned  = "cleaned"     // compaction has removed its first record
+	entries  = "entries"     // its record has the schema's id, so its backup has the schema
 	user     = "ann"
 	password = "test-password"
 	schema   = `{"type":"record","name":"Entry","fields":[{"name":"amount","type":"long"}]}`
@@ -54,18 +62,24 @@ func start(t *testing.T, options ...process.Option) (n *process.Node, sasl strin
 	sasl = ports.Free(t, 1)[0]
 	args := []string{"--kafka", "SASL_PLAINTEXT=" + sasl, "--super-users", "User:ANONYMOUS"}
 	for _, config := range []string{"authorizer.class.name=StandardAuthorizer", "offsets.retention.minutes=100000000",
-		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "log.cleaner.enable=false"} {
+		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "log.cleaner.enable=false",
+		"group.streams.max.session.timeout.ms=3600000"} {
 		args = append(args, "--set", config)
 	}
 	return process.Start(t, append([]process.Option{process.Args(args...)}, options...)...), sasl
 }
 
-// startCopy is start on a copy of a stored data directory.
+// startCopy is start on a copy of a stored data directory, and of its object store if it has one.
 func startCopy(t *testing.T, stored string) (n *process.Node, sasl string) {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "data")
+	dir := filepath.Join(scratch.Dir(t), "data")
 	must(t, os.CopyFS(dir, os.DirFS(stored)))
-	return start(t, process.Dir(dir))
+	if _, err := os.Stat(storeOf(stored)); err != nil {
+		return start(t, process.Dir(dir))
+	}
+	store := t.TempDir()
+	must(t, os.CopyFS(store, os.DirFS(storeOf(stored))))
+	return start(t, process.Dir(dir), process.Args("--object-store", store))
 }
 
 func must(t *testing.T, errs ...error) {
@@ -133,6 +147,8 @@ func writeFeatures(t *testing.T, n *process.Node) {
 		must(t, kerr.ErrorForCode(response.Resources[0].ErrorCode))
 	}
 	call(t, n, http.MethodPost, "/subjects/ledger-value/versions", fmt.Sprintf(`{"schema":%q}`, schema))
+	createTopic(t, n, entries)
+	put(t, cl, entries, "k", "\x00\x00\x00\x00\x01\x02")
 }
 
 var quota = kadm.DescribedClientQuota{
@@ -212,6 +228,11 @@ func checkFeatures(t *testing.T, n *process.Node, sasl string) {
 	for _, c := range dynamicConfigs {
 		checkConfig(t, cl, c.resource, c.name, c.key, c.value)
 	}
+	checkSchema(t, n)
+}
+
+func checkSchema(t *testing.T, n *process.Node) {
+	t.Helper()
 	for _, path := range []string{"/subjects/ledger-value/versions/1/schema", "/schemas/ids/1/schema"} {
 		if got := call(t, n, http.MethodGet, path, ""); got != schema {
 			t.Errorf("GET %s: got %s, want %s", path, got, schema)
@@ -310,10 +331,14 @@ func call(t *testing.T, n *process.Node, method, path, body string) string {
 
 // backedUp returns the topics of which the directory of a release has backups, in the order in which to restore them.
 func backedUp(release string) []string {
+	topics := []string{plain, ledger, cleaned}
 	if hasQueues(release) {
-		return []string{plain, ledger, cleaned, deadLetters, jobs, accounts}
+		topics = append(topics, deadLetters, jobs, accounts)
 	}
-	return []string{plain, ledger, cleaned}
+	if hasTiering(release) {
+		topics = append(topics, entries)
+	}
+	return topics
 }
 
 func writeBackups(t *testing.T, n *process.Node) {
@@ -349,6 +374,9 @@ func TestBackupsOfEarlierReleasesAreRestoredWhole(t *testing.T) {
 			if hasQueues(release) {
 				continueRestoredQueue(t, n)
 				continueConditions(t, n)
+			}
+			if hasTiering(release) {
+				checkSchema(t, n)
 			}
 		})
 	}

@@ -19,6 +19,11 @@ const (
 	workers     = "workers" // the share group
 )
 
+// queue is a share group with its topic.
+type queue struct{ group, topic string }
+
+var plainQueue = queue{workers, jobs}
+
 func writeQueue(t *testing.T, n *process.Node) {
 	createTopic(t, n, jobs)
 	createTopic(t, n, deadLetters, "errors.deadletterqueue.group.enable=true")
@@ -28,34 +33,34 @@ func writeQueue(t *testing.T, n *process.Node) {
 	for _, key := range []string{"first", "retried", "dead", "accepted"} {
 		put(t, cl, jobs, key, "job")
 	}
-	receipts := takeJobs(t, n, "first #1", "retried #1", "dead #1", "accepted #1")
-	acknowledge(t, n, "reject", receipts[2])
+	receipts := plainQueue.take(t, n, "first #1", "retried #1", "dead #1", "accepted #1")
+	plainQueue.acknowledge(t, n, "reject", receipts[2])
 	readUpTo(t, n, deadLetters, 0, kgo.ReadUncommitted())
-	acknowledge(t, n, "accept", receipts[0])
-	acknowledge(t, n, "release", receipts[1]+"?delay=1")
-	acknowledge(t, n, "accept", receipts[3])
+	plainQueue.acknowledge(t, n, "accept", receipts[0])
+	plainQueue.acknowledge(t, n, "release", receipts[1]+"?delay=1")
+	plainQueue.acknowledge(t, n, "accept", receipts[3])
 	put(t, cl, jobs, "waiting", "job")
 }
 
 // continueQueue takes the unfinished jobs, has the stored dead letter sent back, and causes another one.
 func continueQueue(t *testing.T, n *process.Node) {
-	receipts := takeJobs(t, n, "retried #2", "waiting #1")
-	acknowledge(t, n, "accept", receipts[0])
+	receipts := plainQueue.take(t, n, "retried #2", "waiting #1")
+	plainQueue.acknowledge(t, n, "accept", receipts[0])
 	run(t, program.Troupe(t), n, "group", "redrive", workers)
-	takeJobs(t, n, "dead #1")
-	acknowledge(t, n, "reject", receipts[1])
+	plainQueue.take(t, n, "dead #1")
+	plainQueue.acknowledge(t, n, "reject", receipts[1])
 	checkUpTo(t, n, deadLetters, "0 dead=job", "1 waiting=job")
 }
 
 // continueRestoredQueue expects all jobs from the first unfinished one on, as a backup has only a group's start offset and configs.
 func continueRestoredQueue(t *testing.T, n *process.Node) {
-	receipts := takeJobs(t, n, "retried #1", "dead #1", "accepted #1", "waiting #1")
-	acknowledge(t, n, "reject", receipts[3])
+	receipts := plainQueue.take(t, n, "retried #1", "dead #1", "accepted #1", "waiting #1")
+	plainQueue.acknowledge(t, n, "reject", receipts[3])
 	checkUpTo(t, n, deadLetters, "0 dead=job", "1 waiting=job")
 }
 
-// takeJobs compares the next jobs, as "KEY #DELIVERY_COUNT" and by offset, and returns their receipts.
-func takeJobs(t *testing.T, n *process.Node, want ...string) (receipts []string) {
+// take compares the next jobs, as "KEY #DELIVERY_COUNT" and by offset, and returns their receipts.
+func (q queue) take(t *testing.T, n *process.Node, want ...string) (receipts []string) {
 	t.Helper()
 	type job struct {
 		Key, Receipt string
@@ -65,7 +70,7 @@ func takeJobs(t *testing.T, n *process.Node, want ...string) (receipts []string)
 	var all []job
 	for ctx := patience(t); len(all) < len(want) && ctx.Err() == nil; {
 		var taken struct{ Jobs []job }
-		must(t, json.Unmarshal([]byte(call(t, n, http.MethodPost, "/queues/"+workers+"/take/"+jobs+"?limit=10&wait=1", "")), &taken))
+		must(t, json.Unmarshal([]byte(call(t, n, http.MethodPost, "/queues/"+q.group+"/take/"+q.topic+"?limit=10&wait=1", "")), &taken))
 		all = append(all, taken.Jobs...)
 	}
 	slices.SortFunc(all, func(a, b job) int { return a.Offset - b.Offset })
@@ -80,7 +85,7 @@ func takeJobs(t *testing.T, n *process.Node, want ...string) (receipts []string)
 	return receipts
 }
 
-func acknowledge(t *testing.T, n *process.Node, outcome, receipt string) {
+func (q queue) acknowledge(t *testing.T, n *process.Node, outcome, receipt string) {
 	t.Helper()
-	call(t, n, http.MethodPost, "/queues/"+workers+"/"+outcome+"/"+receipt, "")
+	call(t, n, http.MethodPost, "/queues/"+q.group+"/"+outcome+"/"+receipt, "")
 }

@@ -45,6 +45,10 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 				if filepath.Base(release) != firstRelease {
 					checkFeatures(t, n, sasl)
 				}
+				if hasTiering(release) {
+					checkTiered(t, n)
+					checkStreamsGroup(t, n)
+				}
 			}
 			checkAll(1)
 			if hasQueues(release) {
@@ -53,6 +57,10 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 				continueDelays(t, n)
 				continueConditions(t, n)
 				continueLink(t, n, release)
+			}
+			if hasTiering(release) {
+				continueTiered(t, n)
+				continueBacklog(t, n)
 			}
 			produce(t, n, 2)
 			n.Kill()
@@ -64,26 +72,32 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 
 // write makes the directories that a clean stop and a kill leave behind.
 func write(t *testing.T) {
+	store := t.TempDir()
 	n, _ := start(t, process.Binary(*writer), process.Args("--set", "log.cleaner.enable=true", "--set", "log.cleaner.backoff.ms=10",
-		"--commit-log-size", "128KiB"))
+		"--commit-log-size", "128KiB", "--object-store", store, "--set", "log.retention.check.interval.ms=100"))
 	prepare(t, n)
 	produce(t, n, 1)
 	trim(t, n)
 	check(t, n, 1)
 	writeFeatures(t, n)
 	writeQueue(t, n)
+	writeBacklog(t, n)
+	writeTiered(t, n)
+	writeStreamsGroup(t, n)
 	writeConditions(t, n)
 	writeLink(t, n)
 	writeBackups(t, n)
 	writeDelays(t, n)
 	killWithUnsyncedRecord(t, n)
 	keep(t, n, "killed")
+	keepStore(t, store, "killed")
 	n.Restart()
 	awaitPending(t, n, "overdue", "distant")
 	if err := n.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	keep(t, n, "stopped")
+	keepStore(t, store, "stopped")
 }
 
 // keep copies a node's directory, but for what only takes room or identifies this machine.
