@@ -1,13 +1,13 @@
 package upgrade
 
 import (
-	"fmt"
 	"os"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/program"
@@ -27,27 +27,16 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 	w.start(map[string]worker{"Kafka member": w.joinKafka})
 	w.awaitProgress("before the upgrade", noNode)
 
-	restart := func(what string, change func(*process.Node)) {
-		for i, n := range nodes {
-			if err := n.Stop(); err != nil {
-				t.Error(err)
-			}
-			change(n)
-			n.Restart()
-			awaitReplicas(t, w.bootstrap, len(nodes))
-			w.awaitProgress(fmt.Sprintf("%s, node %d", what, i+1), noNode)
-		}
-	}
-	restart("upgraded", func(n *process.Node) { current(n); process.OnlyEnv(held)(n) })
-	restart("back", func(n *process.Node) {
+	w.restartAll(nodes, "upgraded", func(n *process.Node) { current(n); process.OnlyEnv(held)(n) })
+	w.restartAll(nodes, "back", func(n *process.Node) {
 		process.Binary(earlier)(n)
 		process.OnlyEnv()(n)
 		if n == nodes[1] { // the others keep their directories
 			report(t, os.RemoveAll(n.Dir))
 		}
 	})
-	restart("upgraded for good", current)
-	w.awaitFeatureLevel(nodes)
+	w.restartAll(nodes, "upgraded for good", current)
+	w.awaitFeatureLevel(nodes, metadata.FeatureLevel)
 	w.checkRecords()
 }
 

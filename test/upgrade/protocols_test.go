@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/program"
@@ -56,7 +57,7 @@ func TestAllProtocolsWorkWhileNodesAreUpgraded(t *testing.T) {
 			w.awaitProgress(fmt.Sprintf("with %d nodes upgraded and node %d restarted", i+1, victim+1), noNode)
 		}
 	}
-	w.awaitFeatureLevel(nodes)
+	w.awaitFeatureLevel(nodes, metadata.FeatureLevel)
 	w.checkRecords()
 	w.checkSchemas()
 }

@@ -75,11 +75,16 @@ func TestQueuesAreRejectedUntilAllNodesAreUpgraded(t *testing.T) {
 // hasQueues reports whether a binary has queues, delays and conditional writes. They came in one release.
 func hasQueues(t *testing.T, binary string) bool {
 	t.Helper()
-	help, err := exec.Command(binary, "produce", "--help").CombinedOutput()
+	return hasFlag(t, binary, "produce", "--if-key-absent")
+}
+
+func hasFlag(t *testing.T, binary, command, flag string) bool {
+	t.Helper()
+	help, err := exec.Command(binary, command, "--help").CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s produce --help: %v\n%s", binary, err, help)
+		t.Fatalf("%s %s --help: %v\n%s", binary, command, err, help)
 	}
-	return bytes.Contains(help, []byte("--if-key-absent"))
+	return bytes.Contains(help, []byte(flag))
 }
 
 var byKey = map[string]string{"conditional.writes": "key"}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/ports"
@@ -56,17 +55,35 @@ type session struct {
 // worker works until ctx ends or a request fails. Then it is called again.
 type worker func(ctx context.Context, s *session) error
 
-// startWorkload starts three nodes of the earlier release, with the topic orders and the clients of startFeatures.
+// startWorkload starts three nodes of the earlier release, with the clients of startFeatures and, if it can, a tiered topic.
 func startWorkload(t *testing.T, earlier string) (*workload, []*process.Node) {
+	if !hasFlag(t, earlier, "serve", "--object-store") {
+		return startWorkloadWith(t, earlier, func(int, *process.Node) {})
+	}
+	store := objectStore(t)
+	w, nodes := startWorkloadWith(t, earlier, func(_ int, n *process.Node) { store(n) })
+	w.startTiering()
+	return w, nodes
+}
+
+// startWorkloadWith configures and starts three nodes of a binary, with the topic orders and the clients of startFeatures.
+func startWorkloadWith(t *testing.T, binary string, configure func(index int, n *process.Node)) (*workload, []*process.Node) {
 	nats := ports.Free(t, 3)
-	nodes := startCluster(t, earlier, process.Args("--nats", nats[0]), process.Args("--nats", nats[1]), process.Args("--nats", nats[2]))
+	var each []process.Option
+	for i, address := range nats {
+		each = append(each, func(n *process.Node) {
+			process.Args("--nats", address)(n)
+			configure(i, n)
+		})
+	}
+	nodes := startCluster(t, binary, each...)
 	w := &workload{T: t, acked: map[string][]string{}, read: map[string]map[string]int{}, schemas: map[int]string{}}
 	for i, n := range nodes {
 		w.nodes = append(w.nodes, endpoints{kafka: "kafka://" + n.Bootstrap, nats: "nats://" + nats[i], http: "http://" + n.HTTP})
 		w.bootstrap = append(w.bootstrap, n.Bootstrap)
 	}
 	createTopic(t, w.bootstrap, orders, 6, nil)
-	w.startFeatures(earlier)
+	w.startFeatures(binary)
 	return w, nodes
 }
 
@@ -183,17 +200,28 @@ func (w *workload) awaitProgress(when string, down int) {
 	w.Logf("%s, the clients make progress; the %s took %.1f s", when, slowest, time.Since(began).Seconds())
 }
 
-// awaitFeatureLevel waits until all nodes have the feature level of this release, and the clients make progress at it.
-func (w *workload) awaitFeatureLevel(nodes []*process.Node) {
+// restartAll changes and restarts one node after the other.
+func (w *workload) restartAll(nodes []*process.Node, what string, change func(*process.Node)) {
+	for i, n := range nodes {
+		report(w.T, n.Stop())
+		change(n)
+		n.Restart()
+		awaitReplicas(w.T, w.bootstrap, len(nodes))
+		w.awaitProgress(fmt.Sprintf("%s, node %d", what, i+1), noNode)
+	}
+}
+
+// awaitFeatureLevel waits until all nodes have a feature level, and the clients make progress at it.
+func (w *workload) awaitFeatureLevel(nodes []*process.Node, level int) {
 	w.await(func() error {
 		for i, n := range nodes {
-			if countMetric(n, "troupe_cluster_feature_level", metadata.FeatureLevel) != 1 {
-				return fmt.Errorf("node %d reports another feature level or none, want %d", i+1, metadata.FeatureLevel)
+			if countMetric(n, "troupe_cluster_feature_level", level) != 1 {
+				return fmt.Errorf("node %d reports another feature level or none, want %d", i+1, level)
 			}
 		}
 		return nil
 	})
-	w.awaitProgress("at this release's feature level", noNode)
+	w.awaitProgress(fmt.Sprint("at feature level ", level), noNode)
 }
 
 // checkRecords stops the writers, checks each topic, and waits until all readers of orders have its acknowledged records.
