@@ -50,6 +50,7 @@ func (s shell) produce() *cobra.Command {
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		p.hasNull, p.hasKey = c.Flags().Changed("null"), c.Flags().Changed("key")
+		p.warnings = c.ErrOrStderr()
 		return p.run(c, args[0], args[1:])
 	}
 	s.remoteFlags(c, &p.remote)

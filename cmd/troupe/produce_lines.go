@@ -22,6 +22,7 @@ type lines struct {
 	hasNull   bool
 	headers   []string // KEY=VALUE
 	schemas   schemaEncoding
+	warnings  io.Writer
 
 	parsed []client.Header
 }
@@ -86,6 +87,7 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send func(*client
 	text := input.DecodeText(in)
 	scanner := bufio.NewScanner(text)
 	scanner.Buffer(make([]byte, 0, min(64<<10, limit+1)), limit+1)
+	scanner.Split(l.splitLines(name, limit))
 	n := 0
 	for scanner.Scan() {
 		n++
@@ -109,6 +111,27 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send func(*client
 		return fmt.Errorf("reading %s: %w", name, err)
 	}
 	return nil
+}
+
+// splitLines is bufio.ScanLines with a warning of the first carriage return within a line. That may be data, so it ends no line.
+func (l *lines) splitLines(name string, limit int) bufio.SplitFunc {
+	n, warned := 0, false
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		advance, line, err := bufio.ScanLines(data, atEOF)
+		seen := line
+		if line == nil && len(data) > limit { // a large file without line feeds fails as one long line
+			seen = data[:max(limit, 0)]
+		}
+		if !warned && bytes.IndexByte(seen, '\r') >= 0 {
+			warned = true
+			fmt.Fprintf(l.warnings, "warning: %s, line %d has a carriage return (CR) without a line feed, which does not end a record; "+
+				"if the lines end in CR alone, convert them with: tr '\\r' '\\n'\n", printable(name, ""), n+1)
+		}
+		if line != nil {
+			n++
+		}
+		return advance, line, err
+	}
 }
 
 // skips reports whether a line is blank, and so lacks the key or the JSON that a record needs.

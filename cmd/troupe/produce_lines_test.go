@@ -107,3 +107,21 @@ func TestFilesBecomeRecords(t *testing.T) {
 		t.Errorf("a file above the limit: %v", err)
 	}
 }
+
+func TestLinesThatEndInCRAloneAreNamedOnce(t *testing.T) {
+	for _, c := range []struct{ in, records, warning string }{
+		{"a\rb\r", "~=a\rb\n", "line 1 has a carriage return"},
+		{"a\nb\rc\nd\re\n", "~=a\n~=b\rc\n~=d\re\n", "line 2 has a carriage return"},
+		{"\xff\xfea\x00\r\x00b\x00", "~=a\rb\n", "line 1 has a carriage return"},
+		{strings.Repeat("too long\r", 20), "", "line 1 has a carriage return"},
+		{strings.Repeat("x", 100) + "\r\n", "", ""},
+		{"a\r\nb\r", "~=a\n~=b\n", ""},
+	} {
+		var warnings strings.Builder
+		records, _ := sent(t, lines{warnings: &warnings}, c.in, nil, false, 100)
+		got := warnings.String()
+		if records != c.records || !strings.Contains(got, c.warning) || strings.Count(got, "\n") != min(len(c.warning), 1) {
+			t.Errorf("%q: got %q with the warning %q, want %q with %q", c.in, records, got, c.records, c.warning)
+		}
+	}
+}
