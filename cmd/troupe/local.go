@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // local is a cluster of processes on this machine. Node i, counted from 1, uses the ports of the first node plus
@@ -82,6 +84,9 @@ func (s shell) local() *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := l.check(); err != nil {
 			return misuse{err}
+		}
+		if dir, err := filepath.Abs(l.data); err == nil && input.CheckPath(filepath.Join(l.data, "node")) != nil {
+			l.data = dir // the nodes would get it without the ./ that tells it from a URL
 		}
 		if err := l.checkConfigs(s.lookup); err != nil {
 			return err

@@ -24,6 +24,7 @@ const (
 	exitUnmet   = 4 // produce: the condition does not hold; lookup: the key is absent
 
 	exitBrokenPipe = 141 // what a shell reports for a process that SIGPIPE has ended
+	exitHangup     = 129 // the same for SIGHUP
 )
 
 // shell holds the input, output and environment of one invocation, so that tests can replace them.
@@ -150,7 +151,9 @@ func (s shell) root() *cobra.Command {
 		simCommand(), s.schema(), s.rpkRegistry(), s.lookUpKey(), s.queue(), s.top(), versionCommand())
 	decimalCommands(root)
 	strict(root)
+	guardPathArguments(root) // before the spellings, so that it gets the arguments that they add
 	addSpellings(root)
+	guardPathFlags(root)
 	return root
 }
 

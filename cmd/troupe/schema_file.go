@@ -31,7 +31,7 @@ func (f *schemaFile) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.references, "reference", nil,
 		"a schema that this one uses, `NAME:SUBJECT:VERSION`; NAME is the Avro type, the Protobuf import or the $ref; repeat for more")
 	c.Flags().BoolVar(&f.normalize, "normalize", false, "ignore orders without a meaning when comparing with registered schemas")
-	c.Flags().StringVar(&f.name, "schema", "", "")
+	c.Flags().StringVar(&f.name, "schema", "", "the `FILE`, in place of the argument")
 	c.Flags().Lookup("schema").Hidden = true
 }
 

@@ -199,6 +199,9 @@ func (s *settings) resolveWith(f *pflag.FlagSet, file settingsfile.File, lookup 
 		return s.withUnresolved(err)
 	}
 	s.notePlaceholdersOfSettings(f)
+	if err := checkPathFlags(f, s.origins); err != nil {
+		return err
+	}
 	if file.NeedsSeeds && len(s.seeds) == 0 {
 		return misusef("%s describes a node of a Kafka cluster, and each such node would found a cluster of its own: give --seeds and "+
 			"--peer, or for a single node remove process.roles, controller.quorum.* and zookeeper.connect", s.file)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/mirror/cloudauth"
 	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/objects/s3"
@@ -22,6 +23,9 @@ func openObjectStore(location string, lookup func(string) (string, bool)) (objec
 		return nil, nil
 	}
 	if !strings.Contains(location, "://") && !strings.HasPrefix(location, "s3:") {
+		if err := input.CheckPath(location); err != nil {
+			return nil, fmt.Errorf("invalid object-store: %w", err)
+		}
 		dir, err := filepath.Abs(location)
 		return objects.Directory(dir), err
 	}

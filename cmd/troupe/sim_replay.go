@@ -88,7 +88,7 @@ func simShrink() *cobra.Command {
 	}
 	d.flags(c)
 	c.Flags().IntVar(&plays, "plays", 400, "simulate at most this many plans")
-	c.Flags().StringVarP(&to, "output", "o", "", "the file to write the plan to")
+	c.Flags().StringVarP(&to, "output", "o", "", "the `FILE` to write the plan to")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		p, err := d.plan(args[0])
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
 
@@ -73,7 +72,7 @@ func (t DecodedText) Check(line []byte) error {
 // ReadTextFile reads a text file in UTF-8, or in UTF-16 or UTF-32 with a byte-order mark. Lines end in \n in the
 // result. Errors don't quote the file, which may have passwords.
 func ReadTextFile(name string) (string, error) {
-	f, err := os.Open(name)
+	f, err := openFile(name)
 	if err != nil {
 		return "", err
 	}
@@ -95,7 +94,7 @@ func ReadText(name string, in io.Reader) (string, error) {
 
 // ReadAnyTextFile is ReadTextFile without the check for valid UTF-8, for files whose comments may be in any encoding.
 func ReadAnyTextFile(name string) (string, error) {
-	f, err := os.Open(name)
+	f, err := openFile(name)
 	if err != nil {
 		return "", err
 	}

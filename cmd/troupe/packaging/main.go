@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // options say what is built, and where it goes.
@@ -35,6 +37,9 @@ func main() {
 
 // release builds all files, then their checksums.
 func release(o options) error {
+	if err := input.CheckPath(o.out); err != nil {
+		return fmt.Errorf("invalid -out: %w", err)
+	}
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+const signedURL = "gs://bucket/x?signature=hidden"
+
+// suggestsPath is wider than pathPlaceholder, and applies to a flag's name and whole help, so that it finds a path that is not declared.
+var suggestsPath = regexp.MustCompile(`(?i)(file|\bdir|director(y|ie)|path|folder|location|archive)s?\b|^(out|output|input)\b|^\S*-config `)
+
+// notPaths are the flags that only seem to take one. --object-store takes URLs, too.
+var notPaths = []string{"message", "key-message", "commit-log-size", "object-store"}
+
+func expectRejectedURL(t *testing.T, what string, err error) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), "want a local path") || strings.Contains(err.Error(), "signature") {
+		t.Errorf("%s: got %v, want the URL rejected and not shown; the help must call a path `FILE` or `DIR`", what, err)
+	}
+}
+
+func rootWith(env map[string]string) *cobra.Command {
+	return shell{lookup: func(name string) (string, bool) { value, ok := env[name]; return value, ok }}.root()
+}
+
+func eachLikelyPathFlag(flags *pflag.FlagSet, visit func(*pflag.Flag)) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		_, isSpelling := f.Value.(spelledValue) // it sets another flag
+		isText := strings.HasPrefix(f.Value.Type(), "string") && !isSpelling
+		if isText && (f.Usage == "" || suggestsPath.MatchString(f.Name+" "+f.Usage)) && !slices.Contains(notPaths, f.Name) {
+			visit(f)
+		}
+	})
+}
+
+func TestEveryPathFlagAndArgumentRejectsURLs(t *testing.T) {
+	for _, c := range commandTree(rootWith(nil)) {
+		words := strings.Fields(c.Use)
+		for i, word := range words[1:] {
+			if suggestsPath.MatchString(word) && !strings.HasPrefix(words[i], "--") {
+				expectRejectedURL(t, c.UseLine(), c.ValidateArgs(append(make([]string, i), signedURL)))
+			}
+		}
+		eachLikelyPathFlag(c.LocalFlags(), func(f *pflag.Flag) {
+			var urls pflag.FlagSet
+			urls.String("url", signedURL, "")
+			original := f.Value
+			f.Value = urls.Lookup("url").Value // unlike Set, this can be undone for a list
+			expectRejectedURL(t, c.CommandPath()+" --"+f.Name, c.ValidateArgs(nil))
+			f.Value = original
+		})
+	}
+}
+
+func TestEveryPathSettingRejectsURLsFromEverySource(t *testing.T) {
+	var flags pflag.FlagSet
+	new(settings).declare(&flags)
+	eachLikelyPathFlag(&flags, func(f *pflag.Flag) {
+		_, err := resolved(t, nil, map[string]string{variable(f.Name): signedURL}, "")
+		expectRejectedURL(t, variable(f.Name), err)
+		if f.Name != "config" {
+			_, err = resolved(t, nil, nil, f.Name+": "+signedURL)
+			expectRejectedURL(t, f.Name+" in a file", err)
+		}
+	})
+	_, err := resolved(t, nil, nil, "log.dirs=/first, "+signedURL)
+	expectRejectedURL(t, "log.dirs", err)
+	_, err = openObjectStore("file:/objects", nil)
+	expectRejectedURL(t, "object-store", err)
+	c, _, _ := rootWith(map[string]string{"TROUPE_TLS_CA": signedURL}).Find([]string{"topic", "list"})
+	expectRejectedURL(t, "TROUPE_TLS_CA", c.ValidateArgs(nil))
+}
+
+func TestDirectoryNamedLikeAURLIsReachedAsTheErrorSays(t *testing.T) {
+	kafka, http, _ := serveNode(t)
+	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
+	t.Chdir(t.TempDir())
+	for _, step := range [][2]string{
+		{"produce t --key s3://key", "produced 1 record"},
+		{"topic backup t --to s3://bucket/x", "invalid --to: got a URL (s3://…)"},
+		{"topic backup t --to ./s3://bucket/x", "backed up t"},
+		{"topic restore s3://bucket/x --as u", "put ./ before the URL"},
+		{"topic restore ./s3://bucket/x --as u", "restored u"},
+		{"topic backup t --to at-12:30/x", "backed up t"},
+	} {
+		if got := runShell(t, env, "x", strings.Fields(step[0])...); !strings.Contains(got, step[1]) {
+			t.Fatalf("%s: got %q, want %q", step[0], got, step[1])
+		}
+	}
+	if _, err := os.Stat("s3:/bucket/x"); err != nil {
+		t.Errorf("got %v, want the backup where 0.4.0 wrote it", err)
+	}
+}

@@ -1,0 +1,31 @@
+package input
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+)
+
+// urlScheme matches the beginning of a URL. Java writes file:/ with one slash, and so does a program that has cleaned s3:// as a path.
+var urlScheme = regexp.MustCompile(`(?i)^\s*(?:([a-z][a-z0-9+.-]+)://|(file|s3):/)`)
+
+// CheckPath rejects a URL, which the file system would take for a relative path. The error shows only its scheme, since the rest may
+// have a password or a signature.
+func CheckPath(path string) error {
+	found := urlScheme.FindStringSubmatch(path)
+	if found == nil {
+		return nil
+	}
+	return fmt.Errorf(`got a URL (%[1]s://…), want a local path. If Troupe 0.4.0 or earlier wrote to it, the files are in "%[1]s:" in `+
+		"its working directory: put ./ before the URL to use them", found[1]+found[2])
+}
+
+// openFile is os.Open whose error explains a URL. It covers the paths that are in files of properties.
+func openFile(path string) (*os.File, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, cmp.Or(CheckPath(path), err)
+	}
+	return f, nil
+}
