@@ -17,12 +17,24 @@ import (
 
 // runKafkaScript runs the program under the name of one of Kafka's client scripts, and returns its exit code.
 func (s shell) runKafkaScript(ctx context.Context, name string, args []string) int {
-	ctx, restoreSignals := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	// Like a JVM, a script finishes its work when its output or its terminal is closed: it commits, leaves its group or flushes.
+	signal.Ignore(syscall.SIGPIPE)
+	signals, hangup := []os.Signal{os.Interrupt, syscall.SIGTERM}, make(chan os.Signal, 1)
+	if !signal.Ignored(syscall.SIGHUP) { // as by nohup
+		signals = append(signals, syscall.SIGHUP)
+		signal.Notify(hangup, syscall.SIGHUP)
+	}
+	ctx, restoreSignals := signal.NotifyContext(ctx, signals...)
 	defer restoreSignals()
 	context.AfterFunc(ctx, restoreSignals) // a second signal kills the process
-	return kafkascripts.Run(ctx, name, args, kafkascripts.Process{
+	code := kafkascripts.Run(ctx, name, args, kafkascripts.Process{
 		In: s.in, Out: s.out, Err: s.err, Connect: connectWithProperties, Version: "Troupe " + thisBuild().Version,
 	})
+	signal.Stop(hangup)
+	if len(hangup) > 0 {
+		return exitHangup
+	}
+	return code
 }
 
 func connectWithProperties(ctx context.Context, properties map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {

@@ -64,6 +64,7 @@ func TestInitScriptsWaitForTheBrokerAndHealthChecksDoNot(t *testing.T) {
 	consumed("one\n\ntwo\n")
 	expect(t, "kafka-consumer-groups --describe --group g"+to, 0, " console-consumer\n")
 	expect(t, "kafka-consumer-groups --reset-offsets --to-latest --all-topics --execute --group g"+to, 0, "the current state is Stable")
+	expect(t, "kafka-consumer-groups --reset-offsets --shift-by 1 --topic t --execute --group new"+to, 1, "no current committed offset")
 	expect(t, "kafka-configs --describe --entity-type topics"+to, 0, "Dynamic configs for topic t are:")
 }
 

@@ -31,14 +31,16 @@ func (e entity) component() kadm.ClientQuotaEntityComponent {
 	return kadm.ClientQuotaEntityComponent{Type: quotaTypes[e.kind], Name: &e.name}
 }
 
-// alterClient changes the quotas of a user or client, and the credentials of a user.
+// alterClient changes the quotas of a user or client, and the credentials of a user. A malformed or unknown config changes neither.
 func (c *call) alterClient(ctx context.Context, e entity, changes map[string]*string) error {
 	quotas := kadm.AlterClientQuotaEntry{Entity: kadm.ClientQuotaEntity{e.component()}}
+	credentials := map[kadm.ScramMechanism]*string{}
 	for key, value := range changes {
 		if m, ok := scramMechanisms[key]; ok && e.kind == "user" {
-			if err := c.alterCredential(ctx, e.name, m, value); err != nil {
-				return err
+			if value != nil && !scramValue.MatchString(*value) {
+				return failf("Invalid credential property %s: want [iterations=N,password=PASSWORD]", m)
 			}
+			credentials[m] = value
 			continue
 		}
 		rate, err := strconv.ParseFloat(textOr(value, "0"), 64)
@@ -47,6 +49,18 @@ func (c *call) alterClient(ctx context.Context, e entity, changes map[string]*st
 		}
 		quotas.Ops = append(quotas.Ops, kadm.AlterClientQuotaOp{Key: key, Value: rate, Remove: value == nil})
 	}
+	if err := c.alterQuotas(ctx, quotas); err != nil {
+		return err
+	}
+	for m, value := range credentials {
+		if err := c.alterCredential(ctx, e.name, m, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *call) alterQuotas(ctx context.Context, quotas kadm.AlterClientQuotaEntry) error {
 	if quotas.Ops == nil {
 		return nil
 	}
@@ -62,9 +76,6 @@ func (c *call) alterCredential(ctx context.Context, user string, m kadm.ScramMec
 		return scram.Remove(ctx, c.admin, user, []kadm.CredInfo{{Mechanism: m}})
 	}
 	parts := scramValue.FindStringSubmatch(*value)
-	if parts == nil {
-		return failf("Invalid credential property %s: want [iterations=N,password=PASSWORD]", m)
-	}
 	n, _ := strconv.Atoi(cmp.Or(parts[1], "4096")) // the pattern has checked it
 	r, err := c.admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: m, Iterations: int32(n), Password: parts[2]}})
 	return cmp.Or(err, brokerError(r[user].Err, r[user].ErrMessage))

@@ -3,5 +3,5 @@
 // rejected by name.
 //
 // script.go runs a script and flags.go parses its arguments. Each other file adapts one script to gateway/ops and the admin client.
-// test/dropin compares them with a transcript of Kafka's.
+// test/dropin compares them with transcripts of Kafka's: what they print, and the state that they leave in the broker.
 package kafkascripts

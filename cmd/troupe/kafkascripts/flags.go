@@ -178,6 +178,20 @@ func (a *arguments) checkClientProperties(known ...string) error {
 	return nil
 }
 
+// isDisabled reports whether a client property is false, in any spelling that Kafka accepts.
+func (c *call) isDisabled(key string) bool {
+	return strings.EqualFold(strings.TrimSpace(c.properties[key]), "false")
+}
+
+// warnOfIgnored names the properties of a file with which Kafka's script would leave another state behind.
+func (c *call) warnOfIgnored(keys ...string) {
+	for _, key := range keys {
+		if c.properties[key] != "" && !c.isDisabled(key) {
+			fmt.Fprintf(c.Err, "WARN %s has no effect in Troupe's script\n", key)
+		}
+	}
+}
+
 // printDeprecations prints Kafka's warnings of the flags for properties that have new names.
 func (c *call) printDeprecations(prefix string) {
 	for _, names := range c.renamed {

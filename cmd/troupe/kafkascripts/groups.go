@@ -62,7 +62,10 @@ func (c *call) groups(ctx context.Context) error {
 			err = cmp.Or(err, c.resetGroup(ctx, name, to, shift))
 		}
 	}
-	if err != nil { // Kafka's exits with 0
+	if invalid, ok := errors.AsType[kafkaError](err); ok && invalid.code == nil {
+		return err
+	}
+	if err != nil { // Kafka's exits with 0, unless an argument is invalid
 		c.printf("\nError: Executing consumer group command failed due to %s\n", asException(err))
 	}
 	return nil
@@ -98,7 +101,10 @@ func (c *call) deleteGroups(ctx context.Context, names []string) error {
 func (c *call) chosenPartitions() (map[string][]int32, error) {
 	chosen := map[string][]int32{}
 	for _, text := range c.values["topic"] {
-		topic, numbers, _ := strings.Cut(text, ":")
+		topic, numbers, hasNumbers := strings.Cut(text, ":")
+		if hasNumbers && len(input.Split(numbers, ",")) == 0 {
+			return nil, failf("Invalid topic arg '%s', expected topic name and partitions", text)
+		}
 		partitions := chosen[topic]
 		for _, number := range input.Split(numbers, ",") {
 			p, err := strconv.ParseInt(number, 10, 32)
@@ -106,6 +112,9 @@ func (c *call) chosenPartitions() (map[string][]int32, error) {
 				return nil, failf("Invalid partition '%s' specified in topic arg '%s'", number, text)
 			}
 			partitions = append(partitions, int32(p))
+		}
+		if hasNumbers && slices.Contains(c.values["topic"], topic) {
+			return nil, fmt.Errorf("topic %s is given both with and without partitions: remove one of them", topic)
 		}
 		chosen[topic] = partitions
 	}
@@ -133,9 +142,12 @@ func (c *call) resetGroup(ctx context.Context, name string, to overview.Position
 	if err != nil {
 		return err
 	}
+	if c.has("all-topics") { // in Kafka, these are the partitions with a committed offset
+		moves = slices.DeleteFunc(moves, func(m reset.Move) bool { return m.From < 0 })
+	}
 	if c.has("shift-by") {
 		var skipped []string
-		if moves, skipped = reset.Shift(moves, shift); skipped != nil && !c.has("all-topics") {
+		if moves, skipped = reset.Shift(moves, shift); skipped != nil {
 			return failf("Cannot shift offset for partition %s since there is no current committed offset", skipped[0])
 		}
 	}

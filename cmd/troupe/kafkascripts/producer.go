@@ -2,11 +2,14 @@ package kafkascripts
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -33,17 +36,22 @@ func (c *call) produce(ctx context.Context) error {
 		return err
 	}
 	c.printDeprecations("Warning:")
+	c.warnOfIgnored("partitioner.class", "partitioner.ignore.keys", "transactional.id", "interceptor.classes")
 	if err := c.connect(ctx, opts...); err != nil {
 		return err
 	}
 	var sent kgo.FirstErrPromise
+	batches, headersSeparator := c.newBatchLimiter(ctx), separatorPattern(f["headers.separator"])
 	err = c.eachLine(ctx, func(n int, line string) error {
-		r, err := f.parseRecord(line)
+		r, err := f.parseRecord(line, headersSeparator)
 		if err != nil {
 			return fmt.Errorf("%w on line number %d: '%s'", err, n, line)
 		}
 		if c.has("sync") {
 			return c.client.ProduceSync(ctx, r).FirstErr()
+		}
+		if err := batches.makeRoom(context.WithoutCancel(ctx), r); err != nil {
+			return err
 		}
 		c.client.Produce(context.WithoutCancel(ctx), r, sent.Promise())
 		return nil
@@ -68,6 +76,7 @@ func (c *call) producerOptions() ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid max.request.size: %w", err)
 	}
+	c.maxRequestSize = int(size)
 	opts := []kgo.Opt{
 		kgo.DefaultProduceTopic(c.text("topic")), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(codec),
 		kgo.ProducerBatchMaxBytes(int32(size)), kgo.RecordDeliveryTimeout(max(c.patience, time.Second)), kgo.UnknownTopicRetries(-1),
@@ -81,7 +90,7 @@ func (c *call) producerOptions() ([]kgo.Opt, error) {
 	default:
 		return nil, fmt.Errorf("invalid acks: got %q, want all, -1, 0 or 1", acks)
 	}
-	if p["enable.idempotence"] == "false" {
+	if c.isDisabled("enable.idempotence") {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
 	return opts, c.checkClientProperties("acks", "compression.type", "max.request.size", "enable.idempotence")
@@ -97,26 +106,55 @@ func (c *call) eachLine(ctx context.Context, visit func(n int, line string) erro
 		w.CloseWithError(err)
 	}()
 	file, ok := c.In.(*os.File)
-	prompt, lines := ok && isatty.IsTerminal(file.Fd()), bufio.NewReader(r)
+	prompt, lines := ok && isatty.IsTerminal(file.Fd()), bufio.NewScanner(r)
+	lines.Buffer(nil, math.MaxInt32)
+	lines.Split(splitLikeJava())
 	for n := 1; ; n++ {
 		if prompt {
 			c.printf(">")
 		}
-		line, err := lines.ReadString('\n')
-		if ctx.Err() != nil || err == io.EOF && line == "" {
+		more := lines.Scan()
+		if ctx.Err() != nil {
 			return nil
 		}
-		if err == nil || err == io.EOF {
-			err = visit(n, strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r"))
+		if !more || lines.Err() != nil {
+			return lines.Err()
 		}
-		if err != nil {
+		if err := visit(n, lines.Text()); err != nil {
 			return err
 		}
 	}
 }
 
+// splitLikeJava ends a line at LF, CR or CRLF, as BufferedReader does. It does not wait for the byte after a CR.
+func splitLikeJava() bufio.SplitFunc {
+	afterCR := false
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		rest := data
+		if afterCR {
+			rest = bytes.TrimPrefix(data, []byte("\n"))
+		}
+		if end := bytes.IndexAny(rest, "\r\n"); end >= 0 {
+			afterCR = rest[end] == '\r'
+			return len(data) - len(rest) + end + 1, rest[:end], nil
+		}
+		if atEOF && len(rest) > 0 {
+			return len(data), rest, nil
+		}
+		return 0, nil, nil
+	}
+}
+
+// separatorPattern compiles headers.separator, which is a regular expression. One that is useless as such, like | or +, is plain text.
+func separatorPattern(text string) *regexp.Regexp {
+	if pattern, err := regexp.Compile(text); err == nil && len(text) > 1 && !pattern.MatchString("") {
+		return pattern
+	}
+	return regexp.MustCompile(regexp.QuoteMeta(text))
+}
+
 // parseRecord parses [HEADERS][KEY]VALUE.
-func (f format) parseRecord(line string) (*kgo.Record, error) {
+func (f format) parseRecord(line string, headersSeparator *regexp.Regexp) (*kgo.Record, error) {
 	var err error
 	cut := func(text, separator string) (before, after string, found bool) {
 		if before, after, found = strings.Cut(text, f[separator]); !found && !f.isOn("ignore.error") {
@@ -136,7 +174,11 @@ func (f format) parseRecord(line string) (*kgo.Record, error) {
 	}
 	r := &kgo.Record{}
 	if headers := field("parse.headers", "headers.delimiter"); headers != nil {
-		for pair := range strings.SplitSeq(string(headers), f["headers.separator"]) {
+		pairs := headersSeparator.Split(string(headers), -1)
+		for len(headers) > 0 && len(pairs) > 0 && pairs[len(pairs)-1] == "" { // as Java's split
+			pairs = pairs[:len(pairs)-1]
+		}
+		for _, pair := range pairs {
 			key, value, found := cut(pair, "headers.key.separator")
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: key, Value: f.nullable(value, found)})
 		}

@@ -60,6 +60,8 @@ type call struct {
 	patience time.Duration
 	client   *kgo.Client
 	admin    *kadm.Client
+	// maxRequestSize is the size of the producer's largest batch.
+	maxRequestSize int
 }
 
 const retryPause = 100 * time.Millisecond
