@@ -94,6 +94,9 @@ func (r *Registry) deleteContext(q *request) (any, error) {
 	if _, err := q.authorized(rights.AlterSubject); err != nil {
 		return nil, err
 	}
+	if err := r.store.current(q.ctx, func(*catalog.Catalog) error { return nil }); err != nil { // view would accept an old state
+		return nil, err
+	}
 	return noContent{}, q.view(ofAll, func(c *catalog.Catalog) error {
 		if slices.ContainsFunc(c.Subjects(), func(subject string) bool { return catalog.ContextOf(subject) == q.context }) {
 			return fail(contextNotEmpty, "context %.100q has subjects: delete them with permanent=true first", q.context)

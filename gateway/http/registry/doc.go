@@ -16,6 +16,6 @@
 //	   ▼
 //	storage: the topic, from any node
 //
-// Reading order: registry.go has the routes, store.go how changes are made, registration.go the rules for a new schema,
+// Reading order: registry.go has the routes, change.go how changes are made, registration.go the rules for a new schema,
 // lookup.go when two schemas are the same, and contract.go how metadata and rules are handed on.
 package registry

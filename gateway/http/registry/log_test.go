@@ -5,7 +5,10 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/schema/storage"
@@ -20,6 +23,8 @@ type memory struct {
 	next    int64
 	// unanswered is how many of the next appends succeed and report an error.
 	unanswered int
+	// intercept replaces the next append, which write carries out.
+	intercept atomic.Pointer[func(write func() error) error]
 }
 
 func (*memory) MinID() int { return 1 }
@@ -57,10 +62,17 @@ func (m *memory) Read(_ context.Context, at storage.Position) (storage.Page, err
 }
 
 func (m *memory) Append(_ context.Context, at storage.Position, records []record.Record) error {
+	if intercept := m.intercept.Swap(nil); intercept != nil {
+		return (*intercept)(func() error { return m.write(at, records) })
+	}
+	return m.write(at, records)
+}
+
+func (m *memory) write(at storage.Position, records []record.Record) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if at.Offset != m.next {
-		return errors.New("others have written")
+		return kerr.OffsetOutOfRange
 	}
 	m.add(records...)
 	if m.unanswered > 0 {

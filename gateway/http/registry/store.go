@@ -1,11 +1,8 @@
 package registry
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,8 +45,10 @@ type Store struct {
 	reading chan struct{}
 	arrived atomic.Int64
 	covered int64
+	// reloading reads the topic from its start, to replace the state. It is usually nil, and guarded by reading.
+	reloading *Store
 
-	mu      sync.RWMutex // guards what follows, and found of the attempts
+	mu      sync.RWMutex // guards what follows, and the outcomes of the attempts
 	catalog *catalog.Catalog
 	at      storage.Position
 	loaded  bool
@@ -58,13 +57,6 @@ type Store struct {
 
 	watching sync.Mutex // guards attempts; it is locked after mu
 	attempts map[*attempt]bool
-}
-
-// attempt is a change that was sent to the topic, and may or may not be in it.
-type attempt struct {
-	at      storage.Position
-	records []record.Record
-	found   bool
 }
 
 // NewStore returns a store that reads the topic when it is needed.
@@ -85,18 +77,39 @@ func (s *Store) refresh(ctx context.Context) error {
 		return nil
 	}
 	covers := s.arrived.Load()
-	for more := true; more; {
-		page, err := s.log.Read(ctx, s.position())
-		if err != nil {
-			return err
-		}
-		s.apply(page)
-		more = page.More
+	if err := s.catchUp(ctx); err != nil {
+		return err
 	}
 	s.covered = covers
 	s.mu.Lock()
 	s.loaded = true
 	s.mu.Unlock()
+	return nil
+}
+
+// catchUp reads the topic to its end. The caller holds reading.
+func (s *Store) catchUp(ctx context.Context) error {
+	for s.reloading == nil {
+		at := s.position()
+		page, err := s.log.Read(ctx, at)
+		if err != nil {
+			return err
+		}
+		// A node reads only when it gets a request, so compaction may have removed the tombstone of something that it still has.
+		if s.loaded && page.Next.Topic == at.Topic && int64(len(page.Records)) < page.Next.Offset-at.Offset {
+			s.reloading = NewStore(s.log, zerolog.Nop())
+		}
+		s.apply(page)
+		if !page.More && s.reloading == nil {
+			return nil
+		}
+	}
+	if err := s.reloading.catchUp(ctx); err != nil {
+		return err // the next request continues
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.catalog, s.at, s.reloading = s.reloading.catalog, s.reloading.at, nil
 	return nil
 }
 
@@ -119,17 +132,6 @@ func (s *Store) apply(page storage.Page) {
 		s.match(page.Next.Topic, r)
 	}
 	s.at = page.Next
-}
-
-// match finds the attempt that a record in the topic is from.
-func (s *Store) match(topic msg.TopicID, r record.Record) {
-	s.watching.Lock()
-	defer s.watching.Unlock()
-	for a := range s.attempts {
-		if a.at == (storage.Position{Topic: topic, Offset: r.Offset}) {
-			a.found = bytes.Equal(r.Key, a.records[0].Key) && bytes.Equal(r.Value, a.records[0].Value)
-		}
-	}
 }
 
 // view calls read with the current state. Without a leader of the topic it is the state that this node knows, if any.
@@ -178,68 +180,6 @@ func (s *Store) index(versions []*catalog.Version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.catalog.Index(versions)
-}
-
-// change makes the change that decide returns for the current state. decide is called again if others have changed the state
-// meanwhile. It returns no records if there is nothing to change.
-func (s *Store) change(ctx context.Context, decide func(*catalog.Catalog) ([]record.Record, error)) error {
-	// A client that disconnects does not interrupt a change, so that it is not left half answered.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
-	defer cancel()
-	var sent []*attempt
-	defer func() { s.forget(sent) }()
-	for {
-		if err := s.refresh(ctx); err != nil {
-			return unavailable(err)
-		}
-		a, err := s.next(sent, decide)
-		if a == nil || err != nil {
-			return err
-		}
-		if a.at == (storage.Position{}) {
-			if err := s.log.Create(); err != nil {
-				return unavailable(err)
-			}
-			continue
-		}
-		sent = append(sent, a)
-		if err = s.log.Append(ctx, a.at, a.records); err == nil {
-			_ = s.refresh(ctx) // so that a read on this node finds it even if the leader is lost now
-			return nil
-		}
-		if errors.Is(err, storage.ErrCopy) && len(sent) == 1 { // an earlier attempt may have been written
-			return fail(notPermitted, "%v", err)
-		}
-		if !pause(ctx, clock.System(), writePause) {
-			return unavailable(fmt.Errorf("%w; the change may still have been made", err))
-		}
-	}
-}
-
-// next returns the attempt to make in the current state, or nil if an earlier one has succeeded or there is nothing to change.
-func (s *Store) next(sent []*attempt, decide func(*catalog.Catalog) ([]record.Record, error)) (*attempt, error) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if slices.ContainsFunc(sent, func(a *attempt) bool { return a.found }) {
-		return nil, nil
-	}
-	records, err := decide(s.catalog)
-	if err != nil || len(records) == 0 {
-		return nil, err
-	}
-	a := &attempt{at: s.at, records: records}
-	s.watching.Lock()
-	defer s.watching.Unlock()
-	s.attempts[a] = true
-	return a, nil
-}
-
-func (s *Store) forget(sent []*attempt) {
-	s.watching.Lock()
-	defer s.watching.Unlock()
-	for _, a := range sent {
-		delete(s.attempts, a)
-	}
 }
 
 // pause waits for d. It returns false if ctx has ended.

@@ -4,7 +4,7 @@
 // which is the end of what the writer has read. The partition's leader refuses it if there are other records by then
 // (msg.Append.Expected), so all decisions are made one after the other, each with knowledge of those before it, on any
 // node. This is why two nodes never give the same id to different schemas, also while leaders change: the log has one
-// record for each offset. A writer that gets no answer reads on, and finds its record or that it was not written.
+// record for each offset. A writer that gets no answer reads on, and finds its record, by WriteIDHeader, or another one.
 //
 // A read asks the leader of the partition, so it returns all that was acknowledged before. The topic is created by the
 // first write.

@@ -31,6 +31,9 @@ const (
 	createTimeout, appendTimeout = 10 * time.Second, 15 * time.Second
 )
 
+// WriteIDHeader is the header by which a writer recognizes its record. Read returns no other.
+const WriteIDHeader = "troupe-write-id"
+
 // Log reads and writes the topic from this node. It is safe for concurrent use.
 type Log struct {
 	// Broker returns nil while the node is starting.
@@ -157,7 +160,7 @@ func newPage(at Position, f fetched, limit int) (Page, error) {
 		if b, rest, err = record.Next(rest); err != nil {
 			return Page{}, fmt.Errorf("reading %s: %w", msg.SchemasTopic, err)
 		}
-		for r, err := range b.RecordsWithHeader("") { // the registry uses no headers
+		for r, err := range b.RecordsWithHeader(WriteIDHeader) {
 			if err != nil {
 				return Page{}, fmt.Errorf("reading %s at offset %d: %w", msg.SchemasTopic, b.BaseOffset(), err)
 			}
@@ -168,7 +171,9 @@ func newPage(at Position, f fetched, limit int) (Page, error) {
 				p.Next.Offset, p.More = r.Offset, true
 				return p, nil
 			}
-			r.Headers = nil
+			for _, h := range r.Headers {
+				limit -= len(h.Value) + 100
+			}
 			p.Records, limit = append(p.Records, r), limit-len(r.Key)-len(r.Value)-200
 		}
 	}

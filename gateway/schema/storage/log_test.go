@@ -22,3 +22,12 @@ func TestLargeBatchIsReadInSeveralPages(t *testing.T) {
 		}
 	}
 }
+
+func TestPageKeepsOnlyTheWriteIDHeader(t *testing.T) {
+	headers := []record.Header{{Key: "other"}, {Key: WriteIDHeader, Value: []byte("mine")}}
+	batch := record.Build([]record.Record{{Headers: headers}}, time.UnixMilli(1))
+	page, err := newPage(Position{}, fetched{batch, 1, 1}, decodedBytes)
+	if err != nil || len(page.Records) != 1 || len(page.Records[0].Headers) != 1 || string(page.Records[0].Headers[0].Value) != "mine" {
+		t.Errorf("got %+v, %v, want a record with the header %v", page.Records, err, headers[1])
+	}
+}
