@@ -123,6 +123,16 @@ func (m *importing) run(ctx context.Context, out io.Writer) error {
 	}
 	defer i.Close()
 	printWarnings(m.says, m.schemaWarnings(ctx, o))
+	if !m.dryRun && !m.finish { // the others end with a report
+		finished, err := i.CompareFinished(ctx)
+		if err != nil {
+			finished.Unknown = []string{"the records of finished topics: " + err.Error()}
+		}
+		warnOfLateRecords(m.says, finished)
+		for _, unknown := range finished.Unknown {
+			printWarnings(m.says, []string{"not compared: " + unknown})
+		}
+	}
 	if !m.dryRun {
 		if err := m.copy(ctx, i, out); err != nil || !m.finish {
 			return err
@@ -133,6 +143,7 @@ func (m *importing) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	if m.asJSON {
+		warnOfLateRecords(m.says, report)
 		return printJSON(out, report)
 	}
 	return printImportReport(out, report)

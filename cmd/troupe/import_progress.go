@@ -99,7 +99,7 @@ func progressOf(s *importer.Status) string {
 			lags = append(lags, "…")
 		}
 		text += ": " + strings.Join(lags, ", ")
-	} else {
+	} else if !s.Stopped { // what a stopped partition lacks is unknown
 		text += ", nothing to go"
 	}
 	if len(s.Comparing) > 0 {

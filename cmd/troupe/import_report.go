@@ -55,6 +55,15 @@ func printImportReport(out io.Writer, r *importer.Report) error {
 	return nil
 }
 
+// warnOfLateRecords names what the source has got in finished topics, for runs that print no table.
+func warnOfLateRecords(to io.Writer, r *importer.Report) {
+	for _, t := range r.Topics {
+		if t.State == importer.Finished && t.Mismatch != "" {
+			printWarnings(to, []string{t.Mismatch})
+		}
+	}
+}
+
 // shownDifferences is how many offsets, ACLs or quotas are printed. --json has all.
 const shownDifferences = 20
 

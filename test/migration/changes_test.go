@@ -38,6 +38,34 @@ func TestImportNoticesWhatTheSourceHasChanged(t *testing.T) {
 	t.Run("topic without an id is created again", p.createdAgain)
 	t.Run("offsets wait for the output", p.offsetsWait)
 	t.Run("finish fails unless all is done", p.unfinished)
+	t.Run("forgotten producer", p.forgottenProducer)
+}
+
+func (p pair) forgottenProducer(t *testing.T) {
+	write := func(at, topic string, count int) {
+		cl := client(t, at, kgo.DefaultProduceTopic(topic))
+		for range count {
+			produce(t, cl, kgo.StringRecord(at))
+		}
+	}
+	report := func(args ...string) string {
+		return strings.Join(strings.Fields(run(t, p.source, p.target, args...)), " ")
+	}
+	troupe(t, p.source, "topic create late --partitions 1")
+	write(p.source, "late", 2)
+	contains(t, report("--topic=late", "--finish", "--skip=groups"), "late finished 1 2 0 0")
+	write(p.target, "late", 20)
+	write(p.source, "late", 7)
+	const missing = "missing here: late:0 (offsets 2 to 8)"
+	contains(t, report("--topic=late", "--dry-run"), "late finished 1 9 7 20", missing)
+	contains(t, report("--topic=late", "--finish", "--json"), "warning: the source got records", missing)
+	contains(t, report("--topic=late"), missing)
+
+	for _, at := range []string{p.source, p.target} {
+		troupe(t, at, "topic create namesake --partitions 1")
+		write(at, "namesake", 3)
+	}
+	contains(t, report("--topic=namesake", "--dry-run"), "namesake unrelated 1 3 3 3")
 }
 
 func (p pair) unfinished(t *testing.T) {

@@ -33,6 +33,9 @@
 // that may hide this, a lane compares the last records of both logs before it writes more (verify.go). That needs neither stored
 // epochs nor topic ids, which old sources lack.
 //
+// Producers in both clusters: after the import is finished, the logs may have different records at the same offsets. A report counts from
+// their last common record (divergence.go).
+//
 // Another cluster: the source's address may lead to one at any time. Nothing that it says is copied (identity.go).
 //
 // A partition that differs is stopped, and the import can't finish. Nothing records that verdict: the next process reaches it again.

@@ -183,7 +183,9 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 		return fmt.Errorf("creating it: %w", i.to.explain(err, "Create on topic "+p.name))
 	}
 	i.RefreshSoon()
-	i.sayOnce("created %s with %d partitions", t.Topic, len(p.from.Partitions))
+	if err == nil {
+		i.sayOnce("created %s with %d partitions", t.Topic, len(p.from.Partitions))
+	}
 	return nil
 }
 

@@ -1,9 +1,11 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
@@ -36,14 +38,14 @@ type TopicReport struct {
 	Topic      string `json:"topic"`
 	State      State  `json:"state"`
 	Partitions int    `json:"partitions"`
-	// Offsets is the number of offsets that the source has, and Lag how many of them the copy lacks. Added is what the copy has beyond
-	// the source, since it is in use.
+	// Offsets is the number of offsets that the source has, and Lag how many of them the copy lacks. Added is what only the copy has,
+	// since it is in use. Both count from where the logs diverge.
 	Offsets int64              `json:"offsets"`
 	Lag     int64              `json:"lag"`
 	Added   int64              `json:"added"`
 	Configs []ConfigDifference `json:"configs,omitempty"`
 	Lost    []string           `json:"lost_configs,omitempty"`
-	// Mismatch says how the records of an unfinished copy differ from the source's.
+	// Mismatch says how the records of the copy differ from the source's.
 	Mismatch string `json:"mismatch,omitempty"`
 }
 
@@ -56,40 +58,105 @@ func (i *Importer) Compare(ctx context.Context) (*Report, error) {
 	r := &Report{SourceCluster: i.sourceCluster, Topics: []TopicReport{}, Offsets: []Committed{}, ActiveGroups: []string{},
 		ShareGroups: []string{}, Users: []string{}, Unknown: append([]string{}, i.unlisted(ctx)...)}
 	wanted := map[string]bool{}
-	var names, here []string
 	for _, p := range plans {
 		if p.err != nil {
 			return nil, p.err
 		}
+		wanted[p.name] = p.state != Unrelated
+	}
+	if err := i.compareTopics(ctx, r, plans); err != nil {
+		return nil, err
+	}
+	i.compareRest(ctx, r, func(topic string) bool { return wanted[topic] })
+	i.warnOfUncarried(ctx)
+	return r, nil
+}
+
+// CompareFinished is Compare for only the records of finished topics, which Copy leaves alone.
+func (i *Importer) CompareFinished(ctx context.Context) (*Report, error) {
+	r := &Report{}
+	plans, err := i.plans(ctx)
+	if err == nil {
+		err = i.compareTopics(ctx, r, slices.DeleteFunc(plans, func(p plan) bool { return p.state != Finished }))
+	}
+	return r, err
+}
+
+// compareTopics adds topics to a report.
+func (i *Importer) compareTopics(ctx context.Context, r *Report, plans []plan) error {
+	var names, here []string
+	for _, p := range plans {
 		names = append(names, p.name)
-		if wanted[p.name] = p.state != Unrelated; p.state != Missing {
+		if p.state != Missing {
 			here = append(here, p.name)
 		}
 	}
 	starts, ends, copies, err := i.ranges(ctx, names, here)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	var diverging []plan
 	for _, p := range plans {
 		t := TopicReport{Topic: p.name, State: p.state, Partitions: len(p.from.Partitions), Configs: p.differ, Lost: p.lost}
-		for n := range p.from.Partitions {
-			start, _ := starts.Lookup(p.name, n)
-			end, _ := ends.Lookup(p.name, n)
-			copied, _ := copies.Lookup(p.name, n)
-			t.Offsets += end.Offset - start.Offset
-			t.Lag += max(end.Offset-max(copied.Offset, start.Offset), 0)
-			t.Added += max(copied.Offset-end.Offset, 0)
-		}
 		if err := i.compareRecords(ctx, &p, starts, copies); isMismatch(err) {
 			t.Mismatch = err.Error()
 		} else if err != nil {
 			r.Unknown = append(r.Unknown, "the records of "+err.Error())
 		}
+		if p.state == Finished || t.Mismatch != "" {
+			diverging = append(diverging, p)
+		}
 		r.Topics = append(r.Topics, t)
 	}
-	i.compareRest(ctx, r, func(topic string) bool { return wanted[topic] })
-	i.warnOfUncarried(ctx)
-	return r, nil
+	found, err := i.findDivergences(ctx, diverging, nil)
+	if err != nil {
+		r.Unknown = append(r.Unknown, "the records of finished and stopped topics: "+err.Error())
+	}
+	for n := range r.Topics {
+		t := &r.Topics[n]
+		r.Unknown = append(r.Unknown, t.count(starts[t.Topic], ends[t.Topic], copies[t.Topic], found)...)
+	}
+	return nil
+}
+
+// count sums up the partitions of a topic, and returns what could not be compared.
+func (t *TopicReport) count(starts, ends, copies map[int32]kadm.ListedOffset, found map[place]divergence) (unknown []string) {
+	var late, unsure []string
+	var failed error
+	for n := range int32(max(len(ends), len(copies))) {
+		at, start, end := place{t.Topic, n}, starts[n].Offset, ends[n].Offset
+		shared := min(end, copies[n].Offset)
+		if d, compared := found[at]; compared {
+			shared, failed = min(shared, d.at), cmp.Or(failed, d.err)
+			if d.unsure < shared {
+				unsure = append(unsure, describeOffsets(at, d.unsure, shared))
+			}
+		} else if t.State == Unrelated {
+			shared = 0
+		}
+		t.Offsets += end - start
+		t.Added += copies[n].Offset - shared
+		if from := max(shared, start); from < end {
+			t.Lag += end - from
+			late = append(late, describeOffsets(at, from, end))
+		}
+	}
+	if t.State == Finished && late != nil {
+		t.Mismatch = "the source got records after the import was finished, which are missing here: " + someOf(late) +
+			"; move their producer, and produce them here again, as no import copies them"
+	}
+	if failed != nil {
+		unknown = append(unknown, fmt.Sprintf("the records of %s: %v", t.Topic, failed))
+	}
+	if unsure != nil {
+		unknown = append(unknown, "the source's records in "+someOf(unsure)+": retention or compaction has removed these offsets "+
+			"here; any that were written after the import was finished are missing")
+	}
+	return unknown
+}
+
+func describeOffsets(at place, from, end int64) string {
+	return fmt.Sprintf("%s (offsets %d to %d)", at, from, end-1)
 }
 
 // compareRecords makes the comparisons that an unfinished import would make if it continued, and returns the first error.
