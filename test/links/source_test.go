@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 
@@ -55,6 +56,41 @@ func TestLinkTakesNothingFromAnotherClusterAtItsSourcesAddress(t *testing.T) {
 	if got := west.status("dr").Topics; len(got) != 1 || got[0].State != linkapi.Following {
 		t.Errorf("got the topics %+v, want only %s, which has not failed", got, orders)
 	}
+}
+
+// The source returns from a snapshot of its disk, and grows to the ends of the copies again. One link has failed over, and one was paused.
+func TestEqualEndsDoNotHideThatTheSourceHasOtherRecords(t *testing.T) {
+	p := startPair(t, 1)
+	east, west, node, snapshot := visit(t, p.East), visit(t, p.West), p.East.Node(1), t.TempDir()
+	opened, paused := linkTopic("opened", east, west), linkTopic("paused", east, west)
+	check(t, node.Stop())
+	check(t, os.CopyFS(snapshot, os.DirFS(node.Dir)))
+	node.Start()
+	for _, name := range []string{opened, paused} {
+		east.produce(name, "copied")
+		west.awaitValues(name, "a", "copied")
+		west.link("pause", name)
+	}
+	node.Kill()
+	check(t, errors.Join(os.RemoveAll(node.Dir), os.CopyFS(node.Dir, os.DirFS(snapshot))))
+	node.Start()
+	east = visit(t, p.East)
+	east.produce(opened, "other")
+	east.produce(paused, "other")
+
+	west.link("resume", paused)
+	west.awaitFailure(paused, paused, "different records")
+	if got := west.status(paused).Topics[0].LagRecords; got != nil {
+		t.Errorf("got a lag of %d records for a copy that has diverged, want it unknown", *got)
+	}
+
+	west.link("failover", opened, "--yes")
+	west.awaitTopic(opened, opened, "lacks one record", func(s linkapi.TopicStatus) bool { return s.Source != nil && s.Source.Ahead == 1 })
+	west.link(reversing("failback", opened, east)...)
+	forks := east.status(opened).Forks
+	check(t, equal("the number of forks", len(forks), 1))
+	east.awaitValues(forks[0].Fork, "a", "other")
+	east.awaitValues(opened, "a", "copied")
 }
 
 // Each partition gets one batch, which takes ten seconds of the limit. All of them at once would stall the link for two minutes.

@@ -295,6 +295,9 @@ func (c *change) follow(ctx context.Context) (err error) {
 				"`troupe link failback` there", p.Topic)
 		}
 	}
+	if !c.Handover.Planned {
+		c.dropDiverged(ctx, shared)
+	}
 	c.out.Changes, c.out.LeftBehind = []string{}, c.leftBehind(&c.link.Settings)
 	for _, p := range c.out.Points {
 		entry := c.link.Topics[p.Topic]

@@ -24,7 +24,7 @@
 // The importer deals with transactions, retention, compaction and truncation while it copies. The offsets of a failover are read before
 // the topics open, so they may be too low, which costs a few records in both the topic and its fork, but never too high. A rewind steps
 // back to where no transaction is open, since a marker would take an offset that the other cluster has used. If retention or compaction
-// has passed that point, the topic is copied anew.
+// has passed that point, the topic is copied anew. So is one that has lost records before that point (shared.go).
 //
 // # The path of a linked record
 //

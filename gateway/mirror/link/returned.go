@@ -16,10 +16,18 @@ type returnedTopic struct {
 	msg.ReturnedTopic
 	copy      msg.TopicID // that has failed over
 	reachable bool
+	// end is the sum of its end offsets, and shared are the offsets up to which the copy has its records.
+	end    int64
+	shared []int64
+	// compareAt is when to compare the records next. It is zero if they were compared.
+	compareAt time.Time
 }
 
 // watchEvery is how often the source is asked for these originals.
 const watchEvery = 2 * time.Second
+
+// compareAgainAfter is the pause after a comparison that has failed.
+const compareAgainAfter = 30 * time.Second
 
 // watchSource looks for records that the source has, or gets, in topics that have failed over.
 func (r *runner) watchSource(ctx context.Context, link *msg.ClusterLink) {
@@ -40,7 +48,7 @@ func (r *runner) watchSource(ctx context.Context, link *msg.ClusterLink) {
 			}
 		}
 		if ends, topics := sourceEnds(ctx, source, link.SourceCluster, names); ctx.Err() == nil {
-			r.noteSource(link, names, ends, topics)
+			r.noteSource(ctx, link, names, ends, topics)
 		}
 	}
 	if source != nil {
@@ -63,32 +71,58 @@ func sourceEnds(ctx context.Context, source *kadm.Client, cluster string, topics
 	return ends, all.Topics
 }
 
-func (r *runner) noteSource(link *msg.ClusterLink, names []string, ends kadm.ListedOffsets, topics kadm.TopicDetails) {
+func (r *runner) noteSource(ctx context.Context, link *msg.ClusterLink, names []string, ends kadm.ListedOffsets, topics kadm.TopicDetails) {
+	returned, due := map[string]returnedTopic{}, map[string][]int64{}
+	for _, name := range names {
+		t := r.observe(link, name, ends[name], msg.TopicID(topics[name].ID))
+		if t.reachable && t.shared != nil && !t.compareAt.IsZero() && !t.compareAt.After(r.manager.clock.Now()) {
+			due[name] = t.shared
+		}
+		returned[name] = t
+	}
+	var again time.Time
+	if err := r.manager.confirmShared(ctx, *link, due); err != nil && ctx.Err() == nil {
+		r.log.Warn().Err(err).Msg("topics that have failed over can't be compared with the source, which may be further ahead than shown")
+		again = r.manager.clock.Now().Add(compareAgainAfter)
+	} else if err != nil {
+		return
+	}
+	for name, t := range returned {
+		if shared, compared := due[name]; compared {
+			t.shared, t.compareAt = shared, again
+		}
+		t.Ahead, _ = offsetsBeyond(ends[name], t.shared)
+		returned[name] = t
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	returned := map[string]returnedTopic{}
-	for _, name := range names {
-		entry := link.Topics[link.Settings.Prefix+name]
-		before, seen := r.returned[name]
-		seen = seen && before.copy == entry.ID
-		if describeTopic(r.manager.image(), link.Settings.Prefix+name, "").Origin != msg.TopicID(topics[name].ID) {
-			entry.Shared = nil // it was created again
-		}
-		ahead, complete := offsetsBeyond(ends[name], entry.Shared)
-		if !complete {
-			if before.reachable = false; seen {
-				returned[name] = before
-			}
-			continue
-		}
-		now := msg.ReturnedTopic{Ahead: ahead, Written: seen && (before.Written || ahead > before.Ahead)}
-		if now.Written && !before.Written {
-			r.log.Warn().Str("topic", name).Msg("the source of a cluster link takes writes for a topic that has failed over: stop its " +
-				"producers, and run `troupe link failback`")
-		}
-		returned[name] = returnedTopic{now, entry.ID, true}
-	}
 	r.returned = returned
+}
+
+// observe returns what is known of an original, except for Ahead, once the source has told its id and ends.
+func (r *runner) observe(link *msg.ClusterLink, name string, ends map[int32]kadm.ListedOffset, id msg.TopicID) returnedTopic {
+	r.mu.Lock()
+	before := r.returned[name]
+	r.mu.Unlock()
+	end, complete := offsetsBeyond(ends, nil)
+	if !complete {
+		before.reachable = false
+		return before
+	}
+	entry := link.Topics[link.Settings.Prefix+name]
+	t, seen := before, before.copy == entry.ID
+	t.copy, t.reachable, t.end, t.Written = entry.ID, true, end, seen && (before.Written || end > before.end)
+	if t.Written && !before.Written {
+		r.log.Warn().Str("topic", name).Msg("the source of a cluster link takes writes for a topic that has failed over: stop its " +
+			"producers, and run `troupe link failback`")
+	}
+	if !seen || !before.reachable || end < before.end || t.Written != before.Written { // it may have lost records meanwhile
+		t.shared, t.compareAt = entry.Shared, r.manager.clock.Now()
+	}
+	if describeTopic(r.manager.image(), link.Settings.Prefix+name, "").Origin != id {
+		t.shared = nil // it was created again
+	}
+	return t
 }
 
 // offsetsBeyond counts the offsets after the shared ones. complete is false unless all partitions have told their end.

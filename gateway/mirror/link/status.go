@@ -146,12 +146,13 @@ func describeTopic(image *metadata.Image, name string, state linkapi.State) link
 	return s
 }
 
-// addProgress sums up the partitions of a topic. Its lag is unknown if that of one is.
+// addProgress sums up the partitions of a topic. Its lag is unknown if that of one is. A failed partition may have diverged, and
+// then its end does not tell what it lacks.
 func addProgress(s *linkapi.TopicStatus, source string, progress map[place]msg.CopyProgress) {
 	records, seconds, counted, timed := int64(0), 0.0, true, true
 	for p := range int32(s.Partitions) {
 		c, known := progress[place{source, p}]
-		counted, timed = counted && known, timed && known && c.Behind >= 0
+		counted, timed = counted && known && c.Failure == "", timed && known && c.Behind >= 0
 		records, seconds = records+lagOf(&c), max(seconds, c.Behind.Seconds())
 		s.OpenTransaction, s.Failure = s.OpenTransaction || c.Open, cmp.Or(s.Failure, c.Failure)
 	}
