@@ -105,7 +105,8 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		stagingConfigs["leader.racks"] = racks // the restored topic stays on the nodes of this one
 	}
 	r.tierStaging(stagingConfigs, configs)
-	err = created(r.cluster.CreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(stagingConfigs), staging))
+	responses, err := r.cluster.CreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(stagingConfigs), staging)
+	err = created(responses, err)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("topic %s exists: another restore is in progress, or was interrupted; in the second case delete it, and "+
 			"try again",
@@ -114,14 +115,9 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Timeout)
-		defer cancel()
-		if _, derr := r.cluster.DeleteTopic(ctx, staging); derr != nil {
-			err = errors.Join(err, fmt.Errorf("topic %s could not be deleted, delete it: %w", staging, derr))
-		}
-	}()
-	if r.staging, err = kafkaclient.TopicNamed(ctx, r.cluster, staging); err != nil {
+	r.staging = kadm.TopicDetail{Topic: staging, ID: responses[staging].ID}
+	defer func() { err = errors.Join(err, r.deleteStaging(ctx)) }()
+	if err := r.lookUpStaging(ctx); err != nil {
 		return err
 	}
 	if err := r.Fork(ctx, staging, configs, true); err != nil { // before anything is copied
@@ -135,7 +131,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if err := r.restoreSchemas(ctx, false); err != nil {
 		return err
 	}
-	if err := r.Fork(ctx, staging, configs, false); err != nil {
+	if err := r.forkStaging(ctx, configs); err != nil {
 		return err
 	}
 	r.sayOmitted()
@@ -254,11 +250,12 @@ func (w *restoreWriter) resume(ctx context.Context) error {
 	if !clock.Sleep(ctx, clock.System(), 250*time.Millisecond) {
 		return ctx.Err()
 	}
-	if staging, err := kafkaclient.TopicNamed(ctx, w.cluster, w.staging.Topic); err == nil {
-		w.staging = staging
-	}
 	ends, err := w.cluster.ListEndOffsets(ctx, w.staging.Topic)
-	if err != nil {
+	lookup := w.lookUpStaging(ctx) // afterwards, so that it tells whose ends these are
+	if errors.Is(lookup, errStagingReplaced) {
+		return lookup
+	}
+	if err != nil || lookup != nil {
 		return nil // the next attempt fails, too
 	}
 	if end, _ := ends.Lookup(w.staging.Topic, w.partition); end.Err == nil && end.Offset == w.next {
