@@ -142,7 +142,9 @@ type conditionalSend struct {
 	producer *conditionalProducer
 	// unanswered means that an attempt may have been appended, or still may.
 	unanswered bool
-	ack        Ack
+	// at is where the last attempt went.
+	at  producerPartition
+	ack Ack
 }
 
 // appendIf sends a write to a cluster.
@@ -164,6 +166,9 @@ func (s *conditionalSend) attempt(ctx context.Context) error {
 		return err
 	}
 	partition, err := s.partition(len(t.Partitions))
+	if s.unanswered && s.at.topic == t.ID { // the topic may have grown, and no other partition would recognize the retry
+		partition, err = s.at.partition, nil
+	}
 	if err == nil && s.producer == nil {
 		s.producer, err = s.client.takeProducer(ctx)
 	}
@@ -171,6 +176,7 @@ func (s *conditionalSend) attempt(ctx context.Context) error {
 		return err
 	}
 	p, at, b := s.producer, producerPartition{t.ID, partition}, s.batch()
+	s.at = at
 	b.StampProducer(p.ID, p.Epoch, p.next[at])
 	ack, err := s.client.backend.(conditionalTransport).sendConditional(ctx, t, partition, b)
 	response, responded := errors.AsType[*model.Error](err)
