@@ -463,6 +463,7 @@ func (r *replicaActor) publish(now time.Time) {
 	}
 	s := r.core.State(now)
 	r.assertPublishable(&s)
+	r.listChangedMembers(now)
 	old, wasIdle := &r.published, r.showsIdle()
 	// Readers need the log's end only where a client knows it: acks=1 reports offsets above the high watermark.
 	moved := s.HighWatermark != old.HighWatermark || s.LastStable != old.LastStable || s.LogEnd != old.LogEnd && r.core.HasAnswers()

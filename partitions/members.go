@@ -32,13 +32,18 @@ func (r *replicaActor) refreshListing(now time.Time) {
 
 // updateListing replaces the listing by a current one.
 func (r *replicaActor) updateListing(now time.Time) {
-	l := &listing{self: r.spec.Self, quiesced: !r.core.Ticking()}
+	l := &listing{places: r.core.Places(), self: r.spec.Self, quiesced: !r.core.Ticking()}
 	if r.core.Elected() {
 		l.members = r.core.MemberList(now)
-	} else {
-		l.places = r.core.Places()
 	}
 	r.listing.Store(l)
+}
+
+// listChangedMembers updates the listing after a change that the state does not show, as when a replica replaces another on its node.
+func (r *replicaActor) listChangedMembers(now time.Time) {
+	if l := r.listing.Load(); l != nil && !slices.Equal(l.places, r.core.Places()) {
+		r.updateListing(now)
+	}
 }
 
 // updateProgress keeps the listing of a leader without ticks up to date.
@@ -57,7 +62,7 @@ func (r *replicaActor) members() []msg.Member {
 	l.mu.Lock()
 	out := slices.Clone(l.members)
 	l.mu.Unlock()
-	for _, at := range l.places {
+	for _, at := range l.places[len(out):] { // a leader has listed them all
 		out = append(out, msg.Member{Placed: at, LogEnd: -1})
 	}
 	for i := range out {

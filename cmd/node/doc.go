@@ -11,7 +11,7 @@
 //   - its options and their checks, its listeners, and the addresses that the bus dials (routes.go);
 //   - the steps of the start and the stop, with the wait for a cluster (joining.go), the first users (users.go), and the exit of a
 //     node whose replica of the metadata log was replaced (stale_replica.go);
-//   - readiness (ready.go, health.go), metrics, and the reports of partitions to the controller (reports.go).
+//   - readiness (ready.go, ready_replicas.go, health.go), metrics, and the reports of partitions to the controller (reports.go).
 //
 // Four packages below this one don't know the Node: datadir has the files of a data directory, joining the requests between nodes
 // without a link, declared compares configured users with stored ones, and replicas makes the partitions follow the metadata.

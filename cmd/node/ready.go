@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // Serves returns the reason if clients should not be sent to this node, otherwise nil. It does not depend on any partition: one
@@ -51,7 +51,7 @@ func (n *Node) InSync() error {
 	if err := n.Ready(); err != nil {
 		return err
 	}
-	return cmp.Or(n.checkDisk(n.o.ID), n.checkReplicas(n.establishedPartitions()))
+	return cmp.Or(n.checkDisk(n.o.ID), n.checkReplicas(n.hasLostAllReplicas))
 }
 
 // checkDisk returns an error if the replicas of a node can't take writes. Idle ones remain in the ISR.
@@ -71,7 +71,11 @@ func (n *Node) CaughtUp() error {
 	if n.stage() < leadersAwaited {
 		return errors.New("the node is starting, and waits for its partitions to have leaders")
 	}
-	return n.checkReplicas(slices.DeleteFunc(n.establishedPartitions(), n.isLeaderless))
+	// The start does not wait for the leaders of replicas that are missing here, whose announcements may still be on their way.
+	overdue := !n.o.Clock.Now().Before(n.startup.leadersDue)
+	return n.checkReplicas(func(id msg.TopicPartition, p *metadata.Partition) bool {
+		return n.hasLostAllReplicas(id, p) || (overdue || len(p.Members()) == 1) && n.isLeaderless(id)
+	})
 }
 
 // isLeaderless reports whether neither this node's replica of a partition nor the announcements name a leader that is alive.
@@ -81,24 +85,6 @@ func (n *Node) isLeaderless(id msg.TopicPartition) bool {
 	}
 	l, _ := n.network.announcer.Table.Get(id)
 	return !n.image.Load().Alive(l.Leader)
-}
-
-// checkReplicas returns an error if this node is not in the ISR of all these partitions.
-func (n *Node) checkReplicas(partitions []msg.TopicPartition) error {
-	image, behind, such := n.image.Load(), 0, ""
-	for _, id := range partitions {
-		t, known := image.TopicByID(id.Topic)
-		if !known {
-			continue // the metadata log, which a ready node has applied, or a deleted topic
-		}
-		if l, led := n.network.announcer.Table.Get(id); !led || !slices.Contains(l.InSync, n.o.ID) {
-			behind, such = behind+1, fmt.Sprintf("%s:%d", t.Name, id.Partition)
-		}
-	}
-	if behind > 0 {
-		return fmt.Errorf("%d replicas on this node are not in sync yet, such as that of %s", behind, such)
-	}
-	return nil
 }
 
 // ClusterInSync returns the reason if restarting a node could make a partition wait for another one: a node is down, or a replica
@@ -115,15 +101,16 @@ func (n *Node) ClusterInSync(nodeLimit int) error {
 		if other.Fenced || other.ID != n.o.ID && !n.network.announcer.Reaches(other.ID) {
 			return fmt.Errorf("node %d is down", other.ID)
 		}
-		if err := n.checkDisk(other.ID); err != nil {
+		if err := cmp.Or(n.checkDisk(other.ID), n.checkMetadataVote(image, other.ID)); err != nil {
 			return err
 		}
 	}
 	for _, t := range image.Topics() {
-		for i, p := range t.Partitions {
-			l, _ := n.network.announcer.Table.Get(msg.TopicPartition{Topic: t.ID, Partition: int32(i)})
-			for _, r := range p.Replicas {
-				if len(p.Replicas) > 1 && !slices.Contains(l.InSync, r.Node) {
+		for i := range t.Partitions {
+			id, p := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}, &t.Partitions[i]
+			required := requiredReplicas(image, p)
+			for _, r := range required {
+				if len(required) > 1 && !n.isInSync(image, id, p, r) {
 					return fmt.Errorf("the replica of %s:%d on node %d is not in sync", t.Name, i, r.Node)
 				}
 			}
