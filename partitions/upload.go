@@ -114,24 +114,60 @@ func (u *upload) startRanges(err error) {
 		u.startManifest()
 		return
 	}
-	q := &u.host.uploader
 	u.ranges = make([]uploadedRange, len(u.Ranges))
-	u.pending.Store(int32(len(u.Ranges)))
-	for i, r := range u.Ranges {
-		into := &u.ranges[i]
+	if u.Whole {
+		u.continueWhole(0, 1, 0)
+	} else {
+		u.writeRanges(0, len(u.Ranges), u.startManifest)
+	}
+}
+
+// writeRanges writes the ranges from first up to end in parallel, and calls next when all have ended.
+func (u *upload) writeRanges(first, end int, next func()) {
+	q := &u.host.uploader
+	clear(u.ranges[first:end])
+	u.pending.Store(int32(end - first))
+	for i, r := range u.Ranges[first:end] {
+		into := &u.ranges[first+i]
 		q.add(uploadStep{of: u, bytes: min(r.Bytes, q.objectLimit()), run: func() error { return u.writeRange(r, into) },
 			done: func(err error) {
 				into.err = err
 				if u.pending.Add(-1) == 0 {
-					u.startManifest()
+					next()
 				}
 			}})
 	}
 }
 
+// wholeAttempts is how many failures in a row end an upload that can't be committed in parts.
+const wholeAttempts = 3
+
+// continueWhole writes count ranges from first on, and then the rest. It takes a few at a time, so that other partitions get their
+// turn, and only one while the store may be down. It repeats what fails, or a large log would never be complete.
+func (u *upload) continueWhole(first, count, failures int) {
+	end := min(first+count, len(u.ranges))
+	u.writeRanges(first, end, func() {
+		switch failed := u.firstFailedRange(end); {
+		case failed < 0 && end == len(u.ranges):
+			u.startManifest()
+		case failed < 0:
+			u.continueWhole(end, replica.RangesPerUpload, 0)
+		case failures+1 < wholeAttempts:
+			u.continueWhole(failed, 1, failures+1)
+		default:
+			u.finish(u.ranges[failed].err)
+		}
+	})
+}
+
+// firstFailedRange returns the first range before end that has failed, or -1.
+func (u *upload) firstFailedRange(end int) int {
+	return slices.IndexFunc(u.ranges[:end], func(r uploadedRange) bool { return r.err != nil })
+}
+
 // startManifest continues with the ranges before the first one that has failed.
 func (u *upload) startManifest() {
-	failed := slices.IndexFunc(u.ranges, func(r uploadedRange) bool { return r.err != nil })
+	failed := u.firstFailedRange(len(u.ranges))
 	if failed == 0 {
 		u.finish(u.ranges[0].err)
 		return

@@ -31,6 +31,8 @@ type view struct {
 	traffic *trafficCounter
 	// hosted is the partition. It is nil while the log is not open.
 	hosted *hosted
+	// compactedTo is the end of the compacted part of the files, if the partition has objects.
+	compactedTo int64
 	// searcher is the principal of SearchAs.
 	searcher string
 }
@@ -51,6 +53,9 @@ func (r *replicaActor) showLog() {
 	r.published.Size = r.log.Size()
 	v := r.emptyView
 	v.state, v.reader = r.published, r.log.Reader()
+	if v.state.Tier != nil {
+		v.compactedTo = r.core.CompactedTo()
+	}
 	r.setView(&v)
 }
 

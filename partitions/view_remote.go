@@ -83,14 +83,15 @@ func missError(m *remote.Miss) error {
 	return &msg.Miss{Failure: m.Failure, Notify: func(w msg.Waiter) { m.Notify(w) }}
 }
 
-// readAnywhere reads local files if possible. Object storage also stands in for one that is corrupt, or was dropped a moment ago.
+// readAnywhere reads local files if possible. Object storage also stands in for one that is corrupt, or was dropped a moment ago,
+// unless it was compacted: an object may have a value whose tombstone the next file lacks.
 func (v *view) readAnywhere(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
 	if !v.isUploaded(req.Offset) {
 		return v.readLocal(req, limit)
 	}
 	if req.Offset >= v.localStart() {
-		if res, err := v.readLocal(req, limit); err == nil {
-			return res, nil
+		if res, err := v.readLocal(req, limit); err == nil || req.Offset < v.compactedTo {
+			return res, err
 		}
 	}
 	res := msg.ReadResult{Release: noRelease}

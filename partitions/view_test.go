@@ -201,3 +201,16 @@ func TestReadAtLostEndReportsDamage(t *testing.T) {
 		}
 	}
 }
+
+// corruptFiles has a segment for every offset, and can't read it.
+type corruptFiles struct{ unreadable }
+
+func (corruptFiles) TermAt(int64) uint64 { return 1 }
+
+func TestObjectsDoNotStandInForCompactedFiles(t *testing.T) {
+	state := msg.State{HighWatermark: 5, Tier: &msg.TierState{Remote: msg.RemoteLog{Manifest: "m", End: 2}}}
+	v := &view{state: state, reader: corruptFiles{unreadable{err: errors.New("corrupt")}}, compactedTo: 4}
+	if _, err := v.Read(msg.ReadRequest{AtLeastOne: true}); !errors.As(err, new(storageError)) {
+		t.Errorf("got %v, want the error of the file", err)
+	}
+}

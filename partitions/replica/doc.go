@@ -116,6 +116,7 @@
 //	local_retention.go   which uploaded files a replica drops, and which it offers to a new one
 //	remote_idle.go       when a closed log has to be opened for any of this
 //	remote_fork.go       the objects that a fork inherits
+//	remote_compacted.go  keeps deleted keys deleted in a log that was compacted before
 //
 // # A group and its members
 //

@@ -21,7 +21,8 @@ func (m remoteMark) covers(segments []wal.Segment) bool {
 	return len(segments) > 1 && segments[0].NextOffset <= m.end && segments[1].FirstIndex <= m.index
 }
 
-// countDispensable returns how many of the first segments a replica with this manifest can do without.
+// countDispensable returns how many of the first segments a replica with this manifest can do without. They must come from
+// joinCompacted.
 func (c *Core) countDispensable(segments []wal.Segment, m remoteMark, now time.Time) (n int) {
 	if !c.HasObjects() || !c.TopicConfig.Tiering.Enabled || c.tier.remote.Detached || c.StoreVerified == nil || !c.StoreVerified() {
 		return 0
@@ -42,7 +43,7 @@ func (c *Core) holdsMessageIDs(segments []wal.Segment, now time.Time) bool {
 
 // findLocallyExpired returns the first entry of the files that local retention keeps, or 0 if it keeps all.
 func (c *Core) findLocallyExpired(now time.Time) (keepFrom uint64) {
-	segments, needed := c.Log.Segments(), c.firstNeededEntry(now)
+	segments, needed := c.joinCompacted(c.Log.Segments()), c.firstNeededEntry(now)
 	size := totalBytes(segments)
 	for i := range c.countDispensable(segments, c.tier.stored, now) {
 		size -= segments[i].Bytes
@@ -91,7 +92,7 @@ func (c *Core) OfferFrom(now time.Time) uint64 {
 	if !c.HasObjects() {
 		return 0
 	}
-	segments := c.Log.Segments()
+	segments := c.joinCompacted(c.Log.Segments())
 	if n := c.countDispensable(segments, remoteMark{c.tier.index, c.tier.remote.End}, now); n > 0 {
 		return segments[n].FirstIndex
 	}
@@ -103,6 +104,7 @@ func (c *Core) skipsUploaded(index uint64, segments []wal.Segment) bool {
 	if !c.HasObjects() || len(segments) == 0 {
 		return false
 	}
+	segments = c.joinCompacted(segments)
 	// Raft gives no time here. An earlier one only makes fewer segments dispensable.
 	n := c.countDispensable(segments, remoteMark{c.tier.index, c.tier.remote.End}, segments[len(segments)-1].Created)
 	var skipped int64

@@ -25,9 +25,10 @@ func (c *Core) closedTier(now time.Time) *wal.ClosedTier {
 			l.PendingSince = min(l.PendingSince, s.Created.UnixMilli())
 		}
 	}
-	if len(c.dueRanges(segments, now)) > 0 {
+	if len(c.dueRanges(segments, now)) > 0 || c.needsWholeUpload() {
 		l.PendingSince = 0
 	}
+	segments = c.joinCompacted(segments)
 	if t.remote.Exists() && (remoteMark{t.index, t.remote.End}).covers(segments) {
 		l.UploadedSince, l.UploadedBytes = localTime(segments), segments[0].Bytes
 	}

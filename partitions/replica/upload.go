@@ -17,8 +17,8 @@ const (
 	// Fewer are uploaded after uploadInterval, or segment.ms. Each partition is early by its own part of uploadSpread.
 	uploadInterval = 24 * time.Hour
 	uploadSpread   = time.Hour
-	// rangesPerUpload is how many objects share one manifest, and may be written at the same time.
-	rangesPerUpload = 8
+	// RangesPerUpload is how many objects share one manifest, and may be written at the same time.
+	RangesPerUpload = 8
 
 	firstUploadBackoff = 250 * time.Millisecond
 	lastUploadBackoff  = 15 * time.Second
@@ -30,6 +30,8 @@ type Upload struct {
 	Key    remote.Key
 	Base   msg.RemoteLog
 	Ranges []UploadRange
+	// Whole means that the result must have all of Ranges, however many they are. It replaces any earlier objects, so Base is zero.
+	Whole bool
 	// Objects that end at or before LogStart are dropped, and then those that Retention allows.
 	LogStart  int64
 	Retention RemoteRetention
@@ -49,6 +51,7 @@ type Uploaded struct {
 type uploading struct {
 	upload *Upload
 	prefix string // of its keys
+	base   string // the committed manifest when it began
 	// result waits to be proposed. After that, proposed is the index of its entry.
 	result   *Uploaded
 	proposed uint64
@@ -108,7 +111,7 @@ func (c *Core) AdvanceUpload(now time.Time, random func() uint64) *Upload {
 		return nil
 	}
 	u.Key = remote.Key{Topic: c.ID.Topic, Partition: c.ID.Partition, Term: c.term, Sequence: c.applied, Random: random()}
-	t.upload, t.prefix, t.planned = u, u.Key.Prefix(), false
+	t.upload, t.prefix, t.base, t.planned = u, u.Key.Prefix(), t.remote.Manifest, false
 	if t.dueSince.IsZero() {
 		t.dueSince = now
 	}
@@ -117,6 +120,9 @@ func (c *Core) AdvanceUpload(now time.Time, random func() uint64) *Upload {
 
 func (c *Core) planUpload(now time.Time) *Upload {
 	t, segments := c.tier, c.Log.Segments()
+	if c.needsWholeUpload() {
+		return c.planWholeUpload(segments)
+	}
 	u := Upload{Base: t.remote, LogStart: c.logStart, Retention: c.remoteRetention(segments, now), Config: c.TopicConfig}
 	if uploads(c.TopicConfig) {
 		u.Ranges = c.dueRanges(segments, now)
@@ -154,7 +160,7 @@ func (c *Core) dueRanges(segments []wal.Segment, now time.Time) (due []UploadRan
 			!ready && c.isLate(first, now)) {
 			due, group = append(due, group), UploadRange{From: group.To}
 		}
-		if !ready || len(due) == rangesPerUpload {
+		if !ready || len(due) == RangesPerUpload {
 			break
 		}
 		if group.Bytes == 0 {
@@ -196,7 +202,7 @@ func (c *Core) RetryUpload() {
 func (c *Core) proposeManifest() {
 	t := c.tier
 	u, r := t.upload, t.result.Remote
-	if u.Base.Manifest != t.remote.Manifest || !sameRetention(u.Config, c.TopicConfig) {
+	if t.base != t.remote.Manifest || !sameRetention(u.Config, c.TopicConfig) {
 		t.uploading = uploading{dueSince: t.dueSince}
 		return
 	}
