@@ -134,7 +134,7 @@ func (n *Node) sumPartitions() partitionSums {
 		if state.ServesAsLeader(n.o.ID, now) {
 			members := view.Members()
 			s.addFollowers(members, state.LogEnd, now)
-			s.addReplication(state, fullISR(image, id, members), minISR)
+			s.addReplication(state, fullISR(image, id, members), min(minISR, replicationFactor(image, id)))
 			s.addHeldBack(state)
 		}
 	}
@@ -174,6 +174,14 @@ func fullISR(image *metadata.Image, id msg.TopicPartition, members []msg.Member)
 		}
 	}
 	return size
+}
+
+// replicationFactor returns the number of replicas that a partition is to have, or 1 for an unknown topic and the metadata log.
+func replicationFactor(image *metadata.Image, id msg.TopicPartition) int {
+	if t, known := image.TopicByID(id.Topic); known && t.Has(id.Partition) {
+		return len(t.Partitions[id.Partition].Members())
+	}
+	return 1
 }
 
 // addReplication counts a partition that is led here if it lacks in-sync replicas.

@@ -83,6 +83,19 @@ func TestDoctorShowsEachUserWhatIsPermittedAndBundlesNoSecret(t *testing.T) {
 	expectParts(t, unpacked(t, dir+"/down"), "findings.json", "operator/readyz.txt")
 }
 
+func TestDoctorNamesAMinISRAboveTheReplicationFactor(t *testing.T) {
+	t.Parallel()
+	n := spawn(t, filepath.Join(t.TempDir(), "data"), "--set", "min.insync.replicas=2")
+	for _, step := range [][2]string{
+		{"topic create orders", "not exit"},
+		{"cluster doctor", "exceeds the replication factor, and is capped at it, in orders"},
+		{"topic alter orders --set min.insync.replicas=1", "not exit"},
+		{"cluster doctor", "not capped"},
+	} {
+		expectParts(t, runShell(t, nil, "", strings.Fields(step[0]+" -b "+n.addr())...), step[1])
+	}
+}
+
 func TestLogLevelChangesWhileTheNodeRuns(t *testing.T) {
 	t.Parallel()
 	n := spawn(t, filepath.Join(t.TempDir(), "data"), "--log-level", "error")

@@ -94,7 +94,7 @@ func (c *Core) commitAlone(now time.Time) error {
 	}
 	c.commit += uint64(n)
 	c.assertDurable(c.commit)
-	c.completeProposals(c.countInSync(now) >= c.TopicConfig.MinInsyncReplicas)
+	c.completeProposals(c.countInSync(now) >= c.minInSync())
 	for _, e := range a.entries[:n] {
 		if err := c.applyFrame(e.frame, c.applied+1, now); err != nil {
 			return fmt.Errorf("applying entry %d: %w", c.applied+1, err)

@@ -269,7 +269,7 @@ func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch
 			c.ID, c.Topic, *a.Expected, c.next)
 	}
 	if a.Acks == -1 {
-		if n, want := c.countInSync(now), c.TopicConfig.MinInsyncReplicas; n < want {
+		if n, want := c.countInSync(now), c.minInSync(); n < want {
 			return nil, msg.Errorf(kerr.NotEnoughReplicas,
 				"appending to partition %s of %s: %d replicas are in sync, min.insync.replicas is %d; nothing was appended",
 				c.ID, c.Topic, n, want)

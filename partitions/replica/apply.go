@@ -26,7 +26,7 @@ func (c *Core) commitTo(index uint64, now time.Time) error {
 	}
 	c.commit, c.noticesDue = index, true
 	c.highWater = max(c.highWater, next)
-	c.completeProposals(c.countInSync(now) >= c.TopicConfig.MinInsyncReplicas)
+	c.completeProposals(c.countInSync(now) >= c.minInSync())
 	return nil
 }
 

@@ -17,6 +17,8 @@ type move struct {
 	wanted []msg.Placed
 	// number is the Move number of that Assign.
 	number uint64
+	// factor is the number of members in the last Assign, even if a recovery has overtaken it.
+	factor int
 	// changeIndex is the index of the membership change applied last. majorityHasChange is when a majority was first
 	// known to have it.
 	changeIndex       uint64
@@ -41,6 +43,7 @@ const freshInterval = 2 * time.Second
 
 // Assign sets the members that the group is to have. A repeated Assign is reported again once the group has them.
 func (c *Core) Assign(a *msg.Assign, now time.Time) {
+	c.move.factor = len(a.Members)
 	why := invalidMembers(a.Members)
 	if slices.ContainsFunc(a.Members, func(p msg.Placed) bool { return c.members.banned(p.RaftID) }) {
 		why = "an unsafe recovery has left one of them behind; it can only come back under another raft id"

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -166,6 +167,13 @@ func (c *Core) inSync(id uint64, now time.Time) bool {
 		return false
 	}
 	return c.quiesced || p.complete() || now.Sub(p.caughtUp) <= inSyncLag
+}
+
+// minInSync returns how many replicas must be in sync for acks=all. As in Kafka, min.insync.replicas is capped at the replication
+// factor. That is the assigned one, since a group that has lost replicas may continue with fewer voters until they are replaced. An only
+// replica that was idle has no assignment.
+func (c *Core) minInSync() int {
+	return min(c.TopicConfig.MinInsyncReplicas, cmp.Or(c.move.factor, len(c.members.conf.Voters)))
 }
 
 func (c *Core) countInSync(now time.Time) int {

@@ -117,3 +117,35 @@ func TestUnsafeRecoveryRefusesNonMember(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestMinISRDoesNotFallWithTheVotersOfARecoveredGroup(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.config.MinInsyncReplicas = 2
+	g.elect(1)
+	g.deliverAll()
+	g.cut[2], g.cut[3] = true, true
+	g.run(3 * electionTicks)
+	if err := g.recoverUnsafe(1); err != nil {
+		t.Fatal(err)
+	}
+	c := g.members[1].core
+	if err := c.Campaign(); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		assigned []int
+		want     error
+	}{{[]int{1, 2, 3}, kerr.NotEnoughReplicas}, {[]int{1, 4, 5}, kerr.NotEnoughReplicas}, {[]int{1}, nil}} {
+		g.cut[4], g.cut[5] = true, true
+		g.assign(step.assigned...)
+		g.run(electionTicks)
+		a := g.append(1, -1, 0, 1)
+		g.deliverAll()
+		if !errors.Is(a.Err, step.want) {
+			t.Errorf("with the members %v assigned: got %v, want %v", step.assigned, a.Err, step.want)
+		}
+		if step.want != nil && c.CanClose() {
+			t.Errorf("with the members %v assigned: got a log that can close, want it to keep its assignment", step.assigned)
+		}
+	}
+}

@@ -101,14 +101,19 @@ func (l *ledger) failRounds(t *testing.T, s *sim.Scenario, p client.Publisher) {
 			return s.Client().Admin().SetTopicConfigs(t.Context(), target, map[string]string{"min.insync.replicas": replicas})
 		})
 	}
-	wantInSync("9")
+	wantInSync("3")
+	down := 1 + s.Rand().IntN(simulatedNodes)
+	s.Cluster(func(c *sim.Cluster) { c.Kill(down) })
 	for range 7 {
 		l.publish(t.Context(), p, time.Second)
 	}
 	check(t, p.Flush(t.Context()))
 	time.Sleep(s.Between(12*time.Second, 14*time.Second))
 	node := 1 + s.Rand().IntN(simulatedNodes)
-	s.Cluster(func(c *sim.Cluster) { c.Restart(node) })
+	s.Cluster(func(c *sim.Cluster) {
+		c.Restart(down)
+		c.Restart(node)
+	})
 	wantInSync("2")
 }
 

@@ -192,7 +192,8 @@ var topicKeys = []*Key{
 		Name: "min.insync.replicas", Type: Int, Default: is("1"), allowed: atLeast(1),
 		Synonym: "min.insync.replicas",
 		Doc: "How many replicas, including the leader, must be in sync for a produce with acks=all. With fewer, it is rejected " +
-			"with NOT_ENOUGH_REPLICAS. A produce always needs at least the majority with which raft commits.",
+			"with NOT_ENOUGH_REPLICAS. A produce always needs at least the majority with which raft commits. A value above the " +
+			"replication factor counts as that factor.",
 	},
 	{
 		Name: "preallocate", Type: Boolean, Default: is("false"),

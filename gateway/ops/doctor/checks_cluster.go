@@ -85,7 +85,7 @@ func (all *findings) checkRacks(c *overview.Cluster) {
 }
 
 func (all *findings) checkReplication(e *Examination) {
-	var leaderless, behind, few, strict []string
+	var leaderless, behind, few, strict, capped []string
 	for _, t := range e.cluster.Topics {
 		minISR, _ := strconv.Atoi(e.topics[*t.Topic]["min.insync.replicas"])
 		for _, p := range t.Partitions {
@@ -93,6 +93,9 @@ func (all *findings) checkReplication(e *Examination) {
 				leaderless = append(leaderless, *t.Topic)
 			} else if len(p.ISR) < len(p.Replicas) {
 				behind = append(behind, *t.Topic)
+			}
+			if minISR > len(p.Replicas) {
+				capped = append(capped, *t.Topic)
 			}
 			if len(p.Replicas) < safeReplicas {
 				few = append(few, *t.Topic)
@@ -110,6 +113,8 @@ func (all *findings) checkReplication(e *Examination) {
 	add(Warning, "replicas out of sync in ", behind, "`troupe partition describe TOPIC` shows their lag and its cause")
 	add(Problem, "a replication factor below 3 in ", few, "name three nodes in `troupe cluster move TOPIC:PARTITION --to`")
 	add(Warning, "acks=all fails while any replica is down in ", strict, "run `troupe topic alter TOPIC --set min.insync.replicas=2`")
+	add(Warning, "min.insync.replicas exceeds the replication factor, and is capped at it, in ", capped,
+		"add replicas with `troupe cluster move TOPIC:PARTITION --to`, or run `troupe topic alter TOPIC --set min.insync.replicas=N`")
 }
 
 func (all *findings) checkQueues(e *Examination) {
