@@ -80,6 +80,7 @@ func (n *Node) serveLogins(context.Context) error {
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
 		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
 		Revoked:   n.gateways.broker.Load().Groups().EndRevoked,
+		Discards:  n.gateways.publishers.Load().Discards,
 		Published: func(done func()) { (*n.gateways.published.Load())(done) }, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 	})
 	if err != nil {

@@ -215,3 +215,20 @@ func TestWrongNATSLoginsAreRefusedAndLogged(t *testing.T) {
 		}
 	})
 }
+
+func TestPlainPublishOfAUserIsCountedIfNoNodeSubscribes(t *testing.T) {
+	t.Parallel()
+	s := newSecured(t, "ann")
+	createTopic(t, s.node, "orders", 1)
+	s.allow("ann", kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite))
+	ann := s.connect("ann")
+	for _, subject := range []string{"troupe.topic.missing.p0", "troupe.missing.p40", "troupe.orders.p0"} {
+		if err := ann.Publish(subject, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, ack := s.request(ann, "troupe.orders.p0", "behind them")
+	if lost := s.node.publisherStats().Lost; lost != 2 || !bytes.Contains(ack.Data, []byte(`"offset":1,`)) {
+		t.Errorf("got %d lost messages and then %s, want 2 and offset 1", lost, ack.Data)
+	}
+}

@@ -86,6 +86,8 @@ var publisherMetrics = metrics[publish.Stats]{
 		func(s *publish.Stats) float64 { return float64(s.Duplicates) }},
 	{newDesc("native", "lost_total", "Messages that were not appended, and whose publishers did not request an acknowledgement."), counter,
 		func(s *publish.Stats) float64 { return float64(s.Lost) }},
+	{newDesc("native", "warned_total", "Messages without a reply subject that were accepted with a header that has no effect."), counter,
+		func(s *publish.Stats) float64 { return float64(s.Warned) }},
 	{newDesc("native", "stalls_total", "Number of times that the NATS gateway paused reading to slow publishers down."), counter,
 		func(s *publish.Stats) float64 { return float64(s.Stalls) }},
 	{newDesc("native", "connections_broken_total",

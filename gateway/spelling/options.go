@@ -109,6 +109,10 @@ func cutPrefixFold(name, prefix string) (rest string, found bool) {
 	return name[len(prefix):], true
 }
 
+// Withholds reports whether an option decides if or when consumers get a record. Ignoring it would deliver what they must not see,
+// whereas ignoring any other option does less harm than losing the record.
+func (o Option) Withholds() bool { return o == Condition || o == Delay || o == Transaction }
+
 // Alternative returns what to do instead of an option that no protocol has, and "" for the others.
 func (o Option) Alternative() string {
 	switch o {

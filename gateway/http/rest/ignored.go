@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,11 +31,16 @@ var remedies = map[spelling.Option]string{
 	spelling.Batch:       "record batches need Kafka's protocol or NATS",
 }
 
-// checkNothingIgnored rejects the headers and parameters that look like an option of a publish, and would have no effect.
+// checkNothingIgnored finds the headers and parameters that look like an option of a publish, and would have no effect. It rejects only
+// those that would withhold the records, and warns of the others: a webhook has names of its own, and its sender can't be changed.
 func (q *request) checkNothingIgnored(records []model.Outgoing) error {
 	check := func(kind, name, value string, meant spelling.Option) error {
 		remedy := cmp.Or(remedies[meant], meant.Alternative())
 		if remedy == "" || q.hasAnyway(records, meant, value) {
+			return nil
+		}
+		if !meant.Withholds() {
+			q.warn("ignored the %s %.80s: %s", kind, name, remedy)
 			return nil
 		}
 		return fail(http.StatusUnprocessableEntity, "the %s %.80s would have no effect: %s; nothing was published", kind, name, remedy)
@@ -64,10 +70,8 @@ func (q *request) ignoredHeader(name string) spelling.Option {
 		return spelling.Delay
 	case name == "If-Match", name == "If-Unmodified-Since", name == "If-None-Match" && q.Header.Get(name) == "*":
 		return spelling.Condition
-	case spelling.Resembles(spelling.Fold(name), "idempotencykey") && !strings.HasPrefix(name, "X-"):
+	case spelling.Resembles(spelling.Fold(name), "idempotencykey"):
 		return spelling.MessageID
-	case name == "X-"+idempotencyKey: // webhooks have it, and their senders can't be changed
-		q.warn("ignored the header %s: %s", name, remedies[spelling.MessageID])
 	case meant != spelling.None && q.Header.Get("Troupe-Offset") != "":
 		q.warn("ignored the headers of a consumed NATS message")
 	default:
@@ -85,10 +89,30 @@ func (q *request) ignoredParameter(name, value string) spelling.Option {
 		return spelling.Delay
 	case strings.HasPrefix(plain, "if_"):
 		return spelling.Condition
+	case slices.Contains([]string{"schedule", "transactionalid"}, spelling.Fold(name)): // the client's own, as no route takes them
 	case meant != spelling.Batch && meant != spelling.Idempotence: // without a prefix, these are likely the client's own counters
 		return meant
 	}
 	return spelling.None
+}
+
+// wellFormedURL returns the URL of a publish without the malformed parameters that are the sender's own, and warns of those. Any that may
+// hide a known parameter, a delay or a condition stay, for input.CheckQuery to reject.
+func (q *request) wellFormedURL(known []string) *url.URL {
+	matters := func(pair string) bool {
+		name, value, _ := strings.Cut(pair, "=")
+		resembles := func(one string) bool { return spelling.Resembles(spelling.Fold(name), spelling.Fold(one)) }
+		return slices.ContainsFunc(known, resembles) || q.ignoredParameter(name, value).Withholds()
+	}
+	var kept strings.Builder
+	for pair := range strings.SplitSeq(q.URL.RawQuery, "&") {
+		if _, err := url.ParseQuery(pair); err != nil && !slices.ContainsFunc(strings.Split(pair, ";"), matters) {
+			q.warn("ignored a malformed parameter: %v", err)
+		} else {
+			kept.WriteString(pair + "&")
+		}
+	}
+	return &url.URL{RawQuery: kept.String()}
 }
 
 // hasAnyway reports whether the request also asks for an option in a way that takes effect.

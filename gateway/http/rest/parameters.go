@@ -1,5 +1,7 @@
 package rest
 
+import "slices"
+
 // parameter describes a part of the path, a header, or a parameter of the query.
 type parameter struct {
 	Name        string `json:"name"`
@@ -45,6 +47,11 @@ var parameters = map[string][]parameter{
 		{Name: "timeout", In: "query", Description: "how many milliseconds to wait for records", Schema: aNumber},
 		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber}, bytesWithLength,
 	},
+}
+
+// isPublish reports whether a route publishes records. Only those take an id.
+func isPublish(pattern string) bool {
+	return slices.ContainsFunc(parameters[pattern], func(p parameter) bool { return p.Name == idempotencyKey })
 }
 
 // queryNames returns the names of the parameters in the query of a route.

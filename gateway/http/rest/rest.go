@@ -75,7 +75,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 }
 
 func (a *API) handle(r route) http.HandlerFunc {
-	known := queryNames(r.pattern)
+	known, publishes := queryNames(r.pattern), isPublish(r.pattern)
 	return func(plain http.ResponseWriter, hq *http.Request) {
 		client := a.o.Client(hq)
 		w := a.guard.Begin(plain, hq, client)
@@ -93,7 +93,11 @@ func (a *API) handle(r route) http.HandlerFunc {
 			replyError(w, errorOf(err, q.client))
 			return
 		}
-		if err := input.CheckQuery(w.Header(), hq.URL, known...); err != nil {
+		checked := hq.URL
+		if publishes && checked.RawQuery != "" {
+			checked = q.wellFormedURL(known)
+		}
+		if err := input.CheckQuery(w.Header(), checked, known...); err != nil {
 			replyError(w, fail(http.StatusUnprocessableEntity, "%v", err))
 			return
 		}

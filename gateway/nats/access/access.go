@@ -61,6 +61,8 @@ type Options struct {
 	Admin func(*auth.Client, *wire.Message)
 	// Revoked is called when groups.Caller.Revoked has become true as a client left. It must not block.
 	Revoked func(*groups.Caller)
+	// Discards reports whether a plain publish to a partition's subject would reach no node, and then counts it as lost.
+	Discards func(subject []byte) bool
 	// Published calls done when every message that was published before has been processed.
 	Published func(done func())
 	Clock     clock.Clock

@@ -35,6 +35,8 @@ type grant struct {
 	staging error
 	// fetch means that an error is answered as for a fetch. records means that the message can name a transaction.
 	fetch, records bool
+	// toPartition means that the records are for a partition's subject, to which perhaps no node subscribes.
+	toPartition bool
 }
 
 // receive handles a message of a client, on the reading goroutine of the account's connection.
@@ -72,6 +74,9 @@ func (acc *account) receive(m *wire.Message) {
 			acc.refuse(m, g, err)
 			return
 		}
+	}
+	if g.toPartition && !receivable(m.Reply) && acc.api.o.Discards(m.Subject) {
+		return
 	}
 	m.Reply = acc.replySubject(m.Reply, g.records && acc.namesPublisher(m.Header))
 	g.pass(acc, m)
@@ -123,7 +128,8 @@ func (acc *account) decide(subject string) *grant {
 		if err == nil && at.Kind == protocol.Publish && at.Partition < 0 {
 			err = acc.checkCreation(at.Topic)
 		}
-		return &grant{pass: (*account).publish, err: err, staging: acc.checkStaging(at.Topic), records: true}
+		return &grant{pass: (*account).publish, err: err, staging: acc.checkStaging(at.Topic), records: true,
+			toPartition: at.Partition >= 0}
 	case protocol.Fetch:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(rights.Consume, at.Topic),
 			fetch: true}

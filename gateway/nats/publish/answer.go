@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/produce"
@@ -129,6 +130,27 @@ func (api *API) countLost(n int, err error) {
 	api.stats.lost.Add(int64(n))
 	api.sampled.Warn().Err(err).Int("messages", n).Int16("code", kerrCode(err)).
 		Msg("messages without a reply subject were not appended; publish with a request to receive errors")
+}
+
+// Discards reports whether no node subscribes to the subject of a message without a reply subject, and then counts it as lost. The NATS
+// server would drop it without a trace.
+func (api *API) Discards(subject []byte) bool {
+	if api.o.HasSubscribers(string(subject)) {
+		return false
+	}
+	api.countLost(1, msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %.300q: there is no such partition, or it has no leader",
+		subject))
+	return true
+}
+
+// logWarning counts and logs the warning of a message without a reply subject, if it has one.
+func (a *appender) logWarning(warning string) {
+	if warning == "" {
+		return
+	}
+	a.api.stats.warned.Add(1)
+	a.api.warnings.Warn().Str("topic", a.topic).Str("warning", warning).
+		Msg("a message without a reply subject was accepted, though a part of it is ignored")
 }
 
 func kerrCode(err error) int16 {

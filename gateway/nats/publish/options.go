@@ -3,6 +3,7 @@ package publish
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"strconv"
 	"unicode/utf8"
 
@@ -24,7 +25,7 @@ type givenHeaders struct {
 	null, timestamp                        bool
 	// consumed means that the message has the place of a record, so a program is publishing what it has read.
 	consumed bool
-	// lookalike is the name of a record header that spells an option in another case.
+	// lookalike is the name of a record header that spells an option in another case. One that withholds the record takes precedence.
 	lookalike []byte
 }
 
@@ -52,7 +53,7 @@ func (p *parsedMessage) otherField(f wire.Field) (own bool, _ error) {
 	case due.Resembles(name, text(f.Value)):
 		return false, p.bad(f, remedies[spelling.Delay])
 	case !protocol.Reserved(name):
-		if spelling.OfHeader(name) != spelling.None {
+		if meant := spelling.OfHeader(name); meant.Withholds() || meant != spelling.None && p.given.lookalike == nil {
 			p.given.lookalike = f.Name
 		}
 		return true, nil
@@ -64,17 +65,34 @@ func (p *parsedMessage) otherField(f wire.Field) (own bool, _ error) {
 		p.given.consumed = true
 	case protocol.Informational(name):
 	case spelling.OfHeader(name) != spelling.None:
-		return false, p.errNoEffect(name)
+		return false, p.ignoreHeader(name)
 	default:
-		p.warning = "unknown headers that begin with Troupe- or Nats- are not stored"
+		p.warning = cmp.Or(p.warning, "unknown headers that begin with Troupe- or Nats- are not stored")
 	}
 	return false, nil
 }
 
-func (p *parsedMessage) errNoEffect(name string) error {
+// ignoreHeader handles a header that asks for an option in vain. It returns an error unless the record is to be stored without that.
+func (p *parsedMessage) ignoreHeader(name string) error {
 	meant := spelling.OfHeader(name)
-	return msg.Errorf(kerr.InvalidRequest, "publishing to %s: the header %.80s would have no effect: %s; nothing was appended",
-		p.message.Subject, name, cmp.Or(remedies[meant], meant.Alternative()))
+	why := fmt.Sprintf("the header %.80s would have no effect: %s", name, cmp.Or(remedies[meant], meant.Alternative()))
+	if meant.Withholds() {
+		return p.errRejected(why)
+	}
+	return p.rejectOrWarn(why)
+}
+
+// rejectOrWarn returns an error for a request. The sender of a plain publish would not learn of that, so its record is stored.
+func (p *parsedMessage) rejectOrWarn(why string) error {
+	if len(p.reply) > 0 {
+		return p.errRejected(why)
+	}
+	p.warning = why
+	return nil
+}
+
+func (p *parsedMessage) errRejected(why string) error {
+	return msg.Errorf(kerr.InvalidRequest, "publishing to %s: %s; nothing was appended", p.message.Subject, why)
 }
 
 // restoreID finds the id of a consumed message that was encoded only because it is not ASCII. Other encoded ids are ordinary headers.
@@ -89,26 +107,23 @@ func (p *parsedMessage) restoreID(headers []record.Header) {
 	}
 }
 
-// checkOptions rejects headers that can't all take effect. It only warns where working programs add the header without asking for
-// its effect: by tracing their messages, or by publishing consumed ones again.
+// checkOptions finds headers that can't all take effect. Even a request only gets a warning where working programs add the header
+// without asking for its effect: by tracing their messages, or by publishing consumed ones again.
 func (p *parsedMessage) checkOptions(hasRecordHeaders bool) error {
-	reject := func(why string) error {
-		return msg.Errorf(kerr.InvalidRequest, "publishing to %s: %s; nothing was appended", p.message.Subject, why)
-	}
 	switch g := &p.given; {
+	case p.mark && (len(p.message.Payload) > 0 || len(p.reply) == 0):
+		return p.errRejected("the header " + protocol.Mark + " is reserved for nodes: leave it out")
 	case g.lookalike != nil && !g.consumed:
-		return p.errNoEffect(text(g.lookalike))
+		return p.ignoreHeader(text(g.lookalike))
 	case g.partition != nil && !g.consumed && text(g.partition) != strconv.Itoa(int(p.address().Partition)):
-		return p.errNoEffect(protocol.PartitionHeader)
+		return p.ignoreHeader(protocol.PartitionHeader)
 	case p.batch && (p.record.Key != nil || g.null || g.timestamp || p.id != nil):
-		return reject("a key, a timestamp, a null value or a message id can't apply to " + protocol.Batch +
+		return p.rejectOrWarn("a key, a timestamp, a null value or a message id can't apply to " + protocol.Batch +
 			": put them into its records, and name the partition in the subject")
 	case g.textKey != nil && g.encodedKey != nil && !bytes.Equal(g.textKey, g.encodedKey):
-		return reject(protocol.Key + " and " + protocol.KeyBase64 + " are different keys: send one of them")
+		return p.rejectOrWarn(protocol.Key + " and " + protocol.KeyBase64 + " are different keys: send one of them")
 	case g.null && len(p.message.Payload) > 0:
-		return reject(protocol.NullHeader + " would discard the payload: send one of them")
-	case p.mark && len(p.message.Payload) > 0:
-		return reject("the header " + protocol.Mark + " is reserved for nodes: leave it out")
+		return p.rejectOrWarn(protocol.NullHeader + " would discard the payload: send one of them")
 	case p.batch && hasRecordHeaders:
 		p.warning = "the headers of a message with " + protocol.Batch + " are not stored: put them into its records"
 	case p.id != nil && p.producer >= 0:

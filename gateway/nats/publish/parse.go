@@ -44,7 +44,7 @@ type parsedMessage struct {
 	id []byte
 	// given is what checkOptions needs to know of the headers.
 	given givenHeaders
-	// warning names what has no effect, for the acknowledgement. It needs no escaping in JSON.
+	// warning names what has no effect, for the acknowledgement or else the log. With a reply subject, it needs no escaping in JSON.
 	warning string
 }
 

@@ -41,9 +41,10 @@ type answer struct {
 	warning   string
 }
 
-// answerTo requests an answer for the record at index.
+// answerTo requests an answer for the record at index. Without a reply subject, its warning goes to the log instead.
 func (q *pendingAppend) answerTo(p *parsedMessage, index int, timestamp int64) {
 	if len(p.reply) == 0 {
+		q.appender.logWarning(p.warning)
 		return
 	}
 	q.replies = append(q.replies, p.reply...)

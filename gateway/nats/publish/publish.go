@@ -60,6 +60,8 @@ type API struct {
 	configs *validate.Configs
 	stats   counters
 	sampled zerolog.Logger
+	// warnings has a rate limit of its own, so that a working publisher can't crowd out the entries about lost messages.
+	warnings zerolog.Logger
 
 	// The fields up to inbox belong to the reading goroutine, on which the connection delivers messages.
 	fresh     bool // image and now are up to date for the current round of messages
@@ -105,6 +107,7 @@ func Open(o Options) (*API, error) {
 		appenders: map[msg.TopicPartition]*appender{}, routes: map[string]*route{}, creating: newTopicCreation(),
 		released: make(chan struct{}, 1), closing: make(chan struct{}),
 		backlogs: map[string]*backlog{}, validating: budget.New(2 * maxBacklogBytes),
+		warnings: o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute}),
 	}
 	api.inFlight.limit = o.HeldBytes
 	var err error

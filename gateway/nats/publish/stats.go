@@ -3,7 +3,7 @@ package publish
 import "sync/atomic"
 
 type counters struct {
-	messages, bytes, appends, acknowledged, duplicates, refused, lost, forwarded, stalls, broken atomic.Int64
+	messages, bytes, appends, acknowledged, duplicates, refused, lost, warned, forwarded, stalls, broken atomic.Int64
 }
 
 // Stats are the metrics of an API. All but Held count since the start.
@@ -14,6 +14,8 @@ type Stats struct {
 	// Acknowledged and Refused messages were answered. Duplicates had been appended before. Lost messages had no reply
 	// subject, and were not appended.
 	Acknowledged, Refused, Duplicates, Lost int64
+	// Warned messages had no reply subject, and were accepted with a warning.
+	Warned int64
 	// Stalls counts how often reading stopped because too much was in flight, Broken the lost connections.
 	Stalls, Broken int64
 	// Held is the size of the messages in flight, in bytes.
@@ -26,7 +28,7 @@ func (api *API) Stats() Stats {
 	return Stats{
 		Messages: s.messages.Load(), Bytes: s.bytes.Load(), Appends: s.appends.Load(), Forwarded: s.forwarded.Load(),
 		Acknowledged: s.acknowledged.Load(), Refused: s.refused.Load(), Duplicates: s.duplicates.Load(), Lost: s.lost.Load(),
-		Stalls: s.stalls.Load(), Broken: s.broken.Load(), Held: api.held(),
+		Warned: s.warned.Load(), Stalls: s.stalls.Load(), Broken: s.broken.Load(), Held: api.held(),
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/due"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // wantOutcome compares the outcome of a request with "stored", "warned", or a part of an error.
@@ -67,18 +69,51 @@ func TestNATSRejectsHeadersWhoseLossChangesTheResult(t *testing.T) {
 	}
 }
 
-func TestHTTPRejectsHeadersAndParametersWhoseLossChangesTheResult(t *testing.T) {
+func TestPlainPublishIsStoredUnlessAnIgnoredHeaderWouldWithholdIt(t *testing.T) {
+	h := newTestNode(t)
+	h.topic("t", 1, nil)
+	type counts struct{ stored, warned, lost int64 }
+	var before counts
+	check := func(value, headers string, want counts) {
+		succeed(t, h.nats.PublishMsg(message("troupe.t", value, strings.Fields(headers)...)))
+		behind := h.publish(message("troupe.t", "behind it"))
+		now := counts{behind.Offset, h.figure("troupe_native_warned_total"), h.figure("troupe_native_lost_total")}
+		if got := (counts{now.stored - before.stored, now.warned - before.warned, now.lost - before.lost}); got != want {
+			t.Errorf("%s: got %+v, want %+v", headers, got, want)
+		}
+		before = counts{now.stored + 1, now.warned, now.lost}
+	}
+	for want, all := range map[counts][]string{
+		{stored: 1}: {"Trace 1", "Nats-Expected-Stream t"},
+		{stored: 1, warned: 1}: {"Nats-Msg-ID a", "nats-msg-id a", "troupe-partition 3", "Troupe-Partition 3", "Troupe-key a",
+			"Nats-TTL 5s", "Nats-Rollup sub", "Nats-Incr +1", "Troupe-Null 1", "Troupe-Key b Troupe-Key-Base64 YQ==", "Troupe-Trace-Id a"},
+		{lost: 1}: {"Nats-Expected-Last-Sequence 7", "Nats-Expected-Stream other", "Troupe-IfKeyAbsent true", "Nats-Schedule @hourly",
+			"Nats-Msg-ID a Troupe-DeliverAt 1", "TROUPE-KEY a TROUPE_DELAY_MS 1 troupe-key a", "Nats-Batch-Id a",
+			"Troupe-Mark 1 troupe-key a"},
+	} {
+		for _, headers := range all {
+			check("v", headers, want)
+		}
+	}
+	check(string(record.BuildTimed([]record.Record{{}})), protocol.Batch+" 2 Nats-Msg-Id a", counts{stored: 1, warned: 1})
+	check("", "Troupe-Mark 1", counts{lost: 1})
+}
+
+func TestHTTPRejectsOnlyTheIgnoredOptionsThatWouldWithholdARecord(t *testing.T) {
 	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	for want, all := range map[string][]string{
 		"would have no effect": {
-			"/events/t Troupe-Key", "/events/t Nats-Msg-Id", "/events/t Idempotence-Key", "/events/t Troupe-Null", "/events/t Nats-TTL",
 			"/events/t Nats-Expected-Last-Sequence", "/events/t If-Unmodified-Since", "/topics/t Troupe-Transactional-Id",
-			"/events/t?timestamp=5", "/events/t?idempotency_key=a", "/topics/t?key=a", "/topics/t?partition=0", "/topics/t?deliverAt=1",
+			"/topics/t?deliverAt=1", "/events/t?ifKeyAbsent=true", "/events/t?timestamp=5&delay=5 Troupe-Key", "/events/t Nats-Schedule",
 			"/events/t?delay_seconds=5", "/events/t?delay_seconds=", "/events/t?delay=long", "/events/t Troupe-Deliver-In",
 		},
+		"invalid query": {"/events/t?a=1;key=b", "/events/t?Key=100%", "/topics/t?a=1;delay_ms=5", "/topics/t?bytes_with_length=false;a"},
 		"warned": {"/events/t?note=1&batch=2&acks=all", "/events/t X-Idempotency-Key", "/events/t Troupe-Offset Troupe-Timestamp",
-			"/topics/t/partitions/0?partition=0", "/events/t?delay_reason=fog"},
+			"/topics/t/partitions/0?partition=0", "/events/t?delay_reason=fog",
+			"/events/t Troupe-Key", "/events/t Nats-Msg-Id", "/events/t Idempotence-Key", "/events/t Troupe-Null", "/events/t Nats-TTL",
+			"/events/t?timestamp=5", "/events/t?idempotency_key=a", "/topics/t?key=a", "/topics/t?partition=0", "/events/t?messageId=1",
+			"/events/t?schedule=7&transactional_id=7&ttl=7&headers=a", "/topics/t?timestamp=1;nonce=2", "/events/t?key=a&rate=100%"},
 		"stored": {"/events/t Troupe-Acks Traceparent", "/events/t?key=1 Troupe-Key"},
 	} {
 		for _, input := range all {
