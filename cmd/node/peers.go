@@ -267,7 +267,7 @@ func (n *Node) openBus(context.Context) error {
 	}}
 	if n.o.natsLogin() == LoginOff { // otherwise serveLogins opens the listeners for clients
 		o.Clients, o.WebSocket, o.TLS, o.Admits = n.o.NATS, n.o.NATSWebSocket, n.natsTLS(), n.admitsAnonymous
-		o.Accepts = n.acceptsNATSClients()
+		o.Accepts, o.AwaitsGateway = n.acceptsNATSClients(), true
 	}
 	n.setRoutes(&o.Bus)
 	var err error

@@ -14,7 +14,7 @@
 // admission.go limits the connections of the second server before and after authentication.
 //
 // usage.go reports what each connection does to gateway/broker/activity. It reads private fields of the server's clients (internals.go),
-// and counts nothing with a version that lacks them.
+// and counts nothing with a version that lacks them. The same holds for unserved.go, which logs subjects that no node subscribes to.
 //
 // listen.go and websocket.go use private fields of the NATS server. With a version that lacks them, the servers don't start.
 package server

@@ -1,10 +1,14 @@
 package server
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go"
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 func TestClientErrorsAreRateLimitedInLog(t *testing.T) {
@@ -43,5 +47,33 @@ func TestLogHasNoWarningOfServerAboutWebSocketWithoutTLS(t *testing.T) {
 	loginServer(t, func(o *LoginOptions) { o.Log = zerolog.New(&log) })
 	if log.has("DO NOT USE IN PRODUCTION")() {
 		t.Errorf("the log has the server's warning: %s", log.text.String())
+	}
+}
+
+func TestSubjectThatNoNodeServesIsLogged(t *testing.T) {
+	var log logBuffer
+	o := node(1)
+	o.Clients, o.WebSocket, o.Bus.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
+	b := start(t, o)
+	gateway, err := nats.Connect("", nats.InProcessServer(b), nats.Token(bus.GatewayToken), nats.Timeout(patience))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer gateway.Close()
+	_, err = gateway.SubscribeSync("troupe.*")
+	if err := errors.Join(err, gateway.FlushTimeout(patience)); err != nil {
+		t.Fatal(err)
+	}
+	for dotted, url := range map[string]string{"troupe.by.tcp": b.ClientsAddress(), "troupe.by.web": "ws://" + b.WebSocketAddress()} {
+		conn, _ := client(t, url)
+		for _, subject := range []string{"troupe.orders", "troupe.topic.orders.p0", dotted} {
+			// The second ping is read after the check.
+			if err := errors.Join(conn.Publish(subject, nil), conn.FlushTimeout(patience), conn.FlushTimeout(patience)); err != nil {
+				t.Fatal(err)
+			}
+			if got, want := log.has(subject)(), subject == dotted; got != want {
+				t.Errorf("%s is logged: got %v, want %v", subject, got, want)
+			}
+		}
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"math"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/bus"
@@ -34,6 +36,9 @@ type Options struct {
 	Admits func() bool
 	// Accepts reports whether an address may open another connection. Nil means that every address may.
 	Accepts func(netip.Addr) bool
+	// AwaitsGateway keeps clients out until Pace is called. Before that, nothing subscribes to what they publish, and one that reconnects
+	// would lose all that it has buffered.
+	AwaitsGateway bool
 	// Activity counts what clients do. It may be nil.
 	Activity *activity.Monitor
 }
@@ -46,6 +51,7 @@ type NodeServer struct {
 	pace      *pace
 	slow      slowReaders
 	webSocket webSocket
+	sampled   zerolog.Logger
 }
 
 // Start starts the bus and opens the listeners. The error names the one that could not be opened; then everything is closed again.
@@ -54,8 +60,9 @@ func Start(o Options) (*NodeServer, error) {
 		o.Bus.Clock = clock.System()
 	}
 	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock)}
+	s.sampled = o.Bus.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second})
 	s.pace.usages.reportTo(o.Activity)
-	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: paceClient(s.pace)}
+	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: s.accepts, wrap: paceClient(s.pace)}
 	o.Bus.Clients = nodeClients{s}
 	var err error
 	if s.Bus, err = bus.Start(o.Bus); err != nil {
@@ -83,6 +90,17 @@ func (s *NodeServer) ClientsAddress() string {
 
 // WebSocketAddress returns the address of the WebSocket listener, "" if there is none.
 func (s *NodeServer) WebSocketAddress() string { return s.webSocket.address() }
+
+// accepts lets a client that comes before the gateway wait for a moment. After that, it has to retry as if the node were down.
+func (s *NodeServer) accepts(from netip.Addr) bool {
+	ready := func() bool { return !s.o.AwaitsGateway || s.pace.flush.Load() != nil }
+	if !ready() {
+		waited := make(chan struct{})
+		clock.Until(s.pace.clock, s.pace.clock.Now().Add(maxHold), minHold, ready, func() { close(waited) })
+		<-waited
+	}
+	return ready() && (s.o.Accepts == nil || s.o.Accepts(from))
+}
 
 func (s *NodeServer) admits() bool { return s.o.Admits == nil || s.o.Admits() }
 
@@ -119,8 +137,9 @@ func (c nodeClients) Admit(client server.ClientAuthentication) (*server.Permissi
 }
 
 // Limit sets the limit of subscriptions for one client. The server's option would also apply to the node's own connections, which need a
-// subscription for each partition that is led here.
+// subscription for each partition that is led here. As the client has its permissions by now, Limit also begins to watch its subjects.
 func (c nodeClients) Limit(client server.ClientAuthentication) bool {
+	c.watchSubjects(client)
 	mu, muErr := privateField[sync.RWMutex](client, "mu")
 	limit, limitErr := privateField[int32](client, "msubs")
 	if err := cmp.Or(muErr, limitErr); err != nil {
@@ -156,7 +175,7 @@ func (c nodeClients) Listen(s *server.Server) error {
 	if c.server = s; c.o.Clients == "" {
 		return nil
 	}
-	return listenFor(s, c.o.Clients, c.o.Accepts, paceClient(c.pace))
+	return listenFor(s, c.o.Clients, c.accepts, paceClient(c.pace))
 }
 
 func (c nodeClients) IsListening() bool { return c.o.Clients == "" || c.server.Addr() != nil }

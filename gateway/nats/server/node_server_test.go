@@ -268,3 +268,16 @@ func TestGroupRequestsAreAnsweredLocally(t *testing.T) {
 		}
 	}
 }
+
+func TestClientsConnectOnlyOnceTheGatewayRuns(t *testing.T) {
+	t.Parallel()
+	o := node(1)
+	o.Clients, o.AwaitsGateway = "127.0.0.1:0", true
+	b := start(t, o)
+	if conn, err := nats.Connect(b.ClientsAddress(), nats.Timeout(patience)); err == nil {
+		conn.Close()
+		t.Error("got a connection before the gateway runs, want an error")
+	}
+	b.Pace(func(done func()) { done() })
+	client(t, b.ClientsAddress())
+}

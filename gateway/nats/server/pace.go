@@ -105,6 +105,9 @@ type pacedConn struct {
 // Read implements net.Conn.
 func (c *pacedConn) Read(b []byte) (int, error) {
 	c.usage.beforeRead()
+	if subjects := c.usage.subjects.Load(); subjects != nil {
+		subjects.checkIfGrown()
+	}
 	most := c.portion()
 	if c.throttle() || c.awaitResume() {
 		most = minPortion

@@ -31,6 +31,8 @@ type usage struct {
 	socket net.Conn
 	// server is nil until the client is admitted. client is set by then.
 	server atomic.Pointer[internals]
+	// subjects is nil unless they are watched.
+	subjects atomic.Pointer[usedSubjects]
 
 	mu         sync.Mutex
 	client     activity.Client

@@ -1,0 +1,63 @@
+package server
+
+import (
+	"reflect"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// leaderSubjects have no subscriber during each election, which the clients that use them expect.
+const leaderSubjects = "troupe.topic."
+
+// usedSubjects are those to which a client has published. The server drops a message to which nobody subscribes, and has no hook for
+// that. A wildcard for such subjects would also match those of the API. So this reads the server's cache of the client's permissions.
+type usedSubjects struct {
+	cache *sync.Map // subject → whether it is allowed
+	size  *int32
+	// checked is the greatest size so far. The cache holds about 128 subjects, which bounds the work for a connection.
+	checked int32
+	check   func(subject string)
+}
+
+// watchSubjects has the subjects of a client checked, unless this version of the server lacks the cache. The client must have its
+// permissions.
+func (s *NodeServer) watchSubjects(client server.ClientAuthentication) {
+	u, open := s.pace.usages.all.Load(client.RemoteAddress())
+	field := reflect.ValueOf(client).Elem().FieldByName("perms")
+	if !open || field.Kind() != reflect.Pointer || field.IsNil() {
+		return
+	}
+	permissions := reflect.NewAt(field.Type().Elem(), field.UnsafePointer()).Interface()
+	cache, cacheErr := privateField[sync.Map](permissions, "pcache")
+	size, sizeErr := privateField[int32](permissions, "pcsz")
+	if cacheErr != nil || sizeErr != nil {
+		return
+	}
+	address := client.RemoteAddress()
+	u.(*usage).subjects.Store(&usedSubjects{cache: cache, size: size, check: func(subject string) {
+		if !strings.HasPrefix(subject, leaderSubjects) && !s.HasClientSubscribers(subject) {
+			s.sampled.Warn().Stringer("address", address).Str("subject", subject[:min(len(subject), 300)]).
+				Msg("a NATS client publishes to a subject that no node serves, so its messages are discarded: " +
+					"use troupe.TOPIC, with ~ for each dot in the topic's name")
+		}
+	}})
+}
+
+// checkIfGrown checks the allowed subjects if there are new ones. The server itself logs the others. Only the client's reading goroutine
+// calls it.
+func (u *usedSubjects) checkIfGrown() {
+	size := atomic.LoadInt32(u.size)
+	if size <= u.checked {
+		return
+	}
+	u.checked = size
+	for key, value := range u.cache.Range {
+		subject, _ := key.(string)
+		if allowed, _ := value.(bool); allowed {
+			u.check(subject)
+		}
+	}
+}
