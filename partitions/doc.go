@@ -53,6 +53,29 @@
 //	scrubber.go    reads all logs in the background to find corruption; verify.go does so for an operator
 //	repair.go      decides whether a corrupt replica votes, and how it is repaired; repair_entries.go fetches single entries
 //
+// # What replication sends
+//
+// With three replicas, an idle partition costs no raft message and no tick. A batch costs four messages: an append and an acknowledgement
+// for each follower (go test ./test/sim -run LoneRecord). Followers learn of the commit with the next entries, or within 100 ms from one
+// frame for all partitions of a node. Telling followers with waiting consumers within 5 ms takes two more messages.
+//
+// A fortified leader sends heartbeats only during a leadership transfer or a reassignment, or while a follower is silent, catches up, has
+// no room, or is reached through a third node. Once 256 replicas of a node tick, only 80 more leaders per second begin to tick for a silent
+// follower, so that heartbeats don't prolong an overload.
+//
+// # Distant nodes
+//
+// These limits follow the round trip to the farthest node. They grow by their local value for every 10 ms, up to eight times that value:
+//
+//	                                                        below 10 ms    from 70 ms on
+//	elections at a time on a node                           64             512
+//	idle leaderships that a stopping node moves at a time   64, for 1 s    512, for 1 s and three round trips
+//	unacknowledged appends per follower, at most 16 MiB     64             512
+//
+// A node receives four file transfers at a time, each of which requests 1 MiB ahead. From 10 ms on, it receives four from each distant
+// node, and 16 in all. They request 1.5 times what came from that node in the last round trip, and at most 15 MiB, which bounds the memory
+// on both sides. So the entries of other partitions wait behind about half a round trip of files, or 4 MiB if that is more.
+//
 // # Uploads to object storage
 //
 // partitions/replica/remote.go explains the tiers.

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe/troupe/wal"
 )
 
-// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/CONTRIBUTING.md.
 
 var releasedID = msg.TopicPartition{Topic: msg.TopicID{1, 15: 2}, Partition: 300}
 

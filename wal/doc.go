@@ -27,8 +27,10 @@
 //
 //   - The commit log holds appended bytes only. Hard states, owners and closed logs stay in the journal, so replay can't roll a vote
 //     back. A request that has one of these or a new file syncs its files instead (sync_files.go). So does one whose log would have
-//     more than 128 KiB waiting for a response, or has a backlog on a saturated disk. All do while the commit log is full, or has no
-//     room to grow.
+//     more than 128 KiB waiting for a response, or has a backlog on a saturated disk (48 KiB waiting, and 512 KiB of all logs), whose
+//     throughput a second write would halve. All do while the commit log is full, or has no room to grow.
+//   - A checkpoint begins after about 30 s, or when the commit log is half full and can't grow. It syncs a few files at a time. A file
+//     that has received 512 KiB is synced earlier, by itself.
 //   - A log is acknowledged only up to its first hole. Responses are in order per log, whichever way the requests took (log_syncs.go).
 //     After a write without a sync (SyncLater), the next request syncs the file.
 //   - A log's name and the names of its files are used again after a removal, an installation or a move. So each opening of a log gets
@@ -45,13 +47,17 @@
 // # Write-behind
 //
 // A log whose requests keep using the commit log collects its small appends in memory, at their final positions, and hands them to
-// tidwall/wal together (write_behind.go). Readers get these bytes from the segment's buffer (write_buffer.go).
+// tidwall/wal together (write_behind.go). Readers get these bytes from the segment's buffer (write_buffer.go). A buffer collects up to
+// 128 KiB of appends below 40 KiB, and a node's buffers take at most 16 MiB.
 //
 //   - recovery point <= synced <= written. The buffer is flushed when it is full, about once a second, and before any other write, sync,
 //     sealing, truncation, offer, patch or closing of the file.
 //   - Entries that are acknowledged before their sync, as with acks=1 and write.caching, are never buffered (AllowBuffering).
 //     Nor are those of partitions with fewer than three replicas, whose files must survive a killed process by themselves.
-//   - Disk space is reserved first, beyond the file's length. Without a reservation or without memory, appends write through.
+//   - Disk space is reserved first, up to 512 KiB beyond the file's length, so a full disk rejects an append and never an acknowledged
+//     entry. Closing the file frees the rest, as does the start after a crash.
+//   - Without a reservation or without memory, appends write through. Space is reserved only on ext4, XFS and tmpfs, and only while twice
+//     the disk's reserve is free.
 //   - A failed flush is a failed sync: the store stops, and the next start replays the commit log.
 //
 // # When verification is skipped
@@ -148,7 +154,8 @@
 //   - After a power failure, any subset of the unsynced sectors may have been written. The file's length may be
 //     anything between the synced and the written length, with zeros or garbage in place of missing data.
 //   - Synced bytes aren't changed by later writes after them, even in the same sector.
-//   - A file's creation, removal or renaming is durable once its directory was synced. Renaming is atomic.
+//   - A file's creation, removal or renaming is durable once its directory was synced. Renaming is atomic. The parents of a new data
+//     directory are synced too, so that a power failure can't take it away.
 //   - Any data may become corrupt at any time. A CRC-32C of each entry detects that. The log keeps one copy; redundancy
 //     comes from replication.
 //   - On ext4 and XFS, since Linux 5.8, syncing the whole file system reports the same errors as syncing each file.

@@ -151,7 +151,7 @@ func TestRelapsesLengthenTheProbation(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 9afeb794. Never change them: see docs/compatibility.md.
+// The bytes are those of release 9afeb794. Never change them: see docs/CONTRIBUTING.md.
 func TestReportKeepsItsBytes(t *testing.T) {
 	const frame = "\x05\x02\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00\x01\x00"
 	want := report{Status{Sick: msg.FullDisk, ClockUnconfirmed: true}, true, 7, time.UnixMilli(256)}

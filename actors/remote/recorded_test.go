@@ -145,7 +145,7 @@ func holds(t *testing.T, what string, was []byte, v any) {
 		t.Fatal(err)
 	}
 	if at := missing(want, got); at != "" {
-		t.Errorf("%s%s: got %s, want %s. Nodes of the last release rely on this field: keep its name and type (docs/compatibility.md)",
+		t.Errorf("%s%s: got %s, want %s. Nodes of the last release rely on this field: keep its name and type (docs/CONTRIBUTING.md)",
 			what, at, text, was)
 	}
 }

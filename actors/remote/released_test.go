@@ -80,7 +80,7 @@ func marshal(t *testing.T, v any) []byte {
 	return text
 }
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedFramesKeepTheirBytes(t *testing.T) {
 	for released, want := range map[string]frame{
 		"010100000000000000030000000000000004056163746f72044e616d65057b7d": {
@@ -109,7 +109,7 @@ func TestReleasedErrorAnswerKeepsItsFields(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+// The bytes are those of release 5b429363. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedCallFramesKeepTheirBytes(t *testing.T) {
 	f := callFrame{kind: callAbort, service: Read, epoch: 3, id: 4, millis: 5, size: 6, head: AppendError(nil, msg.NotTakenf("x"))}
 	const want = "040200000000000000030000000000000004000000050000000600000003000678"
@@ -118,7 +118,7 @@ func TestReleasedCallFramesKeepTheirBytes(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+// The bytes are those of release 5b429363. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedAppendKeepsItsFormat(t *testing.T) {
 	head, body := EncodeAppend(&exampleAppend), EncodeAppended(&exampleAppended)
 	if got, want := hex.EncodeToString(head), "01000000000000000000000000000000"+"040100020200"; got != want {
@@ -140,7 +140,7 @@ func TestReleasedAppendKeepsItsFormat(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+// The bytes are those of release 5b429363. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedConditionalAppendKeepsItsBytes(t *testing.T) {
 	const released = "00000000000000000000000000000000" + "000002000000" + "02046964"
 	want := msg.AppendRecords{Identified: true, Conditional: true, TransactionalID: "id"}

@@ -9,8 +9,8 @@
 // collector too little room, the log and the metric troupe_memory_short report it (keeper.go).
 //
 // No budget depends on the limit. The memory that clients can make a node use has limits of its own
-// (docs/limits.md). The buffers of cmd/node/budgets.go are together at most half of what --memory says, and what requests expand to
-// has another quarter.
+// (docs/reference/limits.md). The buffers of cmd/node/budgets.go are together at most half of what --memory says, and what requests expand
+// to has another quarter.
 //
 // A process with little to do keeps the smallest limit and GOGC. Between two collections the package uses no processor
 // time.

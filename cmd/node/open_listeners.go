@@ -85,6 +85,6 @@ func (n *Node) showOpenListeners(configs map[string]string) {
 // warnOfOpenListeners logs them, once after the start.
 func (n *Node) warnOfOpenListeners() {
 	for _, text := range n.openListeners() {
-		n.log.Warn().Msg(text + "; see docs/securing.md")
+		n.log.Warn().Msg(text + "; see docs/secure/securing.md")
 	}
 }

@@ -5,7 +5,7 @@
 //
 //	go test ./test/lint ./cmd/troupe -run Released -release COMMIT
 //
-// Recording never removes a line. docs/compatibility.md lists the records.
+// Recording never removes a line. docs/CONTRIBUTING.md lists the records.
 package releasetest
 
 import (
@@ -53,7 +53,7 @@ func Check(t testing.TB, path, advice string, now []string, implied ...string) {
 		return
 	}
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(recorded, now))))
-	text := "# Up to release " + *release + ". See docs/compatibility.md before you change a line.\n" + strings.Join(all, "\n") + "\n"
+	text := "# Up to release " + *release + ". See docs/CONTRIBUTING.md before you change a line.\n" + strings.Join(all, "\n") + "\n"
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func (s shell) runKafkaServer(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitDone
 	}
-	fmt.Fprintf(s.err, "troupe: %s\nsee: docs/drop-in.md\n", printable(withoutPasswords(err.Error()), "\n\t"))
+	fmt.Fprintf(s.err, "troupe: %s\nsee: docs/start/drop-in.md\n", printable(withoutPasswords(err.Error()), "\n\t"))
 	if isMisuse(err) {
 		return exitMisused
 	}

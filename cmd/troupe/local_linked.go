@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// localLink is the name of the link. It and the names of the clusters are those of docs/link-runbook.md.
+	// localLink is the name of the link. It and the names of the clusters are those of docs/recover/link-runbook.md.
 	localLink = "dr"
 	// westPortShift is the distance between the ports of the two clusters. No two of portOffsets differ by it, modulo portStep.
 	westPortShift = 10

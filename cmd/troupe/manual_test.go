@@ -104,7 +104,7 @@ func TestCommandsInTheManualsTextExist(t *testing.T) {
 
 // foreignFlags are the flags of other programs that a page names.
 var foreignFlags = map[string][]string{
-	"docs/kubernetes.md": {"set-string", "no-hooks", "atomic"},
+	"docs/deploy/kubernetes.md": {"set-string", "no-hooks", "atomic"},
 }
 
 func TestFlagsInTheManualsTextExist(t *testing.T) {
@@ -127,7 +127,7 @@ func TestFlagsInTheManualsTextExist(t *testing.T) {
 }
 
 func TestManualStatesTheDefaultsOfListeners(t *testing.T) {
-	page := manual.Read(t, "docs/listeners.md")
+	page := manual.Read(t, "docs/deploy/configuration.md")
 	serve, _, err := manualRoot().Find([]string{"serve"})
 	if err != nil {
 		t.Fatal(err)

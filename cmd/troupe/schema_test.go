@@ -156,7 +156,7 @@ func TestSchemasOnANode(t *testing.T) {
 }
 
 func runSchemasManual(t *testing.T, env map[string]string) {
-	page := manual.Read(t, "docs/schemas.md")
+	page := manual.Read(t, "docs/build/schemas.md")
 	file := savedAs(t, "payment.avsc", page.Section(t, "command-line", "json")[0].Text)
 	got := ""
 	for _, line := range page.Section(t, "command-line", "sh")[0].Lines() {

@@ -78,7 +78,8 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 		o.Log.Warn().Strs("variables", strange).Msg("ignoring environment variables that are not settings")
 	}
 	if len(set.ofKafka) > 0 {
-		o.Log.Warn().Strs("variables", set.ofKafka).Msg("ignoring Kafka's variables: they apply in the drop-in image; see docs/drop-in.md")
+		o.Log.Warn().Strs("variables", set.ofKafka).
+			Msg("ignoring Kafka's variables: they apply in the drop-in image; see docs/start/drop-in.md")
 	}
 	makeRoomForSyncs(lookup)
 	if o.Memory, err = set.availableMemory(); err != nil {

@@ -38,7 +38,7 @@ func meaningOf(t *testing.T, line string) string {
 }
 
 func TestSpellingsInTheManualWorkOrNameOurs(t *testing.T) {
-	_, section, _ := strings.Cut(manual.Read(t, "docs/command-line.md").Prose, "\n## Coming from")
+	_, section, _ := strings.Cut(manual.Read(t, "docs/reference/other-tools.md").Prose, "\n## Coming from")
 	rows := regexp.MustCompile("(?m)^\\| (?:all|rpk|kcat|Kafka) \\| `([^`]+)` \\| `([^`]+)` \\|").FindAllStringSubmatch(section, -1)
 	if len(rows) < 30 {
 		t.Fatalf("got %d rows, want at least 30", len(rows))

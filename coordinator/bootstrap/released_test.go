@@ -9,7 +9,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedExchangeKeepsItsBytes(t *testing.T) {
 	for released, want := range map[string]any{
 		`{"what":"cluster"}`: &Request{What: ClusterRequest},

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedAnswersHeaderKeepsItsBytes(t *testing.T) {
 	const released = `[{"attempt":"a","answer":{"first":1}},{"attempt":"b"}]`
 	want := []keptAnswer{{Attempt: "a", Answer: json.RawMessage(`{"first":1}`)}, {Attempt: "b"}}

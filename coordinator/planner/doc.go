@@ -16,5 +16,8 @@
 // leadership, a replica, or else one in each direction. It prefers what copies the fewest bytes. It does not find every placement that
 // exists, such as one that takes a rotation among three nodes.
 //
+// The controller reads the nodes' sizes, traffic and free space every 30 s, and before it starts moves. Each node reports its 8,000 largest
+// or busiest replicas, and the average size of the rest.
+//
 // Reading order: plan.go (input and output), model.go, then the files above.
 package planner

@@ -20,7 +20,8 @@
 //  3. The node that decodes a request checks its rule in gateway/broker/rights, before anything is looked up. There is one rule for each
 //     thing that a client does, the same in every protocol, and only the rules have authority.go evaluate ACLs. gateway/broker checks its
 //     own calls. What a protocol serves itself it checks with the same rules: gateway/kafka/rights.go, gateway/nats/access/requests.go,
-//     gateway/http/routes.go. What the request expands to is reserved from gateway/budget before it is allocated (docs/limits.md).
+//     gateway/http/routes.go. What the request expands to is reserved from gateway/budget before it is allocated
+//     (docs/reference/limits.md).
 //  4. gateway/quota charges what the request used, and says for how long the client is not read after its answer.
 //  5. When a user, a token or an ACL changes, every node follows within a second: connections whose credentials are no longer valid end,
 //     and waiting requests are checked again. A node that is cut off does not; staleness.go can bound how long it serves without a

@@ -30,12 +30,12 @@
 //
 //	err := c.Group("billing", []string{"orders"}, client.Concurrency(16)).Run(ctx, func(ctx context.Context, m client.Message) error {
 //
-// RunBatches passes a group's messages in batches. docs/sdk-consuming.md describes where a group starts, what it commits, and rebalances.
+// RunBatches passes a group's messages in batches. docs/build/go-sdk.md describes where a group starts, what it commits, and rebalances.
 //
 // # Queues
 //
 // RunWorker handles messages as a worker of a share group. Any number of workers share a partition, and each message is acknowledged,
-// retried or rejected on its own (docs/queue-workers.md):
+// retried or rejected on its own (docs/build/queues.md):
 //
 //	err := client.RunWorker(ctx, c, "mailers", []string{"emails"}, func(ctx context.Context, job client.Job) error {
 //
@@ -82,12 +82,12 @@
 //		s.Await(time.Minute, allOrdersAreBilled)
 //	})
 //
-// docs/testing-applications.md has the whole example.
+// docs/build/testing-applications.md has the whole example.
 //
 // # Conditional writes
 //
 // PublishIf appends messages only if a partition ends at an offset, or a key was last written at one. Lookup returns the latest message of
-// a key. docs/conditional-writes.md has an example.
+// a key. docs/build/conditional-writes.md has an example.
 //
 // # Options
 //

@@ -70,7 +70,7 @@ type RebalanceInfo struct {
 // StreamsInfo counts events of a stream processing application since the last call.
 type StreamsInfo struct {
 	Application string
-	// Event is one of the names in docs/streams-operations.md, such as "processed" or "late".
+	// Event is one of the names in docs/reference/streams.md, such as "processed" or "late".
 	Event string
 	// Step is the name of a step or a topic, or "".
 	Step  string

@@ -21,8 +21,8 @@ type Message struct {
 	Value   []byte
 	Headers []Header
 	// DeliverAt or Delay make the message appear in its topic at that time, or that long after it was stored, and never earlier. Until
-	// then it waits in the topic's staging topic, which its Ack describes (docs/delays.md). Publishing fails if there is none. They are
-	// zero in a message that was read, whose Time is that of its delivery.
+	// then it waits in the topic's staging topic, which its Ack describes (docs/build/delays.md). Publishing fails if there is none. They
+	// are zero in a message that was read, whose Time is that of its delivery.
 	DeliverAt time.Time
 	Delay     time.Duration
 }

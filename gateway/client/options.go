@@ -50,8 +50,8 @@ func positiveOr[T int | time.Duration](value, defaultValue T) T {
 func WithName(name string) Option { return func(c *config) { c.name = name } }
 
 // WithRack lets consumers and group members read from a replica in the client's rack, if the cluster is configured for that
-// (docs/regions.md). Over NATS, all records pass through the node that the client is connected to. So that node's rack counts instead, and
-// the URL should list the nodes of this rack.
+// (docs/deploy/regions.md). Over NATS, all records pass through the node that the client is connected to. So that node's rack counts
+// instead, and the URL should list the nodes of this rack.
 func WithRack(rack string) Option { return func(c *config) { c.rack = rack } }
 
 // WithLogger sets the client's logger. Lost and new connections are logged at Info and Warn, retries at Debug. Without

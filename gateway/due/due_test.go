@@ -67,7 +67,7 @@ func TestDueTimesAndConditionsInAnySpellingStayInTheStagingTopic(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 9afeb794. Never change them: see docs/compatibility.md.
+// The bytes are those of release 9afeb794. Never change them: see docs/CONTRIBUTING.md.
 func TestHoldsKeepTheirFormatAndFitIntoTheMetadata(t *testing.T) {
 	want := Cursor{End: 9, Holds: []Hold{{KeyOf([]byte("a"), 1), 1, 2, 3, Position{4, 5}}}}
 	if got, err := ParseCursor(0, "delay/2 end=9 due=0 offset=0;ypeBEsobvcoCBAYICg"); !got.Equal(want) {

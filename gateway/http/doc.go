@@ -14,7 +14,7 @@
 // # Rights
 //
 // If the cluster enforces ACLs (authorizer.mode), a client needs these rights. A refusal does not depend on whether the resource
-// exists. Those for schemas are in docs/schemas.md, those for records in docs/rest-api.md.
+// exists. Those for schemas are in docs/reference/permissions.md, those for records in docs/reference/rest-api.md.
 //
 //	GET /healthz                                             nothing
 //	GET /readyz                                              nothing; for details, Describe on cluster

@@ -71,7 +71,8 @@
 //   - A null array is read as an empty one, also where Kafka's schema does not allow null and Kafka closes the
 //     connection. Troupe closes the connection only if the request's main list is null, and for
 //     any null array in Produce.
-//   - A request with more array elements or tagged fields than docs/limits.md states closes the connection, and the log names the limit.
+//   - A request with more array elements or tagged fields than docs/reference/limits.md states closes the connection, and the log names the
+//     limit.
 //   - A count of tagged fields that exceeds what the frame can hold closes the connection. Kafka reads a count of
 //     2^31 or more as 0.
 //   - Bytes that are not a record batch make their partition fail with CORRUPT_MESSAGE. In Kafka they can make the

@@ -1,5 +1,5 @@
 // Package nats is Troupe's API for NATS clients. Any NATS client, in any language, can publish and consume without a Troupe library,
-// and sees the same topics, offsets and groups as Kafka clients do. docs/nats-api.md is the manual: it has every subject, header,
+// and sees the same topics, offsets and groups as Kafka clients do. docs/reference/nats-api.md is the manual: it has every subject, header,
 // error and permission.
 //
 // The code is in the sub-packages: protocol defines every subject, header and body in Go; publish, consume and operate implement them;

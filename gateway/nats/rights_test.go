@@ -31,8 +31,8 @@ func TestDocumentationListsTheRightsOfEveryRequest(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | %s |\n", r.Subject, line)
 	}
-	if !strings.HasSuffix(manual.Read(t, "docs/nats-api.md").Text, "| --- | --- |\n"+table.String()) {
-		t.Errorf("the table in docs/nats-api.md is not that of protocol.Requests; replace it with\n%s", table.String())
+	if !strings.HasSuffix(manual.Read(t, "docs/reference/nats-api.md").Text, "| --- | --- |\n"+table.String()) {
+		t.Errorf("the table in docs/reference/nats-api.md is not that of protocol.Requests; replace it with\n%s", table.String())
 	}
 }
 

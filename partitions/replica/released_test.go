@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 28375a93, unless a test names another. Never change them: see docs/CONTRIBUTING.md.
 
 func TestReleasedHeartbeatContextKeepsItsBytes(t *testing.T) {
 	const released = "03000000003b9aca00"

@@ -42,7 +42,7 @@ var tinyRuns = []struct {
 
 func TestBenchmarksRunAtATinyScale(t *testing.T) {
 	long.Test(t)
-	manual, err := os.ReadFile("../../docs/benchmarks.md")
+	manual, err := os.ReadFile("../../docs/reference/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@
 // Both get the same clients, the same topics and the same number of records, and each round measures them back to back.
 // Loads at a fixed rate, loads that the broker limits, and percentiles are those of gateway/ops/perf, the engine of `troupe perf`.
 // The command leaves no process or file behind. "Stolen" is the time for which the host of a virtual machine did not run its
-// processors although they had work: then latencies are the host's. docs/benchmarks.md has the current figures.
+// processors although they had work: then latencies are the host's. docs/reference/benchmarks.md has the current figures.
 //
 //	go run ./test/bench [-rounds 3] [-kafka=false] [-scale 1] [-only produce]
 //	go run ./test/bench -nodes 3 [the same]
@@ -18,7 +18,7 @@
 // With -cold it measures starts with 10 GiB of data, and consumers that read data which is not in the page cache (cold.go).
 // With -partitions it measures latency and throughput with up to 1,000 partitions, with and without syncs, also beside an earlier
 // release (matrix.go). -only selects among stream, latency, three and ProducerPerformance.
-// With -write docs/benchmarks.md, -partitions and -security replace their tables there.
+// With -write docs/reference/benchmarks.md, -partitions and -security replace their tables there.
 //
 // Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
 package main

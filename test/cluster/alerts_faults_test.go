@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// alertedFaults are those of docs/failures.md, on three nodes. Each begins, calls raises with its alerts, and applies the runbook's
+// alertedFaults are those of docs/recover/failures.md, on three nodes. Each begins, calls raises with its alerts, and applies the runbook's
 // remedy. A failed assertion takes a bug, so only testdata/alerts has it.
 var alertedFaults = []struct {
 	name   string

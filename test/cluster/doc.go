@@ -18,7 +18,7 @@
 //	client.Connect(ctx, "kafka://"+c.Node(1).Kafka, client.WithTLS(c.TLSConfig()), client.WithPassword("ann", "secret"))
 //	client.Connect(ctx, "nats://"+c.Node(1).NATS, client.WithTLS(c.TLSConfig()), client.WithPassword("ann", "secret"))
 //
-// StartPair starts two clusters, to rehearse the loss of one of them with a cluster link (docs/link-runbook.md):
+// StartPair starts two clusters, to rehearse the loss of one of them with a cluster link (docs/recover/link-runbook.md):
 //
 //	p := cluster.StartPair(t, cluster.Nodes(1))
 //	p.Link()                  // West copies all topics of East

@@ -29,6 +29,7 @@ func TestExamplesOfTheManualWork(t *testing.T) {
 	t.Run("clients", func(t *testing.T) { runClientPrograms(t, m) })
 	t.Run("rest-api", func(t *testing.T) { runRESTExamples(t, m.apart("rest")) })
 	t.Run("nats-api", func(t *testing.T) { runNATSExamples(t, m.apart("nats")) })
+	t.Run("transactions", func(t *testing.T) { runTransactionExample(t, m.apart("txn")) })
 	t.Run("recipes", func(t *testing.T) { runRecipes(t, m) })
 }
 
@@ -46,7 +47,7 @@ func runClientPrograms(t *testing.T, m terminal) {
 	t.Run("nats-from-java", func(t *testing.T) {
 		long.NeedPython(t, "nats")
 		m, jars := m.apart("by_jnats"), kafka.NeedLibrary(t, "io.nats", "jnats", "2.26.4")
-		source := m.save(t, "NatsOrders.java", example(t, "clients", "nats-from-java", "java"))
+		source := m.save(t, "NatsOrders.java", example(t, "build/clients", "nats-from-java", "java"))
 		run := fmt.Sprintf("LC_ALL=C.UTF-8 java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp %q %q > out &", jars, source)
 		m.start(t, run+untilCommitted, "Zoë: two apples")()
 	})
@@ -55,32 +56,44 @@ func runClientPrograms(t *testing.T, m terminal) {
 		"java": func(t *testing.T, m terminal) string {
 			jars := filepath.Dir(kafka.Need(t))
 			return fmt.Sprintf(`java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(printf %%s: %[1]q/kafka-clients-* %[1]q/slf4j-api-*)" %q`,
-				jars, m.save(t, "Orders.java", example(t, "clients", "java", "java")))
+				jars, m.save(t, "Orders.java", example(t, "build/clients", "java", "java")))
 		},
 		"python": func(t *testing.T, m terminal) string {
 			long.NeedPython(t, "confluent_kafka")
-			return "python3 - <<'END'\n" + example(t, "clients", "python", "python") + "END"
+			return "python3 - <<'END'\n" + example(t, "build/clients", "python", "python") + "END"
 		},
 		"nodejs": func(t *testing.T, _ terminal) string {
 			long.NeedJavaScript(t, "kafkajs")
-			return "NODE_PATH=$(npm root -g) node - <<'END'\n" + example(t, "clients", "nodejs", "js") + "END"
+			return "NODE_PATH=$(npm root -g) node - <<'END'\n" + example(t, "build/clients", "nodejs", "js") + "END"
 		},
 		"go": func(t *testing.T, m terminal) string {
-			source := m.save(t, "main.go", example(t, "clients", "go", "go"))
-			shell(t, "", "go", "build", "-ldflags=-s -w", "-o", filepath.Join(m.dir, "program"), source)
-			return "./program"
+			return m.buildGo(t, example(t, "build/clients", "go", "go"))
 		},
 		"nats": func(t *testing.T, _ terminal) string {
 			long.NeedPython(t, "nats")
-			return "python3 - > out <<'END' &\n" + example(t, "clients", "nats", "python") + "END" + untilCommitted
+			return "python3 - > out <<'END' &\n" + example(t, "build/clients", "nats", "python") + "END" + untilCommitted
 		},
-		"http": func(t *testing.T, _ terminal) string { return example(t, "clients", "http", "sh") },
+		"http": func(t *testing.T, _ terminal) string { return example(t, "build/clients", "http", "sh") },
 	} {
 		t.Run(section, func(t *testing.T) {
 			m := m.apart("by_" + section)
 			m.start(t, prepare(t, m), want)()
 		})
 	}
+}
+
+// buildGo compiles a program, and returns the command that runs it.
+func (m terminal) buildGo(t *testing.T, source string) string {
+	t.Helper()
+	shell(t, "", "go", "build", "-ldflags=-s -w", "-o", filepath.Join(m.dir, "program"), m.save(t, "main.go", source))
+	return "./program"
+}
+
+func runTransactionExample(t *testing.T, m terminal) {
+	block := func(language string) string {
+		return example(t, "build/transactions", "process-each-record-exactly-once", language)
+	}
+	m.expect(t, m.buildGo(t, block("go"))+" &\n"+block("sh")+"kill $!", block("text"))
 }
 
 // runPage runs the shell examples of a page in their order. Where JSON follows one, that is its output. The examples of the sections in
@@ -123,7 +136,7 @@ func runRESTExamples(t *testing.T, m terminal) {
 			m.expect(t, script+"troupe consume "+topic+" --until-end --format '<%o %k %v %h>'", want)
 		}
 	}
-	runPage(t, m, "docs/rest-api.md", map[string]func(string){
+	runPage(t, m, "docs/reference/rest-api.md", map[string]func(string){
 		"server-sent-events":                 func(script string) { m.start(t, script, `"apples":`)() },
 		"copy-events-to-another-topic":       stored("orders-copy", `<0 ann {"apples":`),
 		"rest-proxy-v2-produce-and-describe": stored("orders", `<1 "bob" {"pears":`),
@@ -145,11 +158,11 @@ func runRESTExamples(t *testing.T, m terminal) {
 
 func runNATSExamples(t *testing.T, m terminal) {
 	long.NeedPython(t, "nats")
-	byHand := strings.ReplaceAll(example(t, "nats-api", "connect", "text"), "\n", "\r\n")
+	byHand := strings.ReplaceAll(example(t, "reference/nats-api", "connect", "text"), "\n", "\r\n")
 	host, port, _ := net.SplitHostPort(m.renamed("localhost:4222"))
 	m.start(t, fmt.Sprintf("exec 3<>/dev/tcp/%s/%s; printf %%s '%s' >&3; cat <&3", host, port, byHand), `"offset":0`)()
 	printsRecord := func(script string) { m.expect(t, script, "two apples") }
-	runPage(t, m, "docs/nats-api.md", map[string]func(string){
+	runPage(t, m, "docs/reference/nats-api.md", map[string]func(string){
 		"read-a-partition": printsRecord,
 		"pull":             printsRecord,
 		"tail-a-topic": func(script string) {
@@ -171,25 +184,25 @@ func runNATSExamples(t *testing.T, m terminal) {
 func runRecipes(t *testing.T, m terminal) {
 	const untilHealthy = "until troupe cluster check localhost:8080; do sleep 0.5; done"
 	for _, r := range []struct{ page, section, then, want string }{
-		{"topics", "create-and-change-a-topic", "echo kept | troupe produce orders", "retention.bytes"},
-		{"topics", "compaction", "troupe topic describe balances --configs", "compact"},
-		{"backups", "fork-a-topic", "troupe consume orders-test --until-end", "kept"},
-		{"backups", "back-up-a-topic", "ls backup/orders", "backup.json"},
-		{"backups", "restore-a-topic", "troupe consume orders-yesterday --until-end; " + untilHealthy, "kept"},
-		{"clusters", "inspect-a-cluster", "", "orders"},
-		{"monitoring", "monitoring", "", "troupe_partitions_offline"},
-		{"authentication", "users-and-passwords", "", "ann"},
-		{"authorization", "modes", "troupe acl mode", "record"},
-		{"authorization", "manage-acls", "", "10.1.0.0/16"},
-		{"quotas", "set-a-quota", "", "producer_byte_rate"},
-		{"top", "who-causes-the-load", "", "active client"},
-		{"tls", "create-certificates", "ls tls", "node.key"},
-		{"tls", "mutual-tls-for-clients", "ls tls", "ann.pem"},
-		{"tls", "renew-a-certificate", "", "node.pem"},
+		{"build/topics", "create-and-change-a-topic", "echo kept | troupe produce orders", "retention.bytes"},
+		{"build/topics", "compaction", "troupe topic describe balances --configs", "compact"},
+		{"recover/backups", "fork-a-topic", "troupe consume orders-test --until-end", "kept"},
+		{"recover/backups", "back-up-a-topic", "ls backup/orders", "backup.json"},
+		{"recover/backups", "restore-a-topic", "troupe consume orders-yesterday --until-end; " + untilHealthy, "kept"},
+		{"deploy/clusters", "inspect-a-cluster", "", "orders"},
+		{"operate/monitoring", "monitoring", "", "troupe_partitions_offline"},
+		{"secure/authentication", "users-and-passwords", "", "ann"},
+		{"secure/authorization", "modes", "troupe acl mode", "record"},
+		{"secure/authorization", "manage-acls", "", "10.1.0.0/16"},
+		{"secure/authorization", "set-a-quota", "", "producer_byte_rate"},
+		{"operate/troubleshooting", "the-cluster-is-slow-or-busy", "", "active client"},
+		{"secure/securing", "create-certificates", "ls tls", "node.key"},
+		{"secure/authentication", "client-certificates", "ls tls", "ann.pem"},
+		{"secure/securing", "renew-a-certificate", "", "node.pem"},
 	} {
 		m.expect(t, example(t, r.page, r.section, "sh")+r.then, r.want)
 	}
-	m.save(t, "troupe.yaml", example(t, "configuration", "the-config-file", "yaml"))
+	m.save(t, "troupe.yaml", example(t, "deploy/configuration", "the-config-file", "yaml"))
 	m.expect(t, "troupe config --config troupe.yaml", "set.num.partitions")
 }
 
@@ -201,16 +214,17 @@ func TestManualSecuresANode(t *testing.T) {
 	env := []string{"TROUPE_HTTP=" + free[1], "TROUPE_PEER=off", "TROUPE_NATS=off", "TROUPE_NATS_ROUTES=off",
 		"TROUPE_PASSWORD=PASSWORD", "TROUPE_NEW_PASSWORD=PASSWORD"}
 	m := newTerminal(t, env, []string{"localhost:9092", listener, "a:9092", listener, "a:8080", http})
-	steps := manual.Read(t, "docs/securing.md").Section(t, "secure-a-new-cluster", "sh")
+	steps := manual.Read(t, "docs/secure/securing.md").Section(t, "secure-a-new-cluster", "sh")
 	m.run(t, steps[0].Text)
 	defer m.start(t, steps[3].Text, "ready ")()
 	m.run(t, steps[2].Text)
 
 	m.env = append(m.env, "TROUPE_PASSWORD=")
-	m.save(t, "java.properties", example(t, "authentication", "java-kafkas-tools-and-troupe", "properties"))
-	m.save(t, "kcat.properties", example(t, "authentication", "librdkafka", "properties"))
+	m.save(t, "java.properties", example(t, "secure/authentication", "java-kafkas-tools-and-troupe", "properties"))
+	m.save(t, "kcat.properties", example(t, "secure/authentication", "librdkafka", "properties"))
 	m.run(t, "export TROUPE_CLIENT_CONFIG=java.properties; troupe topic create orders; echo 7777777 | troupe produce orders")
 	m.expect(t, "kcat -F kcat.properties -C -t orders -e -m 60", "7777777")
 	m.expect(t, "curl --cacert tls/ca.pem --user ann:PASSWORD https://a:8080/events/orders", `"value":7777777`)
-	m.start(t, "export TROUPE_CLIENT_CONFIG=java.properties\n"+example(t, "authentication", "delegation-tokens", "sh"), "7777777")()
+	withToken := example(t, "secure/authentication", "delegation-tokens", "sh")
+	m.start(t, "export TROUPE_CLIENT_CONFIG=java.properties\n"+withToken, "7777777")()
 }

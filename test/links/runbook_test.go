@@ -49,7 +49,7 @@ func (s *site) rehearse(other *site, args ...string) string {
 
 var forkOfOrders = regexp.MustCompile(`orders-unreplicated-\w+`)
 
-// This test follows docs/link-runbook.md.
+// This test follows docs/recover/link-runbook.md.
 func TestRunbookMovesClientsAndRecoversRecords(t *testing.T) {
 	p := startPair(t, 1)
 	east, west := visit(t, p.East), visit(t, p.West)

@@ -20,7 +20,8 @@ import (
 
 const adminPassword, linkPassword = "the-password-of-admin", "the-password-of-the-link"
 
-// secureSite is a cluster with TLS and ACLs, as its user admin sees it. The user link has the permissions that docs/links.md asks for.
+// secureSite is a cluster with TLS and ACLs, as its user admin sees it. The user link has the permissions that
+// docs/reference/permissions.md asks for.
 type secureSite struct {
 	*site
 	nodes *cluster.Cluster

@@ -16,10 +16,10 @@ import (
 	"github.com/troupe/troupe/cmd/releasetest"
 )
 
-var rewriteLimits = flag.Bool("limits.rewrite", false, "write the values of the code into docs/limits.md")
+var rewriteLimits = flag.Bool("limits.rewrite", false, "write the values of the code into docs/reference/limits.md")
 
 const (
-	limitsPage     = "../../docs/limits.md"
+	limitsPage     = "../../docs/reference/limits.md"
 	internalLimits = "testdata/internal-limits.txt"
 )
 
@@ -40,13 +40,13 @@ func TestTheManualStatesEveryLimitAsTheCodeHasIt(t *testing.T) {
 		cells := limitRow.FindStringSubmatch(row)
 		stated, name := cells[2], cells[4]
 		if constants[name] == nil {
-			t.Errorf("docs/limits.md names %s, which is no constant", name)
+			t.Errorf("docs/reference/limits.md names %s, which is no constant", name)
 			return row
 		}
 		delete(unlisted, name)
 		want := formatLimit(constants[name], stated)
 		if stated != want && !*rewriteLimits {
-			t.Errorf("docs/limits.md: got %s for %s, want %s: run this test with -limits.rewrite", stated, name, want)
+			t.Errorf("docs/reference/limits.md: got %s for %s, want %s: run this test with -limits.rewrite", stated, name, want)
 		}
 		return cells[1] + want + cells[3]
 	})
@@ -57,13 +57,14 @@ func TestTheManualStatesEveryLimitAsTheCodeHasIt(t *testing.T) {
 	}
 	for _, name := range releasetest.Read(t, internalLimits) {
 		if unlisted[name] == nil {
-			t.Errorf("%s lists %s, which is in docs/limits.md or no constant", internalLimits, name)
+			t.Errorf("%s lists %s, which is in docs/reference/limits.md or no constant", internalLimits, name)
 		}
 		delete(unlisted, name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(unlisted)) {
 		if limitName.MatchString(name) {
-			t.Errorf("%s: add it to docs/limits.md or, if no request fails or is cut short by it, to test/lint/%s", name, internalLimits)
+			t.Errorf("%s: add it to docs/reference/limits.md or, if no request fails or is cut short by it, to test/lint/%s",
+				name, internalLimits)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/releasetest"
 	"github.com/troupe/troupe/test/manual"
 )
 
@@ -82,7 +83,32 @@ func TestPagesThatGoFilesNameExist(t *testing.T) {
 		for _, name := range pageInSource.FindAllString(string(text), -1) {
 			if _, err := fs.Stat(root, name); err != nil {
 				t.Errorf("%s names %s: %v", s.path, name, err)
+			} else if forwards(manual.Read(t, name)) {
+				t.Errorf("%s names %s, want the page to which that has moved", s.path, name)
 			}
+		}
+	}
+}
+
+// forwards reports whether a page only exists for the links of earlier releases.
+func forwards(page manual.Page) bool {
+	return strings.Contains(page.Prose, "\nThis page has moved to ")
+}
+
+func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
+	for _, link := range releasetest.Read(t, "testdata/links.txt") {
+		name, anchor, _ := strings.Cut(link, "#")
+		if page := manual.Read(t, name); anchor != "" && !slices.Contains(page.Anchors, anchor) {
+			t.Errorf("%s: got the headings %v, want %s among them", name, page.Anchors, anchor)
+		}
+	}
+}
+
+func TestGuidesLeaveReleasesToTheReleaseNotes(t *testing.T) {
+	release := regexp.MustCompile(`(?i)\s0\.\d+\.0\b[^.]|\s0\.\d+\.0\.\s|feature\s+level\s+\d`)
+	for _, page := range manual.Pages(t) {
+		if found := release.FindString(page.Prose); found != "" && !strings.HasPrefix(page.Path, "docs/reference/") {
+			t.Errorf("%s: got %q, want releases and levels only in docs/reference/releases.md", page.Path, found)
 		}
 	}
 }
@@ -94,7 +120,7 @@ func TestIndexListsEveryPageOfTheManual(t *testing.T) {
 		listed = append(listed, target.Path)
 	}
 	for _, page := range manual.Pages(t) {
-		if !slices.Contains(listed, page.Path) {
+		if !slices.Contains(listed, page.Path) && !forwards(page) {
 			t.Errorf("%s does not list %s", index.Path, page.Path)
 		}
 	}
@@ -113,13 +139,13 @@ var paraphrases = []struct{ words, instead string }{
 	{`doors?`, "listener or endpoint"},
 }
 
-// The reference is left out, as it quotes the code. Names and quotations, which stand in backticks or quotes, are left out, too.
+// Generated pages are left out, as they quote the code. Names and quotations, which stand in backticks or quotes, are left out, too.
 func TestManualUsesStandardTerms(t *testing.T) {
 	quoted := regexp.MustCompile("`[^`]*`|\"[^\"\n]*\"|" + markdownLink.String())
 	for _, p := range paraphrases {
 		words := regexp.MustCompile(`(?i)\b(?:` + strings.ReplaceAll(p.words, " ", `\s+`) + `)(?:\b|\s|$)`)
 		for _, page := range manual.Pages(t) {
-			if strings.HasPrefix(page.Path, "docs/reference/") {
+			if strings.Contains(page.Text, "<!-- Generated") {
 				continue
 			}
 			for _, found := range words.FindAllString(quoted.ReplaceAllString(page.Prose, "_"), -1) {

@@ -51,7 +51,7 @@ func Root(t testing.TB) string {
 	return ""
 }
 
-// Read returns the page at a path from the repository's root, such as docs/clients.md.
+// Read returns the page at a path from the repository's root, such as docs/build/clients.md.
 func Read(t testing.TB, path string) Page {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(Root(t), path))

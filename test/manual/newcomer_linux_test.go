@@ -40,7 +40,7 @@ func TestREADMEAndTutorialWorkAsWritten(t *testing.T) {
 	n.env = append(n.env, "GOBIN="+bin, "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+n.tmp, "LC_ALL=C")
 	n.follow(Read(t, "README.md").Examples)
 	n.dir = t.TempDir()
-	n.follow(Read(t, "docs/tutorial.md").Examples)
+	n.follow(Read(t, "docs/start/tutorial.md").Examples)
 }
 
 func isSetting(variable string) bool { return strings.HasPrefix(variable, "TROUPE_") }

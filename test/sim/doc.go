@@ -6,8 +6,8 @@
 // Search injects faults into the instances of a consumer by itself, checks what they process, and shrinks a failure. Begin there.
 //
 // Test runs a scenario for many seeds. The scenario starts instances of an application, which use the Go client (gateway/client) or
-// franz-go, and kills, pauses or disconnects them. rebalance_test.go is an example to copy, and docs/testing-applications.md the manual.
-// An application's goroutines are not deterministic: a seed reproduces the faults, and not their interleaving.
+// franz-go, and kills, pauses or disconnects them. rebalance_test.go is an example to copy, and docs/build/testing-applications.md the
+// manual. An application's goroutines are not deterministic: a seed reproduces the faults, and not their interleaving.
 //
 // # Test the broker
 //

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	examplePage = "docs/testing-applications.md"
+	examplePage = "docs/build/testing-applications.md"
 	exampleFile = "rebalance_test.go"
 )
 

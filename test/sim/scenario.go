@@ -31,7 +31,7 @@ import (
 // other wait. When the scenario returns, its instances are killed and the cluster is stopped.
 //
 // The seeds are consecutive, from 1 or from the option Seed. A seed reproduces the faults and their times. It does not reproduce how
-// the goroutines of the application interleave. Parallel calls of Test take turns. docs/testing-applications.md lists what an
+// the goroutines of the application interleave. Parallel calls of Test take turns. docs/build/testing-applications.md lists what an
 // application must not do.
 func Test(t *testing.T, seeds int, scenario func(t *testing.T, s *Scenario), opts ...Option) {
 	t.Helper()

@@ -21,7 +21,7 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-// permission is a part of the table in docs/streams-operations.md. The resource is a topic unless it is one of the constants.
+// permission is a part of the table in docs/reference/permissions.md. The resource is a topic unless it is one of the constants.
 type permission struct {
 	resource  string
 	operation kadm.ACLOperation

@@ -6,7 +6,7 @@ import (
 )
 
 // The store in test/stored has objects and manifests, but too few for a page.
-// The bytes are those of release 9afeb794. Never change them: see docs/compatibility.md.
+// The bytes are those of release 9afeb794. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedManifestWithAPageIsRead(t *testing.T) {
 	released := map[string]string{
 		"m": `m{"pages":[{"key":"p","size":121,"count":1,"start":1,"end":2,"bytes":4,"maxTimestamp":5,"maxTime":5}]}` +

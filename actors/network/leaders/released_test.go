@@ -12,7 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedAnnouncementsKeepTheirBytes(t *testing.T) {
 	const released = `0101000000000000000000000000000002000000030000000400000005000200000004000000060700000000000000000000000000000000000000ffffffff000000080000`
 	want := []Announcement{
@@ -28,7 +28,7 @@ func TestReleasedAnnouncementsKeepTheirBytes(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedAnnouncementOnTheBusKeepsItsBytes(t *testing.T) {
 	const released = "000000010107000000000000000000000000000000000000020000000100000003000100000001"
 	id, want := msg.TopicPartition{Topic: msg.TopicID{7}, Partition: 2}, msg.Leadership{Leader: 1, Epoch: 3, InSync: []msg.NodeID{1}}

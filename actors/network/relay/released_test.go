@@ -7,7 +7,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedRelayedFrameKeepsItsBytes(t *testing.T) {
 	const released = "000000020000000301147061796c6f6164"
 	want := header{to: 2, from: 3, lane: peerlink.Bulk, kind: peerlink.Files}

@@ -25,12 +25,12 @@ func TestEveryKindOfBuildHasANumber(t *testing.T) {
 }
 
 func TestManualListsTheCurrentVersion(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/compatibility.md")
+	page, err := os.ReadFile("../../../docs/reference/releases.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	number, _, _ := strings.Cut(strings.TrimPrefix(current, "v"), "-")
 	if !strings.Contains(string(page), "\n| "+number+" |") {
-		t.Errorf("got no row for %s in docs/compatibility.md, want one in its table of releases", number)
+		t.Errorf("got no row for %s in docs/reference/releases.md, want one in its table of releases", number)
 	}
 }

@@ -1,4 +1,5 @@
-// Package delay delivers the records of staging topics to their targets when they are due (docs/delays.md). It is a client of the broker.
+// Package delay delivers the records of staging topics to their targets when they are due (docs/build/delays.md). It is a client of the
+// broker.
 //
 // The leader of each staging partition runs a scheduler. That reads the committed records into a schedule (package schedule), and
 // delivers them in rounds. A round is one transaction with the copies and with the cursor, which is a committed offset of the group

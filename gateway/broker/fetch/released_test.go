@@ -10,7 +10,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 )
 
-// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+// The bytes are those of release 5b429363. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedHeadsKeepTheirBytes(t *testing.T) {
 	client := &auth.Client{Principal: ann.Principal, Address: netip.MustParseAddr("10.0.0.1")}
 	request, response := encodeRequest(client, &exampleRequest), encodeResponse(&exampleResult)

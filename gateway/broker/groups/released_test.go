@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedTakeoverKeepsItsBytes(t *testing.T) {
 	const released = `{"group":"g","member":"m","node":2}`
 	want := takeover{Group: "g", Member: "m", Node: 2}

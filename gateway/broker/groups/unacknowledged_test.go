@@ -10,7 +10,7 @@ import (
 
 const (
 	window = 1000
-	exempt = 32 // docs/limits.md
+	exempt = 32 // docs/reference/limits.md
 )
 
 var memberA = model.Membership{Member: "a", Topics: []string{"t"}}

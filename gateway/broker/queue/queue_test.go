@@ -278,7 +278,7 @@ func TestLockKeepsItsRemainingTimeThroughAHandover(t *testing.T) {
 	}
 }
 
-// The bytes are those of release 9afeb794. Never change them: see docs/compatibility.md.
+// The bytes are those of release 9afeb794. Never change them: see docs/CONTRIBUTING.md.
 func TestStateKeepsItsBytes(t *testing.T) {
 	s := defaults
 	s.Ordered, s.DeadLetters, s.Backoff = true, true, time.Second

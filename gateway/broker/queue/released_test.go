@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The bytes are those of release 5b429363. Never change them: see docs/compatibility.md.
+// The bytes are those of release 5b429363. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedStateKeepsItsBytes(t *testing.T) {
 	const released = "010a" + "00010000" + "01020101" + "00010502" + "010102ac02"
 	want := []span{

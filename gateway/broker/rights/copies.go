@@ -12,7 +12,7 @@ import (
 )
 
 // Some configs have a node copy records from one topic to another. The permission to set configs must not be a way to read the first
-// topic, or to write to the second. docs/authorization.md lists all places where a node moves records.
+// topic, or to write to the second. docs/reference/permissions.md lists all places where a node moves records.
 
 // CheckConfig returns an error if a client that may set the configs of a resource, or create it, lacks a permission for one value.
 func CheckConfig(a *auth.Authority, c *auth.Client, image *metadata.Image, t msg.ResourceType, resource, key, value string) error {

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/queue"
 )
 
-// The bytes in this file are those of release 5b429363, unless a test names another. Never change them: see docs/compatibility.md.
+// The bytes in this file are those of release 5b429363, unless a test names another. Never change them: see docs/CONTRIBUTING.md.
 
 func TestReleasedRequestKeepsItsBytes(t *testing.T) {
 	const released = `{"group":"g","member":"m","worker":true,"principal":{"Type":"User","Name":"ann"},"cancel":1,` +

@@ -1,4 +1,4 @@
-// Package serde converts the keys and values of messages to and from Go types. The manual is docs/schemas.md.
+// Package serde converts the keys and values of messages to and from Go types. The manual is docs/build/schemas.md.
 //
 // A Serde[T] is a serializer and a deserializer for one type. This package has those without a schema: String, Bytes, Int64 and JSON.
 // Those that use a schema registry and Confluent's wire format are in packages of their own, so that a program compiles only the

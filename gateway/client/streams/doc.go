@@ -8,8 +8,8 @@
 //	err := streams.New(c, t, streams.Watermarks(5*time.Second)).Run(ctx)
 //
 // A Topology is built once, and can be run by any number of instances (App), or in a unit test (Driver). Steps that change a type are
-// functions, since methods can't have type parameters. Mistakes in a topology are returned by App.Run and NewDriver. docs/streams.md is
-// the manual.
+// functions, since methods can't have type parameters. Mistakes in a topology are returned by App.Run and NewDriver. docs/build/streams.md
+// is the manual.
 //
 // # Implementation
 //
@@ -27,7 +27,8 @@
 // the instance drops its buffers, joins again, and reads the rest of the changelog (restore.go), which also settles an unknown outcome.
 //
 // A changelog is not a fixed history. Compaction may remove tombstones that a Store has not seen, so an old one is discarded, as is one
-// whose topic was created again or truncated. Transactions of an earlier owner are waited out before a task runs.
+// whose topic was created again or truncated. Transactions of an earlier owner are waited out before a task runs: it waits until the
+// group's offsets are stable, and then reads its changelogs to the high watermark.
 // Records in a repartition topic exist nowhere else, so no task runs if a change would leave them behind (repartition.go).
 // Nor does one whose stored keys would not be found again (keys.go).
 //

@@ -1,5 +1,5 @@
 // Package registry is the schema registry: the HTTP API that Confluent's registry made the convention, so that existing
-// serializers work with the URL of any node. docs/schemas.md is its manual.
+// serializers work with the URL of any node. docs/build/schemas.md is its manual.
 //
 // The state of a registry is a fold over the topic _schemas. Each node that is asked keeps it in memory, brings it up to date
 // before it answers, and changes it only by writing to the topic. The package must not fetch anything that a schema refers to,

@@ -1,5 +1,5 @@
 // Package rest serves records over HTTP: the routes and content types of the REST Proxy v2, so that its clients work with the URL
-// of any node. docs/rest-api.md is the manual, and lists the permissions of each route.
+// of any node. docs/reference/rest-api.md is the manual, and lists the permissions of each route.
 //
 // A client has the rights and quotas that it has in the other protocols. Errors are JSON with a code and a sentence. The package
 // must not decide anything about topics, partitions or groups: it passes requests on (gateway/broker). Bodies and records count in the

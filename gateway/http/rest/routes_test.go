@@ -13,8 +13,8 @@ func TestDocumentationListsTheRightsOfEveryRoute(t *testing.T) {
 	for _, r := range (&API{}).table() {
 		fmt.Fprintf(&table, "| `%s` | %s |\n", r.pattern, r.rights)
 	}
-	if !strings.Contains(manual.Read(t, "docs/rest-api.md").Text, "| --- | --- |\n"+table.String()+"\n") {
-		t.Errorf("the table in docs/rest-api.md is not that of the routes; replace it with\n%s", table.String())
+	if !strings.Contains(manual.Read(t, "docs/reference/rest-api.md").Text, "| --- | --- |\n"+table.String()+"\n") {
+		t.Errorf("the table in docs/reference/rest-api.md is not that of the routes; replace it with\n%s", table.String())
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package link runs the cluster links of a node, and manages them for operators (docs/links.md). A link is a record of the target's
+// Package link runs the cluster links of a node, and manages them for operators (docs/recover/links.md). A link is a record of the target's
 // metadata. Each node runs an importer (gateway/mirror/importer) for the partitions that it leads, and writes through its own Kafka server,
 // without a socket. The node that leads the metadata log coordinates. A change of the record restarts the importers, which need only the
 // logs.

@@ -27,7 +27,7 @@ var (
 	transaction = Right{msg.WriteOperation, msg.TransactionalIDACLResource}
 )
 
-// Requests returns all that clients can do. The table in docs/nats-api.md is made from it. It decides
+// Requests returns all that clients can do. The table in docs/reference/nats-api.md is made from it. It decides
 // nothing: the rules are in gateway/broker/rights, and a test of cmd/node holds that a node needs exactly these rights.
 func Requests() []Request {
 	const inTransactions = "in a transaction also Write on transactional id"

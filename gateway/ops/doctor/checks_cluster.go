@@ -46,7 +46,7 @@ func (all *findings) checkNodes(e *Examination) {
 		}
 		if len(n.OpenListeners) > 0 {
 			all.add(Problem, "listeners", "open without authentication: "+strings.Join(n.OpenListeners, ", "),
-				"enforce ACLs, and use --tls with --peer-tls require; see docs/securing.md", n.ID)
+				"enforce ACLs, and use --tls with --peer-tls require; see docs/secure/securing.md", n.ID)
 		}
 		for _, dir := range n.OfflineDirectories {
 			all.add(Problem, "disks", dir+" is offline", "repair or replace the disk, and restart the node", n.ID)
@@ -70,7 +70,7 @@ func (all *findings) checkRacks(c *overview.Cluster) {
 	}
 	remedy := "run `troupe cluster balance`, and give these topics three replicas"
 	if len(racks) < safeReplicas {
-		remedy = "spread the nodes over three zones; see docs/regions.md"
+		remedy = "spread the nodes over three zones; see docs/deploy/regions.md"
 	}
 	if len(racks) == 1 && !racks[""] {
 		all.add(Warning, "racks", "all nodes are in one rack", remedy)
@@ -109,7 +109,7 @@ func (all *findings) checkReplication(e *Examination) {
 			all.add(severity, "replication", text+listed(topics), remedy)
 		}
 	}
-	add(Problem, "partitions without a leader in ", leaderless, "start the nodes with their replicas; see docs/failures.md")
+	add(Problem, "partitions without a leader in ", leaderless, "start the nodes with their replicas; see docs/recover/failures.md")
 	add(Warning, "replicas out of sync in ", behind, "`troupe partition describe TOPIC` shows their lag and its cause")
 	add(Problem, "a replication factor below 3 in ", few, "name three nodes in `troupe cluster move TOPIC:PARTITION --to`")
 	add(Warning, "acks=all fails while any replica is down in ", strict, "run `troupe topic alter TOPIC --set min.insync.replicas=2`")

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 )
 
-// These are from docs/production.md and the alert rules.
+// These are from docs/deploy/production.md and the alert rules.
 const (
 	clockTolerance    = time.Second
 	renewalPeriod     = 14 * 24 * time.Hour
@@ -22,7 +22,7 @@ const (
 
 func (all *findings) checkSecurity(n *node) {
 	if auth.ModeIn(n.configs) != auth.On {
-		all.add(Warning, "security", "ACLs are not enforced", "follow docs/securing.md up to `troupe acl mode on`", n.id)
+		all.add(Warning, "security", "ACLs are not enforced", "follow docs/secure/securing.md up to `troupe acl mode on`", n.id)
 	} else if n.configs["authorizer.max.staleness.ms"] == "0" {
 		all.add(Warning, "security", "a node that is cut off keeps granting withdrawn access", "set authorizer.max.staleness.ms", n.id)
 	}
@@ -42,13 +42,14 @@ func (all *findings) checkSecurity(n *node) {
 	}
 	for entry := range strings.SplitSeq(n.configs["listener.security.protocol.map"], ",") {
 		if name, protocol, ok := strings.Cut(entry, ":"); ok && !auth.Protocol(protocol).TLS() {
-			all.add(Warning, "listeners", "the Kafka listener "+name+" has no TLS", "use SSL or SASL_SSL; see docs/tls.md", n.id)
+			all.add(Warning, "listeners", "the Kafka listener "+name+" has no TLS",
+				"use SSL or SASL_SSL; see docs/secure/securing.md", n.id)
 		}
 	}
 }
 
 func (all *findings) checkCertificate(n *node, now time.Time) {
-	const remedy = "replace the files of --tls, which needs no restart; see docs/tls.md"
+	const remedy = "replace the files of --tls, which needs no restart; see docs/secure/securing.md"
 	switch end := n.report.CertificateExpires.UTC(); {
 	case end.IsZero():
 		all.add(Warning, "certificates", "there is no certificate", "create one with `troupe cert`, and give it with --tls", n.id)
@@ -113,7 +114,7 @@ func (all *findings) checkDisks(n *node) {
 		all.add(Problem, "disks", "a disk is slow or hangs", "check the device", n.id)
 	}
 	if r.Corrupt {
-		all.add(Problem, "disks", "a corrupt log is not repaired", "run `troupe log verify` there; see docs/corruption.md", n.id)
+		all.add(Problem, "disks", "a corrupt log is not repaired", "run `troupe log verify` there; see docs/recover/corruption.md", n.id)
 	}
 	if r.ObjectStoreFailing {
 		all.add(Problem, "disks", "the object store is missing or fails", "run `troupe storage check` with the node's --object-store", n.id)

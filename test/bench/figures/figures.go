@@ -34,7 +34,7 @@ func (o *Options) Flags(rounds int, limit time.Duration) {
 	flag.Float64Var(&o.Scale, "scale", 1, "multiplies how much is done: records, members, seconds")
 	flag.StringVar(&o.Only, "only", "", "only works whose name contains this, or one of several texts with | between them")
 	flag.DurationVar(&o.Limit, "limit", limit, "give up after this long")
-	flag.StringVar(&o.page, "write", "", "replace the measured tables in this page, such as docs/benchmarks.md")
+	flag.StringVar(&o.page, "write", "", "replace the measured tables in this page, such as docs/reference/benchmarks.md")
 	o.reported = new([]section)
 }
 

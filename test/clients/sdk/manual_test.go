@@ -19,7 +19,7 @@ import (
 func TestExampleInManualWorksOverNATS(t *testing.T) {
 	t.Parallel()
 	const address = "kafka://localhost:9092"
-	program := manual.Read(t, "docs/clients.md").Section(t, "go", "go")[0].Text
+	program := manual.Read(t, "docs/build/clients.md").Section(t, "go", "go")[0].Text
 	if !strings.Contains(program, address) {
 		t.Fatalf("got a program that connects elsewhere, want %s:\n%s", address, program)
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 func TestManualsExampleRuns(t *testing.T) {
-	page := manual.Read(t, "docs/schemas.md")
+	page := manual.Read(t, "docs/build/schemas.md")
 	example := page.Section(t, "go-serializers", "go")[0]
 	if source := strings.ReplaceAll(string(must(os.ReadFile("manual_test.go"))), "\n\t", "\n"); !strings.Contains(source, example.Text) {
 		t.Errorf("%s: the example differs from publishAndRead", example)

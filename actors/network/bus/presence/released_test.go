@@ -8,7 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// The bytes are those of release 28375a93. Never change them: see docs/compatibility.md.
+// The bytes are those of release 28375a93. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedBeatKeepsItsBytes(t *testing.T) {
 	const released = "000000020000012c"
 	want := []msg.NodeID{2, 300}

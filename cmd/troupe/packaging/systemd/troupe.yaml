@@ -8,6 +8,8 @@ data: /var/lib/troupe
 # seeds: [a:9093, b:9093, c:9093]
 # kafka: 0.0.0.0:9092
 # kafka-advertise: a:9092
+# nats: 0.0.0.0:4222
+# http: 0.0.0.0:8080
 # peer: 0.0.0.0:9093
 # peer-advertise: a:9093
 # nats-routes: 0.0.0.0:6222

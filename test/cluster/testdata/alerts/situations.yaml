@@ -106,6 +106,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, directory: /data}
             exp_annotations:
-              runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-full-disk
+              runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-full-disk
               summary: 5% of the disk of /data on a are free
               description: Once it is full, producers are rejected. Shorten the retention of large topics, or enlarge the disk.

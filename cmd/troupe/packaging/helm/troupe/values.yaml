@@ -19,12 +19,12 @@ config: {}
 env: {}
 
 storage:
-  # docs/kubernetes.md describes how to enlarge it later.
+  # docs/deploy/kubernetes.md describes how to enlarge it later.
   size: 20Gi
   # The cluster's default class if empty
   className: ""
 
-# Tiered storage: docs/tiered-storage.md
+# Tiered storage: docs/deploy/tiered-storage.md
 objectStore:
   # Such as s3://BUCKET/PREFIX?region=eu-west-1. With &credentials=role, the nodes use the role of serviceAccountName.
   url: ""
@@ -46,7 +46,7 @@ resources:
 rackLabel: topology.kubernetes.io/zone
 
 tls:
-  # A secret with the certificate of all nodes. `troupe cert` makes the files, and docs/kubernetes.md has the commands.
+  # A secret with the certificate of all nodes. `troupe cert` makes the files, and docs/deploy/kubernetes.md has the commands.
   secret: ""
   # The names of the files in the secret
   files:

@@ -9,7 +9,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#all-nodes-are-down
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#all-nodes-are-down
           summary: "No node of {{ $labels.job }} responds"
           description: All nodes are down, or Prometheus can't scrape them. No other alert about this cluster works meanwhile.
       - alert: TroupeNodeDown
@@ -17,7 +17,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-lost-node
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-lost-node
           summary: "{{ $labels.instance }} does not respond"
           description: Its process has exited or hangs, or Prometheus can't scrape it. The end of its log has the reason for an exit.
       - alert: TroupeNodeNotStarting
@@ -25,14 +25,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-node-does-not-start-or-keeps-exiting
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-node-does-not-start-or-keeps-exiting
           summary: "{{ $labels.instance }} runs, but has not finished its start"
           description: Its `/readyz` names what it waits for.
       - alert: TroupeNodeRestartsOften
         expr: changes(process_start_time_seconds[15m]) > 4 and last_over_time(troupe_node_start_seconds[15m])
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-node-does-not-start-or-keeps-exiting
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-node-does-not-start-or-keeps-exiting
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes"
           description: Exit code 3 means a failed disk, and 137 usually too little memory.
       # A node that is cut off sees no leaders. Its count is used only if no node is in touch with a controller.
@@ -43,7 +43,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-partition-has-lost-its-quorum
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-partition-has-lost-its-quorum
           summary: "{{ $value }} partitions have no leader, and nobody can use them"
           description: Most of their replicas are on nodes that are down or cut off. `troupe cluster status` names these.
       - alert: TroupePartitionsRefuseWrites
@@ -51,7 +51,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#replicas-are-out-of-sync
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#replicas-are-out-of-sync
           summary: "{{ $value }} partitions on {{ $labels.instance }} reject acks=all"
           description: The ISR is smaller than min.insync.replicas. `troupe partition describe` shows why.
       - alert: TroupePartitionsFailed
@@ -59,14 +59,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#corruption
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#corruption
           summary: "{{ $value }} partitions on {{ $labels.instance }} can't be served"
           description: Their logs are probably corrupt. `/readyz` of the node names one, with the error.
       - alert: TroupeAssertionFailed
         expr: troupe_actors_assertions_failed_total > 0
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-failed-assertion
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-failed-assertion
           summary: "A bug has stopped {{ $value }} actors on {{ $labels.instance }}"
           description: Save the node's log lines with "assertion failed" for a bug report, and restart the node.
       - alert: TroupeNoController
@@ -74,14 +74,14 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#the-metadata-has-lost-its-quorum
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#the-metadata-has-lost-its-quorum
           summary: "{{ $value }} nodes are the active controller, instead of one"
           description: Without one, topics can't be changed, and no node can start. Most voters of the metadata log are down or cut off.
       - alert: TroupeDiskFailed
         expr: troupe_directory_online == 0
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-failed-disk
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-failed-disk
           summary: "The data directory {{ $labels.directory }} of {{ $labels.instance }} has failed"
           description: Its replicas are offline until the disk is repaired or replaced, and the node is restarted.
       - alert: TroupeNodeSick
@@ -89,7 +89,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-sick-node
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-sick-node
           summary: "{{ $labels.instance }} is sick: {{ $labels.cause }}"
           description: Healthy replicas lead its partitions. Synchronize its clock, free disk space or check the disk. It recovers by itself.
       - alert: TroupeClockUnconfirmed
@@ -97,7 +97,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-wrong-clock
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-wrong-clock
           summary: "{{ $labels.instance }} finds no majority of nodes that agrees on the time"
           description: Retention by age and delayed delivery are suspended. Synchronize the clocks, or start the nodes that are down.
       - alert: TroupeLogCorrupt
@@ -105,14 +105,14 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#corruption
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#corruption
           summary: "{{ $labels.instance }} has {{ $value }} corrupt logs that are not repaired"
           description: Start the nodes with their other replicas. `troupe log verify` names the partitions.
       - alert: TroupeLogRepaired
         expr: increase(troupe_partitions_repairs_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/corruption.md#repair
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/corruption.md#repair
           summary: "{{ $labels.instance }} had a corrupt log"
           description: The log is intact again. Check the node's disks and memory.
       - alert: TroupeDiskAlmostFull
@@ -120,7 +120,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-full-disk
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-full-disk
           summary: "{{ $value | humanizePercentage }} of the disk of {{ $labels.directory }} on {{ $labels.instance }} are free"
           description: Once it is full, producers are rejected. Shorten the retention of large topics, or enlarge the disk.
       - alert: TroupeDiskFullInADay
@@ -128,7 +128,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-full-disk
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-full-disk
           summary: "The disk of {{ $labels.directory }} on {{ $labels.instance }} will be full within a day"
           description: Shorten the retention of large topics, enlarge the disk, or add a node.
       - alert: TroupeKeyIndexAlmostFull
@@ -136,7 +136,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/conditional-writes.md#the-key-index
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/build/conditional-writes.md#the-key-index
           summary: "The key indexes on {{ $labels.instance }} have {{ $value | humanizePercentage }} of the keys that they may have"
           description: At the limit, new keys are rejected. Add a node, or raise conditional.writes.max.keys.per.node and --memory.
       - alert: TroupeNodesFenced
@@ -144,7 +144,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-lost-node
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-lost-node
           summary: "{{ $value }} nodes have stopped, or are unreachable"
           description: The others do their work. Start them again before another one fails.
       - alert: TroupeReplicasOutOfSync
@@ -152,7 +152,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#replicas-are-out-of-sync
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#replicas-are-out-of-sync
           summary: "{{ $value }} partitions led by {{ $labels.instance }} have replicas that are not in sync"
           description: A node is down or can't keep up. `troupe partition describe` shows the lag of each replica, and its cause.
       - alert: TroupeLinkDown
@@ -160,7 +160,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#network-partitions
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#network-partitions
           summary: "{{ $labels.instance }} has no connection to node {{ $labels.peer }}"
           description: If that node runs, the network between the two is broken, and a third node relays their data.
       - alert: TroupeSlowDisk
@@ -168,14 +168,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/failures.md#a-slow-or-hung-disk
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-slow-or-hung-disk
           summary: "A sync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}"
           description: Producers with acks=all wait for the disks of a majority.
       - alert: TroupeCertificateExpires
         expr: troupe_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tls.md#renew-a-certificate
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/secure/securing.md#renew-a-certificate
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: Replace the files. The node uses them without a restart.
       - alert: TroupeMemoryShort
@@ -183,7 +183,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/production.md#memory
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/deploy/production.md#memory
           summary: "{{ $labels.instance }} has too little memory"
           description: Garbage collection takes much of the processor's time. Raise the memory limit.
       - alert: TroupeTransactionsNotEnding
@@ -191,28 +191,28 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/consumer-lag.md#transactions-that-block-consumers
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/troubleshooting.md#transactions-that-block-consumers
           summary: "{{ $value }} partitions have not confirmed the end of a transaction"
           description: Consumers with read_committed wait there. The partitions have no leader, or their nodes are cut off.
       - alert: TroupeQueueDropsRecords
         expr: increase(troupe_share_dropped_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queues.md#dead-letters
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/build/queues.md#dead-letters
           summary: "Share groups on {{ $labels.instance }} have dropped {{ $value | humanize }} records"
           description: They were rejected or failed too often, without a dead-letter topic. `troupe group describe` shows the count of a group.
       - alert: TroupeQueueRecordsExpireSoon
         expr: troupe_share_expiring_records > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queue-backlogs.md#deleted-jobs
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/queues.md#deleted-jobs
           summary: "Retention is about to delete {{ $value | humanize }} records that share groups have not finished"
           description: Raise the retention of their topics, or add workers. `troupe group why` shows the records of a group.
       - alert: TroupeQueueLosesRecords
         expr: increase(troupe_share_lost_total[15m]) > 0
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queue-backlogs.md#deleted-jobs
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/queues.md#deleted-jobs
           summary: "{{ $value | humanize }} records were deleted before share groups had finished them"
           description: Retention or DeleteRecords has removed them. `troupe group describe` shows the count of a group.
       - alert: TroupeDeadLettersNotWritten
@@ -220,14 +220,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/queues.md#dead-letters
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/build/queues.md#dead-letters
           summary: "{{ $labels.instance }} can't write the dead letters of a share group"
           description: Their records stay unfinished. The node's log names the group, and `troupe group why` the cause.
       - alert: TroupeCompactionFails
         expr: increase(troupe_cleaner_failures_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/topics.md#what-compaction-costs
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/build/topics.md#what-compaction-costs
           summary: "Compaction has failed on {{ $labels.instance }}"
           description: The logs are kept, and grow. The node's log has the reason.
       - alert: TroupeTooManyConnections
@@ -235,7 +235,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/storage.md#open-files
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/deploy/production.md#open-files
           summary: "{{ $labels.instance }} rejects Kafka clients, as too many are connected"
           description: The limit follows from the files that the process may open, and from max.connections.
       - alert: TroupeClusterLinkBehind
@@ -245,7 +245,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/links.md#monitoring
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/links.md#monitoring
           summary: "The cluster link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source"
           description: A failover would lose the records of that time. `troupe link status` shows the lag of each topic.
       - alert: TroupeClusterLinkTopicsFailed
@@ -253,7 +253,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/links.md#when-a-topic-fails
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/links.md#when-a-topic-fails
           summary: "The cluster link {{ $labels.link }} has stopped copying {{ $value }} topics"
           description: They stay behind until you act, and so may the offsets of all groups. `troupe link status` shows the reasons.
       - alert: TroupeClusterLinkProblems
@@ -261,14 +261,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/links.md#monitoring
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/links.md#monitoring
           summary: "The cluster link {{ $labels.link }} has problems that keep it from advancing"
           description: The source may be unreachable, or the link's user may lack a permission. `troupe link status` names the problems.
       - alert: TroupeClusterLinkSourceWritten
         expr: count by (job, namespace, link) (max by (job, namespace, link, topic) (troupe_cluster_link_source_written) == 1)
         labels: {severity: critical}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/link-runbook.md#clients-that-were-not-moved
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/link-runbook.md#clients-that-were-not-moved
           summary: "The source of the cluster link {{ $labels.link }} takes writes in {{ $value }} topics that have failed over"
           description: The two clusters diverge. Stop the producers in the source, and run `troupe link failback`.
       - alert: TroupeClusterLinkPaused
@@ -276,7 +276,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/link-runbook.md#switchover
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/link-runbook.md#switchover
           summary: "The cluster link {{ $labels.link }} has been paused for over an hour"
           description: A failover would lose all records since then. Run `troupe link resume`, or finish an interrupted switchover.
       - alert: TroupeDelayedRecordsOverdue
@@ -287,7 +287,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/delays.md#operate-it
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/build/delays.md#operate-it
           summary: "The records of the staging topic {{ $labels.topic }} are not delivered on time"
           description: None is lost. The log of the partition's leader has the cause, and `troupe topic delayed` lists the records.
   - name: troupe-tiered
@@ -302,7 +302,7 @@ groups:
         annotations:
           summary: "Requests of {{ $labels.instance }} to the object store fail"
           description: Its disk grows, and readers of old records wait. Run `troupe storage check` on its machine.
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-storage.md#the-store-is-failing
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/deploy/tiered-storage.md#the-store-is-failing
       - alert: TroupeUploadsOverdue
         expr: max by (job, namespace, instance) (troupe_tiered_upload_overdue_seconds) > 900
         for: 5m
@@ -310,14 +310,14 @@ groups:
         annotations:
           summary: "Uploads of {{ $labels.instance }} are more than 15 minutes late"
           description: The object store is failing or too slow. Writes are rejected once the disk is full.
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-storage.md#the-store-is-failing
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/deploy/tiered-storage.md#the-store-is-failing
       - alert: TroupeObjectCorrupt
         expr: sum by (job, namespace, instance) (increase(troupe_tiered_corrupt_reads_total[30m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has found an object corrupt or missing"
           description: Consumers can't read past it. The node's log has its key.
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-storage.md#an-object-is-corrupt-or-missing
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/deploy/tiered-storage.md#an-object-is-corrupt-or-missing
       - alert: TroupeObjectDeletionStopped
         expr: >-
           max by (job, namespace) (troupe_tiered_gc_suspended) == 1
@@ -327,4 +327,4 @@ groups:
         annotations:
           summary: Expired objects are not deleted
           description: Another cluster claims the store, a node was rolled back, or the collector fails. The controller's log says which.
-          runbook_url: https://github.com/troupe/troupe/blob/main/docs/tiered-deletion.md#resume-deletion
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/deploy/tiered-storage.md#resume-deletion
