@@ -17,7 +17,7 @@
 // With -security it measures what TLS, SASL and ACLs cost instead (security.go).
 // With -cold it measures starts with 10 GiB of data, and consumers that read data which is not in the page cache (cold.go).
 // With -partitions it measures latency and throughput with up to 1,000 partitions, with and without syncs, also beside an earlier
-// release (matrix.go). -only selects among stream, latency, three and ProducerPerformance.
+// release (matrix.go). -only selects among stream, shapes, latency, three and ProducerPerformance; -defaults sets no topic configs.
 // With -write docs/reference/benchmarks.md, -partitions and -security replace their tables there.
 //
 // Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
@@ -45,6 +45,7 @@ func main() {
 	byPartitions := flag.Bool("partitions", false, "measure latency and throughput with few and many partitions")
 	var m matrix
 	flag.StringVar(&m.release, "release", "", "with -partitions: the binary of an earlier release, as one more contender")
+	flag.BoolVar(&m.defaultsOnly, "defaults", false, "with -partitions: compare only the brokers' default configs, in half the time")
 	flag.DurationVar(&m.kafkaWarmUp, "warm-up", time.Minute, "with -partitions: for how long Kafka gets the loads before they count")
 	o.Main("bench", func(ctx context.Context, dir string) error {
 		switch {

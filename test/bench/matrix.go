@@ -19,6 +19,7 @@ type matrix struct {
 	figures.Options
 	troupe, release string // binaries
 	kafka           bool
+	defaultsOnly    bool // leaves out the variants with topic configs
 	kafkaWarmUp     time.Duration
 
 	topics   int // created so far
@@ -68,10 +69,11 @@ func (m *matrix) run(ctx context.Context, dir string) (err error) {
 		streamRow(stream, brief, 1, 16, 1), streamRow(stream, brief, 6, 16, 1), streamRow(stream, brief, 6, 16, 4),
 		streamRow(stream, headline, 96, 1, 4), streamRow(stream, headline, 96, 16, 1), streamRow(stream, headline, 6, 512, 1),
 		producerPerformanceRow(table("ProducerPerformance", "thousand records/s")))
+	one = append(one, m.selected(shapeRows(table("shapes", "MiB/s produced, before compression"))...)...)
 	three := m.selected(latencyRow(latency3, 1000, 4), latencyRow(latency3, 20_000, 100), latencyRow(latency3, 5000, 1000),
 		streamRow(stream3, brief, 96, 1, 4), streamRow(stream3, brief, 6, 16, 4), streamRow(stream3, brief, 6, 512, 1))
 	if len(one)+len(three) == 0 {
-		return fmt.Errorf("-only %q selects nothing: try latency, stream, three or ProducerPerformance", m.Only)
+		return fmt.Errorf("-only %q selects nothing: try latency, stream, shapes, three or ProducerPerformance", m.Only)
 	}
 	if m.troupe, err = trio.Build(ctx, dir); err != nil {
 		return err
@@ -111,7 +113,7 @@ func (m *matrix) measure(ctx context.Context, dir string, nodes int, rows []row)
 		results, span := map[string]result{}, time.Duration(m.Scale*float64(r.span))
 		for _, v := range inTurns(variants, round) {
 			at := slices.IndexFunc(contenders, func(c *contender) bool { return c.name == v.contender })
-			if at < 0 || nodes > 1 && v.configs != nil {
+			if at < 0 || (nodes > 1 || m.defaultsOnly) && v.configs != nil {
 				continue
 			}
 			if res, err := m.turn(ctx, contenders[at], v, r, span); err == nil {

@@ -36,6 +36,13 @@ func (b Batch) PutMaxTimestamp(ts int64) {
 	}
 }
 
+// ShiftTimestamps adds ms to the timestamp of every record, and updates the CRC. The records themselves hold only deltas.
+func (b Batch) ShiftTimestamps(ms int64) {
+	b.putInt64(baseTimestampAt, b.BaseTimestamp()+ms)
+	b.putInt64(maxTimestampAt, b.MaxTimestamp()+ms)
+	b.putCRC()
+}
+
 // StampProducer sets an idempotent producer, and updates the CRC.
 func (b Batch) StampProducer(id int64, epoch int16, baseSequence int32) {
 	b.putInt64(producerIDAt, id)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"slices"
@@ -26,6 +27,8 @@ type Throughput struct {
 	BatchSize int
 	// Producers is the number of producers for each leader.
 	Producers int
+	// Compression is the codec of the batches. With one, the values are JSON text, and BatchSize counts uncompressed bytes.
+	Compression record.Compression
 }
 
 // ThroughputResult is the outcome of a Throughput.
@@ -58,6 +61,9 @@ type stream struct {
 // Run measures. The result is nil if the measured time has not begun. Otherwise there is one also with an error.
 func (t Throughput) Run(ctx context.Context) (*ThroughputResult, error) {
 	s := &stream{Throughput: t, records: fullBatch(t.RecordSize, t.BatchSize), ready: make(chan struct{})}
+	if t.Compression != record.None {
+		makeCompressible(s.records)
+	}
 	if err := s.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -111,6 +117,19 @@ func fullBatch(size, limit int) []record.Record {
 		}
 	}
 	return records[:low]
+}
+
+// makeCompressible replaces the values by JSON text of the same length, since a codec would only copy noise.
+func makeCompressible(records []record.Record) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for i, r := range records {
+		var text []byte
+		for len(text) < len(r.Value) {
+			text = fmt.Appendf(text, `{"event":"page_view","visitor":"%08x","path":"/products/%d","duration_ms":%d}`,
+				random.Uint32(), random.IntN(10_000), random.IntN(3000))
+		}
+		records[i].Value = text[:len(r.Value)]
+	}
 }
 
 func (s *stream) prepare(ctx context.Context) error {

@@ -28,15 +28,17 @@ type repeater struct {
 	id       int64 // -1 if the producer is not idempotent
 	epoch    int16
 	sequence int32
-	records  []record.Record
 	request  []byte
 	batches  []record.Batch // within the request
 	built    time.Time      // the timestamp of the records
 }
 
 func (s *stream) newRepeater(c *Conn, partitions []int32) (*repeater, error) {
-	p := &repeater{id: -1, records: s.records, built: time.Now()}
-	batch := record.Build(s.records, p.built)
+	p := &repeater{id: -1, built: time.Now()}
+	batch, err := record.Build(s.records, p.built).Recompress(s.Compression, -1)
+	if err != nil {
+		return nil, fmt.Errorf("compressing a batch with %s: %w", s.Compression, err)
+	}
 	req := ProduceRequest(s.Topic, batch, partitions...)
 	if s.LeaderAck {
 		req.Acks = 1
@@ -63,8 +65,8 @@ func (s *stream) newRepeater(c *Conn, partitions []int32) (*repeater, error) {
 func (p *repeater) next(now time.Time) []byte {
 	first := p.batches[0]
 	if now.Sub(p.built) > time.Second { // retention goes by the timestamps
+		first.ShiftTimestamps(now.UnixMilli() - p.built.UnixMilli())
 		p.built = now
-		copy(first, record.Build(p.records, now)[:record.HeaderSize])
 	}
 	if p.id >= 0 {
 		first.StampProducer(p.id, p.epoch, p.sequence)

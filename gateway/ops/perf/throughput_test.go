@@ -46,8 +46,12 @@ func TestBatchesAreAsFullAsTheLimitAllows(t *testing.T) {
 
 func TestLongRunsWrapSequencesAndRenewTimestamps(t *testing.T) {
 	records, begun := fullBatch(100, 1200), time.Now()
-	built := record.Build(records, begun)
-	p := repeater{id: 1, sequence: math.MaxInt32 - 3, records: records, built: begun, batches: []record.Batch{built, slices.Clone(built)}}
+	makeCompressible(records)
+	built, err := record.Build(records, begun).Recompress(record.Gzip, -1)
+	if err != nil || len(built) > 600 {
+		t.Fatalf("compressing 1,200 bytes: got %d bytes and %v, want at most 600", len(built), err)
+	}
+	p := repeater{id: 1, sequence: math.MaxInt32 - 3, built: begun, batches: []record.Batch{built, slices.Clone(built)}}
 	p.next(begun)
 	later := begun.Add(time.Hour)
 	p.next(later)
