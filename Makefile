@@ -3,7 +3,9 @@
 GO ?= go
 # TESTFLAGS are passed to `go test`, as in `make test-long TESTFLAGS=-v`.
 GO_TEST = $(GO) test $(TESTFLAGS)
-# Long tests mostly wait, so more packages run at the same time than two processors would allow. `make lint` runs vet.
+# Tests often wait, so more packages run at the same time than there are processors. `make lint` runs vet.
+# The compiler and the linker are faster with more memory. No flag changes their output, so `go run` shares the build cache.
+QUICK_FLAGS = -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -timeout 25m -vet=off -toolexec='env GOGC=400'
 LONG_FLAGS = -p 3 -timeout 25m -vet=off
 # By default the race detector maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
 RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 $(GORACE)" $(GO_TEST) $(LONG_FLAGS) -race
@@ -13,8 +15,12 @@ SIMULATED = ./test/sim ./test/streams ./test/queues ./test/delays ./test/conditi
 
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -f '$(1)' ./...))
 TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}})
-# Packages with long tests. Each imports test/long.
-LONG = $(sort $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
+# `make test` leaves these to `make test-long`: the end-to-end suites of single features, most of which link a node of their own, and the
+# only package that needs Pebble.
+DEFERRED = $(filter-out $(CORE_SUITES),$(filter ./test/%,$(TESTED))) ./cmd/demo ./gateway/client/streams/disk
+CORE_SUITES = ./test/sim ./test/clients/sdk ./test/cluster ./test/crash/loss ./test/conformance ./test/stored ./test/lint
+# The packages of `make test-long`. Each one with long tests imports test/long.
+LONG = $(sort $(DEFERRED) $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
 # In alphabetical order these would start last, and run alone for minutes.
 FIRST = ./test/upgrade ./test/sim/mutants ./wal
 # Packages whose long tests run under the race detector, and only there. The slowest start first.
@@ -49,8 +55,8 @@ build: ## the binary, ./troupe
 release: ## archives, Debian packages, container images and the Helm chart, with checksums, in ./dist; SIGN_KEY=FILE signs them with an SSH key
 	$(GO) run ./cmd/troupe/packaging $(if $(SIGN_KEY),-sign-key "$(SIGN_KEY)")
 
-test: ## the default set of tests
-	$(GO_TEST) ./...
+test: ## the default set: unit tests, real clusters, the SDK and the simulator
+	@$(GO_TEST) $(QUICK_FLAGS) $(filter-out $(DEFERRED),$(TESTED))
 
 test-long: ## the long tests, then `make race`; those that lack Java, Python, Node, Chromium, kcat or root are skipped
 	TROUPE_LONG=1 $(GO_TEST) $(LONG_FLAGS) $(FIRST) $(filter-out $(FIRST) $(RACE_LONG) $(SIMULATED),$(LONG))

@@ -1,4 +1,4 @@
-// Package long is the switch between the two sets of tests. `go test ./...` runs the default set, which needs only Go.
+// Package long is the switch between the two sets of tests. `make test` runs the default set, which needs only Go.
 // With TROUPE_LONG=1, which `make test-long` sets, the long tests run too: those that take long, and those that need
 // another program or root. A long test that lacks what it needs is skipped, or fails if TROUPE_REQUIRE_TOOLS is set, as
 // it is in CI.

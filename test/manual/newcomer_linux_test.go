@@ -20,8 +20,8 @@ import (
 // originVariable has the path of the git repository in the process that follows the pages.
 const originVariable = "MANUAL_TEST_ORIGIN"
 
-// notFollowed is the only example that is not run: it would run this test.
-const notFollowed = "go test ./...\n"
+// notFollowed is the only example that is not run: CI runs it as a step of its own.
+const notFollowed = "make test\n"
 
 // TestREADMEAndTutorialWorkAsWritten types the examples of both pages into shells, and compares the output. It does so in a fresh
 // clone, and in a copy of this process that has its own network, mounts and process ids. So the default ports are free, nothing is
