@@ -3,7 +3,9 @@ package node
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"runtime/pprof"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/common/expfmt"
@@ -24,6 +26,7 @@ func (n *Node) doctorReport(withFiles bool) []byte {
 		Machine: doctor.ThisMachine(), Version: n.o.Version, LogLevel: max(n.log.GetLevel(), zerolog.GlobalLevel()).String(),
 		Memory: n.o.Memory, ActivePartitions: len(n.actors.host.InUse()), ClockAhead: n.monitor.ClockAhead(), Seeds: n.o.Seeds,
 		Topics: n.Image().TopicCount(), ObjectStoreFailing: n.tieredStats().failing, OtherPasswords: n.usersWithOtherPasswords(),
+		StaticUsers: slices.Sorted(maps.Keys(n.authority.StaticPasswords())),
 	}
 	if n.o.TLS != nil {
 		r.CertificateExpires = n.o.TLS.Expires()

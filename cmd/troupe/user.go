@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/ops/doctor"
 	"github.com/troupe/troupe/gateway/ops/scram"
 )
 
@@ -94,7 +98,8 @@ func (s shell) userChange(use, short, done string, exists bool) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Args: arguments(cobra.ExactArgs(1))}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		name := args[0]
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
@@ -111,10 +116,12 @@ func (s shell) userChange(use, short, done string, exists bool) *cobra.Command {
 		if err != nil {
 			return misuse{err}
 		}
+		static := findStaticUser(c.Context(), cl, name)
 		if err := scram.SetPassword(c.Context(), admin, name, password); err != nil {
 			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), done, printable(name, ""))
+		printWarnings(c.ErrOrStderr(), static)
 		return nil
 	}
 	s.remoteTextFlags(c, &r)
@@ -132,7 +139,8 @@ func (s shell) userRemove() *cobra.Command {
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
@@ -144,14 +152,28 @@ func (s shell) userRemove() *cobra.Command {
 		if len(known) == 0 {
 			return noUser(args[0])
 		}
+		static := findStaticUser(c.Context(), cl, args[0])
 		if err := scram.Remove(c.Context(), admin, args[0], known); err != nil {
 			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), "removed user %s\n", printable(args[0], ""))
+		printWarnings(c.ErrOrStderr(), static)
 		return nil
 	}
 	s.remoteTextFlags(c, &r)
 	return c
+}
+
+// findStaticUser returns a warning for each node that will accept another password for a user than the stored one. It must come before the
+// change, which may withdraw the client's own credentials, so it waits only briefly for a dead node.
+func findStaticUser(ctx context.Context, cl *kgo.Client, name string) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for _, id := range doctor.NodesWithStaticUser(ctx, cl, name) {
+		warnings = append(warnings, fmt.Sprintf("node %d still accepts the password for %s in its own configuration: change "+
+			"sasl.jaas.config or the KAFKA_CLIENT_ variables there, and restart it", id, printable(name, "")))
+	}
+	return warnings
 }
 
 func noUser(name string) error {

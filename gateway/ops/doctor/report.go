@@ -26,6 +26,8 @@ type Report struct {
 	ObjectStoreFailing bool `json:"object_store_failing"`
 	// OtherPasswords names the users whose stored password was not the one in the node's configuration when it started.
 	OtherPasswords []string `json:"users_with_other_passwords,omitempty"`
+	// StaticUsers have a password in the node's JAAS configs.
+	StaticUsers []string `json:"static_users,omitempty"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
 }
