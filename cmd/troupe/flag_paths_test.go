@@ -98,3 +98,15 @@ func TestDirectoryNamedLikeAURLIsReachedAsTheErrorSays(t *testing.T) {
 		t.Errorf("got %v, want the backup where 0.4.0 wrote it", err)
 	}
 }
+
+func TestNodeKeepsItsDataDirectoryThatIsNamedLikeAURL(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.MkdirAll("file:/old", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for url, want := range map[string]string{"file:///old": "is a directory of that name", "file:///new": "want a local path"} {
+		if got := runShell(t, nil, "", "config", "--data", url); !strings.Contains(got, want) {
+			t.Errorf("--data %s: got %q, want %q", url, got, want)
+		}
+	}
+}
