@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sort"
 	"sync"
@@ -94,7 +95,7 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if err := p.schemas.load(c.Context(), topic); err != nil {
 		return err
 	}
-	cl, err := p.open(c.Context())
+	cl, err := p.open(c.Context(), client.WithLogger(slog.New(slog.DiscardHandler))) // the command reports failures itself
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,7 +52,7 @@ func (p *producing) reportCreation(c *cobra.Command, topic string, produced erro
 
 // lookUpAgain looks up a topic with a new client, as franz-go caches that it was missing.
 func (p *producing) lookUpAgain(ctx context.Context, topic string) (client.TopicInfo, error) {
-	cl, err := p.open(ctx, client.WithLogger(slog.New(slog.DiscardHandler))) // the command reports failures itself
+	cl, err := p.open(ctx)
 	if err != nil {
 		return client.TopicInfo{}, err
 	}

@@ -57,8 +57,8 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 		return err
 	}
 	if t.State == "Ongoing" {
-		what := fmt.Sprintf("The transaction of %s, open in %s since %s, is aborted, and its producer\nis fenced", printable(id, ""),
-			counted(int64(len(t.Partitions)), "partition"), localTime(*t.Started))
+		what := fmt.Sprintf("The transaction of %s, open in %s since %s, will be aborted, and its producer\nwill be fenced",
+			printable(id, ""), counted(int64(len(t.Partitions)), "partition"), localTime(*t.Started))
 		if err := o.confirm(c, what, "the transactional id", id); err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ func (o *abortion) abortHanging(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("The transaction of producer %d, which is open in %s from offset %d on, is aborted there", t.ProducerID,
+	what := fmt.Sprintf("The transaction of producer %d, which is open in %s from offset %d on, will be aborted there", t.ProducerID,
 		o.partition,
 		t.FirstOffset)
 	if err := o.confirm(c, what, "the producer's id", fmt.Sprint(t.ProducerID)); err != nil {
