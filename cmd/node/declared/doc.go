@@ -2,7 +2,7 @@
 //
 // Most declared users only found a cluster. Managed ones, which come from a container's variables, are also added, changed and removed
 // later. A node applies what has changed in its own configuration since its last start, which its Ledger tells, and not what differs from
-// the cluster. So a node that restarts with outdated variables reverts nothing, neither another node's change nor an operator's.
+// the cluster. So a node that restarts with unchanged variables reverts nothing, neither another node's change nor an operator's.
 //
 //	since the last start             the cluster's credentials
 //	a user was added                 are created, unless the user exists
