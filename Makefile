@@ -18,7 +18,7 @@ TESTED = $(call packages,{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{en
 # `make test` leaves these to `make test-long`: the end-to-end suites of single features, most of which link a node of their own, and the
 # only package that needs Pebble.
 DEFERRED = $(filter-out $(CORE_SUITES),$(filter ./test/%,$(TESTED))) ./cmd/demo ./gateway/client/streams/disk
-CORE_SUITES = ./test/sim ./test/clients/sdk ./test/cluster ./test/crash/loss ./test/conformance ./test/stored ./test/lint
+CORE_SUITES = ./test/sim ./test/clients/sdk ./test/cluster ./test/crash/loss
 # The packages of `make test-long`. Each one with long tests imports test/long.
 LONG = $(sort $(DEFERRED) $(patsubst %/,%,$(dir $(shell grep -rl --include='*_test.go' '/test/long"$$' .))))
 # In alphabetical order these would start last, and run alone for minutes.
