@@ -300,11 +300,12 @@ func testSignalDuringDemote(t *testing.T, east, west *site) {
 	isAsBefore(name, east, west, "a", "slow")
 }
 
-// On a busy machine the link may be too far behind to begin.
+// On a busy machine the link may be too far behind to begin. The error names the open transaction if the link has seen it.
 func testLongPauseOpensTheSource(t *testing.T, east, west *site) {
 	name := linkTopic("slow", east, west)
 	producer := east.begin(name, "slow")
-	if out := west.linkFails(reversing("switchover", name, east, "--max-pause", "3s")...); !strings.Contains(out, "has not caught up") {
+	out := west.linkFails(reversing("switchover", name, east, "--max-pause", "3s")...)
+	if !strings.Contains(out, "has not caught up") && !strings.Contains(out, "in the source shows it; nothing was changed") {
 		contains(t, out, "longer than --max-pause", "the switchover is cancelled")
 	}
 	check(t, producer.EndTransaction(east.ctx(), kgo.TryAbort))
