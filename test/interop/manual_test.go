@@ -183,14 +183,16 @@ func runNATSExamples(t *testing.T, m terminal) {
 
 func runRecipes(t *testing.T, m terminal) {
 	const untilHealthy = "until troupe cluster check localhost:8080; do sleep 0.5; done"
+	const untilScraped = `until curl localhost:8080/metrics | grep 'troupe_group_lag.*"billing"' >/dev/null; do sleep 0.5; done`
 	for _, r := range []struct{ page, section, then, want string }{
-		{"build/topics", "create-and-change-a-topic", "echo kept | troupe produce orders", "retention.bytes"},
+		{"build/topics", "create-and-change-a-topic", "echo kept | troupe produce orders; troupe topic describe orders",
+			"retention.bytes"},
 		{"build/topics", "compaction", "troupe topic describe balances --configs", "compact"},
 		{"recover/backups", "fork-a-topic", "troupe consume orders-test --until-end", "kept"},
 		{"recover/backups", "back-up-a-topic", "ls backup/orders", "backup.json"},
 		{"recover/backups", "restore-a-topic", "troupe consume orders-yesterday --until-end; " + untilHealthy, "kept"},
-		{"deploy/clusters", "inspect-a-cluster", "", "orders"},
-		{"operate/monitoring", "monitoring", "", "troupe_partitions_offline"},
+		{"deploy/clusters", "inspect-a-cluster", "troupe consume orders --group billing --until-end; " + untilScraped, "orders"},
+		{"operate/monitoring", "monitoring", "", "troupe_group_lag"},
 		{"secure/authentication", "users-and-passwords", "", "ann"},
 		{"secure/authorization", "modes", "troupe acl mode", "record"},
 		{"secure/authorization", "manage-acls", "", "10.1.0.0/16"},
