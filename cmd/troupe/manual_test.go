@@ -104,7 +104,8 @@ func TestCommandsInTheManualsTextExist(t *testing.T) {
 
 // foreignFlags are the flags of other programs that a page names.
 var foreignFlags = map[string][]string{
-	"docs/deploy/kubernetes.md": {"set-string", "no-hooks", "atomic"},
+	"docs/deploy/kubernetes.md":    {"set-string", "no-hooks", "atomic"},
+	"docs/reference/containers.md": {"add-config", "add-config-file"},
 }
 
 func TestFlagsInTheManualsTextExist(t *testing.T) {
