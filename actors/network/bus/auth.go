@@ -2,6 +2,7 @@ package bus
 
 import (
 	"net"
+	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -44,7 +45,7 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	var permissions *server.Permissions
 	internal := from.Network() == "pipe"
 	if internal {
-		switch c.GetOpts().Token {
+		switch tokenOf(c) {
 		case GatewayToken:
 			permissions = internalPermissions()
 		case RelayToken:
@@ -67,6 +68,16 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	}
 	c.RegisterUser(&server.User{Account: account, Permissions: permissions})
 	return internal || d.clients.Limit(c)
+}
+
+// tokenOf reads a connection's token under its lock. During a change of routes, its own goroutine may be decoding CONNECT.
+func tokenOf(c server.ClientAuthentication) string {
+	options := c.GetOpts()
+	if mu, err := PrivateField[sync.RWMutex](c, "mu"); err == nil {
+		mu.RLock()
+		defer mu.RUnlock()
+	}
+	return options.Token
 }
 
 // TailSubjects matches the subjects of tails. The node's internal connections publish on them and may not subscribe to

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // internals are private fields of a NATS server's client. The server's own list of connections would not do: it lacks those that have
@@ -24,10 +26,10 @@ type internals struct {
 func internalsOf(c server.ClientAuthentication) *internals {
 	in := &internals{options: c.GetOpts(), subscriptions: reflect.ValueOf(c).Elem().FieldByName("subs")}
 	var errs [4]error
-	in.mu, errs[0] = privateField[sync.RWMutex](c, "mu")
-	in.inMessages, errs[1] = privateField[int64](c, "stats", "inMsgs")
-	in.inBytes, errs[2] = privateField[int64](c, "stats", "inBytes")
-	in.outBytes, errs[3] = privateField[int64](c, "stats", "outBytes")
+	in.mu, errs[0] = bus.PrivateField[sync.RWMutex](c, "mu")
+	in.inMessages, errs[1] = bus.PrivateField[int64](c, "stats", "inMsgs")
+	in.inBytes, errs[2] = bus.PrivateField[int64](c, "stats", "inBytes")
+	in.outBytes, errs[3] = bus.PrivateField[int64](c, "stats", "outBytes")
 	if errors.Join(errs[:]...) != nil || in.subscriptions.Kind() != reflect.Map ||
 		in.subscriptions.Type().Elem().Kind() != reflect.Pointer {
 		return nil

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"reflect"
-	"strings"
+
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // wrappedListener accepts NATS clients by TCP, and returns what wrap makes of their connections. It closes those from an
@@ -62,7 +62,7 @@ func listen(address string, accepts func(netip.Addr) bool, wrap func(net.Conn) n
 // listenFor opens the client listener and stores it in a private field of a NATS server, before the server starts: the
 // server accepts from a listener that is already set. Otherwise it would listen itself, without pacing and limits.
 func listenFor(server any, address string, accepts func(netip.Addr) bool, wrap func(net.Conn) net.Conn) error {
-	field, err := privateField[net.Listener](server, "listener")
+	field, err := bus.PrivateField[net.Listener](server, "listener")
 	if err == nil {
 		*field, err = listen(address, accepts, wrap)
 	}
@@ -70,21 +70,4 @@ func listenFor(server any, address string, accepts func(netip.Addr) bool, wrap f
 		return fmt.Errorf("opening the listener for NATS clients: %w", err)
 	}
 	return nil
-}
-
-// privateField returns a pointer to a field of the struct that server points to. path leads to it through nested structs.
-func privateField[T any](server any, path ...string) (*T, error) {
-	missing := fmt.Errorf("this version of nats-server has no field %s of type %v, so clients can't be paced or limited: build with "+
-		"the version in Troupe's go.mod", strings.Join(path, "."), reflect.TypeFor[T]())
-	field := reflect.ValueOf(server).Elem()
-	for _, name := range path {
-		if field.Kind() != reflect.Struct {
-			return nil, missing
-		}
-		field = field.FieldByName(name)
-	}
-	if !field.IsValid() || field.Type() != reflect.TypeFor[T]() {
-		return nil, missing
-	}
-	return (*T)(field.Addr().UnsafePointer()), nil
 }

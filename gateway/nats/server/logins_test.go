@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -180,6 +181,40 @@ func readUntil(t *testing.T, conn net.Conn, want string) string {
 		}
 		if err != nil {
 			return ""
+		}
+	}
+}
+
+// A change of routes authenticates every connection again, also one in the middle of its CONNECT. The race detector checks that.
+func TestConnectionsMayAuthenticateWhileRoutesChange(t *testing.T) {
+	t.Parallel()
+	o := node(1)
+	o.Clients = "127.0.0.1:0"
+	b := start(t, o)
+	external := func() (net.Conn, error) { return net.Dial("tcp", b.ClientsAddress()) }
+	for round := range 20 {
+		var waiting []net.Conn
+		for _, dial := range slices.Repeat([]func() (net.Conn, error){b.InProcessConn, external}, 20) {
+			conn, err := dial()
+			if err != nil {
+				t.Fatal(err)
+			}
+			readUntil(t, conn, "\r\n")
+			waiting = append(waiting, conn)
+		}
+		reloaded := make(chan error, 1)
+		go func() { reloaded <- b.SetPatience(time.Duration(1+round%2) * time.Minute) }()
+		for _, conn := range waiting {
+			if _, err := conn.Write([]byte(`CONNECT {"verbose":false,"auth_token":"relay"}` + "\r\nPING\r\n")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := <-reloaded; err != nil {
+			t.Fatal(err)
+		}
+		for _, conn := range waiting {
+			readUntil(t, conn, "PONG\r\n")
+			conn.Close()
 		}
 	}
 }

@@ -139,13 +139,13 @@ func (c nodeClients) Admit(client server.ClientAuthentication) (*server.Permissi
 // Limit sets the limit of subscriptions for one client. The server's option would also apply to the node's own connections, which need a
 // subscription for each partition that is led here. As the client has its permissions by now, Limit also begins to watch its subjects.
 func (c nodeClients) Limit(client server.ClientAuthentication) bool {
-	mu, muErr := privateField[sync.RWMutex](client, "mu")
-	limit, limitErr := privateField[int32](client, "msubs")
+	mu, muErr := bus.PrivateField[sync.RWMutex](client, "mu")
+	limit, limitErr := bus.PrivateField[int32](client, "msubs")
 	if err := cmp.Or(muErr, limitErr); err != nil {
 		c.o.Bus.Log.Error().Err(err).Msg("a NATS client is rejected")
 		return false
 	}
-	c.watchSubjects(client)
+	c.watchSubjects(client, mu)
 	mu.Lock()
 	defer mu.Unlock()
 	*limit = maxSubscriptions

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/network/bus"
 )
 
 // leaderSubjects have no subscriber during each election, which the clients that use them expect.
@@ -23,20 +25,22 @@ type usedSubjects struct {
 }
 
 // watchSubjects has the subjects of a client checked, unless this version of the server lacks the cache. The client must have its
-// permissions.
-func (s *NodeServer) watchSubjects(client server.ClientAuthentication) {
-	u, open := s.pace.usages.all.Load(client.RemoteAddress())
+// permissions, and mu is its lock.
+func (s *NodeServer) watchSubjects(client server.ClientAuthentication, mu *sync.RWMutex) {
+	address := client.RemoteAddress()
+	u, open := s.pace.usages.all.Load(address)
+	mu.RLock() // a change of routes authenticates the client again, which replaces its permissions
+	defer mu.RUnlock()
 	field := reflect.ValueOf(client).Elem().FieldByName("perms")
 	if !open || field.Kind() != reflect.Pointer || field.IsNil() {
 		return
 	}
 	permissions := reflect.NewAt(field.Type().Elem(), field.UnsafePointer()).Interface()
-	cache, cacheErr := privateField[sync.Map](permissions, "pcache")
-	size, sizeErr := privateField[int32](permissions, "pcsz")
+	cache, cacheErr := bus.PrivateField[sync.Map](permissions, "pcache")
+	size, sizeErr := bus.PrivateField[int32](permissions, "pcsz")
 	if cacheErr != nil || sizeErr != nil {
 		return
 	}
-	address := client.RemoteAddress()
 	u.(*usage).subjects.Store(&usedSubjects{cache: cache, size: size, check: func(subject string) {
 		if !strings.HasPrefix(subject, leaderSubjects) && !s.HasClientSubscribers(subject) {
 			s.sampled.Warn().Stringer("address", address).Str("subject", subject[:min(len(subject), 300)]).

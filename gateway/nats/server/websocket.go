@@ -84,7 +84,7 @@ func (l handshakeLog) Write(line []byte) (int, error) {
 
 // takeWebSocketHandler closes a NATS server's own WebSocket listener, and returns its handler.
 func takeWebSocketHandler(s any) (http.Handler, error) {
-	field, err := privateField[*http.Server](s, "websocket", "server")
+	field, err := bus.PrivateField[*http.Server](s, "websocket", "server")
 	if err != nil {
 		return nil, err
 	}
