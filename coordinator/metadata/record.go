@@ -4,7 +4,7 @@ import "github.com/troupe/troupe/actors/msg"
 
 // FeatureLevel is the highest feature level that this program supports. It is raised with every new kind or version of
 // a record, since older programs can't read it.
-const FeatureLevel = 9
+const FeatureLevel = 10
 
 // TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
 // them, so until then nothing transactional is stored, sent or advertised.
@@ -57,6 +57,10 @@ const FortificationLevel = 9
 // ShareChangesLevel is the feature level from which on share groups save changes in place of whole states, hand their locks over, can be
 // purged, and count lost records.
 const ShareChangesLevel = 9
+
+// RecoveryLevel is the feature level from which on nodes report faults of their network and object store, and lost partitions can be
+// restarted empty.
+const RecoveryLevel = 10
 
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1
