@@ -45,7 +45,6 @@ type replicaActor struct {
 	// recovering: an unsafe recovery is being made durable, and the core does not know of it yet.
 	recovering      bool
 	offline         error // set while the log's disk has failed; there is no core then
-	forgetful       bool  // the log lacks what this replica has acknowledged
 	givingUpVote    bool  // it is not durable yet that this replica has given up its vote
 	repairScheduled bool  // a repairDue is scheduled
 	repair          repairState
@@ -117,7 +116,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 	core, err := replica.New(replica.Config{
 		Spec:           *r.spec,
 		Log:            r.log,
-		Owner:          r.owner(),
+		Owner:          r.log.Owner(),
 		Reopened:       r.opened,
 		Resume:         r.showsIdle() && r.hosted.log != nil,
 		Room:           r.room(),
@@ -136,7 +135,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Expired:        r.reportExpired,
 		StoreVerified:  r.host.storeVerified,
 	}, c.Now())
-	if err == nil && r.owner().Forgot && !core.Quarantined() {
+	if err == nil && r.log.Owner().Forgot && !core.Quarantined() {
 		r.reportRollback()
 	}
 	if err == nil && r.assigned != nil {
@@ -451,7 +450,7 @@ func (r *replicaActor) appendFrames(rd replica.Ready) error {
 
 // evictUnread leaves the page cache to the logs that are read: those of leaders, and those that the cleaner compacts.
 func (r *replicaActor) evictUnread() {
-	if l, cached := r.log.(interface{ Evict() }); cached && !r.core.Elected() && !r.spec.TopicConfig.Compact {
+	if l := r.log.Files(); l != nil && !r.core.Elected() && !r.spec.TopicConfig.Compact {
 		l.Evict()
 	}
 }

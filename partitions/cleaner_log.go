@@ -2,7 +2,6 @@ package partitions
 
 import (
 	"errors"
-	"iter"
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors"
@@ -10,24 +9,6 @@ import (
 	"github.com/troupe/troupe/partitions/compaction"
 	"github.com/troupe/troupe/wal"
 )
-
-// compactedLog is a Log whose segments can be replaced, as *wal.Log does. Other logs are never compacted.
-type compactedLog interface {
-	Log
-	Room(n int) error
-	Compacted() int64
-	LastReplaceable() uint64
-	StartCompacting(end int64)
-	SetCompacted(offset int64) error
-	NewReplacement(first, last uint64) (*wal.Replacement, error)
-	Replace(*wal.Replacement) error
-}
-
-// frameReader is the Reader of a compactedLog.
-type frameReader interface {
-	Reader
-	Frames(from, to int64) iter.Seq2[wal.Frame, error]
-}
 
 // planCleaning asks a partition whether its log should be compacted. The answer goes to the cleaner.
 type planCleaning struct {
@@ -43,8 +24,8 @@ func (*planCleaning) Bytes() int { return 0 }
 type cleaningPlan struct {
 	id      msg.TopicPartition
 	waits   bool
-	log     compactedLog
-	reader  frameReader
+	log     LogFiles
+	reader  ReaderFiles
 	plan    compaction.Plan
 	options compaction.Options
 	// hasIDs is the partition's replicaActor.hasIDs.
@@ -65,7 +46,7 @@ func (q *planCleaning) Refuse(error) { q.answer(&cleaningPlan{}) }
 
 // reportLogChange reports to the cleaner that the log may need compaction.
 func (r *replicaActor) reportLogChange() {
-	if _, ok := r.log.(compactedLog); ok && r.spec.TopicConfig.Compact {
+	if r.log.Files() != nil && r.spec.TopicConfig.Compact {
 		_ = r.host.o.System.Lookup(cleanerName).Post(logChanged{r.spec.ID}) // the cleaner stops with the node
 	}
 }
@@ -91,14 +72,14 @@ func (r *replicaActor) clean(c *actors.Context, m msg.Message) {
 
 // planCleaning plans what the next pass over the log would do.
 func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
-	log, ok := r.log.(compactedLog)
+	log := r.log.Files()
 	config := r.spec.TopicConfig
-	if !ok || !config.Compact || r.core.Damage() != nil {
+	if log == nil || !config.Compact || r.core.Damage() != nil {
 		q.answer(&cleaningPlan{})
 		return
 	}
 	index, stable := r.core.CompactBefore(c.Now())
-	segments, now := log.Segments(), r.host.trustedTime(c.Now())
+	segments, now := r.log.Segments(), r.host.trustedTime(c.Now())
 	bounds := compaction.Bounds{Compacted: log.Compacted(), Stable: stable, Index: min(index, log.LastReplaceable()),
 		HighWatermark: r.published.HighWatermark, HasIDs: r.hasIDs.Load()}
 	plan := compaction.NewPlan(segments, bounds, compaction.Config{
@@ -110,7 +91,7 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.LimitsCompactionLag()
 	r.cleaning.Store(plan.Due()) // the plan is for this open log; the cleaner or its pass resets it
 	if plan.Due() {
-		p.log, p.reader = log, log.Reader().(frameReader)
+		p.log, p.reader = log, r.log.Reader().Files()
 		p.options = compaction.Options{Now: now, Aborted: p.reader.Aborted(0, plan.To), Producers: r.producerEnds()}
 	}
 	q.answer(p)
@@ -126,9 +107,9 @@ func (r *replicaActor) producerEnds() map[int64]compaction.ProducerEnd {
 
 // changeLog has the partition's actor change its log for a pass. Its answer is a logChangeDone.
 type changeLog struct {
-	log compactedLog // as the pass has it from its plan
+	log LogFiles // as the pass has it from its plan
 	// change may return a file to write.
-	change func(compactedLog) (*wal.Replacement, error)
+	change func(LogFiles) (*wal.Replacement, error)
 	// file is a finished file that change needs, or nil. It is deleted if change is not called.
 	file *wal.Replacement
 	pass msg.Target
@@ -167,7 +148,7 @@ func (q *changeLog) answer(file *wal.Replacement, err error) {
 var errReopened = errors.New("the log was opened again in the meantime")
 
 func (r *replicaActor) changeLog(q *changeLog) {
-	if r.log != Log(q.log) {
+	if r.log.Files() != q.log {
 		q.Refuse(errReopened)
 		return
 	}

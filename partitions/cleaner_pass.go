@@ -147,7 +147,7 @@ func (s *cleaningPass) index() (bytes int, end bool, err error) {
 func (s *cleaningPass) beginGroup(c *actors.Context) {
 	if len(s.groups) == 0 {
 		end := s.pass.End()
-		s.change(c, nil, func(l compactedLog) (*wal.Replacement, error) { return nil, l.SetCompacted(end) },
+		s.change(c, nil, func(l LogFiles) (*wal.Replacement, error) { return nil, l.SetCompacted(end) },
 			func(c *actors.Context) { s.finish(c, nil) })
 		return
 	}
@@ -157,7 +157,7 @@ func (s *cleaningPass) beginGroup(c *actors.Context) {
 		return
 	}
 	end := s.pass.End()
-	s.change(c, nil, func(l compactedLog) (*wal.Replacement, error) {
+	s.change(c, nil, func(l LogFiles) (*wal.Replacement, error) {
 		l.StartCompacting(end)
 		return l.NewReplacement(g.First, g.Last)
 	}, s.step)
@@ -195,14 +195,14 @@ func (s *cleaningPass) placeGroup(c *actors.Context) {
 	}
 	file := s.file
 	s.file = nil // from now on, it may belong to the log
-	s.change(c, file, func(l compactedLog) (*wal.Replacement, error) { return nil, l.Replace(file) }, func(c *actors.Context) {
+	s.change(c, file, func(l LogFiles) (*wal.Replacement, error) { return nil, l.Replace(file) }, func(c *actors.Context) {
 		s.groups = s.groups[1:]
 		s.beginGroup(c)
 	})
 }
 
 // change has the partition's actor change the log, and then calls next. file is one that the change needs, or nil.
-func (s *cleaningPass) change(c *actors.Context, file *wal.Replacement, change func(compactedLog) (*wal.Replacement, error),
+func (s *cleaningPass) change(c *actors.Context, file *wal.Replacement, change func(LogFiles) (*wal.Replacement, error),
 	next func(*actors.Context)) {
 	s.changed = next
 	q := &changeLog{log: s.log, change: change, file: file, pass: c.Self()}

@@ -82,7 +82,7 @@ func (r *replicaActor) close(err error) {
 
 func (r *replicaActor) closeLog() {
 	var err error
-	if l, ok := r.log.(closedLogCloser); ok && r.idleness.log != nil {
+	if l := r.log.Files(); l != nil && r.idleness.log != nil {
 		err = l.CloseIdle(r.idleness.log)
 	} else {
 		err = r.log.Close()

@@ -51,6 +51,7 @@ func (s *faultyStore) Open(string) (Log, error) {
 	return &faultyLog{s.log, s}, nil
 }
 
+func (s *faultyStore) Files() StoreFiles   { return nil }
 func (s *faultyStore) Remove(string) error { return nil }
 
 func (s *faultyStore) Room(int) error {
@@ -87,7 +88,12 @@ func (l *faultyLog) Sync(hs *wal.HardState, done func(error)) {
 	}
 }
 
-func (l *faultyLog) Reader() Reader { return l.Log.Reader() }
+func (l *faultyLog) Reader() Reader  { return memoryReader{l.Log.Reader()} }
+func (l *faultyLog) Files() LogFiles { return nil }
+
+type memoryReader struct{ replicatest.Reader }
+
+func (memoryReader) Files() ReaderFiles { return nil }
 
 func (s *faultyStore) set(change func()) {
 	s.mu.Lock()

@@ -33,18 +33,6 @@ const (
 	abandonedForkAge = 10 * time.Minute
 )
 
-// forkable is a log whose files another log can share, and forkingStore the store that makes that log.
-type (
-	forkable interface {
-		offerable
-		FileWith(end int64) (last uint64, sealed bool)
-		CompactingTo() int64
-	}
-	forkingStore interface {
-		Fork(name string, from *wal.Offer, p wal.ForkPlan) (last, term uint64, err error)
-	}
-)
-
 // waitingFork is a request that waits for records, or for their commit.
 type waitingFork struct {
 	*msg.ForkPartition
@@ -79,8 +67,7 @@ func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
 
 // fork queues a request. advanceForks goes on with it after each step.
 func (r *replicaActor) fork(c *actors.Context, q *msg.ForkPartition) {
-	_, logs := r.log.(forkable)
-	if _, stores := r.host.store.(forkingStore); !logs || !stores || r.spec.ID.Topic == msg.MetadataTopicID {
+	if r.log.Files() == nil || r.spec.ID.Topic == msg.MetadataTopicID {
 		q.Answer(msg.Errorf(kerr.InvalidRequest, "forking partition %s of %s: it has no files that can be shared", r.spec.ID, r.spec.Topic))
 		return
 	}
@@ -143,12 +130,12 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 	if err := r.checkForkHasFiles(q.Point); err != nil {
 		return false, err
 	}
-	log := r.log.(forkable)
-	if q.Point.End < log.CompactingTo() {
+	log, compactingTo := r.log.Files(), r.log.CompactingTo()
+	if q.Point.End < compactingTo {
 		return false, msg.Errorf(kerr.OffsetOutOfRange,
 			"forking partition %s of %s at offset %d: its records were compacted up to offset %d since, so the values that keys had at "+
 				"that point are gone; fork it at that offset or a later one", r.spec.ID, r.spec.Topic,
-			q.Point.End, log.CompactingTo())
+			q.Point.End, compactingTo)
 	}
 	last, sealed := log.FileWith(q.Point.End)
 	if !sealed {
@@ -163,7 +150,7 @@ func (r *replicaActor) beginFork(c *actors.Context, q *waitingFork) (begun bool,
 	if err != nil {
 		return false, msg.Errorf(kerr.KafkaStorageError, "forking partition %s of %s: %v", r.spec.ID, r.spec.Topic, err)
 	}
-	order := &forkOrder{request: q.ForkPartition, offer: offer, of: *r.spec, compactingTo: log.CompactingTo()}
+	order := &forkOrder{request: q.ForkPartition, offer: offer, of: *r.spec, compactingTo: compactingTo}
 	if q.past && q.Transactions {
 		order.reader = r.surveyReader()
 		order.survey = msg.Survey{From: q.Point.LogStart, End: q.Point.End, To: q.Point.End}
@@ -225,7 +212,7 @@ func (o *forkOrder) carryOut(h *Host) (err error) {
 		return msg.Errorf(kerr.OffsetOutOfRange, "forking partition %s of %s at offset %d: a transaction that was open there has been "+
 			"compacted since, so the values that it replaced are gone; fork it at a later point", o.of.ID, o.of.Topic, q.Point.End)
 	}
-	q.Last, q.Term, err = h.store.(forkingStore).Fork(q.Fork.String(), o.offer, wal.ForkPlan{
+	q.Last, q.Term, err = h.store.Files().Fork(q.Fork.String(), o.offer, wal.ForkPlan{
 		End:    q.Point.End,
 		Cut:    func(frame wal.Frame) (wal.Frame, error) { return replica.CutFrame(frame, q.Point.End, h.o.newMemory()) },
 		After:  func(term uint64) wal.Frame { return replica.ForkCommits(q.Point, term) },

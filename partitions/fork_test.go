@@ -157,7 +157,7 @@ func TestSurveyThatPausesFindsTheSame(t *testing.T) {
 		return f
 	}
 	want := complete(survey(nil))
-	reader, s := p.View().(*view).reader.(frameReader), msg.Survey{End: 4, To: 5}
+	reader, s := p.View().(*view).files(), msg.Survey{End: 4, To: 5}
 	for next := int64(1); next < 5; next++ {
 		f, err := surveyLog(reader, s, &replica.Spec{}, func() bool { return true })
 		if err != nil || f.Paused == nil || f.Paused.Next != next {
@@ -236,7 +236,7 @@ func TestForkBeforeEndOfUnfinishedCompactionIsRefused(t *testing.T) {
 		return plan.log != nil
 	})
 	end := plan.plan.To
-	begin := func(l compactedLog) (*wal.Replacement, error) { l.StartCompacting(end); return nil, nil }
+	begin := func(l LogFiles) (*wal.Replacement, error) { l.StartCompacting(end); return nil, nil }
 	if done := post(&changeLog{log: plan.log, change: begin, pass: got}).(logChangeDone); done.err != nil {
 		t.Fatal(done.err)
 	}

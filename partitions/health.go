@@ -104,7 +104,7 @@ func (r *replicaActor) room() func(int) error {
 	if r.spec.ID.Topic == msg.MetadataTopicID || r.spec.Topic == msg.TransactionsTopic {
 		return nil
 	}
-	if l, ok := r.log.(interface{ Room(int) error }); ok { // of the disk that the log is on
+	if l := r.log.Files(); l != nil { // of the disk that the log is on
 		return l.Room
 	}
 	return r.host.store.Room

@@ -8,25 +8,11 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
-	"github.com/troupe/troupe/wal"
 )
 
 // An idle partition costs the node a few hundred bytes: its log is closed, and it has no actor. What its last view showed
 // is still true, since this replica is the only one. So that view answers everything but reads and searches, and long
 // polls wait for it here. Any other message opens the partition, which then leads in the same epoch as before.
-
-// closedLogStore is a Store that remembers logs which were closed with CloseIdle, as *wal.Store does.
-type closedLogStore interface {
-	ClosedLog(name string, replica uint64) (c *wal.ClosedLog, exists bool)
-}
-
-// closedLogCloser is a Log that can record what a node has to know about it while it is closed.
-type closedLogCloser interface {
-	CloseIdle(*wal.ClosedLog) error
-}
-
-// fileCloser is a Log that can close its files while nobody uses it, as *wal.Log does.
-type fileCloser interface{ CloseFiles() }
 
 // idleView returns the view of an idle partition.
 func (h *hosted) idleView() *view {

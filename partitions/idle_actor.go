@@ -150,8 +150,8 @@ func (r *replicaActor) checkIdle(c *actors.Context) {
 
 // closeFiles closes the log's files if the group is idle, and reports whether it did.
 func (r *replicaActor) closeFiles() bool {
-	l, ok := r.log.(fileCloser)
-	if !ok || r.core.Ticking() || r.active() || r.core.OnlyMember() {
+	l := r.log.Files()
+	if l == nil || r.core.Ticking() || r.active() || r.core.OnlyMember() {
 		return false
 	}
 	l.CloseFiles()

@@ -11,11 +11,10 @@ import (
 // addIdle makes a new partition idle if nobody else can have led it since it was closed, or if it was never written. It
 // reports whether it did. The caller holds mu.
 func (h *Host) addIdle(p *hosted) bool {
-	store, ok := h.store.(closedLogStore)
-	if !ok || !h.canIdle(p.spec) {
+	if !h.canIdle(p.spec) || h.store.Files() == nil {
 		return false
 	}
-	log, exists := store.ClosedLog(p.spec.ID.String(), p.spec.Self)
+	log, exists := h.store.Files().ClosedLog(p.spec.ID.String(), p.spec.Self)
 	alone := len(p.spec.Voters) == 1 && p.spec.Voters[0].RaftID == p.spec.Self
 	if log == nil && (exists || !alone || p.spec.Beginning.Last > 0) {
 		return false

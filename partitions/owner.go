@@ -9,19 +9,6 @@ import (
 	"github.com/troupe/troupe/wal"
 )
 
-// ownedLog is a Log that records its owner, as *wal.Log does. The owner of other logs is not known.
-type ownedLog interface {
-	Owner() wal.Owner
-	SetOwner(wal.Owner)
-}
-
-func (r *replicaActor) owner() wal.Owner {
-	if l, ok := r.log.(ownedLog); ok {
-		return l.Owner()
-	}
-	return wal.Owner{Forgot: r.forgetful}
-}
-
 // quarantineForgetful quarantines a replica that lacks what it has acknowledged.
 func (r *replicaActor) quarantineForgetful(c *actors.Context, why error) {
 	c.Log().Error().Err(why).Msg("this replica has forgotten what it acknowledged: its disk is an older copy")
@@ -35,7 +22,7 @@ func (voteGivenUpDurable) Bytes() int { return 0 }
 
 // giveUpVote quarantines the replica, now and after each start. Once that is durable, the other members are notified.
 func (r *replicaActor) giveUpVote(c *actors.Context) {
-	r.forgetful, r.givingUpVote = true, true
+	r.givingUpVote = true
 	r.recordOwner(replica.Ready{Owner: &wal.Owner{Replica: r.spec.Self, Forgot: true}})
 	self := c.Self()
 	r.log.Sync(nil, func(err error) {
@@ -55,8 +42,8 @@ func (r *replicaActor) reportVoteGivenUp(c *actors.Context) {
 
 // recordOwner has the log record its owner, with the next sync.
 func (r *replicaActor) recordOwner(rd replica.Ready) {
-	if l, ok := r.log.(ownedLog); ok && rd.Owner != nil {
-		l.SetOwner(*rd.Owner)
+	if rd.Owner != nil {
+		r.log.SetOwner(*rd.Owner)
 	}
 }
 
@@ -67,7 +54,7 @@ func (r *replicaActor) openLog(c *actors.Context) (err error) {
 	if r.log, err = r.host.store.Open(name); err != nil {
 		return err
 	}
-	owner := r.owner()
+	owner := r.log.Owner()
 	if owner.Forgot && owner.Replica == 0 { // its disk or its journal is gone; the next replica must not take the log for its own
 		owner.Replica = r.spec.Self
 		r.recordOwner(replica.Ready{Owner: &owner})
@@ -107,7 +94,7 @@ func (r *replicaActor) assign(c *actors.Context, a *msg.Assign) {
 	if r.host.files != nil {
 		r.host.files.stopFetching(r.spec.ID)
 	}
-	r.incoming, r.offers, r.forgetful, r.givingUpVote = incomingSnapshot{}, offers{}, false, false
+	r.incoming, r.offers, r.givingUpVote = incomingSnapshot{}, offers{}, false
 	r.spec.Self = a.Self
 	if err := r.open(c); err != nil {
 		r.fail(c, err)

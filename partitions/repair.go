@@ -53,16 +53,10 @@ func (h *Host) Corrupt() (all []msg.TopicPartition) {
 	return all
 }
 
-// patchable is a log that consists of files.
-type patchable interface {
-	OnDamage(func(wal.Damage))
-	Patcher() *wal.Patcher
-}
-
 // watchDamage has the actor notified of damage in a log that was just opened: what was known before, and what readers find.
 func (r *replicaActor) watchDamage(c *actors.Context) {
 	r.repair = repairState{}
-	if l, ok := r.log.(patchable); ok {
+	if l := r.log.Files(); l != nil {
 		self := c.Self()
 		l.OnDamage(func(wal.Damage) {
 			_ = self.Post(damageFound{}) // a stopped actor finds it again

@@ -30,7 +30,7 @@ func withPatches(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *clu
 // scrub has a node verify its log at once.
 func (c *cluster) scrub(id msg.NodeID) {
 	p, _ := c.nodes[id].host.Partition(clusterPartition)
-	p.View().(*view).reader.(verifiable).Scrub(0, 1<<30)
+	p.View().(*view).files().Scrub(0, 1<<30)
 	synctest.Wait()
 }
 

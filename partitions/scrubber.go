@@ -171,8 +171,8 @@ func (s *scrubber) scrubFirst(c *actors.Context, ranges []scrubRange) []scrubRan
 			s.notBefore = c.Now().Add(s.host.ticks(1)) // it opens meanwhile; the pause also limits how many are open
 			return ranges
 		}
-		log, ok := v.reader.(verifiable)
-		if !ok || v.state.Size == 0 {
+		log := v.files()
+		if log == nil || v.state.Size == 0 {
 			continue
 		}
 		next, bytes, more := log.Scrub(r.From, min(scrubStep, s.BytesPerSecond))

@@ -41,13 +41,6 @@ func (h *Host) FileTransfers() []FileTransfer {
 	return out
 }
 
-// receiver is a store that can replace a log with the files of another replica.
-type receiver interface {
-	Receive(name string, m wal.Manifest) (*wal.Incoming, error)
-	Install(name string, m wal.Manifest, hs wal.HardState) error
-	Discard(name string) error
-}
-
 // fetchOrder asks a partition's fetcher for the files of a snapshot. It is answered by fetched alone. A newer order
 // replaces the previous one.
 type fetchOrder struct {
@@ -180,7 +173,7 @@ func (f *fetcher) begin(c *actors.Context, o *fetchOrder) {
 	}
 	f.order, f.window, f.progress = o, pieceWindow{}, c.Now()
 	var err error
-	if f.in, err = f.host.store.(receiver).Receive(f.id.String(), o.data.manifest); err != nil {
+	if f.in, err = f.host.store.Files().Receive(f.id.String(), o.data.manifest); err != nil {
 		f.finish(c, err)
 		return
 	}

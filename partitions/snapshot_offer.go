@@ -40,15 +40,10 @@ func (offersDue) Bytes() int { return 0 }
 // offerStale is how many entries the log may go beyond an offer before another member gets a new one.
 const offerStale = 10_000
 
-// offerable is a log whose files can be offered.
-type offerable interface {
-	OfferFrom(from, index uint64, state []byte) (*wal.Offer, error)
-}
-
 // snapshots returns the function that makes raft's snapshots, or nil if the log has no files, or the node no links to
 // send them over.
 func (r *replicaActor) snapshots() func() (*raftpb.Snapshot, error) {
-	if _, ok := r.log.(offerable); !ok || r.host.files == nil {
+	if r.log.Files() == nil || r.host.files == nil {
 		return nil
 	}
 	return func() (*raftpb.Snapshot, error) { return r.offer(0) }
@@ -71,7 +66,7 @@ func (r *replicaActor) offer(floor uint64) (*raftpb.Snapshot, error) {
 	meta, state, err := r.core.SnapshotNow()
 	var held *wal.Offer
 	if err == nil {
-		held, err = r.log.(offerable).OfferFrom(from, meta.GetIndex(), state)
+		held, err = r.log.Files().OfferFrom(from, meta.GetIndex(), state)
 	}
 	if err != nil {
 		r.core.Logger.Error().Err(err).Msg("the log could not be offered to a member that needs it")

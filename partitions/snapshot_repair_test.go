@@ -104,7 +104,7 @@ func (c *cluster) findDamage(id msg.NodeID) {
 		for at := v.state.LogStart; at < v.state.HighWatermark; at += batchRecords {
 			r, err := v.Read(msg.ReadRequest{Offset: at, MaxBytes: 1 << 20, AtLeastOne: true})
 			if err != nil {
-				return !errors.Is(err, kerr.NotLeaderForPartition) || v.reader.(verifiable).HasDamage()
+				return !errors.Is(err, kerr.NotLeaderForPartition) || v.files().HasDamage()
 			}
 			r.Release()
 		}

@@ -126,7 +126,7 @@ func (r *replicaActor) install(c *actors.Context, o *fetchOrder) {
 	hs, index := hardStateAfter(r.log.HardState(), o.message), o.data.manifest.Last
 	r.closeForReopen(msg.Errorf(kerr.NotLeaderForPartition, "partition %s of %s takes over its leader's files; try again", r.spec.ID,
 		r.spec.Topic))
-	err := r.host.store.(receiver).Install(r.spec.ID.String(), o.data.manifest, hs)
+	err := r.host.store.Files().Install(r.spec.ID.String(), o.data.manifest, hs)
 	if err == nil {
 		err = r.open(c)
 	}
@@ -163,7 +163,7 @@ func (r *replicaActor) discardFetched(c *actors.Context) {
 		return
 	}
 	r.fetchedBytes.Store(0)
-	if store, ok := r.host.store.(receiver); ok {
+	if store := r.host.store.Files(); store != nil {
 		if err := store.Discard(r.spec.ID.String()); err != nil {
 			c.Log().Warn().Err(err).Msg("the files of an ended transfer could not be deleted")
 		}

@@ -40,9 +40,7 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 		return
 	}
 	q.Position = msg.Position{End: now.End, Open: now.Open, From: now.End, Start: now.LogStart, Sealed: r.core.Sealed()}
-	if log, ok := r.log.(forkable); ok {
-		q.Position.Compacted = log.CompactingTo() > 0
-	}
+	q.Position.Compacted = r.log.CompactingTo() > 0
 	if q.Survey == nil {
 		q.Answer(nil)
 		return
@@ -55,19 +53,23 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 		o.survey.Resume = nil // retention has deleted all that was read, so it begins again
 	}
 	o.reader = r.surveyReader()
-	_, tiered := o.reader.(*tieredFrames)
 	switch s := o.survey; {
 	case o.reader == nil:
 		q.Answer(msg.Errorf(kerr.InvalidRequest, "forking partition %s of %s: it has no files that can be shared", r.spec.ID, r.spec.Topic))
 	case min(s.From, s.End) < now.LogStart || s.To > now.End:
 		q.Answer(msg.Errorf(kerr.OffsetOutOfRange, "forking partition %s of %s at offset %d: its records have the offsets %d to %d",
 			r.spec.ID, r.spec.Topic, s.End, now.LogStart, now.End))
-	case tiered:
+	case r.published.Tier != nil: // the reader blocks on object storage
 		host := r.host
 		host.o.Go(func() { o.Refuse(o.carryOut(host)) })
 	default:
 		r.host.startForker("survey/"+r.spec.ID.String(), o)
 	}
+}
+
+// frameReader reads the frames of a log from its files, or also from its objects.
+type frameReader interface {
+	Frames(from, to int64) iter.Seq2[wal.Frame, error]
 }
 
 // surveyOrder has a forker carry out a survey.
@@ -116,8 +118,8 @@ func surveyLog(r frameReader, s msg.Survey, of *replica.Spec, pause func() bool)
 // surveyReader returns the frames that a survey needs, or nil if the log has no files.
 func (r *replicaActor) surveyReader() frameReader {
 	v := view{state: r.published, reader: r.log.Reader()}
-	local, ok := v.reader.(frameReader)
-	if !ok || v.state.Tier == nil {
+	local := v.files()
+	if local == nil || v.state.Tier == nil {
 		return local
 	}
 	return &tieredFrames{local, v.localStart(), manifestOf(&v.state.Tier.Remote), r.host.getObjects(context.Background())}

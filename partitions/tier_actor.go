@@ -31,7 +31,7 @@ func (r *replicaActor) advanceUpload(c *actors.Context) {
 	u := r.core.AdvanceUpload(c.Now(), randomKey)
 	r.drain(c) // the collector has to see an upload before its first object
 	if u != nil {
-		r.upload = r.host.startUpload(u, r.log.Reader().(frameReader), c.Self())
+		r.upload = r.host.startUpload(u, r.log.Reader().Files(), c.Self())
 	}
 }
 
@@ -68,9 +68,9 @@ func (r *replicaActor) finishUpload(c *actors.Context, u *upload) {
 		Msg("an upload to object storage failed, and is retried; its records stay on disk")
 }
 
-// dropUploaded deletes the files before an entry. A log that can't do that keeps them.
+// dropUploaded deletes the files before an entry. A log in memory keeps its entries.
 func (r *replicaActor) dropUploaded(c *actors.Context, before uint64) {
-	if l, ok := r.log.(interface{ DropBefore(index uint64) error }); ok {
+	if l := r.log.Files(); l != nil {
 		if err := l.DropBefore(before); err != nil {
 			c.Log().Warn().Err(err).Msg("uploaded files could not be deleted; the next round of retention tries again")
 		}
@@ -79,7 +79,7 @@ func (r *replicaActor) dropUploaded(c *actors.Context, before uint64) {
 
 // markTiered raises the directory's format for a log that came with objects.
 func (r *replicaActor) markTiered() error {
-	if l, ok := r.log.(interface{ MarkTiered() error }); ok && r.core.HasObjects() {
+	if l := r.log.Files(); l != nil && r.core.HasObjects() {
 		return l.MarkTiered()
 	}
 	return nil

@@ -21,7 +21,7 @@ import (
 type upload struct {
 	*replica.Upload
 	host      *Host
-	log       frameReader
+	log       ReaderFiles
 	partition msg.Target
 	ctx       context.Context
 	cancel    func()
@@ -43,7 +43,7 @@ func overtaken(err error) bool {
 	return errors.Is(err, wal.ErrCutOff) || errors.Is(err, wal.ErrCompacted)
 }
 
-func (h *Host) startUpload(order *replica.Upload, log frameReader, partition msg.Target) *upload {
+func (h *Host) startUpload(order *replica.Upload, log ReaderFiles, partition msg.Target) *upload {
 	u := &upload{Upload: order, host: h, log: log, partition: partition}
 	u.ctx, u.cancel = context.WithCancel(context.Background())
 	u.get = h.getObjects(u.ctx)

@@ -28,13 +28,6 @@ type Verified struct {
 // it.
 const repairWait = time.Minute
 
-// verifiable is a Reader of a log that consists of files.
-type verifiable interface {
-	Verify(pace func(bytes int64) error) (bytes int64, damage []wal.Damage, err error)
-	Scrub(offset, maxBytes int64) (next, bytes int64, more bool)
-	HasDamage() bool
-}
-
 // Verify reads and checks all logs of this node, with at most rate bytes per second, and reports each one that is not empty.
 // Their actors learn of damage at once, and repair it (repair.go).
 func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) error {
@@ -48,9 +41,9 @@ func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) er
 		if v.idle != nil && (v.state.Size > 0 || v.state.Tier != nil) {
 			v = v.orOpened()
 		}
-		r, ok := v.reader.(verifiable)
+		r := v.files()
 		done := Verified{ID: id, Topic: v.topic}
-		if !ok {
+		if r == nil {
 			if errors.Is(v.state.Err, kerr.KafkaStorageError) { // the log could not be opened
 				done.Damage = []wal.Damage{{File: id.String(), Reason: v.state.Err.Error()}}
 				report(done)
@@ -98,11 +91,11 @@ func (h *Host) verifyObjects(ctx context.Context, s *msg.State, pace func(int64)
 }
 
 // awaitRepair waits until a partition is read from a log without damage, and returns its reader, or nil.
-func (h *Host) awaitRepair(ctx context.Context, p *hosted) verifiable {
+func (h *Host) awaitRepair(ctx context.Context, p *hosted) ReaderFiles {
 	ctx, cancel := context.WithTimeout(ctx, repairWait)
 	defer cancel()
 	for {
-		if r, ok := p.view.Load().reader.(verifiable); ok && !r.HasDamage() {
+		if r := p.view.Load().files(); r != nil && !r.HasDamage() {
 			return r
 		}
 		due := make(chan struct{})

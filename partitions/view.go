@@ -117,8 +117,16 @@ func convertAborted(list []wal.AbortedTransaction) (converted []msg.AbortedTrans
 	return converted
 }
 
+// files returns nil while the log is not open, or if it is in memory.
+func (v *view) files() ReaderFiles {
+	if v.reader == nil {
+		return nil
+	}
+	return v.reader.Files()
+}
+
 func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
-	if files, ok := v.reader.(sectionReader); ok {
+	if files := v.files(); files != nil {
 		return v.readSections(files, req, limit)
 	}
 	chunks, n, release, err := v.reader.Read(req.Offset, limit, req.MaxBytes, req.AtLeastOne)
@@ -132,7 +140,7 @@ func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, er
 	return msg.ReadResult{Chunks: chunks, Bytes: n, Release: release, GapEnd: gapEnd(req, n, limit)}, nil
 }
 
-func (v *view) readSections(r sectionReader, req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
+func (v *view) readSections(r ReaderFiles, req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
 	p, err := r.ReadPieces(req.Offset, limit, req.MaxBytes, req.AtLeastOne, wal.ReadOptions{Sections: req.Sections, Memory: req.Memory})
 	if err != nil {
 		p.Release()

@@ -41,7 +41,7 @@ func publishedView(t *testing.T) *view {
 	return &view{
 		id:     replicatest.Partition,
 		topic:  "t",
-		reader: log.Reader(),
+		reader: memoryReader{log.Reader()},
 		state: msg.State{Role: msg.Leader, Leader: 1, Epoch: 3, LogStart: 2,
 			LastStable: 5, HighWatermark: 6, LogEnd: 8},
 	}
@@ -148,7 +148,7 @@ func TestViewFindsTimesAndEpochs(t *testing.T) {
 
 // unreadable is a log whose reads fail with err.
 type unreadable struct {
-	Reader
+	memoryReader
 	err error
 }
 

@@ -17,7 +17,7 @@ type noFrameMemory struct{}
 func (noFrameMemory) ReserveFrame(int) bool { return false }
 
 // logWithGap returns a log with a small record at offset 1, a large one at 2, and none at 0 and 3.
-func logWithGap(t *testing.T) *wal.Reader {
+func logWithGap(t *testing.T) Reader {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -49,7 +49,7 @@ func logWithGap(t *testing.T) *wal.Reader {
 		}
 	}
 	must(errors.Join(r.Finish(), l.Replace(r)))
-	return l.Reader()
+	return DiskReader{l.Reader()}
 }
 
 func TestWalkTellsTheEndFromDeletedAndUnreadableRecords(t *testing.T) {

@@ -14,9 +14,7 @@ func TestForkIsInTheDirectoryOfItsSource(t *testing.T) {
 		if err := l.Roll(); err != nil {
 			t.Fatal(err)
 		}
-		offer, err := l.(interface {
-			Offer(index uint64, state []byte) (*wal.Offer, error)
-		}).Offer(5, nil)
+		offer, err := l.Files().OfferFrom(0, 5, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

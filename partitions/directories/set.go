@@ -318,14 +318,10 @@ func (s *Set) openMissing(log string) (partitions.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := opened.(interface {
-		Owner() wal.Owner
-		SetOwner(wal.Owner)
-	})
-	owner := l.Owner()
+	owner := opened.Owner()
 	if owner.Replica == 0 {
 		owner = wal.Owner{Forgot: true, Missing: true}
-		l.SetOwner(owner)
+		opened.SetOwner(owner)
 	}
 	if !owner.Missing {
 		if err := s.placement.record(log, removed); err != nil {
@@ -357,6 +353,9 @@ func (s *Set) Remove(log string) error {
 	}
 	return nil
 }
+
+// Files implements partitions.Store.
+func (s *Set) Files() partitions.StoreFiles { return s }
 
 // Room implements partitions.Store, for the first directory.
 func (s *Set) Room(n int) error { return s.o.First.Room(n) }

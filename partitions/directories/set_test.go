@@ -165,9 +165,7 @@ func (m *machine) restart(names ...string) {
 // write appends an entry to a log and syncs it.
 func (m *machine) write(l partitions.Log) error {
 	last := l.LastIndex() + 1
-	if o, ok := l.(interface{ SetOwner(wal.Owner) }); ok {
-		o.SetOwner(wal.Owner{Replica: 7})
-	}
+	l.SetOwner(wal.Owner{Replica: 7})
 	f := append(wal.NewFrame(m.size), make([]byte, m.size)...)
 	f.Seal(wal.KindRecords, 3, l.NextOffset(), 1, 1)
 	if err := l.Append(last, []wal.Frame{f}); err != nil {
@@ -211,7 +209,7 @@ func (m *machine) check(log string, n uint64) {
 			l.HardState(),
 			l.Damage(), n, hs)
 	}
-	if o := l.(interface{ Owner() wal.Owner }).Owner(); o != (wal.Owner{Replica: 7}) {
+	if o := l.Owner(); o != (wal.Owner{Replica: 7}) {
 		m.t.Errorf("log %s belongs to %+v, want replica 7", log, o)
 	}
 }
@@ -320,7 +318,7 @@ func TestLogOfMissingDirectoryIsKnownToBeLost(t *testing.T) {
 	}
 	m.restart("a")
 	l := m.open("second")
-	if o := l.(interface{ Owner() wal.Owner }).Owner(); !o.Missing || !o.Forgot || l.LastIndex() != 0 {
+	if o := l.Owner(); !o.Missing || !o.Forgot || l.LastIndex() != 0 {
 		t.Errorf("the log has %d entries and the owner %+v, want an empty one whose records are missing", l.LastIndex(), o)
 	}
 	m.check("first", 2)

@@ -15,5 +15,6 @@ type History interface {
 	Segments() []wal.Segment
 	Tail() wal.Segment
 	LoadState() (index uint64, state []byte, err error)
+	CompactingTo() int64
 	Damage() []wal.Damage
 }

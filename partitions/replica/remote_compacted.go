@@ -17,12 +17,7 @@ import (
 // or none. A replica that has dropped files does not compact (CompactBefore).
 
 // CompactedTo returns the offset before which compaction may have removed records from this replica's files, or 0.
-func (c *Core) CompactedTo() int64 {
-	if l, ok := c.Log.(interface{ CompactingTo() int64 }); ok {
-		return l.CompactingTo()
-	}
-	return 0
-}
+func (c *Core) CompactedTo() int64 { return c.Log.CompactingTo() }
 
 // joinCompacted returns the segments with the compacted ones as one.
 func (c *Core) joinCompacted(segments []wal.Segment) []wal.Segment {

@@ -94,6 +94,9 @@ func (d *disk) Room(int) error {
 	return nil
 }
 
+// Files implements partitions.Store.
+func (d *disk) Files() partitions.StoreFiles { return nil }
+
 // Logs returns the names of the logs.
 func (d *disk) Logs() ([]string, error) { return d.names(), nil }
 

@@ -122,6 +122,9 @@ func (s *realStore) Open(name string) (partitions.Log, error) {
 	return opened, nil
 }
 
+// Files implements partitions.Store.
+func (s *realStore) Files() partitions.StoreFiles { return s }
+
 // Remove implements partitions.Store.
 func (s *realStore) Remove(name string) error {
 	delete(s.open, name)
@@ -151,7 +154,10 @@ func (l *realLog) SetOwner(o wal.Owner) {
 }
 
 // Reader implements partitions.Log.
-func (l *realLog) Reader() partitions.Reader { return l.Log.Reader() }
+func (l *realLog) Reader() partitions.Reader { return partitions.DiskReader{Reader: l.Log.Reader()} }
+
+// Files implements partitions.Log.
+func (l *realLog) Files() partitions.LogFiles { return l }
 
 // driver runs the store's background work on the simulation's goroutine. The store does all of a cycle when its time is over.
 type driver struct {

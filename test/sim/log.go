@@ -67,6 +67,7 @@ func (l *memLog) Owner() wal.Owner         { return l.hard.owner }
 func (l *memLog) FirstIndex() uint64       { return l.first }
 func (l *memLog) LastIndex() uint64        { return l.first + uint64(len(l.frames)) - 1 }
 func (l *memLog) Damage() []wal.Damage     { return nil }
+func (l *memLog) CompactingTo() int64      { return 0 }
 func (l *memLog) Close() error             { return nil }
 
 // SetOwner sets the log's owner, which is durable with the next sync.
@@ -282,6 +283,9 @@ func (l *memLog) LoadState() (uint64, []byte, error) {
 }
 
 func (l *memLog) Reader() partitions.Reader { return memReader{l.content.frames, l.aborted} }
+
+// Files implements partitions.Log.
+func (l *memLog) Files() partitions.LogFiles { return nil }
 
 // AddAborted records an aborted transaction, once.
 func (l *memLog) AddAborted(a wal.AbortedTransaction) {

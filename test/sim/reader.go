@@ -18,6 +18,9 @@ type memReader struct {
 
 var _ partitions.Reader = memReader{}
 
+// Files implements partitions.Reader.
+func (r memReader) Files() partitions.ReaderFiles { return nil }
+
 // HasAborted implements partitions.Reader.
 func (r memReader) HasAborted() bool { return len(r.aborted) > 0 }
 

@@ -61,6 +61,7 @@ func (l *Log) HardState() wal.HardState { return l.hard }
 func (l *Log) FirstIndex() uint64       { return l.first }
 func (l *Log) LastIndex() uint64        { return l.first + uint64(len(l.Entries)) - 1 }
 func (l *Log) Damage() []wal.Damage     { return l.Damaged }
+func (l *Log) CompactingTo() int64      { return 0 }
 func (l *Log) Close() error             { return nil }
 
 func (l *Log) NextOffset() int64 {
