@@ -60,16 +60,6 @@ func (h *hosted) reportClosedLog() {
 	}
 }
 
-// clean handles the messages of the cleaner and its passes.
-func (r *replicaActor) clean(c *actors.Context, m msg.Message) {
-	switch m := m.(type) {
-	case *planCleaning:
-		r.planCleaning(c, m)
-	case *changeLog:
-		r.changeLog(m)
-	}
-}
-
 // planCleaning plans what the next pass over the log would do.
 func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	log := r.log.Files()

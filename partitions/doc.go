@@ -14,9 +14,10 @@
 //
 // # From an Append to its answer
 //
+//	dispatch.go        lists all messages of the actor
 //	actor.go           passes waiting requests to the core, and does what the core returns: it sends, writes and syncs
 //	                   frames, publishes the new view, and answers
-//	log.go             is what it needs of log, reader and store; what only files can do is one interface of each
+//	log.go             is what the actor needs of log, reader and store; what only files can do is one interface of each
 //	close.go           ends all requests, and closes the log
 //	invariants.go      takes a replica offline when one of its assertions fails
 //	peers.go, wire.go  carry frames between nodes: a small header, and the frame as it lies in memory and in the log

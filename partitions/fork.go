@@ -42,29 +42,6 @@ type waitingFork struct {
 	past bool
 }
 
-// receiveFork handles the messages about forks, keys and uploads, and deletes records for other nodes. It is the last to see a message.
-func (r *replicaActor) receiveFork(c *actors.Context, m msg.Message) {
-	switch m := m.(type) {
-	case *msg.ForkPartition:
-		r.fork(c, m)
-	case *msg.AdvanceLogStart:
-		r.advanceLogStart(c, m)
-	case *msg.SurveyPartition:
-		r.survey(c, m)
-	case *msg.FindKey:
-		r.core.FindKey(m)
-	case keyStepDone:
-		r.continueKeys(c, m)
-	case *upload:
-		r.finishUpload(c, m)
-	case uploadRetryDue:
-		r.core.RetryUpload()
-	case forksDue: // Idle looks at them
-	default:
-		c.Log().Error().Type("message", m).Msg("a partition does not know this message")
-	}
-}
-
 // fork queues a request. advanceForks goes on with it after each step.
 func (r *replicaActor) fork(c *actors.Context, q *msg.ForkPartition) {
 	if r.log.Files() == nil || r.spec.ID.Topic == msg.MetadataTopicID {

@@ -117,15 +117,6 @@ func (r *replicaActor) scheduleIdleCheck(c *actors.Context, after time.Duration)
 	}
 }
 
-// handleIdle handles the messages of this file.
-func (r *replicaActor) handleIdle(c *actors.Context, m msg.Message) {
-	if _, retains := m.(retainIdle); retains {
-		r.applyRetention(c.Now())
-		return
-	}
-	r.checkIdle(c)
-}
-
 // checkIdle closes the partition if it has not been used for long enough. If it has other replicas, only its files are
 // closed, and there are no further checks until it is used or its group is awake again.
 func (r *replicaActor) checkIdle(c *actors.Context) {

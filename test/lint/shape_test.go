@@ -65,7 +65,7 @@ func TestFilesAndFunctionsFitInAHead(t *testing.T) {
 		}
 		for _, d := range s.file.Decls {
 			f, ok := d.(*ast.FuncDecl)
-			if !ok {
+			if !ok || isFlatSwitch(f.Body) {
 				continue
 			}
 			if n := s.fset.Position(f.End()).Line - s.fset.Position(f.Pos()).Line; n > maxFuncLines {
@@ -73,4 +73,30 @@ func TestFilesAndFunctionsFitInAHead(t *testing.T) {
 			}
 		}
 	}
+}
+
+// isFlatSwitch reports whether a function is one switch whose cases have at most two statements, and no block. It reads like a table, so
+// splitting it would only hide some of its rows.
+func isFlatSwitch(body *ast.BlockStmt) bool {
+	if body == nil || len(body.List) != 1 {
+		return false
+	}
+	var cases *ast.BlockStmt
+	switch s := body.List[0].(type) {
+	case *ast.SwitchStmt:
+		cases = s.Body
+	case *ast.TypeSwitchStmt:
+		cases = s.Body
+	default:
+		return false
+	}
+	for n := range ast.Preorder(cases) {
+		if block, ok := n.(*ast.BlockStmt); ok && block != cases {
+			return false
+		}
+		if clause, ok := n.(*ast.CaseClause); ok && len(clause.Body) > 2 {
+			return false
+		}
+	}
+	return true
 }

@@ -1,0 +1,105 @@
+package partitions
+
+import (
+	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// Receive passes a message to the core. Idle then does what the core wants done.
+func (r *replicaActor) Receive(c *actors.Context, m msg.Message) {
+	if r.refuseOffline(c, m) || r.refuseWhileRecovering(m) || r.holdEarly(m) {
+		return
+	}
+	r.handling = true
+	r.beginStep()
+	defer r.endStep()
+	r.noteUse(c, m)
+	r.dispatch(c, m)
+	r.handling = false
+}
+
+// dispatch lists every message that an open partition handles.
+func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
+	switch m := m.(type) {
+	case *msg.Append:
+		r.append(m)
+	case *msg.Wait:
+		r.waiters.add(m, &r.published)
+	case *synced:
+		r.durable(c, m)
+	case *msg.DeleteRecords:
+		r.core.DeleteRecords(m)
+	case *msg.WriteMarkers:
+		r.writeMarkers(c, m)
+	case registered:
+		r.core.Registered(m.question, m.err, c.Now())
+	case *msg.Configure:
+		r.configure(m)
+	case *msg.Retain:
+		r.retain(c)
+	case *Step:
+		r.step(c, m)
+	case *fileMessage:
+		r.handleFileMessage(c, m)
+	case *fetched:
+		r.finishFetch(c, m)
+	case *planCleaning:
+		r.planCleaning(c, m)
+	case *changeLog:
+		r.changeLog(m)
+	case offersDue:
+		r.checkOffers(c)
+	case repairDue:
+		r.retryRepair(c)
+	case voteGivenUpDurable:
+		r.reportVoteGivenUp(c)
+	case damageFound:
+		r.handleDamage(c)
+	case *msg.Assign:
+		r.assign(c, m)
+	case *msg.RecoverUnsafe:
+		r.recoverUnsafe(c, m)
+	case *recovered:
+		r.reopen(c, m)
+	case *msg.Transfer:
+		r.core.Transfer(m, c.Now())
+	case *msg.DescribePartition:
+		r.describe(m)
+	case peerDown, peerGone, peerUp, newsHeard, sickLeader, promiseNews, membersDue:
+		r.handleLinkChange(c, m)
+	case campaignDue, electionTurn:
+		r.handleCampaign(c, m)
+	case tick:
+		r.tick(c.Now())
+	case idleDue:
+		r.checkIdle(c)
+	case retainIdle:
+		r.applyRetention(c.Now())
+	case saved:
+		r.core.Saved(m.index)
+	case commitsDue:
+		r.commitsScheduled = false
+		r.sendCommits()
+	case *finish:
+		r.finishing = m
+	case reopenLog:
+		r.reopenLog(c)
+	case *msg.ForkPartition:
+		r.fork(c, m)
+	case *msg.AdvanceLogStart:
+		r.advanceLogStart(c, m)
+	case *msg.SurveyPartition:
+		r.survey(c, m)
+	case *msg.FindKey:
+		r.core.FindKey(m)
+	case keyStepDone:
+		r.continueKeys(c, m)
+	case *upload:
+		r.finishUpload(c, m)
+	case uploadRetryDue:
+		r.core.RetryUpload()
+	case forksDue: // Idle looks at them
+	default:
+		c.Log().Error().Type("message", m).Msg("a partition does not know this message")
+	}
+}
