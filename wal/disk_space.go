@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -57,13 +58,33 @@ func newDiskSpace(s *Store) (*diskSpace, error) {
 }
 
 // Room returns nil if a producer may write n more bytes to the disk, or an error that clients see as
-// KAFKA_STORAGE_ERROR.
+// KAFKA_STORAGE_ERROR. If it finds that the file system has failed, the store fails as after a failed sync.
 func (s *Store) Room(n int) error {
 	r := s.space
 	if r.budget.Add(int64(-n)) >= 0 && s.opts.Now().UnixNano()-r.checkedAt.Load() < int64(spaceCheckInterval) {
 		return nil
 	}
-	return r.check(int64(n))
+	err := r.check(int64(n))
+	if s.syncer != nil && isDiskFailure(err) {
+		s.syncer.fail(err)
+	}
+	return err
+}
+
+// isDiskFailure reports whether err comes from a file system that the kernel has made read-only (ext4) or shut down (XFS).
+func isDiskFailure(err error) bool {
+	return errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EIO)
+}
+
+// checkWritable finds a failed file system without writing to it. No sync would fail there, since every write fails before it.
+func checkWritable(dir string) error {
+	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_WRONLY, 0)
+	if err == nil {
+		f.Close()
+	} else if isDiskFailure(err) {
+		return fmt.Errorf("the file system rejects writes: %w", err)
+	}
+	return nil
 }
 
 // Room is that of the log's store.
@@ -81,6 +102,9 @@ func (r *diskSpace) check(n int64) error {
 	free, _, err := r.store.disk.Space(r.store.opts.Dir)
 	if err != nil {
 		return fmt.Errorf("reading the free space of %s: %w", r.store.opts.Dir, err)
+	}
+	if err := checkWritable(r.store.opts.Dir); err != nil {
+		return err
 	}
 	r.checkedAt.Store(now)
 	spare := free - r.reserve

@@ -32,7 +32,7 @@ type Options struct {
 	Reserve int64
 	Log     zerolog.Logger
 	Now     func() time.Time
-	// Fatal is called once when a sync has failed. Nothing that depends on this store may be acknowledged any more.
+	// Fatal is called once when a sync or the file system has failed. Nothing that depends on this store may be acknowledged any more.
 	Fatal func(error)
 	// Damaged, if set, is called with the damage that is found in a log. It must not block or call the log's methods.
 	Damaged func(log string, d Damage)

@@ -2,7 +2,6 @@ package directories
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/wal"
@@ -30,9 +29,16 @@ func (s *Set) Status() []Status {
 	return all
 }
 
-// Full reports whether a directory that is online has no room for records.
-func (s *Set) Full() bool {
-	return slices.ContainsFunc(s.dirs, func(d *directory) bool { return d.err() == nil && d.store.Room(1) != nil })
+// Full reports whether a directory that is online has no room for records. It checks every directory, since that also takes a
+// read-only one offline.
+func (s *Set) Full() (full bool) {
+	for _, d := range s.dirs {
+		if d.err() == nil {
+			err := d.store.Room(1)
+			full = full || err != nil && d.err() == nil
+		}
+	}
+	return full
 }
 
 // Place is where a log is.
