@@ -16,7 +16,7 @@ type lifetime struct {
 	running       context.Context
 	cancelRunning context.CancelFunc
 
-	served    sync.WaitGroup // goroutines that serve listeners
+	served    sync.WaitGroup // goroutines that serve listeners, or end with running
 	stopping  atomic.Bool
 	fatalOnce sync.Once
 }

@@ -8,7 +8,8 @@
 // crash it is whole in the old or in the new place (move.go). At the moment when its place changes, the log can't be opened,
 // created or removed (lock.go).
 //
-// A new log goes to the directory with the fewest logs that has room (choose.go).
+// A new log goes to the directory with the fewest logs that has room (choose.go). When a disk fills up, logs move to another:
+// relief.go chooses them, and balance.go measures the disks and starts the moves.
 //
 // # When a directory is missing
 //

@@ -75,6 +75,7 @@ func (s *Set) Move(log, path string) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.requested[log] = s.o.Clock.Now()
 	if old := s.moves[log]; old != nil {
 		if old.to == to {
 			return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -58,6 +59,8 @@ type Set struct {
 	wanted map[string]*directory
 	moves  map[string]*move
 	moved  map[string]*move // logs whose old copies are still there
+	// requested holds when Move was last called for a log, for settleTime.
+	requested map[string]time.Time
 }
 
 // directory is a Directory in use. The store is nil if it could not be opened.
@@ -82,7 +85,7 @@ var _ partitions.Store = (*Set)(nil)
 // the copies of logs that don't count.
 func Open(o Options) (*Set, error) {
 	s := &Set{o: o, wanted: map[string]*directory{}, moves: map[string]*move{}, moved: map[string]*move{}}
-	s.locks.inUse = map[string]*logLock{}
+	s.locks.inUse, s.requested = map[string]*logLock{}, map[string]time.Time{}
 	var err error
 	if s.placement, err = openPlacement(o.Disk, o.Directories[0].Path, o.Fatal); err != nil {
 		return nil, err

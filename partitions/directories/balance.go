@@ -1,0 +1,78 @@
+package directories
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// settleTime is how long Balance leaves a log alone after a move was requested. So it neither undoes an operator's move at once, nor
+// repeats a failing move while other logs could make room.
+const settleTime = time.Hour
+
+// Balance moves one log from a disk that fills up to a disk with more room, and waits until that move or ctx has ended. It returns
+// false if no move would help, or another is in progress. sizes is called only if a disk is short of space, and leaves out
+// Options.Pinned.
+func (s *Set) Balance(ctx context.Context, sizes func() []LogSize) bool {
+	s.mu.Lock()
+	maps.DeleteFunc(s.requested, func(_ string, at time.Time) bool { return s.o.Clock.Now().Sub(at) >= settleTime })
+	busy := len(s.moves) > 0
+	s.mu.Unlock()
+	if busy {
+		return false
+	}
+	r, found := planRelief(s.measure(sizes))
+	if !found || s.Move(r.Log, r.to.path) != nil { // a directory has just failed, which it reports, or the node stops
+		return false
+	}
+	s.o.Log.Info().Str("log", r.Log).Int64("bytes", r.Bytes).Str("from", r.from.path).Str("to", r.to.path).Int64("free", r.from.free).
+		Msg("moving a log to a data directory with more free space")
+	s.mu.Lock()
+	m := s.moves[r.Log]
+	s.mu.Unlock()
+	if m != nil {
+		select {
+		case <-m.wanted.Done():
+		case <-ctx.Done():
+		}
+	}
+	return true
+}
+
+// measure returns the usage of the directories that are online, or nothing if their free space alone rules out a move.
+func (s *Set) measure(sizes func() []LogSize) []usage {
+	var disks []usage
+	var short []int64
+	var most int64
+	for i, status := range s.Status() {
+		if status.Total <= 0 {
+			continue
+		}
+		free := s.dirs[i].spare(status)
+		disks, most = append(disks, usage{path: status.Path, free: free}), max(most, free)
+		if float64(status.Total-free) > relieveAbove*float64(status.Total) {
+			short = append(short, free)
+		}
+	}
+	if len(short) == 0 || float64(most) <= leastGain*float64(slices.Min(short)) {
+		return nil
+	}
+	for _, size := range sizes() {
+		path := s.Place(size.Log).Path
+		if i := slices.IndexFunc(disks, func(u usage) bool { return u.path == path }); i >= 0 {
+			disks[i].used += size.Bytes
+			if !s.isSettling(size.Log) {
+				disks[i].movable = append(disks[i].movable, size)
+			}
+		}
+	}
+	return disks
+}
+
+func (s *Set) isSettling(log string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, settling := s.requested[log]
+	return settling
+}
