@@ -102,3 +102,9 @@ func (h *hosted) setTicking(ticking bool) (before bool) {
 
 // Ticks returns how many ticks the node's replicas have handled. Healthy groups have none.
 func (h *Host) Ticks() uint64 { return h.ticked.Load() }
+
+// Ticking reports whether this node has a replica of the partition that needs ticks.
+func (h *Host) Ticking(id msg.TopicPartition) bool {
+	p, here := h.partitions.Load(id)
+	return here && p.(*hosted).ticking.Load()
+}

@@ -83,6 +83,8 @@ type HostOptions struct {
 	// IdleAfter is how long nobody has to write to a partition until its log is closed and its actor stopped. If it has
 	// other replicas, only the log's files are closed. While many are open, some are closed earlier (idle_actor.go). 0 means never.
 	IdleAfter time.Duration
+	// Block blocks a reader of a closed log until woken has a value; nil means a receive. A simulation runs other steps meanwhile.
+	Block func(woken <-chan struct{})
 	// TickInterval is the interval of raft's clock; an election takes ten to twenty ticks. 0 means msg.Tick. Only tests
 	// may set it, as leases would no longer match the links' timeout.
 	TickInterval time.Duration
@@ -163,6 +165,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	}
 	if o.Go == nil {
 		o.Go = func(job func()) { go job() }
+	}
+	if o.Block == nil {
+		o.Block = func(woken <-chan struct{}) { <-woken }
 	}
 	if o.Farthest == nil {
 		o.Farthest = func() time.Duration { return 0 }

@@ -185,7 +185,7 @@ func (h *hosted) awaitOpen() (*view, error) {
 				v.topic, err)
 		}
 		late := clock.AfterFunc(openTimeout, opened.Wake)
-		<-opened
+		h.host.o.Block(opened)
 		late.Stop()
 	}
 }

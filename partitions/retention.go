@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -49,17 +50,21 @@ func (h *Host) retainOpen() {
 
 // retainIdle opens the idle partitions in which retention may have something to delete, or an upload is due.
 func (h *Host) retainIdle() {
-	now, opened := h.trustedTime(h.o.System.Clock().Now()), 0
+	var due []*hosted
+	now := h.trustedTime(h.o.System.Clock().Now())
 	canUpload := !h.uploader.busy()
 	h.partitions.Range(func(_, found any) bool {
 		if p := found.(*hosted); p.needsRetention(canUpload, now) {
-			_ = p.Post(retainIdle{}) // a stopped partition does not need it
-			opened++
+			due = append(due, p)
 		}
-		return opened < maxRetainedTogether
+		return len(due) < maxRetainedTogether
 	})
+	slices.SortFunc(due, func(a, b *hosted) int { return a.spec.ID.Compare(b.spec.ID) }) // so that a simulation can be repeated
+	for _, p := range due {
+		_ = p.Post(retainIdle{}) // a stopped partition does not need it
+	}
 	pause := h.o.RetentionInterval
-	if opened == maxRetainedTogether {
+	if len(due) == maxRetainedTogether {
 		pause = min(pause, retentionPause)
 	}
 	h.afterUnlessClosing(pause, h.retainIdle)

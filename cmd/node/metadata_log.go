@@ -96,6 +96,7 @@ func (n *Node) newHost() *partitions.Host {
 		RetentionInterval: n.durationConfig("log.retention.check.interval.ms"),
 		ProducerExpiry:    n.durationConfig("producer.id.expiration.ms"),
 		IdleAfter:         n.o.IdleAfter,
+		Block:             n.deps.block,
 		MaxKeys:           n.maxKeys(),
 		Memory:            n.partitionMemory,
 		ReleaseMemory:     n.releaseMemory,

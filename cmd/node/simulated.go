@@ -41,6 +41,8 @@ type dependencies struct {
 	updatePeers func(*metadata.Image)
 	// shown has the contract of partitions.HostOptions.Published.
 	shown func(msg.TopicPartition)
+	// block has the contract of partitions.HostOptions.Block.
+	block func(woken <-chan struct{})
 	// marked has the contract of collector.Options.Marked.
 	marked func(isGarbage func(key string) bool)
 	// assertionFailed has the contract of actors.Options.AssertionFailed.
@@ -107,6 +109,10 @@ type Environment struct {
 	// Announce sends a frame of leader announcements to a node, which must pass it to Simulated.HandleAnnouncements. It
 	// returns false if the frame was not sent.
 	Announce func(to msg.NodeID, frame []byte) bool
+	// Bus carries requests and announcements beside the links. It may be nil.
+	Bus remote.Bus
+	// Block suspends the calling step until woken has a value. Options.IdleAfter needs it.
+	Block func(woken <-chan struct{})
 	// Shown is called for each view that a partition publishes, on the partition's step.
 	Shown func(msg.TopicPartition)
 	// Marked is called with the result of each search for garbage in the object store.
@@ -122,7 +128,7 @@ type Simulated struct{ n *Node }
 
 // NewSimulated starts a node without listeners.
 func NewSimulated(o Options, s Environment) (*Simulated, error) {
-	idleAfter := o.IdleAfter // 0 means never: readers in a simulation can't wait until a log is open
+	idleAfter := o.IdleAfter // 0 means never, as logs in memory can't be closed
 	o = o.withDefaults()
 	o.IdleAfter = idleAfter
 	n, err := newNode(o)
@@ -140,7 +146,7 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 	n.network.calls = remote.NewCalls(s.Calls, n.o.Clock)
 	s.Calls.Handle(peerlink.Health, n.monitor.Receive)
 	n.deps = dependencies{
-		store: s.Store, logs: s.Store, files: s.Files, links: s.Calls,
+		store: s.Store, logs: s.Store, files: s.Files, links: s.Calls, bus: s.Bus, block: s.Block,
 		frames:    s.Frames,
 		transport: s.Transport(func() *partitions.Host { return n.actors.host }),
 		actors:    s.Actors, updatePeers: func(*metadata.Image) {},
@@ -149,6 +155,12 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 			(&Simulated{n}).Kafka()
 			return n.gateways.broker.Load()
 		},
+	}
+	if s.Bus != nil {
+		n.network.announcer.SetPublish(s.Bus.Publish)
+		if err := s.Bus.Subscribe(leaders.Subject, n.network.announcer.ReceiveFromBus); err != nil {
+			return nil, fmt.Errorf("starting simulated node %d: %w", o.ID, err)
+		}
 	}
 	if err := n.startActors(n.lifetime.running); err != nil {
 		return nil, fmt.Errorf("starting simulated node %d: %w", o.ID, err)

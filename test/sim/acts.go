@@ -209,10 +209,11 @@ func (c *Cluster) Heal() {
 	c.Weather(0, 300*time.Microsecond)
 	c.network.heavy = false
 	for _, p := range c.network.pairs {
-		p.stalled = 0
+		p.stalled, p.impairments = 0, impairments{}
 	}
 	for _, n := range c.nodes {
 		c.resume(n, n.life)
+		n.disk.readOnly, n.starvedUntil = false, 0
 		c.unhang(int(n.id))
 		n.disk.slow, n.disk.full, n.disk.failing, n.disk.treacherous = 0, false, false, false
 		if n.life.dead {

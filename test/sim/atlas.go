@@ -20,10 +20,18 @@ import (
 // harmAgain is the interval at which a fault checks whether the cluster can bear it.
 const harmAgain = 500 * time.Millisecond
 
+// bearable says when the cluster can bear damage to a disk.
+type bearable struct {
+	// least is the number of replicas that the partitions on it must have.
+	least int
+	// sacrifices exempts expendable topics from that.
+	sacrifices bool
+}
+
 // harm ends a node's process and damages its disk as soon as the cluster can bear it, and starts the node again when
-// the fault ends. least is the number of replicas that the partitions must have.
-func (c *Cluster) harm(f Fault, least int, how func()) {
-	c.whole(f.A, least, func() bool {
+// the fault ends.
+func (c *Cluster) harm(f Fault, b bearable, how func()) {
+	c.whole(f.A, b, func() bool {
 		how()
 		c.clock.AfterFunc(f.For, func() { restartDead(c, f) })
 		return true
@@ -33,10 +41,10 @@ func (c *Cluster) harm(f Fault, least int, how func()) {
 // age copies a node's disk, lets the node run for the duration of the fault, and then sets the disk back to the copy as
 // soon as the cluster can bear it.
 func (c *Cluster) age(f Fault) {
-	c.whole(f.A, 3, func() bool {
+	c.whole(f.A, bearable{least: 3}, func() bool {
 		was := c.CopyDisk(f.A)
 		c.clock.AfterFunc(f.For, func() {
-			c.whole(f.A, 3, func() bool {
+			c.whole(f.A, bearable{least: 3}, func() bool {
 				if !c.othersHave(c.node(f.A)) {
 					return false
 				}
@@ -50,13 +58,13 @@ func (c *Cluster) age(f Fault) {
 }
 
 // whole calls then as soon as the cluster could do without a node's disk, and again later if then returns false.
-func (c *Cluster) whole(id, least int, then func() bool) {
+func (c *Cluster) whole(id int, b bearable, then func() bool) {
 	if c.healed || c.broken != nil {
 		return
 	}
 	n := c.node(id)
-	again := func() { c.clock.AfterFunc(harmAgain, func() { c.whole(id, least, then) }) }
-	if !c.bears(n, least) {
+	again := func() { c.clock.AfterFunc(harmAgain, func() { c.whole(id, b, then) }) }
+	if !c.bears(n, b) {
 		again()
 		return
 	}
@@ -64,7 +72,7 @@ func (c *Cluster) whole(id, least int, then func() bool) {
 	q.Done = func(err error) {
 		// This does not run in the current step, which may be one of the node itself.
 		c.clock.AfterFunc(0, func() {
-			if !c.healed && (err != nil || !c.quorumBears(n, least, q.Members) || !c.bears(n, least) || !then()) {
+			if !c.healed && (err != nil || !c.quorumBears(n, b.least, q.Members) || !c.bears(n, b) || !then()) {
 				again()
 			}
 		})
@@ -77,12 +85,12 @@ func (c *Cluster) whole(id, least int, then func() bool) {
 
 // bears reports whether the partitions can do without a node's disk, according to the image of every node: some of them
 // may not know yet what a raft group has already done.
-func (c *Cluster) bears(without *node, least int) bool {
+func (c *Cluster) bears(without *node, b bearable) bool {
 	if c.mended(); len(c.rotten) > 0 {
 		return false
 	}
 	for _, n := range c.nodes {
-		if !n.running() || n.inside.Image().ClusterID() == "" || !c.imageBears(n.inside.Image(), without, least) {
+		if !n.running() || n.inside.Image().ClusterID() == "" || !c.imageBears(n.inside.Image(), without, b) {
 			return false
 		}
 	}
@@ -100,8 +108,12 @@ func (c *Cluster) mended() {
 	})
 }
 
-func (c *Cluster) imageBears(i *metadata.Image, without *node, least int) bool {
+func (c *Cluster) imageBears(i *metadata.Image, without *node, b bearable) bool {
 	for _, t := range i.Topics() {
+		least := b.least
+		if own := c.topicNamed(t.Name); b.sacrifices && own != nil && own.expendable {
+			least = 0
+		}
 		for number, p := range t.Partitions {
 			lacks := func(r metadata.Replica) bool { return c.isLost(r) || c.lacks(r, t.ID, number) }
 			if p.Moving() || slices.ContainsFunc(p.Replicas, lacks) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // available checks that a fault costs a partition its leader only if it affects the partition's replicas: while a
@@ -38,13 +39,13 @@ func (k *available) look() {
 	for _, n := range c.nodes {
 		d := n.disk
 		if k.nodes[n].life != n.life || !n.running() || d.slow > 0 || d.full || d.failing || d.treacherous || d.broken || d.hangs ||
-			d.frozen() || c.Now() < d.opensFrom {
+			d.frozen() || d.readOnly || c.Now() < d.opensFrom {
 			k.nodes[n] = undisturbed{since: c.Now(), life: n.life}
 		}
 	}
 	for _, p := range c.network.pairs {
 		up := p.ends[0].up && p.ends[1].up && c.network.open(p) && p.stalled <= c.Now() && c.network.loss == 0 && !c.network.heavy
-		if k.links[p].session != p.session || !up || c.network.drops(p) {
+		if k.links[p].session != p.session || !up || c.network.drops(p) || p.impaired(c.Now()) {
 			k.links[p] = undisturbed{since: c.Now(), session: p.session}
 		}
 	}
@@ -57,7 +58,7 @@ func (k *available) look() {
 
 func (k *available) lookAt(id msg.TopicPartition) {
 	c := k.cluster
-	if !k.could(id) {
+	if !k.could(id) || c.lostMajority(id) {
 		k.away[id] = c.Now()
 		return
 	}
@@ -95,18 +96,29 @@ func (k *available) reach(a, b *node) bool {
 // placed returns the nodes that hold a partition's replicas. It returns nil while replicas move, or if the placement is
 // unknown.
 func (c *Cluster) placed(id msg.TopicPartition) (all []*node) {
+	if p := c.assignment(id); !p.Moving() {
+		for _, r := range p.Replicas {
+			all = append(all, c.node(int(r.Node)))
+		}
+	}
+	return all
+}
+
+// assignment returns a partition of the latest image. It has no replicas if it is unknown.
+func (c *Cluster) assignment(id msg.TopicPartition) *metadata.Partition {
+	t, there := c.latestImage().TopicByID(id.Topic)
+	if !there || int(id.Partition) >= len(t.Partitions) {
+		return &metadata.Partition{}
+	}
+	return &t.Partitions[id.Partition]
+}
+
+func (c *Cluster) latestImage() *metadata.Image {
 	latest := c.nodes[0].inside.Image()
 	for _, n := range c.nodes {
 		if i := n.inside.Image(); i.Offset() > latest.Offset() {
 			latest = i
 		}
 	}
-	t, there := latest.TopicByID(id.Topic)
-	if !there || int(id.Partition) >= len(t.Partitions) || t.Partitions[id.Partition].Moving() {
-		return nil
-	}
-	for _, r := range t.Partitions[id.Partition].Replicas {
-		all = append(all, c.node(int(r.Node)))
-	}
-	return all
+	return latest
 }

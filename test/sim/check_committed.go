@@ -50,6 +50,9 @@ const comparedAtOnce = 256 << 10
 
 // saw compares what a view shows beyond the replica's previous views.
 func (k *committed) saw(at replicaOf, v msg.View) {
+	if v.State().Idle {
+		return // reading would open the log
+	}
 	cur := k.at[at]
 	if cur == nil {
 		cur = &cursor{}

@@ -39,7 +39,9 @@ func (c *Cluster) sick() string {
 	var all strings.Builder
 	for _, t := range c.topics {
 		for _, id := range t.partitions {
-			c.sickPartition(id, &all)
+			if !c.lostMajority(id) {
+				c.sickPartition(id, &all)
+			}
 		}
 	}
 	for _, n := range c.nodes {
@@ -52,7 +54,7 @@ func (c *Cluster) sick() string {
 		c.txns.sick(&all)
 	}
 	for _, p := range c.clients.all {
-		if n := len(p.waiting); n > 0 {
+		if n := len(p.waiting); n > 0 && !c.lostMajority(p.to) {
 			fmt.Fprintf(&all, "\nproducer %d waits for %d batches, from sequence %d on", p.id, n, p.waiting[0].sequence)
 		}
 	}
@@ -63,7 +65,8 @@ func (c *Cluster) sick() string {
 func (c *Cluster) sickImage(n *node, to *strings.Builder) {
 	for _, t := range n.inside.Image().Topics() {
 		for p := range t.Partitions {
-			if slices.ContainsFunc(t.Partitions[p].Replicas, c.isLost) {
+			id := msg.TopicPartition{Topic: t.ID, Partition: int32(p)}
+			if slices.ContainsFunc(t.Partitions[p].Replicas, c.isLost) && !c.lostMajority(id) {
 				fmt.Fprintf(to, "\nnode %d: partition %d of %s has a replica on a disk that is lost", n.id, p, t.Name)
 			}
 		}

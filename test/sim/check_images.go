@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/json"
 	"fmt"
 	"hash/fnv"
 
@@ -28,7 +29,8 @@ func (k *images) saw(n *node) {
 	}
 	sum := fnv.New64a()
 	for _, r := range i.Snapshot() {
-		fmt.Fprintf(sum, "%T %+v\n", r, r)
+		fields, _ := json.Marshal(r) // the metadata log encodes them likewise
+		fmt.Fprintf(sum, "%T %s\n", r, fields)
 	}
 	is := sum.Sum64()
 	if was, known := k.at[i.Offset()]; known && was != is {

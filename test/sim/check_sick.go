@@ -49,7 +49,7 @@ func (k *oneSick) look() {
 	c := k.cluster
 	c.clock.AfterFunc(lookEvery, k.look)
 	at := slices.IndexFunc(c.nodes, func(n *node) bool { return n.sickness() != 0 })
-	if at < 0 || len(c.nodes) < 3 || !k.isOnlyFault(c.nodes[at]) {
+	if at < 0 || len(c.nodes) < 3 || c.clients.held || !k.isOnlyFault(c.nodes[at]) {
 		k.life = nil
 		return
 	}
@@ -61,7 +61,7 @@ func (k *oneSick) look() {
 	if k.cause&msg.SlowDisk != 0 {
 		within = slowWithin
 	}
-	within += 10 * c.knobs.roundTrip
+	within += 10 * (c.knobs.roundTrip + 2*c.knobs.stepDelay)
 	for _, p := range c.clients.all {
 		if replicas := c.placed(p.to); len(replicas) >= 3 && slices.Contains(replicas, n) && !c.clients.quiet {
 			k.lookAtProducer(p, n, within)

@@ -219,6 +219,11 @@ func (c *Cluster) Check() {
 func (c *Cluster) Verify() error {
 	c.clients.quiet, c.healed = true, true
 	c.Heal()
+	if c.knobs.liveness {
+		c.converges()
+	} else if c.clients.held {
+		c.clients.release()
+	}
 	for _, g := range c.groups {
 		g.heal()
 	}

@@ -64,13 +64,16 @@ type Cluster struct {
 	broken *Violation
 	// rotten is the damage in files that may still exist.
 	rotten []rot
+	// sacrificed are the partitions whose majority a lost disk has taken.
+	sacrificed []msg.TopicPartition
 	// suffered counts the faults that have happened, by kind.
 	suffered map[string]int
 	marks    [marksEnd]int
 	// healed cancels the faults that are still planned.
 	healed bool
 	// stepped counts the steps that actors have made.
-	stepped int
+	stepped    int
+	coroutines coroutines
 
 	// timeline is nil outside of Test.
 	timeline *timeline
@@ -84,10 +87,14 @@ type Cluster struct {
 type topic struct {
 	name       string
 	partitions []msg.TopicPartition
+	// minISR is min.insync.replicas if the topic sets it.
+	minISR int
+	// expendable is set if no client depends on it to finish, so that a fault may destroy its partitions.
+	expendable bool
 }
 
 // metadataLog is watched like any other topic.
-var metadataLog = &topic{msg.MetadataTopic, []msg.TopicPartition{{Topic: msg.MetadataTopicID}}}
+var metadataLog = &topic{name: msg.MetadataTopic, partitions: []msg.TopicPartition{{Topic: msg.MetadataTopicID}}}
 
 type options struct {
 	seed  uint64
@@ -173,6 +180,9 @@ func open(opts ...Option) (*Cluster, error) {
 	if c.knobs = drawKnobs(o.seed, c.random); o.knobs != nil {
 		c.knobs = *o.knobs
 	}
+	if c.knobs.liveness {
+		c.static["log.retention.check.interval.ms"] = "2000"
+	}
 	c.systemRandom, cryptorand.Reader = cryptorand.Reader, &lockedReader{from: c.bytes(streamRaft)}
 	for i := range o.nodes {
 		c.nodes = append(c.nodes, &node{cluster: c, id: msg.NodeID(i + 1), disk: newDisk(c, msg.NodeID(i+1))})
@@ -221,6 +231,7 @@ func (c *Cluster) stop() {
 	for _, d := range c.disks() {
 		d.unmount()
 	}
+	c.coroutines.stop()
 }
 
 // release lets the process run another simulation, or NATS clients outside of one.

@@ -2,9 +2,11 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -37,6 +39,8 @@ type disk struct {
 	slow time.Duration
 	// full means that there is no space for producers, failing that all writes fail.
 	full, failing bool
+	// readOnly means that besides, nothing can be opened for writing, renamed, truncated or removed.
+	readOnly bool
 	// hangs means that syncs do not end any more, and that nothing they cover reaches the disk.
 	hangs bool
 	// treacherous means that the next sync fails. broken means that one has failed, and so do all later ones.
@@ -54,6 +58,9 @@ var _ partitions.Store = (*disk)(nil)
 
 // errIO is the error of a failing disk.
 var errIO = errors.New("input/output error (simulated)")
+
+// errReadOnly is that of a disk which the kernel has remounted after such an error.
+var errReadOnly = fmt.Errorf("%w after an %w", syscall.EROFS, errIO)
 
 // newDisk returns the disk with which a node founds the cluster.
 func newDisk(c *Cluster, of msg.NodeID) *disk {

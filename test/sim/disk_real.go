@@ -53,6 +53,9 @@ func (d *disk) mount(p *process) (inside.Store, partitions.FileLinks, error) {
 
 // openStore opens the product's store for the process d.life.
 func (d *disk) openStore(now func() time.Time, failed func(error)) (err error) {
+	if d.readOnly {
+		return errReadOnly
+	}
 	if d.ledger == nil {
 		if d.ledger, err = newLedger(d); err != nil {
 			return err
@@ -111,6 +114,9 @@ func (s *realStore) Open(name string) (partitions.Log, error) {
 	if s.disk.cluster.Now() < s.disk.opensFrom {
 		return nil, errIO
 	}
+	if s.disk.readOnly {
+		return nil, errReadOnly
+	}
 	l, err := s.Store.Open(name)
 	if err != nil {
 		return nil, err
@@ -127,6 +133,9 @@ func (s *realStore) Files() partitions.StoreFiles { return s }
 
 // Remove implements partitions.Store.
 func (s *realStore) Remove(name string) error {
+	if s.disk.readOnly {
+		return errReadOnly
+	}
 	delete(s.open, name)
 	delete(s.disk.promised, name)
 	return s.Store.Remove(name)
@@ -135,6 +144,9 @@ func (s *realStore) Remove(name string) error {
 // Append implements partitions.Log. tidwall/wal opens its files itself, so write errors are simulated here.
 func (l *realLog) Append(first uint64, frames []wal.Frame) error {
 	l.disk.awaitThaw()
+	if l.disk.readOnly {
+		return errReadOnly
+	}
 	if l.disk.failing {
 		return fmt.Errorf("appending entry %d to %s: %w", first, l.name, errIO)
 	}

@@ -39,7 +39,8 @@ type faultKind struct {
 
 // kindOf finds a kind by its name. The name of the result is "" if there is none.
 func kindOf(kind string) (found faultKind) {
-	for _, k := range slices.Concat(faults, groupFaults, sickFaults, rotFaults, replicationFaults, bucketFaults) {
+	for _, k := range slices.Concat(faults, groupFaults, sickFaults, rotFaults, replicationFaults, bucketFaults, networkFaults,
+		productionFaults) {
 		if k.kind == kind {
 			found = k
 		}
@@ -77,8 +78,8 @@ var faults = []faultKind{
 	{"full", 1, func(c *Cluster, f Fault) { c.FillDisk(f.A, true) }, func(c *Cluster, f Fault) { c.FillDisk(f.A, false) }},
 	{"write-error", 1, func(c *Cluster, f Fault) { c.FailWrites(f.A, true) }, func(c *Cluster, f Fault) { c.FailWrites(f.A, false) }},
 	{"sync-error", 1, func(c *Cluster, f Fault) { c.FailSync(f.A) }, restartDead},
-	{"wipe", 1, func(c *Cluster, f Fault) { c.harm(f, 3, func() { c.Wipe(f.A) }) }, nil},
-	{"rot", 1, func(c *Cluster, f Fault) { c.harm(f, 2, func() { c.Rot(f.A) }) }, nil},
+	{"wipe", 1, func(c *Cluster, f Fault) { c.harm(f, bearable{least: 3}, func() { c.Wipe(f.A) }) }, nil},
+	{"rot", 1, func(c *Cluster, f Fault) { c.harm(f, bearable{least: 2}, func() { c.Rot(f.A) }) }, nil},
 	{"old-disk", 1, (*Cluster).age, nil},
 	{"clock", 1, func(c *Cluster, f Fault) { c.JumpClock(f.A, jump(f)) }, nil},
 	{"flap", 2, func(c *Cluster, f Fault) { c.Flap(f.A, f.B, f.For) }, nil},
@@ -126,6 +127,7 @@ func (c *Cluster) Suffer(plan []Fault) {
 			}
 			c.suffered[f.Kind]++
 			kind.begin(c, f)
+			c.checkProgress(f)
 			if kind.end != nil {
 				c.clock.AfterFunc(f.For, func() { kind.end(c, f) })
 			}

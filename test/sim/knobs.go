@@ -32,6 +32,9 @@ type knobs struct {
 	// These matter only with real files.
 	commitLog int64
 	syncLag   time.Duration
+	// Only ProductionSeeds draw these.
+	idleAfter, stepDelay time.Duration
+	bus, liveness        bool
 }
 
 // streamFileKnobs is for the knobs of real files, so that they change no other run.
@@ -79,13 +82,27 @@ func (k *knobs) flags() *flag.FlagSet {
 	s.BoolVar(&k.quiesce, "quiesce", k.quiesce, "idle groups quiesce, as during an upgrade, and none is fortified. No seed draws it")
 	s.BoolVar(&k.caching, "caching", k.caching,
 		"batches are acknowledged from page caches (write.caching): no seed draws it, as what a majority loses is lost then")
+	k.productionFlags(s)
 	return s
 }
 
-// String lists the knobs with their names.
+func (k *knobs) productionFlags(s *flag.FlagSet) {
+	s.DurationVar(&k.idleAfter, "idle-after", k.idleAfter, "without writes until a log of real files is closed; 0: never")
+	s.DurationVar(&k.stepDelay, "step-delay", k.stepDelay, "for which an actor may wait for a processor, while its mailbox fills")
+	s.BoolVar(&k.bus, "bus", k.bus, "requests and announcements also travel on the bus")
+	s.BoolVar(&k.liveness, "liveness", k.liveness, "check convergence after the faults, and progress beside a lasting one")
+}
+
+// String lists the knobs with their names. It omits those of ProductionSeeds that are off, so that other seeds keep their text and trace.
 func (k knobs) String() string {
 	var all []string
-	k.flags().VisitAll(func(f *flag.Flag) { all = append(all, f.Name+"="+f.Value.String()) })
+	var off flag.FlagSet
+	new(knobs).productionFlags(&off)
+	k.flags().VisitAll(func(f *flag.Flag) {
+		if o := off.Lookup(f.Name); o == nil || o.DefValue != f.Value.String() {
+			all = append(all, f.Name+"="+f.Value.String())
+		}
+	})
 	return strings.Join(all, " ")
 }
 

@@ -150,6 +150,9 @@ func (l *ledger) SyncAll(*os.File) error { return wal.ErrNoSyncAll }
 
 // Truncate implements wal.Disk.
 func (l *ledger) Truncate(f *os.File, size int64) error {
+	if l.disk.readOnly {
+		return errReadOnly
+	}
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -164,11 +167,22 @@ func (l *ledger) Truncate(f *os.File, size int64) error {
 	return f.Truncate(size)
 }
 
+// Rename implements wal.Disk.
+func (l *ledger) Rename(from, to string) error {
+	if l.disk.readOnly {
+		return errReadOnly
+	}
+	return l.Disk.Rename(from, to)
+}
+
 // Reserve implements wal.Disk. It always succeeds, so that a seed buffers the same appends on any file system.
 func (l *ledger) Reserve(*os.File, int64, int64) error { return nil }
 
 // Space implements wal.Disk.
 func (l *ledger) Space(string) (free, total int64, err error) {
+	if l.disk.readOnly {
+		return 0, 0, errReadOnly
+	}
 	if l.disk.full {
 		return 0, 1 << 40, nil
 	}

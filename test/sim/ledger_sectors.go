@@ -109,6 +109,9 @@ func (l *ledger) beforeWrite(f *os.File, from, to int64) error {
 
 // WriteAt implements wal.Disk.
 func (l *ledger) WriteAt(f *os.File, p []byte, off int64) (int, error) {
+	if l.disk.readOnly {
+		return 0, errReadOnly
+	}
 	if err := l.beforeWrite(f, off, off+int64(len(p))); err != nil {
 		return 0, err
 	}
@@ -125,6 +128,8 @@ func (l *ledger) WriteAt(f *os.File, p []byte, off int64) (int, error) {
 // WriteDirect implements wal.Disk. A full disk fails some writes even to existing blocks, as a copy-on-write file system does.
 func (l *ledger) WriteDirect(f *os.File, p []byte, off int64) error {
 	switch d := l.disk; {
+	case d.readOnly:
+		return errReadOnly
 	case d.failing || d.treacherous || d.broken:
 		return errors.Join(errIO, l.writeSome(f, p, off))
 	case d.full && d.random.IntN(2) == 0:

@@ -1,5 +1,7 @@
 package sim
 
+import "time"
+
 // life is one process of a node, from its start to its end. Everything that the process does goes through do or
 // Schedule. So a dead process does nothing any more, and a paused one handles everything in its original order when it
 // continues.
@@ -22,15 +24,49 @@ func (l *life) do(f func()) {
 	}
 }
 
-// Schedule implements actors.Dispatcher. The cluster chooses randomly among the steps of all processes.
+// starvedDelay replaces the knob step-delay on a machine that is short of processors.
+const starvedDelay = 80 * time.Millisecond
+
+// Schedule implements actors.Dispatcher. The cluster chooses randomly among the steps of all processes. With a delay, a process runs
+// only once in that time, as under a CPU quota, so that its actors find ticks and messages together.
 func (l *life) Schedule(step func()) {
-	l.node.cluster.steps.Schedule(func() { l.do(func() { l.step(step) }) })
+	c, run := l.node.cluster, func() { l.do(func() { l.step(step) }) }
+	period := c.knobs.stepDelay
+	if c.Now() < l.node.starvedUntil {
+		period = starvedDelay
+	}
+	if period > 0 {
+		if past := (c.Now() + period/time.Duration(l.node.id)) % period; past > 0 {
+			c.clock.AfterFunc(period-past, func() { c.steps.Schedule(run) })
+			return
+		}
+	}
+	c.steps.Schedule(run)
 }
 
 // step runs one step, and lets the checkers see its results.
 func (l *life) step(step func()) {
-	l.node.disk.run(step)
-	l.node.cluster.look(l.node)
+	c := l.node.cluster
+	if c.knobs.idleAfter > 0 || l.node.disk.frozen() {
+		c.coroutines.run(step)
+	} else {
+		step()
+	}
+	c.look(l.node)
+}
+
+// block suspends the step of a reader that waits for a closed log.
+func (l *life) block(woken <-chan struct{}) {
+	c := l.node.cluster
+	reader := c.coroutines.current
+	if reader == nil {
+		panic("a timer, a link's reader or a checker waits for a closed log; only steps may block")
+	}
+	c.sometimes(awaitedOpening)
+	for len(woken) == 0 {
+		c.clock.AfterFunc(time.Millisecond, func() { l.Schedule(func() { c.coroutines.resume(reader) }) })
+		c.coroutines.suspend()
+	}
 }
 
 // Throughput implements actors.Dispatcher.

@@ -50,6 +50,10 @@ const (
 	tieredForked
 	clusterCopied
 	storeAdopted
+	closedIdle
+	awaitedOpening
+	majorityLost
+	wroteBesideFault
 	marksEnd
 )
 
@@ -91,6 +95,10 @@ var marks = [marksEnd]string{
 	tieredForked:           "a tiered partition was forked",
 	clusterCopied:          "a copy of the cluster used the same bucket",
 	storeAdopted:           "an operator resumed the deletion of objects",
+	closedIdle:             "an idle partition was closed",
+	awaitedOpening:         "a reader waited for a closed log",
+	majorityLost:           "a partition lost its majority's disks",
+	wroteBesideFault:       "a write was acknowledged beside a lasting fault",
 }
 
 func (m Sometimes) String() string { return marks[m] }
@@ -161,6 +169,9 @@ func (c *Cluster) markView(n *node, before msg.View, s *msg.State) {
 		return
 	}
 	was := before.State()
+	if s.Idle && !was.Idle {
+		c.sometimes(closedIdle)
+	}
 	if was.Role == msg.Leader && s.Role != msg.Leader && was.Expired(n.now()) {
 		c.sometimes(expired)
 		if n.life.slept {

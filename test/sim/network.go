@@ -54,6 +54,7 @@ type pair struct {
 	// bandwidth is the bytes per second that the bulk lane carries in each direction, or 0 for any. The urgent lane has a connection of
 	// its own, and needs next to nothing.
 	bandwidth int
+	impairments
 }
 
 // end is one node's end of a link.
@@ -66,6 +67,8 @@ type end struct {
 	last    [2]time.Duration
 	// drained is when the last frame of the bulk lane will have left, at the link's bandwidth.
 	drained time.Duration
+	// clogged are the lanes that carry nothing any more.
+	clogged [2]bool
 }
 
 func (e *end) close() {
@@ -146,7 +149,7 @@ func (n *network) dialLater(p *pair) {
 // dial creates a new connection if there is none.
 func (n *network) dial(p *pair) {
 	n.dialLater(p)
-	if p.ends[0].up && p.ends[1].up || !n.open(p) {
+	if p.ends[0].up && p.ends[1].up || !n.open(p) || n.cluster.Now() < p.noDialUntil {
 		return
 	}
 	for side := range p.ends {
@@ -193,7 +196,7 @@ func (n *network) down(p *pair, side int, gone bool) {
 func (n *network) reset(p *pair, side int, gone bool) {
 	session := p.ends[side].session
 	if !n.cut[way{p.ends[side].node.id, p.ends[1-side].node.id}] {
-		n.after(p.roundTrip/2+n.delay(), func() {
+		n.after(p.oneWay(n.cluster.Now())+n.delay(), func() {
 			if o := &p.ends[1-side]; o.up && o.session == session {
 				n.down(p, 1-side, gone)
 			}
@@ -243,7 +246,7 @@ func (n *network) ping(p *pair, side int, session uint64) {
 // carry calls arrive at the other end, if the frame gets through and the connection is still the same.
 func (n *network) carry(p *pair, side int, lane peerlink.Lane, arrive func(at *end)) {
 	e, other := &p.ends[side], &p.ends[1-side]
-	if n.cut[way{e.node.id, other.node.id}] {
+	if n.cut[way{e.node.id, other.node.id}] || e.clogged[lane] {
 		return
 	}
 	session := e.session
@@ -251,7 +254,7 @@ func (n *network) carry(p *pair, side int, lane peerlink.Lane, arrive func(at *e
 	if lane == peerlink.Bulk {
 		leaves = max(leaves, e.drained)
 	}
-	at := max(leaves+p.roundTrip/2+n.delay(), e.last[lane], p.stalled)
+	at := max(leaves+p.oneWay(leaves)+n.delay(), e.last[lane], p.stalled)
 	e.last[lane] = at
 	n.after(at-n.cluster.Now(), func() {
 		if other.session == session && other.up && !n.cut[way{e.node.id, other.node.id}] {
@@ -261,9 +264,13 @@ func (n *network) carry(p *pair, side int, lane peerlink.Lane, arrive func(at *e
 }
 
 // carryReport is carry for reports of health. It draws no random numbers, so that saved plans keep their course.
-func (n *network) carryReport(p *pair, side int, frame []byte) {
+func (n *network) carryReport(p *pair, side int, lane peerlink.Lane, frame []byte) {
+	if p.ends[side].clogged[lane] {
+		return
+	}
 	from, to, session := p.ends[side].node.id, &p.ends[1-side], p.ends[side].session
-	n.after(max(p.roundTrip/2+time.Millisecond, max(p.stalled, p.ends[side].last[peerlink.Urgent])-n.cluster.Now()), func() {
+	now := n.cluster.Now()
+	n.after(max(p.oneWay(now)+time.Millisecond, max(p.stalled, p.ends[side].last[lane])-now), func() {
 		if to.session == session && to.up && !n.cut[way{from, to.node.id}] {
 			to.node.life.do(func() { to.node.port.handlers[peerlink.Health](from, frame) })
 		}
@@ -293,8 +300,11 @@ func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload 
 	if n.tap != nil {
 		n.tap(k, frame)
 	}
+	if len(frame) > mtu && n.cluster.Now() < p.dropsLargeUntil {
+		n.clog(p, side, lane)
+	}
 	if k == peerlink.Health {
-		n.carryReport(p, side, frame)
+		n.carryReport(p, side, lane, frame)
 		return true
 	}
 	self.cluster.trace.event(self.cluster.Now(), 's', int64(self.id), int64(to), int64(k), int64(len(frame)))
@@ -340,7 +350,7 @@ func (t *port) Session(to msg.NodeID) *peerlink.Session {
 // RoundTrip implements partitions.PeerLinks.
 func (t *port) RoundTrip(to msg.NodeID) time.Duration {
 	if p, side := t.life.node.cluster.network.pairOf(t.life.node.id, to); p != nil && p.ends[side].up {
-		return p.roundTrip
+		return p.measuredTrip(t.life.node.cluster.Now())
 	}
 	return 0
 }

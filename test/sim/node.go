@@ -26,6 +26,8 @@ type node struct {
 	joining bool
 	// jumped is how far the time of day was set forward.
 	jumped time.Duration
+	// starvedUntil is until when the machine is short of processors.
+	starvedUntil time.Duration
 
 	// This is the current process, or the last one.
 	*process
@@ -37,6 +39,7 @@ type process struct {
 	clock  nodeClock
 	port   *port
 	relay  *relay.Relay
+	bus    *busPort // nil without the knob
 	inside *inside.Simulated
 	// dialed counts the links that the process has dialed.
 	dialed uint64
@@ -84,6 +87,9 @@ func (n *node) start() {
 		ID: n.id, Clock: p.clock, Dispatcher: life, Log: c.log, Random: n.disk.bytes, Static: c.static, NATS: "simulated",
 		Rack: n.rack(),
 	}
+	if c.knobs.files {
+		o.IdleAfter = c.knobs.idleAfter
+	}
 	if c.bucket != nil {
 		client := bucketClient{c.bucket, life}
 		o.ObjectStore, o.Go = client, client.start
@@ -91,7 +97,7 @@ func (n *node) start() {
 	p.inside, err = inside.NewSimulated(o, inside.Environment{
 		Cluster: c.o.id, Secret: "secret", Directory: n.disk.directory, Incarnation: n.incarnation(),
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},
-		Calls: p.relay, Frames: replicatest.PoisonedFrames{},
+		Calls: p.relay, Frames: replicatest.PoisonedFrames{}, Bus: n.openBus(), Block: life.block,
 		Transport: func(host func() *partitions.Host) partitions.Transport {
 			peers := partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
 			if c.knobs.quiesce {

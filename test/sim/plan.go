@@ -39,10 +39,18 @@ type Plan struct {
 // faults and work, so that some seeds show what a common kind would hide (swarm testing).
 func Draw(seed uint64, nodes int, during time.Duration) *Plan {
 	r := stream(seed, streamPlan)
-	if drawn := []int{3, 3, 3, 3, 4, 5}[r.IntN(6)]; nodes == 0 {
+	sizes, production := []int{3, 3, 3, 3, 4, 5}, seed >= ProductionSeeds && seed < productionSeedsEnd
+	if production {
+		sizes = []int{3, 3, 3, 4, 5, 5, 6, 7}
+	}
+	if drawn := sizes[r.IntN(len(sizes))]; nodes == 0 {
 		nodes = drawn
 	}
 	p := &Plan{Seed: seed, Nodes: nodes, For: during, knobs: drawKnobs(seed, stream(seed, streamCluster))}
+	if production {
+		p.drawProduction(r)
+		return p
+	}
 	if seed >= tieredSeeds && seed < tieredSeedsEnd {
 		p.drawTiered(r)
 		return p
@@ -90,18 +98,22 @@ func drawOf(kinds []string, r *rand.Rand, nodes int, from, to, every time.Durati
 		if at >= to {
 			return drawn
 		}
-		a := r.IntN(nodes)
-		b := (a + 1 + r.IntN(max(1, nodes-1))) % nodes
-		length := 50*time.Millisecond + time.Duration(r.ExpFloat64()*float64(2*time.Second))
-		f := Fault{At: at.Round(time.Millisecond), Kind: kinds[r.IntN(len(kinds))], For: length.Round(time.Millisecond)}
-		if k := kindOf(f.Kind); k.nodes > 0 {
-			f.A = a + 1
-			if k.nodes > 1 {
-				f.B = b + 1
-			}
-		}
-		drawn = append(drawn, f)
+		drawn = append(drawn, drawFault(kinds, r, nodes, at))
 	}
+}
+
+func drawFault(kinds []string, r *rand.Rand, nodes int, at time.Duration) Fault {
+	a := r.IntN(nodes)
+	b := (a + 1 + r.IntN(max(1, nodes-1))) % nodes
+	length := 50*time.Millisecond + time.Duration(r.ExpFloat64()*float64(2*time.Second))
+	f := Fault{At: at.Round(time.Millisecond), Kind: kinds[r.IntN(len(kinds))], For: length.Round(time.Millisecond)}
+	if k := kindOf(f.Kind); k.nodes > 0 {
+		f.A = a + 1
+		if k.nodes > 1 {
+			f.B = b + 1
+		}
+	}
+	return f
 }
 
 // drawKinds draws half of the kinds of faults, or at least one. Kinds that affect members are included only if there
@@ -201,7 +213,7 @@ func (p *Plan) check() error {
 		}
 	}
 	for _, w := range p.Works {
-		if !slices.ContainsFunc(slices.Concat(works, txnWorks, tieredWorks), func(k work) bool { return k.name == w }) {
+		if !slices.ContainsFunc(allWorks(), func(k work) bool { return k.name == w }) {
 			return fmt.Errorf("a plan has the work %q, which there is not", w)
 		}
 	}

@@ -33,7 +33,7 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 	}
 	defer c.Close()
 	c.Suffer(p.Faults)
-	for _, w := range slices.Concat(works, txnWorks, tieredWorks) {
+	for _, w := range allWorks() {
 		if slices.Contains(p.Works, w.name) {
 			w.begin(c)
 		}

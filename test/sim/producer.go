@@ -29,9 +29,33 @@ type clients struct {
 	all     []*producer
 	quiet   bool // producers create no new batches
 	acked   int
+	// held is set while producers and scripts send nothing. They continue with postponed.
+	held      bool
+	postponed []func()
 }
 
 func newClients(c *Cluster) *clients { return &clients{cluster: c, random: c.stream(streamWork)} }
+
+func (s *clients) hold() {
+	s.cluster.logFault("the clients pause")
+	s.held = true
+}
+
+// postpone keeps f until release if the clients are held, and reports whether they are.
+func (s *clients) postpone(f func()) bool {
+	if s.held {
+		s.postponed = append(s.postponed, f)
+	}
+	return s.held
+}
+
+func (s *clients) release() {
+	s.cluster.logFault("the clients continue")
+	for _, f := range s.postponed {
+		s.in(0, f)
+	}
+	s.held, s.postponed = false, nil
+}
 
 // producer is a state machine that behaves like Kafka's producers: it sends batches in order, with up to inFlight of
 // them in flight, and retries each until it is acknowledged.
@@ -100,7 +124,7 @@ func (p *producer) later() {
 // produce creates the next batch.
 func (p *producer) produce() {
 	p.later()
-	if p.quiet || len(p.waiting) == maxWaiting {
+	if p.quiet || p.held || len(p.waiting) == maxWaiting {
 		return
 	}
 	b := &batch{producer: p, number: p.made, sequence: p.next}
@@ -116,6 +140,9 @@ func (p *producer) produce() {
 
 // pump sends the batches that may be in flight.
 func (p *producer) pump() {
+	if p.postpone(p.pump) {
+		return
+	}
 	window := p.cluster.knobs.inFlight
 	if p.careful {
 		window = 1

@@ -3,6 +3,9 @@ package sim
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // produceVersion is the first version that identifies topics by id.
@@ -20,7 +23,7 @@ func (b *batch) sendByKafka(n *node, attempt int) {
 		}
 		p.lines[n] = line
 	}
-	line.ask(b.request(), func(r kmsg.Response) {
+	line.ask(produceRequest(p.to, b.built()), func(r kmsg.Response) {
 		if r == nil {
 			b.unanswered(attempt)
 			return
@@ -34,13 +37,13 @@ func (b *batch) sendByKafka(n *node, attempt int) {
 	})
 }
 
-func (b *batch) request() kmsg.Request {
+func produceRequest(id msg.TopicPartition, b record.Batch) kmsg.Request {
 	q := kmsg.NewPtrProduceRequest()
 	q.Version, q.Acks, q.TimeoutMillis = produceVersion, -1, int32(requestTimeout.Milliseconds())
 	t := kmsg.NewProduceRequestTopic()
-	t.TopicID = b.producer.to.Topic
+	t.TopicID = id.Topic
 	part := kmsg.NewProduceRequestTopicPartition()
-	part.Partition, part.Records = b.producer.to.Partition, b.built()
+	part.Partition, part.Records = id.Partition, b
 	t.Partitions = []kmsg.ProduceRequestTopicPartition{part}
 	q.Topics = []kmsg.ProduceRequestTopic{t}
 	return q

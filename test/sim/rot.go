@@ -47,9 +47,9 @@ func (c *Cluster) Rot(id int) {
 
 // rotFaults are for plans only: no seed draws them. rot-wipe replaces the disk of node B at the moment at which that of A rots.
 var rotFaults = []faultKind{
-	{"rot-old", 1, func(c *Cluster, f Fault) { c.harm(f, 2, func() { c.rotOld(f.A) }) }, nil},
+	{"rot-old", 1, func(c *Cluster, f Fault) { c.harm(f, bearable{least: 2}, func() { c.rotOld(f.A) }) }, nil},
 	{"rot-wipe", 2, func(c *Cluster, f Fault) {
-		c.harm(Fault{A: f.B, For: f.For}, 3, func() {
+		c.harm(Fault{A: f.B, For: f.For}, bearable{least: 3}, func() {
 			c.rotOld(f.A)
 			c.Wipe(f.B)
 		})

@@ -17,22 +17,15 @@ type script struct {
 	yield  func(struct{}) bool
 	stop   func()
 	done   bool
-	// background is set if it need not finish.
+	// background is set if it need not finish, and continues while clients are held.
 	background bool
 }
-
-// abandoned ends the function of a script when the simulation is closed.
-type abandoned struct{}
 
 // script starts a client that runs f.
 func (c *Cluster) script(name string, random *rand.Rand, f func(*script)) *script {
 	s := &script{cluster: c, random: random, name: name}
 	s.resume, s.stop = iter.Pull(func(yield func(struct{}) bool) {
-		defer func() {
-			if r := recover(); r != nil && r != (abandoned{}) {
-				panic(r)
-			}
-		}()
+		defer recoverAbandoned()
 		s.yield = yield
 		f(s)
 		s.done = true
@@ -50,7 +43,7 @@ func (s *script) wait(begin func(wake func())) {
 			return
 		}
 		if woken = true; waits {
-			s.resume()
+			s.proceed()
 		}
 	})
 	if woken {
@@ -59,6 +52,12 @@ func (s *script) wait(begin func(wake func())) {
 	waits = true
 	if !s.yield(struct{}{}) {
 		panic(abandoned{})
+	}
+}
+
+func (s *script) proceed() {
+	if s.background || !s.cluster.clients.postpone(s.proceed) {
+		s.resume()
 	}
 }
 

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"iter"
 	"slices"
 	"time"
 
@@ -57,9 +56,8 @@ type freezer struct {
 	thawsAt time.Duration
 	// onlyOne lets all writes pass but the first.
 	onlyOne bool
-	// suspend suspends the step that runs, if it is a coroutine. stuck resume those that are suspended.
-	suspend func(struct{}) bool
-	stuck   []func() (struct{}, bool)
+	// stuck are the steps that wait in a write.
+	stuck []*coroutine
 }
 
 func (c *Cluster) freezeDisk(id int, during time.Duration) {
@@ -82,25 +80,10 @@ func (d *disk) blockWrites(during time.Duration) {
 
 func (d *disk) frozen() bool { return d.cluster.Now() < d.thawsAt }
 
-// run runs a step of the node. On a frozen disk it is a coroutine, which awaitThaw can leave.
-func (d *disk) run(step func()) {
-	if !d.frozen() {
-		step()
-		return
-	}
-	resume, _ := iter.Pull(func(suspend func(struct{}) bool) {
-		d.suspend = suspend
-		step()
-	})
-	if _, stuck := resume(); stuck {
-		d.stuck = append(d.stuck, resume)
-	}
-	d.suspend = nil
-}
-
 func (d *disk) awaitThaw() {
-	if d.suspend != nil && (!d.onlyOne || len(d.stuck) == 0) {
-		d.suspend(struct{}{})
+	if s := &d.cluster.coroutines; s.current != nil && d.frozen() && (!d.onlyOne || len(d.stuck) == 0) {
+		d.stuck = append(d.stuck, s.current)
+		s.suspend()
 	}
 }
 
@@ -108,8 +91,8 @@ func (d *disk) awaitThaw() {
 func (d *disk) thaw() {
 	stuck := d.stuck
 	d.freezer = freezer{}
-	for _, resume := range stuck {
-		resume()
+	for _, step := range stuck {
+		d.cluster.coroutines.resume(step)
 	}
 }
 

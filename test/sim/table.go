@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -26,11 +24,7 @@ type tableRecord struct {
 	offset int64
 }
 
-const (
-	tableKeys = 5
-	// tableVersion is the version of its Produce requests.
-	tableVersion = 13
-)
+const tableKeys = 5
 
 // Table starts a client that writes to a compacted topic until Check. Then each replica must have the last record of each
 // key.
@@ -66,30 +60,17 @@ func (k *table) write() {
 
 // send writes one record, or a tombstone, and waits for the answer.
 func (k *table) send(n *node) {
-	line, err := k.cluster.asker(n, k.name)
-	if err != nil {
+	if !n.running() {
 		return
 	}
-	defer line.wire.close()
+	if _, open := n.inside.Kafka(); !open {
+		return
+	}
 	number := len(k.known)
 	r := record.Record{Key: fmt.Append(nil, k.random.IntN(tableKeys)), Value: fmt.Append(nil, number),
 		Timestamp: epoch.Add(k.cluster.Now()).UnixMilli()}
 	k.known = append(k.known, tableRecord{string(r.Key), -1})
-	q := kmsg.NewPtrProduceRequest()
-	q.Version, q.Acks, q.TimeoutMillis = tableVersion, -1, int32(requestTimeout.Milliseconds())
-	t, p := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
-	t.TopicID, p.Partition, p.Records = k.id.Topic, k.id.Partition, record.BuildTimed([]record.Record{r})
-	t.Partitions = []kmsg.ProduceRequestTopicPartition{p}
-	q.Topics = []kmsg.ProduceRequestTopic{t}
-	k.wait(func(wake func()) {
-		line.ask(q, func(r kmsg.Response) {
-			if a, ok := r.(*kmsg.ProduceResponse); ok && a != nil && a.Topics[0].Partitions[0].ErrorCode == 0 {
-				k.known[number].offset = a.Topics[0].Partitions[0].BaseOffset
-			}
-			wake()
-		})
-		k.cluster.clock.AfterFunc(requestTimeout, wake)
-	})
+	k.known[number].offset = k.produce(n, k.id, r)
 }
 
 // verify checks each replica that has everything, at the end of the run.
@@ -97,8 +78,20 @@ func (k *table) verify() {
 	end := k.cluster.endOf(k.id)
 	for _, n := range k.cluster.nodes {
 		if p, here := n.partition(k.id); here && n.running() && p.View().State().HighWatermark == end {
-			k.verifyReplica(n, p.View(), end)
+			k.cluster.readOn(n, func() { k.verifyReplica(n, p.View(), end) })
 		}
+	}
+}
+
+// readOn runs read as a step of a node, which may wait for a closed log, and returns when it has ended.
+func (c *Cluster) readOn(n *node, read func()) {
+	done, life := false, n.life
+	life.step(func() {
+		read()
+		done = true
+	})
+	for !done && !life.dead && c.broken == nil {
+		c.Run(time.Millisecond)
 	}
 }
 
@@ -128,6 +121,9 @@ func (k *table) verifyReplica(n *node, v msg.View, end int64) (found int) {
 				return found
 			}
 			for r := range b.Records() {
+				if string(r.Key) == probeKey {
+					continue
+				}
 				found++
 				last[string(r.Key)] = r.Offset
 				k.verifyRecord(n, r)

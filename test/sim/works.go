@@ -1,5 +1,7 @@
 package sim
 
+import "slices"
+
 // work is something that clients do while faults happen. A plan names its works.
 type work struct {
 	name string
@@ -16,7 +18,10 @@ const TransactionSeeds = 1_000_000_000
 // trickleTopic has a replica on every node, and a hundredth of the usual records.
 const trickleTopic = "trickle"
 
-// works are all works, in the order in which they begin.
+// allWorks returns the works in the order in which they begin.
+func allWorks() []work { return slices.Concat(works, txnWorks, tieredWorks, productionWorks) }
+
+// works are those of ordinary seeds.
 var works = []work{
 	{"orders", 100, false, func(c *Cluster) {
 		c.CreateTopic("orders", c.knobs.partitions, min(3, len(c.nodes)))
