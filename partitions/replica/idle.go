@@ -14,12 +14,13 @@ import (
 // is complete: so when it is opened again, with Config.Resume, it leads in the same term, and clients notice nothing.
 
 // CanClose reports whether the replica leads alone, has nothing to do, and everything in its log is durable, applied and
-// decided. It stays open while max.compaction.lag.ms has yet to end its last file, as a closed log does not know when that is due.
+// decided. It stays open while max.compaction.lag.ms has yet to end its last file, or retention to remove one below the log start, as a
+// closed log does not know when these are due.
 func (c *Core) CanClose() bool {
 	return c.onlyMember && c.Leads() && c.damage == nil && c.applied == c.last && c.syncs.durable == c.syncs.requested && !c.Busy() &&
 		len(c.syncs.waiting) == 0 && c.producers.open.oldest == nil && len(c.registrations.list) == 0 && !c.HasReady() &&
 		(c.move.wanted == nil || c.move.done) && !(c.TopicConfig.LimitsCompactionLag() && c.Log.Tail().BaseOffset < c.next) &&
-		(c.tier == nil || c.tier.dueSince.IsZero()) && c.minInSync() <= 1
+		(c.tier == nil || c.tier.dueSince.IsZero()) && c.minInSync() <= 1 && !c.keepsDeletedFile()
 }
 
 // ClosedLog describes the log of a replica that can be closed.

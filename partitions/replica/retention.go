@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/wal"
@@ -12,6 +13,7 @@ type maintenance struct {
 	saveNow      bool
 	dropBelow    int64 // 0: nothing
 	checkLocal   bool  // local retention may have files to drop
+	checkTail    bool  // the last file has records below the log start
 	unsavedBytes int   // bytes applied since the state was last saved
 	savedAt      time.Time
 	lastFile     lastFile
@@ -28,13 +30,17 @@ type maintenance struct {
 }
 
 func (u *maintenance) due() bool {
-	return u.roll || u.saveNow || u.checkLocal || u.dropBelow > 0 || u.unsavedBytes >= saveBytes
+	return u.roll || u.saveNow || u.checkLocal || u.checkTail || u.dropBelow > 0 || u.unsavedBytes >= saveBytes
 }
 
 // addMaintenance adds the maintenance that is due to a Ready.
 func (c *Core) addMaintenance(out *Ready, now time.Time) error {
 	u := &c.maintenance
 	c.splitFrames(out)
+	if u.checkTail && len(out.Frames) == 0 && c.mustSealDeleted(now) {
+		u.roll, u.saveNow = true, true
+	}
+	u.checkTail = false
 	out.Roll, u.roll = u.roll, false
 	out.DropBelow, u.dropBelow = u.dropBelow, 0
 	if u.checkLocal && c.damage == nil {
@@ -46,6 +52,25 @@ func (c *Core) addMaintenance(out *Ready, now time.Time) error {
 		return c.save(out, now)
 	}
 	return nil
+}
+
+// mustSealDeleted reports whether the last file has to be sealed, so that its records below the log start can leave the disk. Only a
+// leader's retention does that beforehand: followers, and all replicas after DeleteRecords, would keep them until segment.ms.
+func (c *Core) mustSealDeleted(now time.Time) bool {
+	if c.damage != nil || c.HasObjects() { // uploads seal the files
+		return false
+	}
+	if tail := c.Log.Tail(); tail.NextOffset > c.logStart {
+		return c.exceedsRetentionTime(tail.Created, now)
+	}
+	// The file is deleted at once, including its entries without records. Another member that lacks these needs a snapshot.
+	return c.applied == c.last && c.maintenance.memberChange <= c.maintenance.storedIndex && (c.Snapshots != nil || c.onlyMember)
+}
+
+// keepsDeletedFile reports whether a file has records, all of which are below the log start.
+func (c *Core) keepsDeletedFile() bool {
+	return c.logStart > 0 && !c.HasObjects() &&
+		slices.ContainsFunc(c.Log.Segments(), func(s wal.Segment) bool { return s.BaseOffset < s.NextOffset && s.NextOffset <= c.logStart })
 }
 
 // save adds the current state to a Ready.
@@ -145,6 +170,7 @@ func (c *Core) Retain(now time.Time) {
 	if untimed := tail.MaxTimestamp < 0 && tail.NextOffset > tail.BaseOffset; untimed && c.exceedsRetentionTime(tail.Created, now) {
 		u.roll = true // for the records in it, retention.ms counts from now on
 	}
+	u.checkTail = tail.BaseOffset < c.logStart
 	if c.tier != nil {
 		c.retainTiered(tail, now)
 	}
