@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -189,9 +190,16 @@ func (c *Cluster) unexpired(n *node, id msg.TopicPartition, led *msg.State) stri
 		return ""
 	}
 	files, _ := filepath.Glob(filepath.Join(n.disk.ledger.dir, "partitions", id.String(), "*")) // the pattern is valid
-	for _, path := range files {
-		if content, err := os.ReadFile(path); err == nil && bytes.Contains(content, probeValue) {
-			return "keeps expired records in the file " + filepath.Base(path)
+	for _, path := range slices.DeleteFunc(files, func(path string) bool { return !segments.MatchString(path) }) {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return "can't be read: " + err.Error()
+		}
+		for _, b := range c.checks.committed.log(id).batches {
+			// The header of a batch with one record has its timestamp twice.
+			if stamp := binary.BigEndian.AppendUint64(nil, uint64(b.time)); bytes.Contains(content, bytes.Repeat(stamp, 2)) {
+				return fmt.Sprintf("keeps the expired record %d in the file %s", b.base, filepath.Base(path))
+			}
 		}
 	}
 	return ""

@@ -189,7 +189,8 @@ func (c *Cluster) unsettled() (checker, what string) {
 			return "garbage", fmt.Sprintf("partition %s keeps expired objects: log start %d, %+v", h.id, s.LogStart, *s.Tier)
 		}
 	}
-	if key := c.bucket.check.remains(); key != "" {
+	// The collector deletes nothing while any partition can't report its objects.
+	if key := c.bucket.check.remains(); key != "" && !slices.ContainsFunc(c.sacrificed, c.lostMajority) {
 		return "garbage", "the bucket still has " + key
 	}
 	return "", ""
