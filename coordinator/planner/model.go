@@ -20,6 +20,8 @@ type model struct {
 	partitions []*partition
 	changed    []*partition
 	plan       Plan
+	// copies divides Plan.Running by urgency.
+	copies [optional + 1]int
 	// total is the load of the nodes that have a share.
 	total vector
 	// lastResort is set once nothing else helps. Then replicas may be copied for the sake of leaders.
@@ -200,13 +202,14 @@ func (t *topic) loadOn(n *node, d dimension) (load float64) {
 	return load
 }
 
-// hasSlot reports whether another partition may be copied.
+// hasSlot reports whether another partition may be copied. Repairs ask hasSlotFor.
 func (m *model) hasSlot() bool { return m.plan.Running < m.MaxMoves }
 
 func (m *model) countCopy(p *partition) {
 	if !p.copying {
 		p.copying = true
 		m.plan.Running++
+		m.copies[m.urgencyOf(p)]++
 	}
 }
 

@@ -16,6 +16,7 @@ type Cluster struct {
 	// Left has the nodes that partitions have left lately. Balancing does not take them back there.
 	Left map[msg.TopicPartition][]msg.NodeID
 	// MaxMoves limits the partitions that are copied at a time, including those that are moving already. An exchange may exceed it by one.
+	// A repair counts only the copies that are at least as urgent.
 	MaxMoves int
 	// Paused leaves out everything but repairs.
 	Paused bool
@@ -77,7 +78,8 @@ type Move struct {
 // Make returns the plan for a cluster. The same input gives the same plan.
 func Make(c Cluster) Plan {
 	m := newModel(c)
-	m.replaceReplicas()
+	m.replaceReplicas(degraded)
+	m.replaceReplicas(required)
 	m.addReplicas()
 	if !c.Paused {
 		m.spreadOverRacks()

@@ -109,3 +109,23 @@ func TestExamplesSettleAfterOnePlan(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairsWaitOnlyForCopiesThatAreAsUrgent(t *testing.T) {
+	c := newTestCluster("------")
+	c.MaxMoves = 1
+	c.add(Load{}, "1").Partitions[0].Target = c.replicas(2)
+	expect := func(topic *Topic) {
+		t.Helper()
+		moves := c.plan().Moves
+		if len(moves) == 0 || moves[0].Topic != topic.Name || len(moves) > 1 && !moves[1].Optional {
+			t.Fatalf("got %+v, want one repair of %s", moves, topic.Name)
+		}
+		topic.Partitions[moves[0].Partition].Target = c.replicas(moves[0].To...)
+	}
+	c.node(5).Leaving, c.node(6).Fenced, c.node(6).Dead = true, true, true
+	expect(c.add(Load{}, "125 125"))
+	expect(c.add(Load{}, "126 126"))
+	if got := c.plan().Running; got != 3 {
+		t.Errorf("got %d copies at a time, want one of each urgency", got)
+	}
+}

@@ -10,6 +10,37 @@ import (
 
 const releaseAdvice = "an operator has placed it; release it with `troupe cluster move --release`"
 
+// urgency is why a partition is copied. A copy never waits for less urgent ones, which may take hours.
+type urgency int
+
+const (
+	degraded urgency = iota // a replica is lost
+	required                // a node is being decommissioned, or the topic grows
+	optional
+)
+
+func (m *model) urgencyOf(p *partition) urgency {
+	u := optional
+	for _, r := range p.stored.Replicas {
+		switch n := m.byID[r.Node]; {
+		case n.Dead || n.Directory != r.Directory || n.Fenced && n.Leaving:
+			return degraded
+		case n.Leaving || len(p.stored.Replicas) < p.topic.Factor:
+			u = required
+		}
+	}
+	return u
+}
+
+// hasSlotFor reports whether a partition may be copied for a repair.
+func (m *model) hasSlotFor(p *partition) bool {
+	rivals := 0
+	for _, count := range m.copies[:m.urgencyOf(p)+1] {
+		rivals += count
+	}
+	return p.copying || rivals < m.MaxMoves
+}
+
 // hasQuorum reports whether a partition's raft group can change its members. Most replicas must be alive. A group of two can also change
 // if one replica is alive and the other lost its disk: the survivor continues alone once the lost replica has a replacement
 // (partitions/replica/pair.go).
@@ -33,10 +64,10 @@ func (m *model) canFinish(p *partition) bool {
 }
 
 // replaceReplicas moves replicas away from nodes where they can't stay, and explains the moves that are stuck.
-func (m *model) replaceReplicas() {
+func (m *model) replaceReplicas(u urgency) {
 	for _, p := range m.partitions {
 		switch {
-		case p.settled:
+		case p.settled || min(m.urgencyOf(p), required) != u:
 		case !m.hasQuorum(p):
 			m.waitForQuorum(p)
 		default:
@@ -96,7 +127,7 @@ func (m *model) replaceReplica(p *partition, r metadata.Replica) {
 }
 
 func (m *model) evict(p *partition, from *node, why string) {
-	if !m.hasSlot() && !p.copying {
+	if !m.hasSlotFor(p) {
 		return
 	}
 	if to := m.pickForRepair(p, from); to != nil {
@@ -109,7 +140,7 @@ func (m *model) evict(p *partition, from *node, why string) {
 
 // require plans a move that is not optional, and reports whether it could start.
 func (m *model) require(p *partition, from, to *node, reason string) bool {
-	if !m.hasSlot() && !p.copying {
+	if !m.hasSlotFor(p) {
 		return false
 	}
 	m.change(p, from, to, reason)
@@ -124,7 +155,7 @@ func (m *model) addReplicas() {
 	usable := slices.DeleteFunc(slices.Clone(m.nodes), func(n *node) bool { return !n.usable() })
 	for _, p := range m.partitions {
 		want := p.topic.Factor
-		if len(p.on) >= want || len(usable) < want || !m.hasSlot() || p.stored.Moving() || p.copying || !m.hasQuorum(p) {
+		if len(p.on) >= want || len(usable) < want || !m.hasSlotFor(p) || p.stored.Moving() || p.copying || !m.hasQuorum(p) {
 			continue
 		}
 		free := slices.DeleteFunc(slices.Clone(usable), func(n *node) bool { return p.isOn(n) || !n.fits(p, repairLimit) })
