@@ -22,6 +22,8 @@ const (
 	// secondTurnDelay is how long this node waits for elections that another one should have won, after its own.
 	secondTurnDelay = 500 * time.Millisecond
 	turnInterval    = 5 * time.Millisecond
+	// hopelessInterval is the average time between the turns of partitions without a majority, each of which ticks from then on.
+	hopelessInterval = 20 * time.Millisecond
 	// longestOpening is how long the elections of opened replicas wait for the opening of others: there may be very many, or a disk hangs.
 	longestOpening = time.Second
 )
@@ -31,9 +33,13 @@ const (
 // elections fail, and are repeated. So only some partitions campaign at a time, and idle ones when those in use have leaders.
 // Every node does that with the partitions for which it comes first. Then it does so with the others, in case the node that
 // comes first could not win them. Replicas that are opened together take their turns when nearly all are open, or after a second.
+//
+// A partition that can't reach a majority takes nobody's turn, and gets a proper one when a node returns. It still campaigns in a queue of
+// its own, since what this node knows of its members and links is only a hint.
 type elections struct {
 	system   *actors.System
 	farthest func() time.Duration // HostOptions.Farthest
+	reaches  func(msg.NodeID) bool
 
 	mu sync.Mutex
 	// inUse are the partitions in use that elect a leader, with the time at which they begin. running are the idle
@@ -43,6 +49,8 @@ type elections struct {
 	opened         []*hosted // were just opened among many, and wait for their turn after those in urgent
 	first, second  []*hosted // wait for their turn
 	secondFrom     time.Time // when the turn of second begins; zero while there are others
+	hopeless       []*hosted // lack a majority
+	hopelessFrom   time.Time // when the next of them have their turn
 	scheduled      bool
 	// unopened counts the replicas that have yet to open their logs. manySince is when they have last become maxElections.
 	unopened  int
@@ -57,8 +65,8 @@ type electionTurn struct{}
 
 func (electionTurn) Bytes() int { return 0 }
 
-func newElections(s *actors.System, farthest func() time.Duration) *elections {
-	return &elections{system: s, farthest: farthest, inUse: map[*hosted]time.Time{}, running: map[*hosted]time.Time{}}
+func newElections(s *actors.System, farthest func() time.Duration, reaches func(msg.NodeID) bool) *elections {
+	return &elections{system: s, farthest: farthest, reaches: reaches, inUse: map[*hosted]time.Time{}, running: map[*hosted]time.Time{}}
 }
 
 // limits returns how many partitions campaign at the same time, and how long others wait for each.
@@ -68,12 +76,12 @@ func (e *elections) limits() (atOnce int, timeout time.Duration) {
 }
 
 // expect has idle partitions wait for one in use, which begins its election at a given time. It reports false if enough of
-// those elect leaders, or others in use wait already. Then this one has to wait for its turn, too.
+// those elect leaders, others in use wait already, or it lacks a majority. Then this one has to wait for its turn, too.
 func (e *elections) expect(p *hosted, at time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	atOnce, _ := e.limits()
-	if _, expected := e.inUse[p]; !expected && (len(e.inUse) >= atOnce || len(e.urgent) > 0) {
+	if _, expected := e.inUse[p]; !expected && (len(e.inUse) >= atOnce || len(e.urgent) > 0) || e.lacksMajority(p) {
 		return false
 	}
 	e.inUse[p] = at
@@ -86,6 +94,8 @@ func (e *elections) wait(p *hosted, inUse, comesFirst bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
+	case e.lacksMajority(p):
+		e.hopeless = append(e.hopeless, p)
 	case !comesFirst:
 		e.second = append(e.second, p)
 	case inUse:
@@ -164,6 +174,39 @@ func (e *elections) takeTurns() {
 	} else {
 		e.backoff = 0
 	}
+	e.startHopeless(now)
+}
+
+// lacksMajority reports whether half of a partition's replicas, or more, can't be reached.
+func (e *elections) lacksMajority(p *hosted) bool {
+	nodes, lost := p.view.Load().state.Replicas, 0
+	for _, node := range nodes {
+		if !e.reaches(node) {
+			lost++
+		}
+	}
+	return lost > 0 && 2*lost >= len(nodes)
+}
+
+// startHopeless gives some partitions without a majority their turns, without waiting for the results.
+func (e *elections) startHopeless(now time.Time) {
+	if len(e.hopeless) == 0 {
+		e.hopeless = nil // releases the memory
+		return
+	}
+	e.schedule()
+	if now.Before(e.hopelessFrom) {
+		return
+	}
+	n := min(len(e.hopeless), maxElections)
+	for _, p := range e.hopeless[:n] {
+		if e.lacksMajority(p) {
+			_ = p.postRunning(electionTurn{}) // as in start
+		} else {
+			e.second = append(e.second, p)
+		}
+	}
+	e.hopeless, e.hopelessFrom = e.hopeless[n:], now.Add(time.Duration(n)*hopelessInterval)
 }
 
 // secondTurn reports whether it is the turn of the partitions for which another node comes first.
@@ -228,13 +271,17 @@ func (e *elections) start(waiting []*hosted, running map[*hosted]time.Time, now 
 	atOnce, _ := e.limits()
 	for len(waiting) > 0 && len(running) < atOnce {
 		p := waiting[0]
+		waiting = waiting[1:]
+		if e.lacksMajority(p) { // another node was lost while it waited
+			e.hopeless = append(e.hopeless, p)
+			continue
+		}
 		led := hasLeader(p)
 		// It gets its turn also if its view shows a leader, which may be lost by now. With a leader it does nothing. If its actor
 		// does not run, it campaigns when it is opened.
 		if p.postRunning(electionTurn{}) == nil && !led {
 			running[p] = now
 		}
-		waiting = waiting[1:]
 	}
 	if len(waiting) == 0 {
 		return nil // releases the memory
@@ -243,13 +290,14 @@ func (e *elections) start(waiting []*hosted, running map[*hosted]time.Time, now 
 }
 
 // removeEnded also adjusts backoff. The timeout doubles when as many elections have timed out as run at a time, and approaches three
-// times the duration of those that this node wins. Wins count more, so that groups without a majority hardly delay the others.
+// times the duration of those that this node wins. Wins count more, so that groups with failed replicas hardly delay the others.
 func (e *elections) removeEnded(all map[*hosted]time.Time, now time.Time) {
 	const smoothing = 16
 	atOnce, timeout := e.limits()
 	var won, late, took time.Duration
 	for p, began := range all {
 		switch s := &p.view.Load().state; {
+		case s.Leader == msg.NoNode && e.lacksMajority(p): // which says nothing about the load
 		case s.Leader == msg.NoNode && now.Sub(began) < timeout:
 			continue
 		case s.Leader == msg.NoNode:

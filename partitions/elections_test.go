@@ -29,12 +29,13 @@ type electorate struct {
 	*elections
 	turns     int
 	roundTrip time.Duration
+	lost      msg.NodeID
 }
 
 func newElectorate(t *testing.T) *electorate {
 	e := &electorate{t: t, steps: actors.NewDeterministic(1), time: clock.NewVirtual(time.Unix(1_000_000, 0))}
 	e.elections = newElections(actors.NewSystem(actors.Options{Clock: e.time, Dispatcher: e.steps}),
-		func() time.Duration { return e.roundTrip })
+		func() time.Duration { return e.roundTrip }, func(node msg.NodeID) bool { return node != e.lost })
 	return e
 }
 
@@ -261,5 +262,25 @@ func TestElectionsDoNotWaitForReplicasOnADiskThatHangs(t *testing.T) {
 	}
 	if e.turns != 2 {
 		t.Errorf("got %d turns, want 2", e.turns)
+	}
+}
+
+func TestElectionsWithoutAMajorityDelayNoOthers(t *testing.T) {
+	e := newElectorate(t)
+	pairs := e.crowd(4*maxElections, true)
+	for _, p := range pairs {
+		p.view.Load().state.Replicas = []msg.NodeID{1, 3}
+	}
+	e.after(turnInterval)
+	e.lost = 3
+	idle := e.partition("idle")
+	idle.view.Load().state.Replicas = []msg.NodeID{1, 2, 3}
+	e.wait(idle, false, true)
+	e.after(turnInterval)
+	if _, campaigns := e.running[idle]; !campaigns || e.backoff != 0 {
+		t.Errorf("the partition with a majority campaigns: %t, with a backoff of %v, want true and 0", campaigns, e.backoff)
+	}
+	if got := e.after(time.Duration(len(pairs)) * hopelessInterval); got != len(pairs)+1 {
+		t.Errorf("got %d turns in the end, want %d", got, len(pairs)+1)
 	}
 }

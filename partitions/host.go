@@ -116,6 +116,8 @@ type Host struct {
 
 	partitions sync.Map // msg.TopicPartition to *hosted
 	breaks     sync.Map // msg.NodeID to *atomic.Uint64: how often the links to that node have broken
+	// reachable has a key for each node between PeerUp and PeerDown.
+	reachable  sync.Map
 	linkNews   *linkNews
 	elections  *elections
 	sweeper    sweeper
@@ -173,7 +175,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 		o.Farthest = func() time.Duration { return 0 }
 	}
 	h := &Host{o: o, store: store, alone: []msg.NodeID{o.Node}, deleting: map[msg.TopicPartition]bool{}}
-	h.linkNews, h.elections = newLinkNews(o.System), newElections(o.System, o.Farthest)
+	h.linkNews, h.elections = newLinkNews(o.System), newElections(o.System, o.Farthest, h.reaches)
 	h.occupancy.open, h.occupancy.inUse = map[msg.TopicPartition]*hosted{}, map[msg.TopicPartition]bool{}
 	if links, ok := o.Transport.(SessionTransport); ok {
 		h.sweeper = sweeper{host: h, links: links, base: o.System.Clock().Now()}

@@ -15,6 +15,7 @@ import (
 func (h *Host) PeerDown(node msg.NodeID) {
 	count, _ := h.breaks.LoadOrStore(node, new(atomic.Uint64))
 	count.(*atomic.Uint64).Add(1)
+	h.reachable.Delete(node)
 	h.notifyAll(peerDown{node})
 }
 
@@ -24,7 +25,16 @@ func (h *Host) PeerDown(node msg.NodeID) {
 func (h *Host) PeerGone(node msg.NodeID) { h.notifyAll(peerGone{node}) }
 
 // PeerUp notifies every partition that there is a link to a node.
-func (h *Host) PeerUp(node msg.NodeID) { h.notifyAll(peerUp{node}) }
+func (h *Host) PeerUp(node msg.NodeID) {
+	h.reachable.Store(node, true)
+	h.notifyAll(peerUp{node})
+}
+
+// reaches reports whether there is a link or a route to a node. Links that are older than the host show only in their pings.
+func (h *Host) reaches(node msg.NodeID) bool {
+	_, up := h.reachable.Load(node)
+	return up || node == h.o.Node || h.o.Transport != nil && !h.o.Transport.Echo(node).IsZero()
+}
 
 // Each open replica beyond impatientReplicas extends the timeout of links by patiencePerReplica, about a tenth of its failover.
 const (
