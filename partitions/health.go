@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,8 +25,9 @@ func (unmonitored) End(uint32)    {}
 // idleHandovers is how many idle partitions are asked in one round, since each one causes an election.
 const idleHandovers = 256
 
-// sickLeader tells a replica that its group is led on a sick node, which may be its own.
-type sickLeader struct{ here bool }
+// sickLeader tells a replica that its group is led on a sick node, which may be its own. Without stepsAside only the
+// network is at fault.
+type sickLeader struct{ here, stepsAside bool }
 
 func (sickLeader) Bytes() int { return 0 }
 
@@ -37,31 +39,46 @@ type handovers struct {
 	deposed map[*view]bool
 }
 
-// LeaveSickNodes is one round of moving leaderships off sick nodes. With handOver, the leaders here step aside. Followers here stop
-// relying on quiesced leaders whose disks are slow. Calls must not overlap.
+// LeaveSickNodes is one round of moving leaderships off sick nodes. Leaders here step aside if one of the causes concerns them, and
+// give way if they need the nodes that are cut off (nodehealth.Handover). Followers here stop relying on quiesced leaders whose disks are
+// slow. Calls must not overlap.
 //
 // It reports whether it has found a leader here that is stuck: it was replaced, and answers none of its requests.
-func (h *Host) LeaveSickNodes(handOver bool) (stuck bool) {
+func (h *Host) LeaveSickNodes(causes msg.Sickness, cutOff []msg.NodeID) (stuck bool) {
 	fit, deposed := h.o.Health.Fit(h.o.Node), map[*view]bool{}
+	newsFor := func(s *msg.State) sickLeader {
+		stepsAside := causes.For(s.Tier != nil) != 0
+		return sickLeader{s.Lease != nil && (stepsAside || countAmong(s.Replicas, cutOff) > 1), stepsAside}
+	}
 	var idle []*hosted
 	for _, p := range h.open() {
 		v := p.view.Load()
-		leads := handOver && v.state.Lease != nil
+		news := newsFor(&v.state)
 		if v.state.Lease != nil && !fit && h.isDeposed(v) {
 			deposed[v] = true
 			stuck = h.handovers.deposed[v] && p.withdraw(v) || stuck
-		} else if leads && h.isBusy(p) {
-			_ = p.postRunning(sickLeader{here: true}) // a stopped partition does not lead
-		} else if leads || fit && !h.fortifies.Load() && !p.ticking.Load() && h.isSlow(v.state.Leader) {
+		} else if news.here && h.isBusy(p) {
+			_ = p.postRunning(news) // a stopped partition does not lead
+		} else if news.here || fit && !h.fortifies.Load() && !p.ticking.Load() && h.isSlow(v.state.Leader) {
 			idle = append(idle, p)
 		}
 	}
 	h.handovers.deposed = deposed
 	for range min(len(idle), idleHandovers) {
 		h.handovers.next = (h.handovers.next + 1) % len(idle)
-		_ = idle[h.handovers.next].postRunning(sickLeader{here: handOver})
+		p := idle[h.handovers.next]
+		_ = p.postRunning(newsFor(&p.view.Load().state))
 	}
 	return stuck
+}
+
+func countAmong(nodes, among []msg.NodeID) (n int) {
+	for _, node := range nodes {
+		if slices.Contains(among, node) {
+			n++
+		}
+	}
+	return n
 }
 
 func (h *Host) isSlow(node msg.NodeID) bool {
@@ -92,9 +109,13 @@ func (h *hosted) withdraw(v *view) bool {
 func (r *replicaActor) leaveSickLeader(m sickLeader, now time.Time) {
 	if !m.here {
 		r.core.SuspectLeader(now)
-	} else if !r.host.o.Health.Fit(r.host.o.Node) { // the message may have waited for the disk
+		return
+	}
+	// The core asks again what is wrong, as the message may have waited for the disk.
+	if m.stepsAside {
 		r.core.StepAside(now)
 	}
+	r.core.GiveWay()
 }
 
 // room returns the check that refuses producers when the disk is full. The cluster's metadata and the state of

@@ -9,6 +9,8 @@ const Tick = 100 * time.Millisecond
 const (
 	// ElectionTicks is raft's election timeout. A leader's lease is shorter.
 	ElectionTicks = 10
+	// LeaseTicks is how long a lease lasts, from when the message was sent that a majority has responded to.
+	LeaseTicks = ElectionTicks - 2
 	// LinkTimeout is how long a link may be silent. A node takes that silence as proof that the leases of the other one have expired, and
 	// votes at once. If it were shorter than a lease, two nodes could respond as leaders.
 	LinkTimeout = ElectionTicks * Tick

@@ -27,14 +27,24 @@ const (
 
 // Hooks connect a Monitor to its node.
 type Hooks struct {
-	// Send sends a frame to the Receive of another node. It must not block.
-	Send func(to msg.NodeID, frame []byte)
+	// Send sends a frame to the Receive of another node. SendBulk does so on the lane of records. They must not block.
+	Send, SendBulk func(to msg.NodeID, frame []byte)
+	// Echo returns when the latest ping was sent that a node has responded to, or zero without a link. It must not block.
+	Echo func(msg.NodeID) time.Time
 	// DiskFull reports whether a data directory is full. It may hang with the disk.
 	DiskFull func() bool
 	// Corrupt returns Status.Corrupt. It must not block, and may be nil.
 	Corrupt func() bool
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
-	Act func(handOver bool)
+	Act func(Handover)
+}
+
+// Handover says which leaders of a node should leave it.
+type Handover struct {
+	// Causes are the reasons to transfer leaderships. A broken network is none, as transfers need the network.
+	Causes msg.Sickness
+	// CutOff are the nodes whose paths are faulty or down, if one is faulty and they are enough to be a partition's majority.
+	CutOff []msg.NodeID
 }
 
 // Monitor knows the health of a node, and what the others report of theirs. It is safe for concurrent use.
@@ -56,12 +66,16 @@ type Monitor struct {
 	heard      map[msg.NodeID]heardStatus
 	status     Status
 	recovery   recovery
+	// comparesAccess is set once network and store are judged.
+	comparesAccess bool
+	network        network
+	store          storeAccess
 	// The times of the last report, of the last call of Act, and when the clock was last confirmed; zero after a warning.
 	reported, acted, confirmed time.Time
 }
 
 type heardStatus struct {
-	Status
+	report
 	at time.Time
 }
 
@@ -70,6 +84,7 @@ func New(node msg.NodeID, machine clock.Clock, tolerance time.Duration, log zero
 	now := machine.Now()
 	m := &Monitor{node: node, log: log, started: now, confirmed: now, heard: map[msg.NodeID]heardStatus{},
 		clocks: clocks{Clock: machine, tolerance: tolerance, samples: map[msg.NodeID]sample{}}}
+	m.network.paths = map[msg.NodeID]*path{}
 	m.clocks.verdict.Store(&verdict{})
 	return m
 }
@@ -112,6 +127,13 @@ func (m *Monitor) SetCluster(others []msg.NodeID) {
 	m.report(now)
 }
 
+// CompareAccess begins to judge the node's access to the network and the object store, which nodes know from metadata.RecoveryLevel on.
+func (m *Monitor) CompareAccess() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.comparesAccess = true
+}
+
 // Receive handles a frame from the monitor of another node.
 func (m *Monitor) Receive(from msg.NodeID, frame []byte) {
 	r, ok := decodeReport(frame)
@@ -121,10 +143,13 @@ func (m *Monitor) Receive(from msg.NodeID, frame []byte) {
 		return
 	}
 	now := m.clocks.Clock.Now()
-	m.heard[from] = heardStatus{r.Status, now}
+	m.heard[from] = heardStatus{r, now}
 	if !r.response {
-		m.hooks.Send(from, report{m.status, true, r.asked, now}.encode())
+		own := m.request(now)
+		own.response, own.asked = true, r.asked
+		m.hooks.Send(from, own.encode())
 	} else if trip := now.Sub(m.started) - r.asked; trip >= 0 && trip <= longestTrip {
+		m.network.path(from).answered = now.Add(-trip)
 		m.clocks.samples[from] = sample{r.wall.Add(trip / 2), now}
 		if m.status.ClockUnconfirmed {
 			m.compareClocks(now)
@@ -145,25 +170,31 @@ func (m *Monitor) compareClocks(now time.Time) *verdict {
 // report sends this node's status to all others, which respond with their time.
 func (m *Monitor) report(now time.Time) {
 	m.reported = now
-	frame := report{m.status, false, now.Sub(m.started), now}.encode()
+	frame := m.request(now).encode()
 	for _, node := range m.others {
 		m.hooks.Send(node, frame)
 	}
 }
 
+func (m *Monitor) request(now time.Time) report {
+	return report{Status: m.status, asked: now.Sub(m.started), wall: now, resuming: m.network.resuming > 0, paths: m.network.states}
+}
+
 func (m *Monitor) check() {
 	m.mu.Lock()
-	now, before := m.clocks.Clock.Now(), m.status
+	now, before, paths := m.clocks.Clock.Now(), m.status, m.network.states
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
-	if m.status != before || m.status.ClockUnconfirmed || now.Sub(m.reported) >= reportInterval {
+	if m.status != before || m.network.states != paths || m.status.ClockUnconfirmed || now.Sub(m.reported) >= reportInterval {
 		m.report(now)
 	}
+	handover := Handover{CutOff: m.network.cutOff()}
 	// A node on probation keeps what it has. Otherwise the first to recover from a common cause would get all leaders.
-	handOver := symptoms != 0 && now.Sub(m.recovery.changed) >= handoverDelay
-	acts := now.Sub(m.acted) >= actInterval && slices.ContainsFunc(m.others, func(node msg.NodeID) bool {
-		s, known := m.statusOf(node)
-		return known && (handOver || m.status.Strained || s.Sick&msg.SlowDisk != 0)
+	if now.Sub(m.recovery.changed) >= handoverDelay {
+		handover.Causes = symptoms &^ msg.BrokenNetwork
+	}
+	acts := now.Sub(m.acted) >= actInterval && m.anyOther(func(s Status) bool {
+		return handover.Causes != 0 || handover.CutOff != nil || m.status.Strained || s.Sick&msg.SlowDisk != 0
 	})
 	if acts {
 		m.acted = now
@@ -171,7 +202,7 @@ func (m *Monitor) check() {
 	sick, warns := m.status.Sick, m.warnsOfClock(now)
 	m.mu.Unlock()
 	if acts {
-		m.hooks.Act(handOver)
+		m.hooks.Act(handover)
 	}
 	if sick != before.Sick || warns {
 		m.clocks.AfterFunc(0, func() { m.logStatus(sick, before.Sick, warns) }) // the log may be on the disk that hangs
@@ -190,8 +221,24 @@ func (m *Monitor) examine(now time.Time) (symptoms msg.Sickness) {
 	if stalls >= slowStalls {
 		symptoms |= msg.SlowDisk
 	}
+	symptoms |= m.examineAccess(now)
 	m.recovery.observe(symptoms, now)
 	m.status.Sick, m.status.Strained = m.recovery.sick, stalls >= strainedStalls
+	return symptoms
+}
+
+// examineAccess is the part of examine that compares this node's network and object store with those of the others.
+func (m *Monitor) examineAccess(now time.Time) (symptoms msg.Sickness) {
+	if !m.comparesAccess {
+		return 0
+	}
+	m.checkPaths(now)
+	if m.hasBrokenNetwork() {
+		symptoms |= msg.BrokenNetwork
+	}
+	if m.lacksStore(now) {
+		symptoms |= msg.NoObjectStore
+	}
 	return symptoms
 }
 
@@ -216,6 +263,9 @@ func (m *Monitor) logStatus(sick, before msg.Sickness, unconfirmed bool) {
 	case before:
 	case 0:
 		m.log.Info().Msg("this node is healthy again")
+	case msg.NoObjectStore:
+		m.log.Warn().Stringer("cause", sick).Msg("this node is sick: others reach the object store, and lead its tiered partitions " +
+			"until it does; run `troupe storage check` on its machine")
 	default:
 		m.log.Warn().Stringer("cause", sick).Stringer("clock_ahead", m.ClockAhead().Round(time.Second)).
 			Msg("this node is sick: healthy replicas, if there are any, lead its partitions until the cause is removed")
@@ -245,10 +295,10 @@ func (m *Monitor) Sickness(node msg.NodeID) (sick msg.Sickness, known bool) {
 	return s.Sick, known
 }
 
-// Fit reports whether a node is known to be a better leader than a sick one.
+// Fit reports whether a node is known to be a better leader than a sick one, leaving the object store aside.
 func (m *Monitor) Fit(node msg.NodeID) bool {
 	s, known := m.Status(node)
-	return known && s.Sick == 0 && !s.Strained
+	return known && s.Sick.For(false) == 0 && !s.Strained
 }
 
 // Shared reports whether there are other nodes, and all of them report their health.

@@ -20,6 +20,8 @@ type machine struct {
 	boot  time.Time
 	ahead int64
 	down  bool
+	// lag delays what it sends.
+	lag time.Duration
 }
 
 func (m *machine) Now() time.Time { return clock.Shift(m.boot.Add(m.Passed()), m.ahead) }
@@ -44,11 +46,14 @@ func start(ahead ...int64) (v *clock.Virtual, all []*machine) {
 	for i := range ahead {
 		m := &machine{Virtual: v, boot: boot, ahead: ahead[i]}
 		m.Monitor = New(msg.NodeID(i), m, time.Minute, zerolog.Nop())
-		m.Start(Hooks{DiskFull: func() bool { return false }, Act: func(bool) {}, Send: func(to msg.NodeID, frame []byte) {
+		send := func(to msg.NodeID, frame []byte) {
 			if !m.down {
-				v.AfterFunc(time.Millisecond, func() { all[to].Receive(m.node, frame) })
+				v.AfterFunc(time.Millisecond+m.lag, func() { all[to].Receive(m.node, frame) })
 			}
-		}})
+		}
+		m.Start(Hooks{DiskFull: func() bool { return false }, Act: func(Handover) {}, Send: send, SendBulk: send,
+			Echo: func(msg.NodeID) time.Time { return time.Time{} }})
+		m.CompareAccess()
 		m.SetCluster(slices.Delete([]msg.NodeID{0, 1, 2, 3, 4}[:len(ahead)], i, i+1))
 		all = append(all, m)
 	}
@@ -154,7 +159,7 @@ func TestRelapsesLengthenTheProbation(t *testing.T) {
 // The bytes are those of release 9afeb794. Never change them: see docs/CONTRIBUTING.md.
 func TestReportKeepsItsBytes(t *testing.T) {
 	const frame = "\x05\x02\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00\x01\x00"
-	want := report{Status{Sick: msg.FullDisk, ClockUnconfirmed: true}, true, 7, time.UnixMilli(256)}
+	want := report{Status: Status{Sick: msg.FullDisk, ClockUnconfirmed: true}, response: true, asked: 7, wall: time.UnixMilli(256)}
 	if got, _ := decodeReport([]byte(frame + "later fields")); got != want || string(want.encode()) != frame {
 		t.Errorf("got %+v and %q, want %+v and %q", got, want.encode(), want, frame)
 	}

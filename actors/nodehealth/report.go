@@ -1,6 +1,7 @@
 package nodehealth
 
 import (
+	"bytes"
 	"encoding/binary"
 	"time"
 
@@ -16,41 +17,98 @@ type Status struct {
 	ClockUnconfirmed bool
 	// Corrupt means that a log has corruption that is not repaired yet. That is no Sickness, as it affects no other partition.
 	Corrupt bool
+	// Stalled means that a leader has lately committed nothing for seconds, though its followers responded. That may be overload.
+	Stalled bool
+	// StoreFails means that probes of the object store fail or hang, and StoreWorks that one has just succeeded.
+	StoreFails, StoreWorks bool
 }
 
 // report is a request for another node's time, or the response. Numbers are big-endian, and later releases may append fields.
 //
-//	0   1  flags: 1 response, 2 Strained, 4 ClockUnconfirmed, 8 Corrupt
+//	0   1  flags: 1 response, 2 Strained, 4 ClockUnconfirmed, 8 Corrupt, 16 Stalled, 32 StoreFails, 64 StoreWorks, 128 resuming
 //	1   1  Sick
 //	2   8  asked
 //	10  8  the sender's time of day, in milliseconds since 1970
+//	18  1  0
+//	19  2  the length of paths, unless it is 0
+//	21     paths
 type report struct {
 	Status
 	response bool
 	// asked is when the request was sent, since the start of the node that sent it.
 	asked time.Duration
 	wall  time.Time
+	// resuming means that the sender has just started, or was paused.
+	resuming bool
+	paths    pathStates
 }
 
 const reportBytes = 18
 
 func (r report) encode() []byte {
 	p := append(make([]byte, 0, reportBytes), 0, byte(r.Sick))
-	for bit, set := range []bool{r.response, r.Strained, r.ClockUnconfirmed, r.Corrupt} {
+	for bit, set := range []bool{r.response, r.Strained, r.ClockUnconfirmed, r.Corrupt, r.Stalled, r.StoreFails, r.StoreWorks, r.resuming} {
 		if set {
 			p[0] |= 1 << bit
 		}
 	}
 	p = binary.BigEndian.AppendUint64(p, uint64(r.asked))
-	return binary.BigEndian.AppendUint64(p, uint64(r.wall.UnixMilli()))
+	p = binary.BigEndian.AppendUint64(p, uint64(r.wall.UnixMilli()))
+	if r.paths != "" {
+		p = append(p, 0)
+	}
+	return r.paths.appendTo(p)
 }
 
 func decodeReport(p []byte) (r report, ok bool) {
-	if len(p) < reportBytes {
+	if len(p) < reportBytes || bytes.Equal(p, largeProbe) {
 		return r, false
 	}
 	r.response, r.Strained, r.ClockUnconfirmed, r.Sick = p[0]&1 != 0, p[0]&2 != 0, p[0]&4 != 0, msg.Sickness(p[1])
 	r.Corrupt = p[0]&8 != 0
+	r.Stalled, r.StoreFails, r.StoreWorks, r.resuming = p[0]&16 != 0, p[0]&32 != 0, p[0]&64 != 0, p[0]&128 != 0
+	r.paths = decodePathStates(p[min(len(p), reportBytes+1):])
 	r.asked, r.wall = time.Duration(binary.BigEndian.Uint64(p[2:])), time.UnixMilli(int64(binary.BigEndian.Uint64(p[10:])))
 	return r, true
+}
+
+// largeProbe is a frame of zeros, which is ignored. It needs packets of the full size, also with jumbo frames.
+var largeProbe = make([]byte, 16<<10)
+
+// pathStates are the states of a node's paths, as they are sent: for each, 4 bytes of the other node's id, and the msg.PathState.
+type pathStates string
+
+const pathBytes = 5
+
+func appendPathState(p []byte, node msg.NodeID, state msg.PathState) []byte {
+	return append(binary.BigEndian.AppendUint32(p, uint32(node)), byte(state))
+}
+
+func (s pathStates) appendTo(p []byte) []byte {
+	if s == "" {
+		return p
+	}
+	return append(binary.BigEndian.AppendUint16(p, uint16(len(s))), s...)
+}
+
+func decodePathStates(p []byte) pathStates {
+	if len(p) < 2 || len(p)-2 < int(binary.BigEndian.Uint16(p)) {
+		return ""
+	}
+	return pathStates(p[2:][:binary.BigEndian.Uint16(p)])
+}
+
+func (s pathStates) all(yield func(msg.NodeID, msg.PathState) bool) {
+	for len(s) >= pathBytes && yield(msg.NodeID(binary.BigEndian.Uint32([]byte(s[:4]))), msg.PathState(s[4])) {
+		s = s[pathBytes:]
+	}
+}
+
+func (s pathStates) count(want msg.PathState) (n int) {
+	for _, state := range s.all {
+		if state == want {
+			n++
+		}
+	}
+	return n
 }

@@ -16,7 +16,7 @@ func (n *Node) openBroker() error {
 	o := broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.Watch, At: n.actors.system.At,
 		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers, Activity: n.activity,
-		DiskSick: n.diskSick, Reaches: n.network.announcer.Reaches,
+		FallsBehind: n.fallsBehind, Reaches: n.network.announcer.Reaches,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas, AppendBytes: int(budgetsFor(n.o.Memory).publishers),
 	}

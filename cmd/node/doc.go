@@ -52,7 +52,7 @@
 //   - A failed disk. The partitions of its data directory go offline, and their groups elect other leaders at once (partitions/offline.go).
 //     After a start with another disk in its place, they get new replicas (partitions/directories). If it is the first or only directory,
 //     the node ends.
-//   - Sickness. A node whose clock is wrong, or whose disk is full or slow, tells the others (actors/nodehealth, sickness.go), and its
+//   - Sickness. A node whose clock, disk, network or object store is faulty tells the others (actors/nodehealth, sickness.go), and its
 //     leaders step aside (partitions/health.go).
 //   - A broken link. While a third node is linked to both ends, it relays their frames (actors/network/relay/routes.go), and
 //     actors/network/detour does the same for the bus. Leaders and in-sync replicas stay as they are. Without such a node the controller

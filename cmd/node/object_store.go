@@ -5,12 +5,14 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/wal/objects"
 )
 
@@ -41,28 +43,54 @@ type objectStore struct {
 
 // watchStore checks the store now, and then repeatedly until the node stops. The image must be up to date.
 func (n *Node) watchStore(retry time.Duration) {
-	if n.o.ObjectStore == nil || n.lifetime.running.Err() != nil {
+	if n.lifetime.running.Err() != nil {
+		return
+	}
+	if n.o.ObjectStore == nil {
+		n.watchMissingStore()
 		return
 	}
 	n.o.Go(func() {
 		image := n.image.Load()
-		err := n.checkStore(n.lifetime.running, image)
+		err := n.monitor.ProbeStore(func() error { return n.checkStore(n.lifetime.running, image) })
 		n.noteStore(err)
 		if err == nil && n.storeIsReported(image) {
-			n.objects.scheduleCheck(n.o.Clock, markerInterval, func() { n.watchStore(markerRetry) })
+			failed := n.objects.failedRequests()
+			inDoubt := func() bool { return n.objects.failedRequests() != failed || n.monitor.StoreInDoubt() }
+			n.objects.scheduleCheck(n.o.Clock, markerInterval, inDoubt, func() { n.watchStore(markerRetry) })
 			return
 		}
 		n.o.Clock.AfterFunc(retry, func() { n.watchStore(min(2*retry, markerLongestRetry)) })
 	})
 }
 
+// watchMissingStore has a node without a store count as one that can't reach it, for as long as the cluster has tiered topics.
+func (n *Node) watchMissingStore() {
+	image := n.image.Load()
+	n.monitor.SetStoreMissing(image.StorageID() != "" && slices.ContainsFunc(image.Topics(), func(t *metadata.Topic) bool {
+		return configs.Tiered(image.Overrides(msg.TopicResource, t.Name))
+	}))
+	n.o.Clock.AfterFunc(markerInterval, func() { n.watchStore(markerRetry) })
+}
+
+func (s *objectStore) failedRequests() int64 {
+	return s.bound.Counters[objects.Get].Errors.Load() + s.bound.Counters[objects.Put].Errors.Load()
+}
+
 // scheduleCheck calls check after the pause, or soon after an upload has missed the marker: only a check makes the store usable again.
-func (s *objectStore) scheduleCheck(c clock.Clock, pause time.Duration, check func()) {
+// It also does so soon while access to the store is in doubt.
+func (s *objectStore) scheduleCheck(c clock.Clock, pause time.Duration, inDoubt func() bool, check func()) {
 	if pause <= 0 || !s.bound.Verified() {
 		check()
 		return
 	}
-	c.AfterFunc(verifiedPollInterval, func() { s.scheduleCheck(c, pause-verifiedPollInterval, check) })
+	c.AfterFunc(verifiedPollInterval, func() {
+		if inDoubt() {
+			check()
+		} else {
+			s.scheduleCheck(c, pause-verifiedPollInterval, inDoubt, check)
+		}
+	})
 }
 
 func (n *Node) noteStore(err error) {

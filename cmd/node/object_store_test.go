@@ -28,11 +28,11 @@ func TestStoreIsCheckedEarlyOnlyAfterAnUploadHasMissedTheMarker(t *testing.T) {
 			t.Fatalf("checks after another %s: got %d, want %d", d, checks, want)
 		}
 	}
-	s.scheduleCheck(now, markerInterval, func() { checks++ })
+	s.scheduleCheck(now, markerInterval, func() bool { return false }, func() { checks++ })
 	expectAfter(markerInterval-1, 0)
 	expectAfter(1, 1)
 
-	s.scheduleCheck(now, markerInterval, func() { checks++ })
+	s.scheduleCheck(now, markerInterval, func() bool { return false }, func() { checks++ })
 	store.faults.Store(kadm.TopicID{}, func(marker []byte) error {
 		marker[0] ^= 1
 		return nil

@@ -132,8 +132,9 @@ func (n *Node) linkUp(peer peerlink.Identity) {
 	n.network.detours.AdaptRoute(peer.Node)
 }
 
-// notifyLinked notifies the messenger of a new link.
+// notifyLinked notifies the monitor and the messenger of a new link.
 func (n *Node) notifyLinked(peer msg.NodeID) {
+	n.monitor.Linked(peer)
 	if n.stage() >= actorsStarted {
 		n.network.messenger.PeerUp(peer)
 	}

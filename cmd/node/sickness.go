@@ -27,6 +27,8 @@ func (n *Node) newMonitor() {
 func (n *Node) startMonitor() {
 	n.monitor.Start(nodehealth.Hooks{
 		Send:     func(to msg.NodeID, frame []byte) { n.deps.links.Send(to, peerlink.Urgent, peerlink.Health, frame) },
+		SendBulk: func(to msg.NodeID, frame []byte) { n.deps.links.Send(to, peerlink.Bulk, peerlink.Health, frame) },
+		Echo:     n.deps.transport.Echo,
 		DiskFull: n.diskFull, Act: n.leaveSickNodes,
 		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
 	})
@@ -44,10 +46,16 @@ func (n *Node) diskSick(node msg.NodeID) bool {
 	return sick&(msg.FullDisk|msg.SlowDisk) != 0
 }
 
+// fallsBehind reports whether a node's followers may stand still.
+func (n *Node) fallsBehind(node msg.NodeID) bool {
+	sick, _ := n.monitor.Sickness(node)
+	return sick&(msg.FullDisk|msg.SlowDisk|msg.BrokenNetwork) != 0
+}
+
 // leaveSickNodes also disconnects Kafka clients from leaders that are stuck, as the end of the process would. They would wait for
 // their own timeouts.
-func (n *Node) leaveSickNodes(handOver bool) {
-	stuck := n.actors.host.LeaveSickNodes(handOver)
+func (n *Node) leaveSickNodes(h nodehealth.Handover) {
+	stuck := n.actors.host.LeaveSickNodes(h.Causes, h.CutOff)
 	if server := n.gateways.kafka.Load(); stuck && server != nil {
 		server.Disconnect("the node's disk hangs, and other nodes lead its partitions")
 	}
@@ -55,6 +63,9 @@ func (n *Node) leaveSickNodes(handOver bool) {
 
 // monitorNodes tells the monitor the other nodes of an image, including those that have yet to register.
 func (n *Node) monitorNodes(i *metadata.Image) {
+	if i.Level() >= metadata.RecoveryLevel {
+		n.monitor.CompareAccess()
+	}
 	var all []msg.NodeID
 	if i.Level() >= metadata.HealthLevel {
 		for _, node := range i.Nodes() {
@@ -111,8 +122,8 @@ func (d watchedDisk) WriteDirect(f *os.File, p []byte, off int64) error {
 }
 
 var (
-	sickDesc = newDesc("node", "sick", "1 while the node is sick, and leaves leadership to others. cause is wrong_clock, full_disk or "+
-		"slow_disk.", "cause")
+	sickDesc = newDesc("node", "sick", "1 while the node is sick, and leaves leadership to others. cause is wrong_clock, full_disk, "+
+		"slow_disk, broken_network, or no_object_store, which concerns only tiered partitions.", "cause")
 	clockUnconfirmedDesc = newDesc("node", "clock_unconfirmed",
 		"1 while no majority of the nodes agrees on the time. The node then deletes nothing by age and delivers no delayed records.")
 	clockOffsetDesc = newDesc("node", "clock_offset_seconds", "How far the machine's clock is ahead of the median of the nodes.")

@@ -75,7 +75,7 @@ func (r *round) describeWaits(plan planner.Plan) msg.Balance {
 		Waits: slices.Clone(plan.Waits[:min(len(plan.Waits), maxListedNotes)])}
 	var down []msg.NodeID
 	for _, q := range r.image().Quorum() {
-		if n, ok := r.image().Node(q.Node); ok && (n.Fenced || n.Sick != 0) && !n.Leaving {
+		if n, ok := r.image().Node(q.Node); ok && (n.Fenced || n.Sick.For(false) != 0) && !n.Leaving {
 			down = append(down, q.Node)
 		}
 	}

@@ -166,7 +166,7 @@ func (s *voterSelection) candidates(quorum []metadata.Quorum) []metadata.Quorum 
 		switch {
 		case ok && q.Voter:
 			perRack[n.Rack]++
-		case ok && !q.Voter && !n.Fenced && !n.Leaving && n.Sick == 0 && n.Directory == q.Directory:
+		case ok && !q.Voter && !n.Fenced && !n.Leaving && n.Sick.For(false) == 0 && n.Directory == q.Directory:
 			out = append(out, q)
 		}
 	}

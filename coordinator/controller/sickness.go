@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Health is the part of nodehealth.Monitor that the controller uses.
@@ -23,13 +24,22 @@ func (c *core) recordSickness(r *round, n *metadata.Node) {
 	}
 }
 
-// imageIsStuck reports whether a slow disk has kept this node from applying committed metadata for some time. It then lets its lease
-// expire, so that clients ask other nodes: it would tell them that new topics don't exist.
+// isSickFor reports whether a node is too sick to lead a partition.
+func isSickFor(image *metadata.Image, n *metadata.Node, tp msg.TopicPartition) bool {
+	if n.Sick == 0 {
+		return false
+	}
+	t, ok := image.TopicByID(tp.Topic)
+	return n.Sick.For(ok && configs.Tiered(image.Overrides(msg.TopicResource, t.Name))) != 0
+}
+
+// imageIsStuck reports whether its disk or network has kept this node from applying committed metadata for some time. It then lets its
+// lease expire, so that clients ask other nodes: it would tell them that new topics don't exist.
 func (a *actor) imageIsStuck(now time.Time, atLeast time.Duration) bool {
 	r := a.member.unapplied
 	if a.Health == nil || r == nil || now.Sub(r.sent) < atLeast {
 		return false
 	}
 	sick, _ := a.Health.Sickness(a.Node.ID)
-	return sick&msg.SlowDisk != 0
+	return sick&(msg.SlowDisk|msg.BrokenNetwork) != 0
 }

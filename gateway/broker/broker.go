@@ -34,8 +34,8 @@ type Options struct {
 	// Directory has this node's partitions, and knows the leaders of all. Leaders waits for changes of those.
 	Directory msg.Directory
 	Leaders   *leaders.Watch
-	// DiskSick reports whether a node's disk is full or slow, so that its followers may stand still. It may be nil.
-	DiskSick func(msg.NodeID) bool
+	// FallsBehind reports whether a node's disk or network is sick, so that its followers may stand still. It may be nil.
+	FallsBehind func(msg.NodeID) bool
 	// Reaches reports whether this node can reach another one. If it is nil, there are no others.
 	Reaches func(msg.NodeID) bool
 	// At finds an actor on any node.

@@ -27,10 +27,12 @@ func supportsFollowerFetch(req *kmsg.FetchRequest) bool {
 // canRead reports whether this replica may serve the client.
 func (f *fetch) canRead(state *msg.State) bool {
 	following := state.Role == msg.Follower && state.Leader != msg.NoNode && state.Leader != f.server.Node
-	return state.ServesAsLeader(f.server.Node, f.now) || f.allowFollowers && following && !f.server.hasSickDisk(f.server.Node)
+	return state.ServesAsLeader(f.server.Node, f.now) || f.allowFollowers && following && !f.server.fallsBehind(f.server.Node)
 }
 
-func (s *Server) hasSickDisk(node msg.NodeID) bool { return s.DiskSick != nil && s.DiskSick(node) }
+func (s *Server) fallsBehind(node msg.NodeID) bool {
+	return s.FallsBehind != nil && s.FallsBehind(node)
+}
 
 // selectsReplicas reports whether the client may be sent to a replica in its rack.
 func (f *fetch) selectsReplicas() bool {
@@ -51,7 +53,7 @@ func (f *fetch) preferredReplica(image *metadata.Image, view msg.View, offset in
 	members := view.Members()
 	for _, inSync := range view.State().InSync {
 		node, _, ok := f.server.aliveNodeEndpoint(image, inSync, f.call.Listener)
-		if !ok || node.Rack != f.rack || f.server.hasSickDisk(inSync) {
+		if !ok || node.Rack != f.rack || f.server.fallsBehind(inSync) {
 			continue
 		}
 		for i := range members {

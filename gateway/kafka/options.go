@@ -44,8 +44,8 @@ type Options struct {
 	// Quiesced reports whether a partition of this node is idle, so that clients are not likely to wait for it. If nil, none
 	// is.
 	Quiesced func(msg.TopicPartition) bool
-	// DiskSick reports whether a node's disk is full or slow, so that its followers may stand still. It may be nil.
-	DiskSick func(msg.NodeID) bool
+	// FallsBehind reports whether a node's disk or network is sick, so that its followers may stand still. It may be nil.
+	FallsBehind func(msg.NodeID) bool
 	// LogDirs are the node's data directories. If nil, DescribeLogDirs reports none.
 	LogDirs LogDirs
 	// Static are the broker configs from flags, environment and config file.

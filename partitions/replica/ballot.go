@@ -19,6 +19,8 @@ type ballot struct {
 	refused  []uint64 // the voters that have refused this replica their vote
 	// yieldsUntil is until when this replica leaves the next election to another one (yield.go).
 	yieldsUntil time.Time
+	// abstains is for how many more ticks this replica does not campaign, as it has resigned (resign.go).
+	abstains int
 }
 
 // maxPatience bounds how long a replica waits for the disks of others after its own has been slow.
@@ -63,6 +65,10 @@ func (c *Core) linkedTo(id uint64) bool { return c.Echo == nil || !c.Echo(c.Node
 // are likely to be as slow as this one. So the timer stands while this one syncs, and then once more for as long.
 func (c *Core) tickBallot() (stands bool) {
 	b := &c.ballot
+	if b.abstains > 0 {
+		b.abstains--
+		return true
+	}
 	if c.awaitsDisk() {
 		if b.patience > 0 {
 			b.patience = min(b.patience+1, maxPatience)

@@ -112,6 +112,7 @@ type Core struct {
 	unknownSenders []msg.Placed // replicas that have sent a message and are not known as members, the latest last
 	move           move
 	transfer       transfer
+	stall          stall
 	leases
 	quiescing
 	fortification
@@ -404,6 +405,7 @@ func (c *Core) Tick(now time.Time) {
 	c.advanceMove(now)
 	c.renewLease(now)
 	c.tickUnheard()
+	c.tickStall(now)
 }
 
 // Leads reports whether the replica leads, and has committed and applied everything of earlier terms.

@@ -134,7 +134,7 @@ func (c *Core) TryCampaign(now time.Time) bool {
 		return false
 	}
 	c.wake(now)
-	if c.awaitsDisk() || c.mustWithholdVote(now) || c.awaitsVotes() {
+	if c.awaitsDisk() || c.mustWithholdVote(now) || c.awaitsVotes() || c.ballot.abstains > 0 {
 		return true
 	}
 	if err := c.rn.Campaign(); err != nil {

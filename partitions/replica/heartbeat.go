@@ -12,7 +12,7 @@ import (
 
 // leaseTicks is how long a lease lasts. It is two ticks shorter than the election timeout: one because a follower's
 // first tick may come right after the message from which it counts, and one for clocks that run at different rates.
-const leaseTicks = electionTicks - 2
+const leaseTicks = msg.LeaseTicks
 
 // withholdTicks is how long a replica that may have answered a leader withholds its vote where no election timeout
 // ensures that: a lease, and one tick for clocks that run at different rates. Monotonic clocks are adjusted, too:

@@ -118,13 +118,10 @@ func (c *Core) away(p *peer) bool { return p.down && c.Echo(p.node).IsZero() }
 
 // isMajority reports whether this leader and the other members that count are a majority of the voters.
 func (c *Core) isMajority(counts func(*peer) bool) bool {
-	_, enough := c.members.quorumTime(func(id uint64) time.Time {
-		if p := c.peers.find(id); p != nil && !counts(p) {
-			return time.Time{}
-		}
-		return c.lease.base
+	return c.members.isMajority(func(id uint64) bool {
+		p := c.peers.find(id)
+		return p == nil || counts(p)
 	})
-	return enough
 }
 
 // askToQuiesce asks the members to quiesce, except those whose nodes are away.

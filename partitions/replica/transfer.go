@@ -50,7 +50,7 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 		} else if id == c.Self || !c.caughtUpRecently(id, now) || node != msg.NoNode && at != node {
 			continue
 		}
-		if c.isSick(id) && !c.isSick(c.Self) {
+		if (c.isSick(id) || c.stallsAlone(node)) && !c.isSick(c.Self) {
 			continue
 		}
 		if p := c.peers.find(id); p != nil && (best == 0 || p.match > maxMatch) {

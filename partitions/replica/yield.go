@@ -8,12 +8,15 @@ import (
 )
 
 // electionSpan returns how long after the start of a campaign its requests for votes have reached all voters, if nobody is busy: a round
-// trip for the pre-vote, and half of one. A voter that campaigns earlier can split the vote.
+// trip for the pre-vote, and half of one. A voter that campaigns earlier can split the vote. One that is too far away to hold a lease
+// is not waited for.
 func (c *Core) electionSpan() time.Duration {
 	var farthest time.Duration
 	if c.RoundTrip != nil {
 		for _, node := range c.members.nodes {
-			farthest = max(farthest, c.RoundTrip(node))
+			if trip := c.RoundTrip(node); trip < leaseTicks*c.TickInterval {
+				farthest = max(farthest, trip)
+			}
 		}
 	}
 	return farthest * 3 / 2

@@ -58,7 +58,7 @@ func (r *Reader) follows(id msg.TopicPartition, node msg.NodeID) bool {
 // cluster, and its clients would wait for records that never arrive. So would those of one whose disk is sick.
 func (r *Reader) followed(id msg.TopicPartition) (msg.Partition, msg.View) {
 	p, here := r.o.Directory.Partition(id)
-	if !here || r.o.DiskSick != nil && r.o.DiskSick(r.o.Node) {
+	if !here || r.o.FallsBehind != nil && r.o.FallsBehind(r.o.Node) {
 		return nil, nil
 	}
 	view := p.View()

@@ -25,8 +25,8 @@ type Options struct {
 	// Calls reach the leaders on other nodes, and Previous does below metadata.BrokerLevel. Without them those can't be read.
 	Calls    *remote.Calls
 	Previous Transport
-	// DiskSick reports whether a node's disk is full or slow, so that its followers may stand still. It may be nil.
-	DiskSick func(msg.NodeID) bool
+	// FallsBehind reports whether a node's disk or network is sick, so that its followers may stand still. It may be nil.
+	FallsBehind func(msg.NodeID) bool
 	// ReadsInRack reports whether Request.InRack has an effect. If it is nil, it has none.
 	ReadsInRack func() bool
 	Authority   *auth.Authority

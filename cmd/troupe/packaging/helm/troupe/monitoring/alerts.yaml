@@ -91,7 +91,7 @@ groups:
         annotations:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-sick-node
           summary: "{{ $labels.instance }} is sick: {{ $labels.cause }}"
-          description: Healthy replicas lead its partitions. Synchronize its clock, free disk space or check the disk. It recovers by itself.
+          description: Healthy replicas lead its partitions. Repair its clock, disk, network or store access. It recovers by itself.
       - alert: TroupeClockUnconfirmed
         expr: troupe_node_clock_unconfirmed == 1
         for: 2m
