@@ -166,6 +166,9 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	if i.Level() >= metadata.FortificationLevel {
 		n.actors.host.EnableFortification()
 	}
+	if i.Level() >= metadata.RecoveryLevel {
+		n.network.announcer.EnableVersions(n.member.incarnation)
+	}
 	n.monitorNodes(i)
 	if n.startup.isUpToDate() {
 		n.actors.replicas.ApplyChanges(i, c)

@@ -2,9 +2,11 @@ package leaders
 
 import (
 	"encoding/binary"
+	"hash/fnv"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -23,6 +25,8 @@ const (
 	batchDelay = 2 * time.Millisecond
 	// resendInterval is the pause before a peer that missed announcements is sent all of them again.
 	resendInterval = 250 * time.Millisecond
+	// heartbeatInterval is the interval at which peers compare versions.
+	heartbeatInterval = time.Second
 )
 
 // Announcer announces the partitions that this node leads to the other nodes, and receives their announcements. They
@@ -39,8 +43,17 @@ type Announcer struct {
 	log     zerolog.Logger
 	publish func(subject string, data []byte) error
 
+	// process is part of each version, and 0 until EnableVersions.
+	process atomic.Uint64
+	closed  atomic.Bool
+
 	// sending keeps announcements in order. It is taken before mu, which is never held for long, since partitions and clients need it.
-	sending sync.Mutex
+	sending   sync.Mutex
+	sequences map[msg.NodeID]uint64 // of the last frame to each peer
+
+	// receiving is taken after sending, and before mu.
+	receiving sync.Mutex
+	streams   map[msg.NodeID]*stream
 
 	mu sync.Mutex
 	// pending holds the changes that are not announced yet. connected holds the connected peers, with true for those
@@ -58,6 +71,7 @@ func NewAnnouncer(node msg.NodeID, c clock.Clock, log zerolog.Logger) *Announcer
 	return &Announcer{
 		node: node, Table: NewTable(), Watch: NewWatch(c), clock: c, log: log,
 		pending: map[msg.TopicPartition]msg.Leadership{}, connected: map[msg.NodeID]bool{},
+		sequences: map[msg.NodeID]uint64{}, streams: map[msg.NodeID]*stream{},
 		lost: map[msg.NodeID]time.Time{}, ended: map[msg.NodeID]bool{},
 		Send: func(msg.NodeID, []byte) bool { return false }, publish: func(string, []byte) error { return nil },
 	}
@@ -74,7 +88,8 @@ func (a *Announcer) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
 		}
 		l = msg.Leadership{Leader: msg.NoNode, Epoch: known.Epoch}
 	}
-	if known, ok := a.Table.Get(id); ok && len(s.Replicas) == 1 && known.Leader == l.Leader && known.Epoch == l.Epoch {
+	known, ok := a.Table.Get(id)
+	if ok && len(s.Replicas) == 1 && known.Leader == l.Leader && known.Epoch == l.Epoch && slices.Equal(known.InSync, l.InSync) {
 		return // the partition becomes idle, or is used again
 	}
 	a.Table.Record(Announcement{Partition: id, Leadership: l})
@@ -109,7 +124,7 @@ func (a *Announcer) flush() {
 	slices.SortFunc(all, func(a, b Announcement) int { return a.Partition.Compare(b.Partition) })
 	for _, frame := range Encode(all) {
 		for _, peer := range peers {
-			if !a.Send(peer, frame) {
+			if !a.sendFrame(peer, 0, frame) {
 				a.scheduleResend(peer)
 			}
 		}
@@ -175,12 +190,70 @@ func (a *Announcer) Silent(peer msg.NodeID) bool {
 func (a *Announcer) sendAll(peer msg.NodeID) {
 	a.sending.Lock()
 	defer a.sending.Unlock()
-	for _, frame := range Encode(a.Table.LedBy(a.node)) {
-		if !a.Send(peer, frame) {
+	frames := Encode(a.Table.LedBy(a.node))
+	if len(frames) == 0 && a.process.Load() != 0 {
+		frames = [][]byte{{formatVersion}} // the peer may believe that this node still leads something
+	}
+	for i, frame := range frames {
+		var flags byte
+		if i == 0 {
+			flags |= beginsSnapshot
+		}
+		if i == len(frames)-1 {
+			flags |= endsSnapshot
+		}
+		if !a.sendFrame(peer, flags, frame) {
 			a.scheduleResend(peer)
 			return
 		}
 	}
+}
+
+// sendFrame sends a frame to a peer, with the next version if versions are enabled. The caller holds sending.
+func (a *Announcer) sendFrame(peer msg.NodeID, flags byte, frame []byte) bool {
+	process := a.process.Load()
+	if process == 0 {
+		return a.Send(peer, frame)
+	}
+	sent := a.Send(peer, header{version{process, a.sequences[peer] + 1}, flags}.prepend(frame))
+	if sent {
+		a.sequences[peer]++
+	}
+	return sent
+}
+
+// EnableVersions gives all further frames a version, and starts the heartbeats. Call it when all nodes can read them. incarnation
+// identifies this start of the node. Further calls have no effect.
+func (a *Announcer) EnableVersions(incarnation string) {
+	hash := fnv.New64a()
+	hash.Write([]byte(incarnation))
+	first := a.process.CompareAndSwap(0, max(1, hash.Sum64()))
+	if first {
+		a.clock.AfterFunc(heartbeatInterval, a.sendHeartbeats)
+	}
+}
+
+// Close ends the heartbeats.
+func (a *Announcer) Close() { a.closed.Store(true) }
+
+// sendHeartbeats sends each peer an empty frame, whose version reveals whether earlier frames were lost.
+func (a *Announcer) sendHeartbeats() {
+	if a.closed.Load() {
+		return
+	}
+	a.sending.Lock()
+	defer a.sending.Unlock()
+	a.mu.Lock()
+	peers := slices.Sorted(maps.Keys(a.connected))
+	a.mu.Unlock()
+	for _, peer := range peers {
+		var flags byte
+		if a.needsSnapshot(peer) {
+			flags = wantsSnapshot
+		}
+		a.sendFrame(peer, flags, []byte{formatVersion})
+	}
+	a.clock.AfterFunc(heartbeatInterval, a.sendHeartbeats)
 }
 
 // scheduleResend schedules another sendAll for a peer, if that is still connected.
@@ -207,30 +280,5 @@ func (a *Announcer) resendMissed() {
 	a.mu.Unlock()
 	for _, peer := range missed {
 		a.sendAll(peer)
-	}
-}
-
-// Receive handles a frame of announcements from another node.
-func (a *Announcer) Receive(from msg.NodeID, frame []byte) {
-	all, err := Decode(frame)
-	if err != nil {
-		a.log.Warn().Err(err).Int32("from", from).Msg("ignoring an invalid announcement of leaders")
-		return
-	}
-	for _, announcement := range all {
-		if announcement.Leader == from || announcement.Leader == msg.NoNode {
-			a.Table.Record(announcement)
-			a.Watch.Changed(announcement.Partition)
-		}
-	}
-}
-
-// ReceiveFromBus handles announcements from the bus.
-func (a *Announcer) ReceiveFromBus(_ string, data []byte) {
-	if len(data) < 4 {
-		return
-	}
-	if from := msg.NodeID(binary.BigEndian.Uint32(data)); from != a.node {
-		a.Receive(from, data[4:])
 	}
 }

@@ -49,3 +49,14 @@ func TestReleasedAnnouncementOnTheBusKeepsItsBytes(t *testing.T) {
 		t.Errorf("decoded: got %+v, want %+v", got, want)
 	}
 }
+
+// The bytes are those of feature level 10. Never change them: see docs/CONTRIBUTING.md.
+func TestReleasedHeaderKeepsItsBytes(t *testing.T) {
+	for flags, prefix := range map[byte]string{beginsSnapshot: "0201", endsSnapshot: "0202", wantsSnapshot: "0204"} {
+		want, released := header{version{7, 9}, flags}, prefix+"0000000000000007000000000000000901"
+		data := want.prepend([]byte{formatVersion})
+		if got, _ := cutHeader(data); got != want || hex.EncodeToString(data) != released {
+			t.Errorf("got %x, decoded as %+v, want %s and %+v", data, got, released, want)
+		}
+	}
+}

@@ -24,7 +24,7 @@ type Table struct {
 func NewTable() *Table { return &Table{known: map[msg.TopicPartition]msg.Leadership{}} }
 
 // Record records an announcement, unless the table has one of a later epoch. All announcements of one epoch come from
-// one node and in order, so a later one replaces the previous one.
+// one node, and the Announcer keeps their order, so a later one replaces the previous one.
 func (t *Table) Record(a Announcement) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -57,6 +57,28 @@ func (t *Table) LedBy(node msg.NodeID) []Announcement {
 	t.mu.RUnlock() // the readers of links wait for it
 	slices.SortFunc(led, func(a, b Announcement) int { return a.Partition.Compare(b.Partition) })
 	return led
+}
+
+// partitionsOf returns the set of partitions that a node leads.
+func (t *Table) partitionsOf(node msg.NodeID) map[msg.TopicPartition]bool {
+	led := map[msg.TopicPartition]bool{}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for id, l := range t.known {
+		if l.Leader == node {
+			led[id] = true
+		}
+	}
+	return led
+}
+
+// withdraw records that a node has stepped down, unless the partition has another leader by now.
+func (t *Table) withdraw(id msg.TopicPartition, node msg.NodeID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l, ok := t.known[id]; ok && l.Leader == node {
+		t.known[id] = msg.Leadership{Leader: msg.NoNode, Epoch: l.Epoch}
+	}
 }
 
 // Forget removes the partitions of a deleted topic.
