@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -106,6 +105,7 @@ func (g *Groups) open(key memberKey, from *Caller, out Output) (*session, error)
 			"%s has used its share of this node's group members, at most %d: try another node, or later", from.principal(), g.o.Members)
 	}
 	g.lastNumber++
+	s.version = g.nextVersion()
 	ref, err := g.o.System.Spawn(actors.Spec{
 		Name: fmt.Sprintf("native-member-%d", g.lastNumber), New: func() actors.Actor { return s.reset() }, MailboxBytes: sessionMailbox,
 	})
@@ -115,9 +115,7 @@ func (g *Groups) open(key memberKey, from *Caller, out Output) (*session, error)
 	}
 	s.ref = ref
 	g.sessions[key] = s
-	if notification, err := json.Marshal(takeover{Group: key.group, Member: key.member, Node: g.o.Node}); err == nil {
-		g.o.Tell(notification)
-	}
+	g.o.Tell(g.encodeTakeover(s))
 	return s, nil
 }
 

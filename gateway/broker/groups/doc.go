@@ -15,5 +15,6 @@
 //	rights.go         what each request needs, and the end of what a client may no longer do
 //
 // A member's session lives on the node that gets its requests. A node that takes over a member notifies the others, so that the previous
-// one drops its session. If that notification is lost, the old session ends when it has received no request for the session timeout.
+// one drops its session (takeover.go). The notification has a version, so that a late one spares a newer session, and is repeated to a
+// node that could not be reached. If it is lost all the same, the old session ends after the session timeout without a request.
 package groups

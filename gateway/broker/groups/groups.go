@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"sync"
@@ -74,6 +73,8 @@ type Groups struct {
 	closed     bool
 	sessions   map[memberKey]*session
 	lastNumber int64
+	// lastVersion is the highest version of a session that this node has opened or heard of.
+	lastVersion int64
 }
 
 // memberKey identifies a member.
@@ -104,24 +105,6 @@ func (g *Groups) Close(ctx context.Context) {
 		case <-stopped:
 		case <-ctx.Done():
 		}
-	}
-}
-
-// takeover notifies the other nodes that a member now has its session on Node.
-type takeover struct {
-	Group  string     `json:"group"`
-	Member string     `json:"member"`
-	Node   msg.NodeID `json:"node"`
-}
-
-// Hear receives a notification that another node sent with Tell.
-func (g *Groups) Hear(data []byte) {
-	var t takeover
-	if err := json.Unmarshal(data, &t); err != nil || t.Node == g.o.Node {
-		return
-	}
-	if s := g.find(memberKey{t.Group, t.Member}); s != nil {
-		_ = s.ref.Post(takenOver{}) // an error means that the session has ended anyway
 	}
 }
 

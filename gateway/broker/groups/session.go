@@ -24,6 +24,8 @@ type session struct {
 	g   *Groups
 	key memberKey
 	ref actors.Ref
+	// version is that of the session's takeover. It never changes.
+	version int64
 	// from is the client that the session serves, and out takes what is sent to it.
 	from *Caller
 	out  Output

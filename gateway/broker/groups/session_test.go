@@ -67,6 +67,22 @@ func TestTakenOverSessionEndsWithoutLeaving(t *testing.T) {
 	}
 }
 
+func TestLateTakeoverSparesANewerSession(t *testing.T) {
+	w := newTestNode(t, 10)
+	earlier := []byte(`{"group":"g","member":"a","node":2,"version":9000000000000000}`) // that node's clock is far ahead
+	w.groups.Hear(earlier)
+	w.request(model.VerbPull, `{"member":"a","topics":["t"]}`)
+	w.groups.Hear(earlier)
+	w.expect("ann", model.VerbCredit, `{"member":"a"}`, "")
+	var repeated []byte
+	w.groups.Retell(func(data []byte) { repeated = data })
+	if want := <-w.notifications; !slices.Equal(repeated, want) {
+		t.Errorf("repeated %s, want %s", repeated, want)
+	}
+	w.groups.Hear([]byte(`{"group":"g","member":"a","node":2,"version":9000000000000002}`))
+	w.awaitMembers(0)
+}
+
 func TestSessionServesOnlyThePrincipalThatOpenedIt(t *testing.T) {
 	w := newTestNode(t, 10)
 	w.request(model.VerbPull, `{"member":"a","topics":["t"]}`)
