@@ -101,6 +101,7 @@ func newNode(o Options) (*Node, error) {
 
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
+		n.guardReloads,
 		n.bindListeners, n.serveHTTP, n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
 		n.enableLinks, n.awaitImage, n.awaitClock, n.awaitStore, n.addFirstUsers, n.applyDeclaredUsers,
 		n.serveKafka, n.startClusterLinks, n.servePublishers, n.serveConsumers, n.serveLogins, n.startDiskBalancer, n.awaitLeaders,

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -37,6 +38,14 @@ func (o *Options) checkPeerTLS() error {
 	}
 	if err := o.TLS.CheckOwn(); err != nil {
 		return fmt.Errorf("other nodes would reject this one: %w; use another certificate, or --peer-tls off", err)
+	}
+	return nil
+}
+
+// guardReloads applies the check of checkPeerTLS to certificates that are loaded later.
+func (n *Node) guardReloads(context.Context) error {
+	if store := n.peerSecurity().Certificates; store != nil && n.o.Peer != "" {
+		store.RequireNode()
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
 // Package certificates loads the certificates of a node from PEM files, and replaces them while the node runs.
 //
 // A Store holds a certificate, its key, and the authorities that sign the certificates of others. It rereads the files
-// every few seconds. New connections use the new ones, and existing connections stay open. If the new files can't be
-// used, the Store keeps the old certificates and logs the reason.
+// every few seconds. New connections use the new ones, and existing connections stay open. If the new files would fail
+// the checks of a start, the Store keeps the old certificates, logs the reason, and reports it (Fault).
 //
 // Connections between nodes use mutual TLS (Nodes, CheckNode). Both sides require a certificate with the node role,
 // which is the URI NodeRole or NodeRoleWithHost among its names. `troupe cert` gives it to the certificates of nodes only, so

@@ -2,6 +2,7 @@ package certificates
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -30,21 +31,26 @@ func (s *Store) CheckNode(c tls.ConnectionState) error {
 	if len(c.PeerCertificates) == 0 {
 		return errors.New("it has presented no certificate, and nodes need one: start it with --tls")
 	}
-	return s.checkNode(c.PeerCertificates)
+	return s.checkNode(c.PeerCertificates, s.now.Load().authorities)
 }
 
 // CheckOwn returns an error if other nodes would refuse this node's own certificate.
-func (s *Store) CheckOwn() error {
-	chain, err := x509.ParseCertificates(bytes.Join(s.now.Load().own.Certificate, nil))
+func (s *Store) CheckOwn() error { return s.checkOwn(s.now.Load()) }
+
+// RequireNode makes the store reject changed files that would fail CheckOwn.
+func (s *Store) RequireNode() { s.ofNode.Store(true) }
+
+func (s *Store) checkOwn(p *pair) error {
+	chain, err := x509.ParseCertificates(bytes.Join(p.own.Certificate, nil))
 	if err != nil {
 		return fmt.Errorf("reading this node's certificate: %w", err)
 	}
-	return s.checkNode(chain)
+	return s.checkNode(chain, p.authorities)
 }
 
 // checkNode verifies a chain of certificates, the node's own first.
-func (s *Store) checkNode(chain []*x509.Certificate) error {
-	leaf, now, authorities := chain[0], s.clock.Now(), s.now.Load().authorities
+func (s *Store) checkNode(chain []*x509.Certificate, authorities *x509.CertPool) error {
+	leaf, now := chain[0], s.clock.Now()
 	if authorities == nil {
 		return errors.New("this node has no file with the authorities that sign the certificates of nodes")
 	}
@@ -59,7 +65,11 @@ func (s *Store) checkNode(chain []*x509.Certificate) error {
 		Roots: authorities, Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	var unknown x509.UnknownAuthorityError
+	var invalid x509.CertificateInvalidError
 	switch {
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		// The text of err has the current time, so it would be logged as a new reason again and again.
+		return fmt.Errorf("the certificate of %s can't be verified: %w", Name(leaf), cmp.Or(checkPeriod(invalid.Cert, now), err))
 	case errors.As(err, &unknown):
 		return fmt.Errorf("the certificate of %s was signed by %q, which is not among the authorities in %s", Name(leaf), leaf.Issuer,
 			s.files.Authorities)

@@ -63,14 +63,19 @@ type Store struct {
 	clock clock.Clock
 	log   zerolog.Logger
 	now   atomic.Pointer[pair]
+	// ofNode is set by RequireNode.
+	ofNode  atomic.Bool
+	reloads atomic.Uint64
+	// fault is a string: why the files were rejected.
+	fault atomic.Value
 
 	mu     sync.Mutex
 	closed bool
 	timer  clock.Timer
-	// read is what the files held when they were last read, and failed the error that was last logged.
-	read   *contents
-	failed string
-	warned time.Time
+	// read is what the files held when they were last loaded. failing means that the last check rejected them.
+	read    *contents
+	failing bool
+	warned  time.Time
 }
 
 // Open reads the files, and returns an error if they can't be used. Close must be called.
@@ -106,6 +111,20 @@ func (s *Store) Close() {
 // Expires returns when the certificate, or one of the authorities that it depends on, expires.
 func (s *Store) Expires() time.Time { return s.now.Load().expires }
 
+// Reloads returns how often changed files were loaded.
+func (s *Store) Reloads() uint64 { return s.reloads.Load() }
+
+// Fault returns why the files would be of no use at the next start, or "". It does not block.
+func (s *Store) Fault() string {
+	if fault, _ := s.fault.Load().(string); fault != "" {
+		return fault
+	}
+	if expires := s.Expires(); s.clock.Now().After(expires) {
+		return fmt.Sprintf("%s: the certificate or its CA expired on %s", s.files.Certificate, expires.Format(time.DateTime))
+	}
+	return ""
+}
+
 // schedule sets the timer for the next check. The caller holds mu.
 func (s *Store) schedule() {
 	if !s.closed {
@@ -125,32 +144,37 @@ func (s *Store) check() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.warnOfExpiry()
-	read, err := s.files.read()
-	if err == nil {
-		if s.read != nil && read.equal(s.read) && s.failed == "" {
-			return
-		}
-		err = s.replace(read)
-	}
+	err := s.reload()
 	switch {
 	case err == nil:
-		s.failed = ""
-	case s.read != nil && s.failed == "":
+		s.failing = false
+		s.fault.Store("")
+	case !s.failing:
 		// The files may be replaced at this moment, one after the other. The next check reports what is still wrong.
-		s.read = nil
-	case err.Error() != s.failed:
-		s.failed = err.Error()
+		s.failing = true
+	case err.Error() != s.Fault():
+		s.fault.Store(err.Error())
 		s.log.Error().Err(err).Msg("changed certificates can't be used: new connections keep using the previous ones; correct the files")
 	}
 }
 
-// replace makes new connections use the content of the files. The caller holds mu.
-func (s *Store) replace(read *contents) error {
+// reload makes new connections use the content of the files, if that has changed and passes the checks of a start. The caller holds mu.
+func (s *Store) reload() error {
+	read, err := s.files.read()
+	if err != nil || read.equal(s.read) {
+		return err
+	}
 	next, err := s.files.parse(read, s.clock.Now())
 	if err != nil {
 		return err
 	}
+	if s.ofNode.Load() {
+		if err := s.checkOwn(next); err != nil {
+			return fmt.Errorf("%s: %w", s.files.Certificate, err)
+		}
+	}
 	s.now.Store(next)
+	s.reloads.Add(1)
 	s.read, s.warned = read, time.Time{}
 	s.log.Info().Str("file", s.files.Certificate).Time("expires", next.expires).
 		Msg("certificates were replaced; open connections continue, new ones use these")

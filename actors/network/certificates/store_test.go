@@ -143,6 +143,36 @@ func TestNewConnectionsUseReplacedFiles(t *testing.T) {
 	}
 }
 
+func TestReloadRejectsWhatAStartWould(t *testing.T) {
+	now := time.Now()
+	a, dir, node := newAuthority(t, now), t.TempDir(), Subject{Name: "node", Node: true, Valid: year}
+	f, c := issue(t, dir, a, node, now), clock.NewVirtual(now)
+	s := open(t, f, c, &logs{})
+	s.RequireNode()
+	expect := func(want string) {
+		t.Helper()
+		s.check()
+		s.check()
+		if got := s.Fault(); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("got the fault %q, want %q", got, want)
+		}
+	}
+	if err := os.WriteFile(f.Authorities, newAuthority(t, now).PEM, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	expect("not among the authorities")
+	issue(t, dir, a, Subject{Name: "client", Valid: year}, now)
+	expect("not one of a node")
+	if err := s.CheckOwn(); err != nil || s.Reloads() != 0 {
+		t.Errorf("got %d reloads and %v, want the first certificates in use", s.Reloads(), err)
+	}
+	issue(t, dir, a, node, now)
+	expect("")
+	s.Close()
+	c.Advance(2 * year)
+	expect("expired")
+}
+
 func TestUnusableFilesAreExplained(t *testing.T) {
 	now := time.Now()
 	a := newAuthority(t, now)
