@@ -6,14 +6,17 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
 )
 
-// membersSubject is the bus subject on which nodes report the group members that they serve.
+// membersSubject is the bus subject on which nodes report the group members that they serve, below metadata.RecoveryLevel.
 const membersSubject = "troupe.news.members"
 
 // serveConsumers starts the part of the NATS gateway that serves consumers.
@@ -55,10 +58,33 @@ func (n *Node) syncRelay() {
 	}
 }
 
-// publishMembers sends a message to the brokers of other nodes. It is a hint and may be lost.
+// publishMembers sends a hint to the brokers of other nodes. Once all nodes expect it there, it takes the links, since a cluster may have
+// no routes.
 func (n *Node) publishMembers(data []byte) {
-	if err := n.deps.nats.Publish(membersSubject, data); err != nil {
-		n.log.Debug().Err(err).Msg("group members could not be published to the other nodes")
+	i := n.image.Load()
+	if i.Level() < metadata.RecoveryLevel {
+		if err := n.deps.nats.Publish(membersSubject, data); err != nil {
+			n.log.Debug().Err(err).Msg("group members could not be published to the other nodes")
+		}
+		return
+	}
+	for _, node := range i.Nodes() {
+		if node.ID != n.o.ID {
+			n.deps.links.Send(node.ID, peerlink.Urgent, peerlink.Members, data)
+		}
+	}
+}
+
+// repeatMembers sends a node the hints that it has missed while it could not be reached. They may be many, so they take the bulk lane.
+func (n *Node) repeatMembers(to msg.NodeID) {
+	if b := n.gateways.broker.Load(); b != nil && n.image.Load().Level() >= metadata.RecoveryLevel {
+		b.Groups().Retell(func(data []byte) { n.deps.links.Send(to, peerlink.Bulk, peerlink.Members, data) })
+	}
+}
+
+func (n *Node) receiveMembers(_ msg.NodeID, data []byte) {
+	if b := n.gateways.broker.Load(); b != nil {
+		b.Groups().Hear(data)
 	}
 }
 

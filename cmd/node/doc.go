@@ -24,6 +24,20 @@
 //	image                applied up to the registration of this start; partitions of this node started
 //	listeners served     clients are answered
 //
+// # What nodes tell each other outside raft
+//
+// Any of it can be lost or late, so each kind has a way to become right again. Only the bus's own state needs the routes.
+//
+//	leaders and ISRs        numbered, with a heartbeat and a snapshot after a gap (actors/network/leaders)
+//	peer addresses          taken only from the node itself; searched for while it has no link (address_reports.go)
+//	sessions of members     versioned, repeated on each new link, and ended by a timeout (gateway/broker/groups)
+//	health and time         repeated every second, and expire (actors/nodehealth)
+//	a node's links          the whole list, in the order of the link and again on each new one (actors/network/relay)
+//	commit indexes          acknowledged, or else sent again (partitions)
+//	reports to controller   name their move or raft ids, and are repeated until accepted (reports.go)
+//	presence on the bus     repeated, and expires (actors/network/bus); so do the pauses of publishers (gateway/nats/publish)
+//	NATS subscriptions      all sent again on each new route; routes are compared with the metadata (actors/network/detour)
+//
 // # The life of a node
 //
 //   - Start. directory.go locks the data directory and reads which cluster it belongs to. A new directory founds a cluster with its seeds,

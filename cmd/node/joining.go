@@ -80,7 +80,7 @@ func (n *Node) seeds() []string {
 
 // sendRequest implements joining.Options.Send.
 func (n *Node) sendRequest(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error) {
-	return peerlink.Ask(ctx, n.o.Dial, n.peerSecurity(), n.dialAddress(address), n.self(), request)
+	return peerlink.Ask(ctx, n.network.dialer.Dial, n.peerSecurity(), n.dialAddress(address), n.self(), request)
 }
 
 // requestJoin asks the controller to add another node to the cluster.

@@ -91,7 +91,16 @@ func (n *Node) listenerCertificates(listener string, clients tls.ClientAuthType)
 	}
 	store, err := certificates.Open(files, n.o.Clock, n.log)
 	if err == nil {
-		n.listeners.certificates = append(n.listeners.certificates, store)
+		all := append(n.listeners.ownCertificates(), store)
+		n.listeners.certificates.Store(&all)
 	}
 	return store, err
+}
+
+// ownCertificates returns the certificates that listenerCertificates has opened so far.
+func (l *listeners) ownCertificates() []*certificates.Store {
+	if all := l.certificates.Load(); all != nil {
+		return *all
+	}
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -24,7 +25,7 @@ type listeners struct {
 	advertisedPeer msg.Endpoint
 	http           net.Listener // for operators, nil if it is closed
 	// certificates are those of single Kafka listeners.
-	certificates []*certificates.Store
+	certificates atomic.Pointer[[]*certificates.Store]
 }
 
 // kafkaListener is a bound listener for Kafka clients and its advertised address.

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/detour"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/actors/network/lookup"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
@@ -19,11 +20,14 @@ import (
 
 // network connects the node to the others. openLinks, openBus and openMessenger create its parts.
 type network struct {
+	dialer    *lookup.Dialer
 	peers     *datadir.PeerAddresses
 	joining   *joining.Exchange
 	links     *peerlink.Links
 	relay     *relay.Relay
 	announcer *leaders.Announcer
+	// rejections are the results of watchTrust, nil before the first.
+	rejections atomic.Pointer[[]string]
 
 	// The relay carries frames for the partitions (transport) and for all other actors (actorLink).
 	transport *partitions.Peers

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -13,12 +14,12 @@ import (
 	"github.com/troupe/troupe/actors/network/detour"
 	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/actors/network/lookup"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/node/joining"
-	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/server"
@@ -26,12 +27,10 @@ import (
 	"github.com/troupe/troupe/partitions"
 )
 
-// addressReportInterval is the interval at which a node reports its address to the nodes that it has no link to.
-const addressReportInterval = 500 * time.Millisecond
-
 // openLinks opens the listener for other nodes. They can send requests at once, and links once this node belongs to a
 // cluster.
 func (n *Node) openLinks(context.Context) error {
+	n.network.dialer = n.newDialer()
 	n.network.announcer = leaders.NewAnnouncer(n.o.ID, n.o.Clock, n.log)
 	n.network.peers = datadir.NewPeerAddresses(n.o.ID, n.log, n.connect)
 	n.network.joining = joining.New(joining.Options{
@@ -39,7 +38,7 @@ func (n *Node) openLinks(context.Context) error {
 		Send: n.sendRequest, Admit: n.requestJoin,
 	})
 	n.network.links = peerlink.New(peerlink.Options{
-		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.o.Dial, Security: n.peerSecurity(),
+		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.network.dialer.Dial, Security: n.peerSecurity(),
 		Answer: n.network.joining.Answer, DialTunnel: n.dialTunnel, Up: n.linkUp, Started: n.notifyReachable, Down: n.linkDown,
 		Gone: n.processEnded, Patience: n.linkPatience,
 	})
@@ -52,20 +51,34 @@ func (n *Node) openLinks(context.Context) error {
 	})
 	n.network.detours = detour.New(detour.Options{
 		Self: n.o.ID, Links: n.network.links, Relay: n.network.relay, Clock: n.o.Clock, Log: n.log,
-		Changed: n.updateRoutesAsync, Wrap: n.presentClusterSecret,
+		Changed: n.updateRoutesAsync, Wrap: n.presentClusterSecret, Wanted: n.wantedRoutes, Patience: n.routePatience,
 		Go: n.lifetime.served.Go, Running: n.lifetime.running, Stopping: n.lifetime.stopping.Load,
 	})
 	n.network.announcer.Send = sendLeaders(n.network.relay)
 	n.network.transport = partitions.NewPeers(n.network.relay, n.startedHost)
 	n.network.relay.Handle(peerlink.Leaders, n.network.announcer.Receive)
 	n.network.relay.Handle(peerlink.Health, n.monitor.Receive)
+	n.network.relay.Handle(peerlink.Members, n.receiveMembers)
 	n.network.actorLink = newActorLink(n.network.relay)
 	n.network.calls = remote.NewCalls(n.network.relay, n.o.Clock)
-	if n.listeners.peer != nil {
-		n.serve(n.listeners.peer, n.network.links.Serve)
+	n.network.peers.Load(n.o.Dir) // first, or the file would replace what other nodes report
+	if n.listeners.peer == nil {
+		return nil
 	}
-	n.network.peers.Load(n.o.Dir)
+	if store := n.peerSecurity().Certificates; store != nil {
+		n.lifetime.served.Go(func() { n.watchTrust(store) })
+	}
+	n.serve(n.listeners.peer, n.network.links.Serve)
 	return nil
+}
+
+// newDialer returns the dialer for all connections to other nodes' peer listeners.
+func (n *Node) newDialer() *lookup.Dialer {
+	o := lookup.Options{Lookup: net.DefaultResolver.LookupHost, Dial: n.o.Dial, Running: n.lifetime.running, Clock: n.o.Clock, Log: n.log}
+	if o.Dial == nil {
+		o.Dial = new(net.Dialer).DialContext
+	}
+	return lookup.NewDialer(o)
 }
 
 func (n *Node) linkPatience() time.Duration {
@@ -126,7 +139,8 @@ func (n *Node) dialAddress(address string) string {
 
 func (n *Node) linkUp(peer peerlink.Identity) {
 	n.log.Debug().Int32("peer", peer.Node).Msg("linked")
-	n.network.peers.Record(peer.Node, peer.Peer)
+	n.network.joining.Record(peer)
+	n.network.dialer.Prefetch(n.dialAddress(endpoint.HostPort(peer.Peer))) // the other node may have dialed
 	n.network.relay.LinkUp(peer.Node)
 	n.notifyLinked(peer.Node)
 	n.network.detours.AdaptRoute(peer.Node)
@@ -146,6 +160,7 @@ func (n *Node) notifyReachable(peer msg.NodeID) {
 	if n.stage() >= actorsStarted {
 		n.actors.host.PeerUp(peer)
 	}
+	n.repeatMembers(peer)
 }
 
 func (n *Node) linkDown(peer msg.NodeID, why error) {
@@ -196,58 +211,10 @@ func (n *Node) notifyPeerDown(peer msg.NodeID) {
 // enableLinks enables links, now that the node's cluster is known, and reports the node's address to the others.
 func (n *Node) enableLinks(context.Context) error {
 	n.network.links.SetCluster(n.member.identity.Load().Cluster)
-	for node, at := range n.network.peers.All() {
-		n.connect(node, at)
-	}
-	n.reportAddress(true)
+	n.network.peers.ConnectAll()
+	n.reportAddress(0)
+	n.network.detours.Watch(n.network.bus)
 	return nil
-}
-
-// reportAddress reports this node's address to all nodes that it has no link to, as they may have an old address or
-// none. It repeats that periodically. An isolated node asks all nodes, as its own replica
-// may be the reason (stale_replica.go). The first time it also asks its seeds, even if it knows other nodes, to find
-// out whether they belong to another cluster.
-func (n *Node) reportAddress(first bool) {
-	if n.lifetime.stopping.Load() {
-		return
-	}
-	linked := map[msg.NodeID]bool{}
-	for _, p := range n.network.links.Peers() {
-		linked[p.Node] = p.Up
-	}
-	var addresses []string
-	isolated := n.isolated()
-	asksAll := isolated && !n.leadsMajority()
-	for node, at := range n.network.peers.All() {
-		if !linked[node] || asksAll {
-			addresses = append(addresses, endpoint.HostPort(at))
-		}
-	}
-	if first || len(linked) == 0 {
-		addresses = append(addresses, n.seeds()...)
-	}
-	for _, address := range addresses {
-		n.lifetime.served.Go(func() {
-			ctx, cancel := context.WithTimeout(n.lifetime.running, joining.SeedTimeout)
-			defer cancel()
-			answer, err := n.network.joining.Ask(ctx, address, bootstrap.AddressReport)
-			if err != nil {
-				return
-			}
-			switch n.member.identity.Load().Standing(answer, isolated) {
-			case bootstrap.Decommissioned:
-				n.handleRemoval()
-			case bootstrap.Replaced:
-				n.rejoin(address)
-			case bootstrap.LeftBehind:
-				n.adoptRaftID(answer.RaftID)
-			case bootstrap.Foreign:
-				n.log.Error().Str("address", address).Str("theirs", answer.Cluster).Str("ours", n.member.identity.Load().Cluster).
-					Msg("the node at this address belongs to another cluster; take it out of --seeds")
-			}
-		})
-	}
-	n.o.Clock.AfterFunc(addressReportInterval, func() { n.reportAddress(false) })
 }
 
 // openBus starts the node's NATS server and its routes to the other nodes.
@@ -318,16 +285,14 @@ func (n *Node) clusterController() msg.Target {
 // updatePeers updates links and routes to the nodes of an image.
 func (n *Node) updatePeers(i *metadata.Image) {
 	at := map[msg.NodeID]msg.Endpoint{}
-	for _, q := range i.Quorum() {
-		at[q.Node] = msg.Endpoint{} // a node that has joined but not registered has reported its address itself
-	}
 	for _, node := range i.Nodes() {
-		if node.ID == n.o.ID {
-			continue
-		}
 		at[node.ID] = node.Peer
 	}
-	n.network.peers.SetNodes(at)
+	n.network.peers.Suggest(n.o.ID, at)
+	// An image from before this start lacks the nodes that have joined since, which may be the only ones left.
+	if self, registered := i.Node(n.o.ID); registered && self.Incarnation == n.member.incarnation {
+		n.network.peers.Retain(func(node msg.NodeID) bool { return hasNode(i, node) })
+	}
 	n.network.routedImage.Store(i)
 	n.updateRoutes()
 }

@@ -7,6 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/cmd/node/datadir"
+	"github.com/troupe/troupe/cmd/node/joining"
+	"github.com/troupe/troupe/coordinator/bootstrap"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -42,4 +50,21 @@ func TestHealthyClusterOpensNoConnections(t *testing.T) {
 		}
 	}
 	t.Errorf("got %d connections and no pause, want none once the nodes are linked", dials.Load())
+}
+
+func TestAddressOfADecommissionedNodeIsNotRecorded(t *testing.T) {
+	image, _ := step(t, metadata.Empty(), metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel},
+		metadata.NodeRemoved{Node: 4, Directory: "removed"})
+	for directory, want := range map[string]int{"removed": 0, "new": 1} {
+		peers := datadir.NewPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
+		e := joining.New(joining.Options{
+			Peers: peers, Image: func() *metadata.Image { return image },
+			Identity: func() *bootstrap.Identity { return &bootstrap.Identity{Node: 1, Cluster: "c"} },
+		})
+		from := peerlink.Identity{Cluster: "c", Node: 4, Directory: directory, Peer: msg.Endpoint{Host: "h", Port: 4}}
+		e.Answer(from, []byte(`{"what":"here"}`))
+		if got := peers.Candidates(); len(got) != want {
+			t.Errorf("after a report from the %s directory: got the addresses %v, want %d", directory, got, want)
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/detour"
 	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -29,8 +30,7 @@ func (n *Node) updateRoutes() {
 			routes = append(routes, at)
 		}
 	}
-	patience := time.Duration(n.network.routePatience.Load())
-	if err := errors.Join(n.network.bus.SetPatience(patience), n.network.bus.SetPeers(routes, tunnels...)); err != nil {
+	if err := errors.Join(n.network.bus.SetPatience(n.routePatience()), n.network.bus.SetPeers(routes, tunnels...)); err != nil {
 		n.log.Error().Err(err).Strs("routes", routes).Msg("can't route the bus to the other nodes; requests between nodes use the links")
 	}
 }
@@ -53,14 +53,35 @@ func (n *Node) adaptRoutePatience() {
 	}
 }
 
+func (n *Node) routePatience() time.Duration { return time.Duration(n.network.routePatience.Load()) }
+
+// wantedRoutes implements detour.Options.Wanted.
+func (n *Node) wantedRoutes() (wanted []detour.Route) {
+	for _, node := range n.image.Load().Nodes() {
+		if n.o.Routes != "" && node.Routes.Port != 0 && n.network.announcer.Reaches(node.ID) && !n.member.removed.Load() {
+			wanted = append(wanted, detour.Route{Node: node.ID, Address: n.dialAddress(endpoint.HostPort(node.Routes))})
+		}
+	}
+	return wanted
+}
+
+// routeFaults returns the nodes whose routes work only through their peer listeners, and those that can be reached and still have no
+// route. It does not block.
+func (n *Node) routeFaults() (bypassed, missing []msg.NodeID) {
+	if n.stage() < actorsStarted || n.network.detours == nil { // a simulation has none
+		return nil, nil
+	}
+	return n.network.detours.Faults()
+}
+
 // routeAddress returns the address at which to dial a node's route listener, "" if this node does not dial it. tunnel
 // means that it is the address of a detour.
 func (n *Node) routeAddress(node *metadata.Node) (address string, tunnel bool) {
 	if node.Routes.Port == 0 {
 		return "", false
 	}
-	if detour := n.network.detours.Address(node.ID); detour != "" {
-		return detour, true
+	if at := n.network.detours.Address(node.ID); at != "" {
+		return at, true
 	}
 	if n.peerSecurity().Certificates != nil && !n.network.detours.HadPlainLink(node.ID) {
 		return "", false // the other node dials, or a link will show whether it has TLS
@@ -70,27 +91,18 @@ func (n *Node) routeAddress(node *metadata.Node) (address string, tunnel bool) {
 
 // dialTunnel opens a connection to a node's route listener for another node (peerlink.Options.DialTunnel).
 func (n *Node) dialTunnel(ctx context.Context, to msg.NodeID, secured bool) (net.Conn, error) {
-	i := n.network.routedImage.Load()
-	if i == nil {
+	if n.network.routedImage.Load() == nil {
 		return nil, errors.New("this node is still starting")
 	}
-	if to != n.o.ID && n.network.links.Secured(to) {
-		return n.network.links.OpenTunnel(ctx, to, to)
+	if to != n.o.ID {
+		return n.network.links.OpenTunnel(ctx, to, to) // that node's route listener may be blocked, or open on loopback only
 	}
-	node, known := i.Node(to)
-	if !known || node.Routes.Port == 0 {
-		return nil, fmt.Errorf("node %d has no route listener, as far as this node knows", to)
+	address := n.network.bus.RoutesAddress()
+	if address == "" {
+		return nil, fmt.Errorf("node %d has no route listener", to)
 	}
-	address := n.dialAddress(endpoint.HostPort(node.Routes))
-	if to == n.o.ID {
-		address = n.network.bus.RoutesAddress()
-	}
-	dial := n.o.Dial
-	if dial == nil {
-		dial = (&net.Dialer{}).DialContext
-	}
-	c, err := dial(ctx, "tcp", address)
-	if err == nil && to == n.o.ID && secured && n.requiresPeerTLS() {
+	c, err := n.network.dialer.Dial(ctx, "tcp", address)
+	if err == nil && secured && n.requiresPeerTLS() {
 		// The certificate of the other node has proved more than a secret does.
 		c = bus.ReplaceSecret(c, func(string) (string, error) { return n.network.routesSecret, nil })
 	}

@@ -145,6 +145,7 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 	n.network.announcer.Send = s.Announce
 	n.network.calls = remote.NewCalls(s.Calls, n.o.Clock)
 	s.Calls.Handle(peerlink.Health, n.monitor.Receive)
+	s.Calls.Handle(peerlink.Members, n.receiveMembers)
 	n.deps = dependencies{
 		store: s.Store, logs: s.Store, files: s.Files, links: s.Calls, bus: s.Bus, block: s.Block,
 		frames:    s.Frames,

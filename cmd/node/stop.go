@@ -48,7 +48,7 @@ func (n *Node) Stop(ctx context.Context) error {
 			s.Close() // already closed if it was served
 		}
 	}
-	for _, store := range n.listeners.certificates {
+	for _, store := range n.listeners.ownCertificates() {
 		store.Close()
 	}
 	n.lifetime.cancelRunning()
@@ -163,6 +163,7 @@ func (n *Node) closeLinks() {
 		n.network.messenger.Close()
 	}
 	if n.network.links != nil {
+		n.network.announcer.Close()
 		n.network.calls.Close()
 		n.network.relay.Close()
 		n.network.detours.Close()

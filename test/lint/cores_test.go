@@ -27,7 +27,7 @@ var cores = []string{
 	"!coordinator/group/lag_logs.go", "!coordinator/group/backlog_reports.go",
 	// The coordinators of a node share a Meter.
 	"!coordinator/txn/meter.go",
-	"actors/network/bus/presence/*.go", "actors/network/relay/routes.go",
+	"actors/network/bus/presence/*.go", "actors/network/relay/routes.go", "actors/network/detour/route_state.go",
 	"gateway/broker/member/*.go", "gateway/nats/protocol/*.go", "gateway/broker/model/*.go", "gateway/broker/queue/*.go",
 	"gateway/due/*.go", "gateway/broker/delay/schedule/*.go",
 	"gateway/client/order/*.go", "gateway/client/outbox/*.go",

@@ -32,8 +32,8 @@
 // knows all. A silent route is closed after three pings, a second apart, or more with SetPatience, and redialled every
 // second. What a route queues for a stalled peer has no limit of its own, but the route is closed soon.
 //
-// A message crosses one route only. If the connection between two nodes is broken, actors/network/detour gives their
-// servers another address to reach each other.
+// A message crosses one route only. If the connection between two nodes is broken or blocked, actors/network/detour gives
+// their servers another address to reach each other.
 //
 // # Subjects
 //

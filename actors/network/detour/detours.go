@@ -3,6 +3,8 @@ package detour
 import (
 	"context"
 	"net"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -24,6 +26,9 @@ type Options struct {
 	Changed func()
 	// Wrap returns the connection to use in place of a new tunnel.
 	Wrap func(tunnel net.Conn) net.Conn
+	// Wanted returns the routes to the nodes that can be reached now. Patience returns what is added to the timeouts of routes.
+	Wanted   func() []Route
+	Patience func() time.Duration
 
 	// Go starts a goroutine, which ends after Close and the end of Running. Schedule opens no detours while Stopping is true.
 	Go       func(func())
@@ -33,12 +38,21 @@ type Options struct {
 
 // Detours are the detours of one node. They are safe for concurrent use.
 type Detours struct {
-	o     Options
-	table table
+	o      Options
+	table  table
+	faults atomic.Pointer[faults]
+
+	// mu guards routes, and is held while a detour is opened or removed because of them.
+	mu     sync.Mutex
+	routes map[msg.NodeID]*routeState
 }
 
 // New returns Detours of which none is open.
-func New(o Options) *Detours { return &Detours{o: o} }
+func New(o Options) *Detours {
+	d := &Detours{o: o, routes: map[msg.NodeID]*routeState{}}
+	d.faults.Store(&faults{})
+	return d
+}
 
 // Address returns the loopback address at which the NATS server should dial a node, or "" if there is no detour to it.
 func (d *Detours) Address(node msg.NodeID) string { return d.table.address(node) }
@@ -47,7 +61,12 @@ func (d *Detours) Address(node msg.NodeID) string { return d.table.address(node)
 func (d *Detours) HadPlainLink(node msg.NodeID) bool { return d.table.link(node) == plainLink }
 
 // Remove closes the listener for a node, if there is one.
-func (d *Detours) Remove(node msg.NodeID) { d.table.remove(node) }
+func (d *Detours) Remove(node msg.NodeID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.routes, node)
+	d.table.remove(node)
+}
 
 // Close closes all listeners.
 func (d *Detours) Close() { d.table.close() }
@@ -74,7 +93,7 @@ func (d *Detours) openDetour(to msg.NodeID) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		d.o.Log.Warn().Err(err).Int32("peer", to).
-			Msg("can't route the bus around a broken link: NATS clients of one node can't reach partitions that the other one leads")
+			Msg("can't route the bus through a peer listener: NATS clients of one node can't reach partitions that the other one leads")
 		return
 	}
 	if !d.table.replace(to, l) {
@@ -97,14 +116,20 @@ func (d *Detours) openDetour(to msg.NodeID) {
 	d.o.Changed()
 }
 
-// AdaptRoute makes the route to a node use TLS if the new link does. Otherwise the NATS servers dial each other.
+// AdaptRoute makes the route to a node use TLS if the new link does. Otherwise the NATS servers dial each other, unless that
+// is known to fail.
 func (d *Detours) AdaptRoute(to msg.NodeID) {
 	kind := plainLink
 	if d.o.Links.Secured(to) {
 		kind = securedLink
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	changed := d.table.setLink(to, kind)
-	if kind == securedLink && to > d.o.Self {
+	s := d.route(to)
+	s.resetUnheard()
+	s.bypassed = s.bypassed && kind == plainLink
+	if s.bypassed || kind == securedLink && to > d.o.Self {
 		d.openDetour(to)
 		return
 	}

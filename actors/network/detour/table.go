@@ -15,6 +15,7 @@ type table struct {
 	links map[msg.NodeID]linkKind
 	// relayed counts the connections to each node, from when they are accepted.
 	relayed map[msg.NodeID]int
+	closed  bool
 }
 
 // linkKind tells whether a link uses TLS.
@@ -89,10 +90,13 @@ func (d *table) remove(node msg.NodeID) bool {
 	return old != nil
 }
 
-// replace sets the listener for a node, unless the current one has connections.
+// replace sets the listener for a node, unless the current one has connections or the table is closed.
 func (d *table) replace(node msg.NodeID, with net.Listener) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.closed {
+		return false
+	}
 	if old := d.open[node]; old != nil {
 		if d.relayed[node] > 0 {
 			return false
@@ -113,5 +117,5 @@ func (d *table) close() {
 	for _, l := range d.open {
 		l.Close()
 	}
-	d.open = nil
+	d.open, d.closed = nil, true
 }

@@ -65,6 +65,8 @@ const (
 	Health Kind = 24
 	// Notices carries commit indexes and releases of many fortified groups, or their acknowledgement.
 	Notices Kind = 25
+	// Members carries the news that a member of a group has its session on the sender (gateway/broker/groups).
+	Members Kind = 26
 )
 
 // hasChecksum reports whether payloads of this kind have checksums of their own, so that the frame does not add a

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/rs/zerolog"
@@ -18,6 +19,9 @@ import (
 // directory, so that after a stop of the whole cluster the nodes find each other before they can read the metadata. An
 // address is only a hint: the link's handshake checks which node answers there. PeerAddresses is safe for concurrent
 // use.
+//
+// Only a node's own word changes its address. What the metadata or a third node has may be older or newer, so it is a suggestion, which
+// the caller tries while there is no link.
 type PeerAddresses struct {
 	self    msg.NodeID
 	log     zerolog.Logger
@@ -26,14 +30,19 @@ type PeerAddresses struct {
 	mu    sync.Mutex
 	path  string // "" until the directory is open
 	known map[msg.NodeID]msg.Endpoint
+	// suggested holds the last suggestions of each source.
+	suggested map[msg.NodeID]map[msg.NodeID]msg.Endpoint
 }
 
 const peersFile = "peers.json"
 
 // NewPeerAddresses returns an empty table. connect is called for each node that is new or has a new address, and with a zero address
-// for each that was removed.
+// for each that was removed. The calls come in order, and must not use the table.
 func NewPeerAddresses(self msg.NodeID, log zerolog.Logger, connect func(msg.NodeID, msg.Endpoint)) *PeerAddresses {
-	return &PeerAddresses{self: self, log: log, connect: connect, known: map[msg.NodeID]msg.Endpoint{}}
+	return &PeerAddresses{
+		self: self, log: log, connect: connect,
+		known: map[msg.NodeID]msg.Endpoint{}, suggested: map[msg.NodeID]map[msg.NodeID]msg.Endpoint{},
+	}
 }
 
 // Load reads the addresses stored in a data directory. If they can't be read, the nodes are found in other ways.
@@ -57,47 +66,82 @@ func (b *PeerAddresses) Load(dir string) {
 	}
 }
 
-// Record records the address of a node.
+// Record records the address that a node has stated itself.
 func (b *PeerAddresses) Record(node msg.NodeID, at msg.Endpoint) {
 	if node == b.self || at.Port == 0 {
 		return
 	}
 	b.mu.Lock()
-	changed := b.known[node] != at
-	if changed {
+	defer b.mu.Unlock()
+	for source, suggested := range b.suggested {
+		if source != b.self { // the metadata is not suggested again until it changes
+			delete(suggested, node)
+		}
+	}
+	if b.known[node] != at {
 		b.known[node] = at
+		b.connect(node, at)
 		b.save()
 	}
-	b.mu.Unlock()
-	if changed {
+}
+
+// Suggest replaces the addresses that one source has for other nodes. The source is another node, or this one for its metadata.
+func (b *PeerAddresses) Suggest(source msg.NodeID, addresses map[msg.NodeID]msg.Endpoint) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.suggested[source] = maps.Clone(addresses)
+}
+
+// Candidates returns the addresses at which each node may be, the recorded one first.
+func (b *PeerAddresses) Candidates() map[msg.NodeID][]msg.Endpoint {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all := map[msg.NodeID][]msg.Endpoint{}
+	for node, at := range b.known {
+		all[node] = []msg.Endpoint{at}
+	}
+	for _, source := range slices.Sorted(maps.Keys(b.suggested)) {
+		for node, at := range b.suggested[source] {
+			if node != b.self && at.Port != 0 && !slices.Contains(all[node], at) {
+				all[node] = append(all[node], at)
+			}
+		}
+	}
+	return all
+}
+
+// Retain removes the nodes for which stays returns false, with the suggestions about them and from them.
+func (b *PeerAddresses) Retain(stays func(msg.NodeID) bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for source, suggested := range b.suggested {
+		maps.DeleteFunc(suggested, func(node msg.NodeID, _ msg.Endpoint) bool { return !stays(node) })
+		if source != b.self && !stays(source) {
+			delete(b.suggested, source)
+		}
+	}
+	before := len(b.known)
+	for node := range b.known {
+		if !stays(node) {
+			delete(b.known, node)
+			b.connect(node, msg.Endpoint{})
+		}
+	}
+	if len(b.known) < before {
+		b.save()
+	}
+}
+
+// ConnectAll calls connect again for all recorded addresses.
+func (b *PeerAddresses) ConnectAll() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for node, at := range b.known {
 		b.connect(node, at)
 	}
 }
 
-// SetNodes removes all nodes that are not in nodes, which are those of the metadata image, and records the addresses of
-// the others. A zero address means unknown, and does not change the recorded one.
-func (b *PeerAddresses) SetNodes(nodes map[msg.NodeID]msg.Endpoint) {
-	var removed []msg.NodeID
-	b.mu.Lock()
-	for node := range b.known {
-		if _, stays := nodes[node]; !stays {
-			delete(b.known, node)
-			removed = append(removed, node)
-		}
-	}
-	if len(removed) > 0 {
-		b.save()
-	}
-	b.mu.Unlock()
-	for _, node := range removed {
-		b.connect(node, msg.Endpoint{})
-	}
-	for node, at := range nodes {
-		b.Record(node, at)
-	}
-}
-
-// All returns the addresses of all known nodes.
+// All returns the recorded addresses.
 func (b *PeerAddresses) All() map[msg.NodeID]msg.Endpoint {
 	b.mu.Lock()
 	defer b.mu.Unlock()

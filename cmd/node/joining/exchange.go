@@ -95,8 +95,8 @@ func (e *Exchange) Join(ctx context.Context, seed string) (bootstrap.Identity, e
 	return e.o.Identity().Joined(seed, answer)
 }
 
-// Ask sends a request to the node at address. If that node may belong to this node's cluster, Ask records its address
-// and those of the other nodes that it returns.
+// Ask sends a request to the node at address. If that node may belong to this node's cluster, Ask records its address,
+// and suggests those of the other nodes that it returns.
 func (e *Exchange) Ask(ctx context.Context, address string, kind bootstrap.RequestKind) (bootstrap.Answer, error) {
 	request, err := json.Marshal(bootstrap.Request{What: kind})
 	if err != nil {
@@ -113,13 +113,25 @@ func (e *Exchange) Ask(ctx context.Context, address string, kind bootstrap.Reque
 	if answer.Error != "" {
 		return bootstrap.Answer{}, errors.New(answer.Error)
 	}
-	if e.o.Identity().MayShareCluster(answer.Cluster) {
+	if e.mayBeMember(answer.Cluster, peer) {
 		e.o.Peers.Record(peer.Node, peer.Peer)
-		for node, at := range answer.Peers {
-			e.o.Peers.Record(node, at)
-		}
+		e.o.Peers.Suggest(peer.Node, answer.Peers)
 	}
 	return answer, nil
+}
+
+// Record records the address that a node has stated in a handshake, if it may be a member of this node's cluster.
+func (e *Exchange) Record(peer peerlink.Identity) {
+	if e.mayBeMember(peer.Cluster, peer) {
+		e.o.Peers.Record(peer.Node, peer.Peer)
+	}
+}
+
+// mayBeMember reports whether a peer may be another member of this node's cluster. A node is often among its own seeds, and one that
+// was decommissioned runs until somebody stops it.
+func (e *Exchange) mayBeMember(cluster string, peer peerlink.Identity) bool {
+	self := e.o.Identity()
+	return peer.Node != self.Node && self.MayShareCluster(cluster) && !e.o.Image().Removed(peer.Directory)
 }
 
 // Answer answers a request of another node (bootstrap.Request).
@@ -135,7 +147,7 @@ func (e *Exchange) Answer(from peerlink.Identity, request []byte) []byte {
 	case r.What == bootstrap.JoinRequest:
 		err = e.o.Admit(from, &answer)
 	case r.What == bootstrap.AddressReport && e.o.Identity().MayShareCluster(from.Cluster):
-		e.o.Peers.Record(from.Node, from.Peer)
+		e.Record(from)
 		answer.ReportStanding(e.o.Image(), from.Node, from.Directory)
 	case r.What == bootstrap.AddressReport:
 	case r.What != bootstrap.ClusterRequest:
