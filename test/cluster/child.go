@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -39,6 +40,10 @@ type childSpec struct {
 	Through map[string]string
 	Log     string // the log level
 	Boot    string // of the machine; "": that which there is
+	// RoutesAdvertise is "" to advertise Routes.
+	RoutesAdvertise string
+	// NameServer is the HOST:PORT of the only name server, "" for those of the machine.
+	NameServer string
 	// Ahead is how far the node's clock is ahead of the machine's.
 	Ahead time.Duration
 	// SegmentBytes is the size of the logs' files, 0 for the node's default.
@@ -72,6 +77,11 @@ func runChild(text string) int {
 		level = zerolog.InfoLevel
 	}
 	log := zerolog.New(os.Stderr).Level(level).With().Timestamp().Logger()
+	if s.NameServer != "" {
+		net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, s.NameServer)
+		}}
+	}
 	disk := &disk{Disk: wal.RealDisk()}
 	stop, end := context.WithCancel(context.Background())
 	wrong := &ahead{Clock: clock.System()}
@@ -88,6 +98,7 @@ func runChild(text string) int {
 		Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: s.Kafka, Advertise: s.Kafka, Protocol: s.Protocol}},
 		HTTP:  s.HTTP, Peer: s.Peer, Routes: s.Routes, NATS: s.NATS, NATSWebSocket: s.WebSocket, Seeds: s.Seeds, Disk: disk, Boot: s.Boot,
 		Clock: wrong, SegmentBytes: s.SegmentBytes, IdleAfter: s.IdleAfter, ObjectStore: s.objectStore(),
+		RoutesAdvertise: s.RoutesAdvertise,
 		DialAddress: func(address string) string {
 			if through, ok := s.Through[address]; ok {
 				return through

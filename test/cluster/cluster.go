@@ -29,6 +29,8 @@ type Cluster struct {
 type place struct {
 	kafka, http, peer, routes, nats, webSocket string
 	through                                    map[string]string
+	// advertisedRoutes is a proxy for BlockRoutes, since NATS servers also dial the addresses that they hear from each other.
+	advertisedRoutes string
 }
 
 type options struct {
@@ -134,17 +136,18 @@ func (c *Cluster) findPlaces() {
 	free := ports.Free(c.t, 6*all)
 	for i := range all {
 		own := free[6*i:]
-		c.places = append(c.places, place{own[0], own[1], own[2], own[3], own[4], own[5], map[string]string{}})
+		c.places = append(c.places, place{own[0], own[1], own[2], own[3], own[4], own[5], map[string]string{}, ""})
 	}
 	if c.o.direct {
 		return
 	}
-	for i := range c.places {
-		for j := range c.places {
+	for j, proxy := range ports.Free(c.t, all) {
+		to := &c.places[j]
+		to.advertisedRoutes = c.wires.layAt(c.t, proxy, msg.NoNode, idOf(j), to.routes)
+		for i, from := range c.places {
 			if i != j {
-				for _, address := range []string{c.places[j].peer, c.places[j].routes} {
-					c.places[i].through[address] = c.wires.lay(c.t, idOf(i), idOf(j), address)
-				}
+				from.through[to.peer] = c.wires.lay(c.t, idOf(i), idOf(j), to.peer)
+				from.through[to.advertisedRoutes] = c.wires.lay(c.t, idOf(i), idOf(j), to.routes)
 			}
 		}
 	}
@@ -184,7 +187,7 @@ func (c *Cluster) unusedNode() *Node {
 	}
 	n.spec = childSpec{
 		ID: n.ID, Dir: n.Dir, OtherDirs: n.Disks[1:], Kafka: p.kafka, HTTP: p.http, Peer: p.peer, Routes: p.routes, NATS: p.nats,
-		WebSocket: p.webSocket, Seeds: c.seeds(), Through: p.through,
+		WebSocket: p.webSocket, Seeds: c.seeds(), Through: p.through, RoutesAdvertise: p.advertisedRoutes,
 		Static: maps.Clone(c.o.static), Log: c.o.log,
 		SegmentBytes: c.o.segment, IdleAfter: c.o.idleAfter, ObjectStore: c.ObjectStore(),
 	}
@@ -305,12 +308,20 @@ func (c *Cluster) LimitBandwidth(from, to msg.NodeID, bytesPerSecond int) {
 	c.between().change(func() { c.wires.bandwidth[way{from, to}] = bytesPerSecond })
 }
 
-// Heal ends all cuts, half-open links, refusals, delays and limits of bandwidth.
+// BlockRoutes closes the ports of all nodes' NATS routes until Heal, as a firewall does that only allows the links between nodes.
+func (c *Cluster) BlockRoutes() {
+	for _, p := range c.places {
+		c.between().block(p.routes)
+	}
+}
+
+// Heal ends all cuts, half-open links, refusals, blocked routes, delays and limits of bandwidth.
 func (c *Cluster) Heal() {
 	c.wires.change(func() {
 		clear(c.wires.cut)
 		clear(c.wires.silent)
 		clear(c.wires.refused)
+		clear(c.wires.blocked)
 		clear(c.wires.delay)
 		clear(c.wires.bandwidth)
 	})

@@ -163,6 +163,8 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		t.Error(b)
 	}
 	t.Logf("seed %d: %v, %d records acknowledged, %d promises broken", seed, counts, work.Count(), len(broken))
+	faults[r.IntN(len(faults))].run(c, r) // without traffic, which would wake a group that has stalled
+	checkConvergence(t, c)
 }
 
 // awaitFlow waits until every partition has acknowledged 50 more records.

@@ -24,6 +24,8 @@ type wires struct {
 	// refused are the directions in which everything is answered with a reset instead of being delivered.
 	refused map[way]bool
 	delay   map[way]delay
+	// blocked are the addresses to which no proxy connects.
+	blocked map[string]bool
 	// distance is added to every delay. It never changes.
 	distance time.Duration
 	// bandwidth is in bytes per second, for each connection. 0 means no limit.
@@ -46,14 +48,20 @@ func (w way) back() way { return way{w.to, w.from} }
 func newWires() *wires {
 	return &wires{
 		cut: map[way]bool{}, silent: map[way]bool{}, refused: map[way]bool{}, delay: map[way]delay{},
-		bandwidth: map[way]int{}, changed: make(chan struct{}), conns: map[net.Conn]end{},
+		blocked: map[string]bool{}, bandwidth: map[way]int{}, changed: make(chan struct{}), conns: map[net.Conn]end{},
 	}
 }
 
 // lay opens a proxy through which one node reaches an address of another, and returns the proxy's address.
 func (w *wires) lay(t testing.TB, from, to msg.NodeID, address string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	return w.layAt(t, "127.0.0.1:0", from, to, address)
+}
+
+// layAt is lay for a proxy that listens at a certain address.
+func (w *wires) layAt(t testing.TB, proxy string, from, to msg.NodeID, address string) string {
+	t.Helper()
+	l, err := net.Listen("tcp", proxy)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +97,7 @@ func (w *wires) join(near net.Conn, forth way, address string) {
 	}
 	defer far.Close()
 	w.mu.Lock()
-	if w.closed {
+	if w.closed || w.blocked[address] {
 		w.mu.Unlock()
 		return
 	}
@@ -245,6 +253,18 @@ func (w *wires) drop(forth way) {
 	defer w.mu.Unlock()
 	for c, e := range w.conns {
 		if e.forth == forth {
+			c.Close()
+		}
+	}
+}
+
+// block closes the connections to an address, and all that are made from now on.
+func (w *wires) block(address string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.blocked[address] = true
+	for c := range w.conns {
+		if c.RemoteAddr().String() == address {
 			c.Close()
 		}
 	}
