@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/upload"
 )
 
 // replicaActor is the actor around a replica.Core: it moves messages, and owns the log. It lives from an opening of the log to its
@@ -51,7 +52,7 @@ type replicaActor struct {
 	offers          offers
 	incoming        incomingSnapshot
 	forks           []*waitingFork
-	upload          *upload // in progress, or nil
+	upload          *upload.Job // in progress, or nil
 	// handling is true while a message is handled. Stopped finds it true after a panic; then the core can't be trusted.
 	handling bool
 	idleness idleness

@@ -239,3 +239,5 @@ func (s *cleaningPass) end(err error) {
 	}
 	_ = s.cleaner.Post(cleaningEnded{s.id, err}) // the cleaner stops with the node
 }
+
+var errStopped = errors.New("it was stopped")

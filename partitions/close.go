@@ -18,7 +18,7 @@ func (r *replicaActor) Stopped(c *actors.Context) {
 		defer func() { f.done() }() // also after a failure, as the next replica actor does not know of it
 	}
 	if r.host.files != nil {
-		r.host.files.stopFetching(r.spec.ID)
+		r.host.files.StopFetching(r.spec.ID)
 	}
 	if failure := c.FailedAssertion(); failure != nil {
 		r.halt(failure)
@@ -75,7 +75,7 @@ func (r *replicaActor) close(err error) {
 		return
 	}
 	if r.host.files != nil {
-		r.host.files.closeOffers(r.spec.ID, func(*heldOffer) bool { return true })
+		r.host.files.CloseOffers(r.spec.ID)
 	}
 	r.closeLog()
 }

@@ -3,6 +3,8 @@ package partitions
 import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
+	"github.com/troupe/troupe/partitions/upload"
 )
 
 // Receive passes a message to the core. Idle then does what the core wants done.
@@ -39,8 +41,8 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 		r.retain(c)
 	case *Step:
 		r.step(c, m)
-	case *fileMessage:
-		r.handleFileMessage(c, m)
+	case *transfer.Received:
+		r.dispatchFileMessage(c, m.From, m.Message)
 	case *fetched:
 		r.finishFetch(c, m)
 	case *planCleaning:
@@ -94,12 +96,36 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 		r.core.FindKey(m)
 	case keyStepDone:
 		r.continueKeys(c, m)
-	case *upload:
+	case *upload.Job:
 		r.finishUpload(c, m)
 	case uploadRetryDue:
 		r.core.RetryUpload()
 	case forksDue: // Idle looks at them
 	default:
 		c.Log().Error().Type("message", m).Msg("a partition does not know this message")
+	}
+}
+
+// dispatchFileMessage lists what other nodes send about this partition's files.
+func (r *replicaActor) dispatchFileMessage(c *actors.Context, from msg.NodeID, m transfer.Message) {
+	switch m := m.(type) {
+	case transfer.FetchAbandoned:
+		r.memberGaveUp(m.Member, m.Snapshot)
+	case transfer.RepairRequest:
+		r.repairMember(c, from, m)
+	case transfer.LeaveRequest:
+		r.grantLeave(c, from, m)
+	case transfer.LeaveGranted:
+		r.acceptLeave(c, m)
+	case transfer.VoteGivenUp:
+		r.continueAlone(c, from, m.UpTo)
+	case transfer.EntriesRequest:
+		r.serveEntries(c, from, m)
+	case transfer.EntriesData:
+		r.acceptEntries(c, from, m)
+	case transfer.ReliefRequest:
+		r.grantRelief(c, from, m)
+	case transfer.ReliefGranted:
+		r.acceptRelief(c, from, m)
 	}
 }

@@ -10,11 +10,9 @@ import (
 // electionTrips is how many round trips an election or a leadership transfer takes until all replicas know the new leader, rounded up.
 const electionTrips = 3
 
-func isDistant(roundTrip time.Duration) bool { return replica.WindowScale(roundTrip) > 1 }
-
 // electionTravel returns what the distance adds to the duration of an election. It is 0 among near nodes.
 func electionTravel(roundTrip time.Duration) time.Duration {
-	if !isDistant(roundTrip) {
+	if !replica.IsDistant(roundTrip) {
 		return 0
 	}
 	return electionTrips * roundTrip

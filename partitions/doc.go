@@ -51,7 +51,6 @@
 //	cleaner.go     has the logs of compacted topics compacted: cleaner_log.go is the partition's part, cleaner_pass.go does it
 //	snapshot.go    explains the transfer of log files, and which file does what
 //	logs_actor.go  reports the offsets of the logs that are led here, many in one request
-//	throttle.go    has the entries for replicas that move share the limit of file transfers
 //	scrubber.go    reads all logs in the background to find corruption; verify.go does so for an operator
 //	repair.go      decides whether a corrupt replica votes, and how it is repaired; repair_entries.go fetches single entries
 //
@@ -74,17 +73,13 @@
 //	idle leaderships that a stopping node moves at a time   64, for 1 s    512, for 1 s and three round trips
 //	unacknowledged appends per follower, at most 16 MiB     64             512
 //
-// A node receives four file transfers at a time, each of which requests 1 MiB ahead. From 10 ms on, it receives four from each distant
-// node, and 16 in all. They request 1.5 times what came from that node in the last round trip, and at most 15 MiB, which bounds the memory
-// on both sides. So the entries of other partitions wait behind about half a round trip of files, or 4 MiB if that is more.
+// Package transfer has the limits of file transfers.
 //
 // # Uploads to object storage
 //
-// partitions/replica/remote.go explains the tiers.
+// partitions/replica/remote.go explains the tiers, and package upload writes the objects.
 //
 //	tier_actor.go     starts the uploads that the core asks for, and returns their results to it
-//	upload.go         makes the next manifest; upload_object.go writes and verifies its objects
-//	uploader.go       bounds the memory and the requests of all uploads, and pauses them during an outage
 //	tier_fork.go      lets forks share objects
 //	tier_host.go      the node's store and statistics
 //
@@ -131,7 +126,7 @@
 //
 // A leader answers as long as its lease lasts (partitions/replica/lease.go). Pongs from a majority renew it. A leader that was paused or
 // cut off answers NOT_LEADER_OR_FOLLOWER before another one can lead. A follower that needs entries which the log no longer has receives
-// the log's files (snapshot_fetch.go). An interrupted transfer resumes.
+// the log's files (snapshot.go). An interrupted transfer resumes.
 //
 // Compaction removes records that newer ones with the same key have replaced. cleaner.go picks the log that needs it most, and
 // cleaner_pass.go writes what remains into new files, as partitions/compaction decides. The partition's actor puts each file in place of

@@ -15,6 +15,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/transfer"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 	"github.com/troupe/troupe/wal/remote"
@@ -107,7 +109,7 @@ type Host struct {
 
 	o        HostOptions
 	store    Store
-	files    *files // nil without HostOptions.Files
+	files    *transfer.Node // nil without HostOptions.Files
 	counters counters
 	traffic  activeCounters
 	census   replica.Census
@@ -130,7 +132,7 @@ type Host struct {
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
 	keyLoaders keyLoaders
-	uploader   uploader
+	uploader   *upload.Uploader
 	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
 	patches    atomic.Bool
 	scrubbing  atomic.Pointer[ScrubberOptions]
@@ -182,9 +184,9 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	}
 	h.cache = h.newCache()
 	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
-	h.uploader.o = &h.o
+	h.uploader = newUploader(&h.o)
 	if o.Files != nil {
-		h.files = newFiles(h)
+		h.files = newTransfers(h)
 	}
 	if o.IdleAfter > 0 {
 		o.System.UseOnDemand(h.findActor)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal/invariants"
 )
 
@@ -55,7 +56,7 @@ func (r *replicaActor) halt(failure error) {
 	}
 	r.close(err)
 	if r.core != nil && r.host.files != nil {
-		r.notifyHelpers(fileFrame{kind: repairRequest})
+		r.notifyHelpers(transfer.RepairRequest{})
 	}
 }
 

@@ -71,8 +71,8 @@ func (r *replicaActor) members() []msg.Member {
 		if self {
 			m.LogEnd = s.LogEnd
 		}
-		if self || m.Doing == "snapshot" {
-			m.Doing += r.host.transferProgress(r.spec.ID, m.Node, self)
+		if r.host.files != nil && (self || m.Doing == "snapshot") {
+			m.Doing += r.host.files.Progress(r.spec.ID, m.Node, self)
 		}
 		if !m.LastCaughtUp.IsZero() && (l.quiesced && m.LogEnd >= s.HighWatermark || self) {
 			m.LastFetch, m.LastCaughtUp = now, now

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
 )
 
 // A store may keep its logs on several disks (partitions/directories). When one of them fails, the partitions there go
@@ -36,8 +37,8 @@ func (h *Host) ReopenLog(id msg.TopicPartition) {
 func (r *replicaActor) reopenLog(c *actors.Context) {
 	r.drain(c)
 	if r.host.files != nil { // file transfers begin again with the new copy
-		r.host.files.stopFetching(r.spec.ID)
-		r.host.files.closeOffers(r.spec.ID, func(*heldOffer) bool { return true })
+		r.host.files.StopFetching(r.spec.ID)
+		r.host.files.CloseOffers(r.spec.ID)
 		r.offers.newest, r.offers.data = nil, nil
 	}
 	aborted := r.log.Reader().Aborted(0, r.log.NextOffset())
@@ -90,7 +91,7 @@ func (r *replicaActor) goOffline(c *actors.Context, err error) bool {
 // disownFollower makes the replica on another node leave a leader on this node. A request for repair that names no member
 // does only that.
 func (h *hosted) disownFollower(node msg.NodeID) {
-	h.host.files.send(node, fileFrame{kind: repairRequest, id: h.spec.ID})
+	h.host.files.Send(node, h.spec.ID, transfer.RepairRequest{})
 }
 
 // disownSender disowns the sender of an answer to a heartbeat. It follows the leader that was here, as a heartbeat arrived

@@ -92,7 +92,7 @@ func (r *replicaActor) assign(c *actors.Context, a *msg.Assign) {
 	r.closeForReopen(msg.Errorf(kerr.NotLeaderForPartition, "partition %s of %s: its replica here is replaced; try again", r.spec.ID,
 		r.spec.Topic))
 	if r.host.files != nil {
-		r.host.files.stopFetching(r.spec.ID)
+		r.host.files.StopFetching(r.spec.ID)
 	}
 	r.incoming, r.offers, r.givingUpVote = incomingSnapshot{}, offers{}, false
 	r.spec.Self = a.Self

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
 )
 
 // continuesAlone waits until a node leads without the other one, and checks that it has all n batches, and accepts
@@ -41,7 +42,7 @@ func TestHealthyVoterContinuesWithoutDamagedOne(t *testing.T) {
 				c.fill(0, 20)
 				sick := choose(c)
 				if sick != c.leader() { // a leader that has not stepped down yet could repair it first
-					c.dropFrames(repairRequest)
+					c.dropFrames(transfer.RepairRequest{})
 				}
 				c.down(sick)
 				c.truncateFile(sick, 1)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -115,7 +116,7 @@ func (r *replicaActor) requestRepair(c *actors.Context) {
 		c.After(r.host.ticks(repairTicks), repairDue{})
 	}
 	if gone != 0 {
-		r.notifyHelpers(fileFrame{kind: voteGivenUp, file: gone})
+		r.notifyHelpers(transfer.VoteGivenUp{UpTo: gone})
 	}
 	if damaged && !r.core.OnlyMember() {
 		r.repairLog(c, found.Holes)
@@ -131,18 +132,18 @@ func (r *replicaActor) repairLog(c *actors.Context, holes []*wal.Hole) {
 	switch {
 	case patching && votes:
 	case patching:
-		r.notifyHelpers(fileFrame{kind: repairRequest}) // as disownFollower does
+		r.notifyHelpers(transfer.RepairRequest{}) // as disownFollower does
 	case !votes && r.repair.patcher != nil && r.repair.patcher.Patched():
 		r.rejoin(c)
 	case !votes:
 		r.requestLog(c)
 		if r.incoming.cramped && r.host.patches.Load() {
-			r.notifyHelpers(fileFrame{kind: reliefRequest, file: r.spec.Self})
+			r.notifyHelpers(transfer.ReliefRequest{Member: r.spec.Self})
 		}
 	case !r.core.Dispensable():
 		r.askToLeave()
 	case r.host.patches.Load():
-		r.notifyHelpers(fileFrame{kind: reliefRequest, file: r.spec.Self})
+		r.notifyHelpers(transfer.ReliefRequest{Member: r.spec.Self})
 	default:
 		r.suspendVote(c)
 	}
@@ -198,25 +199,25 @@ func (r *replicaActor) reopenCore(c *actors.Context) error {
 	return nil
 }
 
-// grantRelief handles reliefRequest.
-func (r *replicaActor) grantRelief(c *actors.Context, m *fileMessage) {
-	response := fileFrame{kind: reliefGranted, id: r.spec.ID, file: m.file}
+// grantRelief responds if the group can do without a corrupt member.
+func (r *replicaActor) grantRelief(c *actors.Context, from msg.NodeID, m transfer.ReliefRequest) {
+	response := transfer.ReliefGranted{Member: m.Member}
 	if r.core.Leads() {
-		response.offset = r.log.HardState().Term
+		response.Term = r.log.HardState().Term
 	}
-	if r.core.CanRelieve(m.file, c.Now()) {
-		r.host.files.send(m.from, response)
+	if r.core.CanRelieve(m.Member, c.Now()) {
+		r.host.files.Send(from, r.spec.ID, response)
 	}
 }
 
-// acceptRelief handles reliefGranted. A leader makes way for the intact member, which can then send it the log.
-func (r *replicaActor) acceptRelief(c *actors.Context, m *fileMessage) {
+// acceptRelief handles that response. A leader makes way for the intact member, which can then send it the log.
+func (r *replicaActor) acceptRelief(c *actors.Context, from msg.NodeID, m transfer.ReliefGranted) {
 	r.assessDamage()
 	switch {
-	case m.file != r.spec.Self || r.core.Quarantined() || len(r.log.Damage()) == 0:
+	case m.Member != r.spec.Self || r.core.Quarantined() || len(r.log.Damage()) == 0:
 	case r.core.Elected():
-		r.core.Transfer(&msg.Transfer{To: m.from, Completion: msg.Completion{Done: func(error) {}}}, c.Now())
-	case m.offset == 0: // only a leader knows whether the others have a majority
+		r.core.Transfer(&msg.Transfer{To: from, Completion: msg.Completion{Done: func(error) {}}}, c.Now())
+	case m.Term == 0: // only a leader knows whether the others have a majority
 	case r.core.Damage() == nil:
 		r.suspendVote(c)
 	case r.incoming.cramped && r.incoming.order == nil:
@@ -251,7 +252,7 @@ func (r *replicaActor) resumeVote(c *actors.Context, m *raftpb.Message) {
 // snapshot that it has requested before.
 func (r *replicaActor) rejoin(c *actors.Context) {
 	r.closeForReopen(msg.Errorf(kerr.NotLeaderForPartition, "partition %s of %s is being opened; try again", r.spec.ID, r.spec.Topic))
-	r.host.files.stopFetching(r.spec.ID)
+	r.host.files.StopFetching(r.spec.ID)
 	r.incoming = incomingSnapshot{}
 	if err := r.open(c); err != nil {
 		r.fail(c, err)

@@ -1,13 +1,12 @@
 package partitions
 
 import (
-	"math"
 	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -52,10 +51,9 @@ func (r *replicaActor) requestEntries(c *actors.Context, holes []*wal.Hole) bool
 	}
 	p, helpers := &r.repair.patching, r.core.Helpers()
 	h := holes[p.stalls%len(holes)] // one that nobody can fill must not block the others
-	request := fileFrame{kind: entriesRequest, id: r.spec.ID, index: h.First, file: h.Anchor, offset: h.Term,
-		count: uint32(min(h.Last-h.First+1, math.MaxUint16))}
+	request := transfer.EntriesRequest{EntryRange: h.EntryRange}
 	for ; !p.waiting && p.tried < len(helpers) && !c.Now().Before(p.notBefore); p.tried++ {
-		if node := helpers[p.helper%len(helpers)]; node != r.host.o.Node && r.host.files.send(node, request) {
+		if node := helpers[p.helper%len(helpers)]; node != r.host.o.Node && r.host.files.Send(node, r.spec.ID, request) {
 			p.waiting, p.reached = true, true
 		} else {
 			p.helper++
@@ -64,40 +62,36 @@ func (r *replicaActor) requestEntries(c *actors.Context, holes []*wal.Hole) bool
 	return p.stalls < patchRounds
 }
 
-// serveEntries responds to an entriesRequest. A quarantined replica has none: an offline repair may have replaced them.
-func (r *replicaActor) serveEntries(c *actors.Context, m *fileMessage) {
-	response := *m.fileFrame
+// serveEntries responds to a request for entries. A quarantined replica has none: an offline repair may have replaced them.
+func (r *replicaActor) serveEntries(c *actors.Context, from msg.NodeID, m transfer.EntriesRequest) {
+	response := transfer.EntriesData{First: m.First, Anchor: m.Anchor, Term: m.Term}
 	if r.repair.patcher != nil && !r.core.Quarantined() {
 		var err error
-		want := wal.EntryRange{First: m.index, Last: m.index + uint64(m.count) - 1, Anchor: m.file, Term: m.offset}
-		if response.bytes, err = r.repair.patcher.Entries(want, patchBytes); err != nil {
-			c.Log().Debug().Err(err).Int32("to", m.from).Msg("entries that are corrupt on another node can't be sent")
+		if response.Data, err = r.repair.patcher.Entries(m.EntryRange, patchBytes); err != nil {
+			c.Log().Debug().Err(err).Int32("to", from).Msg("entries that are corrupt on another node can't be sent")
 		}
 	}
-	response.kind, response.count = entriesData, uint32(len(response.bytes))
-	if r.host.files.links.Send(m.from, peerlink.Bulk, peerlink.Files, response.encode(), response.bytes) {
-		r.host.counters.filesOut.Add(uint64(response.count))
-		r.host.files.delay(c.Now(), len(response.bytes)) // moves make up for it
+	if r.host.files.Send(from, r.spec.ID, response) {
+		r.host.files.Reserve(c.Now(), len(response.Data)) // moves make up for it
 	}
 }
 
-// acceptEntries patches the hole that an entriesData is for, if that is still there.
-func (r *replicaActor) acceptEntries(c *actors.Context, m *fileMessage) {
-	r.host.counters.filesIn.Add(uint64(m.count))
+// acceptEntries patches the hole that a response is for, if that is still there.
+func (r *replicaActor) acceptEntries(c *actors.Context, from msg.NodeID, m transfer.EntriesData) {
 	holes := r.assessDamage().Holes
-	i := slices.IndexFunc(holes, func(h *wal.Hole) bool { return h.First == m.index && h.Anchor == m.file && h.Term == m.offset })
+	i := slices.IndexFunc(holes, func(h *wal.Hole) bool { return h.First == m.First && h.Anchor == m.Anchor && h.Term == m.Term })
 	if i < 0 {
 		return
 	}
-	if m.count == 0 {
+	if len(m.Data) == 0 {
 		r.repair.nextHelper()
-	} else if err := r.repair.patcher.Patch(holes[i], m.bytes); err != nil {
-		c.Log().Warn().Err(err).Int32("from", m.from).Msg("corrupt entries could not be replaced; it is tried again")
+	} else if err := r.repair.patcher.Patch(holes[i], m.Data); err != nil {
+		c.Log().Warn().Err(err).Int32("from", from).Msg("corrupt entries could not be replaced; it is tried again")
 		r.repair.nextHelper()
 	} else {
-		c.Log().Info().Uint64("index", m.index).Uint32("bytes", m.count).Int32("from", m.from).
+		c.Log().Info().Uint64("index", m.First).Int("bytes", len(m.Data)).Int32("from", from).
 			Msg("corrupt entries were replaced with those of another replica")
-		r.repair.patching = patching{helper: r.repair.helper, notBefore: c.Now().Add(r.host.files.delay(c.Now(), len(m.bytes)))}
+		r.repair.patching = patching{helper: r.repair.helper, notBefore: c.Now().Add(r.host.files.Reserve(c.Now(), len(m.Data)))}
 		r.host.scrubSoon(scrubRange{r.spec.ID, holes[i].Offset, holes[i].FileEnd}) // damage hides what follows it in its file
 	}
 	r.requestRepair(c)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/transfer"
 )
 
 // withPatches runs a test with nodes at the latest feature level, which all have 30 batches.
@@ -50,7 +51,7 @@ func TestReplicasPatchEachOtherWithoutAnElection(t *testing.T) {
 		t.Run(fmt.Sprint(voters, " voters"), func(t *testing.T) {
 			withPatches(t, voters, func(t *testing.T, c *cluster) {
 				epoch := c.state(1).Epoch
-				release := c.dropFrames(entriesData)
+				release := c.dropFrames(transfer.EntriesData{})
 				for id := range c.nodes {
 					c.corrupt(id, c.firstEntries(id)[id-1])
 					c.scrub(id)
@@ -70,7 +71,7 @@ func TestReplicasPatchEachOtherWithoutAnElection(t *testing.T) {
 func TestCorruptReplicaVotesAndRemembersAfterACrash(t *testing.T) {
 	withPatches(t, 3, func(t *testing.T, c *cluster) {
 		sick := c.follower()
-		release := c.dropFrames(entriesData)
+		release := c.dropFrames(transfer.EntriesData{})
 		away := 6 - sick - c.leader()
 		c.down(away)
 		c.broken(away)
@@ -102,7 +103,7 @@ func TestReplicaThatCannotVoteIsPatchedWithoutALeader(t *testing.T) {
 				c.down(3)
 				c.removeFiles(1, "*.state", "*.index")
 				spoil(c)
-				release := c.dropFrames(entriesData)
+				release := c.dropFrames(transfer.EntriesData{})
 				c.up(1, 2)
 				time.Sleep(100 * c.tick)
 				if got := c.state(2); got.Leader != msg.NoNode {
@@ -132,7 +133,7 @@ func (c *cluster) removeFiles(id msg.NodeID, patterns ...string) {
 func TestWholeLogIsFetchedOnceTheGroupCanSpareTheVote(t *testing.T) {
 	withPatches(t, 3, func(t *testing.T, c *cluster) {
 		sick := c.leader()
-		c.dropFrames(entriesData)
+		c.dropFrames(transfer.EntriesData{})
 		away := c.follower()
 		c.down(away)
 		c.broken(away)
@@ -151,7 +152,7 @@ func TestWholeLogIsFetchedOnceTheGroupCanSpareTheVote(t *testing.T) {
 func TestSuspendedVoteReturnsWhenTheMajorityNeedsIt(t *testing.T) {
 	withPatches(t, 3, func(t *testing.T, c *cluster) {
 		sick, leader := c.follower(), c.leader()
-		c.dropFrames(entriesData, pieceData)
+		c.dropFrames(transfer.EntriesData{}, transfer.PieceData{})
 		c.corrupt(sick, 1)
 		c.scrub(sick)
 		c.eventually("the whole log to be fetched", func() bool { return len(c.nodes[sick].host.FileTransfers()) > 0 })
@@ -168,9 +169,9 @@ func TestLogThatDoesNotFitTwiceIsReplacedAndNotFetched(t *testing.T) {
 		c.nodes[sick].disk.spare.Store(c.sizeAt(sick) / 2)
 		givenUp := make(signal, 1)
 		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-			if f, ok := pieceOf(k, p); ok && f.kind == entriesData {
+			if carries[transfer.EntriesData](k, p) {
 				return nil
-			} else if ok && f.kind == voteGivenUp {
+			} else if carries[transfer.VoteGivenUp](k, p) {
 				givenUp.Wake()
 			}
 			return p

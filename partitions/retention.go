@@ -52,7 +52,7 @@ func (h *Host) retainOpen() {
 func (h *Host) retainIdle() {
 	var due []*hosted
 	now := h.trustedTime(h.o.System.Clock().Now())
-	canUpload := !h.uploader.busy()
+	canUpload := h.uploader.Waiting() < maxRetainedTogether // else idle partitions stay closed, as their uploads would only wait
 	h.partitions.Range(func(_, found any) bool {
 		if p := found.(*hosted); p.needsRetention(canUpload, now) {
 			due = append(due, p)

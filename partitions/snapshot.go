@@ -13,9 +13,7 @@ import (
 //
 //	snapshot_offer.go     the leader holds the committed beginning of its log, and sends the member a raft snapshot
 //	snapshot_take.go      the member withholds the snapshot from raft, and has the files fetched
-//	snapshot_fetch.go     an actor requests them, piece by piece, and writes them beside the log (wal.Incoming)
-//	snapshot_slots.go     decides which of these actors run, and the size of their windows (snapshot_window.go)
-//	snapshot_serve.go     an actor on the leader's node reads the pieces
+//	package transfer      requests them from the leader's node, piece by piece, and writes them beside the log
 //	snapshot_take.go      the files replace the log, and the partition is opened from them; only now raft gets the
 //	                      snapshot, whose last entry it has: so it acknowledges that entry, and the leader continues
 //	                      with the following ones
@@ -24,33 +22,8 @@ import (
 // What is lost on the way is requested again. If requests stay unanswered, the file transfer runs into a time limit,
 // and raft begins anew. The files that were fetched until then stay, and serve the next snapshot.
 
-const (
-	// pieceBytes is how much of a file one frame carries. piecesAhead is how many pieces are requested before the first
-	// one has come, and the smallest window.
-	pieceBytes  = 256 << 10
-	piecesAhead = 4
-	// maxPiecesAhead is what the transfers from one node share: 12 MiB. With the first pieces of three that have just begun, it still
-	// fits into that node's queue for the link, and into a fetcher's mailbox.
-	maxPiecesAhead = 48
-	// maxFileTransfers limits how many partitions of a node fetch files at the same time from all near nodes, and from each distant
-	// one. maxDistantFileTransfers limits all of them together.
-	maxFileTransfers        = 4
-	maxDistantFileTransfers = 16
-
-	// maxRefusals is the number of invalid pieces that ends a file transfer.
-	maxRefusals = 3
-	// maxOfferAge is the longest time for which an offer is held, however busy it is: files that retention has deleted
-	// take up disk space for as long.
-	maxOfferAge = time.Hour
-)
-
 // These times are counted in raft's ticks, as those of elections are.
 const (
-	// requestTicks is how long a piece may take before it is requested again, and how often a file transfer that has to
-	// wait reports to the leader that it is still there. stuckTicks is how long a file transfer may go without progress
-	// before either end gives it up.
-	requestTicks = 20
-	stuckTicks   = 150
 	// pauseTicks is how long a member takes no other snapshot after one has failed, as its disk is full or the pieces
 	// are invalid.
 	pauseTicks = 100

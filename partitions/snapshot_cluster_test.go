@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
@@ -245,9 +246,9 @@ func (h *clusterNode) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payl
 			return true
 		}
 	}
-	if k == peerlink.Files && fileFrameKind(p[4]) == pieceData {
+	if piece, ok := fileMessage(k, p).(transfer.PieceData); ok {
 		h.cluster.mu.Lock()
-		h.cluster.pieceBytes += int64(len(p) - fileFrameHeader)
+		h.cluster.pieceBytes += int64(len(piece.Data))
 		h.cluster.mu.Unlock()
 	}
 	other.mu.Lock()

@@ -1,7 +1,6 @@
 package partitions
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,6 +9,8 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -59,7 +60,7 @@ func (r *replicaActor) offer(floor uint64) (*raftpb.Snapshot, error) {
 	if s := o.newest; s != nil {
 		index := s.GetMetadata().GetIndex()
 		if index >= floor && index+offerStale >= applied && index+1 >= max(r.log.FirstIndex(), from) &&
-			r.host.files.holds(offerKey{r.spec.ID, index}) {
+			r.host.files.Holds(r.spec.ID, index) {
 			return s, nil
 		}
 	}
@@ -72,7 +73,7 @@ func (r *replicaActor) offer(floor uint64) (*raftpb.Snapshot, error) {
 		r.core.Logger.Error().Err(err).Msg("the log could not be offered to a member that needs it")
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	r.host.files.hold(offerKey{r.spec.ID, meta.GetIndex()}, held)
+	r.host.files.Hold(r.spec.ID, meta.GetIndex(), held)
 	o.data = &snapshotData{manifest: held.Manifest}
 	o.newest = &raftpb.Snapshot{Metadata: meta, Data: o.data.encode()}
 	return o.newest, nil
@@ -99,7 +100,7 @@ func (r *replicaActor) checkOffers(c *actors.Context) {
 	now := c.Now()
 	for _, id := range sortedKeys(r.offers.sent) {
 		s := r.offers.sent[id]
-		quiet := now.Sub(latest(s.at, r.host.files.lastRequest(offerKey{r.spec.ID, s.index}, s.to))) > r.host.ticks(stuckTicks)
+		quiet := now.Sub(latest(s.at, r.host.files.LastRequest(r.spec.ID, s.index, s.to))) > r.host.ticks(transfer.StuckTicks)
 		switch {
 		case quiet:
 			r.core.SnapshotFailed(id)
@@ -109,13 +110,13 @@ func (r *replicaActor) checkOffers(c *actors.Context) {
 		}
 	}
 	for id, asked := range r.offers.repairs {
-		if now.Sub(asked.last) > r.host.ticks(stuckTicks) {
+		if now.Sub(asked.last) > r.host.ticks(transfer.StuckTicks) {
 			delete(r.offers.repairs, id)
 		}
 	}
 	// Raft waits for a member that was sent a snapshot, even when the offer is closed. Only a reported failure ends
 	// that.
-	r.offers.watching = r.host.files.closeIdleOffers(r.spec.ID, now) || len(r.offers.sent) > 0
+	r.offers.watching = r.host.files.CloseIdleOffers(r.spec.ID, now) || len(r.offers.sent) > 0
 	if r.offers.watching {
 		c.After(r.host.ticks(checkOffersTicks), offersDue{})
 	}
@@ -145,91 +146,10 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// hold keeps an offer until closeIdleOffers or closeOffers closes it.
-func (f *files) hold(key offerKey, o *wal.Offer) {
-	f.mu.Lock()
-	old := f.offers[key]
-	f.offers[key] = &heldOffer{Offer: o, progress: map[msg.NodeID]offerProgress{}}
-	f.mu.Unlock()
-	if old != nil {
-		old.Close()
+// throttle returns replica.Config.Throttle. The cluster's metadata has none, as a new node can't start without it.
+func (r *replicaActor) throttle() replica.Throttle {
+	if r.snapshots() == nil || r.spec.ID.Topic == msg.MetadataTopicID {
+		return nil
 	}
-}
-
-func (f *files) holds(key offerKey) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.offers[key] != nil
-}
-
-// lastRequest returns when a node last requested something of an offer.
-func (f *files) lastRequest(key offerKey, by msg.NodeID) time.Time {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if held := f.offers[key]; held != nil {
-		return held.progress[by].seen
-	}
-	return time.Time{}
-}
-
-// closeIdleOffers closes the offers of a partition from which nothing was requested for a while, and those that were
-// held for too long. It reports whether others remain.
-func (f *files) closeIdleOffers(id msg.TopicPartition, now time.Time) (left bool) {
-	return f.closeOffers(id, func(h *heldOffer) bool {
-		if h.made.IsZero() {
-			h.made = now
-		}
-		last := h.made
-		for _, t := range h.progress {
-			last = latest(last, t.seen)
-		}
-		return now.Sub(last) > f.host.ticks(2*stuckTicks) || now.Sub(h.made) > maxOfferAge
-	})
-}
-
-// closeOffers closes the offers of a partition for which over returns true. It reports whether others remain.
-func (f *files) closeOffers(id msg.TopicPartition, over func(*heldOffer) bool) (left bool) {
-	f.mu.Lock()
-	var closing []*heldOffer
-	for key, held := range f.offers {
-		if key.id != id {
-			continue
-		}
-		if over(held) {
-			closing = append(closing, held)
-			delete(f.offers, key)
-		} else {
-			left = true
-		}
-	}
-	f.mu.Unlock()
-	for _, held := range closing {
-		held.Close()
-	}
-	return left
-}
-
-// transferProgress returns how much of a partition's files a member has: for this node what it has fetched, for another
-// node what it has requested. It returns "" if there is no file transfer.
-func (h *Host) transferProgress(id msg.TopicPartition, node msg.NodeID, self bool) string {
-	f := h.files
-	if f == nil {
-		return ""
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t := f.fetching[id]; t != nil && self {
-		return fmt.Sprintf("fetching %d%%", t.Received*100/max(t.Bytes, 1))
-	}
-	var last offerProgress
-	var of int64
-	for key, held := range f.offers {
-		if t, ok := held.progress[node]; ok && key.id == id && t.seen.After(last.seen) {
-			last, of = t, held.Manifest.Bytes()
-		}
-	}
-	if self || last.seen.IsZero() {
-		return ""
-	}
-	return fmt.Sprintf(" %d%%", last.here*100/max(of, 1))
+	return r.host.files.Throttle()
 }

@@ -6,6 +6,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
 )
 
 // A replica whose log can't be patched fetches all of it (repair.go), and neither votes nor acknowledges meanwhile. It keeps what it
@@ -34,7 +36,7 @@ func (r *replicaActor) requestLog(c *actors.Context) {
 		r.incoming.repair = uint64(c.Now().UnixNano())
 	}
 	if r.incoming.order == nil && !c.Now().Before(r.incoming.pausedUntil) {
-		r.notifyHelpers(fileFrame{kind: repairRequest, index: r.incoming.repair, file: r.spec.Self, offset: r.log.HardState().Term})
+		r.notifyHelpers(transfer.RepairRequest{Number: r.incoming.repair, Member: r.spec.Self, Term: r.log.HardState().Term})
 		r.askToLeave()
 	}
 }
@@ -42,77 +44,62 @@ func (r *replicaActor) requestLog(c *actors.Context) {
 // askToLeave asks whether this damaged replica may leave the partition to the other one of two voters. It asks all
 // helpers, as it may not know who the voters are.
 func (r *replicaActor) askToLeave() {
-	r.notifyHelpers(fileFrame{kind: leaveRequest, file: r.spec.Self})
+	r.notifyHelpers(transfer.LeaveRequest{Member: r.spec.Self})
 }
 
-func (r *replicaActor) notifyHelpers(f fileFrame) {
-	f.id = r.spec.ID
+func (r *replicaActor) notifyHelpers(m transfer.Message) {
 	for _, node := range r.core.Helpers() {
 		if node != r.host.o.Node {
-			r.host.files.send(node, f)
+			r.host.files.Send(node, r.spec.ID, m)
 		}
 	}
 }
 
-// handleFileMessage handles a message from another node about this partition's files.
-func (r *replicaActor) handleFileMessage(c *actors.Context, m *fileMessage) {
-	switch m.kind {
-	case fetchAbandoned:
-		r.memberGaveUp(m.file, m.index)
-	case repairRequest:
-		r.repairMember(c, m)
-	case leaveRequest:
-		if r.drain(c); r.core.CanContinueAlone(m.from, m.file) {
-			r.host.files.send(m.from, fileFrame{kind: leaveGranted, id: r.spec.ID, file: m.file})
-		}
-	case leaveGranted:
-		if m.file == r.spec.Self && !r.core.Quarantined() && len(r.log.Damage()) > 0 {
-			c.Log().Error().Str("file", r.log.Damage()[0].File).
-				Msg("the partition is corrupt here: this replica gives up its vote, and leaves the partition to the other one")
-			r.giveUpVote(c)
-		}
-	case voteGivenUp:
-		r.continueAlone(c, m)
-	case entriesRequest:
-		r.serveEntries(c, m)
-	case entriesData:
-		r.acceptEntries(c, m)
-	case reliefRequest:
-		r.grantRelief(c, m)
-	case reliefGranted:
-		r.acceptRelief(c, m)
+// grantLeave responds if this replica can continue without the corrupt one of two voters.
+func (r *replicaActor) grantLeave(c *actors.Context, from msg.NodeID, m transfer.LeaveRequest) {
+	r.drain(c)
+	if r.core.CanContinueAlone(from, m.Member) {
+		r.host.files.Send(from, r.spec.ID, transfer.LeaveGranted(m))
+	}
+}
+
+func (r *replicaActor) acceptLeave(c *actors.Context, m transfer.LeaveGranted) {
+	if m.Member == r.spec.Self && !r.core.Quarantined() && len(r.log.Damage()) > 0 {
+		c.Log().Error().Str("file", r.log.Damage()[0].File).
+			Msg("the partition is corrupt here: this replica gives up its vote, and leaves the partition to the other one")
+		r.giveUpVote(c)
 	}
 }
 
 // leaveDamagedLeader makes a follower look for another leader when its own one reports that it is damaged. In a
 // quiesced group it would not notice that otherwise.
-func (r *replicaActor) leaveDamagedLeader(c *actors.Context, m *fileMessage) {
+func (r *replicaActor) leaveDamagedLeader(c *actors.Context, from msg.NodeID) {
 	if !r.core.Elected() {
-		r.core.PeerDown(m.from, c.Now())
-		r.scheduleCampaign(c, r.core.PeerGone(m.from))
+		r.core.PeerDown(from, c.Now())
+		r.scheduleCampaign(c, r.core.PeerGone(from))
 	}
 }
 
 // repairMember offers the log to a damaged member, once everything that the member may have acknowledged is applied
 // here.
-func (r *replicaActor) repairMember(c *actors.Context, m *fileMessage) {
+func (r *replicaActor) repairMember(c *actors.Context, from msg.NodeID, m transfer.RepairRequest) {
 	if r.core.Damage() != nil {
 		return
 	}
-	end, ok := r.core.RepairIndex(m.file, m.offset)
+	end, ok := r.core.RepairIndex(m.Member, m.Term)
 	if !ok {
-		r.leaveDamagedLeader(c, m)
+		r.leaveDamagedLeader(c, from)
 		return
 	}
 	if r.offers.repairs == nil {
 		r.offers.repairs = map[uint64]memberRepair{}
 	}
-	asked := r.offers.repairs[m.file]
-	if term := r.log.HardState().Term; asked.number != m.index || asked.term != term {
-		asked = memberRepair{number: m.index, term: term, end: end}
+	asked := r.offers.repairs[m.Member]
+	if term := r.log.HardState().Term; asked.number != m.Number || asked.term != term {
+		asked = memberRepair{number: m.Number, term: term, end: end}
 	}
 	asked.last = c.Now()
-	r.offers.repairs[m.file] = asked
+	r.offers.repairs[m.Member] = asked
 	if r.core.Applied() < asked.end {
 		return
 	}
@@ -122,9 +109,9 @@ func (r *replicaActor) repairMember(c *actors.Context, m *fileMessage) {
 	}
 	data := *r.offers.data
 	data.request = asked.number
-	message := r.core.SnapshotMessage(m.file, &raftpb.Snapshot{Metadata: s.GetMetadata(), Data: data.encode()})
+	message := r.core.SnapshotMessage(m.Member, &raftpb.Snapshot{Metadata: s.GetMetadata(), Data: data.encode()})
 	r.recordSentSnapshot(c, message)
 	if t := r.host.o.Transport; t != nil {
-		t.Send(m.from, r.spec.ID, []*raftpb.Message{message})
+		t.Send(from, r.spec.ID, []*raftpb.Message{message})
 	}
 }

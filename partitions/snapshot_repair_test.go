@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,15 +12,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -96,7 +97,7 @@ func (c *cluster) readAll(id msg.NodeID) error {
 // delivered meanwhile, or the reader might find them repaired.
 func (c *cluster) findDamage(id msg.NodeID) {
 	c.t.Helper()
-	release := c.dropFrames(pieceData)
+	release := c.dropFrames(transfer.PieceData{})
 	defer release()
 	p, _ := c.nodes[id].host.Partition(clusterPartition)
 	c.eventually("a reader to find the damage", func() bool {
@@ -115,13 +116,11 @@ func (c *cluster) findDamage(id msg.NodeID) {
 }
 
 // dropFrames loses what is said about files, of some kinds, until release is called.
-func (c *cluster) dropFrames(what ...fileFrameKind) (release func()) {
+func (c *cluster) dropFrames(what ...transfer.Message) (release func()) {
 	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if f, ok := pieceOf(k, p); ok {
-			for _, s := range what {
-				if f.kind == s {
-					return nil
-				}
+		for _, kind := range what {
+			if reflect.TypeOf(fileMessage(k, p)) == reflect.TypeOf(kind) {
+				return nil
 			}
 		}
 		return p
@@ -136,7 +135,7 @@ func TestDamagedReplicaFetchesLog(t *testing.T) {
 		sick := c.follower()
 		c.down(sick)
 		c.truncateFile(sick, 1)
-		release := c.dropFrames(repairRequest)
+		release := c.dropFrames(transfer.RepairRequest{})
 		c.up(sick)
 		c.eventually("the damage to show", func() bool {
 			s := c.state(sick)
@@ -428,7 +427,7 @@ func TestRepairWaitsForCommit(t *testing.T) {
 		asked, offeredEnds, held := make(chan struct{}, 1000), make(chan int64, 1000), make(chan struct{}, 1000)
 		hold := func(holds bool) {
 			c.tamperWith(func(from, to msg.NodeID, k peerlink.Kind, p []byte) []byte {
-				if f, ok := pieceOf(k, p); ok && f.kind == repairRequest && to == l {
+				if carries[transfer.RepairRequest](k, p) && to == l {
 					asked <- struct{}{}
 				}
 				r, err := decodeBulk(p)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -27,6 +28,21 @@ type incomingSnapshot struct {
 	cleaned  bool
 	openedAt uint64
 }
+
+// fetchOrder is a snapshot whose files are being fetched.
+type fetchOrder struct {
+	data    *snapshotData
+	from    msg.NodeID
+	message *raftpb.Message // with the snapshot
+}
+
+// fetched notifies the partition that the files that it ordered are here and sealed, or why they are not.
+type fetched struct {
+	order *fetchOrder
+	err   error
+}
+
+func (*fetched) Bytes() int { return 0 }
 
 // step passes a message to raft. If it is a snapshot with entries that the replica lacks, the files have to be fetched
 // first.
@@ -71,8 +87,9 @@ func (r *replicaActor) takeSnapshot(c *actors.Context, m *Step) bool {
 	if t.order != nil && t.order.from == m.From && t.order.data.manifest.Last == data.manifest.Last {
 		return true
 	}
-	order := &fetchOrder{data: data, from: m.From, message: m.Message, to: c.Self(), received: &r.fetchedBytes}
-	if r.host.files.fetch(r.spec.ID, order) {
+	order, self := &fetchOrder{data: data, from: m.From, message: m.Message}, c.Self()
+	done := func(err error) { _ = self.Post(&fetched{order, err}) } // a partition that has stopped orders the files anew
+	if r.host.files.Fetch(r.spec.ID, &transfer.Order{From: m.From, Manifest: &data.manifest, Received: &r.fetchedBytes, Done: done}) {
 		t.order, t.cleaned = order, false
 		c.Log().Info().Int32("from", m.From).Uint64("index", data.manifest.Last).Int64("bytes", data.manifest.Bytes()).
 			Msg("fetching the log's files")
@@ -101,11 +118,10 @@ func (r *replicaActor) finishFetch(c *actors.Context, m *fetched) {
 	t.order = nil
 	if m.err != nil {
 		c.Log().Warn().Err(m.err).Msg("the log's files did not come; it is tried again")
-		if !errors.Is(m.err, errNotOffered) && !errors.Is(m.err, errStopped) {
+		if !transfer.Interrupted(m.err) {
 			t.pausedUntil = c.Now().Add(r.host.ticks(pauseTicks))
 		}
-		r.host.files.send(m.order.from, fileFrame{kind: fetchAbandoned, id: r.spec.ID, index: m.order.data.manifest.Last,
-			file: r.spec.Self})
+		r.host.files.Send(m.order.from, r.spec.ID, transfer.FetchAbandoned{Snapshot: m.order.data.manifest.Last, Member: r.spec.Self})
 		var short *wal.NoSpaceError
 		if errors.As(m.err, &short) && t.repair != 0 && short.Missing <= r.log.Size() && r.spec.ID.Topic != msg.MetadataTopicID {
 			t.cramped = true

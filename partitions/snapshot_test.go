@@ -2,9 +2,11 @@ package partitions
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -31,13 +34,22 @@ func (c *cluster) leaveMemberBehind() (lost msg.NodeID) {
 	return lost
 }
 
-// pieceOf tells what a frame says about files.
-func pieceOf(k peerlink.Kind, p []byte) (*fileFrame, bool) {
+// fileMessage returns what a frame says about files, or nil.
+func fileMessage(k peerlink.Kind, p []byte) transfer.Message {
 	if k != peerlink.Files {
-		return nil, false
+		return nil
 	}
-	f, err := decodeFileFrame(p)
-	return f, err == nil
+	m, err := transfer.Decode(msg.NoNode, p)
+	if err != nil {
+		return nil
+	}
+	return m.Message
+}
+
+// carries reports whether a frame has a message of the type M.
+func carries[M transfer.Message](k peerlink.Kind, p []byte) bool {
+	_, ok := fileMessage(k, p).(M)
+	return ok
 }
 
 func TestMemberThatNeedsDeletedEntriesGetsFiles(t *testing.T) {
@@ -70,9 +82,7 @@ func TestFinishedFileTransferLeavesNothing(t *testing.T) {
 		c.awaitSame(lost)
 		l := c.nodes[c.leader()].host.files
 		c.eventually("the leader to let go of its offers", func() bool {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			return len(l.offers) == 0
+			return !l.CloseIdleOffers(clusterPartition, time.Time{}) // at that time none is idle, so this only asks
 		})
 		c.eventually("the member to clean up", func() bool {
 			entries, err := os.ReadDir(filepath.Join(c.dir(lost), "incoming"))
@@ -97,14 +107,10 @@ func TestMemberIsOfferedSnapshotAgain(t *testing.T) {
 		c.up(lost)
 		c.eventually("the leader to offer its log", func() bool { return index.Load() > 0 })
 		l := c.leader()
-		files := c.nodes[l].host.files
-		time.Sleep(files.host.ticks(2*stuckTicks - 2*checkOffersTicks)) // the offer is about to be let go
-		c.nodes[lost].host.files.send(l, fileFrame{kind: fetchAbandoned, id: clusterPartition, index: index.Load(), file: uint64(lost)})
-		c.eventually("the leader to let go of its offer", func() bool {
-			files.mu.Lock()
-			defer files.mu.Unlock()
-			return len(files.offers) == 0
-		})
+		leader := c.nodes[l].host
+		time.Sleep(leader.ticks(2*transfer.StuckTicks - 2*checkOffersTicks)) // the offer is about to be let go
+		c.nodes[lost].host.files.Send(l, clusterPartition, transfer.FetchAbandoned{Snapshot: index.Load(), Member: uint64(lost)})
+		c.eventually("the leader to let go of its offer", func() bool { return !leader.files.Holds(clusterPartition, index.Load()) })
 		c.tamperWith(nil)
 		c.awaitSame(lost)
 	})
@@ -154,12 +160,12 @@ func (c *cluster) dropPiecesAfter(limit int64) <-chan struct{} {
 	var sum atomic.Int64
 	stopped := make(chan struct{})
 	c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-		if f, ok := pieceOf(k, p); ok && f.kind == pieceData {
+		if piece, ok := fileMessage(k, p).(transfer.PieceData); ok {
 			before := sum.Load()
 			if before >= limit {
 				return nil
 			}
-			if after := sum.Add(int64(f.count)); after >= limit {
+			if after := sum.Add(int64(len(piece.Data))); after >= limit {
 				close(stopped)
 			}
 		}
@@ -185,11 +191,10 @@ func TestInterruptedFileTransferContinues(t *testing.T) {
 		"nothing came for long": func(c *cluster, _ msg.NodeID) {
 			gave := make(chan struct{}, 100)
 			c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-				f, ok := pieceOf(k, p)
-				if ok && f.kind == fetchAbandoned {
+				if carries[transfer.FetchAbandoned](k, p) {
 					gave <- struct{}{}
 				}
-				if ok && f.kind == pieceData {
+				if carries[transfer.PieceData](k, p) {
 					return nil
 				}
 				return p
@@ -229,17 +234,17 @@ func TestMemberGivesUpClosedOffer(t *testing.T) {
 		c.up(lost)
 		await(t, stopped, "some pieces")
 		synctest.Wait() // no request is on its way
-		c.nodes[c.leader()].host.files.closeOffers(clusterPartition, func(*heldOffer) bool { return true })
+		c.nodes[c.leader()].host.files.CloseOffers(clusterPartition)
 		gave := make(chan struct{}, 100)
 		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-			if f, ok := pieceOf(k, p); ok && f.kind == fetchAbandoned {
+			if carries[transfer.FetchAbandoned](k, p) {
 				gave <- struct{}{}
 			}
 			return p
 		})
 		began := time.Now()
 		await(t, gave, "the member to give up")
-		if took, most := time.Since(began), c.nodes[lost].host.ticks(stuckTicks)*2/3; took > most {
+		if took, most := time.Since(began), c.nodes[lost].host.ticks(transfer.StuckTicks)*2/3; took > most {
 			t.Errorf("it gave up after %v, want at most %v", took, most)
 		}
 		c.awaitSame(lost)
@@ -372,7 +377,7 @@ func TestDroppedPieceIsRequestedAgainAtOnce(t *testing.T) {
 		var pieces atomic.Int64
 		var first, last atomic.Pointer[time.Time]
 		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-			if f, ok := pieceOf(k, p); ok && f.kind == pieceData {
+			if carries[transfer.PieceData](k, p) {
 				first.CompareAndSwap(nil, new(time.Now()))
 				last.Store(new(time.Now()))
 				if pieces.Add(1) == 2 {
@@ -428,7 +433,7 @@ func TestMemberWithFullDiskFetchesFilesLater(t *testing.T) {
 		lost := c.leaveMemberBehind()
 		gave, times := make(chan struct{}, 100), make(chan time.Time, 100)
 		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-			if f, ok := pieceOf(k, p); ok && f.kind == fetchAbandoned {
+			if carries[transfer.FetchAbandoned](k, p) {
 				times <- time.Now()
 				gave <- struct{}{}
 			}
@@ -465,22 +470,17 @@ func TestHardStateAfterSnapshot(t *testing.T) {
 	}
 }
 
-// File transfers above maxFileTransfers wait, and the leader keeps their offers open.
-func TestConcurrentFileTransfersAreLimited(t *testing.T) {
-	f := &files{host: &Host{}, fetching: map[msg.TopicPartition]*FileTransfer{}}
-	var all []*fetcher
-	for range maxFileTransfers + 1 {
-		x := &fetcher{files: f, state: &FileTransfer{Waits: true}}
-		x.claimSlot(nil)
-		all = append(all, x)
+func TestSnapshotDataRoundTrip(t *testing.T) {
+	d := &snapshotData{request: 5, manifest: wal.Manifest{First: 8, PrevTerm: 1, Base: 3, Last: 7, Term: 1}}
+	got, err := decodeSnapshot(d.encode())
+	if err != nil || !reflect.DeepEqual(got, d) {
+		t.Errorf("%v: %+v", err, got)
 	}
-	last := all[maxFileTransfers]
-	if !all[0].running || last.running || !last.state.Waits {
-		t.Fatalf("running: %v, the last one: %v", all[0].running, last.running)
-	}
-	all[0].end(nil)
-	last.claimSlot(nil)
-	if !last.running || last.state.Waits {
-		t.Error("the last one does not take the place that became free")
+	newer := d.encode()
+	newer[0]++
+	for _, bad := range [][]byte{nil, newer, d.encode()[:20], binary.BigEndian.AppendUint64(d.encode(), 1)} {
+		if _, err := decodeSnapshot(bad); err == nil {
+			t.Errorf("%x is taken", bad)
+		}
 	}
 }

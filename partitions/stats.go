@@ -28,10 +28,10 @@ type Stats struct {
 
 // counters are the running values of Stats.
 type counters struct {
-	elections, taken, filesIn, filesOut                  atomic.Uint64
+	elections, taken                                     atomic.Uint64
 	cleanings, cleaningFailures, cleanedBytes, keptBytes atomic.Uint64
 	repairs, scrubPasses, scrubbedBytes                  atomic.Uint64
-	uploads, uploadedBytes, uploadFailures               atomic.Uint64
+	uploadFailures                                       atomic.Uint64
 	expiredRecords                                       [replica.ExpiryCauses]atomic.Uint64
 	expiredBytes                                         atomic.Uint64
 }
@@ -39,14 +39,18 @@ type counters struct {
 // Stats returns the counters. It is safe for concurrent use.
 func (h *Host) Stats() Stats {
 	c := &h.counters
-	return Stats{
-		Elections: c.elections.Load(), Taken: c.taken.Load(), FileBytesIn: c.filesIn.Load(), FileBytesOut: c.filesOut.Load(),
+	s := Stats{
+		Elections: c.elections.Load(), Taken: c.taken.Load(),
 		Cleanings: c.cleanings.Load(), CleaningFailures: c.cleaningFailures.Load(), CleanedBytes: c.cleanedBytes.Load(),
 		KeptBytes: c.keptBytes.Load(), ExpiredBytes: c.expiredBytes.Load(), Keys: h.keys.Stats(),
 		Repairs: c.repairs.Load(), ScrubPasses: c.scrubPasses.Load(), ScrubbedBytes: c.scrubbedBytes.Load(),
 		ExpiredByTime: c.expiredRecords[replica.ExpiredByTime].Load(), ExpiredBySize: c.expiredRecords[replica.ExpiredBySize].Load(),
 		ExpiredByOldTimestamps: c.expiredRecords[replica.ExpiredByOldTimestamps].Load(),
 	}
+	if h.files != nil {
+		s.FileBytesIn, s.FileBytesOut = h.files.Transferred()
+	}
+	return s
 }
 
 // countChange counts the elections and leaderships that show in a replica's change from one state to the next. The

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/point"
 	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/remote"
 )
@@ -122,7 +123,7 @@ func (r *replicaActor) surveyReader() frameReader {
 	if local == nil || v.state.Tier == nil {
 		return local
 	}
-	return &tieredFrames{local, v.localStart(), manifestOf(&v.state.Tier.Remote), r.host.getObjects(context.Background())}
+	return &tieredFrames{local, v.localStart(), upload.ManifestOf(&v.state.Tier.Remote), r.host.getObjects(context.Background())}
 }
 
 // tieredFrames reads a tiered log for a survey, so it skips objects without transactions. It blocks on object storage.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -44,7 +45,7 @@ func TestEntriesAreThrottledForLearnersOnly(t *testing.T) {
 		c.up(1, 2, 3, 4)
 		c.fillMiB(1)
 		voter := c.follower()
-		release := c.dropFrames(pieceData)
+		release := c.dropFrames(transfer.PieceData{})
 		c.assign(1, 2, 3, 4)
 		c.eventually("a transfer", func() bool { return len(c.nodes[4].host.FileTransfers()) > 0 })
 		c.down(voter)

@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/partitions/upload"
 )
 
 // uploadRetryDue ends the backoff after a failed upload.
@@ -31,24 +32,25 @@ func (r *replicaActor) advanceUpload(c *actors.Context) {
 	u := r.core.AdvanceUpload(c.Now(), randomKey)
 	r.drain(c) // the collector has to see an upload before its first object
 	if u != nil {
-		r.upload = r.host.startUpload(u, r.log.Reader().Files(), c.Self())
+		r.upload = r.host.uploader.Start(u, r.log.Reader().Files(), c.Self())
 	}
 }
 
 func (r *replicaActor) cancelUpload() {
 	if r.upload != nil {
-		r.upload.cancel()
+		r.upload.Cancel()
 		r.upload = nil
 	}
 }
 
 // finishUpload handles an upload that has ended, which may be that of an earlier term or actor.
-func (r *replicaActor) finishUpload(c *actors.Context, u *upload) {
+func (r *replicaActor) finishUpload(c *actors.Context, u *upload.Job) {
 	if u == r.upload {
 		r.cancelUpload()
 	}
-	if u.err == nil {
-		r.core.UploadDone(u.Upload, u.result)
+	result, err := u.Result()
+	if err == nil {
+		r.core.UploadDone(u.Upload, result)
 		return
 	}
 	delay := r.core.UploadFailed(u.Upload)
@@ -56,15 +58,15 @@ func (r *replicaActor) finishUpload(c *actors.Context, u *upload) {
 		return
 	}
 	c.After(delay, uploadRetryDue{})
-	if overtaken(u.err) {
+	if upload.Overtaken(err) {
 		return
 	}
 	r.host.counters.uploadFailures.Add(1)
 	level := zerolog.DebugLevel
-	if r.host.uploader.mayWarn(c.Now()) {
+	if r.host.uploader.MayWarn(c.Now()) {
 		level = zerolog.WarnLevel
 	}
-	c.Log().WithLevel(level).Err(u.err).Str("topic", r.spec.Topic).
+	c.Log().WithLevel(level).Err(err).Str("topic", r.spec.Topic).
 		Msg("an upload to object storage failed, and is retried; its records stay on disk")
 }
 

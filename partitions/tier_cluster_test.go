@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/record"
@@ -120,7 +121,7 @@ func (c *cluster) wantHistory(id msg.NodeID, start int64) {
 			c.t.Fatalf("node %d, offset %d: %v", id, next, err)
 		}
 	}
-	m, err := remote.ReadManifest(get, manifestOf(r))
+	m, err := remote.ReadManifest(get, upload.ManifestOf(r))
 	check(err)
 	for o, err := range m.Objects(get, start) {
 		check(err)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/remote"
 )
@@ -56,7 +57,7 @@ func (o *forkOrder) readBeginning(get remote.Get) error {
 	if p.End == p.Remote.End {
 		return nil
 	}
-	m, err := remote.ReadManifest(get, manifestOf(p.Remote))
+	m, err := remote.ReadManifest(get, upload.ManifestOf(p.Remote))
 	if err == nil {
 		o.remote.Frame, o.remote.Aborted, err = m.FrameAcross(get, p.End)
 	}

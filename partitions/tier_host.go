@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal/objects"
 )
 
@@ -12,6 +13,14 @@ type ObjectStore interface {
 	objects.Store
 	// Verified reports whether the node has found the cluster's marker in it. Until then, no local file is dropped.
 	Verified() bool
+}
+
+func newUploader(o *HostOptions) *upload.Uploader {
+	return upload.New(upload.Options{
+		Store: o.Objects, Memory: o.UploadMemory, Go: o.Go,
+		Now:   func() time.Time { return o.System.Clock().Now() },
+		After: func(d time.Duration, f func()) { o.System.Clock().AfterFunc(d, f) },
+	})
 }
 
 func (h *Host) storeVerified() bool { return h.o.Objects != nil && h.o.Objects.Verified() }
@@ -28,8 +37,9 @@ type TierStats struct {
 
 // TierStats reads neither the bucket nor a log.
 func (h *Host) TierStats() TierStats {
-	c, now := &h.counters, h.o.System.Clock().Now()
-	stats := TierStats{Uploads: c.uploads.Load(), UploadedBytes: c.uploadedBytes.Load(), UploadFailures: c.uploadFailures.Load()}
+	now := h.o.System.Clock().Now()
+	stats := TierStats{UploadFailures: h.counters.uploadFailures.Load()}
+	stats.Uploads, stats.UploadedBytes = h.uploader.Written()
 	h.partitions.Range(func(_, p any) bool {
 		s := p.(*hosted).View().State()
 		if s.Tier == nil {

@@ -40,14 +40,14 @@ func (r *replicaActor) reportRollback() {
 
 // continueAlone continues alone when the only other voter will never vote again. If this replica still knows a leader,
 // it first has to notice that the other voter is gone, and continues when that one's node repeats its message.
-func (r *replicaActor) continueAlone(c *actors.Context, m *fileMessage) {
+func (r *replicaActor) continueAlone(c *actors.Context, from msg.NodeID, upTo uint64) {
 	r.drain(c)
-	if !r.core.CanContinueAlone(m.from, m.file) {
+	if !r.core.CanContinueAlone(from, upTo) {
 		return
 	}
 	if r.core.LeaderKnown() {
-		r.core.PeerDown(m.from, c.Now())
-		r.scheduleCampaign(c, r.core.PeerGone(m.from))
+		r.core.PeerDown(from, c.Now())
+		r.scheduleCampaign(c, r.core.PeerGone(from))
 		return
 	}
 	rd, err := r.core.ContinueAlone()

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/remote"
 )
@@ -85,7 +86,7 @@ func (h *Host) verifyObjects(ctx context.Context, s *msg.State, pace func(int64)
 		done.Bytes += size
 		return read(key, at, size)
 	}
-	damage, err := remote.Verify(get, manifestOf(&s.Tier.Remote), s.LogStart, s.Tier.Remote.End)
+	damage, err := remote.Verify(get, upload.ManifestOf(&s.Tier.Remote), s.LogStart, s.Tier.Remote.End)
 	done.Damage, done.Repaired = append(done.Damage, damage...), done.Repaired && len(damage) == 0
 	return err
 }

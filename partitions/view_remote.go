@@ -3,25 +3,23 @@ package partitions
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal/remote"
 )
 
 // defaultCacheMemory is the default of HostOptions.CacheMemory.
 const defaultCacheMemory = 256 << 20
 
-var errNoObjectStore = errors.New("this node has no object store: start it with the same one as the others")
-
 // getObjects returns how to read from object storage, also on a node that was started without it.
 func (h *Host) getObjects(ctx context.Context) remote.Get {
 	if h.o.Objects == nil {
-		return func(string, int64, int64) ([]byte, error) { return nil, errNoObjectStore }
+		return func(string, int64, int64) ([]byte, error) { return nil, upload.ErrNoStore }
 	}
 	return remote.From(ctx, h.o.Objects)
 }
@@ -45,10 +43,6 @@ func (h *Host) newCache() *remote.Cache {
 // CacheStats describes the reads from object storage.
 func (h *Host) CacheStats() remote.CacheStats { return h.cache.Stats() }
 
-func manifestOf(l *msg.RemoteLog) remote.Ref {
-	return remote.Ref{Key: l.Manifest, Size: l.ManifestSize}
-}
-
 // isUploaded reports whether object storage has an offset of the log.
 func (v *view) isUploaded(offset int64) bool {
 	return v.state.Tier != nil && offset < v.state.Tier.Remote.End
@@ -66,7 +60,7 @@ func (v *view) localStart() int64 {
 
 func (v *view) remoteReader(principal string) remote.Reader {
 	l := &v.state.Tier.Remote
-	return remote.Reader{Cache: v.hosted.host.cache, Log: v.hosted, Manifest: manifestOf(l), End: l.End, Principal: principal}
+	return remote.Reader{Cache: v.hosted.host.cache, Log: v.hosted, Manifest: upload.ManifestOf(l), End: l.End, Principal: principal}
 }
 
 // SearchAs implements msg.SearchAs.

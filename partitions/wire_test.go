@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/wal"
 )
@@ -261,4 +262,18 @@ func BenchmarkDecodeBulk(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+func FuzzFileFrame(f *testing.F) {
+	piece := make([]byte, 53) // without data
+	piece[4] = 2
+	binary.BigEndian.PutUint32(piece, crc32.Checksum(piece[4:], castagnoli))
+	f.Add(piece)
+	f.Fuzz(func(t *testing.T, p []byte) {
+		// The lists of a manifest grow by appending.
+		fuzzing.CheckMemory(t, 12*len(p)+2<<10, func() {
+			_, _ = transfer.Decode(1, p)
+			_, _ = decodeSnapshot(p)
+		})
+	})
 }

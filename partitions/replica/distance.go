@@ -13,6 +13,9 @@ const (
 // complete in a second at this round trip. It is 1 for near nodes.
 func WindowScale(roundTrip time.Duration) int { return min(1+int(roundTrip/nearTrip), maxWindowScale) }
 
+// IsDistant reports whether a round trip is long enough to need larger windows.
+func IsDistant(roundTrip time.Duration) bool { return WindowScale(roundTrip) > 1 }
+
 // inflightMessages returns how many messages with entries a member may have unacknowledged. Raft fixes that when it starts. Their
 // bytes are limited alike at any distance.
 func (c *Core) inflightMessages() int {

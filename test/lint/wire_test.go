@@ -25,7 +25,7 @@ var wireNames = map[string][]string{
 	"coordinator/bootstrap":   {"RequestKind"},
 	"coordinator/controller":  {"answersHeader"},
 	"gateway/broker/queue":    {"Outcome"},
-	"partitions":              {"fileFrameKind"},
+	"partitions/transfer":     {"fileFrameKind"},
 	"partitions/replica":      {"heartbeatKind"},
 	"wal":                     {"Kind"},
 }

@@ -12,7 +12,7 @@ func never(file, condition string) cut { return cut{file, condition, "!GONE && "
 
 // deletionMutants are the rules by which files and objects of tiered topics are deleted. Seeds from 9000000000 on have such topics.
 var deletionMutants = []mutant{
-	{"an upload is read back", []cut{never("partitions/upload_object.go", "err == nil {\n\t\t_, err = remote.ReadFooter")}, "bucket-drops"},
+	{"an upload is read back", []cut{never("partitions/upload/object.go", "err == nil {\n\t\t_, err = remote.ReadFooter")}, "bucket-drops"},
 	{"only uploaded files are dropped", []cut{{"partitions/replica/local_retention.go", "for m.covers(segments[n:]) &&",
 		"for (GONE && n+1 < len(segments) || m.covers(segments[n:])) &&"}}, "bucket-down"},
 	{"reports follow the listing", []cut{

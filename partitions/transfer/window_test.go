@@ -1,4 +1,4 @@
-package partitions
+package transfer
 
 import (
 	"fmt"
@@ -95,10 +95,10 @@ type wakeCounter struct{ woken int }
 func (w *wakeCounter) Post(msg.Message) error { w.woken++; return nil }
 
 func TestEndOfFileTransferStartsTheNextAtOnce(t *testing.T) {
-	f := &files{host: &Host{}, fetching: map[msg.TopicPartition]*FileTransfer{}}
+	f := amongNearNodes()
 	all, wakes := make([]fetcher, maxFileTransfers+2), make([]wakeCounter, maxFileTransfers+2)
 	for i := range all {
-		all[i] = fetcher{files: f, state: &FileTransfer{}}
+		all[i] = fetcher{Node: f, state: &Status{}}
 		all[i].claimSlot(&wakes[i])
 	}
 	all[0].end(nil)
@@ -106,4 +106,28 @@ func TestEndOfFileTransferStartsTheNextAtOnce(t *testing.T) {
 	if got, want := fmt.Sprint(wakes), "[{0} {0} {0} {0} {1} {1}]"; got != want {
 		t.Errorf("got the wake-ups %s, want %s", got, want)
 	}
+}
+
+// File transfers above maxFileTransfers wait, and the leader keeps their offers open.
+func TestConcurrentFileTransfersAreLimited(t *testing.T) {
+	f := amongNearNodes()
+	var all []*fetcher
+	for range maxFileTransfers + 1 {
+		x := &fetcher{Node: f, state: &Status{Waits: true}}
+		x.claimSlot(nil)
+		all = append(all, x)
+	}
+	last := all[maxFileTransfers]
+	if !all[0].running || last.running || !last.state.Waits {
+		t.Fatalf("running: %v, the last one: %v", all[0].running, last.running)
+	}
+	all[0].end(nil)
+	last.claimSlot(nil)
+	if !last.running || last.state.Waits {
+		t.Error("the last one does not take the place that became free")
+	}
+}
+
+func amongNearNodes() *Node {
+	return &Node{o: Options{RoundTrip: func(msg.NodeID) time.Duration { return 0 }}}
 }

@@ -1,9 +1,10 @@
-package partitions
+package upload
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"sync/atomic"
 
@@ -13,15 +14,15 @@ import (
 	"github.com/troupe/troupe/wal/remote"
 )
 
-// upload carries out a replica.Upload in steps of the node's uploader, and then goes to the partition as a message:
+// Job carries out a replica.Upload in steps of the node's uploader, and then goes to the partition as a message:
 //
 //	read the manifest, apply retention ──▶ write the objects of each range, in parallel ──▶ write the manifest
 //
 // The manifest is read first, so that a bucket that is down costs no reading of the log.
-type upload struct {
+type Job struct {
 	*replica.Upload
-	host      *Host
-	log       ReaderFiles
+	uploader  *Uploader
+	log       Log
 	partition msg.Target
 	ctx       context.Context
 	cancel    func()
@@ -36,42 +37,64 @@ type upload struct {
 	err    error
 }
 
-func (*upload) Bytes() int { return 0 }
+// Log is an immutable state of a log, such as *wal.Reader.
+type Log interface {
+	Frames(from, to int64) iter.Seq2[wal.Frame, error]
+	Aborted(from, to int64) []wal.AbortedTransaction
+}
 
-// overtaken reports whether an upload has failed because retention deleted its records.
-func overtaken(err error) bool {
+// Bytes implements msg.Message.
+func (*Job) Bytes() int { return 0 }
+
+// Cancel ends the job's requests and skips its remaining steps. The partition may still get it.
+func (u *Job) Cancel() { u.cancel() }
+
+// Result returns the outcome of a job that the partition has received.
+func (u *Job) Result() (replica.Uploaded, error) { return u.result, u.err }
+
+// ManifestOf returns the reference to the manifest of an uploaded log.
+func ManifestOf(l *msg.RemoteLog) remote.Ref {
+	return remote.Ref{Key: l.Manifest, Size: l.ManifestSize}
+}
+
+// ErrNoStore is the error of uploads and reads on a node without object storage.
+var ErrNoStore = errors.New("this node has no object store: start it with the same one as the others")
+
+// Overtaken reports whether an upload has failed because retention deleted its records.
+func Overtaken(err error) bool {
 	return errors.Is(err, wal.ErrCutOff) || errors.Is(err, wal.ErrCompacted)
 }
 
-func (h *Host) startUpload(order *replica.Upload, log ReaderFiles, partition msg.Target) *upload {
-	u := &upload{Upload: order, host: h, log: log, partition: partition}
+// Start begins an upload, and posts the job to the partition when it has ended.
+func (q *Uploader) Start(order *replica.Upload, log Log, partition msg.Target) *Job {
+	u := &Job{Upload: order, uploader: q, log: log, partition: partition}
 	u.ctx, u.cancel = context.WithCancel(context.Background())
-	u.get = h.getObjects(u.ctx)
+	u.get = remote.From(u.ctx, q.o.Store)
 	switch {
-	case h.o.Objects == nil:
-		u.finish(errNoObjectStore)
+	case q.o.Store == nil:
+		u.finish(ErrNoStore)
 	case u.Base.Exists():
-		h.uploader.add(uploadStep{of: u, run: u.readManifest, done: u.startRanges})
+		q.add(step{of: u, run: u.readManifest, done: u.startRanges})
 	default:
 		u.startRanges(nil)
 	}
 	return u
 }
 
-func (u *upload) finish(err error) {
+func (u *Job) finish(err error) {
 	u.err = err
 	_ = u.partition.Post(u) // a stopped partition commits nothing
 }
 
-func (u *upload) newKey() string {
+func (u *Job) newKey() string {
 	key := u.Key
 	key.Part = u.parts.Add(1) - 1
 	return key.String()
 }
 
 // readManifest reads the objects of the base that remain.
-func (u *upload) readManifest() error {
-	m, err := remote.ReadManifest(u.get, manifestOf(&u.Base))
+func (u *Job) readManifest() error {
+	m, err := remote.ReadManifest(u.get, ManifestOf(&u.Base))
 	if err == nil {
 		m, err = m.CutAt(u.get, u.Base.End)
 	}
@@ -87,7 +110,7 @@ func (u *upload) readManifest() error {
 	return nil
 }
 
-func (u *upload) dropExpired(m remote.Manifest) (remote.Manifest, error) {
+func (u *Job) dropExpired(m remote.Manifest) (remote.Manifest, error) {
 	start, remaining := u.LogStart, m.Bytes()
 	for o, err := range m.Objects(u.get, start) {
 		if err != nil {
@@ -105,7 +128,7 @@ func (u *upload) dropExpired(m remote.Manifest) (remote.Manifest, error) {
 	return m.DropBefore(u.get, start)
 }
 
-func (u *upload) startRanges(err error) {
+func (u *Job) startRanges(err error) {
 	if err != nil {
 		u.finish(err)
 		return
@@ -123,13 +146,13 @@ func (u *upload) startRanges(err error) {
 }
 
 // writeRanges writes the ranges from first up to end in parallel, and calls next when all have ended.
-func (u *upload) writeRanges(first, end int, next func()) {
-	q := &u.host.uploader
+func (u *Job) writeRanges(first, end int, next func()) {
+	q := u.uploader
 	clear(u.ranges[first:end])
 	u.pending.Store(int32(end - first))
 	for i, r := range u.Ranges[first:end] {
 		into := &u.ranges[first+i]
-		q.add(uploadStep{of: u, bytes: min(r.Bytes, q.objectLimit()), run: func() error { return u.writeRange(r, into) },
+		q.add(step{of: u, bytes: min(r.Bytes, q.objectLimit()), run: func() error { return u.writeRange(r, into) },
 			done: func(err error) {
 				into.err = err
 				if u.pending.Add(-1) == 0 {
@@ -144,7 +167,7 @@ const wholeAttempts = 3
 
 // continueWhole writes count ranges from first on, and then the rest. It takes a few at a time, so that other partitions get their
 // turn, and only one while the store may be down. It repeats what fails, or a large log would never be complete.
-func (u *upload) continueWhole(first, count, failures int) {
+func (u *Job) continueWhole(first, count, failures int) {
 	end := min(first+count, len(u.ranges))
 	u.writeRanges(first, end, func() {
 		switch failed := u.firstFailedRange(end); {
@@ -161,12 +184,12 @@ func (u *upload) continueWhole(first, count, failures int) {
 }
 
 // firstFailedRange returns the first range before end that has failed, or -1.
-func (u *upload) firstFailedRange(end int) int {
+func (u *Job) firstFailedRange(end int) int {
 	return slices.IndexFunc(u.ranges[:end], func(r uploadedRange) bool { return r.err != nil })
 }
 
 // startManifest continues with the ranges before the first one that has failed.
-func (u *upload) startManifest() {
+func (u *Job) startManifest() {
 	failed := u.firstFailedRange(len(u.ranges))
 	if failed == 0 {
 		u.finish(u.ranges[0].err)
@@ -175,10 +198,10 @@ func (u *upload) startManifest() {
 	if failed > 0 {
 		u.ranges = u.ranges[:failed]
 	}
-	u.host.uploader.add(uploadStep{of: u, run: u.writeManifest, done: u.finish})
+	u.uploader.add(step{of: u, run: u.writeManifest, done: u.finish})
 }
 
-func (u *upload) writeManifest() error {
+func (u *Job) writeManifest() error {
 	m, r := u.manifest, msg.RemoteLog{Epochs: slices.Clone(u.Base.Epochs), IDsEnd: u.Base.IDsEnd}
 	for _, done := range u.ranges {
 		for _, o := range done.objects {
@@ -196,7 +219,7 @@ func (u *upload) writeManifest() error {
 		r.OldestBytes, r.OldestEnd, r.OldestTime = o.Size, o.End, o.Time()
 		break
 	}
-	m, ref, err := m.Write(u.get, func(key string, p []byte) error { return u.host.o.Objects.Put(u.ctx, key, p) }, u.newKey)
+	m, ref, err := m.Write(u.get, func(key string, p []byte) error { return u.uploader.o.Store.Put(u.ctx, key, p) }, u.newKey)
 	if err != nil {
 		return fmt.Errorf("writing a manifest: %w", err)
 	}

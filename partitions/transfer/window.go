@@ -1,4 +1,4 @@
-package partitions
+package transfer
 
 import "github.com/troupe/troupe/wal"
 
@@ -40,9 +40,9 @@ func (w *pieceWindow) next(m *wal.Manifest, received, size int64) (file uint64, 
 }
 
 // isAfter reports whether a piece comes after an offset in a file.
-func (f *fileFrame) isAfter(file uint64, offset int64) bool {
-	if f.file == file {
-		return int64(f.offset) > offset
+func (m PieceData) isAfter(file uint64, offset int64) bool {
+	if m.File == file {
+		return m.Offset > offset
 	}
-	return file != wal.StateFile && (f.file == wal.StateFile || f.file > file)
+	return file != wal.StateFile && (m.File == wal.StateFile || m.File > file)
 }

@@ -1,4 +1,4 @@
-package partitions
+package upload
 
 import (
 	"bytes"
@@ -21,14 +21,14 @@ type uploadedRange struct {
 	err     error
 }
 
-func (u *upload) writeRange(r replica.UploadRange, into *uploadedRange) error {
+func (u *Job) writeRange(r replica.UploadRange, into *uploadedRange) error {
 	for from := r.From; from < r.To; {
 		o, err := u.writeObject(from, r.To, into)
 		if err != nil {
 			return fmt.Errorf("uploading the records from offset %d on: %w", from, err)
 		}
-		u.host.counters.uploads.Add(1)
-		u.host.counters.uploadedBytes.Add(uint64(o.Size))
+		u.uploader.objects.Add(1)
+		u.uploader.bytes.Add(uint64(o.Size))
 		into.objects, from = append(into.objects, o), o.End
 	}
 	return nil
@@ -36,7 +36,7 @@ func (u *upload) writeRange(r replica.UploadRange, into *uploadedRange) error {
 
 // writeObject uploads the records from the offset from on, at most up to to. It reads the footer back, since a proxy may report success
 // for a PUT that it dropped.
-func (u *upload) writeObject(from, to int64, into *uploadedRange) (remote.Object, error) {
+func (u *Job) writeObject(from, to int64, into *uploadedRange) (remote.Object, error) {
 	var body objectBody
 	defer body.release()
 	w := remote.NewWriter(&body, u.newKey())
@@ -44,7 +44,7 @@ func (u *upload) writeObject(from, to int64, into *uploadedRange) (remote.Object
 		if err != nil {
 			return remote.Object{}, err
 		}
-		if w.Size() > 0 && w.Size()+int64(len(f)) > u.host.uploader.objectLimit() {
+		if w.Size() > 0 && w.Size()+int64(len(f)) > u.uploader.objectLimit() {
 			to = f.BaseOffset()
 			break
 		}
@@ -56,9 +56,9 @@ func (u *upload) writeObject(from, to int64, into *uploadedRange) (remote.Object
 			into.idsEnd = f.NextOffset()
 		}
 	}
-	o, err := w.Finish(from, to, u.log.Aborted(from, to), u.host.o.System.Clock().Now().UnixMilli())
+	o, err := w.Finish(from, to, u.log.Aborted(from, to), u.uploader.o.Now().UnixMilli())
 	if err == nil {
-		err = u.host.o.Objects.Put(u.ctx, o.Key, body...)
+		err = u.uploader.o.Store.Put(u.ctx, o.Key, body...)
 	}
 	if err == nil {
 		_, err = remote.ReadFooter(u.get, o)

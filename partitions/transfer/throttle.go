@@ -1,18 +1,17 @@
-package partitions
+package transfer
 
 import (
 	"time"
 
 	"golang.org/x/time/rate"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
 )
 
 // entryThrottle has the entries for a partition's learners share the node's limit with its file transfers. They pay in advance, or many
 // small partitions would all pass at once.
 type entryThrottle struct {
-	files *files
+	node *Node
 	// paid bytes may be sent from the time at on. They were reserved at the limit rate.
 	paid int
 	at   time.Time
@@ -22,18 +21,13 @@ type entryThrottle struct {
 // throttleBacklog is how far ahead entries may reserve the limit. Pieces of files wait behind them, and must not seem stuck.
 const throttleBacklog = 5 * time.Second
 
-// throttle returns replica.Config.Throttle. The cluster's metadata has none, as a new node can't start without it.
-func (r *replicaActor) throttle() replica.Throttle {
-	if r.snapshots() == nil || r.spec.ID.Topic == msg.MetadataTopicID {
-		return nil
-	}
-	return &entryThrottle{files: r.host.files}
-}
+// Throttle returns the replica.Config.Throttle of one partition.
+func (f *Node) Throttle() replica.Throttle { return &entryThrottle{node: f} }
 
-func (t *entryThrottle) Limited() bool { return t.files.limit.Limit() != rate.Inf }
+func (t *entryThrottle) Limited() bool { return t.node.limit.Limit() != rate.Inf }
 
 func (t *entryThrottle) Waits() bool {
-	now, limit := t.files.host.o.System.Clock().Now(), t.files.limit
+	now, limit := t.node.o.System.Clock().Now(), t.node.limit
 	if current := limit.Limit(); current != t.rate {
 		t.paid, t.rate = 0, current
 	}
@@ -44,8 +38,8 @@ func (t *entryThrottle) Waits() bool {
 }
 
 func (t *entryThrottle) Admit(bytes int) bool {
-	now := t.files.host.o.System.Clock().Now()
-	if wait := t.files.delay(now, bytes-t.paid); wait > 0 && t.paid == 0 {
+	now := t.node.o.System.Clock().Now()
+	if wait := t.node.Reserve(now, bytes-t.paid); wait > 0 && t.paid == 0 {
 		t.paid, t.at = bytes, now.Add(wait)
 		return false
 	}

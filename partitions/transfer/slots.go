@@ -1,10 +1,11 @@
-package partitions
+package transfer
 
 import (
 	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
 )
 
 // slots decide which file transfers to this node run, and how far ahead they request. Those from near nodes share maxFileTransfers, as
@@ -92,7 +93,7 @@ func (s *slots) arrived(from msg.NodeID, now time.Time) {
 func (s *slots) reserve(c *slot, now time.Time, roundTrip time.Duration) int {
 	recent, sharing, room := 0, 1, maxPiecesAhead
 	for _, at := range s.arrivals[c.from] {
-		if now.Sub(at) < roundTrip && isDistant(roundTrip) {
+		if now.Sub(at) < roundTrip && replica.IsDistant(roundTrip) {
 			recent++
 		}
 	}

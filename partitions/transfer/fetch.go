@@ -1,4 +1,4 @@
-package partitions
+package transfer
 
 import (
 	"errors"
@@ -7,16 +7,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/time/rate"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
 )
 
-// FileTransfer is a file transfer of a partition to this node.
-type FileTransfer struct {
+// Status describes a file transfer of a partition to this node.
+type Status struct {
 	ID   msg.TopicPartition
 	From msg.NodeID
 	// Received of Bytes have come. That includes what was here before the transfer began.
@@ -26,49 +26,36 @@ type FileTransfer struct {
 	Waits bool
 }
 
-// FileTransfers lists the file transfers to this node, ordered by partition.
-func (h *Host) FileTransfers() []FileTransfer {
-	if h.files == nil {
-		return nil
-	}
-	h.files.mu.Lock()
-	defer h.files.mu.Unlock()
-	var out []FileTransfer
-	for _, t := range h.files.fetching {
+// Fetching lists the file transfers to this node, ordered by partition.
+func (f *Node) Fetching() []Status {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var out []Status
+	for _, t := range f.fetching {
 		out = append(out, *t)
 	}
-	slices.SortFunc(out, func(a, b FileTransfer) int { return a.ID.Compare(b.ID) })
+	slices.SortFunc(out, func(a, b Status) int { return a.ID.Compare(b.ID) })
 	return out
 }
 
-// fetchOrder asks a partition's fetcher for the files of a snapshot. It is answered by fetched alone. A newer order
-// replaces the previous one.
-type fetchOrder struct {
-	data     *snapshotData
-	from     msg.NodeID
-	message  *raftpb.Message // with the snapshot
-	to       msg.Target      // gets fetched
-	received *atomic.Int64   // gets the number of bytes that are here
+// Order asks a partition's fetcher for the files of a snapshot. A newer order replaces the previous one, which gets no answer.
+type Order struct {
+	From     msg.NodeID
+	Manifest *wal.Manifest
+	// Received gets the number of bytes that are here.
+	Received *atomic.Int64
+	// Done gets nil when the files are here and sealed, or why they are not. It must not block.
+	Done func(error)
 }
 
-func (*fetchOrder) Bytes() int { return 0 }
+// Bytes implements msg.Message.
+func (*Order) Bytes() int { return 0 }
 
 // Refuse is called when the fetcher can't take the order.
-func (o *fetchOrder) Refuse(err error) { o.done(err) }
+func (o *Order) Refuse(err error) { o.Done(err) }
 
-// done answers the order. A nil error means that it was carried out.
-func (o *fetchOrder) done(err error) {
-	// A partition that has stopped orders the files anew when it runs again.
-	_ = o.to.Post(&fetched{o, err})
-}
-
-// fetched notifies the partition that the files that it ordered are here and sealed, or why they are not.
-type fetched struct {
-	order *fetchOrder
-	err   error
-}
-
-func (*fetched) Bytes() int { return 0 }
+// Interrupted reports whether an order has failed only because one of the two nodes has withdrawn, so that the next may follow at once.
+func Interrupted(err error) bool { return errors.Is(err, errNotOffered) || errors.Is(err, errStopped) }
 
 var (
 	errNotOffered = errors.New("the leader's node offers it no longer")
@@ -80,13 +67,13 @@ var (
 // and accepts only the one that comes next. If anything goes wrong, it requests everything from there on again. It may
 // block on the disk.
 type fetcher struct {
-	*files
+	*Node
 	id        msg.TopicPartition
-	order     *fetchOrder
+	order     *Order
 	in        *wal.Incoming
-	state     *FileTransfer // in files.fetching, guarded by its mutex
-	slot      slot          // in files.slots, guarded by the same mutex
-	running   bool          // it has found that its slot runs
+	state     *Status // in Node.fetching, guarded by its mutex
+	slot      slot    // in Node.slots, guarded by the same mutex
+	running   bool    // it has found that its slot runs
 	window    pieceWindow
 	throttled bool      // a limitPassed is scheduled, because of the node's limit
 	progress  time.Time // when the last piece was taken
@@ -108,31 +95,32 @@ type (
 func (progressDue) Bytes() int { return 0 }
 func (limitPassed) Bytes() int { return 0 }
 
-// fetch starts to carry out an order. It returns false if the partition's previous fetcher has not stopped yet.
-func (f *files) fetch(id msg.TopicPartition, o *fetchOrder) bool {
+// Fetch starts to carry out an order. It returns false if the partition's previous fetcher has not stopped yet.
+func (f *Node) Fetch(id msg.TopicPartition, o *Order) bool {
 	name := fetchName(id)
-	if f.host.o.System.Lookup(name).Post(o) == nil {
+	if f.o.System.Lookup(name).Post(o) == nil {
 		return true
 	}
-	ref, err := f.host.o.System.Spawn(actors.Spec{
+	ref, err := f.o.System.Spawn(actors.Spec{
 		Name:    name,
-		New:     func() actors.Actor { return &fetcher{files: f, id: id} },
+		New:     func() actors.Actor { return &fetcher{Node: f, id: id} },
 		Restart: func(int) (time.Duration, bool) { return 0, false },
 	})
 	return err == nil && ref.Post(o) == nil
 }
 
-func (f *files) stopFetching(id msg.TopicPartition) {
-	f.host.o.System.Stop(f.host.o.System.Lookup(fetchName(id)), nil)
+// StopFetching ends a partition's transfer. The files that are here stay, and serve its next one.
+func (f *Node) StopFetching(id msg.TopicPartition) {
+	f.o.System.Stop(f.o.System.Lookup(fetchName(id)), nil)
 }
 
 func (f *fetcher) Started(c *actors.Context) error {
-	c.After(f.host.ticks(requestTicks), progressDue{})
+	c.After(f.ticks(requestTicks), progressDue{})
 	return nil
 }
 
 func (f *fetcher) Receive(c *actors.Context, m msg.Message) {
-	order, ordered := m.(*fetchOrder)
+	order, ordered := m.(*Order)
 	switch {
 	case f.ended && ordered:
 		order.Refuse(errStopped)
@@ -143,10 +131,10 @@ func (f *fetcher) Receive(c *actors.Context, m msg.Message) {
 
 func (f *fetcher) handle(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
-	case *fetchOrder:
+	case *Order:
 		f.begin(c, m)
-	case *fileMessage:
-		f.acceptPiece(c, m)
+	case *Received:
+		f.handleResponse(c, m)
 	case progressDue:
 		f.checkProgress(c)
 	case slotFree:
@@ -167,19 +155,19 @@ func (f *fetcher) Idle(c *actors.Context) {
 func (f *fetcher) Stopped(*actors.Context) { f.end(errStopped) }
 
 // begin starts an order, with the files that the previous one has left here.
-func (f *fetcher) begin(c *actors.Context, o *fetchOrder) {
+func (f *fetcher) begin(c *actors.Context, o *Order) {
 	if f.in != nil {
 		f.in.Close()
 	}
 	f.order, f.window, f.progress = o, pieceWindow{}, c.Now()
 	var err error
-	if f.in, err = f.host.store.Files().Receive(f.id.String(), o.data.manifest); err != nil {
+	if f.in, err = f.o.Receive(f.id.String(), *o.Manifest); err != nil {
 		f.finish(c, err)
 		return
 	}
-	o.received.Store(f.in.Received())
+	o.Received.Store(f.in.Received())
 	f.mu.Lock()
-	f.state = &FileTransfer{ID: f.id, From: o.from, Received: f.in.Received(), Bytes: o.data.manifest.Bytes(), Since: c.Now(),
+	f.state = &Status{ID: f.id, From: o.From, Received: f.in.Received(), Bytes: o.Manifest.Bytes(), Since: c.Now(),
 		Waits: !f.running}
 	f.fetching[f.id] = f.state
 	f.mu.Unlock()
@@ -188,7 +176,7 @@ func (f *fetcher) begin(c *actors.Context, o *fetchOrder) {
 
 // claimSlot starts this file transfer if there is a slot for it. Otherwise self gets slotFree when there is one.
 func (f *fetcher) claimSlot(self msg.Target) {
-	distant := isDistant(f.host.roundTrip(f.state.From))
+	distant := replica.IsDistant(f.o.RoundTrip(f.state.From))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.slot.from, f.slot.distant, f.slot.wake = f.state.From, distant, self
@@ -198,7 +186,7 @@ func (f *fetcher) claimSlot(self msg.Target) {
 
 // reserveWindow returns how many pieces may be in flight. trimWindow gives back the room that was not used.
 func (f *fetcher) reserveWindow(now time.Time) int {
-	trip := f.host.roundTrip(f.order.from)
+	trip := f.o.RoundTrip(f.order.From)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.slots.reserve(&f.slot, now, trip)
@@ -218,19 +206,19 @@ func (f *fetcher) requestPieces(c *actors.Context) {
 	}
 	defer f.trimWindow()
 	for size, received := f.reserveWindow(c.Now()), f.in.Received(); !f.throttled && f.window.inFlight < size; {
-		file, off, n := f.window.next(&f.order.data.manifest, received, f.pieceSize())
+		file, off, n := f.window.next(f.order.Manifest, received, f.pieceSize())
 		if n == 0 {
 			return
 		}
-		if wait := f.delay(c.Now(), int(n)); wait > 0 {
+		if wait := f.Reserve(c.Now(), int(n)); wait > 0 {
 			f.throttled = true
 			c.After(wait, limitPassed{})
 		}
-		f.send(f.order.from, fileFrame{kind: pieceRequest, id: f.id, index: f.index(), file: file, offset: uint64(off), count: uint32(n)})
+		f.Send(f.order.From, f.id, PieceRequest{Snapshot: f.index(), File: file, Offset: off, Count: uint32(n)})
 	}
 }
 
-func (f *fetcher) index() uint64 { return f.order.data.manifest.Last }
+func (f *fetcher) index() uint64 { return f.order.Manifest.Last }
 
 // pieceSize is smaller where the node's limit is low, so that pieces come several times a second.
 func (f *fetcher) pieceSize() int64 {
@@ -240,30 +228,40 @@ func (f *fetcher) pieceSize() int64 {
 	return min(pieceBytes, max(int64(f.limit.Limit())/8, 4<<10))
 }
 
+// handleResponse ignores what was requested for an earlier order.
+func (f *fetcher) handleResponse(c *actors.Context, m *Received) {
+	if f.order == nil || m.From != f.order.From {
+		return
+	}
+	switch m := m.Message.(type) {
+	case PieceData:
+		if m.Snapshot == f.index() {
+			f.acceptPiece(c, m)
+		}
+	case PieceUnavailable:
+		if m.Snapshot == f.index() {
+			f.finish(c, errNotOffered)
+		}
+	}
+}
+
 // acceptPiece accepts the piece that comes next. Any other one was requested before something went wrong.
-func (f *fetcher) acceptPiece(c *actors.Context, m *fileMessage) {
-	if f.order == nil || m.index != f.index() || m.from != f.order.from {
-		return
-	}
-	if m.kind == pieceUnavailable {
-		f.finish(c, errNotOffered)
-		return
-	}
+func (f *fetcher) acceptPiece(c *actors.Context, m PieceData) {
 	file, off, left, more := f.in.At()
 	if more && m.isAfter(file, off) && !f.window.rewound {
 		f.window.rewind() // pieces arrive in order, so the next one was dropped
 	}
-	if !more || m.file != file || int64(m.offset) != off || int64(m.count) > left || m.count == 0 {
+	if !more || m.File != file || m.Offset != off || int64(len(m.Data)) > left || len(m.Data) == 0 {
 		return
 	}
 	f.window.accepted()
 	f.progress = c.Now()
-	f.host.counters.filesIn.Add(uint64(len(m.bytes)))
-	expected := f.in.Received() + int64(m.count)
-	err := f.in.Write(m.bytes)
+	f.bytesIn.Add(uint64(len(m.Data)))
+	expected := f.in.Received() + int64(len(m.Data))
+	err := f.in.Write(m.Data)
 	if errors.Is(err, wal.ErrRefused) {
-		c.Log().Warn().Err(err).Int32("from", m.from).Msg("what another node sent of a file was rejected")
-		f.send(m.from, fileFrame{kind: pieceRefused, id: f.id, index: m.index, file: m.file})
+		c.Log().Warn().Err(err).Int32("from", f.order.From).Msg("what another node sent of a file was rejected")
+		f.Send(f.order.From, f.id, PieceRefused{Snapshot: m.Snapshot, File: m.File})
 		if f.refusals++; f.refusals < maxRefusals {
 			err = nil
 		}
@@ -273,20 +271,20 @@ func (f *fetcher) acceptPiece(c *actors.Context, m *fileMessage) {
 		return
 	}
 	received := f.in.Received()
-	f.order.received.Store(received)
+	f.order.Received.Store(received)
 	if received != expected { // a file was rejected, or an earlier transfer has left some of the next one
 		f.window.rewind()
 	}
 	f.mu.Lock()
 	f.state.Received = received
-	f.slots.arrived(m.from, f.progress)
+	f.slots.arrived(f.order.From, f.progress)
 	f.mu.Unlock()
 }
 
 // checkProgress requests missing pieces again, and gives up after a while. A file transfer that waits for its turn asks
 // the leader to keep the offer.
 func (f *fetcher) checkProgress(c *actors.Context) {
-	c.After(f.host.ticks(requestTicks), progressDue{})
+	c.After(f.ticks(requestTicks), progressDue{})
 	if f.order == nil {
 		return
 	}
@@ -295,10 +293,10 @@ func (f *fetcher) checkProgress(c *actors.Context) {
 	switch {
 	case !f.running:
 		f.progress = c.Now()
-		f.send(f.order.from, fileFrame{kind: pieceRequest, id: f.id, index: f.index()})
-	case quiet > f.host.ticks(stuckTicks):
+		f.Send(f.order.From, f.id, PieceRequest{Snapshot: f.index()})
+	case quiet > f.ticks(StuckTicks):
 		f.finish(c, errStuck)
-	case quiet >= f.host.ticks(requestTicks):
+	case quiet >= f.ticks(requestTicks):
 		f.window.rewind()
 	}
 }
@@ -306,7 +304,7 @@ func (f *fetcher) checkProgress(c *actors.Context) {
 // finish reports the result, and stops the actor.
 func (f *fetcher) finish(c *actors.Context, err error) {
 	f.end(err)
-	f.host.o.System.Stop(c.Self(), nil)
+	f.o.System.Stop(c.Self(), nil)
 }
 
 func (f *fetcher) end(err error) {
@@ -330,7 +328,7 @@ func (f *fetcher) end(err error) {
 		return
 	}
 	if err != nil {
-		err = fmt.Errorf("fetching the files of partition %s from node %d: %w", f.id, f.order.from, err)
+		err = fmt.Errorf("fetching the files of partition %s from node %d: %w", f.id, f.order.From, err)
 	}
-	f.order.done(err)
+	f.order.Done(err)
 }
