@@ -12,8 +12,10 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/repair"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/upload"
+	"github.com/troupe/troupe/wal"
 )
 
 // replicaActor is the actor around a replica.Core: it moves messages, and owns the log. It lives from an opening of the log to its
@@ -44,15 +46,14 @@ type replicaActor struct {
 	campaignAt time.Time
 	urgent     bool // the partition is in use, or new, and has to wait for its turn to campaign
 	// recovering: an unsafe recovery is being made durable, and the core does not know of it yet.
-	recovering      bool
-	offline         error // set while the log's disk has failed; there is no core then
-	givingUpVote    bool  // it is not durable yet that this replica has given up its vote
-	repairScheduled bool  // a repairDue is scheduled
-	repair          repairState
-	offers          offers
-	incoming        incomingSnapshot
-	forks           []*waitingFork
-	upload          *upload.Job // in progress, or nil
+	recovering bool
+	offline    error // set while the log's disk has failed; there is no core then
+	repair     repair.Core
+	patcher    *wal.Patcher // nil if the log has no files
+	offers     offers
+	incoming   incomingSnapshot
+	forks      []*waitingFork
+	upload     *upload.Job // in progress, or nil
 	// handling is true while a message is handled. Stopped finds it true after a panic; then the core can't be trusted.
 	handling bool
 	idleness idleness
@@ -66,6 +67,9 @@ func (r *replicaActor) Started(c *actors.Context) error {
 	r.handling = true
 	defer r.endOpening()
 	r.takeOver()
+	r.repair = repair.New(repair.Config{
+		Tick: r.host.o.TickInterval, Node: r.host.o.Node, Metadata: r.spec.ID.Topic == msg.MetadataTopicID, Isolated: r.host.files == nil,
+	})
 	r.idleness.after = r.idleAfter(c.Now())
 	if err := r.open(c); r.goOffline(c, err) {
 		return nil
@@ -103,6 +107,7 @@ func (r *replicaActor) open(c *actors.Context) (err error) {
 		traffic: &trafficCounter{id: r.spec.ID, active: &r.host.traffic}, hosted: r.hosted,
 	}
 	r.incoming.openedAt = r.log.LastIndex()
+	r.repair.Opened(c.Now())
 	r.watchDamage(c)
 	r.core, err = r.newCore(c)
 	r.opened = true

@@ -52,9 +52,9 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 	case offersDue:
 		r.checkOffers(c)
 	case repairDue:
-		r.retryRepair(c)
+		r.runRepair(c, r.repair.RoundDue(r.condition(c)))
 	case voteGivenUpDurable:
-		r.reportVoteGivenUp(c)
+		r.runRepair(c, r.repair.VoteGivenUp(r.condition(c)))
 	case damageFound:
 		r.handleDamage(c)
 	case *msg.Assign:
@@ -116,7 +116,7 @@ func (r *replicaActor) dispatchFileMessage(c *actors.Context, from msg.NodeID, m
 	case transfer.LeaveRequest:
 		r.grantLeave(c, from, m)
 	case transfer.LeaveGranted:
-		r.acceptLeave(c, m)
+		r.runRepair(c, r.repair.LeaveGranted(r.condition(c), m.Member))
 	case transfer.VoteGivenUp:
 		r.continueAlone(c, from, m.UpTo)
 	case transfer.EntriesRequest:
@@ -126,6 +126,6 @@ func (r *replicaActor) dispatchFileMessage(c *actors.Context, from msg.NodeID, m
 	case transfer.ReliefRequest:
 		r.grantRelief(c, from, m)
 	case transfer.ReliefGranted:
-		r.acceptRelief(c, from, m)
+		r.runRepair(c, r.repair.ReliefGranted(r.condition(c), m.Member, from, m.Term != 0))
 	}
 }

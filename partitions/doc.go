@@ -52,7 +52,6 @@
 //	snapshot.go    explains the transfer of log files, and which file does what
 //	logs_actor.go  reports the offsets of the logs that are led here, many in one request
 //	scrubber.go    reads all logs in the background to find corruption; verify.go does so for an operator
-//	repair.go      decides whether a corrupt replica votes, and how it is repaired; repair_entries.go fetches single entries
 //
 // # What replication sends
 //
@@ -85,18 +84,10 @@
 //
 // # Corruption
 //
-// A vote depends on the term, the earlier vote, the members, and the index and term of the last entry. It does not depend on the content
-// of entries that are applied. So a replica with corruption only in these continues to vote, acknowledge and lead. It forgets nothing
-// that raft counts on, and never sends or serves what is corrupt. With any other corruption it stops voting, since it could help to elect
-// a leader that lacks committed entries. (One of two voters continues while its core runs, whose memory is intact.)
+// Package repair decides whether a corrupt replica votes, and how it is repaired.
 //
-// Corrupt entries are requested by index and term. By raft's log matching, any replica that has the same term at that index, or at a
-// later one, has the same entries. So it need not lead, and the patch restores exactly what was there (wal/patch.go).
-//
-// Each replica compacts on its own, and files of two replicas together could have a record without its tombstone. So a compacted log is
-// fetched whole, as is one whose end or saved state is lost, or whose entries nobody has (snapshot_repair.go). That replaces entries,
-// so the replica must not acknowledge any from its request until the installation. If it is able to vote, it waits until the leader has a
-// majority without it, and abandons the request when a member campaigns.
+//	repair.go          passes events to that core, and carries out its effects
+//	repair_helper.go   is what a replica does for the corrupt replicas of other nodes
 //
 // # The path of a record
 //

@@ -60,6 +60,7 @@ func (r *replicaActor) reopenLog(c *actors.Context) {
 		r.fail(c, fmt.Errorf("opening the log again: %w", err))
 	}
 	r.incoming.openedAt = r.log.LastIndex()
+	r.repair.Moved()
 	r.watchDamage(c)
 	r.reportLogChange()
 	r.published.Err = errOldLog // publishes a view of the new log

@@ -9,37 +9,6 @@ import (
 	"github.com/troupe/troupe/wal"
 )
 
-// quarantineForgetful quarantines a replica that lacks what it has acknowledged.
-func (r *replicaActor) quarantineForgetful(c *actors.Context, why error) {
-	c.Log().Error().Err(why).Msg("this replica has forgotten what it acknowledged: its disk is an older copy")
-	r.giveUpVote(c)
-}
-
-// voteGivenUpDurable notifies the actor that it is durable that the replica has given up its vote.
-type voteGivenUpDurable struct{}
-
-func (voteGivenUpDurable) Bytes() int { return 0 }
-
-// giveUpVote quarantines the replica, now and after each start. Once that is durable, the other members are notified.
-func (r *replicaActor) giveUpVote(c *actors.Context) {
-	r.givingUpVote = true
-	r.recordOwner(replica.Ready{Owner: &wal.Owner{Replica: r.spec.Self, Forgot: true}})
-	self := c.Self()
-	r.log.Sync(nil, func(err error) {
-		if err == nil { // a sync that fails ends the node
-			_ = self.Post(voteGivenUpDurable{})
-		}
-	})
-	if err := r.reopenCore(c); err != nil {
-		r.fail(c, err)
-	}
-}
-
-func (r *replicaActor) reportVoteGivenUp(c *actors.Context) {
-	r.givingUpVote = false
-	r.requestRepair(c)
-}
-
 // recordOwner has the log record its owner, with the next sync.
 func (r *replicaActor) recordOwner(rd replica.Ready) {
 	if rd.Owner != nil {
@@ -94,7 +63,8 @@ func (r *replicaActor) assign(c *actors.Context, a *msg.Assign) {
 	if r.host.files != nil {
 		r.host.files.StopFetching(r.spec.ID)
 	}
-	r.incoming, r.offers, r.givingUpVote = incomingSnapshot{}, offers{}, false
+	r.incoming, r.offers = incomingSnapshot{}, offers{}
+	r.repair.Replaced()
 	r.spec.Self = a.Self
 	if err := r.open(c); err != nil {
 		r.fail(c, err)

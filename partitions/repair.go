@@ -6,26 +6,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/repair"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
 )
-
-// repairState is what a replica does about corruption in its open log. The package documentation has the rules.
-type repairState struct {
-	patcher *wal.Patcher // nil if the log has no files
-	patching
-	rounds int // of requests, since the log was opened
-	// stopped: the replica has stopped voting. suspendedAt is when, if it could have continued.
-	stopped     bool
-	suspendedAt time.Time
-	// votesUntil is the time before which it does not suspend its vote again.
-	votesUntil time.Time
-}
 
 // repairDue reminds a damaged replica to ask again.
 type repairDue struct{}
@@ -56,13 +44,12 @@ func (h *Host) Corrupt() (all []msg.TopicPartition) {
 
 // watchDamage has the actor notified of damage in a log that was just opened: what was known before, and what readers find.
 func (r *replicaActor) watchDamage(c *actors.Context) {
-	r.repair = repairState{}
 	if l := r.log.Files(); l != nil {
 		self := c.Self()
 		l.OnDamage(func(wal.Damage) {
 			_ = self.Post(damageFound{}) // a stopped actor finds it again
 		})
-		r.repair.patcher = l.Patcher()
+		r.patcher = l.Patcher()
 	}
 	r.assessDamage()
 }
@@ -70,8 +57,8 @@ func (r *replicaActor) watchDamage(c *actors.Context) {
 // assessDamage describes the log's corruption, and updates what the disk and the host know of it.
 func (r *replicaActor) assessDamage() wal.Corruption {
 	found := wal.Corruption{Structural: true}
-	if r.repair.patcher != nil {
-		found = r.repair.patcher.Assess()
+	if r.patcher != nil {
+		found = r.patcher.Assess()
 	}
 	if len(r.log.Damage()) > 0 {
 		r.host.corrupt.Store(r.spec.ID, r.hosted)
@@ -84,8 +71,7 @@ func (r *replicaActor) assessDamage() wal.Corruption {
 
 // toleratesDamage is replica.Config.Tolerates.
 func (r *replicaActor) toleratesDamage(applied uint64) bool {
-	found := r.assessDamage()
-	return !r.repair.stopped && !found.Structural && found.Last <= applied
+	return r.repair.Tolerates(r.assessDamage(), applied)
 }
 
 // handleDamage handles damageFound.
@@ -95,57 +81,85 @@ func (r *replicaActor) handleDamage(c *actors.Context) {
 	r.requestRepair(c)
 }
 
-func (r *replicaActor) retryRepair(c *actors.Context) {
-	r.repairScheduled = false
-	r.repair.rounds++
-	r.repair.nextRound()
-	r.requestRepair(c)
+// condition describes the replica for an event of its repair.
+func (r *replicaActor) condition(c *actors.Context) repair.Replica {
+	found := r.assessDamage() // first, as it forgets corruption that has left the log
+	now := c.Now()
+	return repair.Replica{
+		Now: now, Corrupt: len(r.log.Damage()) > 0, Found: found, Size: r.log.Size(),
+		Votes: r.core.Damage() == nil, Quarantined: r.core.Quarantined(), Elected: r.core.Elected(),
+		OnlyMember: r.core.OnlyMember(), Dispensable: r.core.Dispensable(),
+		Self: r.spec.Self, Applied: r.core.Applied(), GivenUpTo: r.core.GivenUpTo(), Helpers: r.core.Helpers(),
+		Fetching: r.incoming.order != nil, FetchPaused: now.Before(r.incoming.pausedUntil),
+		Patched: r.patcher != nil && r.patcher.Patched(), CanPatch: r.host.patches.Load(),
+	}
 }
 
-// requestRepair takes the next step towards an intact log. If this replica, or an earlier one on this node, has given up its vote, it
-// notifies the other members of that.
+// requestRepair takes the next step towards an intact log.
 func (r *replicaActor) requestRepair(c *actors.Context) {
-	found := r.assessDamage()
-	if r.host.files == nil || r.givingUpVote {
+	r.runRepair(c, r.repair.Check(r.condition(c)))
+}
+
+// runRepair carries out the effects of an event.
+func (r *replicaActor) runRepair(c *actors.Context, effects []repair.Effect) {
+	for _, e := range effects {
+		switch e := e.(type) {
+		case repair.ScheduleRound:
+			c.After(e.After, repairDue{})
+		case repair.StopVoting:
+			r.stopVoting(c)
+		case repair.Rejoin:
+			r.rejoin(c)
+		case repair.GiveUpVote:
+			r.giveUpVote(c, e.Cause)
+		case repair.TransferLeadership:
+			r.core.Transfer(&msg.Transfer{To: e.To, Completion: msg.Completion{Done: func(error) {}}}, c.Now())
+		case repair.ReportFetch:
+			c.Log().Error().Err(r.core.Damage()).
+				Msg("the partition is corrupt here: this replica stops voting and fetches the log from its leader")
+		case repair.RequestEntries:
+			sent := r.host.files.Send(e.From, r.spec.ID, transfer.EntriesRequest{EntryRange: e.Range})
+			r.runRepair(c, r.repair.EntriesRequested(e, sent))
+		case repair.RequestLog:
+			r.notifyHelpers(transfer.RepairRequest{Number: e.Number, Member: r.spec.Self, Term: r.log.HardState().Term})
+		case repair.RequestLeave:
+			r.notifyHelpers(transfer.LeaveRequest{Member: r.spec.Self})
+		case repair.RequestRelief:
+			r.notifyHelpers(transfer.ReliefRequest{Member: r.spec.Self})
+		case repair.DisownFollowers:
+			r.notifyHelpers(transfer.RepairRequest{})
+		case repair.AnnounceVoteGivenUp:
+			r.notifyHelpers(transfer.VoteGivenUp{UpTo: e.UpTo})
+		}
+	}
+}
+
+func (r *replicaActor) notifyHelpers(m transfer.Message) {
+	for _, node := range r.core.Helpers() {
+		if node != r.host.o.Node {
+			r.host.files.Send(node, r.spec.ID, m)
+		}
+	}
+}
+
+// acceptEntries patches the hole that a response is for, if that is still there.
+func (r *replicaActor) acceptEntries(c *actors.Context, from msg.NodeID, m transfer.EntriesData) {
+	holes := r.assessDamage().Holes
+	i := slices.IndexFunc(holes, func(h *wal.Hole) bool { return h.First == m.First && h.Anchor == m.Anchor && h.Term == m.Term })
+	if i < 0 {
 		return
 	}
-	gone := r.core.GivenUpTo()
-	damaged := !r.core.Quarantined() && (r.core.Damage() != nil || len(r.log.Damage()) > 0)
-	if (gone != 0 || damaged) && !r.repairScheduled {
-		r.repairScheduled = true
-		c.After(r.host.ticks(repairTicks), repairDue{})
-	}
-	if gone != 0 {
-		r.notifyHelpers(transfer.VoteGivenUp{UpTo: gone})
-	}
-	if damaged && !r.core.OnlyMember() {
-		r.repairLog(c, found.Holes)
-	}
-}
-
-// repairLog requests the corrupt entries, or else the whole log.
-func (r *replicaActor) repairLog(c *actors.Context, holes []*wal.Hole) {
-	if r.core.Damage() == nil && r.core.Dispensable() && !r.toleratesDamage(r.core.Applied()) {
-		r.stopVoting(c)
-	}
-	votes, patching := r.core.Damage() == nil, r.requestEntries(c, holes)
-	switch {
-	case patching && votes:
-	case patching:
-		r.notifyHelpers(transfer.RepairRequest{}) // as disownFollower does
-	case !votes && r.repair.patcher != nil && r.repair.patcher.Patched():
-		r.rejoin(c)
-	case !votes:
-		r.requestLog(c)
-		if r.incoming.cramped && r.host.patches.Load() {
-			r.notifyHelpers(transfer.ReliefRequest{Member: r.spec.Self})
-		}
-	case !r.core.Dispensable():
-		r.askToLeave()
-	case r.host.patches.Load():
-		r.notifyHelpers(transfer.ReliefRequest{Member: r.spec.Self})
-	default:
-		r.suspendVote(c)
+	if len(m.Data) == 0 {
+		r.runRepair(c, r.repair.PatchFailed(r.condition(c)))
+	} else if err := r.patcher.Patch(holes[i], m.Data); err != nil {
+		c.Log().Warn().Err(err).Int32("from", from).Msg("corrupt entries could not be replaced; it is tried again")
+		r.runRepair(c, r.repair.PatchFailed(r.condition(c)))
+	} else {
+		c.Log().Info().Uint64("index", m.First).Int("bytes", len(m.Data)).Int32("from", from).
+			Msg("corrupt entries were replaced with those of another replica")
+		notBefore := c.Now().Add(r.host.files.Reserve(c.Now(), len(m.Data)))
+		r.host.scrubSoon(scrubRange{r.spec.ID, holes[i].Offset, holes[i].FileEnd}) // damage hides what follows it in its file
+		r.runRepair(c, r.repair.Patched(r.condition(c), notBefore))
 	}
 }
 
@@ -167,21 +181,17 @@ func (r *replicaActor) ready(now time.Time) (rd replica.Ready, err error) {
 
 // stopForRepair takes a replica whose core has failed out of its group if its log is damaged, and reports whether it did.
 func (r *replicaActor) stopForRepair(c *actors.Context) bool {
-	r.assessDamage()
-	if r.host.files == nil || r.core.Damage() != nil || len(r.log.Damage()) == 0 || r.core.OnlyMember() {
-		return false
-	}
-	r.stopVoting(c)
-	r.requestRepair(c)
-	return true
+	effects := r.repair.Failed(r.condition(c))
+	r.runRepair(c, effects)
+	return len(effects) > 0
 }
 
 // stopVoting replaces the core with one that neither votes nor acknowledges.
 func (r *replicaActor) stopVoting(c *actors.Context) {
-	r.repair.stopped = true
 	if err := r.reopenCore(c); err != nil {
 		r.fail(c, fmt.Errorf("opening the corrupt log %s: %w", r.spec.ID, err))
 	}
+	r.runRepair(c, r.repair.VoteStopped(r.condition(c)))
 }
 
 // reopenCore replaces a core that can't continue with its log.
@@ -199,55 +209,6 @@ func (r *replicaActor) reopenCore(c *actors.Context) error {
 	return nil
 }
 
-// grantRelief responds if the group can do without a corrupt member.
-func (r *replicaActor) grantRelief(c *actors.Context, from msg.NodeID, m transfer.ReliefRequest) {
-	response := transfer.ReliefGranted{Member: m.Member}
-	if r.core.Leads() {
-		response.Term = r.log.HardState().Term
-	}
-	if r.core.CanRelieve(m.Member, c.Now()) {
-		r.host.files.Send(from, r.spec.ID, response)
-	}
-}
-
-// acceptRelief handles that response. A leader makes way for the intact member, which can then send it the log.
-func (r *replicaActor) acceptRelief(c *actors.Context, from msg.NodeID, m transfer.ReliefGranted) {
-	r.assessDamage()
-	switch {
-	case m.Member != r.spec.Self || r.core.Quarantined() || len(r.log.Damage()) == 0:
-	case r.core.Elected():
-		r.core.Transfer(&msg.Transfer{To: from, Completion: msg.Completion{Done: func(error) {}}}, c.Now())
-	case m.Term == 0: // only a leader knows whether the others have a majority
-	case r.core.Damage() == nil:
-		r.suspendVote(c)
-	case r.incoming.cramped && r.incoming.order == nil:
-		c.Log().Warn().Msg("there is no space for a second copy of the corrupt log: a new replica takes the place of this one")
-		r.giveUpVote(c)
-		r.core.HeardLeader(c.Now())
-	}
-}
-
-// suspendVote has a replica that is able to vote fetch the whole log.
-func (r *replicaActor) suspendVote(c *actors.Context) {
-	if c.Now().Before(r.repair.votesUntil) {
-		return
-	}
-	r.repair.suspendedAt = c.Now()
-	r.stopVoting(c)
-	r.requestLog(c)
-}
-
-// resumeVote ends a suspension when another member campaigns, as it may need this vote. The first election is the one that the
-// suspension of a leader causes.
-func (r *replicaActor) resumeVote(c *actors.Context, m *raftpb.Message) {
-	since := r.repair.suspendedAt
-	if m.GetType() != raftpb.MsgPreVote || since.IsZero() || r.core.Quarantined() || c.Now().Sub(since) < r.host.ticks(msg.ElectionTicks) {
-		return
-	}
-	r.rejoin(c)
-	r.repair.votesUntil = c.Now().Add(r.host.ticks(pauseTicks))
-}
-
 // rejoin recovers the replica from its log, as a restart would. It may acknowledge entries from now on, so it must not install a
 // snapshot that it has requested before.
 func (r *replicaActor) rejoin(c *actors.Context) {
@@ -258,4 +219,33 @@ func (r *replicaActor) rejoin(c *actors.Context) {
 		r.fail(c, err)
 	}
 	r.expectElection(c, r.core.Opened())
+}
+
+// voteGivenUpDurable notifies the actor that it is durable that the replica has given up its vote.
+type voteGivenUpDurable struct{}
+
+func (voteGivenUpDurable) Bytes() int { return 0 }
+
+// giveUpVote quarantines the replica, now and after each start. Once that is durable, the other members are notified.
+func (r *replicaActor) giveUpVote(c *actors.Context, why repair.Cause) {
+	switch why {
+	case repair.Leaving:
+		c.Log().Error().Str("file", r.log.Damage()[0].File).
+			Msg("the partition is corrupt here: this replica gives up its vote, and leaves the partition to the other one")
+	case repair.Cramped:
+		c.Log().Warn().Msg("there is no space for a second copy of the corrupt log: a new replica takes the place of this one")
+	}
+	r.recordOwner(replica.Ready{Owner: &wal.Owner{Replica: r.spec.Self, Forgot: true}})
+	self := c.Self()
+	r.log.Sync(nil, func(err error) {
+		if err == nil { // a sync that fails ends the node
+			_ = self.Post(voteGivenUpDurable{})
+		}
+	})
+	if err := r.reopenCore(c); err != nil {
+		r.fail(c, err)
+	}
+	if why == repair.Cramped { // a leader has granted it, and can replace the replica
+		r.core.HeardLeader(c.Now())
+	}
 }

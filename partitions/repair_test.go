@@ -150,12 +150,21 @@ func TestWholeLogIsFetchedOnceTheGroupCanSpareTheVote(t *testing.T) {
 }
 
 func TestSuspendedVoteReturnsWhenTheMajorityNeedsIt(t *testing.T) {
+	t.Run("on the same disk", func(t *testing.T) { testSuspendedVoteReturns(t, false) })
+	t.Run("after the log has moved", func(t *testing.T) { testSuspendedVoteReturns(t, true) })
+}
+
+func testSuspendedVoteReturns(t *testing.T, moves bool) {
 	withPatches(t, 3, func(t *testing.T, c *cluster) {
 		sick, leader := c.follower(), c.leader()
 		c.dropFrames(transfer.EntriesData{}, transfer.PieceData{})
 		c.corrupt(sick, 1)
 		c.scrub(sick)
 		c.eventually("the whole log to be fetched", func() bool { return len(c.nodes[sick].host.FileTransfers()) > 0 })
+		if moves {
+			c.nodes[sick].host.ReopenLog(clusterPartition)
+			synctest.Wait()
+		}
 		c.down(leader)
 		c.broken(leader)
 		c.fill(30, 5)

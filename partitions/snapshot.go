@@ -17,7 +17,7 @@ import (
 //	snapshot_take.go      the files replace the log, and the partition is opened from them; only now raft gets the
 //	                      snapshot, whose last entry it has: so it acknowledges that entry, and the leader continues
 //	                      with the following ones
-//	snapshot_repair.go    a damaged replica that can't be patched asks for all that by itself
+//	package repair        a damaged replica that can't be patched asks for all that by itself
 //
 // What is lost on the way is requested again. If requests stay unanswered, the file transfer runs into a time limit,
 // and raft begins anew. The files that were fetched until then stay, and serve the next snapshot.
@@ -27,10 +27,8 @@ const (
 	// pauseTicks is how long a member takes no other snapshot after one has failed, as its disk is full or the pieces
 	// are invalid.
 	pauseTicks = 100
-	// checkOffersTicks is how often a leader checks its offers, repairTicks how often a damaged replica asks for the
-	// log.
+	// checkOffersTicks is how often a leader checks its offers.
 	checkOffersTicks = 20
-	repairTicks      = 10
 )
 
 // ticks returns the duration of n ticks.
@@ -39,7 +37,7 @@ func (h *Host) ticks(n int) time.Duration { return time.Duration(n) * h.o.TickIn
 // snapshotData is the data of a raft snapshot. The snapshot's index is that of the last entry in the manifest.
 //
 //	0  1  version 1
-//	1  8  the number of the request that it answers (snapshot_repair.go), 0 if raft wanted it
+//	1  8  the number of the request that it answers (partitions/repair/whole.go), 0 if raft wanted it
 //	9     the manifest, as wal.Manifest encodes it
 type snapshotData struct {
 	request  uint64

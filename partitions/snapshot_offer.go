@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/repair"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/transfer"
 	"github.com/troupe/troupe/wal"
@@ -22,8 +23,8 @@ type offers struct {
 	data   *snapshotData
 	// sent are the snapshots that members were sent and have not taken yet, by raft id.
 	sent map[uint64]sentSnapshot
-	// repairs are the requests of damaged members, by raft id.
-	repairs  map[uint64]memberRepair
+	// repairs are the requests of damaged members.
+	repairs  repair.Requests
 	watching bool // an offersDue is scheduled
 }
 
@@ -105,15 +106,11 @@ func (r *replicaActor) checkOffers(c *actors.Context) {
 		case quiet:
 			r.core.SnapshotFailed(id)
 			fallthrough
-		case !r.core.AwaitsSnapshot(id) && r.offers.repairs[id].number == 0:
+		case !r.core.AwaitsSnapshot(id) && !r.offers.repairs.Has(id):
 			delete(r.offers.sent, id)
 		}
 	}
-	for id, asked := range r.offers.repairs {
-		if now.Sub(asked.last) > r.host.ticks(transfer.StuckTicks) {
-			delete(r.offers.repairs, id)
-		}
-	}
+	r.offers.repairs.Expire(now.Add(-r.host.ticks(transfer.StuckTicks)))
 	// Raft waits for a member that was sent a snapshot, even when the offer is closed. Only a reported failure ends
 	// that.
 	r.offers.watching = r.host.files.CloseIdleOffers(r.spec.ID, now) || len(r.offers.sent) > 0

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/repair"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/partitions/transfer"
@@ -405,7 +406,10 @@ func TestNeedsSnapshot(t *testing.T) {
 		"damaged, an old leader's":       {core: damaged, repair: 7, asked: 7, term: 3},
 		"damaged, and has not asked yet": {core: damaged, term: 4},
 	} {
-		r := &replicaActor{core: c.core, log: &faultyLog{Log: log}, incoming: incomingSnapshot{repair: c.repair}}
+		r := &replicaActor{core: c.core, log: &faultyLog{Log: log}}
+		if c.repair != 0 {
+			r.repair.Check(repair.Replica{Now: time.Unix(0, int64(c.repair))}) // the time numbers the request
+		}
 		m := &raftpb.Message{Term: new(c.term), Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Term: new(c.term)}}}
 		if got := r.needsSnapshot(m, &snapshotData{request: c.asked, manifest: wal.Manifest{Last: 9}}); got != c.want {
 			t.Errorf("%s: %v", name, got)

@@ -19,10 +19,6 @@ import (
 type incomingSnapshot struct {
 	order       *fetchOrder // in progress; nil if there is none
 	pausedUntil time.Time   // no snapshot is taken before that
-	// repair is the number with which a damaged replica asks for the log, or 0 if the replica is intact.
-	repair uint64
-	// cramped: the log that it was offered fits on the disk only in place of its own.
-	cramped bool
 	// cleaned: the files of earlier file transfers are deleted. Until then, openedAt is the last entry that the log was
 	// opened with.
 	cleaned  bool
@@ -47,14 +43,17 @@ func (*fetched) Bytes() int { return 0 }
 // step passes a message to raft. If it is a snapshot with entries that the replica lacks, the files have to be fetched
 // first.
 func (r *replicaActor) step(c *actors.Context, m *Step) {
-	r.resumeVote(c, m.Message)
+	if m.Message.GetType() == raftpb.MsgPreVote {
+		r.runRepair(c, r.repair.MemberCampaigns(c.Now()))
+	}
 	r.replaceCandidate(c, m.Message)
 	if m.Message.GetType() == raftpb.MsgSnap && r.host.files != nil && r.takeSnapshot(c, m) {
 		return
 	}
 	err := r.core.Step(m.Message, m.From, c.Now())
 	if errors.Is(err, replica.ErrForgotAcknowledged) {
-		r.quarantineForgetful(c, err)
+		c.Log().Error().Err(err).Msg("this replica has forgotten what it acknowledged: its disk is an older copy")
+		r.runRepair(c, r.repair.Forgot())
 		// The replica is now quarantined. It has to know that there is a leader, which may quiesce after this message.
 		_ = r.core.Step(m.Message, m.From, c.Now())
 	} else if err != nil {
@@ -97,14 +96,13 @@ func (r *replicaActor) takeSnapshot(c *actors.Context, m *Step) bool {
 	return true
 }
 
-// needsSnapshot reports whether the replica is to be rebuilt from a snapshot. A damaged one accepts only the answer to
-// its own request: with an older snapshot it could forget what it has acknowledged.
+// needsSnapshot reports whether the replica is to be rebuilt from a snapshot.
 func (r *replicaActor) needsSnapshot(m *raftpb.Message, data *snapshotData) bool {
 	if m.GetTerm() < r.log.HardState().Term {
 		return false
 	}
 	if r.core.Damage() != nil {
-		return r.incoming.repair != 0 && data.request == r.incoming.repair
+		return r.repair.Accepts(data.request)
 	}
 	return r.core.NeedsSnapshot(data.manifest.Last, m.GetSnapshot().GetMetadata().GetTerm())
 }
@@ -123,9 +121,8 @@ func (r *replicaActor) finishFetch(c *actors.Context, m *fetched) {
 		}
 		r.host.files.Send(m.order.from, r.spec.ID, transfer.FetchAbandoned{Snapshot: m.order.data.manifest.Last, Member: r.spec.Self})
 		var short *wal.NoSpaceError
-		if errors.As(m.err, &short) && t.repair != 0 && short.Missing <= r.log.Size() && r.spec.ID.Topic != msg.MetadataTopicID {
-			t.cramped = true
-			r.requestRepair(c)
+		if errors.As(m.err, &short) {
+			r.runRepair(c, r.repair.NoSpace(r.condition(c), short.Missing))
 		}
 		return
 	}
@@ -149,7 +146,7 @@ func (r *replicaActor) install(c *actors.Context, o *fetchOrder) {
 	if err != nil {
 		r.fail(c, fmt.Errorf("installing the log's files up to entry %d: %w", index, err))
 	}
-	r.incoming.repair, r.incoming.cramped, r.incoming.cleaned = 0, false, true
+	r.incoming.cleaned = true
 	r.publish(c.Now())
 	r.fetchedBytes.Store(0)
 	c.Log().Info().Uint64("index", index).Int32("from", o.from).Msg("the log's files were fetched and are in place")

@@ -18,7 +18,7 @@ var cores = []string{
 	"coordinator/metadata/configs/*.go",
 	"coordinator/controller/*.go", "!coordinator/controller/actor.go", "coordinator/planner/*.go",
 	"coordinator/group/*.go", "coordinator/txn/*.go", "coordinator/statelog/core.go",
-	"partitions/replica/*.go",
+	"partitions/repair/*.go", "partitions/replica/*.go",
 	// The actors of a node share a Census, and readers look at a lease that the core renews.
 	"!partitions/replica/census.go", "!partitions/replica/lease.go",
 	// Promises are released while a core is stuck or closed.
