@@ -7,12 +7,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 func (s shell) group() *cobra.Command {
@@ -103,71 +102,29 @@ type groupMember struct {
 	Host     string   `json:"host"`
 	Topics   []string `json:"topics,omitempty"`
 	// Thread is set in a streams group.
-	Thread *streamsgroup.Thread `json:"thread,omitempty"`
+	Thread *anygroup.Thread `json:"thread,omitempty"`
 	// owned holds the assigned partitions by topic.
 	owned map[string][]int32
 }
 
-// membership describes a group of any type: classic, consumer (KIP-848), streams (KIP-1071) or share (KIP-932).
+// membership describes a group of any type.
 func membership(ctx context.Context, cl *kgo.Client, name string) (*groupView, error) {
-	admin := kadm.NewClient(cl)
-	classic, err := admin.DescribeGroups(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("describing group %s: %w", name, err)
-	}
-	if g := classic[name]; g.Err == nil && g.State != "Dead" {
-		return classicView(g), nil
-	} else if isFailover(g.Err) { // the next request would say that a classic group does not exist
-		return nil, fmt.Errorf("describing group %s: %w", name, g.Err)
-	}
-	consumers, err := admin.DescribeConsumerGroups(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("describing group %s: %w", name, err)
-	}
-	g := consumers[name]
+	g := anygroup.Find(ctx, cl, name)
 	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return streamsMembership(ctx, cl, name)
-	}
-	if g.Err != nil {
+		return nil, noGroup(name)
+	} else if g.Err != nil {
 		return nil, fmt.Errorf("describing group %s: %w", name, g.Err)
 	}
-	return consumerView(g), nil
+	return newGroupView(g), nil
 }
 
-func classicView(g kadm.DescribedGroup) *groupView {
-	v := &groupView{Group: g.Group, Type: "classic", State: g.State, Protocol: g.Protocol, Coordinator: g.Coordinator.NodeID,
-		Members: []groupMember{}, Partitions: []groupPartition{}}
+func newGroupView(g *anygroup.Group) *groupView {
+	v := &groupView{Group: g.Name, Type: g.Type, State: g.State, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID,
+		MissingTopics: g.Missing, Members: []groupMember{}, Partitions: []groupPartition{}}
 	for _, m := range g.Members {
-		member := groupMember{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, owned: map[string][]int32{}}
-		if m.InstanceID != nil {
-			member.Instance = *m.InstanceID
-		}
-		if s, ok := m.Join.AsConsumer(); ok {
-			member.Topics = s.Topics
-		}
-		if a, ok := m.Assigned.AsConsumer(); ok {
-			for _, t := range a.Topics {
-				member.owned[t.Topic] = t.Partitions
-			}
-		}
-		v.Members = append(v.Members, member)
-	}
-	return v
-}
-
-func consumerView(g kadm.DescribedConsumerGroup) *groupView {
-	v := &groupView{Group: g.Group, Type: "consumer", State: g.State, Protocol: g.AssignorName, Coordinator: g.Coordinator.NodeID,
-		Members: []groupMember{}, Partitions: []groupPartition{}}
-	for _, m := range g.Members {
-		member := groupMember{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Topics: m.SubscribedTopics,
-			owned: map[string][]int32{}}
-		if m.InstanceID != nil {
-			member.Instance = *m.InstanceID
-		}
-		for topic, partitions := range m.Assignment {
-			for p := range partitions {
-				member.owned[topic] = append(member.owned[topic], p)
-			}
+		member := groupMember{ID: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Topics: m.Topics, Thread: m.Thread}
+		if g.Type != anygroup.Share { // whose partitions have no owner
+			member.owned = m.Partitions()
 		}
 		v.Members = append(v.Members, member)
 	}

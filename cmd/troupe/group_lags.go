@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/overview"
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // addLags sets the lag of each group to what group describe shows, with a number of requests that does not depend on that of the groups.
@@ -35,7 +35,7 @@ func addLags(ctx context.Context, cl *kgo.Client, admin *kadm.Client, groups []l
 		offsets, ok := committed[g.Group]
 		return !ok || offsets.Err != nil
 	})
-	views, errMembers := memberships(ctx, cl, admin, readable)
+	views, errMembers := memberships(ctx, cl, readable)
 	for name, v := range views {
 		v.addPartitions(committed[name].Fetched)
 	}
@@ -62,7 +62,7 @@ func (v *groupView) lagIn(logs map[string]overview.TopicLogs, committed kadm.Off
 }
 
 // memberships is membership for many groups. It leaves out those that could not be described.
-func memberships(ctx context.Context, cl *kgo.Client, admin *kadm.Client, groups []listedGroup) (map[string]*groupView, error) {
+func memberships(ctx context.Context, cl *kgo.Client, groups []listedGroup) (map[string]*groupView, error) {
 	views := map[string]*groupView{}
 	active := map[string][]string{} // by type
 	for _, g := range groups {
@@ -72,33 +72,17 @@ func memberships(ctx context.Context, cl *kgo.Client, admin *kadm.Client, groups
 			active[g.Type] = append(active[g.Type], g.Group)
 		}
 	}
-	var errClassic, errConsumer, errStreams error
-	if names := active["classic"]; len(names) > 0 {
-		var described kadm.DescribedGroups
-		described, errClassic = admin.DescribeGroups(ctx, names...)
-		for name, g := range described {
+	var err error
+	for _, kind := range []string{anygroup.Classic, anygroup.Consumer, anygroup.Streams} {
+		for name, g := range anygroup.Describe(ctx, cl, active[kind], kind) {
 			if g.Err == nil {
-				views[name] = classicView(g)
+				views[name] = newGroupView(g)
+			} else if g.RequestFailed || isFailover(g.Err) {
+				err = cmp.Or(err, g.Err)
 			}
 		}
 	}
-	if names := active["consumer"]; len(names) > 0 {
-		var described kadm.DescribedConsumerGroups
-		described, errConsumer = admin.DescribeConsumerGroups(ctx, names...)
-		for name, g := range described {
-			if g.Err == nil {
-				views[name] = consumerView(g)
-			}
-		}
-	}
-	for name, g := range streamsgroup.Describe(ctx, cl, active[streamsgroup.Type]...) {
-		if g.Err == nil {
-			views[name] = streamsView(g)
-		} else if isFailover(g.Err) {
-			errStreams = g.Err
-		}
-	}
-	return views, cmp.Or(errClassic, errConsumer, errStreams)
+	return views, err
 }
 
 // listTopicLogs returns the logs of the topics of all views, as far as they exist and the user may describe them.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/overview"
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // listedGroup is a line of group list.
@@ -40,7 +40,7 @@ func (s shell) groupList() *cobra.Command {
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if !c.Flags().Changed("type") { // the flag's default is that of a release without share and streams groups
-			types = append(types, overview.ShareType, streamsgroup.Type)
+			types = append(types, overview.ShareType, anygroup.Streams)
 		}
 		cl, err := r.connect(c.Context())
 		if err != nil {
@@ -88,7 +88,7 @@ func listGroups(ctx context.Context, admin *kadm.Client, types, states []string)
 	requests.Wait()
 	all := []listedGroup{}
 	for i, kind := range types {
-		ownProtocol := strings.EqualFold(kind, overview.ShareType) || strings.EqualFold(kind, streamsgroup.Type)
+		ownProtocol := strings.EqualFold(kind, overview.ShareType) || strings.EqualFold(kind, anygroup.Streams)
 		for _, g := range listed[i] {
 			if !ownProtocol || strings.EqualFold(g.ProtocolType, kind) { // old brokers ignore the filter
 				all = append(all, listedGroup{g.Group, g.State, kind, g.ProtocolType, g.Coordinator, -1})

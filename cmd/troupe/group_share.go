@@ -2,34 +2,16 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
-
-// shareMembership is the last resort of membership.
-func shareMembership(ctx context.Context, admin *kadm.Client, name string) (*groupView, error) {
-	g, err := overview.DescribeShareGroup(ctx, admin, name)
-	if errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, noGroup(name)
-	} else if err != nil {
-		return nil, fmt.Errorf("describing group %s: %w", name, err)
-	}
-	v := &groupView{Group: name, Type: overview.ShareType, State: g.GroupState, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID,
-		Members: []groupMember{}, Partitions: []groupPartition{}}
-	for _, m := range g.Members {
-		v.Members = append(v.Members, groupMember{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Topics: m.SubscribedTopicNames})
-	}
-	return v, nil
-}
 
 // addShares adds the partitions that a share group has read, with their start offsets in the place of committed ones. If only some
 // leaders fail to respond, it returns both the group and an error.

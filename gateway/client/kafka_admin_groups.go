@@ -2,13 +2,11 @@ package client
 
 import (
 	"context"
-	"errors"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 func (a *kafkaAdmin) Groups(ctx context.Context) ([]string, error) {
@@ -29,24 +27,17 @@ func (a *kafkaAdmin) Group(ctx context.Context, name string) (GroupInfo, error) 
 }
 
 func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (GroupInfo, error) {
-	described, err := a.cl.DescribeGroups(ctx, name)
-	if err != nil {
-		return GroupInfo{}, err
+	g := anygroup.Find(ctx, a.franz, name)
+	if g.Err != nil {
+		return GroupInfo{}, g.Err
 	}
-	g := described[name]
 	info := GroupInfo{Name: name, State: g.State, Committed: map[TopicPartition]int64{}}
-	switch {
-	case g.State == "Dead" || g.Err != nil:
-		// It is not a group of the classic protocol. It may be one of KIP-848's.
-		if info, err = a.describeConsumerGroup(ctx, name); errors.Is(err, kerr.GroupIDNotFound) {
-			return a.describeShareGroup(ctx, name)
-		} else if err != nil {
-			return GroupInfo{}, err
-		}
-	default:
-		for _, m := range g.Members {
-			info.Members = append(info.Members, classicMemberInfo(m))
-		}
+	for _, m := range g.Members {
+		info.Members = append(info.Members, MemberInfo{ID: m.ID, ClientID: m.Client, Host: m.Host,
+			Assigned: flattenPartitions(m.Partitions())})
+	}
+	if g.Type == anygroup.Share { // it has no committed offsets
+		return info, nil
 	}
 	offsets, err := a.cl.FetchOffsets(ctx, name)
 	if err != nil {
@@ -58,72 +49,6 @@ func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (GroupInfo,
 		}
 	})
 	sort.Slice(info.Members, func(i, j int) bool { return info.Members[i].ID < info.Members[j].ID })
-	return info, nil
-}
-
-func classicMemberInfo(m kadm.DescribedGroupMember) MemberInfo {
-	info := MemberInfo{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost}
-	if assigned, ok := m.Assigned.AsConsumer(); ok {
-		topics := map[string][]int32{}
-		for _, t := range assigned.Topics {
-			topics[t.Topic] = t.Partitions
-		}
-		info.Assigned = flattenPartitions(topics)
-	}
-	return info
-}
-
-// describeConsumerGroup also describes a streams group.
-func (a *kafkaAdmin) describeConsumerGroup(ctx context.Context, name string) (GroupInfo, error) {
-	described, err := a.cl.DescribeConsumerGroups(ctx, name)
-	if err != nil {
-		return GroupInfo{}, err
-	}
-	g, ok := described[name]
-	if !ok {
-		return GroupInfo{}, kerr.GroupIDNotFound
-	}
-	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		g = streamsgroup.Describe(ctx, a.franz, name)[name].DescribedConsumerGroup
-	}
-	if g.Err != nil {
-		return GroupInfo{}, g.Err
-	}
-	info := GroupInfo{Name: name, State: g.State, Committed: map[TopicPartition]int64{}}
-	for _, m := range g.Members {
-		topics := map[string][]int32{}
-		for topic, partitions := range m.Assignment {
-			for p := range partitions {
-				topics[topic] = append(topics[topic], p)
-			}
-		}
-		info.Members = append(info.Members, MemberInfo{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost,
-			Assigned: flattenPartitions(topics)})
-	}
-	return info, nil
-}
-
-// describeShareGroup describes a share group, which has no committed offsets.
-func (a *kafkaAdmin) describeShareGroup(ctx context.Context, name string) (GroupInfo, error) {
-	described, err := a.cl.DescribeShareGroups(ctx, name)
-	if errors.Is(err, kerr.TopicAuthorizationFailed) || ctx.Err() != nil && err != nil {
-		return GroupInfo{}, err
-	}
-	g, found := described[name]
-	if !found || errors.Is(g.Err, kerr.UnsupportedVersion) { // the cluster has no share groups
-		return GroupInfo{}, kerr.GroupIDNotFound
-	} else if g.Err != nil {
-		return GroupInfo{}, g.Err
-	}
-	info := GroupInfo{Name: name, State: g.GroupState, Committed: map[TopicPartition]int64{}}
-	for _, m := range g.Members {
-		topics := map[string][]int32{}
-		for _, t := range m.Assignment.Sorted() {
-			topics[t.Topic] = t.Partitions
-		}
-		info.Members = append(info.Members, MemberInfo{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost,
-			Assigned: flattenPartitions(topics)})
-	}
 	return info, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 const (
@@ -114,12 +115,7 @@ func (b *kafkaBackend) lacksShareGroups(ctx context.Context) bool {
 func (b *kafkaBackend) isConsumerGroup(ctx context.Context, group string) bool {
 	ctx, cancel := b.cfg.withTimeout(ctx)
 	defer cancel()
-	classic, err := b.adminClient.cl.DescribeGroups(ctx, group)
-	if g, found := classic[group]; err == nil && found && g.Err == nil && g.State != "Dead" {
-		return true
-	}
-	_, err = b.adminClient.describeConsumerGroup(ctx, group)
-	return err == nil
+	return anygroup.Find(ctx, b.adminClient.franz, group, anygroup.Classic, anygroup.Consumer, anygroup.Streams).Err == nil
 }
 
 func (b *kafkaBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/kafka"
@@ -171,9 +171,9 @@ func (c *counterTest) awaitCounts(ctx context.Context, what string) {
 }
 
 func (c *counterTest) isSettled(ctx context.Context, members int) bool {
-	g, standbys := streamsgroup.Describe(ctx, c.cl, "counter")["counter"], 0
-	for _, thread := range g.Threads {
-		standbys += len(thread.Standby)
+	g, standbys := anygroup.Find(ctx, c.cl, "counter", anygroup.Streams), 0
+	for _, m := range g.Members {
+		standbys += len(m.Thread.Standby)
 	}
 	return g.State == "Stable" && len(g.Members) == members && standbys == 6
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 // group is a consumer group of either protocol.
@@ -24,25 +26,15 @@ type member struct {
 }
 
 func (c *call) findGroup(ctx context.Context, name string) (group, error) {
-	modern, err := c.admin.DescribeConsumerGroups(ctx, name)
-	if d, ok := modern[name]; err == nil && ok && d.Err == nil {
-		g := group{state: d.State, assignor: d.AssignorName, coordinator: d.Coordinator}
-		for _, m := range d.Members {
-			g.members = append(g.members, member{m.MemberID, m.ClientHost, m.ClientID, m.Assignment})
-		}
-		return g, nil
-	}
-	classic, err := c.admin.DescribeGroups(ctx, name)
-	d := classic[name]
-	if errors.Is(d.Err, kerr.GroupIDNotFound) || d.State == "Dead" {
+	d := anygroup.Find(ctx, c.client, name, anygroup.Classic, anygroup.Consumer)
+	if errors.Is(d.Err, kerr.GroupIDNotFound) {
 		return group{}, brokerError(kerr.GroupIDNotFound, fmt.Sprintf("Group %s not found.", name))
 	}
-	g := group{state: d.State, assignor: d.Protocol, coordinator: d.Coordinator}
+	g := group{state: d.State, assignor: d.Assignor, coordinator: d.Coordinator}
 	for _, m := range d.Members {
-		one := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{m}}
-		g.members = append(g.members, member{m.MemberID, m.ClientHost, m.ClientID, one.AssignedPartitions()})
+		g.members = append(g.members, member{m.ID, m.Host, m.Client, m.Assigned.IntoSet()})
 	}
-	return g, cmp.Or(err, d.Err)
+	return g, d.Err
 }
 
 func (c *call) describeGroup(ctx context.Context, name string) error {

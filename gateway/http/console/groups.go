@@ -2,18 +2,16 @@ package console
 
 import (
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/explain"
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 var groupRoutes = []route{
@@ -97,7 +95,7 @@ type Member struct {
 	Host     string  `json:"host"`
 	Assigned []Share `json:"assigned"`
 	// Thread is set in a streams group.
-	Thread *streamsgroup.Thread `json:"thread,omitempty"`
+	Thread *anygroup.Thread `json:"thread,omitempty"`
 }
 
 // Share are partitions of a topic.
@@ -107,11 +105,7 @@ type Share struct {
 }
 
 func showGroup(q *request) (any, error) {
-	admin, err := q.admin()
-	if err != nil {
-		return nil, err
-	}
-	g, err := describeGroup(q, admin, q.PathValue("group"))
+	g, err := describeGroup(q, q.PathValue("group"))
 	if err != nil {
 		return nil, err
 	}
@@ -124,90 +118,31 @@ func showGroup(q *request) (any, error) {
 }
 
 // describeGroup finds a group of any type.
-func describeGroup(q *request, admin *kadm.Client, name string) (*Group, error) {
-	classic, err := admin.DescribeGroups(q.Context(), name)
-	if err != nil {
-		return nil, err
-	}
-	g := classic[name]
-	if g.Err == nil && g.State != "Dead" {
-		return classicGroup(&g), nil
-	}
-	if g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return nil, adminErr("describing group "+name, g.Err, "")
-	}
-	consumers, err := admin.DescribeConsumerGroups(q.Context(), name)
-	if err != nil {
-		return nil, err
-	}
-	c := consumers[name]
-	if errors.Is(c.Err, kerr.GroupIDNotFound) {
-		return describeStreamsGroup(q, admin, name)
-	}
-	if errors.Is(c.Err, kerr.TopicAuthorizationFailed) {
-		rest := consumerGroup(&c)
-		rest.MembersHidden = true
-		return rest, nil
-	}
-	if c.Err != nil {
-		return nil, adminErr("describing group "+name, c.Err, "")
-	}
-	return consumerGroup(&c), nil
-}
-
-// describeStreamsGroup continues describeGroup for a group that is neither a classic nor a consumer group.
-func describeStreamsGroup(q *request, admin *kadm.Client, name string) (*Group, error) {
+func describeGroup(q *request, name string) (*Group, error) {
 	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
-	g := streamsgroup.Describe(q.Context(), cl, name)[name]
-	v := consumerGroup(&g.DescribedConsumerGroup)
-	v.Type, v.MissingTopics, v.MembersHidden = streamsgroup.Type, g.Missing, errors.Is(g.Err, kerr.TopicAuthorizationFailed)
-	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return describeShareGroup(q, admin, name)
-	} else if g.Err != nil && !v.MembersHidden {
+	g := anygroup.Find(q.Context(), cl, name)
+	switch {
+	case g.Err == nil, errors.Is(g.Err, kerr.TopicAuthorizationFailed):
+	case errors.Is(g.Err, kerr.GroupIDNotFound):
+		return nil, fail(http.StatusNotFound, "There is no group %s. Without members, a group is forgotten when its offsets expire.", name)
+	case g.RequestFailed:
+		return nil, g.Err
+	default:
 		return nil, adminErr("describing group "+name, g.Err, "")
 	}
-	for i := range v.Members {
-		v.Members[i].Thread = &g.Threads[i]
+	v := &Group{Name: name, Type: g.Type, State: g.State, Assignor: g.Assignor, Coordinator: g.Coordinator.NodeID, Members: []Member{},
+		MissingTopics: g.Missing, MembersHidden: g.Err != nil}
+	for _, m := range g.Members {
+		one := Member{ID: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Assigned: []Share{}, Thread: m.Thread}
+		for _, t := range m.Assigned {
+			one.Assigned = append(one.Assigned, Share(t))
+		}
+		v.Members = append(v.Members, one)
 	}
 	return v, nil
-}
-
-func classicGroup(g *kadm.DescribedGroup) *Group {
-	v := &Group{Name: g.Group, Type: "classic", State: g.State, Assignor: g.Protocol, Coordinator: g.Coordinator.NodeID,
-		Members: []Member{}}
-	for _, m := range g.Members {
-		one := Member{ID: m.MemberID, Instance: text(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Assigned: []Share{}}
-		if a, ok := m.Assigned.AsConsumer(); ok {
-			for _, t := range a.Topics {
-				one.Assigned = append(one.Assigned, Share{t.Topic, slices.Sorted(slices.Values(t.Partitions))})
-			}
-		}
-		v.Members = append(v.Members, one)
-	}
-	return v
-}
-
-func consumerGroup(g *kadm.DescribedConsumerGroup) *Group {
-	v := &Group{Name: g.Group, Type: "consumer", State: g.State, Assignor: g.AssignorName, Coordinator: g.Coordinator.NodeID,
-		Members: []Member{}}
-	for _, m := range g.Members {
-		one := Member{ID: m.MemberID, Instance: text(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Assigned: []Share{}}
-		for _, topic := range slices.Sorted(maps.Keys(m.Assignment)) {
-			one.Assigned = append(one.Assigned, Share{topic, slices.Sorted(maps.Keys(m.Assignment[topic]))})
-		}
-		v.Members = append(v.Members, one)
-	}
-	return v
-}
-
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // GroupStory is the response to GET groups/{group}/why.

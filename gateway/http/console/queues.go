@@ -2,46 +2,16 @@ package console
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
-
-// describeShareGroup is the last resort of describeGroup.
-func describeShareGroup(q *request, admin *kadm.Client, name string) (*Group, error) {
-	g, err := overview.DescribeShareGroup(q.Context(), admin, name)
-	switch {
-	case errors.Is(err, kerr.GroupIDNotFound):
-		return nil, fail(http.StatusNotFound, "There is no group %s. Without members, a group is forgotten when its offsets expire.", name)
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return &Group{Name: name, Type: overview.ShareType, Coordinator: -1, Members: []Member{}, MembersHidden: true}, nil
-	case err != nil:
-		return nil, adminErr("describing group "+name, err, "")
-	}
-	return shareGroup(&g), nil
-}
-
-func shareGroup(g *kadm.DescribedShareGroup) *Group {
-	v := &Group{Name: g.GroupID, Type: overview.ShareType, State: g.GroupState, Assignor: g.Assignor, Coordinator: g.Coordinator.NodeID,
-		Members: []Member{}}
-	for _, m := range g.Members {
-		one := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: []Share{}}
-		for _, topic := range slices.Sorted(maps.Keys(m.Assignment)) {
-			one.Assigned = append(one.Assigned, Share{topic, slices.Sorted(maps.Keys(m.Assignment[topic]))})
-		}
-		v.Members = append(v.Members, one)
-	}
-	return v
-}
 
 // shareOffsetsOf returns the offsets of those groups that are share groups.
 func shareOffsetsOf(ctx context.Context, admin *kadm.Client, listed []msg.ListedGroup) kadm.DescribedShareGroupsOffsets {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/gateway/ops/overview"
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // TopicGroups is the response to GET topics/{topic}/groups.
@@ -109,43 +109,23 @@ func (g *TopicGroup) measure(logs overview.TopicLogs, committed map[int32]kadm.O
 
 // readersOf returns how many members of each group have partitions of a topic, or -1 if the group can't be described.
 func readersOf(ctx context.Context, cl *kgo.Client, topic string, listed []msg.ListedGroup) map[string]int {
-	admin := kadm.NewClient(cl)
 	all, names := map[string]int{}, map[string][]string{}
 	for _, g := range listed {
 		if g.Members != 0 {
 			all[g.ID], names[g.Type] = -1, append(names[g.Type], g.ID)
 		}
 	}
-	count := func(g *Group, err error) {
-		if err != nil {
-			return
-		}
-		all[g.Name] = 0
-		for _, m := range g.Members {
-			if slices.ContainsFunc(m.Assigned, func(s Share) bool { return s.Topic == topic && len(s.Partitions) > 0 }) {
-				all[g.Name]++
+	for kind, names := range names {
+		for name, g := range anygroup.Describe(ctx, cl, names, kind) {
+			if g.Err != nil {
+				continue
 			}
-		}
-	}
-	if len(names["classic"]) > 0 {
-		described, _ := admin.DescribeGroups(ctx, names["classic"]...)
-		for _, g := range described {
-			count(classicGroup(&g), g.Err)
-		}
-	}
-	if len(names["consumer"]) > 0 {
-		described, _ := admin.DescribeConsumerGroups(ctx, names["consumer"]...)
-		for _, g := range described {
-			count(consumerGroup(&g), g.Err)
-		}
-	}
-	for _, g := range streamsgroup.Describe(ctx, cl, names[streamsgroup.Type]...) {
-		count(consumerGroup(&g.DescribedConsumerGroup), g.Err)
-	}
-	if len(names[overview.ShareType]) > 0 {
-		described, _ := admin.DescribeShareGroups(ctx, names[overview.ShareType]...)
-		for _, g := range described {
-			count(shareGroup(&g), g.Err)
+			all[name] = 0
+			for _, m := range g.Members {
+				if len(m.Partitions()[topic]) > 0 {
+					all[name]++
+				}
+			}
 		}
 	}
 	return all

@@ -8,14 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
-	"github.com/troupe/troupe/gateway/ops/overview"
-	"github.com/troupe/troupe/gateway/ops/streamsgroup"
 )
 
 // addConsumers names the groups that were not moved with the producers. Nothing tells their members: they keep reading and committing.
@@ -56,7 +55,6 @@ type readers struct {
 }
 
 func (r *readers) find(ctx context.Context, client *kgo.Client) error {
-	admin := kadm.NewClient(client)
 	r.groups = map[string]linkapi.Consumer{}
 	listed, failed := kafkaclient.AllGroups(ctx, client)
 	active := map[string][]string{}
@@ -65,48 +63,25 @@ func (r *readers) find(ctx context.Context, client *kgo.Client) error {
 			active[g.ProtocolType] = append(active[g.ProtocolType], name)
 		}
 	}
-	names := active["consumer"]
-	if len(names) > 0 {
-		classic, err := admin.DescribeGroups(ctx, names...)
-		failed = errors.Join(failed, err)
-		for name, g := range classic {
-			for _, m := range g.Members {
-				if assigned, ok := m.Assigned.AsConsumer(); ok {
-					for _, t := range assigned.Topics {
-						r.add(name, m.ClientID, m.ClientHost, t.Topic)
-					}
-				}
-			}
-		}
-		names = slices.DeleteFunc(names, func(name string) bool { return classic[name].Err == nil && classic[name].State != "Dead" })
+	described := anygroup.Describe(ctx, client, active["consumer"], anygroup.Classic, anygroup.Consumer)
+	for _, kind := range []string{anygroup.Streams, anygroup.Share} {
+		maps.Copy(described, anygroup.Describe(ctx, client, active[kind], kind))
 	}
-	if len(names) > 0 { // they have the protocol of Kafka 4.0
-		described, err := admin.DescribeConsumerGroups(ctx, names...)
-		failed = errors.Join(failed, err)
-		for name, g := range described {
-			for _, m := range g.Members {
-				r.add(name, m.ClientID, m.ClientHost, m.Assignment.Topics()...)
-			}
+	var withoutMembers []string
+	for _, name := range slices.Sorted(maps.Keys(described)) {
+		g := described[name]
+		if g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound) && !errors.Is(failed, g.Err) {
+			failed = errors.Join(failed, g.Err)
 		}
-	}
-	for name, g := range streamsgroup.Describe(ctx, client, active[streamsgroup.Type]...) {
-		failed = errors.Join(failed, g.Err)
 		for _, m := range g.Members {
-			r.add(name, m.ClientID, m.ClientHost, m.Assignment.Topics()...)
+			r.add(name, m.Client, m.Host, m.Assigned.Topics()...)
+		}
+		if g.Type == anygroup.Share && g.State == "Stable" && len(g.Members) == 0 {
+			withoutMembers = append(withoutMembers, name)
 		}
 	}
-	if names := active[overview.ShareType]; len(names) > 0 {
-		described, err := admin.DescribeShareGroups(ctx, names...)
-		failed = errors.Join(failed, err)
-		for name, g := range described {
-			for _, m := range g.Members {
-				r.add(name, m.ClientID, m.ClientHost, m.Assignment.Topics()...)
-			}
-		}
-		names = slices.DeleteFunc(names, func(name string) bool {
-			return described[name].GroupState != "Stable" || len(described[name].Members) > 0
-		})
-		failed = errors.Join(failed, r.findWorkers(ctx, client, names))
+	if len(withoutMembers) > 0 {
+		failed = errors.Join(failed, r.findWorkers(ctx, client, withoutMembers))
 	}
 	return failed
 }

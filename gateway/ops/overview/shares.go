@@ -10,42 +10,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 // ShareType is the type and the protocol type of share groups in Kafka's ListGroups.
-const ShareType = "share"
+const ShareType = anygroup.Share
 
 // ErrNoShareAPI is the cause of errors for requests about share groups that a cluster does not have.
 var ErrNoShareAPI = errors.New("share groups need Kafka 4.1, or Troupe with all nodes upgraded")
 
 // ExplainAge replaces the error of a request if a node does not have its API.
 func ExplainAge(ctx context.Context, admin *kadm.Client, key kmsg.Key, err error) error {
-	if _, responded := errors.AsType[*kerr.Error](err); err == nil || responded {
-		return err
-	}
-	nodes, _ := admin.ApiVersions(ctx) // without them, the first error stands
-	for _, n := range nodes.Sorted() {
-		if _, known := n.KeyMaxVersion(int16(key)); n.Err == nil && !known {
-			return fmt.Errorf("node %d lacks %s: %w", n.NodeID, key.Name(), ErrNoShareAPI)
-		}
+	if node, lacks := anygroup.NodeWithout(ctx, admin, key, err); lacks {
+		return fmt.Errorf("node %d lacks %s: %w", node, key.Name(), ErrNoShareAPI)
 	}
 	return err
 }
 
-// DescribeShareGroup describes a share group. The error is GROUP_ID_NOT_FOUND if there is none, also in a cluster without share groups,
-// and TOPIC_AUTHORIZATION_FAILED if there is one whose members the client may not see.
-func DescribeShareGroup(ctx context.Context, admin *kadm.Client, group string) (kadm.DescribedShareGroup, error) {
-	described, err := admin.DescribeShareGroups(ctx, group)
-	err = cmp.Or(ExplainAge(ctx, admin, kmsg.ShareGroupDescribe, err), described[group].Err)
-	if errors.Is(err, ErrNoShareAPI) || errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.InvalidGroupID) {
-		err = kerr.GroupIDNotFound
-	}
-	return described[group], err
-}
-
 // IsShareGroup reports whether a share group exists.
 func IsShareGroup(ctx context.Context, admin *kadm.Client, group string) (bool, error) {
-	switch _, err := DescribeShareGroup(ctx, admin, group); {
+	switch err := anygroup.FindShare(ctx, admin, group).Err; {
 	case err == nil, errors.Is(err, kerr.TopicAuthorizationFailed):
 		return true, nil
 	case errors.Is(err, kerr.GroupIDNotFound):

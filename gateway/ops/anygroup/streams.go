@@ -1,9 +1,8 @@
-package streamsgroup
+package anygroup
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -13,19 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Type is the type and the protocol type of streams groups in Kafka's ListGroups.
-const Type = "streams"
-
-// Group is a streams group, as a consumer group whose members have the input partitions of their active tasks. Its Err is
-// GROUP_ID_NOT_FOUND if there is none, also in a cluster without streams groups.
-type Group struct {
-	kadm.DescribedConsumerGroup
-	// Threads has an element for each of Members.
-	Threads []Thread
-	// Missing are the topics of the topology that don't exist, sorted.
-	Missing []string
-}
-
 // Thread is a member of a streams group. Tasks are named as in Kafka Streams, SUBTOPOLOGY_PARTITION.
 type Thread struct {
 	Process  string   `json:"process"`
@@ -34,17 +20,14 @@ type Thread struct {
 	Standby  []string `json:"standby_tasks"`
 }
 
-// Describe returns an entry for each name. It sends two requests for each coordinator, and does not follow one that moves.
-func Describe(ctx context.Context, cl *kgo.Client, names ...string) map[string]*Group {
+// describeStreams does what kadm can't. It sends two requests for each coordinator, and does not follow one that moves.
+func describeStreams(ctx context.Context, cl *kgo.Client, names []string) map[string]*Group {
 	all, byNode := map[string]*Group{}, map[int32][]string{}
-	if len(names) == 0 {
-		return all
-	}
 	coordinators := kadm.NewClient(cl).FindGroupCoordinators(ctx, names...)
 	for _, name := range names {
 		g := &Group{}
 		at, found := coordinators[name]
-		g.Group, g.Coordinator.NodeID, g.Err = name, at.NodeID, cmp.Or(at.Err, error(kerr.CoordinatorNotAvailable))
+		g.Coordinator.NodeID, g.Err = at.NodeID, cmp.Or(at.Err, error(kerr.CoordinatorNotAvailable))
 		all[name] = g
 		if found && at.Err == nil {
 			byNode[at.NodeID] = append(byNode[at.NodeID], name)
@@ -138,10 +121,7 @@ func partitionCounts(ctx context.Context, node *kgo.Broker, topics []string) (ma
 }
 
 func (g *Group) fill(d *kmsg.StreamsGroupDescribeResponseGroup, sizes map[string]int) {
-	g.Err, g.State, g.AssignorName = kerr.ErrorForCode(d.ErrorCode), d.State, *cmp.Or(d.AssignorName, new(""))
-	if errors.Is(g.Err, kerr.UnsupportedVersion) || errors.Is(g.Err, kerr.InvalidGroupID) {
-		g.Err = kerr.GroupIDNotFound
-	}
+	g.Err, g.State, g.Assignor = unsupportedAsNotFound(kerr.ErrorForCode(d.ErrorCode)), d.State, orEmpty(d.AssignorName)
 	if g.Err != nil || d.Topology == nil {
 		return
 	}
@@ -151,21 +131,22 @@ func (g *Group) fill(d *kmsg.StreamsGroupDescribeResponseGroup, sizes map[string
 		inputs[s.SubtopologyID] = inputsOf(&s)
 	}
 	for _, m := range d.Members {
-		member := kadm.ConsumerGroupMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost}
+		var assigned kadm.TopicsSet
 		for _, tasks := range m.Assignment.ActiveTasks {
 			for _, topic := range inputs[tasks.SubtopologyID] {
 				for _, p := range tasks.Partitions {
 					if int(p) < sizes[topic] {
-						member.Assignment.Add(topic, p)
+						assigned.Add(topic, p)
 					}
 				}
 			}
 		}
-		thread := Thread{Process: m.ProcessID, Active: taskNames(m.Assignment.ActiveTasks), Standby: taskNames(m.Assignment.StandbyTasks)}
+		thread := &Thread{Process: m.ProcessID, Active: taskNames(m.Assignment.ActiveTasks), Standby: taskNames(m.Assignment.StandbyTasks)}
 		if e := m.UserEndpoint; e != nil {
 			thread.Endpoint = fmt.Sprint(e.Host, ":", e.Port)
 		}
-		g.Members, g.Threads = append(g.Members, member), append(g.Threads, thread)
+		g.Members = append(g.Members, Member{ID: m.MemberID, Instance: orEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
+			Assigned: assigned.Sorted(), Thread: thread})
 	}
 }
 
