@@ -128,7 +128,6 @@ type Host struct {
 	fortifies  atomic.Bool
 	handovers  handovers
 	occupancy  occupancy
-	totals     viewTotals
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
 	keyLoaders keyLoaders

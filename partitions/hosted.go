@@ -99,7 +99,7 @@ var _ msg.Partition = (*hosted)(nil)
 func (h *hosted) View() msg.View { return h.view.Load() }
 
 func (h *hosted) setView(v *view) {
-	h.host.totals.replace(h.view.Swap(v), v)
+	h.view.Store(v)
 	if f := h.host.o.Published; f != nil {
 		f(v.id)
 	}

@@ -3,7 +3,6 @@ package partitions
 import (
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -60,29 +59,6 @@ func (h *Host) InUse() []msg.TopicPartition {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.SortedFunc(maps.Keys(o.inUse), msg.TopicPartition.Compare)
-}
-
-// Load returns how many partitions this node leads, and the total size of all its logs' files.
-func (h *Host) Load() (led int, bytes int64) { return int(h.totals.led.Load()), h.totals.bytes.Load() }
-
-// viewTotals are sums over the latest views of a host's partitions.
-type viewTotals struct{ led, bytes atomic.Int64 }
-
-// replace counts a partition's view in place of its last one, which is nil at first.
-func (t *viewTotals) replace(old, v *view) {
-	var before msg.Role
-	grown := v.state.Size
-	if old != nil {
-		before, grown = old.state.Role, grown-old.state.Size
-	}
-	if grown != 0 {
-		t.bytes.Add(grown)
-	}
-	if led, leads := before == msg.Leader, v.state.Role == msg.Leader; leads && !led {
-		t.led.Add(1)
-	} else if led && !leads {
-		t.led.Add(-1)
-	}
 }
 
 // Idle returns the number of idle partitions, all of which this node leads, and the total size of their logs' files.

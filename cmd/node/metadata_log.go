@@ -81,7 +81,7 @@ func (n *Node) startActors(context.Context) error {
 		Partition: func(node msg.NodeID, id msg.TopicPartition) msg.Target {
 			return n.actors.system.At(node, msg.PartitionName(id))
 		},
-		Leadership: n.actors.host.Leadership, Load: n.load, Refused: n.setWaitReason,
+		Leadership: n.actors.host.Leadership, Refused: n.setWaitReason,
 		Renewed: func(at time.Time) { n.member.leaseRenewed.Store(&at) }, Confirmed: n.authority.Confirm, Stuck: n.authority.SetStuck,
 	}))
 	if err != nil {
@@ -123,12 +123,6 @@ func (n *Node) assertionFailed(actor string, failure error) {
 		n.log.Error().Err(failure).Msg("this node gets no more changes of users and ACLs; the node exits: start it again")
 		n.endProcess(fmt.Errorf("the replica of the metadata log has halted: %w", failure))
 	}
-}
-
-// load returns the size of this node's logs and the number of partitions that it leads.
-func (n *Node) load() (l controller.Load) {
-	l.Led, l.DiskBytes = n.actors.host.Load()
-	return l
 }
 
 // foundersOf returns the first voters of the metadata log.

@@ -92,7 +92,6 @@ func (cluster *simulatedCluster) startNode(id msg.NodeID) {
 		Peers:      func(to msg.NodeID) msg.Target { return link{p, cluster.nodes[to]} },
 		Partition:  func(node msg.NodeID, _ msg.TopicPartition) msg.Target { return transferCounter{cluster, node} },
 		Leadership: func(msg.TopicPartition) (msg.Leadership, bool) { return msg.Leadership{Leader: msg.NoNode}, true },
-		Load:       func() Load { return Load{DiskBytes: int64(id), Led: 1} },
 		Refused:    func(err error) { p.refused = append(p.refused, err) },
 		Renewed:    func(at time.Time) { p.renewed = at },
 		Confirmed:  func(at time.Time) { p.confirmed = at },
@@ -372,7 +371,7 @@ func TestNodesJoinAndStayAlive(t *testing.T) {
 	if len(cluster.group) != 3 || cluster.group[0].Learner || cluster.group[1].Learner || cluster.group[2].Learner {
 		t.Errorf("the log's group is %+v, want three voters", cluster.group)
 	}
-	if b := cluster.heartbeats[2]; b.DiskBytes != 2 || b.Led != 1 || b.Applied != cluster.nodes[2].image().Offset() || b.Stopping {
+	if b := cluster.heartbeats[2]; b.Applied != cluster.nodes[2].image().Offset() || b.Stopping {
 		t.Errorf("node 2 says in its heartbeats %+v", b)
 	}
 	if batches := len(cluster.committed); batches > 10 {

@@ -89,10 +89,6 @@ func (a *actor) sendHeartbeat(c *actors.Context) {
 	self, sent := a.self, c.Now()
 	var q *msg.Heartbeat
 	q = a.newHeartbeat(func(err error) { _ = self.Post(heartbeatResult{err, sent, q.Slot().Applied}) })
-	if a.Load != nil {
-		load := a.Load()
-		q.DiskBytes, q.Led = load.DiskBytes, load.Led
-	}
 	// If this heartbeat is lost, the next one renews the lease.
 	_ = leader.Post(q)
 }

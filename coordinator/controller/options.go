@@ -20,14 +20,6 @@ type Founding struct {
 	Users func() []msg.ScramCredential
 }
 
-// Load is a node's load, as reported in its heartbeats. Only controllers of release 0.3.0 and earlier use it.
-type Load struct {
-	// DiskBytes is the size of the node's logs.
-	DiskBytes int64
-	// Led is the number of partitions that the node leads.
-	Led int
-}
-
 // Revisit makes the controller report a topic to the node once more, as moved, because the node could not act on the
 // first report.
 type Revisit msg.TopicID
@@ -63,8 +55,6 @@ type Options struct {
 	// Leadership returns the last known leader of a partition (see msg.Directory). It is nil if leadership isn't
 	// tracked.
 	Leadership func(tp msg.TopicPartition) (msg.Leadership, bool)
-	// Load returns this node's load for its heartbeats. If it is nil, none is reported.
-	Load func() Load
 	// Refused, if set, is called in the controller's actor with the reason why the cluster refuses this node. The node
 	// keeps trying, since an operator may remove the cause.
 	Refused func(err error)
