@@ -155,6 +155,8 @@ type Assign struct {
 	// Self is the raft id of this node's replica, or 0 for the metadata log, whose replicas know their ids. If the
 	// running replica has another id, that replica was given up: it deletes its log and starts again with this id.
 	Self uint64
+	// Gone holds the raft ids of replicas that are known to be lost. They leave the ISR at once, and the group when they are replaced.
+	Gone []uint64
 }
 
 // Bytes is zero: an assignment is small.

@@ -56,6 +56,14 @@ type ReleasePartitions struct {
 	Released int `json:"-"`
 }
 
+// SetReplicationFactor asks the controller to give each partition of a topic this number of replicas, on nodes of its own choice. It is
+// answered before any replica is added or removed.
+type SetReplicationFactor struct {
+	Completion
+	Topic  string `json:"Topic"`
+	Factor int16  `json:"Factor"`
+}
+
 // DescribeBalance asks the controller what the balancer waits for. It changes nothing.
 type DescribeBalance struct {
 	Completion

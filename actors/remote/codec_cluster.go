@@ -13,6 +13,7 @@ func clusterRequests() []codec {
 		newEmptyCodec[msg.ChangeNode]("ChangeNode", 1, toController),
 		newCodec("BalanceCluster", 1, toController, balanceAnswerOf, setBalanceAnswer),
 		newEmptyCodec[msg.PartitionRecovered]("PartitionRecovered", 1, toController),
+		newEmptyCodec[msg.RestartPartition]("RestartPartition", 1, toController),
 		newEmptyCodec[msg.ReplicaLost]("ReplicaLost", 1, toController),
 		newEmptyCodec[msg.ReportStore]("ReportStore", 1, toController),
 		newEmptyCodec[msg.RecoverUnsafe]("RecoverUnsafe", 1, toPartition),

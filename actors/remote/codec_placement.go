@@ -15,6 +15,7 @@ func placementRequests() []codec {
 				q.Released = released
 				return nil
 			}),
+		newEmptyCodec[msg.SetReplicationFactor]("SetReplicationFactor", 1, toController),
 		newCodec("DescribeBalance", 1, toController, func(q *msg.DescribeBalance) msg.Balance { return q.Balance },
 			func(q *msg.DescribeBalance, balance msg.Balance) error {
 				q.Balance = balance

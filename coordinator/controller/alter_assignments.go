@@ -47,7 +47,7 @@ func (r *round) reassign(q *msg.Reassignment, allowFactorChange bool) error {
 		return err
 	}
 	changes := r.moveRecords(t.ID, q.Partition, p, q.Replicas)
-	if t.AutoFactor && len(q.Replicas) != len(p.Members()) {
+	if (t.AutoFactor || t.WantedFactor > 0) && len(q.Replicas) != len(p.Members()) {
 		changes = append(changes, metadata.TopicFactorFixed{ID: t.ID})
 	}
 	return r.write(changes, false)

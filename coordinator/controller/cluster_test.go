@@ -22,6 +22,9 @@ import (
 // simulatedCluster is a cluster of controllers over one simulated log. Each node has a replica, which may lag, one of
 // them leads, and links between controllers may be cut.
 type simulatedCluster struct {
+	// movesNeedNodes keeps moves to disconnected nodes from finishing.
+	movesNeedNodes bool
+
 	t        *testing.T
 	rnd      *rand.Rand
 	steps    *actors.Deterministic
@@ -308,7 +311,8 @@ func (cluster *simulatedCluster) finishMoves() {
 			for _, r := range p.Members() {
 				q.RaftIDs = append(q.RaftIDs, r.RaftID)
 			}
-			if p.Moving() {
+			away := func(r metadata.Replica) bool { return cluster.movesNeedNodes && cluster.nodes[r.Node].disconnected }
+			if p.Moving() && !slices.ContainsFunc(p.Members(), away) {
 				_ = cluster.nodes[cluster.leader].ref.Post(q)
 			}
 		}

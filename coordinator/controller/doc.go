@@ -44,6 +44,10 @@
 // node. Then CreateTopics creates the topic with these logs (prepared_topics.go), in one batch. So there is a whole fork
 // or none.
 //
+// The path of a lost partition (metadata.Image.Lost): an operator's RestartPartition gives it new founders and a higher epoch (restart.go).
+// Nodes delete what they have of the old group (cmd/node/replicas), and group coordinators rewind their offsets
+// (coordinator/group/restarted.go).
+//
 // Reading order: core.go (events in, effects out), round.go, then one file per request, such as create_topics.go. Rules
 // that several requests share are in names.go, overrides.go, assignment.go and placement.go. The controller's own work
 // is in leases.go (which nodes are alive), quorum.go (voters of the metadata log), moves.go, manual.go, lost.go and

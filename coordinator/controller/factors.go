@@ -2,7 +2,11 @@ package controller
 
 import (
 	"cmp"
+	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
@@ -28,7 +32,50 @@ func (r *round) factors() map[string]int {
 // wantedReplicas is the number of replicas that a topic's partitions grow to, or 0 if they don't grow.
 func wantedReplicas(t *metadata.Topic, factors map[string]int) int {
 	if !t.AutoFactor {
-		return 0
+		return int(t.WantedFactor)
 	}
 	return cmp.Or(factors[t.Name], autoFactor)
+}
+
+// setReplicationFactor decides SetReplicationFactor. It only records the factor. Plans carry it out, a few partitions at a time.
+func (r *round) setReplicationFactor(q *msg.SetReplicationFactor) {
+	t, exists := r.image().Topic(q.Topic)
+	nodes := r.stayingNodes()
+	switch err := r.image().CheckRecoveryLevel("changing a replication factor"); {
+	case err != nil:
+		r.refuse(q, err)
+	case !exists || t.ID == msg.MetadataTopicID:
+		r.refuse(q, unknownTopic(q.Topic))
+	case q.Factor < 1 || int(q.Factor) > nodes:
+		r.refuse(q, msg.Errorf(kerr.InvalidReplicationFactor,
+			"invalid replication factor for topic %s: got %d, want from 1 to %d, the number of nodes", t.Name, q.Factor, nodes))
+	case q.Factor != t.WantedFactor:
+		r.grant(q, metadata.TopicFactorSet{ID: t.ID, Factor: q.Factor})
+	}
+}
+
+func (r *round) stayingNodes() (count int) {
+	for _, n := range r.image().Nodes() {
+		if n.Stays() {
+			count++
+		}
+	}
+	return count
+}
+
+// keepFactor records the replication factor of a topic whose partition is about to be left with too few nodes, so that it grows
+// again when nodes join. A topic whose partitions differ in their factors has none to record.
+func (r *round) keepFactor(id msg.TopicID) {
+	t, _ := r.image().TopicByID(id)
+	factor := len(t.Partitions[0].Members())
+	differs := func(p metadata.Partition) bool { return len(p.Members()) != factor }
+	if r.image().Level() >= metadata.RecoveryLevel && !t.AutoFactor && t.WantedFactor == 0 && !slices.ContainsFunc(t.Partitions, differs) {
+		r.must(metadata.TopicFactorSet{ID: id, Factor: int16(factor)})
+	}
+}
+
+// factorChanged reports whether a topic has got another replication factor since a plan saw it.
+func (c *core) factorChanged(planned *metadata.Topic) bool {
+	t, exists := c.image.TopicByID(planned.ID)
+	return !exists || t.WantedFactor != planned.WantedFactor
 }

@@ -68,6 +68,7 @@ func (r *round) quorumRecovered(q *msg.PartitionRecovered) {
 		case slices.Contains(q.Banned, m.RaftID):
 			quorum[i] = metadata.Quorum{Node: m.Node, Directory: m.Directory, RaftID: next}
 			next++
+			r.abandon(m.Node)
 		}
 	}
 	if next == r.image().NextRaftID() {
@@ -75,6 +76,13 @@ func (r *round) quorumRecovered(q *msg.PartitionRecovered) {
 	}
 	r.noteRollback(q.Partition)
 	r.grant(q, metadata.RaftIDsIssued{Next: next}, metadata.QuorumChanged{Quorum: quorum})
+}
+
+// abandon records that a forced recovery has continued without a node.
+func (r *round) abandon(node msg.NodeID) {
+	if _, registered := r.image().Node(node); registered && r.image().Level() >= metadata.RecoveryLevel {
+		r.must(metadata.NodeAbandoned{Node: node})
+	}
 }
 
 // quorumMemberLost decides ReplicaLost for the metadata log. The node's replica returns as a learner.

@@ -158,7 +158,7 @@ func (r *round) changeNode(q *msg.ChangeNode) {
 }
 
 // checkLeaving refuses a decommission that could never finish because fewer nodes would remain than a partition has
-// replicas.
+// replicas. A partition may be left with fewer if it does without the node already.
 func (r *round) checkLeaving(leaving *metadata.Node) error {
 	stay := 0
 	for _, n := range r.image().Nodes() {
@@ -171,7 +171,7 @@ func (r *round) checkLeaving(leaving *metadata.Node) error {
 	}
 	for _, t := range r.image().Topics() {
 		for n, p := range t.Partitions {
-			if m := p.Members(); len(m) > stay && slices.ContainsFunc(m, func(r metadata.Replica) bool { return r.Node == leaving.ID }) {
+			if m := p.Members(); len(m) > stay && r.needsNode(&p, leaving) {
 				return msg.Errorf(kerr.InvalidReplicationFactor,
 					"decommissioning node %d: partition %d of topic %q has %d replicas and %d nodes would be left to hold them; add a "+
 						"node, or move the partition to fewer first", leaving.ID, n, t.Name, len(m), stay)
@@ -179,4 +179,15 @@ func (r *round) checkLeaving(leaving *metadata.Node) error {
 		}
 	}
 	return nil
+}
+
+// needsNode reports whether a partition's replica on a node has to be replaced before the node can leave. If the node is down, that is
+// not so after a recovery without it, nor if all other replicas are lost, too.
+func (r *round) needsNode(p *metadata.Partition, n *metadata.Node) bool {
+	here := func(at metadata.Replica) bool { return at.Node == n.ID }
+	if !slices.ContainsFunc(p.Members(), here) {
+		return false
+	}
+	survives := func(at metadata.Replica) bool { return !here(at) && !r.image().Gone(p, at) }
+	return !n.Fenced || !n.Abandoned && slices.ContainsFunc(p.Replicas, here) && slices.ContainsFunc(p.Replicas, survives)
 }

@@ -143,8 +143,11 @@ func (c *core) startMoves(r *round, j *job) {
 	for _, move := range j.plan.Moves {
 		t, _ := j.image.Topic(move.Topic)
 		p, ok := r.partition(msg.TopicPartition{Topic: t.ID, Partition: move.Partition})
-		if !ok || !p.Equal(t.Partitions[move.Partition]) {
+		if !ok || !p.Equal(t.Partitions[move.Partition]) || c.factorChanged(t) {
 			continue
+		}
+		if len(move.To) < len(move.From) {
+			r.keepFactor(t.ID)
 		}
 		var target []metadata.Replica
 		for _, id := range move.To {

@@ -112,6 +112,10 @@ func (r *round) decideKind(q request) {
 		r.partitionRecovered(q)
 	case *msg.ReplicaLost:
 		r.replicaLost(q)
+	case *msg.RestartPartition:
+		r.restartPartition(q)
+	case *msg.SetReplicationFactor:
+		r.setReplicationFactor(q)
 	case *msg.ReportStore:
 		r.reportStore(q)
 	case *msg.BalanceCluster:

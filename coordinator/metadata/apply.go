@@ -29,7 +29,18 @@ func (r TopicFactorFixed) apply(d *Draft) error {
 	if !ok {
 		return fmt.Errorf("topic id %s has a fixed number of replicas and does not exist", r.ID)
 	}
-	d.writeTopic(t).AutoFactor = false
+	t = d.writeTopic(t)
+	t.AutoFactor, t.WantedFactor = false, 0
+	return nil
+}
+
+func (r TopicFactorSet) apply(d *Draft) error {
+	t, ok := d.next.byID.Get(r.ID)
+	if !ok || r.Factor < 1 {
+		return fmt.Errorf("topic id %s gets the replication factor %d: it does not exist, or that is less than 1", r.ID, r.Factor)
+	}
+	t = d.writeTopic(t)
+	t.AutoFactor, t.WantedFactor = false, r.Factor
 	return nil
 }
 

@@ -47,6 +47,11 @@ var exampleRecords = []struct {
 	{NodeRemoved{Node: 1, Directory: "d"}, "NodeRemoved", `{"v":1,"data":{"node":1,"directory":"d"}}`},
 	{TopicCreated{ID: msg.TopicID{15: 9}, Name: "t", Internal: true, AutoFactor: true},
 		"TopicCreated", `{"v":2,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ","name":"t","internal":true,"autoFactor":true}}`},
+	{NodeAbandoned{3}, "NodeAbandoned", `{"v":1,"data":{"node":3}}`},
+	{TopicFactorSet{msg.TopicID{15: 9}, 3}, "TopicFactorSet", `{"v":1,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ","factor":3}}`},
+	{PartitionRestarted{msg.TopicID{15: 9}, 1, []Replica{{2, "d", 7}}, Restart{5, 6}}, "PartitionRestarted",
+		`{"v":1,"data":{"topic":"AAAAAAAAAAAAAAAAAAAACQ","number":1,"founders":[{"node":2,"directory":"d","raftId":7}],` +
+			`"epoch":5,"time":6}}`},
 	{PartitionsPlaced{Topic: msg.TopicID{15: 9}, First: 1, Count: 2, Manual: true},
 		"PartitionsPlaced", `{"v":1,"data":{"topic":"AAAAAAAAAAAAAAAAAAAACQ","first":1,"count":2,"manual":true}}`},
 	{TopicFactorFixed{ID: msg.TopicID{15: 9}}, "TopicFactorFixed", `{"v":1,"data":{"id":"AAAAAAAAAAAAAAAAAAAACQ"}}`},

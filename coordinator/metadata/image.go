@@ -53,6 +53,8 @@ type Image struct {
 	// snapshotBegin and snapshotEnd are the offsets of the first and the last record of the last complete snapshot, or
 	// -1. snapshotBegun is the first offset of the snapshot that is being read.
 	snapshotBegin, snapshotEnd, snapshotBegun int64
+
+	lastRestart int64
 }
 
 // resource identifies a resource with its own configs.

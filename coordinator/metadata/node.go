@@ -11,8 +11,25 @@ type Node struct {
 	// Draining is set if the node must not lead any partition, Leaving if it must give up its replicas and then be
 	// removed.
 	Draining, Leaving bool
+	// Abandoned is set if a forced recovery of the metadata has continued without the node, until it registers again.
+	Abandoned bool
 	// Sick is what the node last reported of its health. A sick node gets no leaders, and replicas only if no other node can.
 	Sick msg.Sickness
+}
+
+// WrittenOff reports whether the node is down, and an operator has said that the cluster must not wait for it.
+func (n *Node) WrittenOff() bool { return n.Fenced && (n.Leaving || n.Abandoned) }
+
+// Stays reports whether the cluster can count on the node in the long run.
+func (n *Node) Stays() bool { return !n.Leaving && !n.WrittenOff() }
+
+// NodeAbandoned sets Abandoned. It needs RecoveryLevel.
+type NodeAbandoned struct {
+	Node msg.NodeID `json:"node"`
+}
+
+func (r NodeAbandoned) apply(d *Draft) error {
+	return d.changeNode(r.Node, "abandoned", func(n *Node) { n.Abandoned = true })
 }
 
 // NodeSick sets Sick. It is written when a node reports a change of its health. It needs HealthLevel.

@@ -83,10 +83,17 @@ type TopicCreated struct {
 	AutoFactor bool `json:"autoFactor,omitempty"` // since version 2
 }
 
-// TopicFactorFixed clears AutoFactor, so that the topic's partitions no longer get replicas automatically. It is
+// TopicFactorFixed clears AutoFactor and WantedFactor, so that the topic's partitions no longer get replicas automatically. It is
 // written when an operator changes a partition's number of replicas.
 type TopicFactorFixed struct {
 	ID msg.TopicID `json:"id"`
+}
+
+// TopicFactorSet sets WantedFactor, and clears AutoFactor. It is written for SetReplicationFactor, and when a decommission leaves too few
+// nodes for a topic. It needs RecoveryLevel.
+type TopicFactorSet struct {
+	ID     msg.TopicID `json:"id"`
+	Factor int16       `json:"factor"`
 }
 
 // PartitionCreated adds a partition to a topic. It is written for CreateTopics and CreatePartitions, in the order of

@@ -69,6 +69,9 @@ func (n *Node) snapshot() []Record {
 	if n.Draining {
 		records = append(records, NodeDraining{n.ID, true})
 	}
+	if n.Abandoned {
+		records = append(records, NodeAbandoned{n.ID})
+	}
 	if n.Leaving {
 		records = append(records, NodeLeaving{n.ID, true})
 	}
@@ -78,12 +81,18 @@ func (n *Node) snapshot() []Record {
 func (i *Image) topicSnapshot(t *Topic) []Record {
 	records := []Record{TopicCreated{ID: t.ID, Name: t.Name, Internal: t.Internal, AutoFactor: t.AutoFactor}}
 	records = append(records, overrides(msg.TopicResource, t.Name, i.Overrides(msg.TopicResource, t.Name))...)
+	if t.WantedFactor > 0 {
+		records = append(records, TopicFactorSet{t.ID, t.WantedFactor})
+	}
 	for n, p := range t.Partitions {
 		created := PartitionCreated{Topic: t.ID, Number: int32(n), Replicas: p.Replicas, Target: p.Target, Dropped: p.Dropped, Move: p.Move}
 		if !slices.Equal(p.Founders, p.Replicas) {
 			created.Founders = p.Founders
 		}
 		records = append(records, created)
+		if p.Restart != (Restart{}) {
+			records = append(records, PartitionRestarted{t.ID, int32(n), p.Founders, p.Restart})
+		}
 		if p.Beginning != (msg.Beginning{}) {
 			records = append(records, PartitionBegun{Topic: t.ID, Number: int32(n), Beginning: p.Beginning})
 		}
@@ -179,18 +188,19 @@ func (i *Image) describesSame(o *Image) bool {
 
 func (n *Node) equal(o *Node) bool {
 	return n.Registration.Equal(&o.Registration) && n.Fenced == o.Fenced && n.Draining == o.Draining && n.Leaving == o.Leaving &&
-		n.Sick == o.Sick
+		n.Sick == o.Sick && n.Abandoned == o.Abandoned
 }
 
 func (t *Topic) equal(o *Topic) bool {
 	return t.ID == o.ID && t.Name == o.Name && t.Internal == o.Internal && t.AutoFactor == o.AutoFactor &&
-		slices.EqualFunc(t.Partitions, o.Partitions, Partition.Equal)
+		t.WantedFactor == o.WantedFactor && slices.EqualFunc(t.Partitions, o.Partitions, Partition.Equal)
 }
 
 // Equal reports whether two partitions have the same replicas and the same move.
 func (p Partition) Equal(o Partition) bool {
 	return slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.Founders, o.Founders) && slices.Equal(p.Target, o.Target) &&
-		slices.Equal(p.Dropped, o.Dropped) && p.Move == o.Move && p.Beginning == o.Beginning && p.Manual == o.Manual
+		slices.Equal(p.Dropped, o.Dropped) && p.Move == o.Move && p.Beginning == o.Beginning && p.Manual == o.Manual &&
+		p.Restart == o.Restart
 }
 
 // compare finds the differences between two images of which the second was built from a snapshot.

@@ -14,7 +14,9 @@ type Topic struct {
 	Internal bool
 	// AutoFactor is set if the partitions get up to three replicas as nodes join.
 	AutoFactor bool
-	Partitions []Partition // index = partition number
+	// WantedFactor is the number of replicas that the balancer gives each partition, or 0 if each keeps as many as it has.
+	WantedFactor int16
+	Partitions   []Partition // index = partition number
 }
 
 // Has reports whether the topic has a partition with this number.
@@ -24,11 +26,12 @@ func (t *Topic) Has(number int32) bool { return number >= 0 && int(number) < len
 type Partition struct {
 	// Replicas are on different nodes, the preferred leader first. There is at least one.
 	Replicas []Replica
-	// Founders are the replicas that the partition was created with, the initial voters of its group. They never
-	// change, and their nodes may no longer exist.
+	// Founders are the replicas that the partition was created with, the initial voters of its group. Only a Restart
+	// changes them, and their nodes may no longer exist.
 	Founders []Replica
 	// Beginning describes the log that the founders had before the partition was created. It is zero if they had none.
 	Beginning msg.Beginning
+	Restart   Restart
 	// Target lists the replicas that the partition is moving to, or is nil. A replica that stays is the same in both
 	// lists.
 	Target []Replica

@@ -240,6 +240,19 @@ func (m *model) change(p *partition, from, to *node, reason string) {
 	}
 }
 
+// remove takes a replica away without a replacement. It copies nothing, but counts like any other move.
+func (m *model) remove(p *partition, from *node, reason string) {
+	if p.reason == "" {
+		m.changed, p.reason = append(m.changed, p), reason
+	}
+	clear(p.topic.searched[:])
+	p.count(-1)
+	p.on = slices.DeleteFunc(p.on, func(n *node) bool { return n == from })
+	p.count(1)
+	m.countCopy(p)
+	p.settled, p.required = false, true
+}
+
 // wait notes an obstacle that concerns a node. p is nil if it is not about one partition.
 func (m *model) wait(n *node, p *partition, format string, args ...any) {
 	m.plan.Waiting++

@@ -81,6 +81,7 @@ func Make(c Cluster) Plan {
 	m.replaceReplicas(degraded)
 	m.replaceReplicas(required)
 	m.addReplicas()
+	m.removeReplicas()
 	if !c.Paused {
 		m.spreadOverRacks()
 		m.freeSpace()

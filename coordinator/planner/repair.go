@@ -93,7 +93,8 @@ func (m *model) waitForQuorum(p *partition) {
 	switch {
 	case concerned == nil:
 	case len(missing) == len(p.stored.Replicas):
-		m.wait(concerned, p, "it has no live replica to copy; start the nodes %v with their data, or delete the topic", missing)
+		m.wait(concerned, p, "it has no live replica to copy; start the nodes %v with their data, or delete the topic, or see "+
+			"`troupe partition recover --help`", missing)
 	default:
 		m.wait(concerned, p, "it has no majority; start the nodes %v with their data, or see `troupe partition recover`", missing)
 	}
@@ -104,6 +105,8 @@ func (m *model) replaceReplica(p *partition, r metadata.Replica) {
 	switch {
 	case n.Leaving:
 		m.evict(p, n, "is being decommissioned")
+	case n.WrittenOff() && m.leavesDeadNode(p): // or that decommission would wait for this node
+		m.evict(p, n, "was left behind by a forced recovery")
 	case !n.Fenced && n.Directory != r.Directory:
 		to := n
 		if !p.manual && n.Disk.Total > 0 && n.load[bytes] > repairLimit*n.Disk.ForLogs() {
@@ -126,12 +129,28 @@ func (m *model) replaceReplica(p *partition, r metadata.Replica) {
 	}
 }
 
+// leavesDeadNode reports whether a partition has a member on a node that is down and being decommissioned.
+func (m *model) leavesDeadNode(p *partition) bool {
+	return slices.ContainsFunc(p.stored.Members(), func(r metadata.Replica) bool { return m.byID[r.Node].Leaving && m.byID[r.Node].Fenced })
+}
+
+// mustDoWithout reports whether a partition gives up its replica on a node without a replacement: a recovery has continued without
+// it, and the cluster has no other node.
+func (m *model) mustDoWithout(p *partition, n *node) bool {
+	return n.WrittenOff() && (n.Abandoned || !p.storedOn(n)) && len(p.on) > 1 &&
+		!slices.ContainsFunc(m.nodes, func(o *node) bool { return o.Stays() && !p.isOn(o) })
+}
+
 func (m *model) evict(p *partition, from *node, why string) {
 	if !m.hasSlotFor(p) {
 		return
 	}
 	if to := m.pickForRepair(p, from); to != nil {
 		m.require(p, from, to, fmt.Sprintf("repair: node %d %s", from.ID, why))
+		return
+	}
+	if m.mustDoWithout(p, from) {
+		m.remove(p, from, fmt.Sprintf("repair: node %d %s, and there is no other node", from.ID, why))
 		return
 	}
 	m.wait(from, p, "node %d %s, and no other node in service can take a replica of %s; add a node or free space", from.ID, why,
@@ -149,12 +168,16 @@ func (m *model) require(p *partition, from, to *node, reason string) bool {
 	return true
 }
 
-// addReplicas adds replicas to partitions that were created when there were too few nodes. It adds all or none, since two replicas are less
-// available than one.
+// addReplicas adds replicas to partitions that were created when there were too few nodes, or whose replication factor was raised. It adds
+// all or none, since two replicas are less available than one.
 func (m *model) addReplicas() {
 	usable := slices.DeleteFunc(slices.Clone(m.nodes), func(n *node) bool { return !n.usable() })
 	for _, p := range m.partitions {
 		want := p.topic.Factor
+		if p.topic.WantedFactor > 0 && len(p.on) < want && len(usable) < want {
+			m.wait(p.on[0], p, "it should have %d replicas, and %d nodes are in service; add nodes, or lower its replication factor "+
+				"with `troupe topic alter`", want, len(usable))
+		}
 		if len(p.on) >= want || len(usable) < want || !m.hasSlotFor(p) || p.stored.Moving() || p.copying || !m.hasQuorum(p) {
 			continue
 		}
@@ -168,6 +191,23 @@ func (m *model) addReplicas() {
 			m.require(p, nil, m.pickForRepair(p, nil), fmt.Sprintf("repair: the topic grows to %d replicas", want))
 		}
 	}
+}
+
+// removeReplicas removes replicas from partitions whose replication factor was lowered. That also ends a growth that is stuck.
+func (m *model) removeReplicas() {
+	for _, p := range m.partitions {
+		want := int(p.topic.WantedFactor)
+		for want > 0 && len(p.on) > want && m.hasSlotFor(p) && m.hasQuorum(p) {
+			least := slices.MinFunc(p.on, func(a, b *node) int { return slices.Compare(p.worth(a), p.worth(b)) })
+			m.remove(p, least, fmt.Sprintf("repair: the topic shrinks to %d replicas", want))
+		}
+	}
+}
+
+// worth ranks the replica on a node by the reasons to keep it, the strongest first.
+func (p *partition) worth(n *node) []float64 {
+	return []float64{-unless(!n.Fenced && !n.Leaving), -unless(p.storedOn(n)), -unless(n.Sick == 0), -unless(n == p.leader()),
+		-float64(p.inRack(n, n)), -n.load[replicas]}
 }
 
 func (m *model) pickForRepair(p *partition, from *node) *node {
