@@ -15,7 +15,7 @@ func (h *Host) addIdle(p *hosted) bool {
 	}
 	log, exists := h.store.Files().ClosedLog(p.spec.ID.String(), p.spec.Self)
 	alone := len(p.spec.Voters) == 1 && p.spec.Voters[0].RaftID == p.spec.Self
-	if log == nil && (exists || !alone || p.spec.Beginning.Last > 0) {
+	if log == nil && (exists || !alone || p.spec.Beginning.Last > 0 || p.spec.FirstTerm > 0) {
 		return false
 	}
 	p.log = log

@@ -70,7 +70,7 @@ func (r *replicaActor) reopenLog(c *actors.Context) {
 var errOldLog = errors.New("the log has moved")
 
 // goOffline reports whether err means that the log's disk has failed. The partition then goes offline. Its other
-// replicas are notified, since a group without traffic would not notice that its leader is gone.
+// replicas are notified, since a group without traffic would not notice that it is gone.
 func (r *replicaActor) goOffline(c *actors.Context, err error) bool {
 	if !errors.Is(err, ErrOffline) {
 		return false
@@ -78,19 +78,34 @@ func (r *replicaActor) goOffline(c *actors.Context, err error) bool {
 	r.offline = msg.Errorf(kerr.KafkaStorageError, "partition %s of %s is offline on this node: %v", r.spec.ID, r.spec.Topic, err)
 	r.close(r.offline)
 	c.Log().Info().Err(err).Msg("the partition is offline on this node")
+	r.reportOffline(c)
+	return true
+}
+
+// offlineDue reminds an offline replica to notify the other members again.
+type offlineDue struct{}
+
+func (offlineDue) Bytes() int { return 0 }
+
+// offlineTicks is the pause between these notifications.
+const offlineTicks = 20
+
+// reportOffline makes followers leave this replica, and a leader drop it from the ISR. It repeats that, since the message may be lost, or
+// overtake the last acknowledgement.
+func (r *replicaActor) reportOffline(c *actors.Context) {
+	c.After(r.host.ticks(offlineTicks), offlineDue{})
 	if r.host.files == nil || r.assigned == nil {
-		return true
+		return
 	}
 	for _, m := range r.assigned.Members {
 		if m.Node != r.host.o.Node {
 			r.disownFollower(m.Node)
 		}
 	}
-	return true
 }
 
-// disownFollower makes the replica on another node leave a leader on this node. A request for repair that names no member
-// does only that.
+// disownFollower makes the replica on another node leave a leader on this node, or drop this replica from its ISR if it leads. A request
+// for repair that names no member does only that.
 func (h *hosted) disownFollower(node msg.NodeID) {
 	h.host.files.Send(node, h.spec.ID, transfer.RepairRequest{})
 }
@@ -112,6 +127,8 @@ func (r *replicaActor) refuseOffline(c *actors.Context, m msg.Message) bool {
 	switch m := m.(type) {
 	case *finish:
 		m.done()
+	case offlineDue:
+		r.reportOffline(c)
 	case *Step:
 		r.disownSender(m)
 	case *msg.Assign:

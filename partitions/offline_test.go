@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -193,6 +194,32 @@ func TestFileTransferSurvivesLogThatIsOpenedAgain(t *testing.T) {
 				c.eventually("a transfer", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return c.pieceBytes > 0 })
 				c.nodes[reopened(c.leader(), late)].host.ReopenLog(clusterPartition)
 				c.awaitSame(late)
+			})
+		})
+	}
+}
+
+func TestFollowerOnFailedDiskLeavesISROfIdlePartition(t *testing.T) {
+	for _, lossy := range []bool{false, true} {
+		t.Run(fmt.Sprint("first message lost: ", lossy), func(t *testing.T) {
+			inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+				c.up(1, 2, 3)
+				c.fill(0, 5)
+				c.assign(1, 2, 3)
+				c.awaitQuiet()
+				leader, failed, began := c.leader(), c.follower(), time.Now()
+				c.tamperWith(func(from, _ msg.NodeID, _ peerlink.Kind, p []byte) []byte {
+					if lossy && from == failed && time.Since(began) == 0 {
+						return nil
+					}
+					return p
+				})
+				c.nodes[failed].logs.failed.Store(true)
+				c.nodes[failed].host.ReopenLog(clusterPartition)
+				c.eventually("an ISR without the offline replica", func() bool {
+					isr := c.state(leader).InSync
+					return len(isr) == 2 && !slices.Contains(isr, failed)
+				})
 			})
 		})
 	}

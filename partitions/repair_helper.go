@@ -52,6 +52,7 @@ func (r *replicaActor) repairMember(c *actors.Context, from msg.NodeID, m transf
 	}
 	end, ok := r.core.RepairIndex(m.Member, m.Term)
 	if !ok {
+		r.core.MemberOffline(from, c.Now())
 		r.leaveDamagedLeader(c, from)
 		return
 	}

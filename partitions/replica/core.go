@@ -226,6 +226,7 @@ func (c *Core) recover(now time.Time) error {
 		return err
 	}
 	first, last, hs := c.Log.FirstIndex(), c.Log.LastIndex(), c.Log.HardState()
+	hs.Term = max(hs.Term, c.FirstTerm) // nobody votes in that term, so it need not be stored
 	c.last, c.next, c.term, c.move.lastChangeInLog = last, c.Log.NextOffset(), hs.Term, last
 	c.applied = max(saved.index, first-1)
 	// The commit index on disk is a hint, and may be older or newer than the log.
@@ -238,7 +239,7 @@ func (c *Core) recover(now time.Time) error {
 	if c.resumes(hs) {
 		c.commit = last
 	}
-	if c.term > 0 && !c.onlyMember && !c.neverVoted() {
+	if c.term > c.FirstTerm && !c.onlyMember && !c.neverVoted() {
 		c.priorLeaseEnd = now.Add(withholdTicks * c.TickInterval)
 	}
 	c.recoverLogStart(saved)

@@ -150,3 +150,24 @@ func TestQuiescedGroupIsFortifiedAfterAnUpgrade(t *testing.T) {
 		t.Errorf("got answered %v and %v, want success", r.answered, r.Err)
 	}
 }
+
+func TestOfflineMemberLeavesTheISRUntilItResponds(t *testing.T) {
+	members := []msg.Placed{{Node: 1, RaftID: 1}, {Node: 2, RaftID: 2}, {Node: 3, RaftID: 3}}
+	for name, report := range map[string]func(*Core, time.Time){
+		"failed disk":   func(c *Core, now time.Time) { c.MemberOffline(3, now) },
+		"replaced disk": func(c *Core, now time.Time) { c.Assign(&msg.Assign{Members: members, Gone: []uint64{3}}, now) },
+	} {
+		g := newFortifyingGroup(t)
+		g.run(2)
+		leader := g.members[1].core
+		report(leader, g.now)
+		if got := leader.State(g.now).InSync; !slices.Equal(got, []msg.NodeID{1, 2}) {
+			t.Errorf("%s: got the ISR %v, want [1 2]", name, got)
+		}
+		g.run(electionTicks)
+		if got := leader.State(g.now).InSync; len(got) != 3 {
+			t.Errorf("%s, and the news was outdated: got the ISR %v, want all three", name, got)
+		}
+		g.wantWithoutTicks(1, 2, 3)
+	}
+}

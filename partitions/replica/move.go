@@ -44,6 +44,7 @@ const freshInterval = 2 * time.Second
 // Assign sets the members that the group is to have. A repeated Assign is reported again once the group has them.
 func (c *Core) Assign(a *msg.Assign, now time.Time) {
 	c.move.factor = len(a.Members)
+	c.dropFromISR(func(p *peer) bool { return slices.Contains(a.Gone, p.id) }, now)
 	why := invalidMembers(a.Members)
 	if slices.ContainsFunc(a.Members, func(p msg.Placed) bool { return c.members.banned(p.RaftID) }) {
 		why = "an unsafe recovery has left one of them behind; it can only come back under another raft id"

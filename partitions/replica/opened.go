@@ -21,7 +21,7 @@ func (c *Core) Opened() time.Duration {
 	switch {
 	case place < 0:
 		return 0
-	case c.last == 0 && c.term == 0, c.neverVoted():
+	case c.last == 0 && c.term == c.FirstTerm, c.neverVoted():
 		return firstCampaignDelay + time.Duration(place)*nextFounderDelay
 	}
 	return RetryCampaignDelay + time.Duration(place)*nextCampaignDelay

@@ -114,5 +114,5 @@ func (c *Core) ContinueAlone() (Ready, error) {
 	c.Logger.Warn().Uint64("survivor", c.Self).Any("banned", c.members.places).
 		Msg("the other one of two voters will never vote again; this replica has all that was committed, and continues alone until there " +
 			"is another one")
-	return c.becomeOnlyVoter()
+	return c.becomeOnlyVoter(c.term + 1)
 }

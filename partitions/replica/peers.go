@@ -169,6 +169,26 @@ func (c *Core) inSync(id uint64, now time.Time) bool {
 	return c.quiesced || p.complete() || now.Sub(p.caughtUp) <= inSyncLag
 }
 
+// MemberOffline tells a leader that the replica on a node acknowledges nothing, though the node is linked.
+func (c *Core) MemberOffline(node msg.NodeID, now time.Time) {
+	c.dropFromISR(func(p *peer) bool { return p.node == node }, now)
+}
+
+// dropFromISR takes members out of a leader's ISR, even if they lack no entry. It sends them heartbeats, so if the news was outdated,
+// they return with their next response.
+func (c *Core) dropFromISR(which func(*peer) bool, now time.Time) {
+	if c.role != msg.Leader {
+		return
+	}
+	for i := range c.peers {
+		if p := &c.peers[i]; which(p) && !p.caughtUp.IsZero() {
+			c.resumeTicks(now)
+			p.unfortify(c.commit, now)
+			p.down, p.caughtUp = true, time.Time{}
+		}
+	}
+}
+
 // minInSync returns how many replicas must be in sync for acks=all. As in Kafka, min.insync.replicas is capped at the replication
 // factor. That is the assigned one, since a group that has lost replicas may continue with fewer voters until they are replaced. An only
 // replica that was idle has no assignment.

@@ -22,7 +22,9 @@ type Spec struct {
 	// the log, and learns from it who the members are now.
 	Voters []Voter
 	// Beginning describes the log that the first members had before they first voted, or is zero.
-	Beginning   msg.Beginning
+	Beginning msg.Beginning
+	// FirstTerm is the term before the first election. It is 0 unless the group takes the place of a lost one.
+	FirstTerm   uint64
 	TopicConfig *msg.TopicConfig
 }
 

@@ -52,11 +52,14 @@ func (c *Core) RecoverUnsafe(now time.Time) (Ready, error) {
 	}
 	c.Logger.Warn().Uint64("survivor", c.Self).Any("banned", c.members.places).Uint64("behind", c.last).Uint64("committed", c.commit).
 		Msg("an operator makes this replica the only voter of its group; what the other members had and this one has not is lost")
-	return c.becomeOnlyVoter()
+	if c.Owner.Missing { // its terms were lost with its directory
+		return c.becomeOnlyVoter(uint64(msg.EpochAfterLoss(c.Epoch(), now)))
+	}
+	return c.becomeOnlyVoter(c.term + 1)
 }
 
 // becomeOnlyVoter returns what to write and to sync so that this replica is the only voter when it is opened again.
-func (c *Core) becomeOnlyVoter() (Ready, error) {
+func (c *Core) becomeOnlyVoter(term uint64) (Ready, error) {
 	survivor := []msg.Placed{{Node: c.members.node(c.Self), RaftID: c.Self}}
 	forced, err := newMemberChange(survivor, newConfChange(raftpb.ConfChangeAddNode, c.Self))
 	if err != nil {
@@ -67,13 +70,13 @@ func (c *Core) becomeOnlyVoter() (Ready, error) {
 	if err != nil {
 		return Ready{}, fmt.Errorf("encoding the survivor: %w", err)
 	}
-	e := &raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum(), Index: new(c.last + 1), Term: new(c.term + 1), Data: data}
+	e := &raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum(), Index: new(c.last + 1), Term: &term, Data: data}
 	c.cached = c.TopicConfig.WriteCaching
 	owner := c.currentOwner()
 	return Ready{
 		Owner: &owner,
 		First: c.last + 1, Frames: []wal.Frame{frameOf(e, c.next)},
-		HardState: &wal.HardState{Term: c.term + 1, Vote: c.Self, Commit: c.last + 1},
+		HardState: &wal.HardState{Term: term, Vote: c.Self, Commit: c.last + 1},
 	}, nil
 }
 
