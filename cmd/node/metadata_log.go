@@ -109,7 +109,7 @@ func (n *Node) newHost() *partitions.Host {
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
 		Quarantined:       n.reportLostReplica,
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
-		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.network.announcer.Table.Get,
+		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.announcedLeadership,
 	}, n.deps.store)
 }
 
@@ -250,6 +250,12 @@ func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 	if links := n.gateways.clusterLinks.Load(); links != nil {
 		links.LeadershipChanged(id)
 	}
+}
+
+// announcedLeadership returns what a partition's leader has last announced, without the replicas that were lost since.
+func (n *Node) announcedLeadership(id msg.TopicPartition) (msg.Leadership, bool) {
+	l, known := n.network.announcer.Table.Get(id)
+	return n.image.Load().Current(id, l), known
 }
 
 // forgetLeaders removes deleted topics from the table of leaders.

@@ -43,7 +43,7 @@ func requiredReplicas(image *metadata.Image, p *metadata.Partition) []metadata.R
 // isInSync reports whether a replica is in sync, as far as this node knows. The ISR alone does not tell: it names nodes, and a leader
 // that has written nothing since keeps a lost replica in it for a while.
 func (n *Node) isInSync(image *metadata.Image, id msg.TopicPartition, p *metadata.Partition, r metadata.Replica) bool {
-	if !slices.Contains(p.Replicas, r) || isLost(image, p, r) {
+	if !slices.Contains(p.Replicas, r) || image.Gone(p, r) {
 		return false
 	}
 	if r.Node == n.o.ID {
@@ -59,17 +59,9 @@ func (n *Node) isInSync(image *metadata.Image, id msg.TopicPartition, p *metadat
 	return slices.Contains(l.InSync, r.Node)
 }
 
-// isLost reports whether a replica's node has another data directory by now, or a later replica of the partition.
-func isLost(image *metadata.Image, p *metadata.Partition, r metadata.Replica) bool {
-	replaces := func(other metadata.Replica) bool { return other.Node == r.Node && other.RaftID > r.RaftID }
-	node, known := image.Node(r.Node)
-	return !known || node.Directory != r.Directory || slices.ContainsFunc(p.Target, replaces) || slices.ContainsFunc(p.Dropped, replaces)
-}
-
 // hasLostAllReplicas reports whether there is nothing left to copy a partition from.
 func (n *Node) hasLostAllReplicas(_ msg.TopicPartition, p *metadata.Partition) bool {
-	image := n.image.Load()
-	return !slices.ContainsFunc(p.Replicas, func(r metadata.Replica) bool { return !isLost(image, p, r) })
+	return n.image.Load().Lost(p)
 }
 
 // checkMetadataVote returns an error while the metadata log counts on the vote of a replica that a node has lost.

@@ -61,7 +61,8 @@ func (n *Node) leaveSickNodes(h nodehealth.Handover) {
 	}
 }
 
-// monitorNodes tells the monitor the other nodes of an image, including those that have yet to register.
+// monitorNodes tells the monitor the other nodes of an image, including those that have yet to register. Nodes that are written off don't
+// count for the clocks' majority, or a survivor would never have one.
 func (n *Node) monitorNodes(i *metadata.Image) {
 	if i.Level() >= metadata.RecoveryLevel {
 		n.monitor.CompareAccess()
@@ -76,7 +77,10 @@ func (n *Node) monitorNodes(i *metadata.Image) {
 		}
 	}
 	slices.Sort(all)
-	n.monitor.SetCluster(slices.DeleteFunc(slices.Compact(all), func(id msg.NodeID) bool { return id == n.o.ID }))
+	n.monitor.SetCluster(slices.DeleteFunc(slices.Compact(all), func(id msg.NodeID) bool {
+		node, registered := i.Node(id)
+		return id == n.o.ID || registered && node.WrittenOff()
+	}))
 }
 
 // clockTimeout is how long a start waits for the first comparison of clocks.

@@ -35,6 +35,8 @@ type core struct {
 	alarms alarms
 	// position is that of the last offset that was written to the log.
 	position int64
+	// rewoundTo is the image's LastRestart at the last rewindRestarted.
+	rewoundTo int64
 	// producers are the transactional producers that are known, by id.
 	producers     map[int64]*producer
 	registrations registrations
@@ -81,6 +83,7 @@ func (c *core) observe(image *metadata.Image, s settings) {
 // Handle processes a request. Its answer is among the effects, now or later.
 func (c *core) Handle(q request, now time.Time) {
 	c.now, c.patterns.budget = now, matchBudget
+	c.rewindRestarted()
 	err := c.checkStorable(q)
 	if err == nil {
 		err = c.checkMemory(q)
@@ -155,6 +158,7 @@ func (c *core) handleShare(q request) {
 // Tick handles everything that is due.
 func (c *core) Tick(now time.Time) {
 	c.now, c.patterns.budget = now, matchBudget
+	c.rewindRestarted()
 	for {
 		g := c.alarms.due(now)
 		if g == nil {

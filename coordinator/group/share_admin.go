@@ -123,8 +123,7 @@ func (c *core) resetShares(q *msg.ResetShares) error {
 				continue
 			}
 		}
-		*s = shareState{ShareState: msg.ShareState{Start: o.Offset, DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost()},
-			partitions: s.partitions}
+		s.reset(o.Offset)
 		if copied := q.States[i]; copied != nil {
 			c.charge(g, len(copied.Ranges))
 			s.ShareState = *copied

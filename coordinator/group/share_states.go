@@ -33,6 +33,12 @@ type shareState struct {
 
 func (s *shareState) size() int { return partitionOverhead + len(s.Ranges) + len(s.activity.Problem) }
 
+// reset makes the state begin at an offset, without an owner. It keeps the totals.
+func (s *shareState) reset(start int64) {
+	*s = shareState{ShareState: msg.ShareState{Start: start, DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost()},
+		partitions: s.partitions}
+}
+
 // loadBytes is the size from which on a response gets no further state.
 const loadBytes = 1 << 20
 

@@ -44,12 +44,12 @@ func (s *Server) advertisedLeader(image *metadata.Image, tp msg.TopicPartition, 
 	return s.Broker.WithoutLeader(l), missing
 }
 
-// replicasOf returns the nodes of a partition's replicas, and those of them that are offline: not alive, or without
+// replicasOf returns the nodes of a partition's replicas, and those of them that are offline: lost, not alive, or without
 // the listener of the clients.
 func (s *Server) replicasOf(image *metadata.Image, p *metadata.Partition, listener string) (all, offline []msg.NodeID) {
 	all = replicaNodes(p)
 	for _, node := range all {
-		if _, _, ok := s.aliveNodeEndpoint(image, node, listener); !ok {
+		if _, _, ok := s.aliveNodeEndpoint(image, node, listener); !ok || image.GoneFrom(p, node) {
 			offline = append(offline, node)
 		}
 	}

@@ -48,6 +48,8 @@ type Set struct {
 	sentConfigs map[msg.TopicID]*msg.TopicConfig
 	// assigned holds each topic in the state in which its partitions were last sent their members.
 	assigned map[msg.TopicID]*metadata.Topic
+	// directories holds, for each node, the directory in which its replicas were last expected.
+	directories map[msg.NodeID]string
 }
 
 // New returns a Set that has started no partitions.
@@ -72,6 +74,7 @@ func (r *Set) StartAll(i *metadata.Image) {
 			}
 		}
 	}
+	r.noteLosses(i)
 	if err != nil {
 		r.o.Log.Error().Err(err).Msg("can't list the logs on disk; those of deleted topics stay until the next start")
 		return
@@ -102,6 +105,9 @@ func (r *Set) ApplyChanges(i *metadata.Image, c metadata.Changes) {
 	for _, t := range c.Moved {
 		r.start(i, t)
 		r.deleteMoved(t)
+	}
+	if c.Nodes {
+		r.noteLosses(i)
 	}
 }
 
@@ -152,9 +158,16 @@ func (r *Set) start(i *metadata.Image, t *metadata.Topic) {
 		}
 		id := msg.TopicPartition{Topic: t.ID, Partition: int32(p)}
 		partition, runs := r.o.Host.Partition(id)
+		if before != nil && before.Has(id.Partition) && before.Partitions[p].Restart != t.Partitions[p].Restart {
+			r.o.Log.Warn().Str("topic", t.Name).Int("partition", p).Msg("an operator starts a lost partition empty")
+			if runs { // a replica of the lost group
+				r.o.Host.Delete(id, func() { r.o.Revisit(t.ID) })
+				continue
+			}
+		}
 		if !runs {
 			spec := replica.Spec{ID: id, Topic: t.Name, Self: own.RaftID, TopicConfig: config,
-				Beginning: t.Partitions[p].Beginning}
+				Beginning: t.Partitions[p].Beginning, FirstTerm: uint64(t.Partitions[p].Restart.Epoch)}
 			for _, founder := range t.Partitions[p].Founders {
 				spec.Voters = append(spec.Voters, replica.Voter{Node: founder.Node, RaftID: founder.RaftID})
 			}
@@ -168,13 +181,13 @@ func (r *Set) start(i *metadata.Image, t *metadata.Topic) {
 		} else if before != nil && p < len(before.Partitions) && before.Partitions[p].Equal(t.Partitions[p]) {
 			continue // another partition of the topic moves
 		}
-		r.assign(partition, &t.Partitions[p], own.RaftID)
+		r.assign(i, partition, &t.Partitions[p], own.RaftID)
 	}
 }
 
 // assign sends a replica the members of its group, and its own raft id.
-func (r *Set) assign(partition msg.Partition, p *metadata.Partition, self uint64) {
-	a := &msg.Assign{Self: self}
+func (r *Set) assign(i *metadata.Image, partition msg.Partition, p *metadata.Partition, self uint64) {
+	a := &msg.Assign{Self: self, Gone: goneReplicas(i, p)}
 	if p.Moving() {
 		a.Move = p.Move
 	}

@@ -319,3 +319,20 @@ func TestLogNamesAreParsed(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartedPartitionKeepsNoReplicaOfItsLostGroup(t *testing.T) {
+	r, h := newReplicas()
+	id, founders := msg.TopicPartition{Topic: ordersID, Partition: 1}, []metadata.Replica{{Node: 1, Directory: "here", RaftID: 9}}
+	i, _ := step(t, cluster(t),
+		metadata.PartitionMoving{Topic: ordersID, Number: 1, Target: []metadata.Replica{{Node: 1, Directory: "here", RaftID: 8}}})
+	r.StartAll(i)
+	h.takeCalls()
+	i, changes := step(t, i, metadata.PartitionMoved{Topic: ordersID, Number: 1, Replicas: founders},
+		metadata.PartitionRestarted{Topic: ordersID, Number: 1, Founders: founders, Restart: metadata.Restart{Epoch: 5, Time: 1}})
+	for _, want := range []string{"delete " + id.String() + "/1", "start orders/1", ""} {
+		r.ApplyChanges(i, changes)
+		if got := h.takeCalls(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

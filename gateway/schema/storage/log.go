@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -48,8 +49,15 @@ type Log struct {
 // Position is a place in the topic. A topic that was deleted and created again has another id, and the offsets of the old one
 // mean nothing in it. The zero value is the position before anything was written.
 type Position struct {
-	Topic  msg.TopicID
+	Topic  msg.TopicID // see logID
 	Offset int64
+}
+
+// logID returns the topic's id, which it alters if the partition was lost and has started empty. For readers, that is another topic.
+func logID(t *metadata.Topic) msg.TopicID {
+	id := t.ID
+	binary.BigEndian.PutUint32(id[:], binary.BigEndian.Uint32(id[:])^uint32(t.Partitions[0].Restart.Epoch))
+	return id
 }
 
 // Page is a part of the topic.
@@ -70,7 +78,7 @@ func (l *Log) Topic() (id msg.TopicID, ok bool) {
 		return id, false
 	}
 	if topic, found := l.Image().Topic(msg.SchemasTopic); found {
-		id = topic.ID
+		id = logID(topic)
 	}
 	return id, true
 }
@@ -92,11 +100,11 @@ func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
 		if err := l.check(l.Image(), topic); err != nil {
 			return Page{}, err
 		}
-		if at.Topic != topic.ID {
-			at = Position{Topic: topic.ID}
+		if at.Topic != logID(topic) {
+			at = Position{Topic: logID(topic)}
 		}
 		var f fetched
-		if f, err = replay(ctx, b, at); err == nil {
+		if f, err = replay(ctx, b, topic.ID, at.Offset); err == nil {
 			return newPage(at, f, decodedBytes)
 		}
 		if !l.pause(ctx) {
@@ -134,10 +142,10 @@ type fetched struct {
 }
 
 // replay reads from the partition's leader, and waits for the result until ctx ends.
-func replay(ctx context.Context, b *broker.Broker, at Position) (fetched, error) {
+func replay(ctx context.Context, b *broker.Broker, topic msg.TopicID, offset int64) (fetched, error) {
 	var f fetched
 	done := make(chan error, 1)
-	cancel := b.Reader().Read(nil, fetch.NewReplay(msg.SchemasTopic, at.Topic, at.Offset), func(r fetch.Result) {
+	cancel := b.Reader().Read(nil, fetch.NewReplay(msg.SchemasTopic, topic, offset), func(r fetch.Result) {
 		f = fetched{slices.Concat(r.Batches.Chunks...), r.Status.Next, r.Status.End}
 		r.Release()
 		done <- r.Err
@@ -194,7 +202,11 @@ func (l *Log) Append(ctx context.Context, at Position, records []record.Record) 
 	if l.Image().Overrides(msg.TopicResource, msg.SchemasTopic)["accept.stored.batches"] == "true" {
 		return ErrCopy
 	}
-	q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: at.Topic}, Batches: record.Build(records, l.Clock.Now()), LeaderEpoch: -1,
+	topic, found := l.Image().Topic(msg.SchemasTopic)
+	if !found || logID(topic) != at.Topic {
+		return msg.Errorf(kerr.OffsetOutOfRange, "the topic %s was deleted or started empty since it was read", msg.SchemasTopic)
+	}
+	q := msg.AppendRecords{Partition: msg.TopicPartition{Topic: topic.ID}, Batches: record.Build(records, l.Clock.Now()), LeaderEpoch: -1,
 		Expected: &at.Offset, Own: true}
 	done := make(chan error, 1)
 	b.Append(msg.SchemasTopic, q, l.timeout(ctx, appendTimeout), func(_ msg.AppendedRecords, err error) { done <- err })
