@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -11,71 +12,101 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // recovery holds the flags of partition recover.
 type recovery struct {
 	operator
-	unsafe, yes, leaderless bool
-	node                    int32
+	unsafe, yes, leaderless, lost bool
+	node                          int32
+	include                       []string
 }
 
 func (s shell) partitionRecover() *cobra.Command {
 	var o recovery
 	c := &cobra.Command{
-		Use:   "recover {TOPIC:PARTITION | --leaderless} --unsafe --node NODE",
-		Short: "Continue with one replica, after the majority is permanently lost",
+		Use:   "recover {{TOPIC:PARTITION | --leaderless} --node NODE | --lost} --unsafe",
+		Short: "Continue with one replica, after the majority is permanently lost; or empty, after all are",
 		Long: "A partition that has lost the majority of its replicas can't elect a leader. If the lost replicas can be started\n" +
 			"anywhere, start them instead of using this command.\n" +
 			"The replica on NODE becomes the only one. Acknowledged records that it lacks are lost, so choose the node whose replica\n" +
 			"has the most. First stop the nodes of the other replicas that still run: together they could be a majority, and\n" +
 			"continue by themselves. When the other nodes return, they get new replicas from NODE; their old ones are not used\n" +
-			"again. --leaderless recovers every partition that has no leader and has a replica on NODE.",
+			"again. --leaderless recovers every partition that has no leader and has a replica on NODE.\n" + lostHelp,
 	}
-	c.Args = func(c *cobra.Command, args []string) error {
-		if o.leaderless && len(args) > 0 {
-			return misusef("--leaderless recovers every partition without a leader: name none")
-		}
-		if o.leaderless {
-			return nil
-		}
-		if len(args) == 1 && !strings.Contains(args[0], ":") {
-			return misusef("name the partition, too, for example %s:0", args[0])
-		}
-		return arguments(cobra.RangeArgs(1, 2))(c, args) // TOPIC PARTITION is accepted as well
-	}
-	c.ValidArgsFunction = completeTopics(&o.remote)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if !o.unsafe || o.node < 0 {
-			return misusef("--unsafe and --node NODE are required: the replica on NODE becomes the only one, and records that only " +
-				"others have will be lost")
-		}
-		partitions, err := o.choose(c.Context(), c.ErrOrStderr(), args)
-		if err != nil {
-			return err
-		}
-		if err := o.confirm(c, partitions); err != nil {
-			return err
-		}
-		for _, p := range partitions {
-			if err := o.recover(c, p); err != nil {
-				return err
-			}
-		}
-		if o.detach {
-			return nil
-		}
-		return o.wait(c.Context(), c.ErrOrStderr(), ledAgain(partitions))
-	}
+	c.Args, c.ValidArgsFunction = o.checkArguments, completeTopics(&o.remote)
+	c.RunE = func(c *cobra.Command, args []string) error { return o.run(c, args) }
 	s.operatorFlags(c, &o.operator)
 	detachFlag(c, &o.detach)
 	c.Flags().BoolVar(&o.unsafe, "unsafe", false, "accept that acknowledged records may be lost")
 	c.Flags().BoolVar(&o.leaderless, "leaderless", false, "recover every partition without a leader")
+	c.Flags().BoolVar(&o.lost, "lost", false, "start every partition empty that has lost all its replicas")
+	c.Flags().StringSliceVar(&o.include, "include", nil,
+		"also start the lost partitions of this `TOPIC` empty: _schemas or __transaction_state; repeat for both")
 	c.Flags().Int32Var(&o.node, "node", -1, "the `NODE` whose replica becomes the only one")
 	c.Flags().BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
 	return c
+}
+
+func (o *recovery) checkArguments(c *cobra.Command, args []string) error {
+	for _, topic := range o.include {
+		if consequences[topic] == "" {
+			return misusef("invalid --include: got %q, want %s", topic, strings.Join(sortedKeys(consequences), " or "))
+		}
+	}
+	switch {
+	case o.lost && (o.leaderless || len(args) > 0 || c.Flags().Changed("node")):
+		return misusef("--lost recovers every partition that has lost all its replicas: give no partition, --node or --leaderless")
+	case o.leaderless && len(args) > 0:
+		return misusef("--leaderless recovers every partition without a leader: name none")
+	case o.lost || o.leaderless:
+		return nil
+	case len(o.include) > 0:
+		return misusef("--include needs --lost or --leaderless")
+	case len(args) == 1 && !strings.Contains(args[0], ":"):
+		return misusef("name the partition, too, for example %s:0", args[0])
+	}
+	return arguments(cobra.RangeArgs(1, 2))(c, args) // TOPIC PARTITION is accepted as well
+}
+
+func (o *recovery) run(c *cobra.Command, args []string) error {
+	if o.lost && !o.unsafe {
+		return misusef("--unsafe is required: the partitions start empty, and their old disks can't bring the records back afterwards")
+	}
+	if !o.lost && (!o.unsafe || o.node < 0) {
+		return misusef("--unsafe and --node NODE are required: the replica on NODE becomes the only one, and records that only " +
+			"others have will be lost")
+	}
+	plan, err := o.plan(c, args)
+	if err != nil {
+		return err
+	}
+	c.SetIn(bufio.NewReader(c.InOrStdin())) // a pipe may have several confirmations
+	if err := o.confirm(c, plan.surviving); err != nil {
+		return err
+	}
+	if err := o.confirmLost(c, plan.lost); err != nil {
+		return err
+	}
+	for _, p := range plan.surviving {
+		if err := o.recover(c, p); err != nil {
+			return err
+		}
+	}
+	restarted, failed := o.recoverLost(c, plan.lost)
+	if all := slices.Concat(plan.surviving, restarted); len(all) > 0 && !o.detach {
+		if err := o.wait(c.Context(), c.ErrOrStderr(), ledAgain(all)); err != nil {
+			return errors.Join(failed, err)
+		}
+	}
+	if slices.Contains(o.include, msg.TransactionsTopic) {
+		failed = errors.Join(failed, o.abortOrphans(c.Context(), c.ErrOrStderr()))
+	}
+	return failed
 }
 
 // choose returns the partitions to recover: the one in args, or all without a leader.
@@ -165,7 +196,7 @@ func ledAgain(partitions []chosen) func(v, _ *clusterView) step {
 
 // confirm asks the operator for a confirmation, unless --yes is set.
 func (o *recovery) confirm(c *cobra.Command, partitions []chosen) error {
-	if o.yes {
+	if o.yes || len(partitions) == 0 {
 		return nil
 	}
 	what, word, answer := fmt.Sprintf("replica of %s:%d on node %d becomes", partitions[0].topic, partitions[0].partition, o.node),
@@ -187,10 +218,18 @@ func (o *recovery) recover(c *cobra.Command, p chosen) error {
 	if err != nil {
 		return err
 	}
+	return o.print(c, done)
+}
+
+func (o *recovery) print(c *cobra.Command, done adminapi.Recovered) error {
 	if o.asJSON {
 		return printJSON(c.OutOrStdout(), done)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "%s:%d continues with the replica on node %d alone; ", p.topic, p.partition, o.node)
+	if done.Empty {
+		fmt.Fprintf(c.OutOrStdout(), "%s:%d starts empty on node %d\n", done.Topic, done.Partition, done.Node)
+		return nil
+	}
+	fmt.Fprintf(c.OutOrStdout(), "%s:%d continues with the replica on node %d alone; ", done.Topic, done.Partition, done.Node)
 	if len(done.Left) == 0 {
 		fmt.Fprintln(c.OutOrStdout(), "it had no other replicas")
 		return nil

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/queues"
@@ -23,26 +26,31 @@ type alteredTopic struct {
 	Set        []string `json:"set,omitempty"`
 	Unset      []string `json:"unset,omitempty"`
 	Partitions int      `json:"partitions,omitempty"`
+	Factor     int16    `json:"replication_factor,omitempty"`
 }
 
 func (s shell) topicAlter() *cobra.Command {
 	var (
-		r          remote
+		r          operator
 		set        map[string]string
 		unset      []string
 		partitions int
+		factor     int16
 	)
 	c := &cobra.Command{
 		Use:   "alter TOPIC",
-		Short: "Change a topic's configs, or add partitions",
+		Short: "Change a topic's configs or replication factor, or add partitions",
 		Example: "  troupe topic alter orders --set retention.ms=7d --unset max.message.bytes\n  troupe topic alter orders " +
-			"--partitions 6",
+			"--partitions 6\n  troupe topic alter orders --replication-factor 3",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
-	c.ValidArgsFunction = completeTopics(&r)
+	c.ValidArgsFunction = completeTopics(&r.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if len(set) == 0 && len(unset) == 0 && partitions == 0 {
-			return misusef("nothing to change: give --set, --unset or --partitions")
+		if c.Flags().Changed("replication-factor") && factor < 1 {
+			return misusef("invalid --replication-factor: got %d, want 1 or more", factor)
+		}
+		if len(set) == 0 && len(unset) == 0 && partitions == 0 && factor == 0 {
+			return misusef("nothing to change: give --set, --unset or --partitions, or --replication-factor")
 		}
 		if err := convertUnits(c.ErrOrStderr(), set); err != nil {
 			return err
@@ -65,21 +73,60 @@ func (s shell) topicAlter() *cobra.Command {
 		if partitions > 0 {
 			warnOfMovedKeys(c.Context(), cl, args[0], c.ErrOrStderr())
 		}
+		if err := r.changeFactor(c.Context(), c.ErrOrStderr(), args[0], factor); err != nil {
+			return err
+		}
 		if r.asJSON {
-			return printJSON(c.OutOrStdout(), alteredTopic{args[0], pairs(set), unset, partitions})
+			return printJSON(c.OutOrStdout(), alteredTopic{args[0], pairs(set), unset, partitions, factor})
 		}
 		_, err = fmt.Fprintln(c.OutOrStdout(), "altered", args[0])
 		return err
 	}
-	s.remoteFlags(c, &r)
+	s.operatorFlags(c, &r)
+	detachFlag(c, &r.detach)
+	c.Flags().Int16VarP(&factor, "replication-factor", "r", 0, "the new replication factor; the balancer chooses the nodes")
 	c.Flags().Var(assignments{&set}, "set", "set a topic config, `KEY=VALUE`"+unitsHelp)
 	c.Flags().StringArrayVar(&unset, "unset", nil, "reset a topic config to its default, `KEY`; repeat for more")
 	c.Flags().IntVarP(&partitions, "partitions", "p", 0, "the new total number of partitions")
 	return c
 }
 
-func alterConfigs(ctx context.Context, admin *kadm.Client, topic string, set map[string]string, unset []string) error {
-	var changes []kadm.AlterConfig
+// changeFactor sets a topic's replication factor unless that is 0, and waits until all partitions have it.
+func (o *operator) changeFactor(ctx context.Context, says io.Writer, topic string, factor int16) error {
+	if factor == 0 {
+		return nil
+	}
+	if _, err := o.api().SetReplicationFactor(ctx, topic, factor); err != nil || o.detach {
+		return err
+	}
+	concerns := func(w msg.Obstacle) bool { return w.Topic == topic }
+	return o.wait(ctx, says, o.explained(ctx, concerns, func(v, _ *clusterView) step { return v.factorProgress(topic, factor) }))
+}
+
+func (v *clusterView) factorProgress(topic string, factor int16) step {
+	at := slices.IndexFunc(v.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == topic })
+	if at < 0 {
+		return step{err: fmt.Errorf("topic %s was deleted", topic)}
+	}
+	s := step{all: int64(len(v.Topics[at].Partitions))}
+	var unled []string
+	for _, p := range v.Topics[at].Partitions {
+		moves := func(m overview.Move) bool { return m.Topic == topic && m.Partition == p.Partition }
+		if len(p.Replicas) == int(factor) && len(p.ISR) > int(factor)/2 && !slices.ContainsFunc(v.Moves, moves) {
+			s.done++
+		} else if p.Leader < 0 {
+			unled = append(unled, fmt.Sprintf("%s:%d", topic, p.Partition))
+		}
+	}
+	s.finished, s.says = s.done == s.all, fmt.Sprintf("%d of %s with replication factor %d", s.done, counted(s.all, "partition"), factor)
+	if len(unled) > 0 {
+		s.says += "; without a leader: " + someOf(unled)
+	}
+	return s
+}
+
+// configChanges returns the changes that --set and --unset ask for.
+func configChanges(set map[string]string, unset []string) (changes []kadm.AlterConfig) {
 	for _, key := range sortedKeys(set) {
 		value := set[key]
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
@@ -87,6 +134,11 @@ func alterConfigs(ctx context.Context, admin *kadm.Client, topic string, set map
 	for _, key := range unset {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 	}
+	return changes
+}
+
+func alterConfigs(ctx context.Context, admin *kadm.Client, topic string, set map[string]string, unset []string) error {
+	changes := configChanges(set, unset)
 	if len(changes) == 0 {
 		return nil
 	}

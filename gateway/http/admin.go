@@ -34,6 +34,11 @@ import (
 //	                                      make a node's replica the only one, after the majority is lost for good
 //	POST /admin/topics/TOPIC/fork         create a topic that begins with the records of another one (fork.go)
 //	POST /admin/metadata/recover-unsafe   the same for the metadata log, with the replica of this node
+//	GET  /admin/lost-partitions           the partitions that have lost all their replicas (lost.go)
+//	POST /admin/partitions/TOPIC/NUMBER/recover-lost
+//	                                      start one of them empty
+//	POST /admin/topics/TOPIC/replication-factor?to=N
+//	                                      add or remove replicas, on nodes that the balancer chooses
 //	POST /admin/balance                   balance replicas and leaders now
 //	GET  /admin/balance/status            what the balancer waits for (balance.go)
 //	GET  /admin/top                       the busiest topics and clients (activity.go)
@@ -110,6 +115,9 @@ func (a *administration) routes() []route {
 		{"POST /admin/partitions/{topic}/{number}/release", alterCluster, "", releasePartition},
 		{"GET /admin/partitions/{topic}/{number}", need{rights.DescribeTopic, "topic"}, "", describePartition},
 		{"POST /admin/partitions/{topic}/{number}/recover-unsafe", alterCluster, "", recoverUnsafe},
+		{"POST /admin/partitions/{topic}/{number}/recover-lost", alterCluster, "", recoverLost},
+		{"GET /admin/lost-partitions", describeCluster, "", lostPartitions},
+		{"POST /admin/topics/{topic}/replication-factor", alterCluster, "", setReplicationFactor},
 		{"GET /admin/groups/{group}/why", need{rights.DescribeGroup, "group"}, "and on its topics", a.explainGroup},
 		{"GET /admin/transactions/{id}/why", need{rights.DescribeTransaction, "id"}, "to see its topics, on them, too",
 			a.explainTransaction},
@@ -141,6 +149,7 @@ var adminParameters = map[string][]string{
 	"POST /admin/logs/verify":   {"rate"},
 	"POST /admin/storage/adopt": {"reason"},
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": {"node"},
+	"POST /admin/topics/{topic}/replication-factor":          {"to"},
 }
 
 // checkQuery rejects a request whose known parameters are ambiguous, and warns of others.

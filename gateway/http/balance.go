@@ -3,6 +3,9 @@ package http
 import (
 	"fmt"
 	"net/http"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -42,4 +45,21 @@ func release(c *admin.Client, topic string, partition int32) (any, error) {
 		return nil, err
 	}
 	return adminapi.Released{Released: q.Released}, nil
+}
+
+func setReplicationFactor(c *admin.Client, q *http.Request) (any, error) {
+	text := q.URL.Query().Get("to")
+	factor, err := strconv.ParseInt(text, 10, 16)
+	if err != nil {
+		return nil, msg.Errorf(kerr.InvalidReplicationFactor, "invalid parameter to: got %.40q, want a replication factor", text)
+	}
+	if err := c.Image().CheckRecoveryLevel("changing a replication factor"); err != nil {
+		return nil, err
+	}
+	topic := q.PathValue("topic")
+	build := func() *msg.SetReplicationFactor {
+		return &msg.SetReplicationFactor{Topic: topic, Factor: int16(factor)}
+	}
+	_, err = admin.Await(c, adminTimeout, build)
+	return struct{}{}, err
 }

@@ -42,6 +42,9 @@
 //	POST /admin/partitions/{topic}/{number}/release          Alter on cluster
 //	GET /admin/partitions/{topic}/{number}                   Describe on topic
 //	POST /admin/partitions/{topic}/{number}/recover-unsafe   Alter on cluster
+//	POST /admin/partitions/{topic}/{number}/recover-lost     Alter on cluster
+//	GET /admin/lost-partitions                               Describe on cluster
+//	POST /admin/topics/{topic}/replication-factor            Alter on cluster
 //	GET /admin/groups/{group}/why                            Describe on group (and on its topics)
 //	GET /admin/transactions/{id}/why                         Describe on transactional id (to see its topics, on them, too)
 //	POST /admin/transactions/{id}/abort                      Write on transactional id

@@ -82,6 +82,9 @@ func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 		return nil, msg.Errorf(kerr.InvalidRequest, "recovering partition %d of %s: node %d has no replica of it; nodes %v have one",
 			id.Partition, topic.Name, r.Node, r.Left)
 	}
+	if err := checkHasReplica(c.Image(), topic, id.Partition, r.Node); err != nil {
+		return nil, err
+	}
 	return r, askPartition(c, r.Node, id, &msg.RecoverUnsafe{})
 }
 

@@ -72,6 +72,8 @@ var httpBodies = map[string]bodies{
 	"POST /admin/nodes/{id}/decommission":                    noBody,
 	"POST /admin/nodes/{id}/drain":                           noBody,
 	"POST /admin/nodes/{id}/undrain":                         noBody,
+	"POST /admin/partitions/{topic}/{number}/recover-lost":   noBody,
+	"POST /admin/topics/{topic}/replication-factor":          noBody,
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": noBody,
 	"POST /admin/groups/{group}/purge":                       noBody,
 	"POST /admin/transactions/{id}/abort":                    noBody,

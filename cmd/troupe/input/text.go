@@ -148,8 +148,8 @@ func NumberedLines(text string) func(yield func(int, string) bool) {
 	}
 }
 
-// ReadAnswer reads one line that the user types.
+// ReadAnswer reads one line that the user types. It may consume later lines, too, unless in is a bufio.Reader.
 func ReadAnswer(in io.Reader) string {
-	line, _ := bufio.NewReader(io.LimitReader(DecodeText(in), 4096)).ReadString('\n')
-	return strings.TrimSpace(line)
+	line, _ := bufio.NewReader(DecodeText(in).Reader).ReadSlice('\n') // at most the buffer's 4 KiB
+	return strings.TrimSpace(string(line))
 }

@@ -30,3 +30,8 @@ func (c Client) Release(ctx context.Context, topic string, partition int32) (Rel
 	}
 	return post[Released](ctx, c, fmt.Sprintf("partitions/%s/%d/release", url.PathEscape(topic), partition), nil)
 }
+
+// SetReplicationFactor has the balancer add or remove replicas until each partition of a topic has this many.
+func (c Client) SetReplicationFactor(ctx context.Context, topic string, factor int16) (struct{}, error) {
+	return post[struct{}](ctx, c, fmt.Sprintf("topics/%s/replication-factor?to=%d", url.PathEscape(topic), factor), nil)
+}

@@ -55,6 +55,8 @@ type Recovered struct {
 	Partition int32        `json:"partition"`
 	Node      msg.NodeID   `json:"node"`
 	Left      []msg.NodeID `json:"left"`
+	// Empty means that recover-lost has started the partition without records. Node is then its preferred leader.
+	Empty bool `json:"empty,omitempty"`
 }
 
 // Fork is the body of POST /admin/topics/TOPIC/fork.

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestBrokerConfigsAreSetShownAndUnset(t *testing.T) {
+	t.Parallel()
+	kafka, http, _ := serveNode(t)
+	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
+	for _, step := range [][2]string{
+		{"--set log.retention.ms=1h", "altered log.retention.ms"},
+		{"", "log.retention.ms 3600000 cluster 1"},
+		{"--node 1 --set log.retention.ms=5000", "altered"},
+		{"--set log.retention.ms=6000", "the nodes [1] keep their own value of log.retention.ms"},
+		{"--node 1", "log.retention.ms 5000 node 1"},
+		{"--node 1 --unset log.retention.ms", "altered"},
+		{"", "log.retention.ms 6000 cluster 1"},
+		{"--all", "min.insync.replicas 1 default 1"},
+		{"--set log.retention.ms=soon", "exit 1"},
+		{"--set log.retension.ms=1", "not a broker config"},
+		{"--unset log.retension.ms", "not a broker config"},
+		{"--set node.id=5", "exit 1"},
+		{"--node 7", "node 7 is down or does not exist"},
+	} {
+		got := runShell(t, env, "", strings.Fields("cluster config "+step[0])...)
+		if !strings.Contains(strings.Join(strings.Fields(got), " "), step[1]) {
+			t.Errorf("cluster config %s: got %q, want %q in it", step[0], got, step[1])
+		}
+	}
+}

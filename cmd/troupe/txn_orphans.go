@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// abortOrphans aborts the transactions that no coordinator knows, as after the loss of __transaction_state. They would hold back
+// read_committed consumers for good. It tries until the timeout, as the coordinators have only just started.
+func (o *operator) abortOrphans(ctx context.Context, says io.Writer) error {
+	aborted, until := 0, time.Now().Add(o.timeout)
+	err := progress(ctx, says, func(ctx context.Context) (step, error) {
+		count, err := o.abortOrphansOnce(ctx)
+		aborted += count
+		if err != nil && time.Now().Before(until) {
+			return step{says: "looking for transactions that no coordinator knows"}, nil
+		}
+		return step{finished: true, says: "aborted " + counted(int64(aborted), "orphaned transaction")}, err
+	})
+	if err != nil {
+		return fmt.Errorf("aborting orphaned transactions: %w; `%s` tries again", err, recoverIncluding(msg.TransactionsTopic))
+	}
+	return nil
+}
+
+// abortOrphansOnce returns how many transactions it has aborted, also with an error.
+func (o *operator) abortOrphansOnce(ctx context.Context) (int, error) {
+	admin, err := o.admin(ctx) // a new client has cached no leaders
+	if err != nil {
+		return 0, err
+	}
+	defer admin.Close()
+	led, unled, err := transactionalPartitions(ctx, admin)
+	if err != nil {
+		return 0, err
+	}
+	open, err := openTransactions(ctx, admin, led)
+	if len(open) > 0 && err == nil {
+		err = checkSeesAllTransactions(ctx, admin)
+	}
+	if err != nil {
+		return 0, err
+	}
+	producers := map[int64]bool{}
+	for _, in := range led {
+		for _, t := range open[in] {
+			if !t.Hanging {
+				continue
+			}
+			if failed := writeAbortMarker(ctx, admin, in, t); failed != nil {
+				err = errors.Join(err, fmt.Errorf("in %s:%d: %w", in.topic, in.partition, failed))
+			} else {
+				producers[t.ProducerID] = true
+			}
+		}
+	}
+	if len(unled) > 0 {
+		err = errors.Join(err, fmt.Errorf("partitions without a leader could not be checked: %s", someOf(unled)))
+	}
+	return len(producers), err
+}
+
+// checkSeesAllTransactions fails unless the user may describe an arbitrary transactional id. Coordinators hide the other ids, whose
+// transactions would look like orphans.
+func checkSeesAllTransactions(ctx context.Context, admin *kadm.Client) error {
+	id := rand.Text()
+	described, err := admin.DescribeTransactions(ctx, id)
+	err = errors.Join(err, described[id].Err)
+	if err == nil || errors.Is(err, kerr.TransactionalIDNotFound) {
+		return nil
+	}
+	return fmt.Errorf("checking the permission to describe all transactional ids: %w", err)
+}
+
+// transactionalPartitions returns the partitions in which this cluster's coordinators end transactions. Those of a linked or imported
+// topic have their coordinators in another cluster.
+func transactionalPartitions(ctx context.Context, admin *kadm.Client) (led []chosen, unled []string, _ error) {
+	topics, err := admin.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	delete(topics, msg.TransactionsTopic)
+	delete(topics, msg.SchemasTopic)
+	marksCopy := func(c kadm.Config) bool {
+		return c.Key == msg.StoredBatchesConfig && c.MaybeValue() == "true" || c.Key == msg.LinkNameConfig && c.MaybeValue() != ""
+	}
+	const topicsPerRequest = 500
+	for names := range slices.Chunk(topics.Names(), topicsPerRequest) {
+		described, err := admin.DescribeTopicConfigs(ctx, names...)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, topic := range described {
+			if topic.Err != nil {
+				return nil, nil, fmt.Errorf("requesting the configs of topic %s: %w", topic.Name, topic.Err)
+			}
+			if slices.ContainsFunc(topic.Configs, marksCopy) {
+				delete(topics, topic.Name)
+			}
+		}
+	}
+	topics.EachPartition(func(p kadm.PartitionDetail) {
+		if p.Leader < 0 {
+			unled = append(unled, fmt.Sprintf("%s:%d", p.Topic, p.Partition))
+		} else {
+			led = append(led, chosen{p.Topic, p.Partition})
+		}
+	})
+	slices.Sort(unled)
+	return led, unled, nil
+}
