@@ -55,7 +55,8 @@ func step(t *testing.T, i *metadata.Image, records ...metadata.Record) (*metadat
 func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	h := &oneReplica{}
 	r := replicas.New(replicas.Options{Node: configs.Node{ID: 1}, Directory: "here", Host: h, Logs: h, Log: zerolog.Nop()})
-	n := &Node{o: Options{ID: 1, Clock: clock.System()}, startup: newStartup()}
+	n := &Node{o: Options{ID: 1, Clock: clock.System()}, startup: newStartup(), lifetime: newLifetime()}
+	t.Cleanup(n.lifetime.cancelRunning)
 	n.newMonitor()
 	n.member.incarnation, n.actors.replicas = "now", r
 	n.member.identity.Store(&bootstrap.Identity{Cluster: "c"})
