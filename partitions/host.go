@@ -33,6 +33,8 @@ type HostOptions struct {
 	Transport Transport
 	// Farthest returns the longest round trip to another node of the cluster. It must not block. If it is nil, all nodes are near.
 	Farthest func() time.Duration
+	// Degraded is that of transfer.Options.
+	Degraded func(msg.TopicPartition) bool
 	// Files sends log files to other nodes, and receives them. If it is nil, a member that can't catch up by entries
 	// stays behind.
 	Files FileLinks

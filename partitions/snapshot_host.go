@@ -12,7 +12,8 @@ type FileLinks = transfer.Links
 func newTransfers(h *Host) *transfer.Node {
 	return transfer.New(transfer.Options{
 		System: h.o.System, Links: h.o.Files, Log: h.o.Log, Rate: h.o.TransferRate, TickInterval: h.o.TickInterval, RoundTrip: h.roundTrip,
-		Receive: func(log string, m wal.Manifest) (*wal.Incoming, error) { return h.store.Files().Receive(log, m) },
+		Degraded: h.o.Degraded,
+		Receive:  func(log string, m wal.Manifest) (*wal.Incoming, error) { return h.store.Files().Receive(log, m) },
 		Deliver: func(m *transfer.Received) {
 			if p, here := h.Partition(m.ID); here {
 				_ = p.Post(m) // the other node repeats it

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"time"
 
@@ -102,6 +103,7 @@ func (n *Node) newHost() *partitions.Host {
 		ReleaseMemory:     n.releaseMemory,
 		Frames:            n.deps.frames,
 		Farthest:          n.farthestRoundTrip,
+		Degraded:          n.isDegraded,
 		Objects:           n.objects.bound,
 		UploadMemory:      tieringMemory(n.o.Memory),
 		CacheMemory:       tieringMemory(n.o.Memory),
@@ -111,6 +113,19 @@ func (n *Node) newHost() *partitions.Host {
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
 		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.announcedLeadership,
 	}, n.deps.store)
+}
+
+// isDegraded reports whether the files that this node fetches for a partition are a repair, and not for a move between healthy nodes.
+func (n *Node) isDegraded(id msg.TopicPartition) bool {
+	image := n.image.Load()
+	t, known := image.TopicByID(id.Topic)
+	if !known || int(id.Partition) >= len(t.Partitions) {
+		return id == metadataPartition
+	}
+	return slices.ContainsFunc(t.Partitions[id.Partition].Replicas, func(r metadata.Replica) bool {
+		at, ok := image.Node(r.Node)
+		return r.Node == n.o.ID || !ok || at.Fenced || at.Directory != r.Directory
+	})
 }
 
 // assertionFailed ends the process if the node's replica of the metadata log has halted while it serves clients that authenticate. It

@@ -177,9 +177,10 @@ func (f *fetcher) begin(c *actors.Context, o *Order) {
 // claimSlot starts this file transfer if there is a slot for it. Otherwise self gets slotFree when there is one.
 func (f *fetcher) claimSlot(self msg.Target) {
 	distant := replica.IsDistant(f.o.RoundTrip(f.state.From))
+	repairs := f.o.Degraded != nil && f.o.Degraded(f.id)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.slot.from, f.slot.distant, f.slot.wake = f.state.From, distant, self
+	f.slot.from, f.slot.distant, f.slot.repairs, f.slot.wake = f.state.From, distant, repairs, self
 	f.running = f.slots.claim(&f.slot)
 	f.state.Waits = !f.running
 }

@@ -61,6 +61,8 @@ type Options struct {
 	TickInterval time.Duration
 	// RoundTrip returns the round trip to a node. It must not block.
 	RoundTrip func(msg.NodeID) time.Duration
+	// Degraded reports whether a partition lacks a replica until its files have arrived here. It must not block, and may be nil.
+	Degraded func(msg.TopicPartition) bool
 	// Receive is wal.Store.Receive of the store that has the log.
 	Receive func(log string, m wal.Manifest) (*wal.Incoming, error)
 	// Deliver gets the messages for replicas: all but those about pieces. It must not block, and may drop them.

@@ -10,6 +10,9 @@ import (
 
 // slots decide which file transfers to this node run, and how far ahead they request. Those from near nodes share maxFileTransfers, as
 // the disk here limits them. Each distant node has as many of its own: its link is the limit, and would be idle while others take turns.
+//
+// Repairs come first. From near nodes they don't wait for running moves either, which may take hours. From a distant node they do, since
+// more windows would overflow the queue of its link.
 type slots struct {
 	running, waiting []*slot
 	// arrivals are when the latest pieces came from each node, oldest first.
@@ -20,6 +23,7 @@ type slots struct {
 type slot struct {
 	from    msg.NodeID
 	distant bool
+	repairs bool
 	// wake gets slotFree.
 	wake        msg.Target
 	runs, waits bool
@@ -48,7 +52,8 @@ func (s *slots) claim(c *slot) bool {
 func (s *slots) hasRoomFor(c *slot) bool {
 	rivals := 0
 	for _, other := range s.running {
-		if other.from == c.from || !other.distant && !c.distant {
+		near := !other.distant && !c.distant
+		if near && (other.repairs || !c.repairs) || !near && other.from == c.from {
 			rivals++
 		}
 	}
@@ -64,7 +69,10 @@ func (s *slots) remove(c *slot) {
 // release withdraws a claim. If another transfer runs in its place, it returns that one's address, and otherwise nil.
 func (s *slots) release(c *slot) msg.Target {
 	s.remove(c)
-	i := slices.IndexFunc(s.waiting, s.hasRoomFor)
+	i := slices.IndexFunc(s.waiting, func(next *slot) bool { return next.repairs && s.hasRoomFor(next) })
+	if i < 0 {
+		i = slices.IndexFunc(s.waiting, s.hasRoomFor)
+	}
 	if i < 0 {
 		return nil
 	}

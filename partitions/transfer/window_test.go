@@ -131,3 +131,18 @@ func TestConcurrentFileTransfersAreLimited(t *testing.T) {
 func amongNearNodes() *Node {
 	return &Node{o: Options{RoundTrip: func(msg.NodeID) time.Duration { return 0 }}}
 }
+
+func TestRepairPassesMoves(t *testing.T) {
+	for _, distant := range []bool{false, true} {
+		var s slots
+		for range 2 * maxFileTransfers {
+			s.claim(&slot{from: 1, distant: distant})
+		}
+		repair := &slot{from: 1, distant: distant, repairs: true}
+		atOnce := s.claim(repair)
+		s.release(s.running[0])
+		if atOnce == distant || !repair.runs {
+			t.Errorf("distant %t: it runs at once: %t, and after one move: %t, want %t and true", distant, atOnce, repair.runs, !distant)
+		}
+	}
+}
