@@ -23,14 +23,10 @@ func (n *Node) clientListeners() console.Listeners {
 		}
 		all.Kafka = append(all.Kafka, one)
 	}
-	address := n.NATSAddr()
-	host, _, err := net.SplitHostPort(address)
+	address := n.advertisedNATS(n.NATSAddr())
 	mode := n.o.natsLogin()
-	if err != nil || mode == LoginOff && !n.admitsAnonymous() { // no listener, or one that rejects every client
+	if address == "" || mode == LoginOff && !n.admitsAnonymous() { // no listener, or one that rejects every client
 		return all
-	}
-	if net.ParseIP(host).IsUnspecified() && len(n.listeners.kafka) > 0 { // NATS has no advertised address
-		address = withHost(n.listeners.kafka[0].advertised.Host, address)
 	}
 	all.NATS = &console.NATSListener{
 		Address: address, TLS: mode != LoginOff && n.o.TLS != nil, Authentication: mode == LoginRequired || !n.admitsAnonymous(),

@@ -90,6 +90,10 @@ type producedBatch struct {
 
 func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 	p := &produceRequest{server: s, call: c, frame: c.Frame(), acks: req.Acks, resp: req.ResponseKind().(*kmsg.ProduceResponse)}
+	if batch, identified := findTag(&req.UnknownTags, model.IdentifiedTag); identified {
+		p.appendIdentified(req, batch)
+		return
+	}
 	p.checks.Memory = c
 	p.setTransaction(req)
 	_, p.conditional = findTag(&req.UnknownTags, model.ConditionalTag)

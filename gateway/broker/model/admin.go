@@ -140,6 +140,14 @@ type Node struct {
 	ID     int32  `json:"id"`
 	Rack   string `json:"rack,omitempty"`
 	Fenced bool   `json:"fenced,omitempty"`
+	// Listeners is nil if the responding node does not know them.
+	Listeners *Listeners `json:"listeners,omitempty"`
+}
+
+// Listeners has the HOST:PORT at which NATS clients reach a node by TCP and by WebSocket, or "".
+type Listeners struct {
+	NATS      string `json:"nats,omitempty"`
+	WebSocket string `json:"websocket,omitempty"`
 }
 
 // Producer is an idempotent producer's identity.

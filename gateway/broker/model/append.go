@@ -30,3 +30,12 @@ type Ack struct {
 	// Duplicate means that the record or batch had been stored before.
 	Duplicate bool `json:"duplicate,omitempty"`
 }
+
+// IdentifiedResult is the outcome for a record with a message id. Ack is valid if there is no error.
+type IdentifiedResult struct {
+	Ack
+	Error *Error `json:"error,omitempty"`
+}
+
+// NoIDWindow is why a topic rejects a record whose message id must take effect.
+const NoIDWindow = "the topic ignores message ids: set its message.id.window.count and message.id.window.ms above 0"

@@ -39,6 +39,9 @@ const (
 	// CoverageTag in a ListGroups request has no value. In the response it has a byte for each group coordinator of the cluster: 1 if the
 	// response has its groups, otherwise 0.
 	CoverageTag = 10_002
+	// IdentifiedTag in a Produce request has a batch of one record with a message id, and in the response an IdentifiedResult as JSON. The
+	// request's only partition has no records, so a broker that would ignore the id appends nothing.
+	IdentifiedTag = 10_010
 )
 
 const (

@@ -32,6 +32,8 @@ type Options struct {
 	Dial   func() (net.Conn, error)
 	Token  string
 	Broker *broker.Broker
+	// Listeners returns the addresses for NATS clients, as far as they are known. It must not block.
+	Listeners func() map[msg.NodeID]*model.Listeners
 	// WhenOpen calls its argument when new topics can be published to, or after a timeout.
 	WhenOpen func([]msg.TopicID, func())
 	// Expansion is the node's memory for what requests expand to. If nil, it has no limit.

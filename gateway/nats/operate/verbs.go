@@ -12,7 +12,7 @@ import (
 
 // verbs maps each verb to its handler.
 var verbs = map[string]func(*request){
-	protocol.DescribeCluster:  func(r *request) { r.respond(r.api.o.Broker.DescribeCluster()) },
+	protocol.DescribeCluster:  describeCluster,
 	protocol.ListTopics:       func(r *request) { r.respond(r.api.o.Broker.ListTopics(r.from)) },
 	protocol.DescribeTopics:   describeTopics,
 	protocol.CreateTopics:     createTopics,
@@ -38,6 +38,14 @@ func call[Q, R any](method func(*broker.Broker, *auth.Client, Q, func(R, error))
 			method(r.api.o.Broker, r.from, q, finish[R](r))
 		}
 	}
+}
+
+func describeCluster(r *request) {
+	c, listeners := r.api.o.Broker.DescribeCluster(), r.api.o.Listeners()
+	for i, n := range c.Nodes {
+		c.Nodes[i].Listeners = listeners[n.ID]
+	}
+	r.respond(c)
 }
 
 func describeTopics(r *request) {
